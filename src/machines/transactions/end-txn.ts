@@ -65,10 +65,12 @@ export function endTxn(
 
 /** Whether the request was carried out before, and its response was lost. */
 function isRepetition(
-  { producerId, producerEpoch, previousProducerId, nextProducerId, phase }: Transaction,
+  { producerId, producerEpoch, lastProducerEpoch, previousProducerId, nextProducerId, phase }: Transaction,
   request: EndTxnCommand,
 ): boolean {
   if (phase === 'Empty' || phase === 'Ongoing') return false
+  // An epoch that was raised for a new producer must not be given to the one that it has fenced.
+  if (request.producerEpoch !== lastProducerEpoch) return false
   if (request.producerId === producerId) {
     // A fence with the last epoch leaves none for the client, which has to ask for another id.
     const hasNext = producerEpoch < epochMax || nextProducerId >= 0

@@ -9,7 +9,7 @@ import type { InitProducerIdCommand } from './commands.ts'
 import { answer, producerIdOf, type TransactionDecision } from './decision.ts'
 import type { TransactionSettings } from './settings.ts'
 import { isPrepared, noPartitions, type Transaction, type TransactionsState } from './state.ts'
-import { clientIdentity, epochMax, fence, isEpochExhausted } from './transitions.ts'
+import { clientIdentity, epochMax, fence, isEpochExhausted, type ProducerIdentity } from './transitions.ts'
 
 type CurrentProducer = InitProducerIdCommand['current']
 
@@ -30,7 +30,10 @@ export function initProducerId(
     )
   }
   const known = state.transactions.get(transactionalId)
-  if (known !== undefined) checkContinues(known, current)
+  if (known !== undefined && current !== null) checkContinues(known, current)
+  if (known !== undefined && isPrepared(known)) {
+    throw new Refused('CONCURRENT_TRANSACTIONS', 'the markers of the transaction before are being written')
+  }
   if (known?.phase === 'Ongoing') {
     // The client asks again until the abort is complete, and gets its epoch then.
     const transaction = fence(known, now.wallMs)
@@ -82,17 +85,24 @@ const noTransaction: Transaction = {
   transactionVersion: 0,
 }
 
-/** A producer that continues after an error must not have been replaced meanwhile. */
-function checkContinues(known: Transaction, current: CurrentProducer): void {
-  const isContinued =
-    current === null ||
-    current.producerId === clientIdentity(known).producerId ||
+/**
+ * A producer that continues after an error must not have been replaced meanwhile. Kafka compares the epoch only
+ * after it has aborted the open transaction, which lets a zombie abort that of its successor.
+ */
+function checkContinues(known: Transaction, current: ProducerIdentity): void {
+  const { producerId, producerEpoch } = clientIdentity(known)
+  const hasId =
+    current.producerId === producerId ||
     // The request is repeated after the last epoch of the id, because the response was lost.
     (current.producerId === known.previousProducerId && isEpochExhausted(current.producerEpoch))
-  if (!isContinued) throw new Refused('PRODUCER_FENCED', `producer ${current.producerId} was replaced`)
-  if (isPrepared(known)) {
-    throw new Refused('CONCURRENT_TRANSACTIONS', 'the markers of the transaction before are being written')
-  }
+  if (!hasId) throw new Refused('PRODUCER_FENCED', `producer ${current.producerId} was replaced`)
+  // A new producer sets `lastProducerEpoch` to -1, and an open transaction shows that the newest epoch is in use.
+  const hasMissedBump = current.producerEpoch === known.lastProducerEpoch && known.phase !== 'Ongoing'
+  if (current.producerEpoch === producerEpoch || hasMissedBump) return
+  throw new Refused(
+    'PRODUCER_FENCED',
+    `producer ${producerId} is at epoch ${producerEpoch}, not at ${current.producerEpoch}`,
+  )
 }
 
 function isExhausted({ producerEpoch }: Transaction, current: CurrentProducer): boolean {
@@ -117,16 +127,12 @@ function replaced(
 }
 
 function bumped(known: Transaction, current: CurrentProducer): Identity {
-  const { producerId, producerEpoch, lastProducerEpoch } = known
+  const { producerId, producerEpoch } = known
   const same = { producerId, previousProducerId: producerId }
   if (current === null) return { ...same, producerEpoch: producerEpoch + 1, lastProducerEpoch: -1 }
   if (current.producerEpoch === producerEpoch) {
     return { ...same, producerEpoch: producerEpoch + 1, lastProducerEpoch: producerEpoch }
   }
-  // A repeated request gets the same epoch. A new producer would have set `lastProducerEpoch` to -1.
-  if (current.producerEpoch === lastProducerEpoch) return { ...same, producerEpoch, lastProducerEpoch }
-  throw new Refused(
-    'PRODUCER_FENCED',
-    `producer ${producerId} is at epoch ${producerEpoch}, not at ${current.producerEpoch}`,
-  )
+  // A repeated request gets the same epoch, however often it comes.
+  return known
 }

@@ -51,6 +51,16 @@ for (const version of [0, 2] as const) {
     t.equal(client.add(0), 'NONE')
   })
 
+  t.test(`transaction.version ${version}: a zombie does not abort its successor's transaction`, async (t) => {
+    const { harness, client: zombie } = start(version)
+    zombie.init()
+    const client = new TransactionalClient(harness, version)
+    client.init()
+    client.add(0)
+    t.equal(zombie.init({ isContinued: true }), 'PRODUCER_FENCED')
+    t.equal(client.end(true), version === 0 ? '1000/1' : '1000/2')
+  })
+
   t.test(`transaction.version ${version}: a transaction that takes too long is aborted`, async (t) => {
     const { harness, client } = start(version)
     client.init({ timeoutMs: 1000 })
@@ -121,6 +131,29 @@ t.test('a producer continues after an error, and may repeat that request (KIP-36
     'PRODUCER_FENCED',
     'after a new producer there is no repetition',
   )
+})
+
+t.test('a delayed InitProducerId does not abort the transaction that has followed it', async (t) => {
+  const { harness, client } = start(0)
+  client.init()
+  client.init({ isContinued: true })
+  client.add(0)
+  client.producerEpoch = 0
+  t.equal(client.init({ isContinued: true }), 'PRODUCER_FENCED')
+  t.equal(harness.transaction().phase, 'Ongoing')
+})
+
+t.test("a zombie's EndTxn is no repetition of a successor that keeps its epoch", async (t) => {
+  for (const isCommit of [true, false]) {
+    const { harness, client: zombie } = start(2)
+    zombie.init()
+    const client = new TransactionalClient(harness, 0)
+    client.init()
+    client.add(0)
+    client.end(isCommit)
+    harness.complete()
+    t.equal(zombie.end(isCommit), 'PRODUCER_FENCED')
+  }
 })
 
 t.test('the answers to EndTxn without an open transaction', async (t) => {
@@ -197,8 +230,10 @@ t.test('when the epochs are used up, the producer gets a new id', async (t) => {
     t.equal(exhausted(0).client.init(), '1001/0')
     const { client } = exhausted(0)
     t.equal(client.init({ isContinued: true }), '1001/0')
-    Object.assign(client, { producerId: 1000, producerEpoch: epochMax - 1 })
-    t.equal(client.init({ isContinued: true }), '1001/0', 'repeated')
+    for (const attempt of ['second', 'third']) {
+      Object.assign(client, { producerId: 1000, producerEpoch: epochMax - 1 })
+      t.equal(client.init({ isContinued: true }), '1001/0', attempt)
+    }
   })
   t.test('EndTxn', async (t) => {
     const { harness, client } = exhausted(2)
@@ -226,6 +261,8 @@ t.test('when the epochs are used up, the producer gets a new id', async (t) => {
     t.equal(client.init(), 'CONCURRENT_TRANSACTIONS')
     t.match(harness.transaction(), { phase: 'PrepareAbort', producerEpoch: epochMax })
     harness.complete()
+    client.producerEpoch = 5
+    t.equal(client.init({ isContinued: true }), 'PRODUCER_FENCED', 'a zombie does not get the new id')
     t.equal(client.init(), '1001/0')
   })
   t.test('a fence of a producer that goes on', async (t) => {
