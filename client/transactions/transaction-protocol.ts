@@ -28,6 +28,7 @@ import { groupByTopic, partitionName, type TopicPartition } from '../base/partit
 import type { Cluster } from '../connection/cluster.ts'
 import { expectCommitted, type GroupMembership, offsetsByTopic } from '../consumer/group-offsets.ts'
 import type { ProducerIdAndEpoch } from '../producer/producer-batch.ts'
+import { isFenced } from './fencing.ts'
 
 /** The newest versions that do not belong to the second protocol. */
 const firstProtocol = { produce: 11, endTxn: 4, txnOffsetCommit: 4 } as const
@@ -104,6 +105,8 @@ export class TransactionProtocol {
     try {
       await this.#cluster.retry(`initialize transactions of ${transactionalId}`, async () => {
         const transactionVersion = await this.#cluster.transactionVersion(transactionalId)
+        if (known !== null && (await isFenced(this.#cluster, transactionalId, known)))
+          throw new BrokerRefused('PRODUCER_FENCED', transactionalId)
         const response = await this.#cluster.requestCoordinator(
           transactionalId,
           InitProducerId,

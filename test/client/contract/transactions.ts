@@ -110,6 +110,23 @@ export async function transactions(
     t.strictSame(await read(topic), ['c'])
   })
 
+  for (const end of ['commit', 'abort'] as const) {
+    await t.test(
+      `the ${end} of a fenced producer leaves the transaction of its successor open`,
+      async (t) => {
+        const topic = await newTopic()
+        const transactionalId = `contract-${randomUUID()}`
+        const fenced = newProducer(t, transactionalId).transaction()
+        await fenced.send({ topic, value: 'a' })
+        await newProducer(t, transactionalId).transaction(async (transaction) => {
+          await transaction.send({ topic, value: 'b' })
+          await t.rejects(fenced[end](), ProducerFenced)
+        })
+        t.strictSame(await read(topic), ['b'])
+      },
+    )
+  }
+
   await t.test('a transaction that takes too long is aborted, and its producer goes on', async (t) => {
     const topic = await newTopic()
     const transactionalId = `contract-${randomUUID()}`

@@ -7,6 +7,7 @@ import { type ErrorName, errorCode } from '../../../src/base/error-codes.ts'
 import { AddOffsetsToTxn } from '../../../src/protocol/apis/add-offsets-to-txn.ts'
 import { AddPartitionsToTxn } from '../../../src/protocol/apis/add-partitions-to-txn.ts'
 import { ApiVersions } from '../../../src/protocol/apis/api-versions.ts'
+import { DescribeTransactions } from '../../../src/protocol/apis/describe-transactions.ts'
 import { EndTxn } from '../../../src/protocol/apis/end-txn.ts'
 import { FindCoordinator } from '../../../src/protocol/apis/find-coordinator.ts'
 import { InitProducerId } from '../../../src/protocol/apis/init-producer-id.ts'
@@ -23,7 +24,8 @@ async function start(t: Test, level: 1 | 2, options: ProducerOptions = {}) {
   const ended: boolean[] = []
   const batches: { epoch: number; sequence: number; isTransactional: boolean }[] = []
   broker.on(ApiVersions, () => ({
-    ...broker.apiVersions(),
+    // The first protocol stands for older brokers, too, which do not describe transactions.
+    ...broker.apiVersions((api) => level === 2 || api !== DescribeTransactions),
     finalizedFeatures: [{ name: 'transaction.version', maxVersionLevel: level, minVersionLevel: level }],
   }))
   const node = { nodeId: 1, host: '127.0.0.1', port: broker.port, errorCode: 0, errorMessage: null }
@@ -37,6 +39,7 @@ async function start(t: Test, level: 1 | 2, options: ProducerOptions = {}) {
       resultsByPartition: partitions.map((partitionIndex) => ({ partitionIndex, partitionErrorCode: 0 })),
     })),
   }))
+  broker.on(DescribeTransactions, () => ({ transactionStates: [] }))
   broker.on(AddOffsetsToTxn, () => ({ errorCode: 0 }))
   broker.on(TxnOffsetCommit, ({ topics }) => ({
     topics: topics.map(({ name, partitions }) => ({
@@ -177,6 +180,32 @@ t.test('a producer that another has replaced stays fenced', async (t) => {
   }
   await t.rejects(producer.initTransactions(), ProducerFenced)
 })
+
+for (const [transactionState, producerEpoch, isFenced] of [
+  ['Ongoing', 0, false],
+  ['CompleteAbort', 1, false],
+  ['Ongoing', 1, true],
+  ['CompleteCommit', 2, true],
+] as const) {
+  const outcome = isFenced ? 'is fenced without InitProducerId' : 'asks for a new epoch'
+  t.test(
+    `a refused producer that finds ${transactionState} at epoch ${producerEpoch} ${outcome}`,
+    async (t) => {
+      const { broker, producer, refuse, seen } = await start(t, 2)
+      const described = {
+        ...{ errorCode: 0, transactionalId: 'tx', transactionState, producerId: 7, producerEpoch },
+        ...{ transactionTimeoutMs: 1000, transactionStartTimeMs: 0, topics: [] },
+      }
+      broker.on(DescribeTransactions, () => ({ transactionStates: [described] }))
+      broker.on(EndTxn, () => refuse('PRODUCER_FENCED'))
+      await t.rejects(
+        producer.transaction((transaction) => transaction.send(order('a'))),
+        isFenced ? ProducerFenced : TransactionAborted,
+      )
+      t.match(seen().at(-1), isFenced ? /^EndTxn/ : /^InitProducerId/)
+    },
+  )
+}
 
 t.test('batches wait for the markers of the last transaction, in order', async (t) => {
   const { broker, producer } = await start(t, 2, { batchBytesMax: 200 })
