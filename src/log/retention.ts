@@ -6,13 +6,19 @@ export interface RetentionLimits {
   readonly retentionBytes: number
 }
 
+/** Consumers cannot have read the records from these offsets on. */
+export interface ReadableEnds {
+  readonly highWatermark: number
+  readonly lastStableOffset: number
+}
+
 /** What retention does with one segment, and why. */
 export interface SegmentRetention {
   readonly segment: SegmentSummary
   /** The setting whose limit the segment exceeds; null while it exceeds none. */
   readonly rule: 'retention.ms' | 'retention.bytes' | null
   /** Why it stays although it exceeds a limit; null when it is removed, or exceeds none. */
-  readonly heldBy: 'high watermark' | 'earlier segment' | null
+  readonly heldBy: 'high watermark' | 'open transaction' | 'earlier segment' | null
   /** The time of the broker's clock, in ms, after which retention.ms removes it; `Infinity`: never. */
   readonly expiresMs: number
   /** How many bytes have to be appended until retention.bytes removes it; `Infinity`: never. */
@@ -26,7 +32,7 @@ export interface SegmentRetention {
  * The age of a segment counts from the broker's last append to it. So a timestamp in the future does not keep
  * a segment for ever, and one in the past does not delete it at once. For their size, the oldest segments are
  * deleted as long as at least `retentionBytes` remain. A segment is only deleted with all before it, and not
- * at or above the high watermark. The active segment may be deleted, too.
+ * before consumers of both isolation levels can read it. The active segment may be deleted, too.
  *
  * @source org.apache.kafka.storage.internals.log.UnifiedLog#deleteOldSegments
  */
@@ -34,7 +40,7 @@ export function decideRetention(
   segments: readonly SegmentSummary[],
   { retentionMs, retentionBytes }: RetentionLimits,
   nowMs: number,
-  highWatermark: number,
+  ends: ReadableEnds,
 ): SegmentRetention[] {
   let excess = -retentionBytes
   for (const segment of segments) excess += segment.bytes
@@ -44,9 +50,7 @@ export function decideRetention(
     const isTooOld = nowMs - segment.lastAppendMs > retentionMs
     const bytesLeft = Math.max(0, segment.bytes - excess)
     const rule = isTooOld ? 'retention.ms' : bytesLeft === 0 ? 'retention.bytes' : null
-    const isCommitted = segment.endOffset <= highWatermark
-    const heldBy =
-      rule === null ? null : isEarlierKept ? 'earlier segment' : isCommitted ? null : 'high watermark'
+    const heldBy = rule === null ? null : isEarlierKept ? 'earlier segment' : whyUnreadable(segment, ends)
     const expiresMs = Math.max(earlierExpiresMs, segment.lastAppendMs + retentionMs)
     excess -= segment.bytes
     if (rule === null || heldBy !== null) {
@@ -55,6 +59,11 @@ export function decideRetention(
     }
     return { segment, rule, heldBy, expiresMs, bytesLeft }
   })
+}
+
+function whyUnreadable({ endOffset }: SegmentSummary, ends: ReadableEnds): SegmentRetention['heldBy'] {
+  if (endOffset > ends.highWatermark) return 'high watermark'
+  return endOffset > ends.lastStableOffset ? 'open transaction' : null
 }
 
 /**

@@ -2,6 +2,11 @@ import t from 'tap'
 import type { SegmentSummary } from '../../src/log/log.ts'
 import { decideRetention, retentionStart } from '../../src/log/retention.ts'
 
+const endsAt = (highWatermark: number, lastStableOffset = highWatermark) => ({
+  highWatermark,
+  lastStableOffset,
+})
+
 t.test('whole segments are deleted by age, by size, and never above the high watermark', async (t) => {
   const hour = 3_600_000
   const segment = (baseOffset: number, bytes: number, lastAppendMs: number): SegmentSummary => ({
@@ -20,7 +25,7 @@ t.test('whole segments are deleted by age, by size, and never above the high wat
   ]
   const forever = { retentionMs: Number.POSITIVE_INFINITY, retentionBytes: Number.POSITIVE_INFINITY }
   const start = (limits: Partial<typeof forever>, nowMs: number, highWatermark = 40, from = 0): number =>
-    retentionStart(decideRetention(segments, { ...forever, ...limits }, nowMs, highWatermark), from)
+    retentionStart(decideRetention(segments, { ...forever, ...limits }, nowMs, endsAt(highWatermark)), from)
 
   t.equal(start({}, 1000 * hour), 0, 'no limit')
   t.equal(start({ retentionMs: hour }, 3.5 * hour), 20, 'the age counts from the last append')
@@ -35,7 +40,7 @@ t.test('whole segments are deleted by age, by size, and never above the high wat
   t.equal(start({ retentionBytes: 150, retentionMs: hour }, 2.5 * hour), 20, 'whichever asks for more')
   t.equal(start({ retentionMs: hour }, 3.5 * hour, 40, 25), 25, 'never back')
   t.equal(start({ retentionMs: hour }, -100 * hour), 0, 'a clock that jumped back deletes nothing')
-  t.equal(retentionStart(decideRetention([], forever, 0, 0), 7), 7)
+  t.equal(retentionStart(decideRetention([], forever, 0, endsAt(0)), 7), 7)
 })
 
 t.test('each segment tells what removes it, when, and what holds it back', async (t) => {
@@ -45,7 +50,7 @@ t.test('each segment tells what removes it, when, and what holds it back', async
   const segments = [segment(0, 100, 1000), segment(10, 50, 3000), segment(20, 70, 2000)]
   const limits = { retentionMs: 1000, retentionBytes: 200 }
   const decide = (nowMs: number, highWatermark = 30, changed: Partial<typeof limits> = {}) =>
-    decideRetention(segments, { ...limits, ...changed }, nowMs, highWatermark).map(
+    decideRetention(segments, { ...limits, ...changed }, nowMs, endsAt(highWatermark)).map(
       ({ segment, ...rest }) => rest,
     )
   t.strictSame(decide(1500), [
@@ -69,6 +74,10 @@ t.test('each segment tells what removes it, when, and what holds it back', async
       ['retention.ms', 'high watermark'],
       ['retention.ms', 'earlier segment'],
     ],
+  )
+  t.strictSame(
+    decideRetention(segments, limits, 9000, endsAt(30, 10)).map(({ heldBy }) => heldBy),
+    [null, 'open transaction', 'earlier segment'],
   )
   t.strictSame(decide(0, 30, { retentionBytes: 120 })[0], {
     ...{ rule: 'retention.bytes', heldBy: null, expiresMs: 2000, bytesLeft: 0 },

@@ -27,12 +27,8 @@ export interface RetentionOptions {
 }
 
 /** What retention does with the segments of a partition that this broker leads, when `limits` apply. */
-export function decideFor(
-  { replica }: Partition,
-  limits: RetentionLimits,
-  nowMs: number,
-): SegmentRetention[] {
-  return decideRetention(replica.log.segmentSummaries, limits, nowMs, replica.highWatermark)
+export function decideFor(partition: Partition, limits: RetentionLimits, nowMs: number): SegmentRetention[] {
+  return decideRetention(partition.replica.log.segmentSummaries, limits, nowMs, partition)
 }
 
 export class Retention {

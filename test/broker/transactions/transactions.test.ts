@@ -56,6 +56,27 @@ for (const version of [0, 2] as const) {
   })
 }
 
+t.test('retention keeps the records of an open transaction, and those behind it', async (t) => {
+  const node = await Node.start(t, {
+    settings: { 'log.segment.bytes': 1500, 'log.retention.check.interval.ms': 1000 },
+  })
+  await node.createTopic(topic, 1, { 'retention.ms': '1000' })
+  const producer = new TransactionalProducer(node, 2)
+  await producer.findCoordinator()
+  await producer.init()
+  const wholeSegment = ['x'.repeat(1024)]
+  await node.produce(topic, wholeSegment)
+  t.equal(await producer.produce(topic, wholeSegment), 'NONE')
+  await node.produce(topic, wholeSegment)
+  const retainedOffsets = async () => {
+    for (let check = 0; check < 5; check++) await node.clock.advance(1000)
+    return await node.offsets(topic)
+  }
+  t.same(await retainedOffsets(), [1, 3])
+  t.equal(await producer.end(true), 'NONE')
+  t.same(await retainedOffsets(), [4, 4])
+})
+
 t.test('a transaction that follows at once waits for the markers of the one before', async (t) => {
   const { node, producer } = await start(t, 2)
   const next = new TransactionalProducer(node, 2)
