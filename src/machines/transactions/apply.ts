@@ -18,7 +18,7 @@ export function applyTransactionChange({ transactions }: TransactionsState, chan
       putLast(transactions, transactionalId, {
         ...transaction,
         phase: 'Ongoing',
-        partitions: union(isOpen ? transaction.partitions : new Map(), partitions),
+        partitions: addAll(isOpen ? transaction.partitions : new Map(), partitions),
         startMs: isOpen ? transaction.startMs : updatedMs,
         previousProducerId: transaction.producerId,
         updatedMs,
@@ -38,10 +38,13 @@ function putLast(transactions: Map<string, Transaction>, id: string, transaction
   transactions.set(id, transaction)
 }
 
-function union(known: Partitions, added: Partitions): Partitions {
-  const all = new Map(known)
-  for (const [topic, indexes] of added) all.set(topic, new Set([...(known.get(topic) ?? []), ...indexes]))
-  return all
+function addAll(known: Transaction['partitions'], added: Partitions): Transaction['partitions'] {
+  for (const [topic, indexes] of added) {
+    const all = known.get(topic) ?? new Set()
+    for (const index of indexes) all.add(index)
+    known.set(topic, all)
+  }
+  return known
 }
 
 /** Changes of the volatile state, which only the leading member keeps. */

@@ -63,7 +63,7 @@ function topicsOf(partitions: Partitions): WireTopics {
 }
 
 /** A topic may be named more than once, as it may in requests. */
-export function partitionsOf(topics: WireTopics): Partitions {
+export function partitionsOf(topics: WireTopics): Transaction['partitions'] {
   const partitions = new Map<string, Set<number>>()
   for (const topic of topics) {
     const known = partitions.get(topic.name)

@@ -8,7 +8,7 @@ import type { Now, Token } from '../machine.ts'
 import type { InitProducerIdCommand } from './commands.ts'
 import { answer, producerIdOf, type TransactionDecision } from './decision.ts'
 import type { TransactionSettings } from './settings.ts'
-import { isPrepared, noPartitions, type Transaction, type TransactionsState } from './state.ts'
+import { isPrepared, type Transaction, type TransactionsState } from './state.ts'
 import { clientIdentity, epochMax, fence, isEpochExhausted, type ProducerIdentity } from './transitions.ts'
 
 type CurrentProducer = InitProducerIdCommand['current']
@@ -60,7 +60,7 @@ export function initProducerId(
       : bumped(known ?? noTransaction, current)),
     phase: 'Empty',
     timeoutMs,
-    partitions: noPartitions,
+    partitions: new Map(),
     startMs: -1,
     updatedMs: now.wallMs,
   }
@@ -79,7 +79,7 @@ const noTransaction: Transaction = {
   nextProducerId: -1,
   timeoutMs: 0,
   phase: 'Empty',
-  partitions: noPartitions,
+  partitions: new Map(),
   startMs: -1,
   updatedMs: -1,
   transactionVersion: 0,

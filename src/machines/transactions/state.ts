@@ -48,7 +48,8 @@ export interface Transaction {
   readonly nextProducerId: number
   readonly timeoutMs: number
   readonly phase: TransactionPhase
-  readonly partitions: Partitions
+  /** These grow in place, because a transaction may gain thousands of partitions one by one. */
+  readonly partitions: Map<string, Set<number>>
   /** Wall clock; -1 before the first transaction. */
   readonly startMs: number
   /** Wall clock. An idle transactional id expires from here. */
@@ -59,7 +60,6 @@ export interface Transaction {
 
 /** Indexes by topic name. */
 export type Partitions = ReadonlyMap<string, ReadonlySet<number>>
-export const noPartitions: Partitions = new Map()
 
 export function emptyTransactionsState(): TransactionsState {
   return { transactions: new Map(), deadlines: new KeyedHeap(), expiryMs: Number.POSITIVE_INFINITY }

@@ -100,7 +100,9 @@ function describe({ transactions }: Readonly<TransactionsState>, id: string): Tr
   if (transaction === undefined) {
     throw new Refused('TRANSACTIONAL_ID_NOT_FOUND', `there is no transactional id '${id}'`)
   }
-  const { phase, producerId, producerEpoch, timeoutMs, startMs, partitions } = transaction
+  const { phase, producerId, producerEpoch, timeoutMs, startMs } = transaction
+  // The reply leaves later, and must not show partitions whose addition is not committed by then.
+  const partitions = new Map([...transaction.partitions].map(([topic, indexes]) => [topic, new Set(indexes)]))
   return { phase, producerId, producerEpoch, timeoutMs, startMs, partitions }
 }
 

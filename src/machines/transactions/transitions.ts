@@ -4,7 +4,7 @@
  * transaction cannot reach the next (KIP-890).
  * @source Kafka's TransactionMetadata (4.3.1)
  */
-import { isPrepared, noPartitions, type Transaction } from './state.ts'
+import { isPrepared, type Transaction } from './state.ts'
 
 export const epochMax = 32_767
 
@@ -40,7 +40,7 @@ export function prepare(
     nextProducerId,
     // A transaction may end before it has a partition, and then has begun just now.
     startMs: phase === 'Ongoing' ? startMs : wallMs,
-    partitions: phase === 'Ongoing' ? transaction.partitions : noPartitions,
+    partitions: phase === 'Ongoing' ? transaction.partitions : new Map(),
     updatedMs: wallMs,
     transactionVersion,
   }
@@ -73,7 +73,7 @@ export function complete(transaction: Transaction, wallMs: number): Transaction 
     producerId: isReplaced ? nextProducerId : producerId,
     producerEpoch: isReplaced ? 0 : transaction.producerEpoch,
     nextProducerId: -1,
-    partitions: noPartitions,
+    partitions: new Map(),
     updatedMs: wallMs,
   }
 }

@@ -101,6 +101,15 @@ for (const version of [0, 2] as const) {
   })
 }
 
+t.test('a description does not show partitions that are added after it', async (t) => {
+  const { harness, client } = start(2)
+  client.init()
+  client.add(0)
+  const described = harness.ask<'describeTransaction'>({ type: 'describeTransaction', transactionalId: 'tx' })
+  client.add(1)
+  t.strictSame(typeof described === 'object' && described.partitions, new Map([['events', new Set([0])]]))
+})
+
 t.test('InitProducerId checks what it is asked', async (t) => {
   const { harness, client } = start(0, { transactionsMax: 1 })
   t.equal(client.init({ timeoutMs: 0 }), 'INVALID_TRANSACTION_TIMEOUT')
