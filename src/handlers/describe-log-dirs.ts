@@ -1,6 +1,7 @@
 /**
  * DescribeLogDirs: the size of the partitions on this broker, which has one folder. @source KIP-113, KIP-827
  */
+import { groupBy } from '../base/group-by.ts'
 import type { Broker } from '../broker/broker.ts'
 import type { Partition } from '../broker/partitions/partition.ts'
 import { DescribeLogDirs } from '../protocol/apis/describe-log-dirs.ts'
@@ -13,8 +14,9 @@ export const describeLogDirsHandler = handler(DescribeLogDirs, (request, { broke
       topics.set(name, here(broker, name, placements.keys()))
     }
   } else {
-    for (const { topic, partitions } of request.topics) {
-      topics.set(topic, [...(topics.get(topic) ?? []), ...here(broker, topic, partitions)])
+    for (const [name, asked] of groupBy(request.topics, ({ topic }) => topic)) {
+      const indexes = asked.flatMap(({ partitions }) => partitions)
+      topics.set(name, here(broker, name, indexes))
     }
   }
   const held = [...topics].filter(([, partitions]) => partitions.length > 0)

@@ -4,6 +4,7 @@
  */
 import { errorCode } from '../base/error-codes.ts'
 import { Refused } from '../base/errors.ts'
+import { groupBy } from '../base/group-by.ts'
 
 export interface ErrorFields {
   readonly errorCode: number
@@ -73,11 +74,5 @@ export async function mapBounded<Part, Result>(
 export function groupByTopic<Row extends { readonly topic: string }>(
   rows: readonly Row[],
 ): Map<string, Row[]> {
-  const topics = new Map<string, Row[]>()
-  for (const row of rows) {
-    const known = topics.get(row.topic)
-    if (known === undefined) topics.set(row.topic, [row])
-    else known.push(row)
-  }
-  return topics
+  return groupBy(rows, ({ topic }) => topic)
 }

@@ -6,6 +6,7 @@
 import { assert } from '../../base/assert.ts'
 import { Faulted, OutOfResources, Refused } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'
+import { groupBy } from '../../base/group-by.ts'
 import type { Settings } from '../../config/settings.ts'
 import { type TopicSettings, topicSettings } from '../../config/topic-settings.ts'
 import type { LoopBudget } from '../../io/loop-budget.ts'
@@ -105,9 +106,8 @@ export class HostedPartitions {
   /** The partitions that are offline because the disk was full, or because there was no descriptor, by topic. */
   get waitingForRoom(): ReadonlyMap<Topic, readonly number[]> {
     const waiting = [...this.#hosted.values()].filter(({ fault }) => fault instanceof OutOfResources)
-    const indexes = new Map<Topic, number[]>()
-    for (const { topic, index } of waiting) indexes.set(topic, [...(indexes.get(topic) ?? []), index])
-    return indexes
+    const byTopic = [...groupBy(waiting, ({ topic }) => topic)]
+    return new Map(byTopic.map(([topic, hosted]) => [topic, hosted.map(({ index }) => index)]))
   }
 
   /** The size of all records that were accepted and are not in a file yet. */

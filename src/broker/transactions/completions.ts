@@ -8,6 +8,7 @@
 import type { ErrorName } from '../../base/error-codes.ts'
 import { Refused } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'
+import { groupBy } from '../../base/group-by.ts'
 import { Pauses } from '../../io/waiting.ts'
 import type { Clock } from '../../io/world.ts'
 import type { ClusterState } from '../../machines/cluster/state.ts'
@@ -152,11 +153,7 @@ export class Completions {
 
   /** Returns the partitions that still need the marker. */
   async #writeMarkers(request: MarkerRequest): Promise<TopicPartition[]> {
-    const byLeader = new Map<number, TopicPartition[]>()
-    for (const partition of request.partitions) {
-      const leader = this.#leaderOf(partition)
-      byLeader.set(leader, [...(byLeader.get(leader) ?? []), partition])
-    }
+    const byLeader = groupBy(request.partitions, (partition) => this.#leaderOf(partition))
     const left = [...byLeader].map(async ([leader, partitions]) => {
       const errors = await this.#writeAt(leader, { ...request, partitions })
       const unfinished = partitions.filter((_, at) => !isFinal(errors[at]))

@@ -3,6 +3,7 @@
  * nothing, and reports with each finding how a broker would treat it at its next start.
  */
 import { Faulted, Refused } from '../../base/errors.ts'
+import { groupBy } from '../../base/group-by.ts'
 import type { Disk } from '../../io/world.ts'
 import { FilePool } from '../files/file-pool.ts'
 import * as names from '../files/names.ts'
@@ -51,9 +52,7 @@ export async function verify(options: VerifyOptions): Promise<VerifyReport> {
   const total = all.reduce((bytes, segment) => bytes + segment.bytes, 0)
   const isOneFile = disk.stat(path)?.isFolder === false
   const state = { segments: 0, batches: 0, records: 0, bytes: 0, findings: [] as Finding[] }
-  const folders = new Map<string, SegmentFile[]>()
-  for (const segment of all) folders.set(segment.folder, [...(folders.get(segment.folder) ?? []), segment])
-  for (const [folder, segments] of folders) {
+  for (const [folder, segments] of groupBy(all, ({ folder }) => folder)) {
     // A single segment is checked without the journal and the barrier.
     const context = isOneFile ? nothingKnown : contextOf(disk, folder, state.findings)
     await new FolderCheck(options, context, state).run(segments, () => onProgress?.(state.bytes, total))
