@@ -9,5 +9,5 @@ const ownDiskMs = 30_000
  * @source Kafka's DelayedProduce and DelayedDeleteRecords
  */
 export function commitTimeoutMs({ replica }: Partition, timeoutMs: number): number {
-  return Math.max(timeoutMs, replica.voters.length > 1 ? 0 : ownDiskMs)
+  return Math.max(timeoutMs, replica.isSingleVoter ? ownDiskMs : 0)
 }

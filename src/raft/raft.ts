@@ -76,6 +76,9 @@ export class Raft<Entries> implements Transitions {
   get membership(): PlacedMembership {
     return this.#state.membership
   }
+  get isSingleVoter(): boolean {
+    return this.#state.isSingleVoter
+  }
   /** The membership in force for the entry at `position`. */
   membershipAt(position: number): PlacedMembership {
     return this.#state.memberships.at(position)

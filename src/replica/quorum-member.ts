@@ -95,6 +95,9 @@ export class QuorumMember implements Replica, HostedMember {
   get voters(): readonly number[] {
     return this.#raft.membership.voters
   }
+  get isSingleVoter(): boolean {
+    return this.#raft.isSingleVoter
+  }
   get isReady(): boolean {
     return this.isOpen && this.#highWatermark.isReady
   }

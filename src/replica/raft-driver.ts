@@ -10,6 +10,7 @@ import { releaseAll } from '../base/buffer-pool.ts'
 import { Refused } from '../base/errors.ts'
 import type { Log, Mark } from '../log/log.ts'
 import type { Event } from '../raft/event.ts'
+import { isJoint } from '../raft/membership.ts'
 import type { Envelope, InstallRequest } from '../raft/message.ts'
 import type { Raft } from '../raft/raft.ts'
 import type { ImagePieceRequest, LogRead, Operation, Ready } from '../raft/ready.ts'
@@ -183,7 +184,8 @@ export class RaftDriver {
 
   /** A single voter knows its high watermark as soon as it leads. */
   get #storesWatermark(): boolean {
-    return this.raft.membership.voters.length > 1 && !this.isWrittenDurable
+    const { membership } = this.raft
+    return (membership.voters.length > 1 || isJoint(membership)) && !this.isWrittenDurable
   }
 
   #apply(ready: Ready<LogEntries>): void {

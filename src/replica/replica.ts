@@ -19,7 +19,10 @@ export interface Replica {
   readonly epoch: number
   /** -1 when unknown. */
   readonly leaderId: number
+  /** During a change of voters the new ones, although the old ones have to agree, too. */
   readonly voters: readonly number[]
+  /** This member leads and commits without any other. That is never so in a joint configuration. */
+  readonly isSingleVoter: boolean
   /** On the ready leader, the voters that keep up with it, itself included; [] otherwise. */
   readonly inSync: readonly number[]
   /** On the leader, the brokers that receive the log without being voters; [] otherwise. */

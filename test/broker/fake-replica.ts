@@ -36,6 +36,10 @@ export class FakeReplica implements Replica {
   readonly #waiters = new Set<Waiter>()
   readonly #listeners = new Set<(replica: Replica) => void>()
 
+  get isSingleVoter(): boolean {
+    return this.voters.length === 1
+  }
+
   get end(): number {
     const last = this.batches.at(-1)
     return last === undefined ? this.start : batch.nextOffset(last, 0)

@@ -97,7 +97,7 @@ async function open(options: ClusterLogOptions): Promise<ClusterLog> {
     follower,
     onEvent,
   })
-  if (replica.voters.length > 1 || replica.voters[0] !== nodeId) return { replica, executor }
+  if (!replica.isSingleVoter) return { replica, executor }
   await replica.whenReady().catch((error: unknown) => {
     throw replica.fault ?? error
   })

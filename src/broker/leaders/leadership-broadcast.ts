@@ -204,7 +204,7 @@ export class LeadershipBroadcast {
 
   #publishIfChanged(partition: Partition): void {
     const { replica, topic, index } = partition
-    if (!replica.isReady || replica.voters.length === 1) return
+    if (!replica.isReady || replica.isSingleVoter) return
     const published = this.#published.get(keyOf(topic.id, index))
     const isPublished = published?.epoch === replica.epoch && haveSameMembers(published.isr, replica.inSync)
     if (!isPublished) this.#publish(partition, replica.epoch)

@@ -162,7 +162,7 @@ export class HostedPartitions {
       const partition = new Partition(schemas === undefined ? options : { ...options, schemas })
       try {
         // With other voters, the leader may need an election and brokers that are not up yet.
-        if (this.#isSingleVoter(replica)) await replica.whenReady()
+        if (replica.isSingleVoter) await replica.whenReady()
       } catch (error) {
         partition.close()
         await replicas.close(partition.name, replica)
@@ -199,10 +199,6 @@ export class HostedPartitions {
       settings,
       hasMachine: hasMachine(topic.name),
     })
-  }
-
-  #isSingleVoter({ voters }: Replica): boolean {
-    return voters.length === 1 && voters[0] === this.#options.nodeId
   }
 
   /**

@@ -220,5 +220,29 @@ export const clusterBugs: readonly Bug[] = [
     scenario: frequentImages,
     edits: [edit('log/segmented-log', 'if (image !== undefined)', 'if (false)')],
   },
+  {
+    name: 'the only new voter of a joint configuration counts as a single voter',
+    seed: 0,
+    scenario: threeBrokers(
+      { kind: 'reassign', atMs: 0, partition: 0, replicas: [3] },
+      {
+        kind: 'attackAfterEvent',
+        atMs: 2000,
+        event: 'reconfigurationStarted',
+        afterMs: 2,
+        attack: 'isolate',
+        forMs: 60_000,
+      },
+      { kind: 'reassign', atMs: 2001, partition: 0, replicas: [2] },
+      { kind: 'kill', atMs: 3000, node: 2, downMs: 20 },
+    ),
+    edits: [
+      edit(
+        'raft/raft',
+        'return this.#state.isSingleVoter',
+        'return String(this.membership.voters) === String(this.#state.id)',
+      ),
+    ],
+  },
   ...multiStepBugs,
 ]

@@ -1,0 +1,31 @@
+/** Brokers that fail in the middle of a reassignment. */
+import t from 'tap'
+import { Brokers } from '../brokers.ts'
+
+t.test('a broker starts while its move to a single replica needs a broker that is away', async (t) => {
+  const brokers = await Brokers.start(t, 3)
+  const admin = brokers.client(1).admin()
+  const partition = { topic: 'orders', partition: 0 }
+  await admin.createTopics([{ name: partition.topic, partitions: 1, replicationFactor: 1 }])
+  await admin.alterPartitionReassignments([{ ...partition, replicas: [3] }])
+  await admin.awaitReassignments([partition])
+  await brokers.stopOne(2)
+  let isJoint = false
+  await brokers.start(2, {
+    onEvent: ({ event, message }) => {
+      if (event !== 'replica.voters' || message !== '3 to 2') return
+      brokers.net.isolate('node-3')
+      isJoint = true
+    },
+  })
+  await admin.alterPartitionReassignments([{ ...partition, replicas: [2] }])
+  await brokers.until(() => isJoint)
+  await brokers.stopOne(2)
+
+  const starting = brokers.start(2)
+  await t.resolves(brokers.until(() => brokers.running.has(2)))
+  brokers.net.healAll()
+  await starting
+  await admin.awaitReassignments([partition])
+  t.match(await admin.describeTopics([partition.topic]), [{ partitions: [{ replicas: [2] }] }])
+})
