@@ -1,25 +1,16 @@
 /**
  * Kafka Connect and Kafka Streams, unmodified. Their internal topics are compacted, and segments are so small here
  * that compaction has removed most of what they read again after a restart.
- *
- * LOGRAFT_TEST_KAFKA_LIBS names folders with their jars, separated by colons: connect-runtime, connect-file and
- * kafka-streams-examples with what they depend on. Without it the tests are skipped.
  */
-import { type ChildProcess, spawn } from 'node:child_process'
-import { once } from 'node:events'
-import { appendFileSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { createServer } from 'node:net'
-import { tmpdir } from 'node:os'
+import { appendFileSync, existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import t, { type Test } from 'tap'
 import { Client } from '../../client/client.ts'
 import { type Cluster, startCluster } from '../../src/embedded/embedded.ts'
 import { until } from '../until.ts'
+import { connectWorker, kafkaJars, newFolder, patienceMs, stop } from './java.ts'
 
-const libs = process.env.LOGRAFT_TEST_KAFKA_LIBS
-const skip = libs === undefined && 'LOGRAFT_TEST_KAFKA_LIBS names no jars'
-/** A JVM starts within a minute on a busy machine. */
-const patienceMs = 180_000
+const { skip } = kafkaJars
 t.setTimeout(4 * patienceMs)
 
 async function startCompacting(
@@ -45,83 +36,16 @@ async function startCompacting(
   return { cluster, client, compacted }
 }
 
-/** Starts a Java program whose only argument is a file of properties. */
-function startJava(
-  t: Test,
-  main: string,
-  folder: string,
-  properties: Record<string, string | number>,
-): ChildProcess {
-  const file = join(folder, `${main}.properties`)
-  writeFileSync(
-    file,
-    Object.entries(properties)
-      .map(([name, value]) => `${name}=${value}\n`)
-      .join(''),
-  )
-  const classPath = (libs ?? '')
-    .split(':')
-    .map((path) => `${path}/*`)
-    .join(':')
-  const program = spawn('java', ['-Xmx512M', '-cp', classPath, main, file], { stdio: 'ignore' })
-  t.teardown(() => stop(program))
-  return program
-}
-
-async function stop(program: ChildProcess): Promise<void> {
-  if (program.exitCode !== null || program.signalCode !== null) return
-  const exited = once(program, 'exit')
-  program.kill()
-  await exited
-}
-
-function newFolder(t: Test): string {
-  const folder = mkdtempSync(join(tmpdir(), 'lograft-java-'))
-  t.teardown(() => rmSync(folder, { recursive: true, force: true }))
-  return folder
-}
-
-async function freePort(): Promise<number> {
-  const server = createServer().listen(0, '127.0.0.1')
-  await once(server, 'listening')
-  const { port } = server.address() as { port: number }
-  server.close()
-  return port
-}
-
 t.test('Kafka Connect, distributed: a file is copied, also after a restart', { skip }, async (t) => {
   const { cluster, compacted } = await startCompacting(t)
   const folder = newFolder(t)
   const [from, to] = [join(folder, 'from.txt'), join(folder, 'to.txt')]
-  const port = await freePort()
-  const url = `http://127.0.0.1:${port}/connectors`
-  const storage = (what: string) => ({
-    [`${what}.storage.topic`]: what,
-    [`${what}.storage.replication.factor`]: 1,
-  })
-  const converter = 'org.apache.kafka.connect.storage.StringConverter'
-  const start = () =>
-    startJava(t, 'org.apache.kafka.connect.cli.ConnectDistributed', folder, {
-      'bootstrap.servers': cluster.bootstrap.join(','),
-      'group.id': 'connect',
-      'key.converter': converter,
-      'value.converter': converter,
-      ...{ ...storage('offset'), ...storage('config'), ...storage('status') },
-      'offset.flush.interval.ms': 200,
-      listeners: `http://127.0.0.1:${port}`,
-    })
-  const isUp = async () => (await fetch(url).catch(() => null))?.status === 200
+  const connect = await connectWorker(t, { 'bootstrap.servers': cluster.bootstrap.join(',') })
   const copied = () => (existsSync(to) ? readFileSync(to, 'utf8') : '')
   writeFileSync(from, 'first\n')
-  let worker = start()
-  await until('the worker serves', isUp, patienceMs)
-  const add = async (name: string, config: Record<string, string>) => {
-    const body = JSON.stringify({ name, config: { 'tasks.max': '1', ...config } })
-    const headers = { 'content-type': 'application/json' }
-    t.equal((await fetch(url, { method: 'POST', headers, body })).status, 201)
-  }
-  await add('source', { 'connector.class': 'FileStreamSource', file: from, topic: 'lines' })
-  await add('sink', { 'connector.class': 'FileStreamSink', file: to, topics: 'lines' })
+  let worker = connect.start()
+  await connect.add('source', { 'connector.class': 'FileStreamSource', file: from, topic: 'lines' })
+  await connect.add('sink', { 'connector.class': 'FileStreamSink', file: to, topics: 'lines' })
   for (let i = 0; i < 100 && ![...compacted].some((name) => /^offset-/.test(String(name))); i++) {
     appendFileSync(from, `line ${i}\n`)
     await until('the line is copied', () => copied().endsWith(`line ${i}\n`), patienceMs)
@@ -129,7 +53,7 @@ t.test('Kafka Connect, distributed: a file is copied, also after a restart', { s
   t.match([...compacted].join(), /offset-/, 'the offsets of the source are compacted')
   await stop(worker)
   appendFileSync(from, 'while it was down\n')
-  worker = start()
+  worker = connect.start()
   await until('it goes on', () => copied().endsWith('while it was down\n'), patienceMs)
   t.equal(copied(), readFileSync(from, 'utf8'))
   await stop(worker)
@@ -143,7 +67,7 @@ t.test('Kafka Streams: a word count whose state is restored from its changelog',
     .admin()
     .createTopics([{ name: input }, { name: output, configs: { 'cleanup.policy': 'compact' } }])
   const start = () =>
-    startJava(t, 'org.apache.kafka.streams.examples.wordcount.WordCountDemo', folder, {
+    kafkaJars.start(t, 'org.apache.kafka.streams.examples.wordcount.WordCountDemo', {
       'bootstrap.servers': cluster.bootstrap.join(','),
       'state.dir': join(folder, 'state'),
       'commit.interval.ms': 100,

@@ -1,0 +1,103 @@
+/**
+ * Runs Java programs for tests. Variables name the folders with their jars, separated by colons; without them the
+ * tests are skipped. docs/CONTRIBUTING.md lists the artifacts.
+ */
+import { type ChildProcess, spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { createServer } from 'node:net'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import type { Test } from 'tap'
+import { until } from '../until.ts'
+
+type Properties = Readonly<Record<string, string | number>>
+
+/** A JVM starts within a minute on a busy machine. */
+export const patienceMs = 180_000
+
+class Jars {
+  /** Why a test that needs these jars is skipped; false when they are there. */
+  readonly skip: string | false
+  readonly #classPath: string
+
+  constructor(variable: string) {
+    const folders = process.env[variable]?.split(':') ?? []
+    this.skip = folders.length === 0 && `${variable} names no jars`
+    this.#classPath = folders.map((folder) => `${folder}/*`).join(':')
+  }
+
+  /** Starts a class or a source file whose only argument is a file of properties. */
+  start(t: Test, main: string, properties: Properties): ChildProcess {
+    const folder = newFolder(t)
+    const file = join(folder, 'program.properties')
+    const lines = Object.entries(properties).map(([name, value]) => `${name}=${value}\n`)
+    writeFileSync(file, lines.join(''))
+    // The optimizing compiler costs these short runs more than it saves.
+    const options = ['-Xmx512M', '-XX:TieredStopAtLevel=1', `-Djava.io.tmpdir=${folder}`]
+    const program = spawn('java', [...options, '-cp', this.#classPath, main, file], { stdio: 'ignore' })
+    t.teardown(() => stop(program, 'SIGKILL'))
+    return program
+  }
+}
+
+export const kafkaJars = new Jars('LOGRAFT_TEST_KAFKA_LIBS')
+export const flinkJars = new Jars('LOGRAFT_TEST_FLINK_LIBS')
+
+export async function stop(program: ChildProcess, signal: NodeJS.Signals = 'SIGTERM'): Promise<void> {
+  if (program.exitCode !== null || program.signalCode !== null) return
+  const exited = once(program, 'exit')
+  program.kill(signal)
+  await exited
+}
+
+export function newFolder(t: Test): string {
+  const folder = mkdtempSync(join(tmpdir(), 'lograft-java-'))
+  t.teardown(() => rmSync(folder, { recursive: true, force: true }))
+  return folder
+}
+
+export interface ConnectWorker {
+  start(): ChildProcess
+  /** Waits until the worker serves, and adds a connector with one task. */
+  add(name: string, config: Readonly<Record<string, string>>): Promise<void>
+}
+
+/** Configures a distributed worker of Kafka Connect, which keeps its address when it is started again. */
+export async function connectWorker(t: Test, properties: Properties): Promise<ConnectWorker> {
+  const address = `http://127.0.0.1:${await freePort()}`
+  const storage = (what: string) => ({
+    [`${what}.storage.topic`]: what,
+    [`${what}.storage.replication.factor`]: -1,
+  })
+  const converter = 'org.apache.kafka.connect.storage.StringConverter'
+  return {
+    start: () =>
+      kafkaJars.start(t, 'org.apache.kafka.connect.cli.ConnectDistributed', {
+        'group.id': 'connect',
+        'key.converter': converter,
+        'value.converter': converter,
+        ...{ ...storage('offset'), ...storage('config'), ...storage('status') },
+        'offset.flush.interval.ms': 200,
+        'plugin.discovery': 'service_load',
+        listeners: address,
+        ...properties,
+      }),
+    async add(name, config) {
+      const url = `${address}/connectors`
+      const isUp = async () => (await fetch(url).catch(() => null))?.status === 200
+      await until('the worker serves', isUp, patienceMs)
+      const body = JSON.stringify({ name, config: { 'tasks.max': '1', ...config } })
+      const headers = { 'content-type': 'application/json' }
+      t.equal((await fetch(url, { method: 'POST', headers, body })).status, 201)
+    },
+  }
+}
+
+async function freePort(): Promise<number> {
+  const server = createServer().listen(0, '127.0.0.1')
+  await once(server, 'listening')
+  const { port } = server.address() as { port: number }
+  server.close()
+  return port
+}
