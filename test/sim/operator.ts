@@ -11,6 +11,8 @@ import { ClusterClient } from './cluster-client.ts'
 import type { Context } from './context.ts'
 
 const timeoutMs = 1000
+/** On a full disk a broker answers DeleteTopics when it has given up waiting for its group coordinators. */
+const deletionTimeoutMs = 5000
 
 export class Operator {
   readonly #context: Context
@@ -56,7 +58,7 @@ export class Operator {
   /** Resolves with the error's name; null when no response came. */
   async deleteTopic(name: string): Promise<string | null> {
     const request = { topics: [{ name, topicId: zeroUuid }], topicNames: [], timeoutMs }
-    const row = (await this.#ask(DeleteTopics, request))?.responses[0]
+    const row = (await this.#ask(DeleteTopics, request, deletionTimeoutMs))?.responses[0]
     return row === undefined ? null : errorName(row.errorCode)
   }
 
@@ -65,8 +67,12 @@ export class Operator {
   }
 
   /** Uses a client of its own for each request, because several may be in progress. */
-  async #ask<A extends AnyApi>(api: A, request: RequestInput<A>): Promise<ResponseOf<A> | null> {
-    const client = new ClusterClient(this.#context, `operator-${this.#requests++}`, timeoutMs)
+  async #ask<A extends AnyApi>(
+    api: A,
+    request: RequestInput<A>,
+    waitMs = timeoutMs,
+  ): Promise<ResponseOf<A> | null> {
+    const client = new ClusterClient(this.#context, `operator-${this.#requests++}`, waitMs)
     const answer = await client.any().ask(api, request)
     client.close()
     return answer

@@ -5,6 +5,7 @@
 import { Refused } from '../../base/errors.ts'
 import type { Settings } from '../../config/settings.ts'
 import type { Executor } from '../../executor/executor.ts'
+import { withTimeout } from '../../io/waiting.ts'
 import type { ClusterState } from '../../machines/cluster/state.ts'
 import type { GroupVolatile } from '../../machines/groups/apply.ts'
 import type { GroupChange } from '../../machines/groups/changes.ts'
@@ -19,6 +20,12 @@ export type GroupExecutor = Executor<GroupsState, GroupCommand, GroupChange, Gro
 export interface GroupsTopicOptions extends MachineTopicOptions {
   readonly image: Readonly<ClusterState>
 }
+
+/**
+ * How long a deletion or a shutdown waits for the coordinators, in ms. On a full disk they commit nothing, and
+ * deletions are how an operator makes room.
+ */
+const commitWaitMs = 2000
 
 export class GroupsTopic extends MachineTopic<
   GroupsState,
@@ -63,11 +70,14 @@ export class GroupsTopic extends MachineTopic<
   /** Every coordinator gets the command, also when another one fails. */
   async #forgetTopics(names: readonly string[]): Promise<void> {
     const leading = this.executors.filter((executor) => executor?.isReady === true)
-    const outcomes = await Promise.allSettled(
+    const settled = Promise.allSettled(
       leading.map(async (executor) => {
         await executor?.execute({ type: 'forgetTopics', names })
       }),
     )
+    const outcomes = await withTimeout(this.#options.clock, settled, commitWaitMs, () => {
+      throw new Refused('REQUEST_TIMED_OUT', `a write has not been committed within ${commitWaitMs} ms`)
+    })
     for (const outcome of outcomes) if (outcome.status === 'rejected') throw outcome.reason
   }
 
@@ -79,7 +89,7 @@ export class GroupsTopic extends MachineTopic<
       this.#options.onEvent({
         level: 'warn',
         event: 'offsets.kept',
-        message: `committed offsets of deleted topics are kept until their coordinators start again: ${error.message}`,
+        message: `committed offsets of deleted topics are kept until their coordinators can write or start again: ${error.message}`,
       })
     }
   }

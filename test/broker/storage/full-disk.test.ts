@@ -1,5 +1,6 @@
 /** A disk that lograft itself or another program fills: what is reserved, and how room is made again. */
-import t from 'tap'
+import t, { type Test } from 'tap'
+import { withTimeout } from '../../../src/io/waiting.ts'
 import { dataDir, Node } from '../node.ts'
 
 const capacityBytes = 8_000_000
@@ -35,6 +36,37 @@ t.test('a topic can be created and deleted on a disk without any room', async (t
   await node.clock.advance(2000)
   t.match(await node.inTime(node.createTopic('again', 2)), /-/)
   t.equal(await node.produce('more', ['x'], { partition: 1 }), 0, 'it is served since there is room')
+})
+
+/** Starts a broker whose group coordinator cannot write, and deletes a topic with a committed offset. */
+async function deleteWhileGroupsWait(t: Test) {
+  const node = await Node.start(t, { capacityBytes, settings: { 'lograft.preallocate.bytes.max': 0 } })
+  await node.createTopic('orders')
+  t.equal(await node.commit('billing', 'orders', 7), 'NONE')
+  fill(node, 0)
+  await node.clock.advance(1000)
+  const soon = <T>(outcome: Promise<T>) =>
+    node.inTime(withTimeout(node.clock, outcome, 10_000, () => 'hangs'))
+  t.equal(await soon(node.deleteTopic('orders')), 'NONE')
+  return { node, soon }
+}
+
+t.test('DeleteTopics is answered while the log of the groups waits for room', async (t) => {
+  const { node } = await deleteWhileGroupsWait(t)
+  t.ok(node.eventNames('warn').includes('offsets.kept'))
+  node.mount.remove('/srv/other')
+  await node.clock.advance(2000)
+  await node.inTime(node.createTopic('orders'))
+  t.equal(await node.inTime(node.committed('billing', 'orders')), -1)
+})
+
+t.test('a broker stops while the log of the groups waits for room', async (t) => {
+  const { node, soon } = await deleteWhileGroupsWait(t)
+  t.equal(await soon(node.stop()), undefined)
+  node.mount.remove('/srv/other')
+  await node.start()
+  await node.createTopic('orders')
+  t.equal(await node.committed('billing', 'orders'), -1)
 })
 
 t.test('all partitions that could not be opened on a full disk are opened when there is room', async (t) => {
