@@ -209,6 +209,10 @@ export class TransactionWorkload {
     if (undecided !== null) return undecided
     const client = context.client('final consumer')
     try {
+      // A transaction without records holds no last stable offset back, and yet its markers are still to come.
+      const listed = await client.admin().listTransactions()
+      const incomplete = listed.find(({ state }) => state === 'Ongoing' || state.startsWith('Prepare'))
+      if (incomplete !== undefined) return `${incomplete.transactionalId} is in state ${incomplete.state}`
       const final = new Map<string, CommittedRead['records']>()
       for (const [key, { records }] of await this.#read(client, 'final', true)) final.set(key, records)
       const offsets = new Map<string, number>()
