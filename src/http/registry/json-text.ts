@@ -1,13 +1,14 @@
 /** JSON texts, with what JavaScript's own reader would lose. */
+import { randomUUID } from 'node:crypto'
 
 export type Json = string | number | boolean | null | readonly Json[] | JsonObject
 export type JsonObject = { readonly [name: string]: Json }
 
 /** Strings, so that digits in them are passed over, and whole numbers of 16 digits or more. */
-const candidates = /"(?:\\.|[^"\\])*"|-?\b\d{16,}\b(?![.eE])/g
-/** Characters for private use: no text of users has them. */
-const mark = '\uE000\uE001'
-const marked = new RegExp(`"${mark}([^"]*)"`, 'g')
+const candidates = /"(?:\\.|[^"\\])*"|(?<![\w.+-])-?[1-9]\d{15,}(?![\w.])/g
+/** The mark is random, so that no text of a user is taken for a number. It is never stored. */
+const mark = `${randomUUID()}:`
+const marked = new RegExp(`"${mark}(-?\\d+)"`, 'g')
 
 /**
  * Marks whole numbers that JavaScript would round, so that `withNumbers` can write them as they came: the default of a
