@@ -9,6 +9,9 @@ import { markNumbers, withNumbers } from '../registry/json-text.ts'
 import type { RegisteredValues } from '../registry/registered-values.ts'
 import { strict } from './schemas.ts'
 
+/** Deeper JSON could exhaust the stack of JSON.stringify, or that of a client which parses the whole response. */
+const depthMax = 500
+
 const encodings = [Type.Literal('text'), Type.Literal('base64'), Type.Literal('json')] as const
 const description = 'of keys, values and headers: UTF-8 text, base64, or any JSON value'
 export const Encoding = Type.Union([...encodings], { default: 'text', description })
@@ -63,13 +66,15 @@ export async function recordText(
   encoding: ReadEncoding,
   registered: Pick<RegisteredValues, 'decode'>,
 ): Promise<string> {
-  try {
-    return withNumbers(JSON.stringify(await toStoredRecord(record, encoding, registered)))
-  } catch (error) {
-    if (!(error instanceof RangeError)) throw error
-    // JSON that is nested some thousand levels deep can be parsed, but not written.
-    return JSON.stringify(await toStoredRecord(record, 'text', registered))
-  }
+  const stored = await toStoredRecord(record, encoding, registered)
+  const parts = [stored.key, stored.value, ...stored.headers.map(({ value }) => value)]
+  if (!parts.some((part) => isDeeperThan(depthMax, part))) return withNumbers(JSON.stringify(stored))
+  return JSON.stringify(await toStoredRecord(record, 'text', registered))
+}
+
+function isDeeperThan(levels: number, json: unknown): boolean {
+  if (typeof json !== 'object' || json === null || ArrayBuffer.isView(json)) return false
+  return levels === 0 || Object.values(json).some((inner) => isDeeperThan(levels - 1, inner))
 }
 
 async function toStoredRecord(
@@ -97,6 +102,13 @@ async function toStoredRecord(
 
 function decode(value: unknown, encoding: Encoding, what: string): Buffer | null {
   if (value === null) return null
+  if (isDeeperThan(depthMax, value)) {
+    throw new HttpProblem(
+      400,
+      'Invalid record',
+      `the ${what} is nested deeper than ${depthMax} levels; send it as a string with encoding=text`,
+    )
+  }
   if (encoding === 'json') return Buffer.from(withNumbers(JSON.stringify(value)))
   if (typeof value !== 'string') {
     throw new HttpProblem(

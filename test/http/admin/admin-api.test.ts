@@ -177,6 +177,24 @@ t.test('neither large nor deeply nested records hide others', async (t) => {
   t.equal(second.at(-1)?.offset, 21)
 })
 
+t.test('JSON values are nested up to 500 levels', async (t) => {
+  const { client, request } = await startHttp(t)
+  await request('POST', '/api/topics', { name: 'orders' })
+  const path = '/api/topics/orders/records?encoding=json'
+  const nested = (depth: number) => '['.repeat(depth) + ']'.repeat(depth)
+  await request('POST', path, [{ value: JSON.parse(nested(500)) }])
+  t.match(await request('POST', path, [{ value: JSON.parse(nested(501)) }]), {
+    status: 400,
+    body: { detail: /the value is nested deeper than 500 levels/ },
+  })
+  await client.producer().send({ topic: 'orders', value: nested(501) })
+  const { body }: { body: { value: unknown }[] } = await request('GET', `${path}&from=0`)
+  t.strictSame(
+    body.map(({ value }) => JSON.stringify(value)),
+    [nested(500), `"${nested(501)}"`],
+  )
+})
+
 t.test('tails end for clients that leave at once', async (t) => {
   const { url, request } = await startHttp(t)
   await request('POST', '/api/topics', { name: 'orders' })
