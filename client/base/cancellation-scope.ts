@@ -50,6 +50,7 @@ export class CancellationScope {
         removeCallback()
         timer.cancel()
       },
+      setAwaited: (isAwaited) => timer.setAwaited?.(isAwaited),
     }
   }
 

@@ -32,9 +32,10 @@ export class ScheduledTask {
 
   /**
    * Runs the task at the monotonic time `at` or earlier. An early run must be harmless: it is cheaper than
-   * moving the timer each time.
+   * moving the timer each time. `Infinity` means that no run is needed.
    */
   runAt(at: number): void {
+    this.#timer?.setAwaited?.(at < Infinity)
     if (at >= this.#timerAt || this.#scope.isCancelled) return
     this.#timer?.cancel()
     this.#timerAt = at

@@ -39,7 +39,13 @@ export interface Clock {
   soon(callback: () => void): void
 }
 
-export interface Timer {
+/** Like a handle of Node, it keeps the process alive at first. */
+export interface Handle {
+  /** Tells the transport whether anybody waits for it. If nobody does, the transport may let the process end. */
+  setAwaited?(isAwaited: boolean): void
+}
+
+export interface Timer extends Handle {
   cancel(): void
 }
 
@@ -47,7 +53,7 @@ export interface Timer {
  * A reliable ordered stream of bytes. The handlers must be set in the same turn of the event loop in which
  * the stream was received.
  */
-export interface Stream {
+export interface Stream extends Handle {
   onData: (chunk: Buffer) => void
   /** Called once when the stream has closed. `fault` is null after a clean end. */
   onClose: (fault: Error | null) => void
@@ -69,6 +75,18 @@ const monotonic = performance.now.bind(performance)
 /** Node fires a timer of more than 2^31 ms, or without end, immediately. */
 const timerMaxMs = 0x7fffffff
 
+/**
+ * node:test and jest wait without a limit until nothing keeps their processes alive, so an idle client that a failed
+ * test has not closed must not do that.
+ */
+const isUnderTestRunner = ['NODE_TEST_CONTEXT', 'JEST_WORKER_ID'].some((name) => name in process.env)
+
+function setAwaited(handle: NodeJS.RefCounted, isAwaited: boolean): void {
+  if (!isUnderTestRunner) return
+  if (isAwaited) handle.ref()
+  else handle.unref()
+}
+
 export const nodeTransport: Transport = {
   clock: {
     // Follows a test's date, which then is the timestamp of its records.
@@ -76,7 +94,7 @@ export const nodeTransport: Transport = {
     monotonic,
     setTimer(delayMs, callback) {
       const timer = setTimeout(callback, Math.min(delayMs, timerMaxMs))
-      return { cancel: () => clearTimeout(timer) }
+      return { cancel: () => clearTimeout(timer), setAwaited: (isAwaited) => setAwaited(timer, isAwaited) }
     },
     soon: (callback) => {
       setImmediate(callback)
@@ -133,6 +151,7 @@ function toStream(socket: Socket, address: string): Stream {
       socket.uncork()
       return hasRoom
     },
+    setAwaited: (isAwaited) => setAwaited(socket, isAwaited),
     destroy: () => {
       socket.destroy()
     },

@@ -243,6 +243,9 @@ export class Connection {
     }
     for (const pending of this.#queue) this.#scheduleTimer(pending.deadline)
     if (this.#queue.length > 0 && now < this.#throttledUntil) this.#scheduleTimer(this.#throttledUntil)
+    const isAwaited = this.pendingCount > 0
+    this.#stream.setAwaited?.(isAwaited)
+    this.#timer?.setAwaited?.(isAwaited)
   }
 
   #write(api: AnyApi, request: never, apiVersion: number, correlationId: number): void {

@@ -98,7 +98,7 @@ export async function startCluster(options: ClusterOptions = {}): Promise<Cluste
   const started = await whileAlive(Promise.allSettled(starting))
   const brokers = started.flatMap((outcome) => (outcome.status === 'fulfilled' ? [outcome.value] : []))
   const stop = async (): Promise<void> => {
-    await whileAlive(Promise.all(brokers.map((broker) => broker.stop())))
+    await Promise.all(brokers.map((broker) => broker.stop()))
   }
   const failed = started.find((outcome) => outcome.status === 'rejected')
   if (failed !== undefined) {
@@ -130,7 +130,7 @@ async function startNode(
   cluster: Partial<StartOptions>,
 ): Promise<RunningBroker> {
   const { onEvent } = options
-  return await startBroker({
+  const broker = await startBroker({
     nodeId,
     dataDir: `${options.dataDir ?? '/memory'}/node-${nodeId}`,
     host: '127.0.0.1',
@@ -142,6 +142,7 @@ async function startNode(
     http: options.http === true ? { port: 0 } : undefined,
     ...cluster,
   })
+  return { ...broker, stop: () => whileAlive(broker.stop()) }
 }
 
 function settingsOf(options: ClusterOptions): Settings {

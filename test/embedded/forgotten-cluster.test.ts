@@ -1,5 +1,5 @@
 /** A cluster that a failed test has not stopped does not keep its runner alive; elsewhere a cluster keeps its program alive. */
-import { spawn } from 'node:child_process'
+import { spawn, spawnSync } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
 import t from 'tap'
 
@@ -27,6 +27,28 @@ async function endsByItself(environment: Record<string, string>): Promise<boolea
 
 t.test('in a test process it may be forgotten', async (t) => {
   t.equal(await endsByItself({ NODE_TEST_CONTEXT: 'child-v8' }), true)
+})
+
+t.test('in a test process its client may be forgotten, too, and what is awaited completes', async (t) => {
+  const client = fileURLToPath(new URL('../../client/client.js', import.meta.url))
+  const withClient = `${program}
+    const { Client } = await import(${JSON.stringify(client)})
+    const client = new Client({ bootstrap: cluster.bootstrap, requestTimeoutMs: 90_000 })
+    await client.admin().createTopics([{ name: 'orders' }])
+    const producer = client.producer({ lingerMs: 50 })
+    await producer.send({ topic: 'orders', value: 'paid' })
+    const [{ partitions }] = await client.admin().describeTopics(['orders'])
+    await cluster.brokers.find(({ nodeId }) => nodeId === partitions[0].leader).stop()
+    await producer.send({ topic: 'orders', value: 'shipped' })
+    for await (const { value } of client.consumer({ topics: ['orders'], from: 'beginning', stopAtEnd: true }))
+      console.log(String(value))
+  `
+  const { status, stdout } = spawnSync(process.execPath, ['--input-type=module', '--eval', withClient], {
+    env: { NODE_TEST_CONTEXT: 'child-v8' },
+    encoding: 'utf8',
+    timeout: 60_000,
+  })
+  t.strictSame({ status, stdout }, { status: 0, stdout: 'started\npaid\nshipped\n' })
 })
 
 t.test('a program lives as long as its cluster', async (t) => {
