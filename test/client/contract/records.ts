@@ -1,12 +1,11 @@
 /** Producing and consuming records: codecs, start positions, seek, pause, back-pressure and transactions. */
-import kafkajs from 'kafkajs'
 import type { Test } from 'tap'
 import type { ConsumerRecord } from '../../../client/consumer/partition-reader.ts'
 import { codecs } from '../../../src/records/codecs.ts'
 import { failure } from '../failure.ts'
 import { type ContractContext, readAll, values } from './context.ts'
 
-export async function records(t: Test, { address, client, newTopic, fill }: ContractContext): Promise<void> {
+export async function records(t: Test, { client, newTopic, fill }: ContractContext): Promise<void> {
   await t.test('records arrive unchanged with every codec', async (t) => {
     const topic = await newTopic(3)
     const wanted = new Map<string, Buffer | null>()
@@ -160,24 +159,11 @@ export async function records(t: Test, { address, client, newTopic, fill }: Cont
 
   await t.test('read_committed', async (t) => {
     const topic = await newTopic()
-    const kafka = new kafkajs.Kafka({
-      brokers: address.split(','),
-      logLevel: kafkajs.logLevel.NOTHING,
-      retry: { retries: 2 },
-    })
-    const producer = kafka.producer({ transactionalId: topic, idempotent: true, maxInFlightRequests: 1 })
-    try {
-      await producer.connect()
-      await (await producer.transaction()).abort()
-    } catch {
-      await producer.disconnect()
-      t.pass('this broker has no transactions', { skip: true })
-      return
-    }
-    t.teardown(() => producer.disconnect())
+    const producer = client.producer({ transactionalId: topic })
+    t.teardown(() => producer.close({ timeoutMs: 1000 }))
     const write = async (value: string) => {
-      const transaction = await producer.transaction()
-      await transaction.send({ topic, messages: [{ value: `${value} 1` }, { value: `${value} 2` }] })
+      const transaction = producer.transaction()
+      await Promise.all([1, 2].map((n) => transaction.send({ topic, value: `${value} ${n}` })))
       return transaction
     }
     await (await write('aborted')).abort()
