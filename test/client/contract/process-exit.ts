@@ -20,12 +20,17 @@ export async function processExit(t: Test, { address, newTopic }: ContractContex
     await waiting
     console.log('closed')
   `
-  const child = spawn(process.execPath, ['--input-type=module', '--eval', script], {
-    env: environment(),
-    stdio: ['ignore', 'pipe', 'pipe'],
-    timeout: 60_000,
-    killSignal: 'SIGKILL',
-  })
+  // The client rightly warns when an election takes long, as it may while brokers are killed.
+  const child = spawn(
+    process.execPath,
+    ['--disable-warning=LograftWarning', '--input-type=module', '--eval', script],
+    {
+      env: environment(),
+      stdio: ['ignore', 'pipe', 'pipe'],
+      timeout: 60_000,
+      killSignal: 'SIGKILL',
+    },
+  )
   t.teardown(() => child.kill('SIGKILL'))
   let errors = ''
   child.stderr.on('data', (chunk: Buffer) => {
