@@ -39,7 +39,7 @@ export interface Clock {
   soon(callback: () => void): void
 }
 
-/** Like a handle of Node, it keeps the process alive at first. */
+/** A timer or a stream, which keeps the process alive by default, as Node's own do. */
 export interface Handle {
   /** Tells the transport whether anybody waits for it. If nobody does, the transport may let the process end. */
   setAwaited?(isAwaited: boolean): void
@@ -76,8 +76,8 @@ const monotonic = performance.now.bind(performance)
 const timerMaxMs = 0x7fffffff
 
 /**
- * node:test and jest wait without a limit until nothing keeps their processes alive, so an idle client that a failed
- * test has not closed must not do that.
+ * node:test and jest wait for the event loop to become empty. Under them the client unrefs its idle sockets and timers,
+ * so that a test that fails before `close()` does not hang the run.
  */
 const isUnderTestRunner = ['NODE_TEST_CONTEXT', 'JEST_WORKER_ID'].some((name) => name in process.env)
 

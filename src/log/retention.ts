@@ -6,7 +6,7 @@ export interface RetentionLimits {
   readonly retentionBytes: number
 }
 
-/** Consumers cannot have read the records from these offsets on. */
+/** Retention stops at these offsets, because read_uncommitted and read_committed consumers cannot read beyond them. */
 export interface ReadableEnds {
   readonly highWatermark: number
   readonly lastStableOffset: number

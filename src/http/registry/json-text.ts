@@ -6,7 +6,10 @@ export type JsonObject = { readonly [name: string]: Json }
 
 /** Strings, so that digits in them are passed over, and whole numbers of 16 digits or more. */
 const candidates = /"(?:\\.|[^"\\])*"|(?<![\w.+-])-?[1-9]\d{15,}(?![\w.])/g
-/** The mark is random, so that no text of a user is taken for a number. It is never stored. */
+/**
+ * This prefix identifies a large number that is held as a string while its JSON is in memory. It is random, so that no
+ * string of a user is taken for such a number.
+ */
 const mark = `${randomUUID()}:`
 const marked = new RegExp(`"${mark}(-?\\d+)"`, 'g')
 

@@ -96,7 +96,8 @@ function checkContinues(known: Transaction, current: ProducerIdentity): void {
     // The request is repeated after the last epoch of the id, because the response was lost.
     (current.producerId === known.previousProducerId && isEpochExhausted(current.producerEpoch))
   if (!hasId) throw new Refused('PRODUCER_FENCED', `producer ${current.producerId} was replaced`)
-  // A new producer sets `lastProducerEpoch` to -1, and an open transaction shows that the newest epoch is in use.
+  // A producer may be one epoch behind after a lost response or a time-out. That cannot be the reason when a successor
+  // has reset `lastProducerEpoch` to -1, or when a transaction is already open with the newest epoch.
   const hasMissedBump = current.producerEpoch === known.lastProducerEpoch && known.phase !== 'Ongoing'
   if (current.producerEpoch === producerEpoch || hasMissedBump) return
   throw new Refused(
@@ -133,6 +134,6 @@ function bumped(known: Transaction, current: CurrentProducer): Identity {
   if (current.producerEpoch === producerEpoch) {
     return { ...same, producerEpoch: producerEpoch + 1, lastProducerEpoch: producerEpoch }
   }
-  // A repeated request gets the same epoch, however often it comes.
+  // The epoch was bumped for this producer already, so the state stays as it is and every retry gets the same answer.
   return known
 }

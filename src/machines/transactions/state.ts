@@ -48,7 +48,7 @@ export interface Transaction {
   readonly nextProducerId: number
   readonly timeoutMs: number
   readonly phase: TransactionPhase
-  /** These grow in place, because a transaction may gain thousands of partitions one by one. */
+  /** Partitions are added in place, because a copy for each of thousands would take quadratic time. */
   readonly partitions: Map<string, Set<number>>
   /** Wall clock; -1 before the first transaction. */
   readonly startMs: number
