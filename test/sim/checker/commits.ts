@@ -3,16 +3,16 @@
  * committed, and no newer commit may have ended before the fetch began. A commit without a response may take
  * effect at any time, or never.
  */
+import { groupBy } from '../../../src/base/group-by.ts'
 import type { Anomaly, Commit, Committed } from './history.ts'
 import { anomaly, type HistoryIndex } from './history-index.ts'
-import { grouped } from './sweep.ts'
 
 export function* commitRegressions({ operations }: HistoryIndex): Generator<Anomaly> {
   const relevant = operations.filter(
     (one): one is Commit | Committed =>
       (one.kind === 'commit' && one.outcome !== 'fail') || (one.kind === 'committed' && one.outcome === 'ok'),
   )
-  for (const register of grouped(relevant, ({ group, key }) => `${group} ${key}`).values()) {
+  for (const register of groupBy(relevant, ({ group, key }) => `${group} ${key}`).values()) {
     const commits = register.filter((one): one is Commit => one.kind === 'commit')
     const fetches = register.filter((one): one is Committed => one.kind === 'committed')
     for (const fetch of fetches) {

@@ -1,12 +1,12 @@
 /**
  * replica-equal: all replicas of a partition hold the same records below the lowest of their high watermarks.
  */
+import { groupBy } from '../../../src/base/group-by.ts'
 import type { Anomaly, Copy } from './history.ts'
 import { anomaly, type HistoryIndex } from './history-index.ts'
-import { grouped } from './sweep.ts'
 
 export function* replicaDifferences({ history }: HistoryIndex): Generator<Anomaly> {
-  for (const [key, copies] of grouped(history.copies, (copy) => copy.key)) {
+  for (const [key, copies] of groupBy(history.copies, (copy) => copy.key)) {
     const [first, ...others] = copies
     if (first === undefined) continue
     const bound = Math.min(...copies.map(({ highWatermark }) => highWatermark))

@@ -3,9 +3,9 @@
  * is counted from when a record was sent, and the size is estimated from above, so that a legal removal is
  * never reported. The log start is never above the high watermark.
  */
+import { groupBy } from '../../../src/base/group-by.ts'
 import type { Anomaly, Policy, Trim } from './history.ts'
 import { anomaly, type HistoryIndex, type KeyIndex } from './history-index.ts'
-import { grouped } from './sweep.ts'
 
 interface Start {
   readonly key: string
@@ -34,8 +34,8 @@ export function* retention({ operations, keys, history }: HistoryIndex): Generat
       starts.push({ key, ended, endedMs: operation.endedMs, start: operation.offset })
     }
   }
-  const trimsOf = grouped(trims, ({ key }) => key)
-  for (const [key, seen] of grouped(starts, (one) => one.key)) {
+  const trimsOf = groupBy(trims, ({ key }) => key)
+  for (const [key, seen] of groupBy(starts, (one) => one.key)) {
     const view = keys.get(key)
     const policy = history.policies.get(key)
     for (const one of firstOfEach(seen)) {
