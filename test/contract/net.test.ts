@@ -99,12 +99,14 @@ for (const [name, make] of twins) {
       const { near, far } = await pair(t, net)
       const all = Buffer.from(Array.from({ length: 300_000 }, (_, i) => (i * 31) & 0xff))
       const whole = Buffer.alloc(all.length)
-      const wanted = (at: number): number => (at % 3 === 0 ? 0 : Math.min(1 + (at % 70_000), all.length - at))
       let at = 0
+      let reads = 0
       let expected = 0
       let inPlace = 0
       far.connection.readInto = () => {
-        expected = wanted(at)
+        // The kernel decides where a read ends, so the choice depends on the number of reads. No read holds the
+        // whole stream, so both kinds occur.
+        expected = reads % 3 === 0 ? 0 : Math.min(1 + (at % 70_000), all.length - at)
         return expected === 0 ? null : whole.subarray(at, at + expected)
       }
       const done = new Promise<void>((resolve) => {
@@ -116,6 +118,7 @@ for (const [name, make] of twins) {
             inPlace += chunk.length
           } else chunk.copy(whole, at)
           at += chunk.length
+          reads++
           if (at === all.length) resolve()
         }
       })
@@ -128,7 +131,7 @@ for (const [name, make] of twins) {
       }
       await done
       t.ok(whole.equals(all))
-      t.ok(inPlace > 0)
+      t.ok(inPlace > 0 && inPlace < all.length, `${inPlace} of ${all.length} bytes were read in place`)
     })
 
     t.test('back-pressure: write returns false, and onDrain follows', async (t) => {
