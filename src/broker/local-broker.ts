@@ -35,7 +35,7 @@ import { Leaders } from './leaders/leaders.ts'
 import { ReplicationThrottle } from './leaders/replication-throttle.ts'
 import type { ConditionalAppends } from './partitions/conditional-appends.ts'
 import { HostedPartitions } from './partitions/hosted-partitions.ts'
-import { transactionsTopicName } from './partitions/internal-topics.ts'
+import { groupsTopicName, transactionsTopicName } from './partitions/internal-topics.ts'
 import { LocalReplicas } from './partitions/local-replicas.ts'
 import { LogCleaner } from './partitions/log-cleaner.ts'
 import type { Partition } from './partitions/partition.ts'
@@ -199,8 +199,7 @@ export class LocalBroker implements Broker {
     this.#retention = new Retention({ ...options, clock, partitions })
     this.logCleaner = new LogCleaner({ ...options, clock, partitions })
     const { leaders } = this
-    const groups = new GroupsTopic({ ...options, clock, image })
-    const topics = new HostedTopics({ ...options, clock, image, partitions, groups, folder, leaders })
+    const topics = new HostedTopics({ ...options, clock, image, partitions, folder, leaders })
     const known = folder.identity.voters
     const membership = new ClusterMembership({
       ...options,
@@ -223,11 +222,13 @@ export class LocalBroker implements Broker {
       leadership,
       controllers: Math.max(1, known.length),
     })
+    const groups = new GroupsTopic({ ...options, clock, image, commands })
+    topics.runMachines(groupsTopicName, groups)
     this.#groups = groups
     this.#topics = topics
     this.membership = membership
     this.controller = controller
-    this.coordinators = new Coordinators({ groups, controller, image, partitions })
+    this.coordinators = new Coordinators({ groups, controller, image, commands, partitions })
     this.producerIds = new ProducerIds(controller)
     const offsets = new PeerOffsets({
       ...options,

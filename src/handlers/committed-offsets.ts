@@ -17,20 +17,19 @@ type CommittedTopics = CommitOffsetsCommand['topics']
 
 /** The offsets of partitions that exist, as the coordinator takes them. */
 export function offsetsOfExisting(topics: readonly RequestedOffsets[], { image }: Broker): CommittedTopics {
-  const partitionsOf = (topic: string) => image.topics.byName(topic)?.placements.length ?? 0
-  return topics
-    .map(({ name, partitions }) => ({
-      name,
-      partitions: partitions
-        .filter(({ partitionIndex: index }) => index >= 0 && index < partitionsOf(name))
-        .map((partition) => ({
-          index: partition.partitionIndex,
-          offset: partition.committedOffset,
-          leaderEpoch: partition.committedLeaderEpoch,
-          metadata: partition.committedMetadata ?? '',
-        })),
-    }))
-    .filter(({ partitions }) => partitions.length > 0)
+  return topics.flatMap(({ name, partitions: requested }) => {
+    const topic = image.topics.byName(name)
+    if (topic === undefined) return []
+    const partitions = requested
+      .filter(({ partitionIndex: index }) => index >= 0 && index < topic.placements.length)
+      .map((partition) => ({
+        index: partition.partitionIndex,
+        offset: partition.committedOffset,
+        leaderEpoch: partition.committedLeaderEpoch,
+        metadata: partition.committedMetadata ?? '',
+      }))
+    return partitions.length > 0 ? [{ name, topicId: topic.id, partitions }] : []
+  })
 }
 
 export function refuseAll(topics: CommittedTopics, error: ErrorName): PartitionErrors {

@@ -75,12 +75,11 @@ async function fetch(
   return await askCoordinator(
     context,
     groupId,
-    async (coordinator) => {
-      await context.broker.coordinators.confirm(groupId)
+    async () => {
       const requested = topics?.map(({ name, partitionIndexes }) => ({ name, partitions: partitionIndexes }))
-      const found = await coordinator.execute({
-        type: 'fetchOffsets',
-        ...{ groupId, requireStable },
+      const found = await context.broker.coordinators.fetchOffsets({
+        groupId,
+        requireStable,
         topics: requested ?? null,
       })
       return { groupId, topics: found.topics.map(topicOffsets), errorCode: 0 }

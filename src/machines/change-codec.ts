@@ -1,7 +1,7 @@
 /**
  * Encodes replicated changes as records: the key is the kind of change and the version of its layout,
  * the value its fields. The number of a kind and its layouts never change, because old logs hold them; a
- * new field is a new version.
+ * new field is a new version, or a tagged field if older releases may skip it.
  *
  *     key    int16 kind, int16 version
  *     value  the layout's bytes

@@ -111,6 +111,7 @@ export function startGroups(settings: Partial<GroupSettings> = {}, options: { pa
     if (joining.refused !== null) throw joining.refused
     joined.push(partition)
   }
+  const commands = { catchUp: async () => {} }
   const broker = {
     nodeId: 1,
     world: {
@@ -122,6 +123,7 @@ export function startGroups(settings: Partial<GroupSettings> = {}, options: { pa
       groups: { executors: led },
       controller: { ensureGroupsTopic: ensure },
       image,
+      commands,
       partitions: { get: () => undefined },
     }),
     transactions: {
@@ -139,6 +141,7 @@ export function startGroups(settings: Partial<GroupSettings> = {}, options: { pa
 
   return {
     broker,
+    commands,
     events,
     joined,
     joining,

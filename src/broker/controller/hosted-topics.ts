@@ -7,10 +7,8 @@ import type { Faulted } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'
 import type { Clock } from '../../io/world.ts'
 import type { ClusterState, Topic } from '../../machines/cluster/state.ts'
-import type { GroupsTopic } from '../groups/groups-topic.ts'
 import type { Leaders } from '../leaders/leaders.ts'
 import type { HostedPartitions } from '../partitions/hosted-partitions.ts'
-import { groupsTopicName } from '../partitions/internal-topics.ts'
 import type { Partition } from '../partitions/partition.ts'
 import { keyOf } from '../partitions/partition-table.ts'
 import type { DataFolder } from '../storage/data-folder.ts'
@@ -21,13 +19,14 @@ export interface TopicMachines {
   open(topic: Topic, partitions: readonly Partition[]): Promise<void>
   closeMoved(topic: Topic): void
   closePartition(index: number): void
+  /** Removes what the machines hold about another topic, which was deleted. */
+  forgetTopic?(topic: Topic): Promise<void>
 }
 
 export interface HostedTopicsOptions {
   readonly clock: Clock
   readonly image: Readonly<ClusterState>
   readonly partitions: HostedPartitions
-  readonly groups: GroupsTopic
   readonly folder: DataFolder
   readonly leaders: Leaders
   readonly onEvent: (event: BrokerEvent) => void
@@ -48,7 +47,6 @@ export class HostedTopics {
 
   constructor(options: HostedTopicsOptions) {
     this.#options = options
-    this.#machines.set(groupsTopicName, options.groups)
   }
 
   /** Runs machines on the partitions of an internal topic. To be called before the first topic is opened. */
@@ -174,11 +172,11 @@ export class HostedTopics {
   }
 
   async #remove(topic: Topic): Promise<void> {
-    const { partitions, groups, leaders } = this.#options
+    const { partitions, leaders } = this.#options
     await partitions.remove(topic)
     // Other brokers may have published leaders of the topic meanwhile.
     leaders.delete(topic.id)
-    await groups.forgetTopic(topic.name)
+    for (const machines of this.#machines.values()) await machines.forgetTopic?.(topic)
   }
 
   #closeMachine(topic: Topic, index: number): void {

@@ -3,16 +3,16 @@
  * __consumer_offsets, and the leader of a partition coordinates its groups.
  */
 import { Refused } from '../../base/errors.ts'
-import type { ClusterState } from '../../machines/cluster/state.ts'
+import type { FetchedOffsets, FetchOffsetsCommand } from '../../machines/groups/commands.ts'
 import type { ClusterController } from '../controller/cluster-controller.ts'
 import type { HostedPartitions } from '../partitions/hosted-partitions.ts'
 import { groupsTopicName } from '../partitions/internal-topics.ts'
+import { type ClusterMetadata, forgetDeletedTopics } from './deleted-topics.ts'
 import type { GroupExecutor, GroupsTopic } from './groups-topic.ts'
 
-export interface CoordinatorsOptions {
+export interface CoordinatorsOptions extends ClusterMetadata {
   readonly groups: Pick<GroupsTopic, 'executors'>
   readonly controller: Pick<ClusterController, 'ensureGroupsTopic'>
-  readonly image: Readonly<ClusterState>
   readonly partitions: Pick<HostedPartitions, 'get'>
 }
 
@@ -70,12 +70,22 @@ export class Coordinators {
     return this.#options.groups.executors[index]
   }
 
+  /** The latest offsets of a group, without those of deleted topics. @throws Refused */
+  async fetchOffsets(query: Omit<FetchOffsetsCommand, 'type'>): Promise<FetchedOffsets> {
+    const coordinator = this.forGroup(query.groupId)
+    await this.#confirm(query.groupId)
+    const fetch = () => coordinator.execute({ type: 'fetchOffsets', ...query })
+    const found = await fetch()
+    const isStale = await forgetDeletedTopics(coordinator, found.committedFor, this.#options)
+    return isStale ? await fetch() : found
+  }
+
   /**
    * Resolves when no other broker can have coordinated the group since the call. A read needs this to return
    * the latest state (R-35). A command does not: it is committed only if this broker leads.
    * @throws Refused COORDINATOR_NOT_AVAILABLE, NOT_LEADER_OR_FOLLOWER
    */
-  async confirm(groupId: string): Promise<void> {
+  async #confirm(groupId: string): Promise<void> {
     const { image, partitions } = this.#options
     const index = this.partitionOf(groupId)
     const topic = image.topics.byName(groupsTopicName)

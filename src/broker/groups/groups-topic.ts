@@ -3,23 +3,24 @@
  * or follower.
  */
 import { Refused } from '../../base/errors.ts'
+import { zeroUuid } from '../../base/uuid.ts'
 import type { Settings } from '../../config/settings.ts'
 import type { Executor } from '../../executor/executor.ts'
 import { withTimeout } from '../../io/waiting.ts'
-import type { ClusterState } from '../../machines/cluster/state.ts'
+import type { Topic } from '../../machines/cluster/state.ts'
 import type { GroupVolatile } from '../../machines/groups/apply.ts'
 import type { GroupChange } from '../../machines/groups/changes.ts'
-import type { GroupCommand, GroupReplies } from '../../machines/groups/commands.ts'
+import type { GroupCommand, GroupReplies, TopicIdentity } from '../../machines/groups/commands.ts'
 import { type GroupsMachine, groupsMachine } from '../../machines/groups/groups.ts'
 import { type GroupSettings, groupSettingDefaults } from '../../machines/groups/settings.ts'
 import type { GroupsState } from '../../machines/groups/state.ts'
+import { topicsWithOffsets } from '../../machines/groups/topics.ts'
 import { MachineTopic, type MachineTopicOptions } from '../partitions/machine-topic.ts'
+import { type ClusterMetadata, forgetDeletedTopics } from './deleted-topics.ts'
 
 export type GroupExecutor = Executor<GroupsState, GroupCommand, GroupChange, GroupVolatile, GroupReplies>
 
-export interface GroupsTopicOptions extends MachineTopicOptions {
-  readonly image: Readonly<ClusterState>
-}
+export type GroupsTopicOptions = MachineTopicOptions & ClusterMetadata
 
 /**
  * How long a deletion or a shutdown waits for the coordinators, in ms. On a full disk they commit nothing, and
@@ -46,8 +47,9 @@ export class GroupsTopic extends MachineTopic<
   }
 
   /** Removes the committed offsets of a deleted topic from the groups that are coordinated here. */
-  async forgetTopic(name: string): Promise<void> {
-    await this.#reportKept(() => this.#forgetTopics([name]))
+  async forgetTopic({ name, id }: Topic): Promise<void> {
+    const topics = [id, zeroUuid].map((topicId) => ({ name, topicId }))
+    await this.#reportKept(() => this.#forgetTopics(topics))
   }
 
   /**
@@ -63,16 +65,17 @@ export class GroupsTopic extends MachineTopic<
    * A new coordinator may have missed that a topic was deleted, when the one before it failed at that moment.
    */
   protected override serves(executor: GroupExecutor): void {
-    const { topics } = this.#options.image
-    void this.#reportKept(() => forgetTopicsExcept(executor, (name) => topics.byName(name) !== undefined))
+    void this.#reportKept(() =>
+      forgetDeletedTopics(executor, executor.query(topicsWithOffsets), this.#options),
+    )
   }
 
   /** Every coordinator gets the command, also when another one fails. */
-  async #forgetTopics(names: readonly string[]): Promise<void> {
+  async #forgetTopics(topics: readonly TopicIdentity[]): Promise<void> {
     const leading = this.executors.filter((executor) => executor?.isReady === true)
     const settled = Promise.allSettled(
       leading.map(async (executor) => {
-        await executor?.execute({ type: 'forgetTopics', names })
+        await executor?.execute({ type: 'forgetTopics', topics })
       }),
     )
     const outcomes = await withTimeout(this.#options.clock, settled, commitWaitMs, () => {
@@ -81,7 +84,7 @@ export class GroupsTopic extends MachineTopic<
     for (const outcome of outcomes) if (outcome.status === 'rejected') throw outcome.reason
   }
 
-  async #reportKept(forget: () => Promise<void>): Promise<void> {
+  async #reportKept(forget: () => Promise<unknown>): Promise<void> {
     try {
       await forget()
     } catch (error) {
@@ -89,29 +92,10 @@ export class GroupsTopic extends MachineTopic<
       this.#options.onEvent({
         level: 'warn',
         event: 'offsets.kept',
-        message: `committed offsets of deleted topics are kept until their coordinators can write or start again: ${error.message}`,
+        message: `committed offsets of deleted topics cannot be removed now, and will be before a client reads them: ${error.message}`,
       })
     }
   }
-}
-
-/**
- * Removes the committed offsets of unknown topics. A new topic of the same name must not be read from them.
- */
-export async function forgetTopicsExcept(
-  executor: GroupExecutor,
-  isKnown: (name: string) => boolean,
-): Promise<void> {
-  const names = executor.query(topicsWithOffsets).filter((name) => !isKnown(name))
-  if (names.length > 0) await executor.execute({ type: 'forgetTopics', names })
-}
-
-function topicsWithOffsets({ groups }: Readonly<GroupsState>): string[] {
-  const names = new Set<string>()
-  for (const { offsets, pending } of groups.values()) {
-    for (const name of [...offsets.keys(), ...pending.keys()]) names.add(name)
-  }
-  return [...names]
 }
 
 function groupSettings(settings: Settings, partitions: number): GroupSettings {

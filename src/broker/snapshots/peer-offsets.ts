@@ -25,7 +25,7 @@ export interface PeerOffsetsOptions {
   readonly image: Readonly<ClusterState>
   readonly partitions: Pick<HostedPartitions, 'get'>
   readonly leaders: Pick<Leaders, 'leaderOf'>
-  readonly coordinators: Pick<Coordinators, 'confirm' | 'forGroup' | 'partitionOf'>
+  readonly coordinators: Pick<Coordinators, 'fetchOffsets' | 'partitionOf'>
   readonly peers: Pick<ClusterPeers, 'call'>
   /** null for a single broker. */
   readonly network: Pick<PeerNetwork, 'handle'> | null
@@ -90,11 +90,7 @@ export class PeerOffsets {
   }
 
   async #committedHere(groupId: string, topic: string, index: number): Promise<number> {
-    const { coordinators } = this.#options
-    const coordinator = coordinators.forGroup(groupId)
-    await coordinators.confirm(groupId)
-    const { topics } = await coordinator.execute({
-      type: 'fetchOffsets',
+    const { topics } = await this.#options.coordinators.fetchOffsets({
       groupId,
       topics: [{ name: topic, partitions: [index] }],
       requireStable: false,

@@ -13,6 +13,7 @@ import {
   type Sweep,
   simpleMembership,
 } from './state.ts'
+import { removeTopics } from './topics.ts'
 
 export function applyGroupChange(state: GroupsState, change: GroupChange): void {
   switch (change.type) {
@@ -31,12 +32,7 @@ export function applyGroupChange(state: GroupsState, change: GroupChange): void 
       return
     }
     case 'topicsForgotten':
-      for (const { offsets, pending } of state.groups.values()) {
-        for (const name of change.names) {
-          offsets.delete(name)
-          pending.delete(name)
-        }
-      }
+      removeTopics(state, change)
       return
     case 'transactionalOffsetsCommitted':
       commitPending(state, recordOf(state, change.groupId), change)
@@ -65,9 +61,9 @@ function commitOffsets(
   change: Extract<GroupChange, { type: 'offsetsCommitted' }>,
 ): void {
   const { committedMs, expireMs } = change
-  for (const { name, partitions } of change.topics) {
+  for (const { name, topicId, partitions } of change.topics) {
     for (const { index, offset, leaderEpoch, metadata } of partitions) {
-      child(offsets, name).set(index, { offset, leaderEpoch, metadata, committedMs, expireMs })
+      child(offsets, name).set(index, { topicId, offset, leaderEpoch, metadata, committedMs, expireMs })
       outdatePending(pending, name, index)
     }
   }

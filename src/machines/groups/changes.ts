@@ -12,6 +12,7 @@ import {
   layout,
   nearest64,
   string,
+  uuid,
 } from '../../protocol/notation.ts'
 import { changeCodec } from '../change-codec.ts'
 import type { TopicPartitions } from './commands.ts'
@@ -29,6 +30,7 @@ export type GroupChange =
       readonly expireMs: number
       readonly topics: readonly {
         readonly name: string
+        readonly topicId: string
         readonly partitions: readonly {
           readonly index: number
           readonly offset: number
@@ -57,7 +59,12 @@ export type GroupChange =
   /** The producers have been silent for so long that none of their requests can still be on its way. */
   | { readonly type: 'producersExpired'; readonly producerIds: readonly number[] }
   /** The topics are deleted: so are their offsets, in all groups. */
-  | { readonly type: 'topicsForgotten'; readonly names: readonly string[] }
+  | {
+      readonly type: 'topicsForgotten'
+      readonly names: readonly string[]
+      /** The ids are in the order of `names`. A change of the first release has none. */
+      readonly topicIds: readonly string[]
+    }
 
 const v0 = { versions: [0, 0], flexible: 0 } as const
 
@@ -94,9 +101,13 @@ export function ownMembership(membership: GroupMembership): GroupMembership {
   return { ...membership, members }
 }
 
+/** Topic ids are tagged fields, which brokers of the first release skip during a rolling upgrade. */
+export const topicIdField = uuid.tag(0)
+
 const committedTopics = array({
   name: string,
   partitions: array({ index: int32, offset: nearest64, leaderEpoch: int32, metadata: string }),
+  topicId: topicIdField,
 })
 
 const same = <T>(fields: T): T => fields
@@ -142,7 +153,10 @@ export const groupChanges = changeCodec<GroupChange>({
   },
   topicsForgotten: {
     kind: 5,
-    layout: layout({ names: array(string) }, { ...v0, name: 'topicsForgotten' }),
+    layout: layout(
+      { names: array(string), topicIds: array(uuid).tag(0) },
+      { ...v0, name: 'topicsForgotten' },
+    ),
     toWire: same,
     fromWire: same,
   },

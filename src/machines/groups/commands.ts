@@ -93,6 +93,7 @@ export interface CommitOffsetsCommand {
   readonly retentionMs: number | null
   readonly topics: readonly {
     readonly name: string
+    readonly topicId: string
     readonly partitions: readonly {
       readonly index: number
       readonly offset: number
@@ -145,7 +146,15 @@ export interface PartitionErrors {
 /** Topics and partition indexes. */
 export type TopicPartitions = readonly { readonly name: string; readonly partitions: readonly number[] }[]
 
+export interface TopicIdentity {
+  readonly name: string
+  /** The id is the zero uuid for offsets that the first release stored, which have only the name. */
+  readonly topicId: string
+}
+
 export interface FetchedOffsets {
+  /** The topics that the offsets were committed for, which may have been deleted since. */
+  readonly committedFor: readonly TopicIdentity[]
   readonly topics: readonly {
     readonly name: string
     readonly partitions: readonly {
@@ -207,7 +216,7 @@ export type GroupCommand =
   | { readonly type: 'listGroups' }
   | { readonly type: 'deleteGroup'; readonly groupId: string }
   /** The topics were deleted: their offsets would be wrong for new topics of the same name. */
-  | { readonly type: 'forgetTopics'; readonly names: readonly string[] }
+  | { readonly type: 'forgetTopics'; readonly topics: readonly TopicIdentity[] }
   /** Sent by the executor when `Machine.deadline` has passed. */
   | { readonly type: 'tick' }
 

@@ -13,7 +13,7 @@ import { Refused } from '../../base/errors.ts'
 import type { Machine, Now, Token } from '../machine.ts'
 import { applyGroupChange, applyGroupVolatile, type GroupVolatile, putLive } from './apply.ts'
 import { type GroupChange, groupChanges } from './changes.ts'
-import type { GroupCommand, GroupReplies } from './commands.ts'
+import type { GroupCommand, GroupReplies, TopicIdentity } from './commands.ts'
 import { deleteGroup, describeGroup, listGroups } from './describe.ts'
 import { Draft, type GroupDecision, type GroupReply } from './draft.ts'
 import { sweep } from './expiry.ts'
@@ -28,6 +28,7 @@ import { applyTimeouts } from './sessions.ts'
 import type { GroupSettings } from './settings.ts'
 import { emptyGroupsState, type GroupsState, newestMs, noSweep, simpleMembership } from './state.ts'
 import { sync } from './sync.ts'
+import { hasOffsets } from './topics.ts'
 import { commitTransactionalOffsets, handleMarker } from './transactions.ts'
 
 export type GroupsMachine = Machine<GroupsState, GroupCommand, GroupChange, GroupVolatile, GroupReplies>
@@ -108,7 +109,7 @@ function decide(
     case 'deleteGroup':
       return deleteGroup(existingGroup(state, command.groupId), token)
     case 'forgetTopics':
-      return forgetTopics(state, command.names, token)
+      return forgetTopics(state, command.topics, token)
     case 'tick':
       return tick(state, now, token, settings)
   }
@@ -164,12 +165,15 @@ function answer(token: Token, reply: GroupReply): GroupDecision {
   return { changes: [], volatile: [], replies: [{ to: token, reply }] }
 }
 
-function forgetTopics(state: Readonly<GroupsState>, names: readonly string[], token: Token): GroupDecision {
-  const known = new Set<string>()
-  for (const { offsets, pending } of state.groups.values()) {
-    for (const name of names) if (offsets.has(name) || pending.has(name)) known.add(name)
-  }
-  const changes: GroupChange[] = known.size > 0 ? [{ type: 'topicsForgotten', names: [...known] }] : []
+function forgetTopics(
+  state: Readonly<GroupsState>,
+  topics: readonly TopicIdentity[],
+  token: Token,
+): GroupDecision {
+  const known = topics.filter((topic) => hasOffsets(state, topic))
+  const names = known.map(({ name }) => name)
+  const topicIds = known.map(({ topicId }) => topicId)
+  const changes: GroupChange[] = known.length > 0 ? [{ type: 'topicsForgotten', names, topicIds }] : []
   return { ...answer(token, null), changes }
 }
 

@@ -1,7 +1,7 @@
 /** Encodes all groups and offsets of one machine. */
 import { array, bool, int16, int32, int64, layout, nearest64, string } from '../../protocol/notation.ts'
 import { decodeImage, encodeImage } from '../image-codec.ts'
-import { membershipShape, ownMembership } from './changes.ts'
+import { membershipShape, ownMembership, topicIdField } from './changes.ts'
 import { addPartition, child } from './pending-offsets.ts'
 import { emptyGroupsState, type GroupRecord, type GroupsState } from './state.ts'
 
@@ -20,6 +20,7 @@ const imageLayout = layout(
           metadata: string,
           committedMs: int64,
           expireMs: int64,
+          topicId: topicIdField,
         }),
       }),
       /** In the order of the commits. */
@@ -32,6 +33,7 @@ const imageLayout = layout(
         metadata: string,
         committedMs: int64,
         isOutdated: bool,
+        topicId: topicIdField,
       }).since(1),
     }),
     producers: array({ producerId: int64, epoch: int16, endedCount: int32, changedMs: int64 }).since(1),

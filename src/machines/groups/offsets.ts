@@ -15,6 +15,7 @@ import { renewal } from './heartbeat.ts'
 import type { GroupSettings } from './settings.ts'
 import type { GroupRecord, Offsets } from './state.ts'
 import { checkStorable, isStorable } from './storable.ts'
+import { distinctTopics } from './topics.ts'
 
 /**
  * Commits offsets. A member is fenced by its id and generation; a client without them may commit only
@@ -66,7 +67,7 @@ export function checkTopics(
     })),
   }
   const topics = command.topics
-    .map(({ name, partitions }) => ({ name, partitions: partitions.filter(isFine) }))
+    .map((topic) => ({ ...topic, partitions: topic.partitions.filter(isFine) }))
     .filter(({ partitions }) => partitions.length > 0)
   return { reply, topics }
 }
@@ -104,6 +105,12 @@ export function fetchOffsets(
     requireStable && record?.pending.get(name)?.has(index) === true
   const asked = topics ?? [...offsets].map(([name, all]) => ({ name, partitions: [...all.keys()] }))
   return {
+    committedFor: asked.flatMap(({ name, partitions }) =>
+      distinctTopics(
+        name,
+        partitions.flatMap((index) => offsets.get(name)?.get(index) ?? []),
+      ),
+    ),
     topics: asked.map(({ name, partitions }) => {
       const ofTopic = offsets.get(name)
       return {

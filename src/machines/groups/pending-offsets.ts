@@ -21,13 +21,13 @@ type Ended = Extract<GroupChange, { type: 'transactionEnded' }>
 export function commitPending(state: GroupsState, { pending }: GroupRecord, change: Committed): void {
   const { producerId, groupId, committedMs } = change
   const producer = updateProducer(state, producerId, { epoch: change.producerEpoch, changedMs: committedMs })
-  for (const { name, partitions } of change.topics) {
+  for (const { name, topicId, partitions } of change.topics) {
     for (const { index, offset, leaderEpoch, metadata } of partitions) {
       const byProducer = child(child(pending, name), index)
       // A repeated commit is the last one.
       byProducer.delete(producerId)
       byProducer.set(producerId, {
-        ...{ offset, leaderEpoch, metadata, committedMs, expireMs: -1 },
+        ...{ topicId, offset, leaderEpoch, metadata, committedMs, expireMs: -1 },
         isOutdated: false,
       })
       addPartition(producer, groupId, name, index)

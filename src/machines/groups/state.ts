@@ -37,6 +37,8 @@ export interface GroupRecord {
 export type Offsets = Map<string, Map<number, CommittedOffset>>
 
 export interface CommittedOffset {
+  /** See `TopicIdentity`. */
+  readonly topicId: string
   readonly offset: number
   /** -1 when the client sent none. */
   readonly leaderEpoch: number

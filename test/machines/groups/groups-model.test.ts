@@ -6,7 +6,7 @@ import assert from 'node:assert/strict'
 import fc from 'fast-check'
 import t from 'tap'
 import type { JoinReply } from '../../../src/machines/groups/commands.ts'
-import { type Call, Client, GroupsHarness } from './harness.ts'
+import { type Call, Client, GroupsHarness, topicId } from './harness.ts'
 
 type Step =
   | { do: 'join' | 'sync' | 'heartbeat' | 'leave' | 'commit' | 'restart' | 'change'; client: number }
@@ -224,7 +224,7 @@ function perform(harness: GroupsHarness, watch: Watch, players: readonly Player[
       harness.ask({ type: 'leave', groupId: 'g', members: [{ memberId: '', instanceId: 'i0' }] })
       return
     case 'forgetTopic':
-      harness.ask({ type: 'forgetTopics', names: ['t'] })
+      harness.ask({ type: 'forgetTopics', topics: [{ name: 't', topicId }] })
       return
     default:
       players[step.client]?.play(step)

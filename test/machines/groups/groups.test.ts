@@ -1,7 +1,7 @@
 /** The rules of Kafka's classic group protocol, one by one, in virtual time. */
 import t from 'tap'
 import { encodeSubscription } from '../../../src/protocol/consumer-protocol.ts'
-import { Client, GroupsHarness, stabilize } from './harness.ts'
+import { Client, GroupsHarness, stabilize, topicId } from './harness.ts'
 
 const day = 86_400_000
 const subscribed = (...topics: string[]) => encodeSubscription({ topics }, 0)
@@ -695,11 +695,17 @@ t.test('offsets', async (t) => {
     new Client(harness, 'a').commit('gone', 0, 5)
     new Client(harness, 'b', { groupId: 'h' }).commit('gone', 0, 6)
     new Client(harness, 'b', { groupId: 'h' }).commit('kept', 0, 7)
-    harness.ask({ type: 'forgetTopics', names: ['gone', 'unknown'] })
+    harness.ask({
+      type: 'forgetTopics',
+      topics: [
+        { name: 'gone', topicId },
+        { name: 'unknown', topicId },
+      ],
+    })
     t.strictSame(fetch(harness, 'gone', 0), [-1])
     t.strictSame([...(harness.state.groups.get('h')?.offsets.keys() ?? [])], ['kept'])
     const before = harness.changes
-    harness.ask({ type: 'forgetTopics', names: ['gone'] })
+    harness.ask({ type: 'forgetTopics', topics: [{ name: 'gone', topicId }] })
     t.equal(harness.changes, before, 'nothing to replicate')
     harness.checkReplica()
   })
@@ -809,7 +815,7 @@ t.test('offsets', async (t) => {
           memberId: '',
           instanceId: null,
           retentionMs: null,
-          topics: [{ name: 't', partitions }],
+          topics: [{ topicId, name: 't', partitions }],
         })
       }
       harness.advance(day + check)

@@ -8,6 +8,8 @@ import { type GroupSettings, groupSettingDefaults } from '../../../src/machines/
 import { emptyGroupsState, type GroupsState } from '../../../src/machines/groups/state.ts'
 import type { Now, Token } from '../../../src/machines/machine.ts'
 
+export const topicId = '11111111-1111-4111-8111-111111111111'
+
 /** The outcome of one command: a reply, an error code, or nothing yet. */
 export class Call<T> {
   reply: T | undefined
@@ -174,6 +176,8 @@ function checkGroup(group: Readonly<Group>): void {
 
 /** A client of the group `g`: remembers its id and generation as real ones do. */
 export class Client {
+  /** The id that its commits give to every topic. */
+  topicId = topicId
   memberId = ''
   generation = -1
   isLeader = false
@@ -284,7 +288,9 @@ export class Client {
       endedCount: producer.endedCount ?? this.harness.state.producers.get(producer.id)?.endedCount ?? 0,
       ...this.#self,
       generation: this.generation,
-      topics: [{ name: topic, partitions: [{ index, offset, leaderEpoch: 7, metadata: '' }] }],
+      topics: [
+        { name: topic, topicId: this.topicId, partitions: [{ index, offset, leaderEpoch: 7, metadata: '' }] },
+      ],
     })
   }
 
@@ -300,7 +306,11 @@ export class Client {
       generation: this.generation,
       retentionMs: more.retentionMs ?? null,
       topics: [
-        { name: topic, partitions: [{ index, offset, leaderEpoch: 7, metadata: more.metadata ?? '' }] },
+        {
+          name: topic,
+          topicId: this.topicId,
+          partitions: [{ index, offset, leaderEpoch: 7, metadata: more.metadata ?? '' }],
+        },
       ],
     })
   }

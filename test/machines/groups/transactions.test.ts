@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import fc from 'fast-check'
 import t from 'tap'
-import { Client, GroupsHarness, stabilize } from './harness.ts'
+import { Client, GroupsHarness, stabilize, topicId } from './harness.ts'
 
 const day = 86_400_000
 
@@ -150,7 +150,7 @@ t.test('deleted offsets, topics and groups do not come back with a marker', asyn
   const client = new Client(harness, 'simple')
   const deletions = [
     { type: 'deleteOffsets', groupId: 'g', topics: [{ name: 't', partitions: [0] }] },
-    { type: 'forgetTopics', names: ['t'] },
+    { type: 'forgetTopics', topics: [{ name: 't', topicId }] },
     { type: 'deleteGroup', groupId: 'g' },
   ] as const
   for (const deletion of deletions) {

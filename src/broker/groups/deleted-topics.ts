@@ -1,0 +1,44 @@
+/**
+ * Removes the offsets of topics whose deletion a coordinator has missed. A new topic of the same name must not
+ * be read from them.
+ */
+import { Refused } from '../../base/errors.ts'
+import { zeroUuid } from '../../base/uuid.ts'
+import type { ClusterState } from '../../machines/cluster/state.ts'
+import type { TopicIdentity } from '../../machines/groups/commands.ts'
+import type { Commands } from '../controller/commands.ts'
+import type { GroupExecutor } from './groups-topic.ts'
+
+/** This broker's image of the cluster, and the means to bring it up to date. */
+export interface ClusterMetadata {
+  readonly image: Readonly<ClusterState>
+  readonly commands: Pick<Commands, 'catchUp'>
+}
+
+/**
+ * Removes the offsets of those of `topics` that no longer exist, and returns whether there were any.
+ * @throws Refused COORDINATOR_NOT_AVAILABLE when the controller cannot say that; as `Executor.execute`
+ */
+export async function forgetDeletedTopics(
+  coordinator: GroupExecutor,
+  topics: readonly TopicIdentity[],
+  { image, commands }: ClusterMetadata,
+): Promise<boolean> {
+  const isUnknown = ({ name, topicId }: TopicIdentity) =>
+    (topicId === zeroUuid ? image.topics.byName(name) : image.topics.byId(topicId)) === undefined
+  const unknown = topics.find(isUnknown)
+  if (unknown === undefined) return false
+  try {
+    // The coordinator that took the offsets may have had a newer image than this broker has.
+    await commands.catchUp()
+  } catch (error) {
+    if (!(error instanceof Refused)) throw error
+    throw new Refused(
+      'COORDINATOR_NOT_AVAILABLE',
+      `only the controller knows whether topic '${unknown.name}' was deleted: ${error.message}`,
+    )
+  }
+  const deleted = topics.filter(isUnknown)
+  if (deleted.length > 0) await coordinator.execute({ type: 'forgetTopics', topics: deleted })
+  return deleted.length > 0
+}

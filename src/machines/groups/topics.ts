@@ -1,0 +1,65 @@
+/**
+ * Finds and removes offsets by their topic. Each offset has the id of its topic, because a name may belong to
+ * a new topic by the time that a coordinator learns of a deletion.
+ * @source Kafka's OffsetMetadataManager.isMismatchedTopicId
+ */
+import type { GroupChange } from './changes.ts'
+import type { TopicIdentity } from './commands.ts'
+import { deletePending } from './pending-offsets.ts'
+import type { CommittedOffset, GroupRecord, GroupsState } from './state.ts'
+
+/** The topics that have offsets in any group, pending ones included. */
+export function topicsWithOffsets({ groups }: Readonly<GroupsState>): TopicIdentity[] {
+  const idsByName = new Map<string, Set<string>>()
+  for (const record of groups.values()) {
+    for (const name of [...record.offsets.keys(), ...record.pending.keys()]) {
+      const ids = idsByName.get(name) ?? new Set()
+      for (const { topicId } of offsetsOf(record, name)) ids.add(topicId)
+      idsByName.set(name, ids)
+    }
+  }
+  return [...idsByName].flatMap(([name, ids]) => [...ids].map((topicId) => ({ name, topicId })))
+}
+
+/** The topics of one name that the offsets belong to. */
+export function distinctTopics(name: string, offsets: readonly { topicId: string }[]): TopicIdentity[] {
+  return [...new Set(offsets.map(({ topicId }) => topicId))].map((topicId) => ({ name, topicId }))
+}
+
+export function hasOffsets({ groups }: Readonly<GroupsState>, { name, topicId }: TopicIdentity): boolean {
+  for (const record of groups.values()) {
+    if (offsetsOf(record, name).some((offset) => offset.topicId === topicId)) return true
+  }
+  return false
+}
+
+export function removeTopics(
+  { groups }: GroupsState,
+  { names, topicIds }: Extract<GroupChange, { type: 'topicsForgotten' }>,
+): void {
+  for (const record of groups.values()) {
+    for (const [at, name] of names.entries()) removeTopic(record, name, topicIds[at])
+  }
+}
+
+/** Without an id, all offsets under the name are removed. */
+function removeTopic({ offsets, pending }: GroupRecord, name: string, topicId: string | undefined): void {
+  const removeFrom = (map: Map<number, CommittedOffset>) => {
+    for (const [key, offset] of map) if (topicId === undefined || offset.topicId === topicId) map.delete(key)
+  }
+  const byPartition = offsets.get(name)
+  if (byPartition !== undefined) removeFrom(byPartition)
+  if (byPartition?.size === 0) offsets.delete(name)
+  for (const [index, byProducer] of pending.get(name) ?? []) {
+    removeFrom(byProducer)
+    if (byProducer.size === 0) deletePending(pending, name, index)
+  }
+}
+
+function offsetsOf({ offsets, pending }: GroupRecord, name: string): CommittedOffset[] {
+  const all = [...(offsets.get(name)?.values() ?? [])]
+  for (const byProducer of pending.get(name)?.values() ?? []) {
+    for (const offset of byProducer.values()) all.push(offset)
+  }
+  return all
+}
