@@ -87,7 +87,11 @@ export function answerPeers(network: PeerNetwork, targets: PeerRequestTargets): 
     })
     return encodePayload(appendIfAnswer, { baseOffset })
   })
-  network.handle(callKinds.quorum, async () => encodePayload(quorumLayout, quorum.describe()))
+  network.handle(callKinds.quorum, async () => {
+    // The caller may catch up to this high watermark, and then take a topic that it lacks for deleted.
+    await replica.confirmLeadership()
+    return encodePayload(quorumLayout, quorum.describe())
+  })
   network.handle(callKinds.unregister, async (_from, payload) => {
     await membership.unregisterBroker(decodePayload(unregister, payload).id)
     return committed()

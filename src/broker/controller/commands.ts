@@ -91,8 +91,11 @@ export class Commands {
    * that cannot be known
    */
   async catchUp(): Promise<void> {
-    if (this.#options.clusterLog.executor.isReady) return
-    const { highWatermark } = await this.describeQuorum()
+    const { executor, replica } = this.#options.clusterLog
+    const isController = executor.isReady
+    // A controller that was replaced without knowing it has an old high watermark.
+    if (isController) await replica.confirmLeadership()
+    const { highWatermark } = isController ? replica : await this.describeQuorum()
     await this.#whenApplied(highWatermark)
   }
 

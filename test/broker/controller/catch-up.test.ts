@@ -1,0 +1,40 @@
+/** A controller that was replaced without knowing it must not vouch for its image. */
+import t from 'tap'
+import { Refused } from '../../../src/base/errors.ts'
+import { Commands, type CommandsOptions } from '../../../src/broker/controller/commands.ts'
+import { answerPeers, type PeerRequestTargets } from '../../../src/broker/peer-requests.ts'
+import { VirtualClock } from '../../../src/embedded/virtual-clock.ts'
+
+/** Broker 1 believes that it leads. Returns the commands of broker `nodeId`, and the offsets that it waits for. */
+function start(nodeId: number, isReplaced: boolean) {
+  const awaited: number[] = []
+  const logOf = (id: number) => ({
+    executor: { isReady: id === 1, whenApplied: async (offset: number) => void awaited.push(offset) },
+    replica: {
+      leaderId: 1,
+      highWatermark: id === 1 ? 12 : 3,
+      confirmLeadership: async () => {
+        if (isReplaced || id !== 1) throw new Refused('NOT_LEADER_OR_FOLLOWER')
+      },
+    },
+  })
+  const handlers = new Map<number, () => Promise<Buffer>>()
+  const network = { handle: (kind: number, handler: () => Promise<Buffer>) => handlers.set(kind, handler) }
+  const quorum = { describe: () => ({ leaderId: 1, epoch: 1, highWatermark: 12, voters: [], observers: [] }) }
+  answerPeers(network as never, { clusterLog: logOf(1), quorum } as unknown as PeerRequestTargets)
+  const peers = { call: (_to: number, kind: number) => handlers.get(kind)?.() }
+  const options = { nodeId, clock: new VirtualClock(), clusterLog: logOf(nodeId), peers }
+  return { commands: new Commands(options as unknown as CommandsOptions), awaited }
+}
+
+for (const [name, nodeId] of [
+  ['the controller', 1],
+  ['another broker', 2],
+] as const) {
+  t.test(`${name} catches up only with a leader that a majority confirms`, async (t) => {
+    await t.rejects(start(nodeId, true).commands.catchUp(), { code: 'NOT_LEADER_OR_FOLLOWER' })
+    const { commands, awaited } = start(nodeId, false)
+    await commands.catchUp()
+    t.strictSame(awaited, [12])
+  })
+}
