@@ -23,7 +23,13 @@ function testsIn(path: string): string[] {
   return readdirSync(path, { encoding: 'utf8', recursive: true })
     .filter((name) => name.endsWith('.test.js'))
     .map((name) => resolve(path, name))
+    .filter(hasSource)
     .sort()
+}
+
+/** The compiler leaves the output of a test behind when its source is renamed or removed. */
+function hasSource(compiled: string): boolean {
+  return existsSync(resolve(root, relative(resolve(root, 'build'), compiled)).replace(/\.js$/, '.ts'))
 }
 
 const paths = process.argv.slice(2)
