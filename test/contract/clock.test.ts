@@ -1,4 +1,5 @@
 /** What the broker expects of a clock, for Node's clock and the virtual one. */
+import { access } from 'node:fs/promises'
 import t from 'tap'
 import { VirtualClock } from '../../src/embedded/virtual-clock.ts'
 import { NodeClock } from '../../src/io/node-clock.ts'
@@ -16,12 +17,13 @@ for (const [name, clock, pass] of twins) {
       const calls: string[] = []
       const start = clock.monotonic()
       let calledAfter = 0
-      clock.setTimer(30, () => calls.push('late'))
+      // The shortest is set first, so that a pause of the process between the calls keeps the order.
+      clock.setTimer(0, () => calls.push('at once'))
       clock.setTimer(10, () => {
         calls.push('early')
         calledAfter = clock.monotonic() - start
       })
-      clock.setTimer(0, () => calls.push('at once'))
+      clock.setTimer(30, () => calls.push('late'))
       t.same(calls, [], 'never within the call that sets them')
       await pass(60)
       t.same(calls, ['at once', 'early', 'late'])
@@ -53,6 +55,8 @@ for (const [name, clock, pass] of twins) {
 
     t.test('soon runs after all promises that can run, and before any timer', async (t) => {
       const calls: string[] = []
+      // Only after I/O does Node promise immediates before timers that are due, as they are after a pause.
+      await access('.')
       clock.setTimer(15, () => calls.push('timer'))
       clock.soon(() => calls.push('soon'))
       await Promise.resolve().then(() => calls.push('promise'))
@@ -88,4 +92,12 @@ t.test('virtual time: an hour passes at once, and the wall clock jumps alone', a
   t.equal(clock.now(), 3_101_000)
   t.equal(clock.monotonic(), 3_600_000)
   t.equal(clock.pendingTimers, 0)
+})
+
+t.test('virtual time: timers are called by their deadlines, whichever was set first', async (t) => {
+  const clock = new VirtualClock()
+  const calls: number[] = []
+  for (const ms of [30, 10, 0]) clock.setTimer(ms, () => calls.push(ms))
+  await clock.advance(60)
+  t.same(calls, [0, 10, 30])
 })

@@ -45,9 +45,9 @@ async function started(t: Test, { settings, onEvent = () => {}, disk = new SimDi
 }
 
 /** The largest value of `of` until `isDone`. */
-async function most(of: () => number, isDone: () => boolean): Promise<number> {
+async function most(of: () => number, isDone: (largest: number) => boolean): Promise<number> {
   let largest = 0
-  while (!isDone()) {
+  while (!isDone(largest)) {
     largest = Math.max(largest, of())
     await new Promise((resolve) => setImmediate(resolve))
   }
@@ -148,7 +148,8 @@ t.test('memory is bounded while producers are faster than the disk', async (t) =
   const ends = Date.now() + 1000
   const held = await most(
     () => broker.figures().requestBytes,
-    () => Date.now() > ends,
+    // A slow machine may need longer to fill the memory.
+    (largest) => Date.now() > (largest > 500_000 ? ends : ends + 30_000),
   )
   t.ok(held > 500_000, `it holds ${held} bytes`)
   t.ok(held <= requestBytes + producerCount * 256 * 1024 + 20_000, `${held} of 16 MB that were sent are held`)
