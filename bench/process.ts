@@ -14,6 +14,9 @@ export interface Started {
   readonly lines: Interface
 }
 
+/** The slowest start that is measured, a recovery on a busy machine, takes less than this. */
+const readyTimeoutMs = 180_000
+
 /** Nobody outlives the measuring, however it ends. */
 const living = new Set<ChildProcess>()
 process.once('exit', () => {
@@ -23,7 +26,7 @@ for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => 
 
 /**
  * Starts a process and waits for the first line of its standard output that `isReady`; what nobody listens to later is read and dropped.
- * @throws when it ends before that
+ * @throws when it ends before that, or is not ready in time
  */
 export async function startProcess(
   command: string,
@@ -40,17 +43,22 @@ export async function startProcess(
   child.once('exit', () => living.delete(child))
   const lines = createInterface({ input: child.stdout })
   const last: string[] = []
+  let timer: NodeJS.Timeout | undefined
   return await new Promise<Started>((resolve, reject) => {
+    const fail = (reason: string) =>
+      reject(new Error([`${command} ${reason}. What it said last:`, ...last].join('\n')))
+    timer = setTimeout(() => {
+      fail(`has not said that it is ready within ${readyTimeoutMs} ms`)
+      child.kill('SIGKILL')
+    }, readyTimeoutMs)
     child.once('error', reject)
     lines.on('line', (line) => {
       if (last.push(line) > 20) last.shift()
       if (child.pid !== undefined && isReady(line))
         resolve({ child, pid: child.pid, line, readyMs: performance.now() - begun, lines })
     })
-    lines.once('close', () => {
-      reject(new Error([`${command} ended before it was ready. What it said last:`, ...last].join('\n')))
-    })
-  })
+    lines.once('close', () => fail('ended before it was ready'))
+  }).finally(() => clearTimeout(timer))
 }
 
 /** Sends the signal and waits for the end. */
