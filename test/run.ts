@@ -18,8 +18,14 @@ const allFiles = fileURLToPath(new URL('all-files.js', import.meta.url))
 const tap = spawn(process.execPath, [allFiles, ...process.argv.slice(2).map(compiled)], {
   cwd: root,
   stdio: ['ignore', 'pipe', 'inherit'],
-  // Processes are started from the bundle: what users get is what is tested.
-  env: { LOGRAFT_EXECUTABLE: `${root}build/bundle/cli/lograft.js`, ...process.env },
+  env: {
+    // Processes are started from the bundle: what users get is what is tested.
+    LOGRAFT_EXECUTABLE: `${root}build/bundle/cli/lograft.js`,
+    ...process.env,
+    // Node reads these certificates when a process is launched (nodejs.org/api/cli.html#node_extra_ca_certsfile),
+    // which on Node 20 can take longer than the rest of the start. No test uses TLS.
+    NODE_EXTRA_CA_CERTS: undefined,
+  },
 })
 const report = new TapReport((line) => process.stdout.write(`${line}\n`))
 const exited = new Promise<number>((resolve) => tap.on('close', (code) => resolve(code ?? 1)))
