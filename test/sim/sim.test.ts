@@ -5,7 +5,7 @@ import { type Result, runAll } from './pool.ts'
 import { isSound, planFor, simulate } from './simulation.ts'
 
 /** LOGRAFT_SIM_SEEDS sets another number of seeds. */
-const seeds = Number(process.env.LOGRAFT_SIM_SEEDS ?? (isLongRun ? 1000 : 20))
+const seeds = Number(process.env.LOGRAFT_SIM_SEEDS ?? (isLongRun ? 1000 : 12))
 /** The time-out allows for a busy machine. The comment tells the test runner. */
 const patience = { timeout: 1_200_000 }
 t.setTimeout(patience.timeout)

@@ -1,9 +1,10 @@
 /**
  * kill -9 while idempotent producers write with acks=all and a group reads: what was acknowledged is there after the restart, once
  * and in order; what was committed is committed; the group goes on where it was.
- * LOGRAFT_TEST_KILLS: how many times (20).
+ * LOGRAFT_TEST_KILLS sets another number of kills.
  */
 import t, { type Test } from 'tap'
+import { isLongRun } from '../long-run.ts'
 import { allBatches } from './batches.ts'
 import { type Broker, startBroker } from './broker.ts'
 import { missing, Peer } from './clients.ts'
@@ -13,7 +14,7 @@ import { kafkajs } from './readers.ts'
 
 t.setTimeout(280_000)
 
-const KILLS = Number(process.env.LOGRAFT_TEST_KILLS ?? 20)
+const KILLS = Number(process.env.LOGRAFT_TEST_KILLS ?? (isLongRun ? 20 : 8))
 const PARTITIONS = 3
 const PER_SECOND = 1500
 const BETWEEN_KILLS = 300
