@@ -8,7 +8,6 @@ COPY src src
 COPY client client
 COPY test test
 COPY bench bench
-COPY console console
 RUN npm run build && npm prune --omit=dev
 
 FROM node:20-bookworm-slim

@@ -67,7 +67,20 @@ const mayImport: { readonly [folder: string]: readonly string[] } = {
   ],
   'src/server': ['src/base', 'src/io', 'src/config', 'src/protocol', 'src/broker', 'src/handlers'],
   // The HTTP API is an ordinary user of the client; what only this broker knows it asks the broker.
-  'src/http': ['src/base', 'src/config', 'src/io', 'src/records', 'src/broker', 'src/server', 'client'],
+  'src/http': [
+    'src/base',
+    'src/config',
+    'src/io',
+    'src/records',
+    'src/broker',
+    'src/server',
+    'src/registry',
+    'client',
+  ],
+  'src/registry': ['src/base', 'src/records', 'src/broker', 'client'],
+  // The browser application uses the HTTP API and nothing else.
+  'src/console': [],
+  'src/sim': ['src/base', 'src/io'],
   // The command line is an ordinary user of the client; `start` starts main.ts, `log` reads segments offline.
   'src/cli': ['src/base', 'src/config', 'src/log', 'src/io', 'src/main.ts', 'client'],
   'src/embedded': ['src'],
@@ -94,6 +107,8 @@ const nativeAllowed: { readonly [file: string]: readonly string[] } = {
 const worldly = [
   // HTTP runs on the real network only: the simulation has no use for it.
   'src/http',
+  'src/registry',
+  'src/console',
   'src/io',
   'src/cli',
   'src/main.ts',
@@ -235,7 +250,7 @@ t.test('names are the nouns of the field', async (t) => {
 t.test('an exported name means one thing', async (t) => {
   const declared = new Map<string, Set<string>>()
   for (const { path, code } of sources) {
-    const part = path.startsWith('client/') ? 'client' : 'src'
+    const part = /^(client|src\/console)\//.exec(path)?.[1] ?? 'src'
     const declarations = code.matchAll(
       /^export (?:abstract |async )*(?:class|interface|type|function\*?|const) (\w+)/gm,
     )

@@ -1,4 +1,4 @@
-/** The console under `/console/`: static files that `npm run bundle:console` makes from console/. */
+/** The console under `/console/`: static files that `npm run bundle:console` makes from src/console. */
 import { fileURLToPath } from 'node:url'
 import files from '@fastify/static'
 import type { FastifyInstance } from 'fastify'

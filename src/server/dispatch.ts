@@ -8,7 +8,7 @@
 import { Reader, Writer } from '../base/bytes.ts'
 import { Refused } from '../base/errors.ts'
 import type { Broker } from '../broker/broker.ts'
-import { unsupportedApiVersions } from '../handlers/api-versions.ts'
+import { unsupportedApiVersions } from '../handlers/cluster/api-versions.ts'
 import { type ApiHandler, noResponse, type RequestContext } from '../handlers/handler.ts'
 import { ApiVersions } from '../protocol/apis/api-versions.ts'
 import { decodeRequestHeader, encodeResponseHeader, peekApi } from '../protocol/header.ts'

@@ -1,7 +1,7 @@
 import t from 'tap'
 import { Refused } from '../../src/base/errors.ts'
 import { LinearPattern } from '../../src/base/linear-pattern.ts'
-import { SeededRandom } from '../../src/embedded/seeded-random.ts'
+import { SeededRandom } from '../../src/sim/seeded-random.ts'
 
 const random = new SeededRandom(7)
 const pick = <T>(items: readonly T[]): T => items[random.below(items.length)] as T

@@ -1,9 +1,9 @@
 /** What the broker expects of a clock, for Node's clock and the virtual one. */
 import { access } from 'node:fs/promises'
 import t from 'tap'
-import { VirtualClock } from '../../src/embedded/virtual-clock.ts'
 import { NodeClock } from '../../src/io/node-clock.ts'
 import type { Clock } from '../../src/io/world.ts'
+import { VirtualClock } from '../../src/sim/virtual-clock.ts'
 
 const virtual = new VirtualClock()
 const twins: [string, Clock, (ms: number) => Promise<void>][] = [

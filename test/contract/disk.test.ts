@@ -4,9 +4,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import t from 'tap'
 import { Faulted } from '../../src/base/errors.ts'
-import { SimDisk } from '../../src/embedded/sim-disk.ts'
 import { NodeDisk } from '../../src/io/node-disk.ts'
 import type { Disk } from '../../src/io/world.ts'
+import { SimDisk } from '../../src/sim/sim-disk.ts'
 
 const real = mkdtempSync(join(tmpdir(), 'lograft-disk-'))
 t.teardown(() => rmSync(real, { recursive: true, force: true }))

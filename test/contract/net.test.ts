@@ -1,11 +1,11 @@
 /** What brokers expect of a network, for real sockets and the simulated network. */
 import t, { type Test } from 'tap'
 import { Faulted } from '../../src/base/errors.ts'
-import { SeededRandom } from '../../src/embedded/seeded-random.ts'
-import { SimNet, type SimNetOptions } from '../../src/embedded/sim-net.ts'
-import { VirtualClock } from '../../src/embedded/virtual-clock.ts'
 import { NodeNet } from '../../src/io/node-net.ts'
 import type { Connection, Listener, Net } from '../../src/io/world.ts'
+import { SeededRandom } from '../../src/sim/seeded-random.ts'
+import { SimNet, type SimNetOptions } from '../../src/sim/sim-net.ts'
+import { VirtualClock } from '../../src/sim/virtual-clock.ts'
 
 const host = '127.0.0.1'
 

@@ -1,6 +1,6 @@
 import t from 'tap'
-import { VirtualClock } from '../../src/embedded/virtual-clock.ts'
 import { LazyTimer } from '../../src/executor/lazy-timer.ts'
+import { VirtualClock } from '../../src/sim/virtual-clock.ts'
 import { ProcessClock } from '../sim/process-clock.ts'
 
 t.test('a deadline that passes while the process is stalled is put off once, by as long', async (t) => {

@@ -3,9 +3,9 @@ import type { Test } from 'tap'
 import { Client } from '../../client/client.ts'
 import type { BrokerEvent } from '../../src/base/event.ts'
 import { Settings } from '../../src/config/settings.ts'
-import { SimDisk } from '../../src/embedded/sim-disk.ts'
 import { nodeWorld } from '../../src/io/node-world.ts'
 import { startBroker } from '../../src/main.ts'
+import { SimDisk } from '../../src/sim/sim-disk.ts'
 
 export interface Answer {
   readonly status: number

@@ -1,6 +1,6 @@
 import t from 'tap'
-import { VirtualClock } from '../../src/embedded/virtual-clock.ts'
 import { BackgroundLoop, Pauses, Semaphore, WaitList, withTimeout } from '../../src/io/waiting.ts'
+import { VirtualClock } from '../../src/sim/virtual-clock.ts'
 
 const never = new Promise<never>(() => {})
 

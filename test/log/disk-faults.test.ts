@@ -1,9 +1,9 @@
 /** A log on a disk that fails, is full or slow. */
 import t from 'tap'
 import { Faulted, OutOfResources, Refused } from '../../src/base/errors.ts'
-import { SeededRandom } from '../../src/embedded/seeded-random.ts'
-import type { DiskFault, DiskOperation } from '../../src/embedded/sim-disk.ts'
 import type { Log } from '../../src/log/log.ts'
+import { SeededRandom } from '../../src/sim/seeded-random.ts'
+import type { DiskFault, DiskOperation } from '../../src/sim/sim-disk.ts'
 import {
   append,
   Bench,

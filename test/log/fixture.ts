@@ -1,8 +1,5 @@
 /** Logs on a simulated disk, and batches to put into them. */
 import type { BufferPool } from '../../src/base/buffer-pool.ts'
-import { SeededRandom } from '../../src/embedded/seeded-random.ts'
-import { SimDisk, type SimDiskOptions } from '../../src/embedded/sim-disk.ts'
-import { VirtualClock } from '../../src/embedded/virtual-clock.ts'
 import type { Disk } from '../../src/io/world.ts'
 import type { LogEvent } from '../../src/log/events.ts'
 import { FilePool } from '../../src/log/files/file-pool.ts'
@@ -14,6 +11,9 @@ import { type LogMemory, openLog } from '../../src/log/segmented-log.ts'
 import { WriteOffload } from '../../src/log/write-offload.ts'
 import * as batch from '../../src/records/batch.ts'
 import { BatchBuilder, type BatchOptions, readRecords } from '../../src/records/records.ts'
+import { SeededRandom } from '../../src/sim/seeded-random.ts'
+import { SimDisk, type SimDiskOptions } from '../../src/sim/sim-disk.ts'
+import { VirtualClock } from '../../src/sim/virtual-clock.ts'
 
 export const folder = '/data/topic-0'
 

@@ -1,8 +1,8 @@
 /** A log whose disk is full, or which gets no descriptor: it goes on when there is room, without a restart. */
 import t from 'tap'
 import type { Faulted } from '../../src/base/errors.ts'
-import type { DiskOperation } from '../../src/embedded/sim-disk.ts'
 import { journalName, temporarySuffix } from '../../src/log/files/names.ts'
+import type { DiskOperation } from '../../src/sim/sim-disk.ts'
 import { append, Bench, flush, readAll, startEpoch } from './fixture.ts'
 
 const codeOf = (error: Faulted | null): unknown => (error?.cause as NodeJS.ErrnoException | undefined)?.code

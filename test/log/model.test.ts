@@ -1,8 +1,8 @@
 /** Compares a log with a plain array after random operations and crashes. */
 import fc from 'fast-check'
 import t from 'tap'
-import { SeededRandom } from '../../src/embedded/seeded-random.ts'
 import type { Log, Mark } from '../../src/log/log.ts'
+import { SeededRandom } from '../../src/sim/seeded-random.ts'
 import { append, Bench, folder, recordsOf, startEpoch, votersMark } from './fixture.ts'
 import { LogModel } from './model.ts'
 

@@ -3,8 +3,8 @@
  * was written, and it can be appended to.
  */
 import t from 'tap'
-import type { DiskOperation } from '../../src/embedded/sim-disk.ts'
 import type { Log } from '../../src/log/log.ts'
+import type { DiskOperation } from '../../src/sim/sim-disk.ts'
 import { isLongRun } from '../long-run.ts'
 import { append, Bench, flush, startEpoch } from './fixture.ts'
 import { LogModel } from './model.ts'

@@ -2,8 +2,8 @@
  * A log that is replaced by an empty one with a later start, also with a power loss at every disk operation.
  */
 import t from 'tap'
-import type { DiskOperation } from '../../src/embedded/sim-disk.ts'
 import type { Log, NewStart } from '../../src/log/log.ts'
+import type { DiskOperation } from '../../src/sim/sim-disk.ts'
 import { append, Bench, flush, readAll, startEpoch } from './fixture.ts'
 
 const disk = '11111111-2222-4333-8444-555555555555'

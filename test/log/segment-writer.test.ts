@@ -2,8 +2,8 @@
 import t from 'tap'
 import { release } from '../../src/base/buffer-pool.ts'
 import { Faulted } from '../../src/base/errors.ts'
-import type { DiskFault, DiskOperation } from '../../src/embedded/sim-disk.ts'
 import type { Log } from '../../src/log/log.ts'
+import type { DiskFault, DiskOperation } from '../../src/sim/sim-disk.ts'
 import { PoisonedBuffers } from '../poisoned-buffers.ts'
 import { append, Bench, batchAt, folder, readAll, segmentPath, startEpoch, votersMark } from './fixture.ts'
 

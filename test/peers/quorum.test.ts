@@ -2,14 +2,14 @@
  * A quorum of three brokers that are connected by PeerNetwork, on a simulated network and on real sockets.
  */
 import t, { type Test } from 'tap'
-import { SeededRandom } from '../../src/embedded/seeded-random.ts'
-import { SimNet } from '../../src/embedded/sim-net.ts'
-import type { PathShape } from '../../src/embedded/sim-path.ts'
-import { VirtualClock } from '../../src/embedded/virtual-clock.ts'
 import { NodeClock } from '../../src/io/node-clock.ts'
 import { NodeNet } from '../../src/io/node-net.ts'
 import type { Clock, Net } from '../../src/io/world.ts'
 import type { QuorumMember } from '../../src/replica/quorum-member.ts'
+import { SeededRandom } from '../../src/sim/seeded-random.ts'
+import { SimNet } from '../../src/sim/sim-net.ts'
+import type { PathShape } from '../../src/sim/sim-path.ts'
+import { VirtualClock } from '../../src/sim/virtual-clock.ts'
 import { batchOf, type Fate, propose, valuesOf } from '../replica/fixture.ts'
 import { connectAll, HostedNode, topic } from './fixture.ts'
 

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict'
-import { SeededRandom } from '../../src/embedded/seeded-random.ts'
 import type { Message } from '../../src/raft/message.ts'
 import {
   type BrokerHeartbeat,
   BrokerHeartbeats,
   type LivenessEvent,
 } from '../../src/replica/broker-heartbeats.ts'
+import { SeededRandom } from '../../src/sim/seeded-random.ts'
 import type { Entry, Member } from './member.ts'
 
 export type TestMessage = Message<readonly Entry[]>

@@ -4,10 +4,10 @@
  * over all members. At the end the faults stop, and the quorum must commit again.
  */
 import assert from 'node:assert/strict'
-import { SeededRandom } from '../../src/embedded/seeded-random.ts'
 import type { RaftSettings } from '../../src/raft/options.ts'
 import { majority } from '../../src/raft/quorum.ts'
 import type { BrokerHeartbeat } from '../../src/replica/broker-heartbeats.ts'
+import { SeededRandom } from '../../src/sim/seeded-random.ts'
 import { BrokerLiveness, type TestMessage } from './broker-liveness.ts'
 import { type Disk, type Entry, Member } from './member.ts'
 

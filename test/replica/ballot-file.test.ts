@@ -1,9 +1,9 @@
 /** A stored ballot survives a power failure. */
 import t from 'tap'
-import { SeededRandom } from '../../src/embedded/seeded-random.ts'
-import { SimDisk } from '../../src/embedded/sim-disk.ts'
 import { FilePool } from '../../src/log/files/file-pool.ts'
 import { BallotFile } from '../../src/replica/ballot-file.ts'
+import { SeededRandom } from '../../src/sim/seeded-random.ts'
+import { SimDisk } from '../../src/sim/sim-disk.ts'
 
 const ballot = { epoch: 1, votedFor: 2 }
 

@@ -1,8 +1,5 @@
 /** The replica host of one broker on a simulated disk and a virtual clock. */
 import type { Refused } from '../../src/base/errors.ts'
-import { SeededRandom } from '../../src/embedded/seeded-random.ts'
-import { type DiskFault, type DiskOperation, SimDisk } from '../../src/embedded/sim-disk.ts'
-import { VirtualClock } from '../../src/embedded/virtual-clock.ts'
 import type { Clock, Timer } from '../../src/io/world.ts'
 import { FilePool } from '../../src/log/files/file-pool.ts'
 import type { Log, LogSettings } from '../../src/log/log.ts'
@@ -16,6 +13,9 @@ import type { QuorumMember } from '../../src/replica/quorum-member.ts'
 import type { Replica, ReplicaSettings } from '../../src/replica/replica.ts'
 import type { ReplicaEvent } from '../../src/replica/replica-event.ts'
 import { type HostSettings, ReplicaHost } from '../../src/replica/replica-host.ts'
+import { SeededRandom } from '../../src/sim/seeded-random.ts'
+import { type DiskFault, type DiskOperation, SimDisk } from '../../src/sim/sim-disk.ts'
+import { VirtualClock } from '../../src/sim/virtual-clock.ts'
 import { smallSettings } from '../log/fixture.ts'
 
 export const logSettings: LogSettings = { ...smallSettings, segmentBytesMax: 2000 }

@@ -1,8 +1,8 @@
 /** The high watermark survives a restart of all members, and a shortage does no harm. */
 import t from 'tap'
-import { SimDisk } from '../../src/embedded/sim-disk.ts'
 import { FilePool } from '../../src/log/files/file-pool.ts'
 import { WatermarkFile } from '../../src/replica/watermark-file.ts'
+import { SimDisk } from '../../src/sim/sim-disk.ts'
 import { Cluster } from './cluster.ts'
 import { type Broker, propose } from './fixture.ts'
 

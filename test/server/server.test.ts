@@ -1,6 +1,6 @@
 import t from 'tap'
 import { Refused } from '../../src/base/errors.ts'
-import { apiVersionsHandler } from '../../src/handlers/api-versions.ts'
+import { apiVersionsHandler } from '../../src/handlers/cluster/api-versions.ts'
 import { handler, type NoResponse, noResponse } from '../../src/handlers/handler.ts'
 import { NodeClock } from '../../src/io/node-clock.ts'
 import { NodeNet } from '../../src/io/node-net.ts'

@@ -3,9 +3,9 @@
  * a later turn.
  */
 import { Faulted } from '../../src/base/errors.ts'
-import { ReceiveBuffer } from '../../src/embedded/receive-buffer.ts'
-import { VirtualClock } from '../../src/embedded/virtual-clock.ts'
 import type { Connection, Listener, Net } from '../../src/io/world.ts'
+import { ReceiveBuffer } from '../../src/sim/receive-buffer.ts'
+import { VirtualClock } from '../../src/sim/virtual-clock.ts'
 
 export class ManualClock extends VirtualClock {
   /** Turns are those of the real event loop. */

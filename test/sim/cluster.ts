@@ -1,9 +1,9 @@
 /** All machines of a run and the network between them. */
 import type { BrokerEvent } from '../../src/base/event.ts'
-import type { SeededRandom } from '../../src/embedded/seeded-random.ts'
-import { SimNet } from '../../src/embedded/sim-net.ts'
-import { quickPath } from '../../src/embedded/sim-path.ts'
-import type { VirtualClock } from '../../src/embedded/virtual-clock.ts'
+import type { SeededRandom } from '../../src/sim/seeded-random.ts'
+import { SimNet } from '../../src/sim/sim-net.ts'
+import { quickPath } from '../../src/sim/sim-path.ts'
+import type { VirtualClock } from '../../src/sim/virtual-clock.ts'
 import type { Link } from './faults.ts'
 import { hostOf, Machine } from './machine.ts'
 import type { Plan } from './plan.ts'

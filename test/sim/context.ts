@@ -1,7 +1,7 @@
 /** What every workload of a simulation uses. */
 import type { TopicPartition } from '../../client/base/partition.ts'
-import type { SeededRandom } from '../../src/embedded/seeded-random.ts'
 import type { Clock, Net } from '../../src/io/world.ts'
+import type { SeededRandom } from '../../src/sim/seeded-random.ts'
 import type { Plan } from './plan.ts'
 import type { Recorder } from './recorder.ts'
 

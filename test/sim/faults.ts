@@ -2,7 +2,7 @@
  * The faults of a run, as data. They are drawn before the run begins, so that a failing run can be written
  * down, read, and reduced. The injector carries them out.
  */
-import type { SeededRandom } from '../../src/embedded/seeded-random.ts'
+import type { SeededRandom } from '../../src/sim/seeded-random.ts'
 
 /** The path from one broker to another, in this direction only. */
 export type Link = readonly [from: number, to: number]

@@ -4,8 +4,8 @@
  */
 import { partitionName } from '../../client/base/partition.ts'
 import { Faulted } from '../../src/base/errors.ts'
-import type { DiskFault, DiskOperation } from '../../src/embedded/sim-disk.ts'
 import { DataFolderRefused } from '../../src/main.ts'
+import type { DiskFault, DiskOperation } from '../../src/sim/sim-disk.ts'
 import { type AttackTarget, faultsOfAttack } from './attack.ts'
 import type { Cluster } from './cluster.ts'
 import { type Context, sleep } from './context.ts'

@@ -3,13 +3,13 @@
  * be paused or ended in every way. A cluster is several machines on one network.
  */
 import type { BrokerEvent } from '../../src/base/event.ts'
-import { PausableQueue } from '../../src/embedded/pausable-queue.ts'
-import type { SeededRandom } from '../../src/embedded/seeded-random.ts'
-import { type DiskFault, type DiskOperation, SimDisk } from '../../src/embedded/sim-disk.ts'
-import type { SimNet } from '../../src/embedded/sim-net.ts'
-import type { VirtualClock } from '../../src/embedded/virtual-clock.ts'
 import type { Disk } from '../../src/io/world.ts'
 import { type RunningBroker, startBroker } from '../../src/main.ts'
+import { PausableQueue } from '../../src/sim/pausable-queue.ts'
+import type { SeededRandom } from '../../src/sim/seeded-random.ts'
+import { type DiskFault, type DiskOperation, SimDisk } from '../../src/sim/sim-disk.ts'
+import type { SimNet } from '../../src/sim/sim-net.ts'
+import type { VirtualClock } from '../../src/sim/virtual-clock.ts'
 import { PoisonedBuffers } from '../poisoned-buffers.ts'
 import { type SettingValues, settingsOf } from '../settings.ts'
 import { ProcessClock } from './process-clock.ts'

@@ -2,8 +2,8 @@
  * What a seed stands for, as data: the cluster, its settings, the workloads and the faults of a run. It is
  * drawn before the run begins. Each feature is switched on or off, not only varied.
  */
-import type { SeededRandom } from '../../src/embedded/seeded-random.ts'
-import type { PathShape } from '../../src/embedded/sim-path.ts'
+import type { SeededRandom } from '../../src/sim/seeded-random.ts'
+import type { PathShape } from '../../src/sim/sim-path.ts'
 import type { SettingValues } from '../settings.ts'
 import { type Fault, faultsOf, shuffled } from './faults.ts'
 

@@ -1,5 +1,5 @@
-import type { VirtualClock } from '../../src/embedded/virtual-clock.ts'
 import type { Clock, Timer } from '../../src/io/world.ts'
+import type { VirtualClock } from '../../src/sim/virtual-clock.ts'
 
 /**
  * The clock of one simulated process. Its wall clock may be wrong. While the process is paused its callbacks

@@ -10,8 +10,8 @@
  */
 
 import { partitionName, type TopicPartition } from '../../client/base/partition.ts'
-import { SeededRandom } from '../../src/embedded/seeded-random.ts'
-import { VirtualClock } from '../../src/embedded/virtual-clock.ts'
+import { SeededRandom } from '../../src/sim/seeded-random.ts'
+import { VirtualClock } from '../../src/sim/virtual-clock.ts'
 import { check } from './checker/check.ts'
 import type { Anomaly } from './checker/history.ts'
 import { Cluster } from './cluster.ts'

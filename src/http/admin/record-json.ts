@@ -4,9 +4,9 @@
 import { type Static, Type } from '@sinclair/typebox'
 import type { FastifyRequest } from 'fastify'
 import type { ConsumerRecord, ProducerRecord } from '../../../client/client.ts'
+import { markNumbers, withNumbers } from '../../registry/json-text.ts'
+import type { RegisteredValues } from '../../registry/registered-values.ts'
 import { HttpProblem } from '../problem.ts'
-import { markNumbers, withNumbers } from '../registry/json-text.ts'
-import type { RegisteredValues } from '../registry/registered-values.ts'
 import { strict } from './schemas.ts'
 
 /** Deeper JSON could exhaust the stack of JSON.stringify, or that of a client which parses the whole response. */

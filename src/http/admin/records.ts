@@ -4,10 +4,10 @@
 import { type Static, Type } from '@sinclair/typebox'
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
 import type { TopicPartition } from '../../../client/client.ts'
+import { markNumbers } from '../../registry/json-text.ts'
+import type { RegisteredValues } from '../../registry/registered-values.ts'
 import type { HttpContext } from '../context.ts'
 import { HttpProblem, problemOf } from '../problem.ts'
-import { markNumbers } from '../registry/json-text.ts'
-import type { RegisteredValues } from '../registry/registered-values.ts'
 import { appendIfMatching } from './append-if.ts'
 import {
   Encoding,

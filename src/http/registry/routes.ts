@@ -5,14 +5,15 @@
 import { type Static, type TSchema, Type } from '@sinclair/typebox'
 import type { FastifyInstance, FastifyRequest, RouteHandlerMethod } from 'fastify'
 import { KafkaError } from '../../../client/client.ts'
+import { RegistryError, schemaNotFound, subjectNotFound } from '../../registry/errors.ts'
+import * as registry from '../../registry/registry.ts'
+import { loadSchemaType, schemaTypes } from '../../registry/schema-type.ts'
+import type { RegistryState, StoredSchema } from '../../registry/state.ts'
+import type { SchemaStore } from '../../registry/store.ts'
 import { IntegerOrNull, StringOrNull } from '../admin/schemas.ts'
 import { HttpProblem } from '../problem.ts'
-import { RegistryError, schemaNotFound, sendRegistryError, subjectNotFound } from './errors.ts'
-import * as registry from './registry.ts'
-import { loadSchemaType, schemaTypes } from './schema-type.ts'
+import { sendRegistryError } from './error-response.ts'
 import { configRoutes, modeRoutes } from './setting-routes.ts'
-import type { RegistryState, StoredSchema } from './state.ts'
-import type { SchemaStore } from './store.ts'
 
 const Reference = Type.Object({ name: Type.String(), subject: Type.String(), version: Type.Integer() })
 /**

@@ -3,10 +3,10 @@
  * @source https://docs.confluent.io/platform/current/schema-registry/develop/api.html
  */
 import { type Static, type TSchema, Type } from '@sinclair/typebox'
-import { RegistryError } from './errors.ts'
-import * as registry from './registry.ts'
-import { compatibilityLevels, modes, type RegistryRecord } from './state.ts'
-import type { SchemaStore } from './store.ts'
+import { RegistryError } from '../../registry/errors.ts'
+import * as registry from '../../registry/registry.ts'
+import { compatibilityLevels, modes, type RegistryRecord } from '../../registry/state.ts'
+import type { SchemaStore } from '../../registry/store.ts'
 
 interface Asked {
   /** '' for the whole registry. */

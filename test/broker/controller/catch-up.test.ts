@@ -3,7 +3,7 @@ import t from 'tap'
 import { Refused } from '../../../src/base/errors.ts'
 import { Commands, type CommandsOptions } from '../../../src/broker/controller/commands.ts'
 import { answerPeers, type PeerRequestTargets } from '../../../src/broker/peer-requests.ts'
-import { VirtualClock } from '../../../src/embedded/virtual-clock.ts'
+import { VirtualClock } from '../../../src/sim/virtual-clock.ts'
 
 /** Broker 1 believes that it leads. Returns the commands of broker `nodeId`, and the offsets that it waits for. */
 function start(nodeId: number, isReplaced: boolean) {

@@ -1,12 +1,12 @@
 /** One partition on a real log and a single voter, used through the request handlers. */
 import { assert } from '../../../src/base/assert.ts'
 import { Partition } from '../../../src/broker/partitions/partition.ts'
-import { SeededRandom } from '../../../src/embedded/seeded-random.ts'
-import { SimDisk, type SimDiskOptions } from '../../../src/embedded/sim-disk.ts'
 import { FilePool } from '../../../src/log/files/file-pool.ts'
 import { openLog } from '../../../src/log/segmented-log.ts'
 import type { Replica } from '../../../src/replica/replica.ts'
 import { ReplicaHost } from '../../../src/replica/replica-host.ts'
+import { SeededRandom } from '../../../src/sim/seeded-random.ts'
+import { SimDisk, type SimDiskOptions } from '../../../src/sim/sim-disk.ts'
 import { startHandlers, topicId } from '../../handlers/fixture.ts'
 import { ManualClock } from '../../server/world.ts'
 

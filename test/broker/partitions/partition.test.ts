@@ -1,8 +1,6 @@
 /** One partition on a real log and a single voter, used through the request handlers. */
 import t from 'tap'
 import { errorCode } from '../../../src/base/error-codes.ts'
-import { SeededRandom } from '../../../src/embedded/seeded-random.ts'
-import type { DiskOperation } from '../../../src/embedded/sim-disk.ts'
 import { DeleteRecords } from '../../../src/protocol/apis/delete-records.ts'
 import { DescribeProducers } from '../../../src/protocol/apis/describe-producers.ts'
 import { Fetch } from '../../../src/protocol/apis/fetch.ts'
@@ -11,6 +9,8 @@ import { OffsetForLeaderEpoch } from '../../../src/protocol/apis/offset-for-lead
 import { Produce } from '../../../src/protocol/apis/produce.ts'
 import * as batch from '../../../src/records/batch.ts'
 import { readRecords } from '../../../src/records/records.ts'
+import { SeededRandom } from '../../../src/sim/seeded-random.ts'
+import type { DiskOperation } from '../../../src/sim/sim-disk.ts'
 import { batchOf, topicId } from '../../handlers/fixture.ts'
 import { turns } from '../../server/world.ts'
 import { Machine, type Opened } from './fixture.ts'

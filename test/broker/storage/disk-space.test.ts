@@ -2,7 +2,7 @@
 import t from 'tap'
 import { Faulted } from '../../../src/base/errors.ts'
 import { DiskSpace } from '../../../src/broker/storage/disk-space.ts'
-import { VirtualClock } from '../../../src/embedded/virtual-clock.ts'
+import { VirtualClock } from '../../../src/sim/virtual-clock.ts'
 
 t.test('a disk that cannot say what is free is told of once, and what was known goes on', async (t) => {
   const clock = new VirtualClock()

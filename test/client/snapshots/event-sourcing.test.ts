@@ -3,7 +3,7 @@ import { json } from 'node:stream/consumers'
 import t from 'tap'
 import { Client } from '../../../client/client.ts'
 import { startCluster } from '../../../src/embedded/embedded.ts'
-import { SeededRandom } from '../../../src/embedded/seeded-random.ts'
+import { SeededRandom } from '../../../src/sim/seeded-random.ts'
 import { carts, logStart, snapshot } from './carts.ts'
 
 type State = Record<string, number>

@@ -2,7 +2,7 @@
 import { createReadStream } from 'node:fs'
 import t from 'tap'
 import type { Consumer } from '../../../client/client.ts'
-import { SimDisk } from '../../../src/embedded/sim-disk.ts'
+import { SimDisk } from '../../../src/sim/sim-disk.ts'
 import { until } from '../../until.ts'
 import { append, carts, contentOf, logStart, snapshot, withCarts } from './carts.ts'
 

@@ -1,7 +1,7 @@
 /** A crash or a fault at every single disk operation of a compaction. */
 import t from 'tap'
 import { Faulted, OutOfResources } from '../../../src/base/errors.ts'
-import type { DiskFault, DiskOperation } from '../../../src/embedded/sim-disk.ts'
+import type { DiskFault, DiskOperation } from '../../../src/sim/sim-disk.ts'
 import { Bench, flush, folder, startEpoch } from '../fixture.ts'
 import { compactionOptions, KeyedLog, keyedRecordsOf } from './keyed-log.ts'
 

@@ -3,11 +3,11 @@
  * all records in memory.
  */
 import t from 'tap'
-import { SeededRandom } from '../../../src/embedded/seeded-random.ts'
 import type { Log } from '../../../src/log/log.ts'
 import { HotMemory } from '../../../src/log/read/hot-tail.ts'
 import { codecs } from '../../../src/records/codecs.ts'
 import { appendLogEntries, areBatchesIntact, readLogEntries } from '../../../src/replica/log-entries.ts'
+import { SeededRandom } from '../../../src/sim/seeded-random.ts'
 import { isLongRun } from '../../long-run.ts'
 import { Bench, flush, openOn, startEpoch, votersMark } from '../fixture.ts'
 import {

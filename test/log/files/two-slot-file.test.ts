@@ -1,9 +1,9 @@
 import t from 'tap'
 import { Faulted } from '../../../src/base/errors.ts'
-import { SeededRandom } from '../../../src/embedded/seeded-random.ts'
-import { SimDisk } from '../../../src/embedded/sim-disk.ts'
 import { FilePool } from '../../../src/log/files/file-pool.ts'
 import { TwoSlotFile } from '../../../src/log/files/two-slot-file.ts'
+import { SeededRandom } from '../../../src/sim/seeded-random.ts'
+import { SimDisk } from '../../../src/sim/sim-disk.ts'
 
 const make = () => {
   const disk = new SimDisk({ canLosePower: true })

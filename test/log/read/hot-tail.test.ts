@@ -1,8 +1,8 @@
 /** The hot tail holds what the files hold, whatever happens to the log, within the bounds of its memory. */
 import t from 'tap'
-import { SeededRandom } from '../../../src/embedded/seeded-random.ts'
 import type { Log } from '../../../src/log/log.ts'
 import { HotMemory } from '../../../src/log/read/hot-tail.ts'
+import { SeededRandom } from '../../../src/sim/seeded-random.ts'
 import { append, Bench, flush, startEpoch } from '../fixture.ts'
 
 const everything = { maxBytes: 1 << 30, minOne: true }

@@ -2,8 +2,8 @@
 import t from 'tap'
 import { releaseAll } from '../../../src/base/buffer-pool.ts'
 import { Faulted } from '../../../src/base/errors.ts'
-import { SeededRandom } from '../../../src/embedded/seeded-random.ts'
 import type { Log } from '../../../src/log/log.ts'
+import { SeededRandom } from '../../../src/sim/seeded-random.ts'
 import { PoisonedBuffers } from '../../poisoned-buffers.ts'
 import { append, Bench, flush, segmentPath, startEpoch } from '../fixture.ts'
 

@@ -1,9 +1,9 @@
 /** Reads go to the event loop or to the thread pool, by an estimate of what the page cache holds. */
 import t from 'tap'
-import type { DiskOperation } from '../../../src/embedded/sim-disk.ts'
-import { VirtualClock } from '../../../src/embedded/virtual-clock.ts'
 import type { Log } from '../../../src/log/log.ts'
 import { CachedTail, PageCache } from '../../../src/log/read/page-cache.ts'
+import type { DiskOperation } from '../../../src/sim/sim-disk.ts'
+import { VirtualClock } from '../../../src/sim/virtual-clock.ts'
 import { append, Bench, flush, openOn, startEpoch } from '../fixture.ts'
 
 t.test(

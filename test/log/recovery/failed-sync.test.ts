@@ -3,12 +3,12 @@
  * success.
  */
 import t from 'tap'
-import { SeededRandom } from '../../../src/embedded/seeded-random.ts'
-import { SimDisk } from '../../../src/embedded/sim-disk.ts'
-import { VirtualClock } from '../../../src/embedded/virtual-clock.ts'
 import { FilePool } from '../../../src/log/files/file-pool.ts'
 import { openLog } from '../../../src/log/segmented-log.ts'
 import { stamp } from '../../../src/records/batch.ts'
+import { SeededRandom } from '../../../src/sim/seeded-random.ts'
+import { SimDisk } from '../../../src/sim/sim-disk.ts'
+import { VirtualClock } from '../../../src/sim/virtual-clock.ts'
 import { batchOf } from '../../handlers/fixture.ts'
 import { smallSettings } from '../fixture.ts'
 

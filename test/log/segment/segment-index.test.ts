@@ -1,8 +1,8 @@
 import t from 'tap'
-import { SimDisk } from '../../../src/embedded/sim-disk.ts'
 import { FilePool } from '../../../src/log/files/file-pool.ts'
 import { IndexDamaged, IndexFile } from '../../../src/log/segment/index-file.ts'
 import { SegmentIndex } from '../../../src/log/segment/segment-index.ts'
+import { SimDisk } from '../../../src/sim/sim-disk.ts'
 
 t.test('the index: blocks, searches, truncation, damage', async (t) => {
   const disk = new SimDisk()

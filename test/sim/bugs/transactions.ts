@@ -42,7 +42,7 @@ export const transactionBugs: readonly Bug[] = [
     name: 'aborted transactions are not reported',
     seed: 0,
     scenario: calm,
-    edits: [edit('handlers/fetch-plan', 'response.abortedTransactions = ', 'void ')],
+    edits: [edit('handlers/records/fetch-plan', 'response.abortedTransactions = ', 'void ')],
   },
   {
     name: 'a restart forgets aborted transactions',

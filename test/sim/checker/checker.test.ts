@@ -1,6 +1,6 @@
 /** The checker must find every anomaly, and nothing else. */
 import t from 'tap'
-import { SeededRandom } from '../../../src/embedded/seeded-random.ts'
+import { SeededRandom } from '../../../src/sim/seeded-random.ts'
 import { check } from './check.ts'
 import { cleanHistory, mutations } from './clean.ts'
 import { examples } from './examples.ts'

@@ -5,10 +5,10 @@
 
 import { partitionName, type TopicPartition } from '../../../client/base/partition.ts'
 import { errorName } from '../../../src/base/error-codes.ts'
-import type { SeededRandom } from '../../../src/embedded/seeded-random.ts'
 import { InitProducerId } from '../../../src/protocol/apis/init-producer-id.ts'
 import { Produce } from '../../../src/protocol/apis/produce.ts'
 import { BatchBuilder } from '../../../src/records/records.ts'
+import type { SeededRandom } from '../../../src/sim/seeded-random.ts'
 import type { Outcome } from '../checker/history.ts'
 import { ClusterClient } from '../cluster-client.ts'
 import { type Context, pick, sleep } from '../context.ts'

@@ -4,7 +4,7 @@
  */
 import type { Client } from '../../../client/client.ts'
 import type { RestoredSnapshot } from '../../../client/snapshots/snapshots.ts'
-import type { SeededRandom } from '../../../src/embedded/seeded-random.ts'
+import type { SeededRandom } from '../../../src/sim/seeded-random.ts'
 import { ClusterClient } from '../cluster-client.ts'
 import { type Context, sleep } from '../context.ts'
 import type { SnapshotsPlan } from '../plan.ts'

@@ -7,7 +7,7 @@ import { ProducerFenced, TransactionAborted } from '../../../client/base/errors.
 import { partitionName } from '../../../client/base/partition.ts'
 import type { Client } from '../../../client/client.ts'
 import type { Transaction } from '../../../client/transactions/transaction.ts'
-import type { SeededRandom } from '../../../src/embedded/seeded-random.ts'
+import type { SeededRandom } from '../../../src/sim/seeded-random.ts'
 import type { Outcome } from '../checker/history.ts'
 import {
   type CommittedRead,

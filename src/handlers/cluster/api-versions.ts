@@ -1,0 +1,49 @@
+/**
+ * ApiVersions: the served versions, from the list of handlers, and the features by which clients choose between
+ * protocols. @source KIP-35, KIP-511, KIP-584
+ */
+import { errorCode } from '../../base/error-codes.ts'
+import { ApiVersions } from '../../protocol/apis/api-versions.ts'
+import type { ResponseInput } from '../../protocol/notation.ts'
+import { type ApiHandler, handler } from '../handler.ts'
+import { finalizedFeatures, finalizedFeaturesEpoch, supportedFeatures } from './features.ts'
+
+/** Kafka's pattern for the name and version of a client. */
+const softwareName = /^[a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?$/
+const softwareNameSince = 3
+/** Older clients cannot read features that begin at level 0 (KAFKA-17492). */
+const levelZeroSince = 4
+
+/** @param served returns all handlers, this one included */
+export function apiVersionsHandler(served: () => readonly ApiHandler[]): ApiHandler {
+  return handler(ApiVersions, (request, { version }) => {
+    const isNamed =
+      version < softwareNameSince ||
+      (softwareName.test(request.clientSoftwareName) && softwareName.test(request.clientSoftwareVersion))
+    return isNamed
+      ? {
+          errorCode: 0,
+          apiKeys: rangesOf(served()),
+          throttleTimeMs: 0,
+          supportedFeatures: supportedFeatures.filter(
+            ({ minVersion }) => minVersion > 0 || version >= levelZeroSince,
+          ),
+          finalizedFeatures,
+          finalizedFeaturesEpoch,
+        }
+      : { errorCode: errorCode('INVALID_REQUEST'), apiKeys: [], throttleTimeMs: 0 }
+  })
+}
+
+/** The response to a version that is not served, encoded as version 0: the range that is. */
+export function unsupportedApiVersions(): ResponseInput<typeof ApiVersions> {
+  return { errorCode: errorCode('UNSUPPORTED_VERSION'), apiKeys: [rangeOf(ApiVersions)], throttleTimeMs: 0 }
+}
+
+function rangesOf(served: readonly ApiHandler[]) {
+  return served.map(({ api }) => rangeOf(api)).sort((a, b) => a.apiKey - b.apiKey)
+}
+
+function rangeOf(api: { key: number; advertisedMin: number; max: number }) {
+  return { apiKey: api.key, minVersion: api.advertisedMin, maxVersion: api.max }
+}

@@ -1,0 +1,37 @@
+/** DescribeCluster: the brokers and the controller. @source KIP-700 */
+import { errorCode } from '../../base/error-codes.ts'
+import { DescribeCluster } from '../../protocol/apis/describe-cluster.ts'
+import { handler } from '../handler.ts'
+import { clusterOperations, operationsOmitted } from '../security/authorized-operations.ts'
+import { brokersOf, controllerOf } from '../topics/metadata.ts'
+
+const endpointType = { brokers: 1, controllers: 2 } as const
+
+export const describeClusterHandler = handler(DescribeCluster, (request, { broker }) => {
+  const requested = request.endpointType
+  if (requested !== endpointType.brokers) {
+    // Controllers have no endpoints of their own: any broker handles requests for them.
+    const isKnown = requested === endpointType.controllers
+    return {
+      errorCode: errorCode(isKnown ? 'MISMATCHED_ENDPOINT_TYPE' : 'UNSUPPORTED_ENDPOINT_TYPE'),
+      errorMessage: `this is an endpoint of brokers: use endpoint type 1, not ${requested}`,
+      endpointType: endpointType.brokers,
+      clusterId: '',
+      brokers: [],
+    }
+  }
+  return {
+    errorCode: 0,
+    clusterId: broker.clusterId,
+    controllerId: controllerOf(broker),
+    brokers: brokersOf(broker).map(({ nodeId, host, port, rack }) => ({
+      brokerId: nodeId,
+      host,
+      port,
+      rack,
+    })),
+    clusterAuthorizedOperations: request.includeClusterAuthorizedOperations
+      ? clusterOperations
+      : operationsOmitted,
+  }
+})

@@ -1,0 +1,14 @@
+/** UnregisterBroker: removes a broker without replicas from the cluster for good. */
+import { UnregisterBroker } from '../../protocol/apis/unregister-broker.ts'
+import { handler } from '../handler.ts'
+import { catchRefused, noError } from '../request-parts.ts'
+
+export const unregisterBrokerHandler = handler(UnregisterBroker, ({ brokerId }, { broker }) =>
+  catchRefused(
+    async () => {
+      await broker.controller.unregisterBroker(brokerId)
+      return noError
+    },
+    (error) => error,
+  ),
+)

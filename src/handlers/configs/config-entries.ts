@@ -1,0 +1,124 @@
+/** Settings as DescribeConfigs returns them. @source KIP-133, KIP-226, KIP-569 */
+
+import type { Broker } from '../../broker/broker.ts'
+import { type Row, type SettingType, text } from '../../config/row.ts'
+import { isSettingName, type SettingSource, type Settings, textOf } from '../../config/settings.ts'
+import { type SettingName, table, topicSettingDefaults } from '../../config/table.ts'
+
+/** Kafka's ConfigEntry.ConfigSource. */
+const source = {
+  topic: 1,
+  dynamic: 2,
+  'dynamic-default': 3,
+  file: 4,
+  environment: 4,
+  flag: 4,
+  default: 5,
+} as const satisfies { readonly [S in SettingSource | 'topic']: number }
+
+/** Kafka's ConfigDef.Type. */
+const types: { readonly [T in SettingType]: number } = {
+  boolean: 1,
+  string: 2,
+  int: 3,
+  long: 5,
+  double: 6,
+  list: 7,
+}
+
+export interface ConfigEntry {
+  readonly name: string
+  readonly value: string
+  readonly readOnly: boolean
+  readonly configSource: number
+  /** Version 0 has this field in place of the source. */
+  readonly isDefault: boolean
+  readonly isSensitive: boolean
+  readonly synonyms: readonly { readonly name: string; readonly value: string; readonly source: number }[]
+  readonly configType: number
+  readonly documentation: string
+}
+
+/** All settings of a topic, or those in `keys`. */
+export function describeTopic(
+  settings: Settings,
+  configs: ReadonlyMap<string, string>,
+  keys: readonly string[] | null,
+): ConfigEntry[] {
+  return [...topicSettingDefaults]
+    .filter(([name]) => keys === null || keys.includes(name))
+    .map(([name, broker]) => {
+      const row: Row<unknown> = table[broker]
+      const own = configs.get(name)
+      const inherited = synonymsOf(settings, broker)
+      const synonyms =
+        own === undefined ? inherited : [{ name, value: own, source: source.topic }, ...inherited]
+      return entry(name, row, synonyms, false)
+    })
+}
+
+/** All settings of this broker, or those in `keys`. */
+export function describeBroker(settings: Settings, keys: readonly string[] | null): ConfigEntry[] {
+  return (Object.keys(table) as SettingName[])
+    .filter((name) => (table[name] as Row<unknown>).isTopicOnly !== true)
+    .filter((name) => keys === null || keys.includes(name))
+    .map((name) => {
+      const row: Row<unknown> = table[name]
+      return entry(name, row, synonymsOf(settings, name), row.scope !== 'dynamic')
+    })
+}
+
+/** The addresses of this broker, in the form of Kafka's settings. */
+export function describeListeners(broker: Broker, keys: readonly string[] | null): ConfigEntry[] {
+  const addresses = [
+    ['advertised.listeners', broker.endpoint(broker.nodeId), 'The address that clients are told.'],
+    ['listeners', broker.listener, 'The address on which the broker listens for clients.'],
+  ] as const
+  return addresses.flatMap(([name, address, doc]) => {
+    if (address === undefined || keys?.includes(name) === false) return []
+    const host = address.host.includes(':') ? `[${address.host}]` : address.host
+    const value = `PLAINTEXT://${host}:${address.port}`
+    return [entry(name, text('', doc), [{ name, value, source: source.flag }], true)]
+  })
+}
+
+/** The settings that were changed for all brokers. */
+export function describeBrokerDefaults(
+  configs: ReadonlyMap<string, string>,
+  keys: readonly string[] | null,
+): ConfigEntry[] {
+  return (
+    [...configs]
+      .filter(([name]) => keys === null || keys.includes(name))
+      // A setting that only another release has has no effect here, and no description.
+      .flatMap(([name, value]) =>
+        isSettingName(name)
+          ? [entry(name, table[name], [{ name, value, source: source['dynamic-default'] }], false)]
+          : [],
+      )
+  )
+}
+
+function synonymsOf(settings: Settings, name: SettingName) {
+  return settings.synonyms(name).map((held) => ({ name, value: held.text, source: source[held.source] }))
+}
+
+function entry(
+  name: string,
+  row: Row<unknown>,
+  synonyms: ConfigEntry['synonyms'],
+  readOnly: boolean,
+): ConfigEntry {
+  const strongest = synonyms[0]
+  return {
+    name,
+    value: strongest?.value ?? textOf(row.default as string),
+    readOnly,
+    configSource: strongest?.source ?? source.default,
+    isDefault: (strongest?.source ?? source.default) === source.default,
+    isSensitive: false,
+    synonyms,
+    configType: types[row.type],
+    documentation: row.doc,
+  }
+}

@@ -1,0 +1,57 @@
+/** DescribeConfigs. Only topics and brokers have settings; Kafka's other resources have none here. */
+import { Refused } from '../../base/errors.ts'
+import { topicNameFault } from '../../machines/cluster/topic-name.ts'
+import { DescribeConfigs } from '../../protocol/apis/describe-configs.ts'
+import type { RequestOf, ResponseInput } from '../../protocol/notation.ts'
+import { handler, type RequestContext } from '../handler.ts'
+import { catchRefused, noError } from '../request-parts.ts'
+import {
+  type ConfigEntry,
+  describeBroker,
+  describeBrokerDefaults,
+  describeListeners,
+  describeTopic,
+} from './config-entries.ts'
+import { brokerNameOf, isWithoutSettings, resourceType } from './config-resource.ts'
+
+type RequestedResource = RequestOf<typeof DescribeConfigs>['resources'][number]
+type ResourceResult = ResponseInput<typeof DescribeConfigs>['results'][number]
+
+export const describeConfigsHandler = handler(DescribeConfigs, async (request, context) => {
+  const results = request.resources.map((requested) => {
+    const { resourceType, resourceName } = requested
+    return catchRefused(
+      async (): Promise<ResourceResult> => ({
+        ...noError,
+        resourceType,
+        resourceName,
+        configs: entriesOf(requested, context).map(({ synonyms, documentation, ...rest }) => ({
+          ...rest,
+          synonyms: request.includeSynonyms ? synonyms : [],
+          documentation: request.includeDocumentation ? documentation : null,
+        })),
+      }),
+      (error): ResourceResult => ({ ...error, resourceType, resourceName, configs: [] }),
+    )
+  })
+  return { results: await Promise.all(results) }
+})
+
+function entriesOf(requested: RequestedResource, { broker }: RequestContext): ConfigEntry[] {
+  // As in Kafka, an empty list means all settings, although the documentation says otherwise.
+  const keys = requested.configurationKeys?.length === 0 ? null : requested.configurationKeys
+  if (requested.resourceType === resourceType.topic) {
+    const topic = broker.image.topics.byName(requested.resourceName)
+    const fault = topicNameFault(requested.resourceName)
+    if (fault !== null) throw new Refused('INVALID_TOPIC_EXCEPTION', fault)
+    if (topic === undefined) {
+      throw new Refused('UNKNOWN_TOPIC_OR_PARTITION', `there is no topic '${requested.resourceName}'`)
+    }
+    return describeTopic(broker.settings, topic.configs, keys)
+  }
+  if (isWithoutSettings(requested, broker)) return []
+  const which = brokerNameOf(requested, broker)
+  return which === ''
+    ? describeBrokerDefaults(broker.image.brokerConfigs.get('') ?? new Map(), keys)
+    : [...describeListeners(broker, keys), ...describeBroker(broker.settings, keys)]
+}

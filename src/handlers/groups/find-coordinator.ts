@@ -1,0 +1,80 @@
+/**
+ * FindCoordinator: one key before version 4, a list since then. The first request for a group creates the
+ * topic of the groups, and the first for a transactional id that of the transactions.
+ */
+import { errorCode } from '../../base/error-codes.ts'
+import { Refused } from '../../base/errors.ts'
+import type { Broker } from '../../broker/broker.ts'
+import { groupsTopicName, transactionsTopicName } from '../../broker/partitions/internal-topics.ts'
+import { FindCoordinator } from '../../protocol/apis/find-coordinator.ts'
+import { handler, type RequestContext } from '../handler.ts'
+import { leaderOf } from '../partition-state.ts'
+import { coordinatorError } from './group-coordinator.ts'
+
+/** The types of keys: a group, a transactional id. */
+const groupKey = 0
+const transactionKey = 1
+
+interface Found {
+  readonly errorCode: number
+  readonly errorMessage: string
+  readonly nodeId: number
+  readonly host: string
+  readonly port: number
+}
+
+export const findCoordinatorHandler = handler(FindCoordinator, async (request, context) => {
+  if (context.version < 4) return await find(request.keyType, request.key, context)
+  const coordinators = request.coordinatorKeys.map(async (key) => ({
+    key,
+    ...(await find(request.keyType, key, context)),
+  }))
+  return { coordinators: await Promise.all(coordinators) }
+})
+
+async function find(keyType: number, key: string, { broker }: RequestContext): Promise<Found> {
+  try {
+    const { nodeId, ...address } = await coordinatorOf(keyType, key, broker)
+    return { errorCode: 0, errorMessage: '', nodeId, ...address }
+  } catch (error) {
+    // A client that gets NOT_COORDINATOR sends FindCoordinator, and would do so at once.
+    const name =
+      coordinatorError(error) === 'NOT_COORDINATOR' ? 'COORDINATOR_NOT_AVAILABLE' : coordinatorError(error)
+    const detail = error instanceof Refused ? error.detail : ''
+    return { errorCode: errorCode(name), errorMessage: detail || name, nodeId: -1, host: '', port: -1 }
+  }
+}
+
+interface Node {
+  readonly nodeId: number
+  readonly host: string
+  readonly port: number
+}
+
+/** @throws Refused INVALID_REQUEST, COORDINATOR_NOT_AVAILABLE */
+async function coordinatorOf(keyType: number, key: string, broker: Broker): Promise<Node> {
+  const { coordinators, transactions } = broker
+  if (keyType === groupKey) {
+    await coordinators.ensure()
+    const node = leaderOfPartition(groupsTopicName, coordinators.partitionOf(key), broker)
+    // This broker may lead the partition without coordinating, when the state could not be read.
+    if (node.nodeId === broker.nodeId) coordinators.forGroup(key)
+    return node
+  }
+  if (keyType === transactionKey) {
+    await transactions.ensure()
+    const node = leaderOfPartition(transactionsTopicName, transactions.partitionOf(key), broker)
+    if (node.nodeId === broker.nodeId) transactions.coordinatorOf(key)
+    return node
+  }
+  throw new Refused('INVALID_REQUEST', `${keyType} is not a type of coordinator`)
+}
+
+/** @throws Refused COORDINATOR_NOT_AVAILABLE while the partition has no leader */
+function leaderOfPartition(name: string, index: number, broker: Broker): Node {
+  const topic = broker.image.topics.byName(name)
+  const leaderId = topic === undefined ? -1 : leaderOf(broker, topic.id, index).leaderId
+  const address = leaderId < 0 ? undefined : broker.endpoint(leaderId)
+  if (address !== undefined) return { nodeId: leaderId, ...address }
+  throw new Refused('COORDINATOR_NOT_AVAILABLE', `partition ${index} of ${name} has no leader at present`)
+}

@@ -1,0 +1,49 @@
+/** Requests to the coordinator of a group, and the errors that clients get from it. */
+import { type ErrorName, errorCode } from '../../base/error-codes.ts'
+import { Refused } from '../../base/errors.ts'
+import type { GroupExecutor } from '../../broker/groups/groups-topic.ts'
+import type { RequestContext } from '../handler.ts'
+
+/**
+ * Consumers fail on errors of a log, which they do not expect from a coordinator. COORDINATOR_NOT_AVAILABLE
+ * stands for a temporary failure and NOT_COORDINATOR for a change of the leader: with both, clients look for
+ * the coordinator again.
+ */
+const coordinatorErrors: { readonly [E in ErrorName]?: ErrorName } = {
+  REQUEST_TIMED_OUT: 'COORDINATOR_NOT_AVAILABLE',
+  NOT_ENOUGH_REPLICAS: 'COORDINATOR_NOT_AVAILABLE',
+  UNKNOWN_TOPIC_OR_PARTITION: 'COORDINATOR_NOT_AVAILABLE',
+  NOT_LEADER_OR_FOLLOWER: 'NOT_COORDINATOR',
+  KAFKA_STORAGE_ERROR: 'NOT_COORDINATOR',
+  MESSAGE_TOO_LARGE: 'UNKNOWN_SERVER_ERROR',
+  RECORD_LIST_TOO_LARGE: 'UNKNOWN_SERVER_ERROR',
+}
+
+/** The error for the client. Anything but a refusal is thrown. */
+export function coordinatorError(error: unknown): ErrorName {
+  if (!(error instanceof Refused)) throw error
+  return coordinatorErrors[error.code] ?? error.code
+}
+
+/** Calls `ask` with the coordinator of a group. A refusal becomes the response that `onRefused` returns. */
+export async function askCoordinator<T>(
+  { broker }: RequestContext,
+  groupId: string,
+  ask: (coordinator: GroupExecutor) => Promise<T>,
+  onRefused: (errorCode: number, error: ErrorName) => T,
+): Promise<T> {
+  try {
+    return await ask(broker.coordinators.forGroup(groupId))
+  } catch (error) {
+    const name = coordinatorError(error)
+    return onRefused(errorCode(name), name)
+  }
+}
+
+/**
+ * @throws Refused INVALID_GROUP_ID for the empty name, under which offsets may be committed, but no member
+ * may join
+ */
+export function checkGroupId(groupId: string): void {
+  if (groupId === '') throw new Refused('INVALID_GROUP_ID', 'the group id is empty')
+}

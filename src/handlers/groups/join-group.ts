@@ -1,0 +1,96 @@
+/** JoinGroup: the response leaves when the members of the next generation have joined. */
+import { uuidOf } from '../../base/uuid.ts'
+import type { JoinCommand, JoinReply } from '../../machines/groups/commands.ts'
+import { JoinGroup } from '../../protocol/apis/join-group.ts'
+import type { RequestOf, ResponseInput } from '../../protocol/notation.ts'
+import { handler, type RequestContext } from '../handler.ts'
+import { askCoordinator, checkGroupId } from './group-coordinator.ts'
+
+type Request = RequestOf<typeof JoinGroup>
+type Response = ResponseInput<typeof JoinGroup>
+
+const noErrorCode = 0
+const memberIdRequired = 79
+/**
+ * A member id begins with the client's or instance's id, which may be longer than a string of the protocol.
+ */
+const memberIdPrefixMax = 255
+
+export const joinGroupHandler = handler(JoinGroup, async (request, context) => {
+  const { groupId, memberId, reason } = request
+  context.broker.event({
+    level: 'debug',
+    event: 'group.join',
+    message: `${memberId || context.clientId || 'a client'} joins group '${groupId}'`,
+    groupId,
+    memberId,
+    reason: reason ?? 'not provided',
+  })
+  return await askCoordinator(
+    context,
+    groupId,
+    async (coordinator) => {
+      checkGroupId(groupId)
+      return responseOf(await coordinator.execute(commandOf(request, context)), context)
+    },
+    (errorCode, error): Response => ({
+      ...emptyResponse(context),
+      errorCode,
+      memberId: error === 'GROUP_MAX_SIZE_REACHED' ? '' : memberId,
+    }),
+  )
+})
+
+function commandOf(request: Request, context: RequestContext): JoinCommand {
+  const { version, broker } = context
+  const clientId = context.clientId ?? ''
+  const prefix = (request.groupInstanceId ?? clientId).slice(0, memberIdPrefixMax)
+  return {
+    type: 'join',
+    groupId: request.groupId,
+    memberId: request.memberId,
+    instanceId: request.groupInstanceId,
+    clientId,
+    clientHost: context.clientHost,
+    sessionTimeoutMs: request.sessionTimeoutMs,
+    // Version 0 has no such field. Its default, -1, would cause endless rebalances (brod #465).
+    rebalanceTimeoutMs:
+      request.rebalanceTimeoutMs <= 0 ? request.sessionTimeoutMs : request.rebalanceTimeoutMs,
+    protocolType: request.protocolType,
+    // The coordinator keeps the metadata, and a slice would keep the whole request in memory.
+    protocols: request.protocols.map(({ name, metadata }) => ({ name, metadata: Buffer.from(metadata) })),
+    freshMemberId: `${prefix}-${uuidOf(broker.world.random.bytes(16))}`,
+    canBeSentBack: version >= 4,
+    canSkipAssignment: version >= 9,
+  }
+}
+
+function responseOf(reply: JoinReply, context: RequestContext): Response {
+  if (reply.type === 'memberIdRequired') {
+    return { ...emptyResponse(context), errorCode: memberIdRequired, memberId: reply.memberId }
+  }
+  return {
+    errorCode: noErrorCode,
+    generationId: reply.generation,
+    protocolType: reply.protocolType,
+    protocolName: reply.protocol ?? (context.version < 7 ? '' : null),
+    leader: reply.leader,
+    skipAssignment: reply.skipAssignment,
+    memberId: reply.memberId,
+    members: reply.members.map(({ memberId, instanceId, metadata }) => ({
+      memberId,
+      groupInstanceId: instanceId,
+      metadata,
+    })),
+  }
+}
+
+function emptyResponse({ version }: RequestContext) {
+  return {
+    generationId: -1,
+    protocolType: null,
+    protocolName: version < 7 ? '' : null,
+    leader: '',
+    members: [],
+  }
+}

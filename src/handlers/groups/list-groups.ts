@@ -1,0 +1,36 @@
+/**
+ * ListGroups: the groups that this broker coordinates, filtered by state and type. As in Kafka, the case of
+ * the filters does not matter.
+ */
+import { type ErrorName, errorCode } from '../../base/error-codes.ts'
+import type { GroupExecutor } from '../../broker/groups/groups-topic.ts'
+import type { GroupListing } from '../../machines/groups/commands.ts'
+import { ListGroups } from '../../protocol/apis/list-groups.ts'
+import { handler } from '../handler.ts'
+import { coordinatorError } from './group-coordinator.ts'
+
+/** The only type. Groups of KIP-848 and share groups are not supported. */
+const groupType = 'classic'
+
+export const listGroupsHandler = handler(ListGroups, async (request, context) => {
+  const found = await Promise.all(context.broker.coordinators.all().map(groupsOf))
+  const failed = found.find((part): part is ErrorName => typeof part === 'string')
+  if (failed !== undefined) return { errorCode: errorCode(failed), groups: [] }
+  const matches = (value: string, filter: readonly string[]) =>
+    filter.length === 0 || filter.some((accepted) => accepted.toLowerCase() === value.toLowerCase())
+  const groups = (found as readonly (readonly GroupListing[])[])
+    .flat()
+    .filter(({ phase }) => matches(phase, request.statesFilter) && matches(groupType, request.typesFilter))
+    .map(({ groupId, protocolType, phase }) => ({ groupId, protocolType, groupState: phase, groupType }))
+  return { errorCode: 0, groups }
+})
+
+/** A coordinator that has just lost its leadership lists no groups: its successor does. */
+async function groupsOf(coordinator: GroupExecutor): Promise<readonly GroupListing[] | ErrorName> {
+  try {
+    return await coordinator.execute({ type: 'listGroups' })
+  } catch (error) {
+    const name = coordinatorError(error)
+    return name === 'NOT_COORDINATOR' ? [] : name
+  }
+}

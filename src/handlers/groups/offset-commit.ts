@@ -1,0 +1,51 @@
+/**
+ * OffsetCommit: the offsets of existing partitions go to the coordinator in one command. The others get an
+ * error here.
+ */
+import type { ErrorName } from '../../base/error-codes.ts'
+import type { CommitOffsetsCommand, PartitionErrors } from '../../machines/groups/commands.ts'
+import { OffsetCommit } from '../../protocol/apis/offset-commit.ts'
+import type { RequestOf } from '../../protocol/notation.ts'
+import { findTopic } from '../find-partition.ts'
+import { handler, type RequestContext } from '../handler.ts'
+import { offsetsOfExisting, refuseAll } from './committed-offsets.ts'
+import { askCoordinator } from './group-coordinator.ts'
+import { partitionErrors } from './partition-errors.ts'
+
+type Request = RequestOf<typeof OffsetCommit>
+
+const topicIdsSince = 10
+
+export const offsetCommitHandler = handler(OffsetCommit, async (request, context) => {
+  const requested = request.topics.map((topic) => {
+    const found = findTopic(context.broker, topic, context.version >= topicIdsSince)
+    return typeof found === 'string' ? { ...topic, unknown: found } : { ...topic, name: found.name }
+  })
+  const command = commandOf({ ...request, topics: requested }, context)
+  // A commit without offsets must not create a group.
+  if (command.topics.length === 0) return { topics: partitionErrors(requested, { topics: [] }) }
+  const errors = await askCoordinator<PartitionErrors>(
+    context,
+    request.groupId,
+    async (coordinator) => await coordinator.execute(command),
+    (_errorCode, error) => refuseAll(command.topics, errorOf(error, context)),
+  )
+  return { topics: partitionErrors(requested, errors) }
+})
+
+function commandOf(request: Request, { broker }: RequestContext): CommitOffsetsCommand {
+  return {
+    type: 'commitOffsets',
+    groupId: request.groupId,
+    generation: request.generationIdOrMemberEpoch,
+    memberId: request.memberId,
+    instanceId: request.groupInstanceId,
+    retentionMs: request.retentionTimeMs < 0 ? null : request.retentionTimeMs,
+    topics: offsetsOfExisting(request.topics, broker),
+  }
+}
+
+/** Before version 9 clients do not know GROUP_ID_NOT_FOUND, but can handle ILLEGAL_GENERATION. */
+function errorOf(error: ErrorName, { version }: RequestContext): ErrorName {
+  return error === 'GROUP_ID_NOT_FOUND' && version < 9 ? 'ILLEGAL_GENERATION' : error
+}

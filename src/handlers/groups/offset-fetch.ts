@@ -1,0 +1,123 @@
+/**
+ * OffsetFetch: the offsets of one group, of several since version 8. A partition without a committed offset
+ * has -1 and no error, whether or not it exists.
+ */
+import { errorCode } from '../../base/error-codes.ts'
+import type { FetchedOffsets } from '../../machines/groups/commands.ts'
+import { OffsetFetch } from '../../protocol/apis/offset-fetch.ts'
+import type { RequestOf, ResponseInput } from '../../protocol/notation.ts'
+import { handler, type RequestContext } from '../handler.ts'
+import { askCoordinator } from './group-coordinator.ts'
+
+type Response = ResponseInput<typeof OffsetFetch>
+type RequestedTopics = RequestOf<typeof OffsetFetch>['topics']
+type GroupTopics = RequestOf<typeof OffsetFetch>['groups'][number]['topics']
+type GroupResponse = NonNullable<Response['groups']>[number]
+
+interface Requested {
+  readonly groupId: string
+  readonly requireStable: boolean
+}
+
+/** The offsets of a group, by the names of the topics. */
+interface Group {
+  readonly groupId: string
+  readonly errorCode: number
+  readonly topics: NonNullable<Response['topics']>
+}
+
+const topicIdsSince = 10
+
+export const offsetFetchHandler = handler(OffsetFetch, async (request, context): Promise<Response> => {
+  const { requireStable } = request
+  if (context.version >= 8) {
+    const fetchGroup = context.version >= topicIdsSince ? fetchById : fetch
+    const groups = request.groups.map(({ groupId, topics }) =>
+      fetchGroup({ groupId, topics, requireStable }, context),
+    )
+    return { groups: await Promise.all(groups) }
+  }
+  const { topics, errorCode } = await fetch(request, context)
+  if (context.version >= 2 || errorCode === 0) return { topics, errorCode }
+  return { topics: failed(request.topics, errorCode) }
+})
+
+/** Fetches the offsets of topics that have ids instead of names. */
+async function fetchById(
+  { groupId, topics: requested, requireStable }: Requested & { readonly topics: GroupTopics },
+  context: RequestContext,
+): Promise<GroupResponse> {
+  const { topics } = context.broker.image
+  const isKnown = ({ topicId }: { topicId: string }) => topics.byId(topicId) !== undefined
+  const known = requested
+    ?.filter(isKnown)
+    .map((topic) => ({ ...topic, name: topics.byId(topic.topicId)?.name ?? '' }))
+  const unknown = requested?.filter((topic) => !isKnown(topic)) ?? []
+  const group = await fetch({ groupId, topics: known ?? null, requireStable }, context)
+  if (group.errorCode !== 0) return group
+  return {
+    ...group,
+    topics: [
+      // Offsets of a topic that was just deleted have no id to be returned under.
+      ...group.topics.flatMap((topic) => {
+        const topicId = topics.byName(topic.name)?.id
+        return topicId === undefined ? [] : [{ ...topic, topicId }]
+      }),
+      ...unknown.map((topic) => failedTopic(topic, errorCode('UNKNOWN_TOPIC_ID'))),
+    ],
+  }
+}
+
+async function fetch(
+  { groupId, topics, requireStable }: Requested & { readonly topics: RequestedTopics },
+  context: RequestContext,
+): Promise<Group> {
+  return await askCoordinator(
+    context,
+    groupId,
+    async () => {
+      const requested = topics?.map(({ name, partitionIndexes }) => ({ name, partitions: partitionIndexes }))
+      const found = await context.broker.coordinators.fetchOffsets({
+        groupId,
+        requireStable,
+        topics: requested ?? null,
+      })
+      return { groupId, topics: found.topics.map(topicOffsets), errorCode: 0 }
+    },
+    (errorCode) => ({ groupId, topics: [], errorCode }),
+  )
+}
+
+function topicOffsets({ name, partitions }: FetchedOffsets['topics'][number]): Group['topics'][number] {
+  return {
+    name,
+    partitions: partitions.map(({ index, offset, leaderEpoch, metadata, error }) => ({
+      partitionIndex: index,
+      committedOffset: offset,
+      committedLeaderEpoch: leaderEpoch,
+      metadata,
+      errorCode: errorCode(error),
+    })),
+  }
+}
+
+/** Before version 2 a response has no error for the group, so that every partition carries it. */
+function failed(topics: RequestedTopics, errorCode: number): Group['topics'] {
+  return (topics ?? []).map((topic) => failedTopic(topic, errorCode))
+}
+
+function failedTopic<T extends { partitionIndexes: readonly number[] }>(
+  { partitionIndexes, ...topic }: T,
+  errorCode: number,
+) {
+  return {
+    ...topic,
+    partitions: partitionIndexes.map((partitionIndex) => ({
+      partitionIndex,
+      committedOffset: -1,
+      committedLeaderEpoch: -1,
+      metadata: '',
+      errorCode,
+    })),
+  }
+}

@@ -1,0 +1,29 @@
+/** The error codes of partitions, in the form that the responses of OffsetCommit and OffsetDelete share. */
+import { type ErrorName, errorCode } from '../../base/error-codes.ts'
+import type { PartitionErrors } from '../../machines/groups/commands.ts'
+
+interface RequestedTopic {
+  readonly name: string
+  readonly topicId?: string
+  /** The error of a partition that does not exist. */
+  readonly unknown?: ErrorName
+  readonly partitions: readonly { readonly partitionIndex: number }[]
+}
+
+/** In the order of the request. Partitions that the coordinator was not asked about do not exist. */
+export function partitionErrors(requested: readonly RequestedTopic[], { topics }: PartitionErrors) {
+  const codes = new Map(
+    topics.map(({ name, partitions }) => [
+      name,
+      new Map(partitions.map(({ index, error }) => [index, errorCode(error)])),
+    ]),
+  )
+  return requested.map(({ name, topicId, unknown = 'UNKNOWN_TOPIC_OR_PARTITION', partitions }) => ({
+    name,
+    topicId,
+    partitions: partitions.map(({ partitionIndex }) => ({
+      partitionIndex,
+      errorCode: codes.get(name)?.get(partitionIndex) ?? errorCode(unknown),
+    })),
+  }))
+}

@@ -1,0 +1,67 @@
+/** DeleteRecords: advances the log start offset by a replicated decision. @source KIP-107 */
+import { type ErrorName, errorCode } from '../../base/error-codes.ts'
+import { Refused } from '../../base/errors.ts'
+import type { Broker } from '../../broker/broker.ts'
+import { hasMachine } from '../../broker/partitions/internal-topics.ts'
+import type { Partition } from '../../broker/partitions/partition.ts'
+import { withTimeout } from '../../io/waiting.ts'
+import { DeleteRecords } from '../../protocol/apis/delete-records.ts'
+import { findPartition } from '../find-partition.ts'
+import { handler } from '../handler.ts'
+import { commitTimeoutMs } from './commit-timeout.ts'
+import { untilCommitted } from './until-committed.ts'
+
+export const deleteRecordsHandler = handler(DeleteRecords, async (request, { broker }) => {
+  const topics = await Promise.all(
+    request.topics.map(async ({ name, partitions }) => ({
+      name,
+      partitions: await Promise.all(
+        partitions.map(async ({ partitionIndex, offset }) => {
+          const partition = findServing(broker, name, partitionIndex)
+          const outcome =
+            typeof partition === 'string'
+              ? partition
+              : await advance(broker, partition, offset, commitTimeoutMs(partition, request.timeoutMs))
+          return typeof outcome === 'string'
+            ? { partitionIndex, errorCode: errorCode(outcome), lowWatermark: -1 }
+            : { partitionIndex, errorCode: 0, lowWatermark: outcome }
+        }),
+      ),
+    })),
+  )
+  return { topics }
+})
+
+function findServing(broker: Broker, topic: string, index: number): Partition | ErrorName {
+  // Snapshots of applications may be deleted, to make room on a full disk.
+  if (hasMachine(topic)) return 'INVALID_TOPIC_EXCEPTION'
+  const partition = findPartition(broker, topic, index)
+  if (typeof partition === 'string') return partition
+  const { isCompacted, cleanupPolicy } = partition.settings
+  // As Kafka does: compaction promises the latest value of every key.
+  if (isCompacted && !cleanupPolicy.includes('delete')) return 'POLICY_VIOLATION'
+  return partition.refusal(-1) ?? (partition.isReady ? partition : 'NOT_LEADER_OR_FOLLOWER')
+}
+
+/** The new low watermark. */
+async function advance(
+  { world: { clock } }: Broker,
+  partition: Partition,
+  offset: number,
+  timeoutMs: number,
+): Promise<number | ErrorName> {
+  const isAcknowledged = offset > partition.highWatermark && offset <= partition.replica.log.end
+  try {
+    if (offset === -1 || isAcknowledged) await untilCommitted(partition, clock, timeoutMs)
+    // The decision may still be taken after the time-out.
+    return await withTimeout(
+      clock,
+      partition.deleteRecords(offset),
+      timeoutMs,
+      (): ErrorName => 'REQUEST_TIMED_OUT',
+    )
+  } catch (error) {
+    if (error instanceof Refused) return error.code
+    throw error
+  }
+}

@@ -1,0 +1,81 @@
+/** DescribeRetention: the decision that retention itself takes, without carrying it out. */
+import { Faulted, Refused } from '../../base/errors.ts'
+import type { Broker } from '../../broker/broker.ts'
+import { compactionStatus } from '../../broker/partitions/compaction-status.ts'
+import { isInternalTopic } from '../../broker/partitions/internal-topics.ts'
+import { decideFor } from '../../broker/partitions/retention.ts'
+import { topicConfigOf, topicSettings } from '../../config/topic-settings.ts'
+import { DescribeRetention } from '../../protocol/apis/describe-retention.ts'
+import type { RequestOf } from '../../protocol/notation.ts'
+import { findPartition } from '../find-partition.ts'
+import { handler } from '../handler.ts'
+import { catchRefused, noError } from '../request-parts.ts'
+
+type Assumed = RequestOf<typeof DescribeRetention>['settings']
+
+export const describeRetentionHandler = handler(DescribeRetention, async (request, { broker }) => {
+  const topics = request.topics.map(async ({ name, partitions }) => ({
+    name,
+    partitions: await Promise.all(
+      partitions.map((partitionIndex) =>
+        catchRefused(
+          async () => ({
+            ...noError,
+            partitionIndex,
+            ...describe(broker, name, partitionIndex, request.settings),
+          }),
+          (error) => ({ ...error, partitionIndex }),
+        ),
+      ),
+    ),
+  }))
+  return { timeMs: broker.world.clock.now(), topics: await Promise.all(topics) }
+})
+
+/** @throws Refused */
+function describe(broker: Broker, topic: string, index: number, assumed: Assumed) {
+  if (isInternalTopic(topic)) {
+    throw new Refused(
+      'INVALID_TOPIC_EXCEPTION',
+      `retention does not apply to '${topic}': records are removed once an image contains their state`,
+    )
+  }
+  const partition = findPartition(broker, topic, index)
+  if (typeof partition === 'string') throw new Refused(partition)
+  const refusal = partition.refusal(-1) ?? (partition.isReady ? null : 'NOT_LEADER_OR_FOLLOWER')
+  if (refusal !== null) throw new Refused(refusal)
+  const configs = new Map(partition.topic.configs)
+  for (const { name, value } of assumed) configs.set(name, topicConfigOf(name, value))
+  const settings = topicSettings(broker.settings, configs)
+  const nowMs = broker.world.clock.now()
+  const isEnabled = broker.settings.get('log.cleaner.enable')
+  const compactionOf = orRefused(() => compactionStatus(partition, settings, { nowMs, isEnabled }))
+  return {
+    logStartOffset: partition.start,
+    highWatermark: partition.highWatermark,
+    segments: decideFor(partition, settings, nowMs).map((decision) => ({
+      ...toRow(decision),
+      compaction: compactionOf(decision.segment),
+    })),
+  }
+}
+
+/** @throws Refused KAFKA_STORAGE_ERROR for a fault */
+function orRefused<Result>(read: () => Result): Result {
+  try {
+    return read()
+  } catch (error) {
+    if (!(error instanceof Faulted)) throw error
+    throw new Refused('KAFKA_STORAGE_ERROR', error.message)
+  }
+}
+
+function toRow({ segment, rule, heldBy, expiresMs, bytesLeft }: ReturnType<typeof decideFor>[number]) {
+  const { baseOffset, endOffset, bytes: sizeBytes, lastAppendMs } = segment
+  const orNever = (value: number) => (Number.isSafeInteger(value) ? value : -1)
+  return {
+    ...{ baseOffset, endOffset, sizeBytes, lastAppendMs, rule, heldBy },
+    expiresMs: orNever(expiresMs),
+    bytesLeft: orNever(bytesLeft),
+  }
+}

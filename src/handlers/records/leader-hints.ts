@@ -1,0 +1,38 @@
+/**
+ * The current leader and its address, for a client that has sent its request to another broker. It can
+ * continue without a request for metadata. @source KIP-951
+ */
+import type { Broker } from '../../broker/broker.ts'
+import type { Topic } from '../../machines/cluster/state.ts'
+import { leaderOf } from '../partition-state.ts'
+
+export interface NodeEndpoint {
+  readonly nodeId: number
+  readonly host: string
+  readonly port: number
+  readonly rack: string | null
+}
+
+/** The hints in one response, whose partitions share a list of addresses. */
+export class LeaderHints {
+  readonly #broker: Broker
+  readonly #endpoints = new Map<number, NodeEndpoint>()
+
+  constructor(broker: Broker) {
+    this.#broker = broker
+  }
+
+  /** undefined when the leader or its address is unknown. */
+  of(topic: Pick<Topic, 'id'>, index: number): { leaderId: number; leaderEpoch: number } | undefined {
+    const { leaderId, epoch } = leaderOf(this.#broker, topic.id, index)
+    const address = leaderId < 0 ? undefined : this.#broker.endpoint(leaderId)
+    if (address === undefined) return undefined
+    const rack = this.#broker.image.brokers.get(leaderId)?.rack ?? null
+    this.#endpoints.set(leaderId, { nodeId: leaderId, host: address.host, port: address.port, rack })
+    return { leaderId, leaderEpoch: epoch }
+  }
+
+  get endpoints(): NodeEndpoint[] {
+    return [...this.#endpoints.values()]
+  }
+}

@@ -1,0 +1,357 @@
+/**
+ * Produce. All that depends on the order of requests (checks, sequences, offsets) happens before the first
+ * await, for one partition after the other. So the connection may start its next produce request while this
+ * one is in progress.
+ *
+ * | acks | the response leaves when                                                                       |
+ * |------|------------------------------------------------------------------------------------------------|
+ * | all  | every batch is committed or refused, or `timeoutMs` is over (REQUEST_TIMED_OUT: outcome open)  |
+ * | 1    | the batches are written to the leader's log                                                    |
+ * | 0    | never; an error closes the connection, so that the client looks for the leader again           |
+ *
+ * The first batch of a transaction in a partition waits for the transaction's coordinator, and so do the
+ * batches of the same producer behind it.
+ */
+import { type ErrorName, errorCode } from '../../base/error-codes.ts'
+import { Refused } from '../../base/errors.ts'
+import { hasMachine } from '../../broker/partitions/internal-topics.ts'
+import type { Partition } from '../../broker/partitions/partition.ts'
+import { producerSequence } from '../../broker/partitions/refused-sequences.ts'
+import { UnknownSchema } from '../../broker/partitions/schema-validation.ts'
+import { refusalOfGap } from '../../broker/partitions/sequence-gap.ts'
+import type { TransactionVerification } from '../../broker/partitions/transactions.ts'
+import { describesSnapshot } from '../../broker/snapshots/snapshots.ts'
+import type { Topic } from '../../machines/cluster/state.ts'
+import { Produce } from '../../protocol/apis/produce.ts'
+import type { RequestOf } from '../../protocol/notation.ts'
+import { isSnapshotsTopic } from '../../protocol/snapshot-format.ts'
+import { findPartitionOf, findTopic } from '../find-partition.ts'
+import { handler, type NoResponse, noResponse, type RequestContext } from '../handler.ts'
+import { joinRefusal } from '../transactions/join-refusal.ts'
+import { commitTimeoutMs } from './commit-timeout.ts'
+import { LeaderHints, type NodeEndpoint } from './leader-hints.ts'
+import { keyErrors, type RecordError, timestampErrors } from './record-errors.ts'
+
+type Request = RequestOf<typeof Produce>
+
+const nothing = Buffer.alloc(0)
+/** The first version that names the new leader (KIP-951). */
+const leaderHintsSince = 10
+const topicIdsSince = 13
+/** From this version on a partition joins the transaction with its first batch (KIP-890). */
+const implicitJoinSince = 12
+
+/** The response for one partition, with the fields of the protocol. */
+interface PartitionResponse {
+  readonly index: number
+  errorCode: number
+  errorMessage: string | null
+  recordErrors: readonly RecordError[]
+  baseOffset: number
+  logAppendTimeMs: number
+  logStartOffset: number
+  currentLeader: { leaderId: number; leaderEpoch: number } | undefined
+  /** Not on the wire: the batch has its offsets and is not known to be committed. */
+  isPending: boolean
+}
+
+interface Response {
+  readonly responses: readonly {
+    readonly name: string
+    readonly topicId: string
+    readonly partitionResponses: readonly PartitionResponse[]
+  }[]
+  readonly nodeEndpoints: readonly NodeEndpoint[]
+}
+
+export const produceHandler = handler(
+  Produce,
+  (request, context) => new ProduceRequest(request, context).run(),
+  {
+    isPipelined: true,
+    releasesFrame: true,
+  },
+)
+
+class ProduceRequest {
+  readonly #request: Request
+  readonly #context: RequestContext
+  readonly #topics: (Response['responses'][number] & { readonly partitionResponses: PartitionResponse[] })[] =
+    []
+  #hints: LeaderHints | null = null
+  /** Responses that are pending. */
+  #pendingCount = 0
+  #refused: Refused | null = null
+  /**
+   * How long to wait for the quorums of pending batches, in ms: they may be out of reach. null: none is
+   * awaited.
+   */
+  #timeoutMs: number | null = null
+  #onComplete: (() => void) | null = null
+
+  constructor(request: Request, context: RequestContext) {
+    this.#request = request
+    this.#context = context
+  }
+
+  run(): Response | NoResponse | Promise<Response | NoResponse> {
+    const { acks } = this.#request
+    const { broker, version } = this.#context
+    for (const requested of this.#request.topicData) {
+      const { name, topicId, partitionData } = requested
+      const topic = findTopic(broker, requested, version >= topicIdsSince)
+      const partitionResponses: PartitionResponse[] = []
+      this.#topics.push({ name, topicId, partitionResponses })
+      for (const { index, records } of partitionData) {
+        const response = emptyResponse(index)
+        partitionResponses.push(response)
+        if (acks !== 0 && acks !== 1 && acks !== -1) this.#refuse(response, 'INVALID_REQUIRED_ACKS', null)
+        else if (typeof topic === 'string') this.#refuse(response, topic, null)
+        else this.#append(response, topic, records?.[0] ?? nothing)
+      }
+    }
+    return this.#pendingCount > 0 ? this.#whenComplete().then(() => this.#response()) : this.#response()
+  }
+
+  #append(response: PartitionResponse, topic: Topic, records: Buffer): void {
+    const { broker } = this.#context
+    if (hasMachine(topic.name)) {
+      this.#refuse(response, 'INVALID_TOPIC_EXCEPTION', `topic '${topic.name}' is internal`)
+      return
+    }
+    const partition = findPartitionOf(broker, topic, response.index)
+    if (typeof partition === 'string') {
+      this.#refuse(response, partition, null, topic)
+      return
+    }
+    response.logStartOffset = partition.start
+    if (isSnapshotsTopic(topic.name) && describesSnapshot(records)) {
+      this.#publishSnapshot(response, partition, records)
+      return
+    }
+    if (broker.recompression.isNeeded(partition, records)) this.#recompress(partition, response, records)
+    else this.#appendOrJoin(partition, response, records)
+  }
+
+  /** Appends the batch when it is compressed as the topic wants it. */
+  #recompress(partition: Partition, response: PartitionResponse, records: Buffer): void {
+    const sequence = producerSequence(records)
+    this.#pend(response)
+    this.#awaitQuorum(partition)
+    this.#context.broker.recompression.run(partition, records, (outcome) => {
+      // After a time-out the response has left, and the memory of the records with it.
+      if (outcome instanceof Refused || !response.isPending) {
+        partition.refusedSequences.refused(sequence, 'NOT_ENOUGH_REPLICAS')
+        if (outcome instanceof Refused) this.#settle(response, outcome, partition.topic)
+      } else this.#resume(response, () => this.#appendOrJoin(partition, response, outcome))
+    })
+  }
+
+  #appendOrJoin(partition: Partition, response: PartitionResponse, records: Buffer): void {
+    const verification = this.#request.transactionalId === null ? null : partition.startVerification(records)
+    if (verification === null) this.#appendTo(partition, response, records, null)
+    else this.#join(partition, response, records, verification)
+  }
+
+  /** Appends the first batch of a transaction when its coordinator has agreed. */
+  #join(
+    partition: Partition,
+    response: PartitionResponse,
+    records: Buffer,
+    verification: TransactionVerification,
+  ): void {
+    const sequence = producerSequence(records)
+    const { transactionalId } = this.#request
+    if (sequence === null || transactionalId === null) return
+    const { broker, version } = this.#context
+    const { producerId, producerEpoch } = sequence
+    const transactionVersion = version >= implicitJoinSince ? 2 : 0
+    const request = { transactionalId, producerId, producerEpoch, transactionVersion }
+    this.#pend(response)
+    this.#awaitQuorum(partition)
+    broker.partitionJoins.join(partition, request, (refused) => {
+      // After a time-out the response has left, and the memory of the records with it.
+      const isLate = !response.isPending
+      if (refused !== null || isLate) {
+        partition.refusedSequences.refused(sequence, 'NOT_ENOUGH_REPLICAS')
+        if (refused !== null) this.#settle(response, joinRefusal(refused, version), partition.topic)
+        return
+      }
+      // The marker of the transaction before may have come meanwhile.
+      // The coordinator knows whether this one goes on.
+      const now = partition.startVerification(records)
+      const isOvertaken = now !== null && !isSameVerification(now, verification)
+      this.#resume(response, () => {
+        if (isOvertaken) this.#join(partition, response, records, now)
+        else this.#appendTo(partition, response, records, verification)
+      })
+    })
+  }
+
+  /** Goes on with a batch that has waited. The next step may have to wait, too. */
+  #resume(response: PartitionResponse, next: () => void): void {
+    this.#pendingCount--
+    response.isPending = false
+    next()
+    if (this.#pendingCount === 0) this.#onComplete?.()
+  }
+
+  #appendTo(
+    partition: Partition,
+    response: PartitionResponse,
+    records: Buffer,
+    verification: TransactionVerification | null,
+  ): void {
+    const { broker, version, arrivedMs } = this.#context
+    try {
+      const { acks } = this.#request
+      const appended = partition.append(records, {
+        version,
+        nowMs: arrivedMs,
+        isForAll: acks === -1,
+        verification,
+      })
+      const { baseOffset, endOffset, epoch, logAppendTimeMs } = appended
+      response.baseOffset = baseOffset
+      response.logAppendTimeMs = logAppendTimeMs
+      // Producers with acks 0 and 1 do not wait for the quorum. They have to when too much is uncommitted,
+      // since nothing else would slow them down.
+      const isForQuorum = acks === -1 || partition.uncommittedBytes > this.#aheadBytesMax()
+      if (!isForQuorum && acks === 0) return
+      this.#pend(response)
+      const onCommitted = (refused: Refused | null): void => {
+        // The next leader may lack this batch, so those that are pipelined behind it are refused.
+        if (refused !== null) partition.refusedSequences.refused(appended.sequence, 'NOT_LEADER_OR_FOLLOWER')
+        this.#settle(response, refused, partition.topic)
+      }
+      if (isForQuorum) {
+        this.#awaitQuorum(partition)
+        partition.replica.onCommitted(endOffset, epoch, onCommitted)
+      } else partition.replica.onWritten(endOffset, epoch, onCommitted)
+    } catch (error) {
+      if (!(error instanceof Refused)) throw error
+      if (error.code === 'OUT_OF_ORDER_SEQUENCE_NUMBER' && this.#request.acks !== 0) {
+        const refusal = refusalOfGap(partition, records, error, (event) => broker.event(event))
+        this.#pend(response)
+        void refusal.then((refused) => this.#settle(response, refused, partition.topic))
+      } else if (error instanceof UnknownSchema && this.#request.acks !== 0) {
+        this.#pend(response)
+        void error.outcome.then((refused) => this.#settle(response, refused, partition.topic))
+      } else this.#refuse(response, error.code, error.detail, partition.topic)
+      if (error.code === 'INVALID_TIMESTAMP')
+        response.recordErrors = timestampErrors(records, partition.settings, arrivedMs)
+      if (error.code === 'INVALID_RECORD') response.recordErrors = keyErrors(records, partition.settings)
+    }
+  }
+
+  /** The broker reads the whole snapshot before it answers. */
+  #publishSnapshot(response: PartitionResponse, partition: Partition, records: Buffer): void {
+    const { broker, version, arrivedMs } = this.#context
+    this.#pend(response)
+    this.#awaitQuorum(partition)
+    // The response may leave before, after the time-out, and the memory of the request is released with it.
+    const published = broker.snapshots.publish(partition, Buffer.from(records), {
+      version,
+      nowMs: arrivedMs,
+      isForAll: true,
+    })
+    const settle = (refused: Refused | null): void => this.#settle(response, refused, partition.topic)
+    void published.then(
+      (offset) => {
+        if (response.isPending) response.baseOffset = offset
+        settle(null)
+      },
+      (error: unknown) => {
+        if (!(error instanceof Refused)) throw error
+        settle(error)
+      },
+    )
+  }
+
+  #awaitQuorum(partition: Partition): void {
+    const timeoutMs = commitTimeoutMs(partition, this.#request.timeoutMs)
+    this.#timeoutMs = Math.min(timeoutMs, this.#timeoutMs ?? timeoutMs)
+  }
+
+  #pend(response: PartitionResponse): void {
+    response.isPending = true
+    this.#pendingCount++
+  }
+
+  #settle(response: PartitionResponse, refused: Refused | null, topic: Topic): void {
+    if (!response.isPending) return
+    if (refused !== null) this.#refuse(response, refused.code, refused.detail, topic)
+    response.isPending = false
+    if (--this.#pendingCount === 0) this.#onComplete?.()
+  }
+
+  /** A quarter of the limit above which `propose` refuses batches. */
+  #aheadBytesMax(): number {
+    return this.#context.broker.settings.knobs.uncommittedBytesMax / 4
+  }
+
+  #refuse(response: PartitionResponse, code: ErrorName, detail: string | null, topic?: Topic): void {
+    this.#refused ??= new Refused(code, `partition ${response.index}: ${detail ?? ''}`)
+    response.errorCode = errorCode(code)
+    response.errorMessage = detail === '' ? null : detail
+    response.baseOffset = -1
+    response.logAppendTimeMs = -1
+    const isElsewhere = code === 'NOT_LEADER_OR_FOLLOWER' && topic !== undefined
+    if (isElsewhere && this.#context.version >= leaderHintsSince) {
+      this.#hints ??= new LeaderHints(this.#context.broker)
+      response.currentLeader = this.#hints.of(topic, response.index)
+    }
+  }
+
+  #whenComplete(): Promise<void> {
+    const { clock } = this.#context.broker.world
+    return new Promise((resolve) => {
+      const onTimeout = (): void => {
+        this.#timeOut()
+        resolve()
+      }
+      const timer = this.#timeoutMs === null ? null : clock.setTimer(this.#timeoutMs, onTimeout)
+      this.#onComplete = () => {
+        timer?.cancel()
+        resolve()
+      }
+    })
+  }
+
+  #timeOut(): void {
+    for (const { partitionResponses } of this.#topics) {
+      for (const response of partitionResponses) {
+        if (!response.isPending) continue
+        response.isPending = false
+        this.#refuse(response, 'REQUEST_TIMED_OUT', 'not committed within the time-out, but it may still be')
+      }
+    }
+  }
+
+  /** @throws Refused when a request with acks=0 was refused, which closes the connection */
+  #response(): Response | NoResponse {
+    if (this.#request.acks === 0) {
+      if (this.#refused !== null) throw this.#refused
+      return noResponse
+    }
+    return { responses: this.#topics, nodeEndpoints: this.#hints?.endpoints ?? [] }
+  }
+}
+
+function isSameVerification(one: TransactionVerification, other: TransactionVerification): boolean {
+  return one.leaderEpoch === other.leaderEpoch && one.lastOffset === other.lastOffset
+}
+
+function emptyResponse(index: number): PartitionResponse {
+  return {
+    index,
+    errorCode: 0,
+    errorMessage: null,
+    recordErrors: [],
+    baseOffset: -1,
+    logAppendTimeMs: -1,
+    logStartOffset: -1,
+    currentLeader: undefined,
+    isPending: false,
+  }
+}

@@ -1,0 +1,21 @@
+/** Access rules: there are none, and the answers are those of Kafka without an authorizer. */
+import { errorCode } from '../../base/error-codes.ts'
+import { CreateAcls } from '../../protocol/apis/create-acls.ts'
+import { DeleteAcls } from '../../protocol/apis/delete-acls.ts'
+import { DescribeAcls } from '../../protocol/apis/describe-acls.ts'
+import { handler } from '../handler.ts'
+
+const disabled = {
+  errorCode: errorCode('SECURITY_DISABLED'),
+  errorMessage: 'No Authorizer is configured on the broker',
+}
+
+export const describeAclsHandler = handler(DescribeAcls, () => ({ ...disabled, resources: [] }))
+
+export const createAclsHandler = handler(CreateAcls, ({ creations }) => ({
+  results: creations.map(() => disabled),
+}))
+
+export const deleteAclsHandler = handler(DeleteAcls, ({ filters }) => ({
+  filterResults: filters.map(() => ({ ...disabled, matchingAcls: [] })),
+}))

@@ -1,0 +1,106 @@
+/** CreateTopics. The response leaves when every partition of the new topics has a leader that serves. */
+import { Refused } from '../../base/errors.ts'
+import { zeroUuid } from '../../base/uuid.ts'
+import type { Broker } from '../../broker/broker.ts'
+import { isInternalTopic } from '../../broker/partitions/internal-topics.ts'
+import { CreateTopics } from '../../protocol/apis/create-topics.ts'
+import type { RequestOf, ResponseInput } from '../../protocol/notation.ts'
+import { describeTopic } from '../configs/config-entries.ts'
+import { handler, type RequestContext } from '../handler.ts'
+import { catchRefused, distinct, noError, refuseRepeated } from '../request-parts.ts'
+import { rememberRefusedTopic } from './refused-topics.ts'
+
+type Request = RequestOf<typeof CreateTopics>
+type RequestedTopic = Request['topics'][number]
+type TopicResult = ResponseInput<typeof CreateTopics>['topics'][number]
+
+export const createTopicsHandler = handler(CreateTopics, async (request, context) => {
+  const topics = distinct(request.topics, ({ name }) => name).map(({ part: topic, isRepeated }) =>
+    catchRefused(
+      () => {
+        refuseRepeated(isRepeated, `topic '${topic.name}'`)
+        return create(topic, request.validateOnly, context)
+      },
+      (error): TopicResult => {
+        rememberRefusedTopic(context, topic.name)
+        return { ...error, name: topic.name, topicId: zeroUuid, configs: [] }
+      },
+    ),
+  )
+  return { topics: await Promise.all(topics) }
+})
+
+async function create(
+  topic: RequestedTopic,
+  validateOnly: boolean,
+  { broker }: RequestContext,
+): Promise<TopicResult> {
+  if (isInternalTopic(topic.name) && broker.image.topics.byName(topic.name) === undefined) {
+    throw new Refused(
+      'INVALID_TOPIC_EXCEPTION',
+      `topic '${topic.name}' is internal: the broker creates it itself`,
+    )
+  }
+  const hasAssignment = topic.assignments.length > 0
+  if (hasAssignment && (topic.numPartitions !== -1 || topic.replicationFactor !== -1)) {
+    throw new Refused(
+      'INVALID_REQUEST',
+      'numPartitions and replicationFactor must be -1 when replicas are assigned',
+    )
+  }
+  const created = await broker.controller.createTopic({
+    name: topic.name,
+    partitions: topic.numPartitions === -1 ? broker.settings.get('num.partitions') : topic.numPartitions,
+    replicationFactor:
+      topic.replicationFactor === -1 ? defaultReplicationFactor(broker) : topic.replicationFactor,
+    assignment: hasAssignment ? assignmentOf(topic) : null,
+    configs: configsOf(topic),
+    validateOnly,
+  })
+  const entries = describeTopic(broker.settings, configsOf(topic), null)
+  return {
+    ...noError,
+    name: created.name,
+    topicId: validateOnly ? zeroUuid : created.id,
+    numPartitions: created.partitions,
+    replicationFactor: created.replicationFactor,
+    configs: entries.map(({ name, value, readOnly, configSource, isSensitive }) => ({
+      name,
+      value,
+      readOnly,
+      configSource,
+      isSensitive,
+    })),
+  }
+}
+
+/** A single broker must not refuse every topic for a default that nobody has set. */
+export function defaultReplicationFactor({ settings, image }: Pick<Broker, 'settings' | 'image'>): number {
+  const factor = settings.get('default.replication.factor')
+  const isSet = settings.describe('default.replication.factor').source !== 'default'
+  return isSet ? factor : Math.min(factor, Math.max(1, image.brokers.size))
+}
+
+function assignmentOf(topic: RequestedTopic): number[][] {
+  const assignment: number[][] = []
+  for (const { partitionIndex, brokerIds } of topic.assignments) assignment[partitionIndex] = brokerIds
+  const count = topic.assignments.length
+  for (let index = 0; index < count; index++) {
+    if (assignment[index] === undefined || assignment.length !== count) {
+      throw new Refused(
+        'INVALID_REPLICA_ASSIGNMENT',
+        `the assigned partitions must be 0 to ${count - 1}, each of them once`,
+      )
+    }
+  }
+  return assignment
+}
+
+function configsOf(topic: RequestedTopic): Map<string, string> {
+  const configs = new Map<string, string>()
+  for (const { name, value } of topic.configs) {
+    if (value === null) throw new Refused('INVALID_CONFIG', `setting '${name}' needs a value`)
+    configs.set(name, value)
+  }
+  return configs
+}

@@ -1,0 +1,150 @@
+/**
+ * Metadata: brokers, topics and the leaders of partitions. A missing topic that the request names may be
+ * created (auto.create.topics.enable).
+ */
+import { type ErrorName, errorCode } from '../../base/error-codes.ts'
+import { Refused } from '../../base/errors.ts'
+import { zeroUuid } from '../../base/uuid.ts'
+import type { Broker } from '../../broker/broker.ts'
+import { isInternalTopic } from '../../broker/partitions/internal-topics.ts'
+import type { Topic } from '../../machines/cluster/state.ts'
+import { topicNameFault } from '../../machines/cluster/topic-name.ts'
+import { Metadata } from '../../protocol/apis/metadata.ts'
+import type { RequestOf, ResponseInput } from '../../protocol/notation.ts'
+import { handler, type RequestContext } from '../handler.ts'
+import { partitionState } from '../partition-state.ts'
+import { distinct } from '../request-parts.ts'
+import { clusterOperations, operationsOmitted, topicOperations } from '../security/authorized-operations.ts'
+import { defaultReplicationFactor } from './create-topics.ts'
+import { isRefusedTopic } from './refused-topics.ts'
+import { whenTopicsReady } from './topic-readiness.ts'
+
+type Request = RequestOf<typeof Metadata>
+type Response = ResponseInput<typeof Metadata>
+type TopicResponse = Response['topics'][number]
+type RequestedTopic = NonNullable<Request['topics']>[number]
+
+export const metadataHandler = handler(Metadata, async (request, context): Promise<Response> => {
+  const { broker } = context
+  const operations = request.includeTopicAuthorizedOperations ? topicOperations : operationsOmitted
+  const isForAll = isForAllTopics(request, context)
+  const requested = distinct(request.topics ?? [], ({ name, topicId }) => `${topicId} ${name}`)
+  const named = requested.map(({ part }) => part)
+  await whenTopicsReady(broker, isForAll ? null : namesOf(broker, named))
+  const topics = isForAll
+    ? [...broker.image.topics.all()].map((topic) => describe(broker, topic, operations))
+    : await Promise.all(named.map((topic) => findOrCreate(topic, request, context, operations)))
+  return {
+    brokers: brokersOf(broker),
+    clusterId: broker.clusterId,
+    controllerId: controllerOf(broker),
+    topics,
+    clusterAuthorizedOperations: request.includeClusterAuthorizedOperations
+      ? clusterOperations
+      : operationsOmitted,
+  }
+})
+
+function namesOf(broker: Broker, requested: readonly RequestedTopic[]): string[] {
+  return requested.map(({ name, topicId }) => name ?? broker.image.topics.byId(topicId)?.name ?? '')
+}
+
+/** Version 0 has no null: its empty list means all topics. */
+function isForAllTopics(request: Request, context: RequestContext): boolean {
+  return request.topics === null || (context.version === 0 && request.topics.length === 0)
+}
+
+/** The brokers that can be reached, since clients connect to any of them. */
+export function brokersOf(broker: Broker) {
+  return [...broker.image.brokers.values()]
+    .filter(({ id }) => broker.isAlive(id))
+    .map(({ id, rack }) => {
+      const { host, port } = broker.endpoint(id) ?? { host: '', port: 0 }
+      return { nodeId: id, host, port, rack }
+    })
+    .sort((a, b) => a.nodeId - b.nodeId)
+}
+
+/** -1 unless the controller can be reached: clients look for it among the brokers. */
+export function controllerOf(broker: Broker): number {
+  return broker.isAlive(broker.controllerId) ? broker.controllerId : -1
+}
+
+async function findOrCreate(
+  requested: RequestedTopic,
+  request: Request,
+  context: RequestContext,
+  operations: number,
+): Promise<TopicResponse> {
+  const { broker, version } = context
+  const { topics } = broker.image
+  // Responses have ids since version 10, but requests only since version 12 (KAFKA-14495).
+  if (version >= 12 && requested.topicId !== zeroUuid) {
+    const topic = topics.byId(requested.topicId)
+    if (topic !== undefined) return describe(broker, topic, operations)
+    return missing(null, requested.topicId, 'UNKNOWN_TOPIC_ID')
+  }
+  if (requested.name === null) return missing(version >= 12 ? null : '', requested.topicId, 'INVALID_REQUEST')
+  const known = topics.byName(requested.name)
+  if (known !== undefined) return describe(broker, known, operations)
+  if (topicNameFault(requested.name) !== null)
+    return missing(requested.name, zeroUuid, 'INVALID_TOPIC_EXCEPTION')
+  const mayCreate = request.allowAutoTopicCreation && broker.settings.get('auto.create.topics.enable')
+  if (!mayCreate || isInternalTopic(requested.name) || isRefusedTopic(context, requested.name))
+    return missing(requested.name, zeroUuid, 'UNKNOWN_TOPIC_OR_PARTITION')
+  const refused = await create(broker, requested.name)
+  // Another request may have created the topic first, and then this one was refused.
+  const created = topics.byName(requested.name)
+  if (created !== undefined) return describe(broker, created, operations)
+  return missing(requested.name, zeroUuid, refused?.code ?? 'UNKNOWN_TOPIC_OR_PARTITION')
+}
+
+/**
+ * Kafka responds UNKNOWN_TOPIC_OR_PARTITION and lets the client ask again. Here the topic is ready when the
+ * response leaves, which also serves clients that do not retry.
+ */
+async function create(broker: Broker, name: string): Promise<Refused | null> {
+  try {
+    await broker.controller.createTopic({
+      name,
+      partitions: broker.settings.get('num.partitions'),
+      replicationFactor: defaultReplicationFactor(broker),
+      assignment: null,
+      configs: new Map(),
+      validateOnly: false,
+    })
+    return null
+  } catch (error) {
+    if (!(error instanceof Refused)) throw error
+    return error
+  }
+}
+
+function missing(name: string | null, topicId: string, error: ErrorName): TopicResponse {
+  const isInternal = name !== null && isInternalTopic(name)
+  return { errorCode: errorCode(error), name, topicId, isInternal, partitions: [] }
+}
+
+function describe(broker: Broker, topic: Topic, operations: number): TopicResponse {
+  return {
+    errorCode: 0,
+    name: topic.name,
+    topicId: topic.id,
+    isInternal: isInternalTopic(topic.name),
+    partitions: topic.placements.map((_, index) => describePartition(broker, topic, index)),
+    topicAuthorizedOperations: operations,
+  }
+}
+
+function describePartition(broker: Broker, topic: Topic, index: number) {
+  const { leaderId, epoch, replicas, isr, offline } = partitionState(broker, topic, index)
+  return {
+    errorCode: leaderId < 0 ? errorCode('LEADER_NOT_AVAILABLE') : 0,
+    partitionIndex: index,
+    leaderId,
+    leaderEpoch: epoch,
+    replicaNodes: replicas,
+    isrNodes: isr,
+    offlineReplicas: offline,
+  }
+}

@@ -1,0 +1,34 @@
+/**
+ * Topics whose creation was refused a moment ago. Clients ask for the metadata of a topic right after they tried
+ * to create it. Auto-creation would then make it with the broker's defaults, in place of the properties that
+ * were refused. Kafka has no such memory, but answers that first request with UNKNOWN_TOPIC_OR_PARTITION too.
+ */
+import type { Broker } from '../../broker/broker.ts'
+import type { RequestContext } from '../handler.ts'
+
+const rememberedMs = 5000
+/** Beyond this number the oldest are forgotten. */
+const topicsMax = 1000
+
+/** For each broker, when the creation by a client was refused. */
+const refusals = new WeakMap<Broker, Map<string, number>>()
+
+const keyOf = ({ clientHost, clientId }: RequestContext, topic: string) =>
+  `${topic} ${clientHost} ${clientId ?? ''}`
+
+export function rememberRefusedTopic(context: RequestContext, topic: string): void {
+  const { broker, arrivedMs } = context
+  const known = refusals.get(broker) ?? new Map<string, number>()
+  refusals.set(broker, known)
+  const key = keyOf(context, topic)
+  known.delete(key)
+  known.set(key, arrivedMs)
+  const [oldest] = known.keys()
+  if (known.size > topicsMax && oldest !== undefined) known.delete(oldest)
+}
+
+/** Whether the creation of `topic` by this client was refused a moment ago. */
+export function isRefusedTopic(context: RequestContext, topic: string): boolean {
+  const refusedMs = refusals.get(context.broker)?.get(keyOf(context, topic))
+  return refusedMs !== undefined && Math.abs(context.arrivedMs - refusedMs) < rememberedMs
+}

@@ -1,0 +1,44 @@
+/** DescribeTransactions. */
+import { errorCode } from '../../base/error-codes.ts'
+import { DescribeTransactions } from '../../protocol/apis/describe-transactions.ts'
+import type { ResponseInput } from '../../protocol/notation.ts'
+import { handler, type RequestContext } from '../handler.ts'
+import { askTransactionCoordinator } from './transaction-coordinator.ts'
+
+type Described = ResponseInput<typeof DescribeTransactions>['transactionStates'][number]
+
+export const describeTransactionsHandler = handler(
+  DescribeTransactions,
+  async ({ transactionalIds }, context) => ({
+    transactionStates: await Promise.all(transactionalIds.map((id) => describe(id, context))),
+  }),
+)
+
+async function describe(transactionalId: string, { broker }: RequestContext): Promise<Described> {
+  return await askTransactionCoordinator<Described>(
+    transactionalId,
+    async () => {
+      const { phase, timeoutMs, startMs, partitions, ...producer } =
+        await broker.transactions.describe(transactionalId)
+      return {
+        errorCode: 0,
+        transactionalId,
+        transactionState: phase,
+        transactionTimeoutMs: timeoutMs,
+        transactionStartTimeMs: startMs,
+        ...producer,
+        topics: [...partitions].map(([topic, indexes]) => ({ topic, partitions: [...indexes] })),
+      }
+    },
+    (error) => ({
+      errorCode: errorCode(error),
+      transactionalId,
+      transactionState: '',
+      transactionTimeoutMs: 0,
+      transactionStartTimeMs: 0,
+      producerId: 0,
+      producerEpoch: 0,
+      topics: [],
+    }),
+  )
+}

@@ -1,0 +1,46 @@
+/**
+ * InitProducerId. An idempotent producer gets a new id with epoch 0, also when it asks for the next epoch of
+ * its id (KIP-360), for which a new id serves as well. A transactional one gets what its coordinator decides.
+ */
+import { errorCode } from '../../base/error-codes.ts'
+import { Refused } from '../../base/errors.ts'
+import { InitProducerId } from '../../protocol/apis/init-producer-id.ts'
+import type { ResponseInput } from '../../protocol/notation.ts'
+import { handler, type RequestContext } from '../handler.ts'
+import { askTransactionCoordinator, producerErrorCode } from './transaction-coordinator.ts'
+
+const none = { producerId: -1, producerEpoch: -1 }
+const fencedSince = 4
+
+export const initProducerIdHandler = handler(InitProducerId, async (request, context) => {
+  const { transactionalId, transactionTimeoutMs: timeoutMs, producerId, producerEpoch } = request
+  if (transactionalId === null) return await newProducerId(context)
+  const { broker, version } = context
+  return await askTransactionCoordinator(
+    transactionalId,
+    async () => {
+      const isNew = producerId === -1 && producerEpoch === -1
+      if (!isNew && (producerId < 0 || producerEpoch < 0)) {
+        throw new Refused('INVALID_REQUEST', 'a producer id comes with its epoch')
+      }
+      const { producerId: id, producerEpoch: epoch } = await broker.transactions.executeWithProducerId({
+        type: 'initProducerId',
+        transactionalId,
+        timeoutMs,
+        current: isNew ? null : { producerId, producerEpoch },
+      })
+      return { errorCode: 0, producerId: id, producerEpoch: epoch }
+    },
+    (error) => ({ errorCode: producerErrorCode(error, version, fencedSince), ...none }),
+  )
+})
+
+async function newProducerId({ broker }: RequestContext): Promise<ResponseInput<typeof InitProducerId>> {
+  try {
+    return { errorCode: 0, producerId: await broker.producerIds.next(), producerEpoch: 0 }
+  } catch (error) {
+    if (!(error instanceof Refused)) throw error
+    // Failures of the controller are temporary, and every producer retries COORDINATOR_NOT_AVAILABLE.
+    return { errorCode: errorCode('COORDINATOR_NOT_AVAILABLE'), ...none }
+  }
+}

@@ -1,0 +1,62 @@
+/** ListTransactions: the transactional ids that this broker coordinates and that pass all filters. */
+import { errorCode } from '../../base/error-codes.ts'
+import { LinearPattern } from '../../base/linear-pattern.ts'
+import type { TransactionExecutor } from '../../broker/transactions/transactions-topic.ts'
+import type { TransactionListing } from '../../machines/transactions/commands.ts'
+import { transactionPhases } from '../../machines/transactions/state.ts'
+import { ListTransactions } from '../../protocol/apis/list-transactions.ts'
+import type { RequestOf, ResponseInput } from '../../protocol/notation.ts'
+import { coordinatorError } from '../groups/group-coordinator.ts'
+import { handler } from '../handler.ts'
+
+/** Kafka's names of states in which no transaction here ever is. */
+const otherStates = ['Dead', 'PrepareEpochFence']
+const knownStates: readonly string[] = [...transactionPhases, ...otherStates]
+
+export const listTransactionsHandler = handler(ListTransactions, async (request, { broker }) => {
+  const unknownStateFilters = request.stateFilters.filter((state) => !knownStates.includes(state))
+  try {
+    const isWanted = filterOf(request, broker.world.clock.now())
+    const transactionStates: ResponseInput<typeof ListTransactions>['transactionStates'][number][] = []
+    for (const coordinator of broker.transactions.all()) {
+      for (const transaction of await transactionsOf(coordinator)) {
+        await broker.loopBudget.yieldIfSpent()
+        if (!isWanted(transaction)) continue
+        const { transactionalId, producerId, phase: transactionState } = transaction
+        transactionStates.push({ transactionalId, producerId, transactionState })
+      }
+    }
+    return { errorCode: 0, unknownStateFilters, transactionStates }
+  } catch (error) {
+    return { errorCode: errorCode(coordinatorError(error)), unknownStateFilters, transactionStates: [] }
+  }
+})
+
+/** @throws Refused INVALID_REGULAR_EXPRESSION */
+function filterOf(
+  {
+    stateFilters,
+    producerIdFilters,
+    durationFilter,
+    transactionalIdPattern,
+  }: RequestOf<typeof ListTransactions>,
+  nowMs: number,
+): (transaction: TransactionListing) => boolean {
+  const pattern = transactionalIdPattern ? new LinearPattern(transactionalIdPattern) : null
+  return ({ transactionalId, phase, producerId, startMs }) => {
+    if (stateFilters.length > 0 && !stateFilters.includes(phase)) return false
+    if (producerIdFilters.length > 0 && !producerIdFilters.includes(producerId)) return false
+    if (durationFilter >= 0 && (startMs < 0 || nowMs - startMs <= durationFilter)) return false
+    return pattern?.matches(transactionalId) !== false
+  }
+}
+
+/** A coordinator that has just lost its leadership lists nothing: its successor does. @throws Refused */
+async function transactionsOf(coordinator: TransactionExecutor): Promise<readonly TransactionListing[]> {
+  try {
+    return await coordinator.execute({ type: 'listTransactions' })
+  } catch (error) {
+    if (coordinatorError(error) === 'NOT_COORDINATOR') return []
+    throw error
+  }
+}

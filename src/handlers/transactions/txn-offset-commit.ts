@@ -1,0 +1,80 @@
+/**
+ * TxnOffsetCommit: offsets that are pending in their group until the transaction ends. The first commit of a
+ * transaction joins it, or is verified to belong to it, as the first batch in a partition is (KIP-890).
+ */
+import type { ErrorName } from '../../base/error-codes.ts'
+import { Refused } from '../../base/errors.ts'
+import type { GroupExecutor } from '../../broker/groups/groups-topic.ts'
+import { groupsTopicName } from '../../broker/partitions/internal-topics.ts'
+import type { CommitTransactionalOffsetsCommand, PartitionErrors } from '../../machines/groups/commands.ts'
+import { TxnOffsetCommit } from '../../protocol/apis/txn-offset-commit.ts'
+import type { RequestOf } from '../../protocol/notation.ts'
+import { offsetsOfExisting, refuseAll } from '../groups/committed-offsets.ts'
+import { askCoordinator, checkGroupId } from '../groups/group-coordinator.ts'
+import { partitionErrors } from '../groups/partition-errors.ts'
+import { handler, type RequestContext } from '../handler.ts'
+import { joinRefusal } from './join-refusal.ts'
+
+type Request = RequestOf<typeof TxnOffsetCommit>
+
+const abortableSince = 4
+/** Clients of earlier versions send AddOffsetsToTxn before. */
+const implicitJoinSince = 5
+
+export const txnOffsetCommitHandler = handler(TxnOffsetCommit, async (request, context) => {
+  const { producerId, producerEpoch, groupId } = request
+  const topics = offsetsOfExisting(request.topics, context.broker)
+  if (topics.length === 0) return { topics: partitionErrors(request.topics, { topics: [] }) }
+  const errors = await askCoordinator<PartitionErrors>(
+    context,
+    groupId,
+    async (coordinator) => {
+      checkGroupId(groupId)
+      const command: CommitTransactionalOffsetsCommand = {
+        type: 'commitTransactionalOffsets',
+        ...{ producerId, producerEpoch, groupId, topics },
+        endedCount: await join(request, coordinator, context),
+        generation: request.generationId,
+        memberId: request.memberId,
+        instanceId: request.groupInstanceId,
+      }
+      return await coordinator.execute(command)
+    },
+    (_errorCode, error) => refuseAll(topics, errorOf(error, context)),
+  )
+  return { topics: partitionErrors(request.topics, errors) }
+})
+
+/** Returns the `endedCount` for the command. @throws Refused */
+async function join(
+  { transactionalId, producerId, producerEpoch, groupId }: Request,
+  coordinator: GroupExecutor,
+  { broker, version }: RequestContext,
+): Promise<number> {
+  const read = () =>
+    coordinator.query(({ producers }) => {
+      const producer = producers.get(producerId)
+      const isOpen = producer?.epoch === producerEpoch && producer.pending.size > 0
+      return { isOpen, endedCount: producer?.endedCount ?? 0 }
+    })
+  for (let { isOpen, endedCount } = read(); ; { isOpen, endedCount } = read()) {
+    if (isOpen) return endedCount
+    try {
+      await broker.transactions.join({
+        ...{ transactionalId, producerId, producerEpoch },
+        topic: groupsTopicName,
+        index: broker.coordinators.partitionOf(groupId),
+        transactionVersion: version >= implicitJoinSince ? 2 : 0,
+      })
+    } catch (error) {
+      throw error instanceof Refused ? joinRefusal(error, Number.POSITIVE_INFINITY) : error
+    }
+    // The marker of the transaction before may have come meanwhile.
+    // The coordinator knows whether this one goes on.
+    if (read().endedCount === endedCount) return endedCount
+  }
+}
+
+function errorOf(error: ErrorName, { version }: RequestContext): ErrorName {
+  return error === 'TRANSACTION_ABORTABLE' && version < abortableSince ? 'INVALID_TXN_STATE' : error
+}

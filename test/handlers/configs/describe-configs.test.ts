@@ -1,0 +1,69 @@
+import t from 'tap'
+import { topicSettingDefaults } from '../../../src/config/table.ts'
+import { DescribeConfigs } from '../../../src/protocol/apis/describe-configs.ts'
+import { brokerType, outcome, startNode, topicType } from '../node-fixture.ts'
+
+const { node } = await startNode(t)
+
+t.test('DescribeConfigs', async (t) => {
+  const cases: [resourceType: number, name: string, keys: string[] | null, error: string, configs: number][] =
+    [
+      [topicType, 'nix', null, 'UNKNOWN_TOPIC_OR_PARTITION', 0],
+      [topicType, '..', null, 'INVALID_TOPIC_EXCEPTION', 0],
+      [topicType, 'base', null, 'NONE', topicSettingDefaults.size],
+      [topicType, 'base', [], 'NONE', topicSettingDefaults.size],
+      [topicType, 'base', ['no.such', 'retention.ms'], 'NONE', 1],
+      [brokerType, '1', ['log.retention.ms', 'num.partitions'], 'NONE', 2],
+      [brokerType, '', null, 'NONE', 0],
+      [brokerType, '9', null, 'INVALID_REQUEST', 0],
+      [brokerType, 'x', null, 'INVALID_REQUEST', 0],
+      [1, 'x', null, 'INVALID_REQUEST', 0],
+      [brokerType, '1', ['listeners', 'advertised.listeners'], 'NONE', 2],
+      // Loggers, client metrics and groups have no settings here.
+      [8, '1', null, 'NONE', 0],
+      [8, '9', null, 'INVALID_REQUEST', 0],
+      [16, 'metrics', null, 'NONE', 0],
+      [32, 'group', null, 'NONE', 0],
+      [32, '', null, 'INVALID_REQUEST', 0],
+    ]
+  for (const [resourceType, resourceName, configurationKeys, error, count] of cases) {
+    const { results } = await node.ask(DescribeConfigs, {
+      resources: [{ resourceType, resourceName, configurationKeys }],
+      includeSynonyms: true,
+      includeDocumentation: true,
+    })
+    const [row] = results
+    t.equal(row === undefined ? '' : outcome(resourceName, row), `${resourceName}: ${error}`)
+    t.equal(row?.configs.length, count, `${resourceName} ${configurationKeys}`)
+    for (const { documentation, synonyms } of row?.configs ?? []) {
+      t.match(documentation, /\w+ \w+/)
+      t.ok(synonyms.length > 0)
+    }
+  }
+  const { results } = await node.ask(DescribeConfigs, {
+    resources: [{ resourceType: topicType, resourceName: 'base', configurationKeys: ['retention.ms'] }],
+    includeSynonyms: true,
+    includeDocumentation: false,
+  })
+  t.match(results[0]?.configs, [
+    {
+      name: 'retention.ms',
+      value: '5000',
+      configSource: 1,
+      readOnly: false,
+      configType: 5,
+      documentation: null,
+      synonyms: [
+        { name: 'retention.ms', value: '5000', source: 1 },
+        { name: 'log.retention.ms', value: '604800000', source: 5 },
+      ],
+    },
+  ])
+})
+
+t.test("a broker's addresses are among its settings, as in Kafka", async (t) => {
+  const { results } = await node.ask(DescribeConfigs, {
+    resources: [{ resourceType: brokerType, resourceName: '1', configurationKeys: ['advertised.listeners'] }],
+  })
+  t.match(results[0]?.configs, [{ value: /^PLAINTEXT:\/\/[^:]+:\d+$/, readOnly: true, configSource: 4 }])
+})

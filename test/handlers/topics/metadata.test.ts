@@ -1,0 +1,50 @@
+import t from 'tap'
+import { Metadata } from '../../../src/protocol/apis/metadata.ts'
+import { zeroUuid } from '../../../src/protocol/notation.ts'
+import { outcome, startNode, unknownId } from '../node-fixture.ts'
+
+const { node, base } = await startNode(t)
+
+t.test('Metadata', async (t) => {
+  const ask = async (asked: [name: string | null, topicId: string][] | null, version = 12) => {
+    const answer = await node.ask(
+      Metadata,
+      {
+        topics: asked?.map(([name, topicId]) => ({ name, topicId })) ?? null,
+        allowAutoTopicCreation: version < 4,
+        includeClusterAuthorizedOperations: false,
+        includeTopicAuthorizedOperations: false,
+      },
+      version,
+    )
+    return answer.topics.map((row) => `${outcome(row.name, row)} ${row.partitions.length}`)
+  }
+  t.strictSame(await ask(null), ['base: NONE 2'])
+  t.strictSame(await ask([]), [])
+  t.strictSame(await ask([], 0), ['base: NONE 2'], 'all, in the words of version 0')
+  t.strictSame(
+    await ask([
+      ['base', zeroUuid],
+      ['base', zeroUuid],
+    ]),
+    ['base: NONE 2'],
+    'once',
+  )
+  t.strictSame(await ask([[null, base]]), ['base: NONE 2'])
+  t.strictSame(await ask([['base', unknownId]]), ['null: UNKNOWN_TOPIC_ID 0'], 'the id counts')
+  t.strictSame(
+    await ask([
+      ['nix', zeroUuid],
+      ['..', zeroUuid],
+      ['', zeroUuid],
+    ]),
+    ['nix: UNKNOWN_TOPIC_OR_PARTITION 0', '..: INVALID_TOPIC_EXCEPTION 0', ': INVALID_TOPIC_EXCEPTION 0'],
+  )
+  t.strictSame(await node.topicNames(), ['base'])
+  const { topics } = await node.metadata(['made'], true)
+  t.match(topics, [
+    { name: 'made', errorCode: 0, partitions: [{ leaderId: 1, isrNodes: [1], offlineReplicas: [] }] },
+  ])
+  t.match((await node.metadata(['..'], true)).topics, [{ errorCode: 17, partitions: [] }])
+  t.match((await node.metadata(['__consumer_offsets'], true)).topics, [{ errorCode: 3, isInternal: true }])
+})

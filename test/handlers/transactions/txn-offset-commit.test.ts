@@ -1,0 +1,113 @@
+import t from 'tap'
+import { errorCode } from '../../../src/base/error-codes.ts'
+import { Refused } from '../../../src/base/errors.ts'
+import { OffsetFetch } from '../../../src/protocol/apis/offset-fetch.ts'
+import { TxnOffsetCommit } from '../../../src/protocol/apis/txn-offset-commit.ts'
+import { stableMember, startGroups, versionsOf } from '../groups-fixture.ts'
+
+t.test('TxnOffsetCommit in every version', async (t) => {
+  for (const version of versionsOf(TxnOffsetCommit)) {
+    const groups = startGroups()
+    const memberId = await stableMember(groups)
+    const commit = async (generationId: number, groupId = 'g') => {
+      const { topics } = await groups.ask(TxnOffsetCommit, version, {
+        transactionalId: 'tx',
+        groupId,
+        producerId: 7,
+        producerEpoch: 0,
+        ...(version >= 3 ? { generationId, memberId } : {}),
+        topics: [
+          {
+            name: 'events',
+            partitions: [0, 3].map((partitionIndex) => ({
+              partitionIndex,
+              committedOffset: 40,
+              committedMetadata: null,
+            })),
+          },
+          {
+            name: 'missing',
+            partitions: [{ partitionIndex: 0, committedOffset: 1, committedMetadata: '' }],
+          },
+        ],
+      })
+      return topics.map(({ partitions }) => partitions.map(({ errorCode }) => errorCode))
+    }
+    const unknown = errorCode('UNKNOWN_TOPIC_OR_PARTITION')
+    t.strictSame(await commit(1), [[0, unknown], [unknown]], `v${version}`)
+    const stale = version >= 3 ? errorCode('ILLEGAL_GENERATION') : 0
+    t.strictSame(await commit(0), [[stale, unknown], [unknown]])
+    t.strictSame(await commit(1, ''), [[errorCode('INVALID_GROUP_ID'), unknown], [unknown]])
+    t.strictSame(groups.joined, [
+      {
+        ...{ transactionalId: 'tx', producerId: 7, producerEpoch: 0, topic: '__consumer_offsets', index: 0 },
+        transactionVersion: version >= 5 ? 2 : 0,
+      },
+    ])
+  }
+})
+
+t.test('the coordinator of the transaction may refuse', async (t) => {
+  const groups = startGroups()
+  await stableMember(groups)
+  const commit = async (version: number) => {
+    const partitions = [{ partitionIndex: 0, committedOffset: 40, committedMetadata: null }]
+    const { topics } = await groups.ask(TxnOffsetCommit, version, {
+      ...{ transactionalId: 'tx', groupId: 'g', producerId: 7, producerEpoch: 0 },
+      topics: [{ name: 'events', partitions }],
+    })
+    return topics[0]?.partitions[0]?.errorCode
+  }
+  groups.joining.refused = new Refused('TRANSACTION_ABORTABLE')
+  t.equal(await commit(4), errorCode('TRANSACTION_ABORTABLE'))
+  t.equal(await commit(3), errorCode('INVALID_TXN_STATE'))
+  groups.joining.refused = new Refused('PRODUCER_FENCED')
+  t.equal(await commit(5), errorCode('INVALID_PRODUCER_EPOCH'))
+  groups.joining.refused = new Refused('CONCURRENT_TRANSACTIONS')
+  t.equal(await commit(5), errorCode('COORDINATOR_NOT_AVAILABLE'))
+})
+
+t.test('a pending offset is unstable for those who ask', async (t) => {
+  const groups = startGroups()
+  await stableMember(groups)
+  await groups.ask(TxnOffsetCommit, 2, {
+    ...{ transactionalId: 'tx', groupId: 'g', producerId: 7, producerEpoch: 0 },
+    topics: [
+      { name: 'events', partitions: [{ partitionIndex: 0, committedOffset: 40, committedMetadata: null }] },
+    ],
+  })
+  const topics = [{ name: 'events', partitionIndexes: [0] }]
+  const fetch = async (requireStable: boolean) => {
+    const response = await groups.ask(OffsetFetch, 7, { groupId: 'g', topics, requireStable })
+    return response.topics[0]?.partitions[0]
+  }
+  t.match(await fetch(true), { committedOffset: -1, errorCode: errorCode('UNSTABLE_OFFSET_COMMIT') })
+  t.match(await fetch(false), { committedOffset: -1, errorCode: 0 })
+})
+
+t.test(
+  'the marker of the transaction before may come while the commit waits for the coordinator',
+  async (t) => {
+    const groups = startGroups()
+    await stableMember(groups)
+    const { transactions } = groups.broker
+    const join = transactions.join.bind(transactions)
+    let joins = 0
+    Object.assign(transactions, {
+      join: async (partition: Parameters<typeof join>[0]) => {
+        if (joins++ === 0) {
+          const marker = { producerId: 7, producerEpoch: 0, isCommit: true }
+          await groups.executors[0]?.execute({ type: 'endTransaction', ...marker })
+        }
+        await join(partition)
+      },
+    })
+    const partitions = [{ partitionIndex: 0, committedOffset: 40, committedMetadata: null }]
+    const { topics } = await groups.ask(TxnOffsetCommit, 5, {
+      ...{ transactionalId: 'tx', groupId: 'g', producerId: 7, producerEpoch: 0 },
+      topics: [{ name: 'events', partitions }],
+    })
+    t.match(topics, [{ partitions: [{ errorCode: 0 }] }])
+    t.equal(joins, 2)
+  },
+)
