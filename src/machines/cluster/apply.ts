@@ -8,6 +8,9 @@ export function applyClusterChange(state: ClusterState, change: ClusterChange): 
     case 'clusterFormed':
       state.clusterId = change.clusterId
       return
+    case 'levelFinalized':
+      state.finalizedLevel = change.level
+      return
     case 'brokerRegistered': {
       const { type, ...broker } = change
       state.brokers.set(broker.id, broker)

@@ -8,6 +8,7 @@ import { checkForBroker, isSettingName, parse } from '../../config/settings.ts'
 import { table } from '../../config/table.ts'
 import type { ClusterChange } from './changes.ts'
 import type { ClusterCommand } from './commands.ts'
+import { newestLevel } from './features.ts'
 import type { ClusterState, RegisteredBroker } from './state.ts'
 
 type Command<T extends ClusterCommand['type']> = Extract<ClusterCommand, { type: T }>
@@ -30,7 +31,9 @@ export function registerBroker(state: Readonly<ClusterState>, command: Command<'
   }
   const changes: ClusterChange[] = []
   const clusterId = state.clusterId === '' ? freshClusterId : state.clusterId
-  if (state.clusterId === '') changes.push({ type: 'clusterFormed', clusterId })
+  if (state.clusterId === '') {
+    changes.push({ type: 'clusterFormed', clusterId }, { type: 'levelFinalized', level: newestLevel })
+  }
   if (known === undefined || !isSame(known, broker)) changes.push({ type: 'brokerRegistered', ...broker })
   return { changes, reply: { clusterId } }
 }

@@ -1,10 +1,11 @@
 /** The changes that the controller replicates, and their layouts. */
-import { array, int32, int64, layout, string, uuid } from '../../protocol/notation.ts'
+import { array, int16, int32, int64, layout, string, uuid } from '../../protocol/notation.ts'
 import { changeCodec } from '../change-codec.ts'
 import type { ReplicaAssignment } from './placement.ts'
 
 export type ClusterChange =
   | { readonly type: 'clusterFormed'; readonly clusterId: string }
+  | { readonly type: 'levelFinalized'; readonly level: number }
   | {
       readonly type: 'brokerRegistered'
       readonly id: number
@@ -140,4 +141,5 @@ export const clusterChanges = changeCodec<ClusterChange>({
     fromWire: same,
   },
   brokerRetired: { kind: 11, layout: layout({ id: int32 }, v0), toWire: same, fromWire: same },
+  levelFinalized: { kind: 12, layout: layout({ level: int16 }, v0), toWire: same, fromWire: same },
 })

@@ -1,5 +1,5 @@
 /** Encodes the whole cluster state at an offset. */
-import { array, int32, int64, layout, string, struct } from '../../protocol/notation.ts'
+import { array, int16, int32, int64, layout, string, struct } from '../../protocol/notation.ts'
 import { decodeImage, encodeImage } from '../image-codec.ts'
 import {
   brokerShape,
@@ -27,30 +27,36 @@ const imageLayout = layout(
     nextProducerId: int64,
     nextReassignmentId: int64,
     retired: array(int32),
+    finalizedLevel: int16.since(1),
   },
-  { versions: [0, 0], flexible: 0, name: 'cluster image' },
+  { versions: [0, 1], flexible: 0, name: 'cluster image' },
 )
 
 export const clusterImage = {
   encode(state: Readonly<ClusterState>): Buffer {
-    return encodeImage(imageLayout, {
-      clusterId: state.clusterId,
-      brokers: [...state.brokers.values()],
-      topics: [...state.topics.all()].map((topic) => ({
-        ...topic,
-        placements: replicasOf(topic.placements),
-        configs: pairsOf(topic.configs),
-        reassignments: [...topic.reassignments].map(([index, one]) => ({ index, ...one })),
-        origins: [...topic.origins].map(([index, origin]) => ({ index, ...origin })),
-      })),
-      brokerConfigs: [...state.brokerConfigs].map(([broker, configs]) => ({
-        broker,
-        configs: pairsOf(configs),
-      })),
-      nextProducerId: state.nextProducerId,
-      nextReassignmentId: state.nextReassignmentId,
-      retired: [...state.retired],
-    })
+    return encodeImage(
+      imageLayout,
+      {
+        clusterId: state.clusterId,
+        brokers: [...state.brokers.values()],
+        topics: [...state.topics.all()].map((topic) => ({
+          ...topic,
+          placements: replicasOf(topic.placements),
+          configs: pairsOf(topic.configs),
+          reassignments: [...topic.reassignments].map(([index, one]) => ({ index, ...one })),
+          origins: [...topic.origins].map(([index, origin]) => ({ index, ...origin })),
+        })),
+        brokerConfigs: [...state.brokerConfigs].map(([broker, configs]) => ({
+          broker,
+          configs: pairsOf(configs),
+        })),
+        nextProducerId: state.nextProducerId,
+        nextReassignmentId: state.nextReassignmentId,
+        retired: [...state.retired],
+        finalizedLevel: state.finalizedLevel,
+      },
+      state.finalizedLevel === 0 ? 0 : 1,
+    )
   },
 
   /** @throws Faulted when a newer release wrote it */
@@ -58,6 +64,7 @@ export const clusterImage = {
     const fields = decodeImage(imageLayout, 'cluster', image)
     const state = emptyClusterState()
     state.clusterId = fields.clusterId
+    state.finalizedLevel = fields.finalizedLevel
     for (const broker of fields.brokers) state.brokers.set(broker.id, broker)
     for (const { name, id, placements, configs, reassignments, origins } of fields.topics) {
       state.topics.add({

@@ -5,6 +5,8 @@
  */
 export interface ClusterState {
   clusterId: string
+  /** The finalized feature level (features.ts); 0 in a cluster that has never finalized one. */
+  finalizedLevel: number
   readonly brokers: Map<number, RegisteredBroker>
   readonly topics: Topics
   /** Dynamic settings by node id; '' holds the defaults of all brokers. */
@@ -138,6 +140,7 @@ function metricName(topic: string): string {
 export function emptyClusterState(): ClusterState {
   return {
     clusterId: '',
+    finalizedLevel: 0,
     brokers: new Map(),
     topics: new Topics(),
     brokerConfigs: new Map(),
@@ -163,6 +166,7 @@ export function votersAtOpen(topic: Topic, index: number, broker: number): reado
  */
 export function replaceClusterState(target: ClusterState, source: ClusterState): void {
   target.clusterId = source.clusterId
+  target.finalizedLevel = source.finalizedLevel
   target.nextProducerId = source.nextProducerId
   target.nextReassignmentId = source.nextReassignmentId
   target.brokers.clear()
