@@ -1,6 +1,5 @@
 /** ListTransactions: the transactional ids that this broker coordinates and that pass all filters. */
 import { errorCode } from '../../base/error-codes.ts'
-import { LinearPattern } from '../../base/linear-pattern.ts'
 import type { TransactionExecutor } from '../../broker/transactions/transactions-topic.ts'
 import type { TransactionListing } from '../../machines/transactions/commands.ts'
 import { transactionPhases } from '../../machines/transactions/state.ts'
@@ -8,6 +7,7 @@ import { ListTransactions } from '../../protocol/apis/list-transactions.ts'
 import type { RequestOf, ResponseInput } from '../../protocol/notation.ts'
 import { coordinatorError } from '../groups/group-coordinator.ts'
 import { handler } from '../handler.ts'
+import { compileIdPattern } from './id-pattern.ts'
 
 /** Kafka's names of states in which no transaction here ever is. */
 const otherStates = ['Dead', 'PrepareEpochFence']
@@ -16,7 +16,7 @@ const knownStates: readonly string[] = [...transactionPhases, ...otherStates]
 export const listTransactionsHandler = handler(ListTransactions, async (request, { broker }) => {
   const unknownStateFilters = request.stateFilters.filter((state) => !knownStates.includes(state))
   try {
-    const isWanted = filterOf(request, broker.world.clock.now())
+    const isWanted = await filterOf(request, broker.world.clock.now())
     const transactionStates: ResponseInput<typeof ListTransactions>['transactionStates'][number][] = []
     for (const coordinator of broker.transactions.all()) {
       for (const transaction of await transactionsOf(coordinator)) {
@@ -33,7 +33,7 @@ export const listTransactionsHandler = handler(ListTransactions, async (request,
 })
 
 /** @throws Refused INVALID_REGULAR_EXPRESSION */
-function filterOf(
+async function filterOf(
   {
     stateFilters,
     producerIdFilters,
@@ -41,13 +41,13 @@ function filterOf(
     transactionalIdPattern,
   }: RequestOf<typeof ListTransactions>,
   nowMs: number,
-): (transaction: TransactionListing) => boolean {
-  const pattern = transactionalIdPattern ? new LinearPattern(transactionalIdPattern) : null
+): Promise<(transaction: TransactionListing) => boolean> {
+  const pattern = transactionalIdPattern ? await compileIdPattern(transactionalIdPattern) : null
   return ({ transactionalId, phase, producerId, startMs }) => {
     if (stateFilters.length > 0 && !stateFilters.includes(phase)) return false
     if (producerIdFilters.length > 0 && !producerIdFilters.includes(producerId)) return false
     if (durationFilter >= 0 && (startMs < 0 || nowMs - startMs <= durationFilter)) return false
-    return pattern?.matches(transactionalId) !== false
+    return pattern?.testExact(transactionalId) !== false
   }
 }
 

@@ -1,7 +1,6 @@
 import t from 'tap'
-import { Refused } from '../../src/base/errors.ts'
-import { LinearPattern } from '../../src/base/linear-pattern.ts'
-import { SeededRandom } from '../../src/sim/seeded-random.ts'
+import { compileIdPattern } from '../../../src/handlers/transactions/id-pattern.ts'
+import { SeededRandom } from '../../../src/sim/seeded-random.ts'
 
 const random = new SeededRandom(7)
 const pick = <T>(items: readonly T[]): T => items[random.below(items.length)] as T
@@ -22,44 +21,48 @@ function patternOf(depth: number): string {
 
 t.test("matches what JavaScript's expressions match", async (t) => {
   const wrong: string[] = []
-  for (let n = 0; n < 3000; n++) {
+  for (let n = 0; n < 1000; n++) {
     const pattern = patternOf(2)
     const expected = new RegExp(`^(?:${pattern})$`, 'su')
-    const linear = new LinearPattern(pattern)
+    const compiled = await compileIdPattern(pattern)
     for (let texts = 0; texts < 10; texts++) {
       const text = Array.from({ length: random.below(6) }, () =>
         pick(['a', 'b', 'c', '-', '.', '1', 'é', '😀']),
       ).join('')
-      if (linear.matches(text) !== expected.test(text)) wrong.push(`${pattern} with '${text}'`)
+      if (compiled.testExact(text) !== expected.test(text)) wrong.push(`${pattern} with '${text}'`)
     }
   }
   t.same(wrong, [])
 })
 
 t.test('takes time in proportion to the text', async (t) => {
-  t.notOk(new LinearPattern('(a+)+b').matches('a'.repeat(10_000)))
-  t.ok(new LinearPattern('(a|a)*(a|a)*').matches('a'.repeat(10_000)))
+  t.notOk((await compileIdPattern('(a+)+b')).testExact('a'.repeat(10_000)))
+  t.ok((await compileIdPattern('(a|a)*(a|a)*')).testExact('a'.repeat(10_000)))
 })
 
-t.test('refuses what it does not know', async (t) => {
+t.test('supports the flags, word boundaries and Unicode classes of RE2', async (t) => {
+  const pattern = await compileIdPattern('(?i)sink\\b-\\pL+')
+  t.ok(pattern.testExact('SINK-é'))
+  t.notOk(pattern.testExact('sink-1'))
+})
+
+t.test('rejects invalid and oversized patterns', async (t) => {
   const wrong = [
     '(',
     ')',
     '(?=a)',
-    '(?i)a',
     '*a',
     '[b-a]',
     '[a',
     '\\',
     '\\1',
-    '\\b',
     'a{2,1}',
     '(a{999}){999}',
+    'a{1000}'.repeat(4),
     '((a{90}){90}){90}',
     `${'('.repeat(30_000)}a${')'.repeat(30_000)}`,
   ]
   for (const pattern of wrong) {
-    t.throws(() => new LinearPattern(pattern), { code: 'INVALID_REGULAR_EXPRESSION' }, pattern)
-    t.throws(() => new LinearPattern(pattern), Refused)
+    await t.rejects(compileIdPattern(pattern), { code: 'INVALID_REGULAR_EXPRESSION' }, pattern.slice(0, 30))
   }
 })

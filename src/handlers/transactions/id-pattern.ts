@@ -1,0 +1,36 @@
+/**
+ * Compiles the regular expression by which a client filters transactional ids (KIP-1152). JavaScript's own
+ * engine can take exponential time for a pattern like (a+)+$. RE2, which Kafka uses too, takes at most the
+ * length of the text times the size of the compiled pattern.
+ */
+import { Refused } from '../../base/errors.ts'
+
+const patternLengthMax = 2000
+/** Repetitions are unrolled, so a short pattern can compile to a long program. */
+const instructionsMax = 3000
+
+export interface IdPattern {
+  /** Whether the pattern matches the whole text. */
+  testExact(text: string): boolean
+}
+
+/** @throws Refused INVALID_REGULAR_EXPRESSION */
+export async function compileIdPattern(pattern: string): Promise<IdPattern> {
+  if (pattern.length > patternLengthMax) {
+    throw invalidPattern(`the pattern has ${pattern.length} characters, and the limit is ${patternLengthMax}`)
+  }
+  // Few brokers ever see a pattern, so the engine is not loaded at startup.
+  const { RE2JS, RE2JSException } = await import('re2js')
+  try {
+    const compiled = RE2JS.compile(pattern)
+    const size = compiled.programSize()
+    if (size <= instructionsMax) return compiled
+    throw invalidPattern(`the pattern compiles to ${size} instructions, and the limit is ${instructionsMax}`)
+  } catch (error) {
+    throw error instanceof RE2JSException ? invalidPattern(error.message) : error
+  }
+}
+
+function invalidPattern(detail: string): Refused {
+  return new Refused('INVALID_REGULAR_EXPRESSION', detail)
+}
