@@ -1,7 +1,7 @@
 /** docs/settings.md, made from the tables of the settings. */
 import type { Row } from '../src/config/row.ts'
-import { textOf } from '../src/config/settings.ts'
 import { table } from '../src/config/table.ts'
+import { textOf } from '../src/config/values.ts'
 
 const rows = Object.entries<Row<unknown>>(table)
 

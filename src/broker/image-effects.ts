@@ -3,7 +3,7 @@ import type { BrokerEvent } from '../base/event.ts'
 import type { Settings } from '../config/settings.ts'
 import type { ClusterState, Topic } from '../machines/cluster/state.ts'
 import type { ClusterMembership } from './cluster-membership.ts'
-import { applyBrokerConfigs } from './controller/broker-configs.ts'
+import { applyBrokerConfigs, reportUnusableConfigs } from './controller/broker-configs.ts'
 import type { HostedTopics } from './controller/hosted-topics.ts'
 import type { ImageListener } from './controller/image-follower.ts'
 import type { HostedPartitions } from './partitions/hosted-partitions.ts'
@@ -26,6 +26,7 @@ export class ImageEffects implements ImageListener {
   }
 
   partitionsCreated(topic: Topic): void {
+    reportUnusableConfigs(topic, this.#options.onEvent)
     this.#options.topics.create(topic)
   }
 
@@ -40,6 +41,7 @@ export class ImageEffects implements ImageListener {
   }
 
   topicConfigsChanged(topic: Topic): void {
+    reportUnusableConfigs(topic, this.#options.onEvent)
     this.#options.partitions.configure(topic)
   }
 
@@ -48,8 +50,8 @@ export class ImageEffects implements ImageListener {
   }
 
   brokerConfigsChanged(): void {
-    const { settings, image, nodeId, partitions, onEvent } = this.#options
+    const { settings, image, nodeId, onEvent } = this.#options
     applyBrokerConfigs(settings, image, nodeId, onEvent)
-    for (const topic of image.topics.all()) partitions.configure(topic)
+    for (const topic of image.topics.all()) this.topicConfigsChanged(topic)
   }
 }

@@ -2,18 +2,18 @@
  * The settings in force. Values come as text from the configuration file, the environment, flags and
  * AlterConfigs, and are checked against table.ts. Reading the file and the environment is up to the caller.
  */
-import { Refused } from '../base/errors.ts'
 import { isKafkaOnly, kafkaOnlyFault } from './kafka-settings.ts'
 import { defaultKnobs, type Knobs } from './knobs.ts'
 import { retiredSettings } from './retired-settings.ts'
-import { type Row, unlimited } from './row.ts'
+import type { Row } from './row.ts'
 import { type SettingName, type SettingValue, table, topicSettingDefaults } from './table.ts'
+import { invalidSetting, type ParsedValue, parse, textOf } from './values.ts'
 
 /** Where a value came from; a later one overrides the ones before it. */
 export type SettingSource = 'default' | 'file' | 'environment' | 'flag' | 'dynamic-default' | 'dynamic'
 
 interface Held {
-  readonly value: boolean | number | string
+  readonly value: ParsedValue
   readonly text: string
   readonly source: SettingSource
   readonly coarseness: number
@@ -106,9 +106,9 @@ export class Settings {
     if (!retiredSettings.has(name)) {
       // A file may be shared with other programs. What looks like a spelling mistake is refused there, too.
       const isForeign = source === 'file' && mostSimilar(name, settingNames) === null
-      if (!isKafkaOnly(name) && !isForeign) throw invalid(name, `is not a setting${suggestion(name)}`)
+      if (!isKafkaOnly(name) && !isForeign) throw invalidSetting(name, `is not a setting${suggestion(name)}`)
       const fault = kafkaOnlyFault(name, text)
-      if (fault !== null) throw invalid(name, `'${text.trim()}' ${fault}`)
+      if (fault !== null) throw invalidSetting(name, `'${text.trim()}' ${fault}`)
     }
     if (!this.#ignored.has(name)) this.#ignored.set(name, false)
   }
@@ -174,66 +174,10 @@ export function isSettingName(name: string): name is SettingName {
   return Object.hasOwn(table, name)
 }
 
-/** Kafka writes "no limit" as Long.MAX_VALUE, and DescribeConfigs has to return the same. */
-export function textOf(value: boolean | number | string): string {
-  return value === unlimited ? '9223372036854775807' : String(value)
-}
-
-/** The items of a list, which are separated by commas. */
-export function listItems(text: string): string[] {
-  return text.split(',').flatMap((item) => item.trim() || [])
-}
-
-/** Parses and checks a value. @throws Refused INVALID_CONFIG */
-export function parse(name: string, row: Row<unknown>, text: string): boolean | number | string {
-  const trimmed = text.trim()
-  switch (row.type) {
-    case 'boolean':
-      if (!/^(true|false)$/i.test(trimmed)) throw invalid(name, `must be true or false, not '${text}'`)
-      if (row.refused?.[trimmed.toLowerCase()] !== undefined)
-        throw invalid(name, `'${trimmed}' ${row.refused[trimmed.toLowerCase()]}`)
-      return trimmed.toLowerCase() === 'true'
-    case 'int':
-    case 'long':
-    case 'double':
-      return parseNumber(name, row, trimmed)
-    case 'string':
-    case 'list': {
-      const value = row.type === 'list' ? listItems(trimmed).join(',') : trimmed
-      const why = row.refused?.[value]
-      if (why !== undefined) throw invalid(name, `'${value}' ${why}`)
-      if (row.oneOf !== undefined && !row.oneOf.includes(value)) {
-        throw invalid(
-          name,
-          `must be one of ${row.oneOf.join(row.type === 'list' ? ' | ' : ', ')}, not '${text}'`,
-        )
-      }
-      return value
-    }
-  }
-}
-
 /** @throws Refused INVALID_CONFIG for a value that only single topics may have */
 export function checkForBroker(name: string, row: Row<unknown>, value: unknown): void {
   const refusal = row.refusedByBroker?.[String(value)]
-  if (refusal !== undefined) throw invalid(name, refusal)
-}
-
-function parseNumber(name: string, row: Row<unknown>, text: string): number {
-  const pattern = row.type === 'double' ? /^-?\d+(\.\d+)?(e\d+)?$/i : /^-?\d+$/
-  if (!pattern.test(text))
-    throw invalid(name, `must be a ${row.type === 'double' ? 'number' : 'whole number'}, not '${text}'`)
-  const exact = Number(text)
-  const value = exact > unlimited ? unlimited : exact
-  if (row.type === 'int' && Math.abs(value) > 2 ** 31) throw invalid(name, `does not fit 32 bits: ${text}`)
-  if (row.min !== undefined && value < row.min)
-    throw invalid(name, `must be at least ${row.min}, not ${text}`)
-  if (row.max !== undefined && value > row.max) throw invalid(name, `must be at most ${row.max}, not ${text}`)
-  return value
-}
-
-function invalid(name: string, what: string): Refused {
-  return new Refused('INVALID_CONFIG', `setting '${name}' ${what}`)
+  if (refusal !== undefined) throw invalidSetting(name, refusal)
 }
 
 function suggestion(name: string): string {

@@ -2,8 +2,9 @@
 
 import { Refused } from '../base/errors.ts'
 import { type Row, unlimited } from './row.ts'
-import { listItems, parse, type Settings, textOf } from './settings.ts'
+import type { Settings } from './settings.ts'
 import { type SettingName, type SettingValue, table, topicSettingDefaults } from './table.ts'
+import { canonicalText, listItems, parse } from './values.ts'
 
 /** The settings in force for one topic. Sizes are in bytes, times in ms; Infinity is Kafka's "no limit". */
 export interface TopicSettings {
@@ -39,8 +40,7 @@ export interface TopicSettings {
 }
 
 /**
- * Checks one config of a topic and returns it as it is stored and described: tools expect a plain number where somebody has
- * typed ' 1000 '.
+ * Checks one config of a topic and returns it as it is stored and described.
  * @throws Refused INVALID_CONFIG with the name of the setting
  */
 export function topicConfigOf(name: string, value: string | null): string {
@@ -48,7 +48,7 @@ export function topicConfigOf(name: string, value: string | null): string {
   if (broker === undefined)
     throw new Refused('INVALID_CONFIG', `setting '${name}' is not a setting of topics here`)
   if (value === null) throw new Refused('INVALID_CONFIG', `setting '${name}' needs a value`)
-  return textOf(parse(name, table[broker], value))
+  return canonicalText(name, table[broker], value)
 }
 
 /**
@@ -64,16 +64,37 @@ export function checkTopicConfigs(configs: ReadonlyMap<string, string>): void {
   )
 }
 
+/** The stored configs that this release cannot apply because a different one has accepted them, with the reasons. */
+export function unusableConfigs(configs: ReadonlyMap<string, string>): Map<string, string> {
+  const reasons = new Map<string, string>()
+  for (const [name, text] of configs) {
+    const broker = topicSettingDefaults.get(name)
+    try {
+      if (broker !== undefined) parse(name, table[broker], text)
+    } catch (error) {
+      if (!(error instanceof Refused)) throw error
+      reasons.set(name, error.detail)
+    }
+  }
+  return reasons
+}
+
+/**
+ * Never fails. The broker's default replaces an unusable config, and the topic then has no cleanup policy, because
+ * that default might remove records that the config was meant to keep.
+ */
 export function topicSettings(settings: Settings, configs: ReadonlyMap<string, string>): TopicSettings {
+  const unusable = unusableConfigs(configs)
   const value = <N extends SettingName>(broker: N): SettingValue<N> => {
     const row = table[broker] as Row<unknown>
-    const own = row.topic === undefined ? undefined : configs.get(row.topic)
+    const own = row.topic === undefined || unusable.has(row.topic) ? undefined : configs.get(row.topic)
     return (
       own === undefined ? settings.get(broker) : parse(row.topic ?? broker, row, own)
     ) as SettingValue<N>
   }
   const limit = (n: number) => (n === unlimited ? Number.POSITIVE_INFINITY : n)
-  const policies = listItems(value('log.cleanup.policy'))
+  const cleanupPolicy = unusable.size > 0 ? '' : value('log.cleanup.policy')
+  const policies = listItems(cleanupPolicy)
   const isCompacted = policies.includes('compact')
   const retention = (n: number) =>
     n < 0 || !policies.includes('delete') ? Number.POSITIVE_INFINITY : limit(n)
@@ -85,7 +106,7 @@ export function topicSettings(settings: Settings, configs: ReadonlyMap<string, s
   }
   const maxCompactionLagMs = limit(value('log.cleaner.max.compaction.lag.ms'))
   return {
-    cleanupPolicy: value('log.cleanup.policy'),
+    cleanupPolicy,
     isCompacted,
     compressionType,
     compressionLevel: levels[compressionType],

@@ -1,10 +1,24 @@
-/** Applies the dynamic settings of brokers: those of all brokers, then those of this one. */
+/** The dynamic settings in the cluster's image, as this broker applies them. */
 import { Refused } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'
 import { retiredSettings } from '../../config/retired-settings.ts'
 import { isSettingName, type Settings } from '../../config/settings.ts'
-import type { ClusterState } from '../../machines/cluster/state.ts'
+import { unusableConfigs } from '../../config/topic-settings.ts'
+import type { ClusterState, Topic } from '../../machines/cluster/state.ts'
 
+export function reportUnusableConfigs(
+  { name: topic, configs }: Topic,
+  onEvent: (event: BrokerEvent) => void,
+): void {
+  for (const [name, reason] of unusableConfigs(configs)) {
+    const message =
+      `topic '${topic}': ${reason}; the broker's default applies, and no records are removed from the topic ` +
+      'until the setting is corrected (lograft topic alter)'
+    onEvent({ level: 'warn', event: 'config.ignored', message, topic, name })
+  }
+}
+
+/** Applies the settings of all brokers, then those of this one. */
 export function applyBrokerConfigs(
   settings: Settings,
   image: Readonly<ClusterState>,

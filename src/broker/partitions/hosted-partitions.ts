@@ -4,7 +4,7 @@
  * not affect the others.
  */
 import { assert } from '../../base/assert.ts'
-import { Faulted, OutOfResources, Refused } from '../../base/errors.ts'
+import { Faulted, OutOfResources } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'
 import { groupBy } from '../../base/group-by.ts'
 import type { Settings } from '../../config/settings.ts'
@@ -52,11 +52,6 @@ interface Hosted {
   /** The reason for which it is offline. */
   fault: Faulted | null
 }
-
-/**
- * The settings of a topic are not valid in this release. The topic is offline, but its log is not damaged.
- */
-class InvalidTopicSettings extends Faulted {}
 
 /**
  * Partitions that are opened or closed at the same time. Each takes a few file operations and one or two
@@ -153,7 +148,7 @@ export class HostedPartitions {
       if (this.#isClosed) return null
       const { settings, space, schemas, replicas, onEvent } = this.#options
       const { topic, index } = hosted
-      const effective = settingsOf(settings, topic)
+      const effective = topicSettings(settings, topic.configs)
       const replica = await this.#openReplica(hosted, effective)
       const onDamaged = (fault: Faulted) => {
         if (this.#listener?.partitionDamaged(topic, index, fault) === true) hosted.fault = fault
@@ -210,7 +205,7 @@ export class HostedPartitions {
     if (hosted.fault !== null) return
     hosted.fault = error
     const { topic, index } = hosted
-    const isDamaged = error.door === 'bytes' && !(error instanceof InvalidTopicSettings)
+    const isDamaged = error.door === 'bytes'
     if (isDamaged && this.#listener?.partitionDamaged(topic, index, error) === true) return
     const partition = `${topic.name}-${index}`
     const folder = this.#options.folder.partitionFolder(keyOf(topic.id, index))
@@ -337,14 +332,4 @@ export class HostedPartitions {
 function stopServing(hosted: Hosted): void {
   hosted.partition?.close()
   hosted.partition = null
-}
-
-/** @throws InvalidTopicSettings */
-function settingsOf(settings: Settings, topic: Topic): TopicSettings {
-  try {
-    return topicSettings(settings, topic.configs)
-  } catch (error) {
-    if (!(error instanceof Refused)) throw error
-    throw new InvalidTopicSettings('bytes', `read the settings of topic ${topic.name}: ${error.detail}`)
-  }
 }

@@ -2,8 +2,9 @@
 
 import type { Broker } from '../../broker/broker.ts'
 import { type Row, type SettingType, text } from '../../config/row.ts'
-import { isSettingName, type SettingSource, type Settings, textOf } from '../../config/settings.ts'
+import { isSettingName, type SettingSource, type Settings } from '../../config/settings.ts'
 import { type SettingName, table, topicSettingDefaults } from '../../config/table.ts'
+import { textOf } from '../../config/values.ts'
 
 /** Kafka's ConfigEntry.ConfigSource. */
 const source = {

@@ -4,8 +4,9 @@
  */
 import { Refused } from '../../base/errors.ts'
 import { retiredSettings } from '../../config/retired-settings.ts'
-import { checkForBroker, isSettingName, parse } from '../../config/settings.ts'
+import { checkForBroker, isSettingName } from '../../config/settings.ts'
 import { table } from '../../config/table.ts'
+import { canonicalText, parse } from '../../config/values.ts'
 import type { ClusterChange } from './changes.ts'
 import type { ClusterCommand } from './commands.ts'
 import { newestLevel } from './features.ts'
@@ -85,7 +86,9 @@ export function alterBrokerConfigs(state: Readonly<ClusterState>, command: Comma
   }
   const configs = new Map(command.replace ? [] : state.brokerConfigs.get(command.broker))
   for (const name of command.remove) configs.delete(name)
-  for (const [name, value] of command.set) configs.set(name, value)
+  for (const [name, value] of command.set) {
+    configs.set(name, isSettingName(name) ? canonicalText(name, table[name], value) : value)
+  }
   const change: ClusterChange = { type: 'brokerConfigsChanged', broker: command.broker, configs }
   return { changes: command.validateOnly ? [] : [change], reply: null }
 }

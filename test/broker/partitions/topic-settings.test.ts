@@ -192,3 +192,40 @@ t.test('a value that this release does not accept has no effect, and is reported
   )
   t.equal(await node.produce('orders', [kib]), 'MESSAGE_TOO_LARGE', 'the other settings are in force')
 })
+
+t.test('a ratio that JavaScript writes with an exponent is applied, also after a restart', async (t) => {
+  const node = await Node.start(t)
+  await node.createTopic('orders', 1, { 'min.cleanable.dirty.ratio': '0.00000001' })
+  t.equal(await node.produce('orders', ['x']), 0)
+  t.match(await node.alter({ topic: 'orders' }, { 'min.cleanable.dirty.ratio': '0.0000001' }), {
+    error: 'NONE',
+  })
+  await node.restart()
+  t.equal(await node.produce('orders', ['y']), 1)
+  t.strictSame([...node.eventNames('warn'), ...node.eventNames('error')], [])
+})
+
+t.test('a topic with a stored value that cannot be applied is served, and keeps its records', async (t) => {
+  const node = await Node.start(t, {
+    settings: { 'log.retention.ms': 1000, 'log.retention.check.interval.ms': 1000 },
+  })
+  await node.createTopic('orders', 1, { 'retention.ms': '9000000', 'segment.ms': '1000' })
+  await node.produce('orders', ['x'])
+  // Stands for a release with a different bound.
+  const row = (await import('../../../src/config/table.ts')).table['log.retention.ms'] as { max?: number }
+  row.max = 5_000_000
+  t.teardown(() => void delete row.max)
+  t.match(await node.alter({ topic: 'orders' }, { 'max.message.bytes': '1000' }), { error: 'NONE' })
+  await node.restart()
+  t.match(node.events.filter(({ event }) => event === 'config.ignored').at(-1), {
+    level: 'warn',
+    topic: 'orders',
+    message: /'retention.ms' must be at most 5000000.*no records are removed/,
+  })
+  t.equal(await node.produce('orders', [kib]), 'MESSAGE_TOO_LARGE', 'the other settings are in force')
+  await node.clock.advance(5000)
+  t.strictSame(await node.consume('orders'), ['x'], "the broker's shorter retention does not apply")
+  t.match(await node.alter({ topic: 'orders' }, { 'retention.ms': '1000' }), { error: 'NONE' })
+  await node.clock.advance(5000)
+  t.equal(await node.consume('orders'), 'OFFSET_OUT_OF_RANGE', 'the corrected value applies')
+})
