@@ -5,7 +5,7 @@
 import { hostname } from 'node:os'
 import { Faulted, Refused } from './base/errors.ts'
 import type { BrokerEvent } from './base/event.ts'
-import type { PeerPort } from './broker/cluster-peers.ts'
+import type { PeerPort } from './broker/cluster/cluster-peers.ts'
 import { type Figures, stallEvent } from './broker/figures.ts'
 import { LocalBroker } from './broker/local-broker.ts'
 import type { Voter } from './broker/storage/identity.ts'

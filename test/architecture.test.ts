@@ -188,6 +188,41 @@ t.test('a folder imports only from itself and from the ranks below it', async (t
   t.strictSame(wrong, [])
 })
 
+/** The import cycles in src/broker, type imports included, between the units that `unitOf` groups files into. */
+function brokerCycles(unitOf: (path: string) => string): string[] {
+  const imported = new Map<string, Set<string>>()
+  for (const source of sources.filter(({ folder }) => folder === 'src/broker')) {
+    const unit = unitOf(source.path)
+    const targets = imported.get(unit) ?? new Set()
+    imported.set(unit, targets)
+    for (const specifier of source.imports) {
+      const target = targetOf(source, specifier)
+      if (target !== null && unitOf(target) !== unit) targets.add(unitOf(target))
+    }
+  }
+  const cycles: string[] = []
+  const visited = new Set<string>()
+  const visit = (unit: string, trail: readonly string[]): void => {
+    if (trail.includes(unit)) cycles.push([...trail.slice(trail.indexOf(unit)), unit].join(' -> '))
+    if (visited.has(unit)) return
+    visited.add(unit)
+    for (const target of imported.get(unit) ?? []) visit(target, [...trail, unit])
+  }
+  for (const unit of imported.keys()) visit(unit, [])
+  return cycles
+}
+
+t.test('the folders of src/broker, itself included, have no import cycle', async (t) => {
+  t.strictSame(brokerCycles(dirname), [])
+})
+
+t.test('the files of src/broker have no import cycle', async (t) => {
+  t.strictSame(
+    brokerCycles((path) => path),
+    [],
+  )
+})
+
 t.test('imports name files, with their ending', async (t) => {
   const wrong = sources.flatMap((source) =>
     source.imports

@@ -10,12 +10,14 @@ import type { World } from '../io/world.ts'
 import { retireBroker } from '../machines/cluster/brokers.ts'
 import type { ClusterState, Topic } from '../machines/cluster/state.ts'
 import type { PeerNetwork } from '../peers/peer-network.ts'
-import { type Address, ClusterPeers, type PeerPort } from './cluster-peers.ts'
+import { type Address, ClusterPeers, type PeerPort } from './cluster/cluster-peers.ts'
+import type { Leaders } from './cluster/leaders.ts'
+import type { PeerCalls } from './cluster/peer-calls.ts'
 import type { ClusterLog } from './controller/cluster-log.ts'
 import { ClusterQuorum, type ClusterQuorumDescription } from './controller/cluster-quorum.ts'
 import { Commands } from './controller/commands.ts'
+import { serveControllerCalls } from './controller/controller-calls.ts'
 import type { HostedTopics } from './controller/hosted-topics.ts'
-import type { Leaders } from './leaders/leaders.ts'
 import { LeadershipBroadcast } from './leaders/leadership-broadcast.ts'
 import { LeadershipTransfers } from './leaders/leadership-transfers.ts'
 import { Reassignments } from './leaders/reassignments.ts'
@@ -25,7 +27,6 @@ import type { HostedPartitions, PartitionListener } from './partitions/hosted-pa
 import type { Partition } from './partitions/partition.ts'
 import type { Recompression } from './partitions/recompression.ts'
 import { Scrubber } from './partitions/scrubber.ts'
-import { answerPeers } from './peer-requests.ts'
 import { Registration } from './registration.ts'
 import type { DataFolder } from './storage/data-folder.ts'
 import type { Voter } from './storage/identity.ts'
@@ -45,6 +46,7 @@ export interface ClusterMembershipOptions {
   readonly partitions: HostedPartitions
   readonly topics: HostedTopics
   readonly leaders: Leaders
+  readonly calls: PeerCalls
   readonly recompression: Recompression
   readonly onEvent: (event: BrokerEvent) => void
   /** Called when the cluster has removed this broker, which then has to stop. */
@@ -66,7 +68,7 @@ export class ClusterMembership implements PartitionListener {
 
   constructor(options: ClusterMembershipOptions) {
     this.#options = options
-    const { world, folder, network, clusterLog, image, partitions } = options
+    const { world, folder, calls, clusterLog, image, partitions } = options
     const { clock } = world
     const { replica } = clusterLog
     const { lostReplicas } = folder
@@ -80,22 +82,10 @@ export class ClusterMembership implements PartitionListener {
     this.#broadcast = new LeadershipBroadcast({ ...options, clock, peers })
     this.#reassignments = new Reassignments({ ...options, clock, commands })
     this.leadership = new LeadershipTransfers({ ...options, clock, peers })
-    this.#repairs = new Repairs({ ...options, clock, lostReplicas, peers })
+    this.#repairs = new Repairs({ ...options, clock, lostReplicas })
     this.#scrubber = new Scrubber({ ...options, clock })
-    this.conditionalAppends = new ConditionalAppends({ ...options, peers })
-    if (network !== null) {
-      answerPeers(network, {
-        image,
-        clusterLog,
-        quorum: this.#quorum,
-        membership: this,
-        peers,
-        broadcast: this.#broadcast,
-        leadership: this.leadership,
-        repairs: this.#repairs,
-        conditionalAppends: this.conditionalAppends,
-      })
-    }
+    this.conditionalAppends = new ConditionalAppends(options)
+    serveControllerCalls(calls, { image, clusterLog, quorum: this.#quorum, membership: this })
     replica.onChange(() => this.#quorum.reconcileObservers())
     partitions.listen(this)
   }

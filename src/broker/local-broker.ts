@@ -19,9 +19,11 @@ import { PeerNetwork } from '../peers/peer-network.ts'
 import { peerSettingsOf } from '../peers/settings.ts'
 import { ReplicaHost } from '../replica/replica-host.ts'
 import type { Broker } from './broker.ts'
+import type { Address, PeerPort } from './cluster/cluster-peers.ts'
+import { Leaders } from './cluster/leaders.ts'
+import { PeerCalls } from './cluster/peer-calls.ts'
+import { peerInbox, peerOutbox } from './cluster/peer-inbox.ts'
 import { ClusterMembership } from './cluster-membership.ts'
-import type { Address, PeerPort } from './cluster-peers.ts'
-import { hostSettings } from './component-settings.ts'
 import { ClusterController } from './controller/cluster-controller.ts'
 import { type ClusterLog, openClusterLog } from './controller/cluster-log.ts'
 import type { ClusterQuorumDescription } from './controller/cluster-quorum.ts'
@@ -31,8 +33,8 @@ import { ProducerIds } from './controller/producer-ids.ts'
 import { Coordinators } from './groups/coordinators.ts'
 import { GroupsTopic } from './groups/groups-topic.ts'
 import { ImageEffects } from './image-effects.ts'
-import { Leaders } from './leaders/leaders.ts'
 import { ReplicationThrottle } from './leaders/replication-throttle.ts'
+import { hostSettings } from './partitions/component-settings.ts'
 import type { ConditionalAppends } from './partitions/conditional-appends.ts'
 import { HostedPartitions } from './partitions/hosted-partitions.ts'
 import { groupsTopicName, transactionsTopicName } from './partitions/internal-topics.ts'
@@ -43,7 +45,6 @@ import { Purgatory } from './partitions/purgatory.ts'
 import { Recompression, type RecompressionThread } from './partitions/recompression.ts'
 import { Retention } from './partitions/retention.ts'
 import type { RegisteredSchemas } from './partitions/schema-validation.ts'
-import { peerInbox, peerOutbox } from './peer-inbox.ts'
 import { PeerOffsets } from './snapshots/peer-offsets.ts'
 import { Snapshots } from './snapshots/snapshots.ts'
 import { DataFolder } from './storage/data-folder.ts'
@@ -52,7 +53,6 @@ import { type Voter, withDisks } from './storage/identity.ts'
 import { Completions } from './transactions/completions.ts'
 import { Markers } from './transactions/markers.ts'
 import { PartitionJoins } from './transactions/partition-joins.ts'
-import { answerCoordinators } from './transactions/peer-requests.ts'
 import { TransactionCoordinators } from './transactions/transaction-coordinators.ts'
 import { TransactionsTopic } from './transactions/transactions-topic.ts'
 
@@ -108,6 +108,7 @@ export class LocalBroker implements Broker {
   readonly markers: Markers
   readonly controller: ClusterController
   readonly leaders: Leaders
+  readonly calls: PeerCalls
   readonly membership: ClusterMembership
   readonly snapshots: Snapshots
   readonly #options: LocalBrokerOptions
@@ -199,6 +200,8 @@ export class LocalBroker implements Broker {
     this.#retention = new Retention({ ...options, clock, partitions })
     this.logCleaner = new LogCleaner({ ...options, clock, partitions })
     const { leaders } = this
+    const calls = new PeerCalls({ nodeId, network: opened.network, leaders })
+    this.calls = calls
     const topics = new HostedTopics({ ...options, clock, image, partitions, folder, leaders })
     const known = folder.identity.voters
     const membership = new ClusterMembership({
@@ -208,6 +211,7 @@ export class LocalBroker implements Broker {
       voters: voters.length > 0 ? withDisks(voters, known) : known,
       topics,
       leaders,
+      calls,
       recompression: this.recompression,
     })
     const { commands, peers, leadership } = membership
@@ -230,35 +234,26 @@ export class LocalBroker implements Broker {
     this.controller = controller
     this.coordinators = new Coordinators({ groups, controller, image, commands, partitions })
     this.producerIds = new ProducerIds(controller)
-    const offsets = new PeerOffsets({
-      ...options,
-      ...opened,
-      leaders,
-      peers,
-      coordinators: this.coordinators,
-    })
+    const offsets = new PeerOffsets({ image, partitions, calls, coordinators: this.coordinators })
     this.snapshots = new Snapshots({ ...options, clock, image, partitions, offsets })
     const { coordinators, producerIds } = this
-    const markers = new Markers({ clock, image, partitions, groups: coordinators })
-    const completions = new Completions({ ...options, clock, image, leaders, commands, peers, markers })
+    const markers = new Markers({ clock, image, partitions, groups: coordinators, calls })
+    const completions = new Completions({ ...options, clock, image, commands, calls })
     const topic = new TransactionsTopic({ ...options, clock }, completions)
     topics.runMachines(transactionsTopicName, topic)
     this.transactions = new TransactionCoordinators({
-      nodeId,
       clock,
       image,
       topic,
       completions,
       controller,
       producerIds,
-      leaders,
-      peers,
+      calls,
     })
     this.partitionJoins = new PartitionJoins(this.transactions)
     this.markers = markers
     this.#transactionsTopic = topic
     this.#completions = completions
-    if (opened.network !== null) answerCoordinators(opened.network, this)
   }
 
   get conditionalAppends(): ConditionalAppends {

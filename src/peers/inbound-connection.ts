@@ -14,6 +14,7 @@ import { Acceptor, HandshakeRefused, type HandshakeResult, refusalFrame } from '
 import type { LocalPeer } from './local-peer.ts'
 import { MessageDecoder } from './message-codec.ts'
 import type { PeerSettings } from './settings.ts'
+import { UnsupportedCall } from './unsupported-call.ts'
 
 /**
  * Answers requests of one kind. `Refused` reaches the other broker as it is; any other error is a bug of this
@@ -160,7 +161,8 @@ export class InboundConnection implements ChannelOwner {
     const { owner, settings } = this.#options
     const handler = owner.handlerOf(from, kind)
     if (handler === undefined) {
-      this.#refuse(id, 'UNSUPPORTED_VERSION', `requests of kind ${kind} are not served`)
+      const { code, detail } = new UnsupportedCall(kind)
+      this.#refuse(id, code, detail)
     } else if (this.#requestsInFlight >= settings.callsMax) {
       this.#refuse(id, 'THROTTLING_QUOTA_EXCEEDED', `${this.#requestsInFlight} requests are in flight`)
     } else void this.#handle(handler, { from, id, kind, payload })

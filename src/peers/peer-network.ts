@@ -150,7 +150,7 @@ export class PeerNetwork implements Outbox, PeerConnectionsOwner, PeerListenerOw
   }
 
   /**
-   * Sends a request to a peer and returns its answer. `kind` is one of `callKinds`.
+   * Sends a request to a peer and returns its answer. protocol/peer/call-kinds.ts declares the kinds.
    * @throws Refused with the error of the peer; REQUEST_TIMED_OUT when the outcome is unknown;
    * BROKER_NOT_AVAILABLE, THROTTLING_QUOTA_EXCEEDED or MESSAGE_TOO_LARGE when the request was not sent
    */

@@ -5,6 +5,7 @@ import type { Clock, Timer } from '../io/world.ts'
 import * as wire from '../protocol/peer/calls.ts'
 import { frameKinds } from '../protocol/peer/frame.ts'
 import { beginFrame, endFrame, type Frame } from './frames.ts'
+import { UnsupportedCall } from './unsupported-call.ts'
 
 export interface CallRequest {
   readonly kind: number
@@ -14,6 +15,7 @@ export interface CallRequest {
 }
 
 interface PendingCall {
+  readonly kind: number
   readonly resolve: (answer: Buffer) => void
   readonly reject: (refused: Refused) => void
   readonly timer: Timer
@@ -47,7 +49,7 @@ export class PendingCalls {
         this.#calls.delete(id)
         reject(new Refused('REQUEST_TIMED_OUT', `no answer within ${timeoutMs} ms`))
       })
-      this.#calls.set(id, { resolve, reject, timer })
+      this.#calls.set(id, { kind, resolve, reject, timer })
     })
     const writer = beginFrame(frameKinds.request)
     wire.request.encode(writer, { id, kind, payload }, version)
@@ -63,7 +65,7 @@ export class PendingCalls {
     this.#calls.delete(id)
     call.timer.cancel()
     if (error === 0) call.resolve(payload)
-    else call.reject(new Refused(errorName(error), detail))
+    else call.reject(refusalOf(call.kind, error, detail))
   }
 
   /** The connection has closed, and no more answers come. */
@@ -75,4 +77,10 @@ export class PendingCalls {
       reject(new Refused('REQUEST_TIMED_OUT', 'the connection was lost before the answer came'))
     }
   }
+}
+
+function refusalOf(kind: number, error: number, detail: string): Refused {
+  const unsupported = new UnsupportedCall(kind)
+  const code = errorName(error)
+  return code === unsupported.code && detail === unsupported.detail ? unsupported : new Refused(code, detail)
 }

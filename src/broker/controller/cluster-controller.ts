@@ -9,9 +9,7 @@ import type { Random } from '../../io/world.ts'
 import type { ClusterReplies } from '../../machines/cluster/commands.ts'
 import type { ClusterState } from '../../machines/cluster/state.ts'
 import { snapshotsTopicOf } from '../../protocol/snapshot-format.ts'
-import type { ClusterMembership } from '../cluster-membership.ts'
-import type { ClusterPeers } from '../cluster-peers.ts'
-import type { LeadershipTransfers } from '../leaders/leadership-transfers.ts'
+import type { ClusterPeers } from '../cluster/cluster-peers.ts'
 import { groupsTopicName, isInternalTopic, transactionsTopicName } from '../partitions/internal-topics.ts'
 import type { Commands } from './commands.ts'
 import type { Controller } from './controller.ts'
@@ -28,10 +26,10 @@ export interface ClusterControllerOptions {
   readonly random: Random
   readonly settings: Settings
   readonly topics: Pick<HostedTopics, 'underWay' | 'beginning' | 'offline'>
-  readonly membership: Pick<ClusterMembership, 'unregisterBroker'>
+  readonly membership: Pick<Controller, 'unregisterBroker'>
   readonly commands: Pick<Commands, 'execute'>
   readonly peers: Pick<ClusterPeers, 'isAlive'>
-  readonly leadership: Pick<LeadershipTransfers, 'transferLeadership'>
+  readonly leadership: Pick<Controller, 'transferLeadership'>
   /** How many controllers the cluster began with. */
   readonly controllers: number
 }

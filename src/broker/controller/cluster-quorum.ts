@@ -6,7 +6,7 @@ import { Refused } from '../../base/errors.ts'
 import type { Clock } from '../../io/world.ts'
 import type { ClusterState } from '../../machines/cluster/state.ts'
 import type { Replica } from '../../replica/replica.ts'
-import type { ClusterPeers } from '../cluster-peers.ts'
+import type { ClusterPeers } from '../cluster/cluster-peers.ts'
 
 /** One replica of a log as its leader knows it. Times are of the wall clock; -1 means never. */
 export interface QuorumReplicaState {

@@ -6,30 +6,25 @@
  * command is repeated when a second decision does no harm; else the caller is told that it may yet take
  * effect.
  */
-import { Reader } from '../../base/bytes.ts'
 import { Refused } from '../../base/errors.ts'
 import { Pauses, withTimeout } from '../../io/waiting.ts'
 import type { Clock } from '../../io/world.ts'
-import { decodeReply, encodeCommand, type ForwardedCommand } from '../../machines/cluster/command-codec.ts'
+import type { ForwardedCommand } from '../../machines/cluster/command-codec.ts'
 import type { ClusterReplies } from '../../machines/cluster/commands.ts'
-import {
-  callKinds,
-  commandAnswer,
-  decodePayload,
-  encodePayload,
-  quorum,
-  unregister,
-} from '../../protocol/peer/call-kinds.ts'
-import { peerVersions } from '../../protocol/peer/frame.ts'
-import type { ClusterPeers } from '../cluster-peers.ts'
+import { peerCalls } from '../../protocol/peer/call-kinds.ts'
+import type { PeerCall } from '../../protocol/peer/peer-call.ts'
+import type { ClusterPeers } from '../cluster/cluster-peers.ts'
+import type { PeerCalls } from '../cluster/peer-calls.ts'
 import type { ClusterLog } from './cluster-log.ts'
 import type { ClusterQuorumDescription } from './cluster-quorum.ts'
+import { commandCall } from './controller-calls.ts'
 
 export interface CommandsOptions {
   readonly nodeId: number
   readonly clock: Clock
   readonly clusterLog: ClusterLog
-  readonly peers: Pick<ClusterPeers, 'isAlone' | 'controllers' | 'call'>
+  readonly peers: Pick<ClusterPeers, 'isAlone' | 'controllers'>
+  readonly calls: Pick<PeerCalls, 'call'>
 }
 
 type CommandOf<T extends ForwardedCommand['type']> = Extract<ForwardedCommand, { type: T }>
@@ -38,13 +33,9 @@ type CommandOf<T extends ForwardedCommand['type']> = Extract<ForwardedCommand, {
 const commandTimeoutMs = 30_000
 /** The pause before another attempt while the leader is unknown or new. */
 const retryMs = 20
-/** Limits one attempt, whose answer may be lost with its connection. */
-const attemptMs = 5000
 
 /** A second decision on these would refuse what the first one has done, as if it had failed. */
 const notRepeatable: readonly ForwardedCommand['type'][] = ['deleteTopic', 'createPartitions', 'retireBroker']
-
-const empty = Buffer.alloc(0)
 
 export class Commands {
   readonly #options: CommandsOptions
@@ -69,7 +60,8 @@ export class Commands {
     const endMs = clock.monotonic() + timeoutMs
     for (;;) {
       try {
-        return await this.#attempt<T>(command, Math.min(attemptMs, endMs - clock.monotonic()))
+        // The response to one attempt may be lost with its connection.
+        return await this.#attempt<T>(command, Math.min(commandCall.timeoutMs, endMs - clock.monotonic()))
       } catch (error) {
         if (!(error instanceof Refused)) throw error
         const isHopeless = this.#isClosed || peers.isAlone || clusterLog.replica.fault !== null
@@ -83,7 +75,7 @@ export class Commands {
    * Asks the leader of the cluster's quorum for its state. @throws Refused NOT_CONTROLLER while there is none
    */
   async describeQuorum(): Promise<ClusterQuorumDescription> {
-    return decodePayload(quorum, await this.#ask(callKinds.quorum, empty))
+    return await this.#ask(peerCalls.quorum, {})
   }
 
   /**
@@ -104,8 +96,8 @@ export class Commands {
    * `Controller.unregisterBroker`
    */
   async unregisterBroker(id: number): Promise<void> {
-    const answer = await this.#ask(callKinds.unregister, encodePayload(unregister, { id }))
-    await this.#whenApplied(decodePayload(commandAnswer, answer).offset)
+    const { offset } = await this.#ask(peerCalls.unregister, { id })
+    await this.#whenApplied(offset)
   }
 
   close(): void {
@@ -117,25 +109,21 @@ export class Commands {
     command: CommandOf<T>,
     timeoutMs: number,
   ): Promise<ClusterReplies[T]> {
-    const { clusterLog, peers } = this.#options
+    const { clusterLog, peers, calls } = this.#options
     const { executor } = clusterLog
     if (executor.isReady || peers.isAlone) return await executor.execute<T>(command as never)
     const leader = this.#leader()
     if (leader === undefined) throw new Refused('NOT_CONTROLLER', 'the cluster has no leader now')
-    const answer = new Reader(
-      await peers.call(leader, callKinds.command, encodeCommand(command), Math.max(1, timeoutMs)),
-    )
-    const { offset } = commandAnswer.decode(answer, peerVersions[1])
-    const reply = decodeReply<T>(command.type as T, answer)
+    const { offset, reply } = await calls.call(leader, commandCall, command, Math.max(1, timeoutMs))
     await this.#whenApplied(offset)
-    return reply
+    return reply as ClusterReplies[T]
   }
 
-  async #ask(kind: number, payload: Buffer): Promise<Buffer> {
+  async #ask<Request, Response>(call: PeerCall<Request, Response>, request: Request): Promise<Response> {
     const leader = this.#leader()
     if (leader === undefined) throw new Refused('NOT_CONTROLLER', 'the cluster has no leader now')
     try {
-      return await this.#options.peers.call(leader, kind, payload, commandTimeoutMs)
+      return await this.#options.calls.call(leader, call, request)
     } catch (error) {
       if (!(error instanceof Refused) || error.code !== 'BROKER_NOT_AVAILABLE') throw error
       throw new Refused('NOT_CONTROLLER', `this broker cannot reach the controller: ${error.detail}`)

@@ -8,7 +8,8 @@ import type { ClusterController } from '../controller/cluster-controller.ts'
 import type { HostedPartitions } from '../partitions/hosted-partitions.ts'
 import { groupsTopicName } from '../partitions/internal-topics.ts'
 import { type ClusterMetadata, forgetDeletedTopics } from './deleted-topics.ts'
-import type { GroupExecutor, GroupsTopic } from './groups-topic.ts'
+import type { GroupExecutor } from './group-executor.ts'
+import type { GroupsTopic } from './groups-topic.ts'
 
 export interface CoordinatorsOptions extends ClusterMetadata {
   readonly groups: Pick<GroupsTopic, 'executors'>

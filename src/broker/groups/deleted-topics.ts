@@ -7,7 +7,7 @@ import { zeroUuid } from '../../base/uuid.ts'
 import type { ClusterState } from '../../machines/cluster/state.ts'
 import type { TopicIdentity } from '../../machines/groups/commands.ts'
 import type { Commands } from '../controller/commands.ts'
-import type { GroupExecutor } from './groups-topic.ts'
+import type { GroupExecutor } from './group-executor.ts'
 
 /** This broker's image of the cluster, and the means to bring it up to date. */
 export interface ClusterMetadata {

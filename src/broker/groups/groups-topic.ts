@@ -5,7 +5,6 @@
 import { Refused } from '../../base/errors.ts'
 import { zeroUuid } from '../../base/uuid.ts'
 import type { Settings } from '../../config/settings.ts'
-import type { Executor } from '../../executor/executor.ts'
 import { withTimeout } from '../../io/waiting.ts'
 import type { Topic } from '../../machines/cluster/state.ts'
 import type { GroupVolatile } from '../../machines/groups/apply.ts'
@@ -17,8 +16,7 @@ import type { GroupsState } from '../../machines/groups/state.ts'
 import { topicsWithOffsets } from '../../machines/groups/topics.ts'
 import { MachineTopic, type MachineTopicOptions } from '../partitions/machine-topic.ts'
 import { type ClusterMetadata, forgetDeletedTopics } from './deleted-topics.ts'
-
-export type GroupExecutor = Executor<GroupsState, GroupCommand, GroupChange, GroupVolatile, GroupReplies>
+import type { GroupExecutor } from './group-executor.ts'
 
 export type GroupsTopicOptions = MachineTopicOptions & ClusterMetadata
 

@@ -6,25 +6,22 @@
 import { Refused } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'
 import type { Clock, Timer } from '../../io/world.ts'
-import {
-  callKinds,
-  decodePayload,
-  encodePayload,
-  leaders as leadersLayout,
-} from '../../protocol/peer/call-kinds.ts'
+import { peerCalls } from '../../protocol/peer/call-kinds.ts'
 import { haveSameMembers } from '../../raft/membership.ts'
-import type { ClusterPeers } from '../cluster-peers.ts'
+import type { ClusterPeers } from '../cluster/cluster-peers.ts'
+import type { Leaders, PartitionLeader } from '../cluster/leaders.ts'
+import type { PeerCalls } from '../cluster/peer-calls.ts'
 import type { HostedPartitions } from '../partitions/hosted-partitions.ts'
 import type { Partition } from '../partitions/partition.ts'
 import { keyOf } from '../partitions/partition-table.ts'
-import type { Leaders, PartitionLeader } from './leaders.ts'
 
 export interface LeadershipBroadcastOptions {
   readonly nodeId: number
   readonly clock: Clock
   readonly leaders: Leaders
   readonly partitions: Pick<HostedPartitions, 'all'>
-  readonly peers: Pick<ClusterPeers, 'call' | 'isAlive'>
+  readonly peers: Pick<ClusterPeers, 'isAlive'>
+  readonly calls: Pick<PeerCalls, 'serve' | 'call'>
   readonly onEvent: (event: BrokerEvent) => void
 }
 
@@ -34,7 +31,7 @@ interface Entry {
   readonly index: number
   readonly epoch: number
   /** Empty: this broker led in that epoch, and has stepped down. */
-  readonly isr: number[]
+  readonly isr: readonly number[]
 }
 
 /** How often the in-sync replicas are compared with what was published. */
@@ -46,7 +43,6 @@ const sweepMs = 1000
 const newLeaderSweepMs = 50
 const newLeaderSweeps = 20
 const entriesPerRequestMax = 5000
-const requestTimeoutMs = 5000
 
 export class LeadershipBroadcast {
   readonly #options: LeadershipBroadcastOptions
@@ -66,6 +62,10 @@ export class LeadershipBroadcast {
 
   constructor(options: LeadershipBroadcastOptions) {
     this.#options = options
+    options.calls.serve(peerCalls.leaders, ({ partitions }, from) => {
+      for (const entry of partitions)
+        options.leaders.update(entry.topicId, entry.index, leaderIn(from, entry))
+    })
   }
 
   /** Names all other brokers of the cluster. */
@@ -102,14 +102,6 @@ export class LeadershipBroadcast {
       // The leader has lost its majority. Other brokers must stop sending clients here, which would send them
       // back.
       this.#publish(partition, published.epoch)
-    }
-  }
-
-  /** Takes what broker `from` has published. */
-  receive(from: number, payload: Buffer): void {
-    const { partitions } = decodePayload(leadersLayout, payload)
-    for (const entry of partitions) {
-      this.#options.leaders.update(entry.topicId, entry.index, leaderIn(from, entry))
     }
   }
 
@@ -155,7 +147,7 @@ export class LeadershipBroadcast {
   }
 
   async #send(id: number): Promise<void> {
-    const { peers } = this.#options
+    const { peers, calls } = this.#options
     if (this.#sending.has(id)) return
     this.#sending.add(id)
     try {
@@ -163,8 +155,7 @@ export class LeadershipBroadcast {
         const pending = this.#pending.get(id)
         if (this.#isClosed || pending === undefined || pending.size === 0 || !peers.isAlive(id)) return
         const sent = [...pending].slice(0, entriesPerRequestMax)
-        const payload = encodePayload(leadersLayout, { partitions: sent.map(([, entry]) => entry) })
-        await peers.call(id, callKinds.leaders, payload, requestTimeoutMs)
+        await calls.call(id, peerCalls.leaders, { partitions: sent.map(([, entry]) => entry) })
         for (const [key, entry] of sent) if (pending.get(key) === entry) pending.delete(key)
       }
     } catch (error) {

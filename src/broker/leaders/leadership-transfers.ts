@@ -8,10 +8,12 @@ import type { BrokerEvent } from '../../base/event.ts'
 import type { Settings } from '../../config/settings.ts'
 import { Pauses } from '../../io/waiting.ts'
 import type { Clock, Timer } from '../../io/world.ts'
+import { peerCalls } from '../../protocol/peer/call-kinds.ts'
 import type { Replica } from '../../replica/replica.ts'
-import type { ClusterPeers } from '../cluster-peers.ts'
+import type { ClusterPeers } from '../cluster/cluster-peers.ts'
+import type { Leaders } from '../cluster/leaders.ts'
+import type { PeerCalls } from '../cluster/peer-calls.ts'
 import type { HostedPartitions } from '../partitions/hosted-partitions.ts'
-import type { Leaders } from './leaders.ts'
 
 export interface LeadershipTransfersOptions {
   readonly nodeId: number
@@ -19,7 +21,8 @@ export interface LeadershipTransfersOptions {
   readonly settings: Settings
   readonly partitions: Pick<HostedPartitions, 'get' | 'all'>
   readonly leaders: Pick<Leaders, 'leaderOf'>
-  readonly peers: Pick<ClusterPeers, 'isStaying' | 'transferLeadership'>
+  readonly peers: Pick<ClusterPeers, 'isStaying'>
+  readonly calls: Pick<PeerCalls, 'serve' | 'call'>
   readonly onEvent: (event: BrokerEvent) => void
 }
 
@@ -48,6 +51,9 @@ export class LeadershipTransfers {
   constructor(options: LeadershipTransfersOptions) {
     this.#options = options
     this.#pauses = new Pauses(options.clock)
+    options.calls.serve(peerCalls.transferLeadership, ({ topicId, index, to }) =>
+      this.transferLocalLeadership(topicId, index, to),
+    )
   }
 
   /** Starts handing partitions to their preferred leaders, unless the settings switch that off. */
@@ -70,7 +76,7 @@ export class LeadershipTransfers {
 
   /** See Controller.transferLeadership. */
   async transferLeadership(topicId: string, index: number, to: number, timeoutMs: number): Promise<void> {
-    const { clock, leaders, nodeId, peers } = this.#options
+    const { clock, leaders, calls } = this.#options
     const endMs = clock.monotonic() + timeoutMs
     if (leaders.leaderOf(topicId, index) === undefined) {
       throw new Refused('LEADER_NOT_AVAILABLE', 'the partition has no leader now')
@@ -84,8 +90,7 @@ export class LeadershipTransfers {
       if (nowMs >= endMs) throw new Refused('REQUEST_TIMED_OUT', `broker ${to} does not lead yet`)
       if (leader !== undefined && nowMs - requestedMs >= repeatMs) {
         requestedMs = nowMs
-        if (leader !== nodeId) await peers.transferLeadership(leader, topicId, index, to)
-        else this.transferLocalLeadership(topicId, index, to)
+        await calls.call(leader, peerCalls.transferLeadership, { topicId, index, to })
       }
       await this.#pauses.wait(pollMs)
     }

@@ -20,15 +20,16 @@ import type { BrokerEvent } from '../../base/event.ts'
 import { Pauses } from '../../io/waiting.ts'
 import type { Clock } from '../../io/world.ts'
 import type { ClusterState, Topic } from '../../machines/cluster/state.ts'
+import { peerCalls } from '../../protocol/peer/call-kinds.ts'
 import { haveSameMembers } from '../../raft/membership.ts'
 import type { Replica } from '../../replica/replica.ts'
-import type { ClusterPeers } from '../cluster-peers.ts'
+import type { Leaders } from '../cluster/leaders.ts'
+import type { PeerCalls } from '../cluster/peer-calls.ts'
 import type { HostedTopics } from '../controller/hosted-topics.ts'
 import type { HostedPartitions } from '../partitions/hosted-partitions.ts'
 import type { Partition } from '../partitions/partition.ts'
 import { keyOf } from '../partitions/partition-table.ts'
 import type { LostReplicas } from '../storage/lost-replicas.ts'
-import type { Leaders } from './leaders.ts'
 
 export interface RepairsOptions {
   readonly nodeId: number
@@ -38,7 +39,7 @@ export interface RepairsOptions {
   readonly topics: Pick<HostedTopics, 'quarantine' | 'recreate'>
   readonly lostReplicas: Pick<LostReplicas, 'clear'>
   readonly leaders: Pick<Leaders, 'leaderOf'>
-  readonly peers: Pick<ClusterPeers, 'restore'>
+  readonly calls: Pick<PeerCalls, 'serve' | 'call'>
   readonly onEvent: (event: BrokerEvent) => void
 }
 
@@ -64,6 +65,9 @@ export class Repairs {
   constructor(options: RepairsOptions) {
     this.#options = options
     this.#pauses = new Pauses(options.clock)
+    options.calls.serve(peerCalls.restore, ({ topicId, index, isLost }, from) =>
+      this.restore(from, topicId, index, isLost),
+    )
   }
 
   /**
@@ -204,11 +208,11 @@ export class Repairs {
 
   /** Resolves with whether the leader of the partition agreed. */
   async #request(topic: Topic, index: number, isLost: boolean): Promise<boolean> {
-    const { nodeId, leaders, peers } = this.#options
+    const { nodeId, leaders, calls } = this.#options
     const leader = leaders.leaderOf(topic.id, index)
     if (leader === undefined || leader === nodeId) return false
     try {
-      await peers.restore(leader, topic.id, index, isLost)
+      await calls.call(leader, peerCalls.restore, { topicId: topic.id, index, isLost })
       return true
     } catch (error) {
       if (!(error instanceof Refused)) throw error

@@ -1,9 +1,16 @@
 /** Why a partition accepts no batches for the moment. */
 import { Refused } from '../../base/errors.ts'
-import type { Partition } from './partition.ts'
+import type { TopicSettings } from '../../config/topic-settings.ts'
+import type { Replica } from '../../replica/replica.ts'
+
+interface AppendTarget {
+  readonly name: string
+  readonly replica: Replica
+  readonly settings: TopicSettings
+}
 
 /** The refusal for a batch with acks=all while too few replicas are in sync. */
-export function inSyncRefusal({ name, replica, settings }: Partition): Refused | null {
+export function inSyncRefusal({ name, replica, settings }: AppendTarget): Refused | null {
   const { minInsyncReplicas } = settings
   if (minInsyncReplicas <= 1 || !replica.isReady) return null
   const { length } = replica.inSync
@@ -15,7 +22,7 @@ export function inSyncRefusal({ name, replica, settings }: Partition): Refused |
 }
 
 /** Records that were accepted before wait for room already. */
-export function shortageRefusal({ name, replica }: Partition): Refused | null {
+export function shortageRefusal({ name, replica }: AppendTarget): Refused | null {
   const { shortage } = replica.log
   return shortage && new Refused('KAFKA_STORAGE_ERROR', `${name} cannot be written now: ${shortage.message}`)
 }

@@ -5,15 +5,9 @@
 import { Refused } from '../../base/errors.ts'
 import { withTimeout } from '../../io/waiting.ts'
 import type { World } from '../../io/world.ts'
-import {
-  appendIf,
-  appendIfAnswer,
-  callKinds,
-  decodePayload,
-  encodePayload,
-} from '../../protocol/peer/call-kinds.ts'
-import type { ClusterPeers } from '../cluster-peers.ts'
-import type { Leaders } from '../leaders/leaders.ts'
+import { peerCalls } from '../../protocol/peer/call-kinds.ts'
+import { whenCommitted } from '../../replica/when-committed.ts'
+import type { PeerCalls } from '../cluster/peer-calls.ts'
 import type { HostedPartitions } from './hosted-partitions.ts'
 import type { Recompression } from './recompression.ts'
 
@@ -27,12 +21,10 @@ export interface ConditionalAppend {
 }
 
 export interface ConditionalAppendsOptions {
-  readonly nodeId: number
   readonly world: Pick<World, 'clock'>
   readonly partitions: Pick<HostedPartitions, 'get'>
   readonly recompression: Pick<Recompression, 'compressed'>
-  readonly leaders: Pick<Leaders, 'leaderOf'>
-  readonly peers: Pick<ClusterPeers, 'call'>
+  readonly calls: Pick<PeerCalls, 'serve' | 'callLeader'>
 }
 
 const timeoutMs = 10_000
@@ -45,6 +37,10 @@ export class ConditionalAppends {
 
   constructor(options: ConditionalAppendsOptions) {
     this.#options = options
+    options.calls.serve(peerCalls.appendIf, async (wanted) => ({
+      // The log keeps the batch, while the payload lies in a pooled buffer that the network uses again.
+      baseOffset: await this.#appendHere({ ...wanted, records: Buffer.from(wanted.records) }),
+    }))
   }
 
   /**
@@ -56,7 +52,7 @@ export class ConditionalAppends {
     const deadlineMs = clock.monotonic() + timeoutMs
     for (;;) {
       try {
-        return await this.#appendAtLeader(wanted)
+        return (await this.#options.calls.callLeader(wanted, peerCalls.appendIf, wanted)).baseOffset
       } catch (error) {
         // Nothing was appended, and another replica is about to lead.
         const isMoving = error instanceof Refused && error.code === 'NOT_LEADER_OR_FOLLOWER'
@@ -66,16 +62,8 @@ export class ConditionalAppends {
     }
   }
 
-  async #appendAtLeader(wanted: ConditionalAppend): Promise<number> {
-    const { nodeId, leaders, peers } = this.#options
-    const leader = leaders.leaderOf(wanted.topicId, wanted.index)
-    if (leader === undefined || leader === nodeId) return await this.appendHere(wanted)
-    const answer = await peers.call(leader, callKinds.appendIf, encodePayload(appendIf, wanted), timeoutMs)
-    return decodePayload(appendIfAnswer, answer).baseOffset
-  }
-
   /** For the broker that leads the partition. */
-  async appendHere({ topicId, index, expectedEnd, records }: ConditionalAppend): Promise<number> {
+  async #appendHere({ topicId, index, expectedEnd, records }: ConditionalAppend): Promise<number> {
     const { partitions, recompression, world } = this.#options
     const partition = partitions.get(topicId, index)
     if (partition === undefined) throw new Refused('NOT_LEADER_OR_FOLLOWER')
@@ -90,13 +78,10 @@ export class ConditionalAppends {
       )
     }
     const request = { version: produceVersion, nowMs: world.clock.now(), isForAll: true }
-    const { baseOffset, endOffset, epoch } = partition.append(compressed, request)
-    const committed = new Promise<void>((resolve, reject) => {
-      replica.onCommitted(endOffset, epoch, (refused) => (refused === null ? resolve() : reject(refused)))
-    })
-    await withTimeout(world.clock, committed, timeoutMs, () => {
+    const appended = partition.append(compressed, request)
+    await withTimeout(world.clock, whenCommitted(replica, appended), timeoutMs, () => {
       throw new Refused('REQUEST_TIMED_OUT', 'not committed within the time-out, but it may still be')
     })
-    return baseOffset
+    return appended.baseOffset
   }
 }

@@ -13,7 +13,7 @@ import { type LogMemory, openLog } from '../../log/segmented-log.ts'
 import { WriteOffload } from '../../log/write-offload.ts'
 import type { Replica } from '../../replica/replica.ts'
 import type { ReplicaHost } from '../../replica/replica-host.ts'
-import { logSettings, replicaSettings } from '../component-settings.ts'
+import { logSettings, replicaSettings } from './component-settings.ts'
 
 export interface LocalReplicasOptions {
   readonly world: World

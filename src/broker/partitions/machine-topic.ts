@@ -6,7 +6,7 @@ import { Executor } from '../../executor/executor.ts'
 import type { Clock } from '../../io/world.ts'
 import type { Topic } from '../../machines/cluster/state.ts'
 import type { Machine } from '../../machines/machine.ts'
-import { executorSettings } from '../component-settings.ts'
+import { executorSettings } from './component-settings.ts'
 import type { Partition } from './partition.ts'
 
 export interface MachineTopicOptions {

@@ -1,15 +1,21 @@
 import { Faulted } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'
-import type { Partition } from './partition.ts'
+
+/** The partition whose records are read. */
+interface ReadSource {
+  readonly name: string
+  readonly isClosed: boolean
+  damaged(fault: Faulted): void
+}
 
 /** Reports records that cannot be read. */
 export class ReadFaults {
-  readonly #partition: Partition
+  readonly #partition: ReadSource
   readonly #onEvent: (event: BrokerEvent) => void
   /** The message of the last fault, which is reported once: a consumer repeats its fetch. */
   #reported = ''
 
-  constructor(partition: Partition, onEvent: (event: BrokerEvent) => void) {
+  constructor(partition: ReadSource, onEvent: (event: BrokerEvent) => void) {
     this.#partition = partition
     this.#onEvent = onEvent
   }

@@ -10,7 +10,7 @@ import { attributeBits, attributes, batchHeaderSize, batchSize, verifyCrc } from
 import { codecOfId } from '../../records/codecs.ts'
 import type { Compression } from '../../records/recompress.ts'
 import type { RecompressionOutcome, RecompressionTask } from '../../records/recompression-thread.ts'
-import { expandedBytesMax } from '../component-settings.ts'
+import { expandedBytesMax } from './component-settings.ts'
 import type { Partition } from './partition.ts'
 
 export type RecompressionThread = Pick<WorkerThread<RecompressionTask, RecompressionOutcome>, 'run' | 'close'>

@@ -1,7 +1,7 @@
 /** Compaction keeps the latest record of each key, so records without a key have no place in a compacted topic. */
 import { Refused } from '../../base/errors.ts'
 import { forEachRecord } from '../../records/records.ts'
-import { expandedBytesMax } from '../component-settings.ts'
+import { expandedBytesMax } from './component-settings.ts'
 
 /**
  * The numbers of the records in a batch that have no key.

@@ -6,9 +6,8 @@
  */
 import { messageOf, Refused } from '../../base/errors.ts'
 import { forEachRecord } from '../../records/records.ts'
-import { expandedBytesMax } from '../component-settings.ts'
-import type { Partition } from './partition.ts'
-import { producerSequence } from './refused-sequences.ts'
+import { expandedBytesMax } from './component-settings.ts'
+import { producerSequence, type RefusedSequences } from './refused-sequences.ts'
 
 /** What a broker knows of the schema registry. */
 export interface RegisteredSchemas {
@@ -40,7 +39,7 @@ const headerBytes = 5
  * @throws Refused INVALID_RECORD; UnknownSchema
  */
 export function checkSchemas(
-  { topic, refusedSequences }: Partition,
+  { topic, refusedSequences }: { topic: { name: string }; refusedSequences: RefusedSequences },
   records: Buffer,
   schemas: RegisteredSchemas | undefined,
 ): void {

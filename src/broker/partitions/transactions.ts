@@ -10,7 +10,6 @@ import { Refused } from '../../base/errors.ts'
 import * as batch from '../../records/batch.ts'
 import { buildEndTransactionMarker, type EndTransactionMarker } from '../../records/end-transaction-marker.ts'
 import type { Proposed, Replica } from '../../replica/replica.ts'
-import type { AppendOptions } from './partition.ts'
 import { type ProducerSequence, producerSequence } from './refused-sequences.ts'
 
 /** The state of a producer when its coordinator was asked about a transaction. */
@@ -58,7 +57,7 @@ const epochPerTransactionSince = 12
 export function checkTransaction(
   { log, epoch }: Replica,
   { producerId, producerEpoch, baseSequence }: ProducerSequence,
-  { version, verification }: Pick<AppendOptions, 'version' | 'verification'>,
+  { version, verification }: { version: number; verification?: TransactionVerification | null },
 ): void {
   if (log.producers.transactionStart(producerId, producerEpoch) >= 0) return
   const lastOffset = log.producers.lastOffset(producerId)

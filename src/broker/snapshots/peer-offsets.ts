@@ -4,31 +4,17 @@
  */
 import { Refused } from '../../base/errors.ts'
 import type { ClusterState } from '../../machines/cluster/state.ts'
-import type { PeerNetwork } from '../../peers/peer-network.ts'
-import {
-  callKinds,
-  committedOffset,
-  committedOffsetAnswer,
-  decodePayload,
-  encodePayload,
-  logStart,
-  logStartAnswer,
-} from '../../protocol/peer/call-kinds.ts'
-import type { ClusterPeers } from '../cluster-peers.ts'
+import { peerCalls } from '../../protocol/peer/call-kinds.ts'
+import type { PeerCalls } from '../cluster/peer-calls.ts'
 import type { Coordinators } from '../groups/coordinators.ts'
-import type { Leaders } from '../leaders/leaders.ts'
 import type { HostedPartitions } from '../partitions/hosted-partitions.ts'
 import { groupsTopicName } from '../partitions/internal-topics.ts'
 
 export interface PeerOffsetsOptions {
-  readonly nodeId: number
   readonly image: Readonly<ClusterState>
   readonly partitions: Pick<HostedPartitions, 'get'>
-  readonly leaders: Pick<Leaders, 'leaderOf'>
   readonly coordinators: Pick<Coordinators, 'fetchOffsets' | 'partitionOf'>
-  readonly peers: Pick<ClusterPeers, 'call'>
-  /** null for a single broker. */
-  readonly network: Pick<PeerNetwork, 'handle'> | null
+  readonly calls: Pick<PeerCalls, 'serve' | 'callLeader'>
 }
 
 export interface LogBounds {
@@ -36,24 +22,16 @@ export interface LogBounds {
   readonly highWatermark: number
 }
 
-const timeoutMs = 10_000
-
 export class PeerOffsets {
   readonly #options: PeerOffsetsOptions
 
   constructor(options: PeerOffsetsOptions) {
     this.#options = options
-    const { network } = options
-    network?.handle(callKinds.logStart, async (_from, payload) => {
-      const { topicId, index, offset } = decodePayload(logStart, payload)
-      return encodePayload(logStartAnswer, await this.#advanceHere(topicId, index, offset))
-    })
-    network?.handle(callKinds.committedOffset, async (_from, payload) => {
-      const { groupId, topic, index } = decodePayload(committedOffset, payload)
-      return encodePayload(committedOffsetAnswer, {
-        offset: await this.#committedHere(groupId, topic, index),
-      })
-    })
+    const { calls } = options
+    calls.serve(peerCalls.logStart, ({ topicId, index, offset }) => this.#advanceHere(topicId, index, offset))
+    calls.serve(peerCalls.committedOffset, async ({ groupId, topic, index }) => ({
+      offset: await this.#committedHere(groupId, topic, index),
+    }))
   }
 
   /**
@@ -61,23 +39,17 @@ export class PeerOffsets {
    * @throws Refused NOT_LEADER_OR_FOLLOWER and others while the leader is not known or not reached
    */
   async advanceLogStart(topicId: string, index: number, offset: number): Promise<LogBounds> {
-    const { leaders, nodeId, peers } = this.#options
-    const leader = leaders.leaderOf(topicId, index)
-    if (leader === undefined || leader === nodeId) return await this.#advanceHere(topicId, index, offset)
-    const payload = encodePayload(logStart, { topicId, index, offset })
-    return decodePayload(logStartAnswer, await peers.call(leader, callKinds.logStart, payload, timeoutMs))
+    const request = { topicId, index, offset }
+    return await this.#options.calls.callLeader(request, peerCalls.logStart, request)
   }
 
   /** The offset that a group has committed for a partition; -1 for none. @throws Refused as above */
   async committed(groupId: string, topic: string, index: number): Promise<number> {
-    const { image, leaders, nodeId, peers, coordinators } = this.#options
+    const { image, calls, coordinators } = this.#options
     const groups = image.topics.byName(groupsTopicName)
     if (groups === undefined) return -1
-    const leader = leaders.leaderOf(groups.id, coordinators.partitionOf(groupId))
-    if (leader === undefined || leader === nodeId) return await this.#committedHere(groupId, topic, index)
-    const payload = encodePayload(committedOffset, { groupId, topic, index })
-    const answer = await peers.call(leader, callKinds.committedOffset, payload, timeoutMs)
-    return decodePayload(committedOffsetAnswer, answer).offset
+    const coordinator = { topicId: groups.id, index: coordinators.partitionOf(groupId) }
+    return (await calls.callLeader(coordinator, peerCalls.committedOffset, { groupId, topic, index })).offset
   }
 
   async #advanceHere(topicId: string, index: number, offset: number): Promise<LogBounds> {

@@ -18,6 +18,7 @@ import {
 } from '../../protocol/snapshot-format.ts'
 import * as batch from '../../records/batch.ts'
 import { readRecords } from '../../records/records.ts'
+import { whenCommitted } from '../../replica/when-committed.ts'
 import type { HostedPartitions } from '../partitions/hosted-partitions.ts'
 import type { AppendOptions, Partition } from '../partitions/partition.ts'
 import type { PeerOffsets } from './peer-offsets.ts'
@@ -105,11 +106,8 @@ export class Snapshots {
     // Another leader may have published a snapshot since the first check.
     if (replica.epoch !== epoch) throw new Refused('NOT_LEADER_OR_FOLLOWER')
     const appended = partition.append(records, options)
-    return await new Promise((resolve, reject) => {
-      replica.onCommitted(appended.endOffset, appended.epoch, (refused) =>
-        refused === null ? resolve(appended.baseOffset) : reject(refused),
-      )
-    })
+    await whenCommitted(replica, appended)
+    return appended.baseOffset
   }
 
   async #run(): Promise<void> {

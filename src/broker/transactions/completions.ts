@@ -5,7 +5,7 @@
  * written twice.
  * @source Kafka's TransactionMarkerChannelManager
  */
-import type { ErrorName } from '../../base/error-codes.ts'
+import { type ErrorName, errorName } from '../../base/error-codes.ts'
 import { Refused } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'
 import { groupBy } from '../../base/group-by.ts'
@@ -13,21 +13,19 @@ import { Pauses } from '../../io/waiting.ts'
 import type { Clock } from '../../io/world.ts'
 import type { ClusterState } from '../../machines/cluster/state.ts'
 import type { Transaction } from '../../machines/transactions/state.ts'
-import type { ClusterPeers } from '../cluster-peers.ts'
+import { peerCalls } from '../../protocol/peer/call-kinds.ts'
+import type { PeerCalls } from '../cluster/peer-calls.ts'
 import type { Commands } from '../controller/commands.ts'
-import type { Leaders } from '../leaders/leaders.ts'
 import type { Partition } from '../partitions/partition.ts'
-import type { MarkerRequest, Markers, TopicPartition } from './markers.ts'
-import type { TransactionExecutor } from './transactions-topic.ts'
+import type { MarkerRequest, TopicPartition } from './markers.ts'
+import type { TransactionExecutor } from './transaction-executor.ts'
 
 export interface CompletionsOptions {
   readonly nodeId: number
   readonly clock: Clock
   readonly image: Readonly<ClusterState>
-  readonly leaders: Pick<Leaders, 'leaderOf'>
   readonly commands: Pick<Commands, 'catchUp'>
-  readonly peers: Pick<ClusterPeers, 'writeMarkers'>
-  readonly markers: Pick<Markers, 'write'>
+  readonly calls: Pick<PeerCalls, 'call' | 'leaderOrSelf'>
   readonly onEvent: (event: BrokerEvent) => void
 }
 
@@ -163,18 +161,16 @@ export class Completions {
     return (await Promise.all(left)).flat()
   }
 
-  /** Without a known leader this broker, which may be about to lead. */
   #leaderOf({ topic, index }: TopicPartition): number {
-    const { image, leaders, nodeId } = this.#options
-    const id = image.topics.byName(topic)?.id
-    return (id === undefined ? undefined : leaders.leaderOf(id, index)) ?? nodeId
+    const { image, calls, nodeId } = this.#options
+    const topicId = image.topics.byName(topic)?.id
+    return topicId === undefined ? nodeId : calls.leaderOrSelf({ topicId, index })
   }
 
   async #writeAt(leader: number, request: MarkerRequest): Promise<readonly ErrorName[]> {
-    const { nodeId, markers, peers } = this.#options
-    if (leader === nodeId) return await markers.write(request)
     try {
-      return await peers.writeMarkers(leader, request)
+      const { errorCodes } = await this.#options.calls.call(leader, peerCalls.writeMarkers, request)
+      return errorCodes.map(errorName)
     } catch (error) {
       if (!(error instanceof Refused)) throw error
       return request.partitions.map(() => error.code)

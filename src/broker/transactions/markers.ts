@@ -3,11 +3,14 @@
  * partition of the groups' topic is a command of the group coordinator there, whose state holds the offsets
  * of transactions.
  */
-import type { ErrorName } from '../../base/error-codes.ts'
+import { type ErrorName, errorCode } from '../../base/error-codes.ts'
 import { Refused } from '../../base/errors.ts'
 import type { Clock } from '../../io/world.ts'
 import type { ClusterState } from '../../machines/cluster/state.ts'
+import { peerCalls } from '../../protocol/peer/call-kinds.ts'
 import type { EndTransactionMarker } from '../../records/end-transaction-marker.ts'
+import { whenCommitted } from '../../replica/when-committed.ts'
+import type { PeerCalls } from '../cluster/peer-calls.ts'
 import type { Coordinators } from '../groups/coordinators.ts'
 import type { HostedPartitions } from '../partitions/hosted-partitions.ts'
 import { groupsTopicName } from '../partitions/internal-topics.ts'
@@ -28,6 +31,7 @@ export interface MarkersOptions {
   readonly image: Readonly<ClusterState>
   readonly partitions: Pick<HostedPartitions, 'get'>
   readonly groups: Pick<Coordinators, 'forPartition'>
+  readonly calls: Pick<PeerCalls, 'serve'>
 }
 
 export class Markers {
@@ -35,6 +39,9 @@ export class Markers {
 
   constructor(options: MarkersOptions) {
     this.#options = options
+    options.calls.serve(peerCalls.writeMarkers, async (request) => ({
+      errorCodes: (await this.write(request)).map(errorCode),
+    }))
   }
 
   /** Resolves with an error for each partition, NONE where the marker is committed. */
@@ -67,11 +74,6 @@ export class Markers {
     const partition = partitions.get(topic.id, index)
     if (partition === undefined) throw new Refused('NOT_LEADER_OR_FOLLOWER')
     const options = { nowMs: clock.now(), transactionVersion }
-    const { endOffset, epoch } = partition.appendMarker(request, options)
-    await new Promise<void>((resolve, reject) => {
-      partition.replica.onCommitted(endOffset, epoch, (refused) =>
-        refused === null ? resolve() : reject(refused),
-      )
-    })
+    await whenCommitted(partition.replica, partition.appendMarker(request, options))
   }
 }

@@ -14,25 +14,24 @@ import type {
   TransactionReplies,
 } from '../../machines/transactions/commands.ts'
 import { isPrepared } from '../../machines/transactions/state.ts'
-import type { ClusterPeers } from '../cluster-peers.ts'
+import { peerCalls } from '../../protocol/peer/call-kinds.ts'
+import type { PeerCalls } from '../cluster/peer-calls.ts'
 import type { ClusterController } from '../controller/cluster-controller.ts'
 import type { ProducerIds } from '../controller/producer-ids.ts'
 import { groupPartition } from '../groups/coordinators.ts'
-import type { Leaders } from '../leaders/leaders.ts'
 import { transactionsTopicName } from '../partitions/internal-topics.ts'
 import type { Completions } from './completions.ts'
-import type { TransactionExecutor, TransactionsTopic } from './transactions-topic.ts'
+import type { TransactionExecutor } from './transaction-executor.ts'
+import type { TransactionsTopic } from './transactions-topic.ts'
 
 export interface TransactionCoordinatorsOptions {
-  readonly nodeId: number
   readonly clock: Pick<Clock, 'monotonic'>
   readonly image: Readonly<ClusterState>
   readonly topic: Pick<TransactionsTopic, 'executors'>
   readonly completions: Pick<Completions, 'whenComplete' | 'unmarked'>
   readonly controller: Pick<ClusterController, 'ensureTransactionsTopic'>
   readonly producerIds: Pick<ProducerIds, 'next'>
-  readonly leaders: Pick<Leaders, 'leaderOf'>
-  readonly peers: Pick<ClusterPeers, 'joinTransaction'>
+  readonly calls: Pick<PeerCalls, 'serve' | 'callLeader'>
 }
 
 /** A partition that is to get the first batch of a transaction, or the offsets of one. */
@@ -64,6 +63,7 @@ export class TransactionCoordinators {
 
   constructor(options: TransactionCoordinatorsOptions) {
     this.#options = options
+    options.calls.serve(peerCalls.joinTransaction, (partition) => this.#joinHere(partition))
   }
 
   /**
@@ -161,16 +161,15 @@ export class TransactionCoordinators {
    *   machine decides
    */
   async join(partition: JoiningPartition): Promise<void> {
-    const { nodeId, image, leaders, peers } = this.#options
+    const { image, calls } = this.#options
     const index = this.partitionOf(partition.transactionalId)
-    const topic = image.topics.byName(transactionsTopicName)
-    const leader = (topic === undefined ? undefined : leaders.leaderOf(topic.id, index)) ?? nodeId
-    if (leader === nodeId) await this.joinHere(partition)
-    else await peers.joinTransaction(leader, partition)
+    const topicId = image.topics.byName(transactionsTopicName)?.id
+    if (topicId === undefined) await this.#joinHere(partition)
+    else await calls.callLeader({ topicId, index }, peerCalls.joinTransaction, partition)
   }
 
   /** For the broker that leads the partition of the transactional id. */
-  async joinHere({ topic, index, transactionVersion, ...producer }: JoiningPartition): Promise<void> {
+  async #joinHere({ topic, index, transactionVersion, ...producer }: JoiningPartition): Promise<void> {
     const partitions = new Map([[topic, new Set([index])]])
     if (transactionVersion >= 2) {
       await this.execute<'addPartitions'>({

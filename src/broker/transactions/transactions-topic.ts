@@ -4,7 +4,6 @@
  */
 import { Refused } from '../../base/errors.ts'
 import type { Settings } from '../../config/settings.ts'
-import type { Executor } from '../../executor/executor.ts'
 import type { TransactionVolatile } from '../../machines/transactions/apply.ts'
 import type { TransactionChange } from '../../machines/transactions/changes.ts'
 import type { TransactionCommand, TransactionReplies } from '../../machines/transactions/commands.ts'
@@ -14,14 +13,7 @@ import { type TransactionsMachine, transactionsMachine } from '../../machines/tr
 import { MachineTopic, type MachineTopicOptions } from '../partitions/machine-topic.ts'
 import type { Partition } from '../partitions/partition.ts'
 import type { Completions } from './completions.ts'
-
-export type TransactionExecutor = Executor<
-  TransactionsState,
-  TransactionCommand,
-  TransactionChange,
-  TransactionVolatile,
-  TransactionReplies
->
+import type { TransactionExecutor } from './transaction-executor.ts'
 
 export class TransactionsTopic extends MachineTopic<
   TransactionsState,

@@ -1,7 +1,7 @@
 /** Requests to the coordinator of a group, and the errors that clients get from it. */
 import { type ErrorName, errorCode } from '../../base/error-codes.ts'
 import { Refused } from '../../base/errors.ts'
-import type { GroupExecutor } from '../../broker/groups/groups-topic.ts'
+import type { GroupExecutor } from '../../broker/groups/group-executor.ts'
 import type { RequestContext } from '../handler.ts'
 
 /**

@@ -3,7 +3,7 @@
  * the filters does not matter.
  */
 import { type ErrorName, errorCode } from '../../base/error-codes.ts'
-import type { GroupExecutor } from '../../broker/groups/groups-topic.ts'
+import type { GroupExecutor } from '../../broker/groups/group-executor.ts'
 import type { GroupListing } from '../../machines/groups/commands.ts'
 import { ListGroups } from '../../protocol/apis/list-groups.ts'
 import { handler } from '../handler.ts'

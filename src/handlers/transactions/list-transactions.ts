@@ -1,6 +1,6 @@
 /** ListTransactions: the transactional ids that this broker coordinates and that pass all filters. */
 import { errorCode } from '../../base/error-codes.ts'
-import type { TransactionExecutor } from '../../broker/transactions/transactions-topic.ts'
+import type { TransactionExecutor } from '../../broker/transactions/transaction-executor.ts'
 import type { TransactionListing } from '../../machines/transactions/commands.ts'
 import { transactionPhases } from '../../machines/transactions/state.ts'
 import { ListTransactions } from '../../protocol/apis/list-transactions.ts'

@@ -4,7 +4,7 @@
  */
 import type { ErrorName } from '../../base/error-codes.ts'
 import { Refused } from '../../base/errors.ts'
-import type { GroupExecutor } from '../../broker/groups/groups-topic.ts'
+import type { GroupExecutor } from '../../broker/groups/group-executor.ts'
 import { groupsTopicName } from '../../broker/partitions/internal-topics.ts'
 import type { CommitTransactionalOffsetsCommand, PartitionErrors } from '../../machines/groups/commands.ts'
 import { TxnOffsetCommit } from '../../protocol/apis/txn-offset-commit.ts'

@@ -5,7 +5,7 @@ import { peerVersions } from './frame.ts'
 export const request = layout(
   {
     id: int32,
-    /** One of `callKinds`, which also describes the payload. */
+    /** call-kinds.ts declares the kinds and their payloads. */
     kind: int16,
     payload: bytes,
   },

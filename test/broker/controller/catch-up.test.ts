@@ -2,8 +2,12 @@
 import t from 'tap'
 import { Refused } from '../../../src/base/errors.ts'
 import { Commands, type CommandsOptions } from '../../../src/broker/controller/commands.ts'
-import { answerPeers, type PeerRequestTargets } from '../../../src/broker/peer-requests.ts'
+import {
+  type ControllerCallTargets,
+  serveControllerCalls,
+} from '../../../src/broker/controller/controller-calls.ts'
 import { VirtualClock } from '../../../src/sim/virtual-clock.ts'
+import { linkedCalls } from '../cluster/linked-calls.ts'
 
 /** Broker 1 believes that it leads. Returns the commands of broker `nodeId`, and the offsets that it waits for. */
 function start(nodeId: number, isReplaced: boolean) {
@@ -18,12 +22,10 @@ function start(nodeId: number, isReplaced: boolean) {
       },
     },
   })
-  const handlers = new Map<number, () => Promise<Buffer>>()
-  const network = { handle: (kind: number, handler: () => Promise<Buffer>) => handlers.set(kind, handler) }
+  const callsOf = linkedCalls()
   const quorum = { describe: () => ({ leaderId: 1, epoch: 1, highWatermark: 12, voters: [], observers: [] }) }
-  answerPeers(network as never, { clusterLog: logOf(1), quorum } as unknown as PeerRequestTargets)
-  const peers = { call: (_to: number, kind: number) => handlers.get(kind)?.() }
-  const options = { nodeId, clock: new VirtualClock(), clusterLog: logOf(nodeId), peers }
+  serveControllerCalls(callsOf(1), { clusterLog: logOf(1), quorum } as unknown as ControllerCallTargets)
+  const options = { nodeId, clock: new VirtualClock(), clusterLog: logOf(nodeId), calls: callsOf(nodeId) }
   return { commands: new Commands(options as unknown as CommandsOptions), awaited }
 }
 

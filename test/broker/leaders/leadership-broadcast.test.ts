@@ -3,10 +3,11 @@
  * they know.
  */
 import t from 'tap'
-import { Leaders } from '../../../src/broker/leaders/leaders.ts'
+import { Leaders } from '../../../src/broker/cluster/leaders.ts'
 import { LeadershipBroadcast } from '../../../src/broker/leaders/leadership-broadcast.ts'
 import type { Partition } from '../../../src/broker/partitions/partition.ts'
 import { ManualClock, turns } from '../../server/world.ts'
+import { linkedCalls } from '../cluster/linked-calls.ts'
 import { FakeReplica } from '../fake-replica.ts'
 
 const topic = { id: '11111111-1111-4111-8111-111111111111' }
@@ -18,25 +19,23 @@ function start() {
   const partition = { topic, index: 0, replica } as unknown as Partition
   const [here, there] = [new Leaders(clock), new Leaders(clock)]
   const options = { clock, partitions: { all: () => [partition] }, onEvent: () => {} }
+  const callsOf = linkedCalls()
   const receiver = new LeadershipBroadcast({
     ...options,
     nodeId: 2,
     leaders: there,
-    peers: { isAlive: () => false, call: async () => Buffer.alloc(0) },
+    peers: { isAlive: () => false },
+    calls: callsOf(2),
   })
   const sender = new LeadershipBroadcast({
     ...options,
     nodeId: 1,
     leaders: here,
-    peers: {
-      isAlive: () => true,
-      call: async (_id, _kind, payload) => {
-        receiver.receive(1, payload)
-        return Buffer.alloc(0)
-      },
-    },
+    peers: { isAlive: () => true },
+    calls: callsOf(1),
   })
   sender.setPeers([2])
+  t.teardown(() => receiver.close())
   t.teardown(() => sender.close())
   return {
     replica,

@@ -174,7 +174,7 @@ export const multiStepBugs: readonly Bug[] = [
       const clients = { ...cluster.clients, metadataReaders: 4 }
       return withSettings({ ...cluster, topics, clients }, { peerIdleTimeoutMs: 5000 })
     },
-    edits: [edit('broker/leaders/leaders', 'leader.epoch < (partitions[index]?.epoch ?? -1)', 'false')],
+    edits: [edit('broker/cluster/leaders', 'leader.epoch < (partitions[index]?.epoch ?? -1)', 'false')],
   },
   {
     name: 'a batch behind a refused one is reported as out of order',

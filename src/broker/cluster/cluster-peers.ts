@@ -2,25 +2,14 @@
  * The other brokers of the cluster as this one reaches them. The cluster's image names them, and before there
  * is an image the controllers with which this broker was started.
  */
-import { type ErrorName, errorName } from '../base/error-codes.ts'
-import { Refused } from '../base/errors.ts'
-import type { Net } from '../io/world.ts'
-import type { ClusterState } from '../machines/cluster/state.ts'
-import type { PeerNetwork } from '../peers/peer-network.ts'
-import {
-  callKinds,
-  decodePayload,
-  encodePayload,
-  joinTransaction,
-  restore,
-  transferLeadership,
-  writeMarkers,
-  writeMarkersAnswer,
-} from '../protocol/peer/call-kinds.ts'
-import type { Replica } from '../replica/replica.ts'
-import type { Voter } from './storage/identity.ts'
-import type { MarkerRequest } from './transactions/markers.ts'
-import type { JoiningPartition } from './transactions/transaction-coordinators.ts'
+import { Refused } from '../../base/errors.ts'
+import type { Net } from '../../io/world.ts'
+import type { ClusterState } from '../../machines/cluster/state.ts'
+import type { PeerNetwork } from '../../peers/peer-network.ts'
+import { peerCalls } from '../../protocol/peer/call-kinds.ts'
+import type { Replica } from '../../replica/replica.ts'
+import type { Voter } from '../storage/identity.ts'
+import type { PeerCalls } from './peer-calls.ts'
 
 export interface Address {
   readonly host: string
@@ -51,12 +40,10 @@ export interface ClusterPeersOptions {
   readonly image: Readonly<ClusterState>
   /** The replica of the cluster's log. */
   readonly replica: Replica
+  readonly calls: Pick<PeerCalls, 'serve' | 'call'>
 }
 
 const defaultPort = 9093
-const callTimeoutMs = 5000
-const stoppingTimeoutMs = 500
-const empty = Buffer.alloc(0)
 
 export class ClusterPeers {
   readonly #options: ClusterPeersOptions
@@ -66,6 +53,7 @@ export class ClusterPeers {
 
   constructor(options: ClusterPeersOptions) {
     this.#options = options
+    options.calls.serve(peerCalls.stopping, (_request, from) => void this.#stopping.add(from))
   }
 
   /** A single broker has no port for others. */
@@ -118,10 +106,6 @@ export class ClusterPeers {
     this.#stopping.delete(id)
   }
 
-  peerStopping(id: number): void {
-    this.#stopping.add(id)
-  }
-
   /**
    * Connects to the brokers that the image names, and to no others. Returns the ids of the registered ones.
    */
@@ -141,45 +125,13 @@ export class ClusterPeers {
     return [...image.brokers.keys()].filter((id) => id !== nodeId)
   }
 
-  async call(nodeId: number, kind: number, payload: Buffer, timeoutMs: number): Promise<Buffer> {
-    const { network } = this.#options
-    if (network === null) throw new Refused('BROKER_NOT_AVAILABLE', 'this broker has no peers')
-    return await network.call(nodeId, kind, payload, timeoutMs)
-  }
-
-  /** Asks the leader of a partition to hand over to replica `to`. */
-  async transferLeadership(leader: number, topicId: string, index: number, to: number): Promise<void> {
-    const payload = encodePayload(transferLeadership, { topicId, index, to })
-    await this.call(leader, callKinds.transferLeadership, payload, callTimeoutMs)
-  }
-
-  /**
-   * Tells the leader of a partition that the replica here is lost, or that there is an empty one again; see
-   * repairs.ts.
-   */
-  async restore(leader: number, topicId: string, index: number, isLost: boolean): Promise<void> {
-    const payload = encodePayload(restore, { topicId, index, isLost })
-    await this.call(leader, callKinds.restore, payload, callTimeoutMs)
-  }
-
-  /** Asks the coordinator of a transaction; see TransactionCoordinators.join. */
-  async joinTransaction(leader: number, partition: JoiningPartition): Promise<void> {
-    const payload = encodePayload(joinTransaction, partition)
-    await this.call(leader, callKinds.joinTransaction, payload, callTimeoutMs)
-  }
-
-  /** Asks the leader of partitions; see Markers.write. */
-  async writeMarkers(leader: number, request: MarkerRequest): Promise<readonly ErrorName[]> {
-    const payload = encodePayload(writeMarkers, request)
-    const answer = await this.call(leader, callKinds.writeMarkers, payload, callTimeoutMs)
-    return decodePayload(writeMarkersAnswer, answer).errorCodes.map(errorName)
-  }
-
   /** Announces to all others that this broker stops. One that is not reached notices by itself. */
   async announceStop(): Promise<void> {
-    const others = [...this.#options.image.brokers.keys()].filter((id) => this.isAlive(id))
-    const calls = others.map((id) => this.call(id, callKinds.stopping, empty, stoppingTimeoutMs))
-    for (const outcome of await Promise.allSettled(calls)) {
+    const { image, nodeId, calls } = this.#options
+    const others = [...image.brokers.keys()].filter((id) => id !== nodeId && this.isAlive(id))
+    for (const outcome of await Promise.allSettled(
+      others.map((id) => calls.call(id, peerCalls.stopping, {})),
+    )) {
       if (outcome.status === 'rejected' && !(outcome.reason instanceof Refused)) throw outcome.reason
     }
   }

@@ -1,10 +1,10 @@
 /** Translates the broker's settings into those of its logs, replicas and machines. */
-import type { Settings } from '../config/settings.ts'
-import type { TopicSettings } from '../config/topic-settings.ts'
-import type { ExecutorSettings } from '../executor/executor-options.ts'
-import type { LogSettings } from '../log/log.ts'
-import type { ReplicaSettings } from '../replica/replica.ts'
-import type { HostSettings } from '../replica/replica-host.ts'
+import type { Settings } from '../../config/settings.ts'
+import type { TopicSettings } from '../../config/topic-settings.ts'
+import type { ExecutorSettings } from '../../executor/executor-options.ts'
+import type { LogSettings } from '../../log/log.ts'
+import type { ReplicaSettings } from '../../replica/replica.ts'
+import type { HostSettings } from '../../replica/replica-host.ts'
 
 /** The limit for a compressed batch that is expanded to find a record by its timestamp. */
 export const expandedBytesMax = 67_108_864

@@ -1,11 +1,11 @@
 /** Joins the replicas of this broker with the network to other brokers. */
-import { Faulted } from '../base/errors.ts'
-import type { BrokerEvent } from '../base/event.ts'
-import type { PeerInbox } from '../peers/peer-inbox.ts'
-import type { PeerNetwork } from '../peers/peer-network.ts'
-import type { Outbox } from '../replica/outbox.ts'
-import type { ReplicaHost } from '../replica/replica-host.ts'
-import type { DataFolder } from './storage/data-folder.ts'
+import { Faulted } from '../../base/errors.ts'
+import type { BrokerEvent } from '../../base/event.ts'
+import type { PeerInbox } from '../../peers/peer-inbox.ts'
+import type { PeerNetwork } from '../../peers/peer-network.ts'
+import type { Outbox } from '../../replica/outbox.ts'
+import type { ReplicaHost } from '../../replica/replica-host.ts'
+import type { DataFolder } from '../storage/data-folder.ts'
 
 /** Delivers to the replicas what peers send, and remembers the disks of the peers. */
 export function peerInbox(
