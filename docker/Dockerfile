@@ -6,9 +6,7 @@ RUN npm ci
 COPY tsconfig.json ./
 COPY src src
 COPY client client
-COPY test test
-COPY bench bench
-RUN npm run build && npm prune --omit=dev
+RUN npm run build:product && npm prune --omit=dev
 
 FROM node:20-bookworm-slim
 WORKDIR /lograft

@@ -1,12 +1,12 @@
 /**
  * `npm run test:node -- 26 [FILES]`: the tests on another version of Node, 26 or 26.1.0, which npm installs into the user's cache.
- * The arguments after the version are those of `npm test`.
+ * The arguments after the version are those of test/run.ts.
  */
 import { execFileSync, spawnSync } from 'node:child_process'
 import { mkdirSync } from 'node:fs'
-import { homedir } from 'node:os'
 import { delimiter, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { toolsFolder } from './tools/cache.ts'
 
 const [version = '', ...files] = process.argv.slice(2)
 if (!/^\d+(\.\d+){0,2}$/.test(version)) {
@@ -16,7 +16,7 @@ if (!/^\d+(\.\d+){0,2}$/.test(version)) {
 // The package `node` only has a script that installs one of these, and npm may be told to run no scripts.
 const isAppleSilicon = process.platform === 'darwin' && process.arch === 'arm64'
 const name = `${isAppleSilicon ? 'node-bin' : 'node'}-${process.platform}-${process.arch}`
-const folder = join(process.env.XDG_CACHE_HOME ?? join(homedir(), '.cache'), 'lograft', `node-${version}`)
+const folder = join(toolsFolder, `node-${version}`)
 mkdirSync(folder, { recursive: true })
 execFileSync('npm', ['install', '--prefix', folder, '--no-audit', '--no-fund', `${name}@${version}`], {
   stdio: ['ignore', 'ignore', 'inherit'],

@@ -1,39 +1,61 @@
-/**
- * `npm test`: runs the compiled tests, turns their TAP stream into a report that a person can follow, and closes with one line,
- * `N passed, N failed[, N skipped]`, taken from tap's own closing count. Exits with tap's code; a run in which nothing ran has failed.
- *
- * The arguments are test files and folders; a path of a source test (`test/log/power-loss.test.ts`, `test/log`) may be given instead
- * of the compiled one. tap's own reporters redraw the screen (a CI log becomes noise) or print every assertion; hence TapReport.
- */
-import { spawn } from 'node:child_process'
-import { createInterface } from 'node:readline'
-import { fileURLToPath } from 'node:url'
-import { TapReport } from './tap-report.ts'
+/** Runs compiled tests and reports them. tap's own reporters redraw the screen, which makes a CI log unreadable, or print every assertion. */
+import { availableParallelism } from 'node:os'
+import { Argument, Command, InvalidArgumentError, Option } from 'commander'
+import { Report } from './runner/report.ts'
+import { resultsOf, type SkipPolicy } from './runner/results.ts'
+import { runTestProcess } from './runner/test-process.ts'
+import { findTests, type Tier, tiers } from './runner/tiers.ts'
 
-const root = fileURLToPath(new URL('../..', import.meta.url))
-const compiled = (argument: string): string =>
-  argument.startsWith('test/') ? `build/${argument.replace(/\.ts$/, '.js')}` : argument
+interface Options {
+  readonly tier?: Tier
+  readonly jobs?: number
+  readonly verbose?: true
+  readonly requireTools?: true
+}
 
-const allFiles = fileURLToPath(new URL('all-files.js', import.meta.url))
-const tap = spawn(process.execPath, [allFiles, ...process.argv.slice(2).map(compiled)], {
-  cwd: root,
-  stdio: ['ignore', 'pipe', 'inherit'],
-  env: {
-    // Processes are started from the bundle: what users get is what is tested.
-    LOGRAFT_EXECUTABLE: `${root}build/bundle/cli/lograft.js`,
-    ...process.env,
-    // Node reads these certificates when a process is launched (nodejs.org/api/cli.html#node_extra_ca_certsfile),
-    // which on Node 20 can take longer than the rest of the start. No test uses TLS.
-    NODE_EXTRA_CA_CERTS: undefined,
-  },
-})
-const report = new TapReport((line) => process.stdout.write(`${line}\n`))
-const exited = new Promise<number>((resolve) => tap.on('close', (code) => resolve(code ?? 1)))
-for await (const line of createInterface({ input: tap.stdout })) report.line(line)
+function positiveInteger(text: string): number {
+  if (!/^[1-9]\d*$/.test(text)) throw new InvalidArgumentError('It must be a positive integer.')
+  return Number(text)
+}
 
-const code = await exited
-const counts = report.counts
-if (code !== 0 && counts.failed === 0 && counts.passed > 0) counts.failed = 1 // tap itself broke off: never a line that looks green
-const skipped = counts.skipped > 0 ? `, ${counts.skipped} skipped` : ''
-process.stdout.write(`${counts.passed} passed, ${counts.failed} failed${skipped}\n`)
-process.exitCode = code === 0 && counts.passed + counts.skipped === 0 ? 1 : code
+const command = new Command('node build/test/run.js')
+  .addArgument(new Argument('[paths...]', 'test files and folders, such as test/log (default: all)'))
+  .addOption(new Option('--tier <tier>', 'run only the files of this tier').choices(tiers))
+  .option('--jobs <n>', 'how many files run at the same time', positiveInteger)
+  .option('--verbose', 'list every test (default when paths are given)')
+  .option('--require-tools', 'fail a test that is skipped because a tool is not installed')
+  .parse()
+const { tier, jobs, verbose, requireTools } = command.opts<Options>()
+const paths = command.args
+
+function skipPolicy(): SkipPolicy {
+  if (tier === 'fast') return 'none'
+  return requireTools ? 'platform' : 'any'
+}
+
+/** Fast tests spend part of their time waiting for timers. Integration tests start several processes each. */
+function defaultJobs(): number {
+  const cores = availableParallelism()
+  return tier === 'fast' ? Math.min(2 * cores, 16) : Math.max(2, Math.min(Math.floor(cores / 2), 4))
+}
+
+function selectedFiles(): string[] {
+  try {
+    return findTests(paths.length > 0 ? paths : ['test'], tier)
+  } catch (error) {
+    return command.error((error as Error).message)
+  }
+}
+
+const files = selectedFiles()
+const report = new Report(files, verbose ?? paths.length > 0, (line) => process.stdout.write(`${line}\n`))
+const queue = files.values()
+async function work(): Promise<void> {
+  for (const file of queue) {
+    const output = await runTestProcess(`build/${file.replace(/\.ts$/, '.js')}`)
+    report.add(resultsOf(file, output, skipPolicy()))
+  }
+}
+await Promise.all(Array.from({ length: Math.min(jobs ?? defaultJobs(), files.length) }, work))
+report.end(performance.now())
+process.exitCode = report.hasPassed ? 0 : 1

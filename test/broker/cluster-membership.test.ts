@@ -1,3 +1,4 @@
+// @integration waits for real elections and timeouts
 /** Brokers join a cluster, lead partitions, stop and leave for good, while clients work. */
 import t from 'tap'
 import { until } from '../until.ts'

@@ -62,7 +62,8 @@ t.test('the examples in docs/client.md', async (t) => {
   const compilerOptions = {
     rootDir: '.',
     outDir: 'out',
-    incremental: false,
+    composite: false,
+    tsBuildInfoFile: null,
     declaration: false,
     sourceMap: false,
   }

@@ -1,3 +1,4 @@
+// @integration starts jest and vitest
 /** docs/testing.md: each section's example runs with the section's command, in a package that has lograft installed. */
 import { execFile } from 'node:child_process'
 import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'

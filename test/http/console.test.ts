@@ -1,3 +1,4 @@
+// @integration needs Chromium
 /** The console in a browser: each page, and text of users that stays text. */
 import { accessSync, constants } from 'node:fs'
 import { delimiter, join } from 'node:path'

@@ -1,3 +1,4 @@
+// @integration simulates for minutes
 /** The simulation catches every planted bug, and finds nothing where none is planted. */
 import t from 'tap'
 import { isLongRun } from '../long-run.ts'

@@ -1,3 +1,4 @@
+// @integration simulates for minutes
 /** Runs seeds on all cores: no acknowledged record may be lost, and the same seed must give the same run. */
 import t from 'tap'
 import { isLongRun } from '../long-run.ts'

@@ -1,3 +1,4 @@
+// @integration needs kcat and the Python clients
 /** What administrators do, with the admin clients of other libraries. */
 import { Admin, Consumer } from '@platformatic/kafka'
 import library from 'kafkajs'

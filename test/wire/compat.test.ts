@@ -1,3 +1,4 @@
+// @integration needs kcat and the Python clients
 /** What clients count on before they get anywhere: the handshake, metadata, topics made on demand. */
 import { Producer, stringSerializers } from '@platformatic/kafka'
 import t, { type Test } from 'tap'

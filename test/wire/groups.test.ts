@@ -1,3 +1,4 @@
+// @integration needs the Python clients
 /** Groups of members from different libraries: shared partitions, a member killed, nothing skipped. */
 import t, { type Test } from 'tap'
 import { bootstrap } from './broker.ts'

@@ -1,3 +1,4 @@
+// @integration needs kcat and the Python clients
 /** Idempotent producers: what libraries send, and the rules of sequences that keep a retry from being written twice. */
 import { Producer, stringSerializers } from '@platformatic/kafka'
 import t, { type Test } from 'tap'

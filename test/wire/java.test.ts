@@ -1,3 +1,4 @@
+// @integration needs Kafka's jars
 /**
  * Kafka Connect and Kafka Streams, unmodified. Their internal topics are compacted, and segments are so small here
  * that compaction has removed most of what they read again after a restart.

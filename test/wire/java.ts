@@ -1,30 +1,43 @@
-/**
- * Runs Java programs for tests. Variables name the folders with their jars, separated by colons; without them the
- * tests are skipped. docs/CONTRIBUTING.md lists the artifacts.
- */
+/** Runs Java programs for tests, from the jars that test/tools/install.sh downloads. */
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { Test } from 'tap'
+import { notInstalled, toolsFolder } from '../tools/cache.ts'
 import { until } from '../until.ts'
+import { attempt, type Finished } from './clients.ts'
 
 type Properties = Readonly<Record<string, string | number>>
 
 /** A JVM starts within a minute on a busy machine. */
 export const patienceMs = 180_000
+const logKept = 8 * 1024
 
 class Jars {
   /** Why a test that needs these jars is skipped; false when they are there. */
   readonly skip: string | false
   readonly #classPath: string
 
-  constructor(variable: string) {
-    const folders = process.env[variable]?.split(':') ?? []
-    this.skip = folders.length === 0 && `${variable} names no jars`
+  /** @param variable names different folders, separated by colons: another version, say */
+  constructor(name: string, variable: string) {
+    const folders = process.env[variable]?.split(':') ?? [join(toolsFolder, name)]
+    this.skip = !folders.every((folder) => existsSync(folder)) && notInstalled(`the jars of ${name}`)
     this.#classPath = folders.map((folder) => `${folder}/*`).join(':')
+  }
+
+  /** The arguments of `java` for a class or a source file. */
+  javaArguments(main: string, args: readonly string[]): string[] {
+    // The optimizing compiler and a parallel collector cost these short runs more than they save.
+    const options = ['-Xmx512M', '-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC']
+    return [...options, '-cp', this.#classPath, main, ...args]
+  }
+
+  /** Runs a tool, such as org.apache.kafka.tools.TopicCommand, until it exits. The caller checks the exit code. */
+  run(main: string, args: readonly string[], input = ''): Promise<Finished> {
+    return attempt('java', this.javaArguments(main, args), { input, timeoutMs: patienceMs })
   }
 
   /** Starts a class or a source file whose only argument is a file of properties. */
@@ -33,16 +46,24 @@ class Jars {
     const file = join(folder, 'program.properties')
     const lines = Object.entries(properties).map(([name, value]) => `${name}=${value}\n`)
     writeFileSync(file, lines.join(''))
-    // The optimizing compiler costs these short runs more than it saves.
-    const options = ['-Xmx512M', '-XX:TieredStopAtLevel=1', `-Djava.io.tmpdir=${folder}`]
-    const program = spawn('java', [...options, '-cp', this.#classPath, main, file], { stdio: 'ignore' })
-    t.teardown(() => stop(program, 'SIGKILL'))
+    const program = spawn('java', [`-Djava.io.tmpdir=${folder}`, ...this.javaArguments(main, [file])])
+    let log = ''
+    for (const stream of [program.stdout, program.stderr]) {
+      stream.setEncoding('utf8').on('data', (text: string) => {
+        log = (log + text).slice(-logKept)
+      })
+    }
+    t.teardown(async () => {
+      await stop(program, 'SIGKILL')
+      if (!t.passing()) process.stderr.write(`The end of the output of ${main}:\n${log}\n`)
+    })
     return program
   }
 }
 
-export const kafkaJars = new Jars('LOGRAFT_TEST_KAFKA_LIBS')
-export const flinkJars = new Jars('LOGRAFT_TEST_FLINK_LIBS')
+/** Apache Kafka: the broker, its tools, Connect, MirrorMaker 2 and Streams. */
+export const kafkaJars = new Jars('kafka', 'LOGRAFT_TEST_KAFKA_LIBS')
+export const flinkJars = new Jars('flink', 'LOGRAFT_TEST_FLINK_LIBS')
 
 export async function stop(program: ChildProcess, signal: NodeJS.Signals = 'SIGTERM'): Promise<void> {
   if (program.exitCode !== null || program.signalCode !== null) return
@@ -94,7 +115,7 @@ export async function connectWorker(t: Test, properties: Properties): Promise<Co
   }
 }
 
-async function freePort(): Promise<number> {
+export async function freePort(): Promise<number> {
   const server = createServer().listen(0, '127.0.0.1')
   await once(server, 'listening')
   const { port } = server.address() as { port: number }

@@ -1,3 +1,4 @@
+// @integration needs kcat and the Python clients
 /**
  * kill -9 while idempotent producers write with acks=all and a group reads: what was acknowledged is there after the restart, once
  * and in order; what was committed is committed; the group goes on where it was.

@@ -1,3 +1,4 @@
+// @integration waits for real elections
 /**
  * A transaction whose outcome is decided ends so in every partition, whichever broker fails before the
  * markers.

@@ -1,3 +1,4 @@
+// @integration waits for real reassignments
 /** `lograft cluster ...` against a cluster of four brokers. */
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'

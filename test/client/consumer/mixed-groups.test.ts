@@ -1,3 +1,4 @@
+// @integration needs Kafka's jars and the Python clients
 /**
  * Groups whose members use this client and other libraries. Members join, leave and are killed; no record may
  * be skipped, and none may be read twice except after a kill.

@@ -1,3 +1,4 @@
+// @integration waits for real elections
 /** The contract against three brokers. */
 import t from 'tap'
 import { NemesisCluster } from '../../nemesis/cluster.ts'

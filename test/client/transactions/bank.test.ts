@@ -1,3 +1,4 @@
+// @integration kills real processes for ten seconds
 /** Transactions among kills, for some seconds. `npm run bank` does it for longer. */
 import t from 'tap'
 import { runBank } from './bank.ts'

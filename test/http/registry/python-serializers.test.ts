@@ -1,3 +1,4 @@
+// @integration needs Confluent's serializers for Python
 /**
  * confluent-kafka's serializers for Python, unmodified. LOGRAFT_PYTHON names an interpreter that has them.
  */

@@ -1,0 +1,39 @@
+/** Finds test files and tells their tier. docs/CONTRIBUTING.md has the rule for choosing one. */
+import { readdirSync, readFileSync, statSync } from 'node:fs'
+import { join, relative, resolve } from 'node:path'
+import { fileURLToPath } from 'node:url'
+
+export const root = fileURLToPath(new URL('../../..', import.meta.url))
+
+export const tiers = ['fast', 'integration'] as const
+export type Tier = (typeof tiers)[number]
+
+/** A file is in the fast tier unless a comment of its own gives a reason against it. */
+export const tierOf = (source: string): Tier =>
+  /^\/\/ @integration \S/m.test(source) ? 'integration' : 'fast'
+
+/**
+ * Returns the sources of the tests at these paths, relative to the root. Sources are listed, not compiled files, because the
+ * compiler leaves its output behind when a source is renamed.
+ * @param paths files and folders, as sources or below `build`
+ * @param tier filters the files of folders; a file that is named runs in any tier
+ * @throws when a path does not exist
+ */
+export function findTests(paths: readonly string[], tier?: Tier): string[] {
+  const isInTier = (file: string) =>
+    tier === undefined || tierOf(readFileSync(join(root, file), 'utf8')) === tier
+  const files = paths.flatMap((given) => {
+    const path = relative(root, resolve(root, given))
+      .replace(/^build\//, '')
+      .replace(/\.js$/, '.ts')
+    const stats = statSync(join(root, path), { throwIfNoEntry: false })
+    if (stats === undefined) throw new Error(`there is no test file or folder ${given}`)
+    if (!stats.isDirectory()) return [path]
+    return readdirSync(join(root, path), { encoding: 'utf8', recursive: true })
+      .filter((name) => name.endsWith('.test.ts'))
+      .map((name) => join(path, name))
+      .filter(isInTier)
+      .sort()
+  })
+  return [...new Set(files)]
+}

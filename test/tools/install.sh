@@ -1,0 +1,81 @@
+#!/bin/bash
+# `npm run test:install [PART...]`: installs what the integration tests need. A part that is up to date is left alone.
+#
+#   debian   kcat, Python clients, Chromium and more, with apt-get; needs root or sudo
+#   kafka    Apache Kafka's jars; needs JDK 17 and Maven
+#   flink    Apache Flink's jars; needs JDK 17 and Maven
+#   python   Confluent's serializers in a virtual environment; needs Python 3
+#   go       the Go clients, into Go's own caches; needs Go
+#
+# Jars and the virtual environment go to $LOGRAFT_TEST_TOOLS, by default ~/.cache/lograft.
+set -euo pipefail
+cd "$(dirname "$0")"
+cache=${LOGRAFT_TEST_TOOLS:-${XDG_CACHE_HOME:-$HOME/.cache}/lograft}
+mkdir -p "$cache"
+
+packages=(
+  kcat python3-kafka python3-confluent-kafka
+  python3-lz4 python3-snappy python3-zstandard # the codecs of python3-kafka
+  python3-venv
+  iproute2 strace # the nemesis drops links and fails syncs with them
+  chromium        # the console
+  prometheus      # promtool checks the metrics
+)
+
+fail() {
+  echo "install: $1" >&2
+  exit 1
+}
+
+need() {
+  command -v "$1" >/dev/null || fail "$1 is not on the PATH: $2"
+}
+
+# A folder is up to date when it has a copy of the file that it was installed from. The copy is written last.
+is_current() { cmp -s "$2" "$cache/$1/installed-from"; }
+mark_current() { cp "$2" "$cache/$1/installed-from"; }
+
+install_debian() {
+  need apt-get "install the equivalents of ${packages[*]}, and name the other parts as arguments"
+  local installed as_root=()
+  installed=$(dpkg-query -W -f='${db:Status-Status}\n' "${packages[@]}" 2>/dev/null | grep -c '^installed$' || true)
+  [ "$installed" != "${#packages[@]}" ] || return 0
+  [ "$(id -u)" = 0 ] || as_root=(sudo)
+  "${as_root[@]}" apt-get -qq update
+  "${as_root[@]}" env DEBIAN_FRONTEND=noninteractive \
+    apt-get -qq -y -o DPkg::Lock::Timeout=300 --no-install-recommends install "${packages[@]}" >/dev/null
+}
+
+install_jars() {
+  need javac 'install JDK 17 or newer'
+  if is_current "$1" "$1.pom.xml"; then return; fi
+  need mvn 'install Maven'
+  rm -rf "${cache:?}/$1" "$cache/$1.partial"
+  mvn -q -B -f "$1.pom.xml" org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies \
+    -DoutputDirectory="$cache/$1.partial"
+  mv "$cache/$1.partial" "$cache/$1"
+  mark_current "$1" "$1.pom.xml"
+}
+
+install_python() {
+  if is_current python requirements.txt && "$cache/python/bin/python" -c '' 2>/dev/null; then return; fi
+  need python3 'install Python 3'
+  python3 -m venv --clear "$cache/python"
+  "$cache/python/bin/python" -m pip install --quiet --disable-pip-version-check -r requirements.txt
+  mark_current python requirements.txt
+}
+
+install_go() {
+  need go 'install Go'
+  go -C ../wire/go build -buildvcs=false -o /dev/null .
+}
+
+[ $# -gt 0 ] || set -- debian kafka flink python go
+for part in "$@"; do
+  echo "install: $part"
+  case $part in
+    debian | python | go) "install_$part" ;;
+    kafka | flink) install_jars "$part" ;;
+    *) fail "there is no part $part: the parts are debian, kafka, flink, python and go" ;;
+  esac
+done
