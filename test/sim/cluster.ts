@@ -42,6 +42,8 @@ export class Cluster {
         settings,
         onEvent: (event) => {
           recorder.trace(`n${nodeId} ${event.level} ${event.event} ${event.message}`)
+          // The broker has survived an exception, which is a bug all the same.
+          if (typeof event.stack === 'string') recorder.violate(`uncaught: ${event.stack}`)
           if (event.code === 'INVALID_TIMESTAMP') recorder.refusedForGood.add(String(event.partition))
           if (clock.monotonic() < deliveryTimeoutMs && isWrongGap(event, recorder))
             recorder.violate(event.message)

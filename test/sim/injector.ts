@@ -87,7 +87,7 @@ export class Injector {
       const isRefused =
         error instanceof DataFolderRefused || (error instanceof Faulted && error.door === 'bytes')
       if (isRefused || this.isHealed)
-        this.#context.recorder.violate(`n${nodeId} does not start: ${error.message}`)
+        this.#context.recorder.violate(`n${nodeId} does not start: ${String(error)}`)
       if (isRefused) return
       await sleep(this.#context, retryMs)
     }

@@ -15,8 +15,8 @@ export interface Task {
   /** Plant this bug. */
   readonly bug?: string
   readonly keepsLines?: boolean
-  /** End the run at the first violation. */
-  readonly endsAtViolation?: boolean
+  /** End the run as soon as the planted bug is caught. */
+  readonly endsWhenCaught?: boolean
 }
 
 /** A verdict as it is sent between processes. */
@@ -38,21 +38,27 @@ const execArgv = ['--single-threaded', '--max-semi-space-size=64']
 /** How often the limits are checked. */
 const watchMs = 5_000
 
-/** Calls back with each result, in any order. Rejects when a process ends unexpectedly. */
+/**
+ * Calls back with each result, in any order. A task is taken only when a process is free, so `tasks` may depend
+ * on earlier results or on the time. Rejects when a process ends unexpectedly.
+ */
 export async function runAll<T extends Task>(
-  tasks: readonly T[],
+  tasks: Iterable<T>,
   onResult: (task: T, result: Result) => void,
   processes = availableParallelism(),
 ): Promise<void> {
-  const left = [...tasks].reverse()
-  const count = Math.min(processes, tasks.length)
-  await Promise.all(Array.from({ length: count }, () => work(left, onResult)))
+  const left = tasks[Symbol.iterator]()
+  await Promise.all(Array.from({ length: processes }, () => work(left, onResult)))
 }
 
-async function work<T extends Task>(left: T[], onResult: (task: T, result: Result) => void): Promise<void> {
+async function work<T extends Task>(
+  left: Iterator<T>,
+  onResult: (task: T, result: Result) => void,
+): Promise<void> {
   const workers: Worker[] = []
   try {
-    for (let task = left.pop(); task !== undefined; task = left.pop()) {
+    for (let next = left.next(); next.done !== true; next = left.next()) {
+      const task = next.value
       const { bug } = task
       if (workers[0] === undefined || workers[0].bug !== bug || workers[0].isKilled) {
         workers.pop()?.end()

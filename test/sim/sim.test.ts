@@ -2,8 +2,8 @@
 /** Runs seeds on all cores: no acknowledged record may be lost, and the same seed must give the same run. */
 import t from 'tap'
 import { isLongRun } from '../long-run.ts'
-import { type Result, runAll } from './pool.ts'
-import { isSound, planFor, simulate } from './simulation.ts'
+import { runAll } from './pool.ts'
+import { findingsOf, planFor, simulate } from './simulation.ts'
 
 /** LOGRAFT_SIM_SEEDS sets another number of seeds. */
 const seeds = Number(process.env.LOGRAFT_SIM_SEEDS ?? (isLongRun ? 1000 : 12))
@@ -12,23 +12,16 @@ const patience = { timeout: 1_200_000 }
 t.setTimeout(patience.timeout)
 t.comment(`timeout=${patience.timeout}`)
 
-const faultsOf = ({
-  seed,
-  violations,
-  anomalies,
-}: Pick<Result, 'seed' | 'violations' | 'anomalies'>): string[] => [
-  ...violations.map((violation) => `seed ${seed}: ${violation}`),
-  ...anomalies.map(({ kind, key, detail }) => `seed ${seed}: ${kind} ${key}: ${detail}`),
-]
-
-t.test('no acknowledged record is lost, whatever happens', patience, async (t) => {
+t.test(`seeds 0 to ${seeds - 1} find no violation and no anomaly`, patience, async (t) => {
   const faults: string[] = []
   const tasks = Array.from({ length: seeds }, (_, seed) => ({ seed }))
-  await runAll(tasks, (_, result) => void faults.push(...faultsOf(result)))
+  await runAll(tasks, ({ seed }, result) => {
+    faults.push(...findingsOf(result).map((finding) => `seed ${seed}: ${finding}`))
+  })
   t.same(faults, [])
 })
 
-t.test('the same seed gives the same run, also in another process', patience, async (t) => {
+t.test('three seeds give the same trace in this process and in another', patience, async (t) => {
   const chosen = [3, 44, 45]
   const elsewhere = new Map<number, string>()
   await runAll(
@@ -46,6 +39,6 @@ t.test('a plan can be changed: with fewer faults it is another run', patience, a
   const plan = planFor(seed)
   const shorter = { ...plan, faults: plan.faults.slice(0, 1) }
   const verdict = await simulate(seed, { plan: shorter })
-  t.ok(isSound(verdict))
+  t.same(findingsOf(verdict), [])
   t.not(verdict.traceHash, (await simulate(seed, { plan: JSON.parse(JSON.stringify(plan)) })).traceHash)
 })

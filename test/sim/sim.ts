@@ -1,25 +1,31 @@
 import { argumentsOf } from '../../bench/arguments.ts'
+import type { Bug } from './bugs/bug.ts'
 import { bugs, planAgainst } from './bugs/bugs.ts'
-import { type Result, runAll } from './pool.ts'
-import { isSound, planFor } from './simulation.ts'
+import { type Attempt, hunt } from './bugs/hunt.ts'
+import { type Result, runAll, type Task } from './pool.ts'
+import { findingsOf, planFor } from './simulation.ts'
 
 const usage = `
 Simulates whole clusters, each from a seed.
 
     npm run sim -- --seeds 1000 --from 5000      many seeds, on all cores or on --processes N
+    npm run sim -- --minutes 30 --from 5000      as many seeds as fit into that time
     npm run sim -- --seeds 1000 --transactions   only seeds whose plan has transactions
     npm run sim -- --seed 42 --trace             one seed with everything that happened
     npm run sim -- --seed 42 --plan --counts     its plan, and how often each notable event happened
-    npm run sim -- --bugs                        plants each bug, and counts the seeds that catch it
-    npm run sim -- --bugs --bug NAME             only the bugs with such a name
+    npm run sim -- --bugs                        plants each bug, and prints the seeds to record
+    npm run sim -- --bugs --bug NAME             only the bugs whose name contains NAME
+    npm run sim -- --bugs --seeds 20             counts how many of 20 seeds catch each bug
     npm run sim -- --seed 42 --bug NAME          one seed with a bug
+    npm run sim -- --seed 42 --scenario NAME     the same plan without the bug; also with --seeds
 
 The last line is the verdict. For a single seed it contains the hash of the trace.
 `
 
 const values = argumentsOf(usage, {
   seed: { type: 'string' },
-  seeds: { type: 'string', default: '100' },
+  seeds: { type: 'string' },
+  minutes: { type: 'string' },
   from: { type: 'string', default: '0' },
   processes: { type: 'string' },
   transactions: { type: 'boolean', default: false },
@@ -30,108 +36,114 @@ const values = argumentsOf(usage, {
   marks: { type: 'boolean', default: false },
   bugs: { type: 'boolean', default: false },
   bug: { type: 'string' },
+  scenario: { type: 'string' },
 })
 
 const print = (line: string): void => void process.stdout.write(`${line}\n`)
-const processes = values.processes === undefined ? undefined : Number(values.processes)
+const verdictOf = (isSound: boolean): string => (isSound ? 'sound' : 'FAULTY')
 
-function describe({
-  seed,
-  violations,
-  anomalies,
-}: Pick<Result, 'seed' | 'violations' | 'anomalies'>): string[] {
-  return [
-    ...violations.map((violation) => `seed ${seed}: ${violation}`),
-    ...anomalies.slice(0, 10).map(({ kind, key, detail }) => `seed ${seed}: ${kind} ${key}: ${detail}`),
-  ]
+function numberOf(option: 'seed' | 'seeds' | 'minutes' | 'from' | 'processes'): number | undefined {
+  const text = values[option]
+  if (text === undefined) return undefined
+  return Number(text) >= 0 ? Number(text) : refuse(`--${option} takes a number, not '${text}'`)
 }
 
-/** Runs one seed. With `--bug` the bug is planted and its scenario is used. */
+function refuse(message: string): never {
+  process.stderr.write(`${message}\n`)
+  process.exit(2)
+}
+
+const processes = numberOf('processes')
+const wanted = values.bug ?? values.scenario
+const chosen = bugs.filter(({ name }) => name.includes(wanted ?? ''))
+if (chosen.length === 0) refuse(`no planted bug has '${wanted}' in its name`)
+/** The bug whose scenario the seeds run. */
+const subject = wanted === undefined ? undefined : chosen[0]
+
+function taskOf(seed: number): Task {
+  if (subject === undefined) return { seed }
+  return { seed, scenario: subject.name, ...(values.bug !== undefined && { bug: subject.name }) }
+}
+
+/** Prints the first findings of a run, and returns whether it has none. */
+function report(result: Result): boolean {
+  const findings = findingsOf(result)
+  for (const finding of findings.slice(0, 20)) print(`seed ${result.seed}: ${finding}`)
+  return findings.length === 0
+}
+
 async function runSeed(seed: number): Promise<boolean> {
-  const bug = bugs.find(({ name }) => values.bug !== undefined && name.includes(values.bug))
-  const plan = bug === undefined ? planFor(seed) : planAgainst(bug, planFor(seed))
+  const plan = subject === undefined ? planFor(seed) : planAgainst(subject, planFor(seed))
   if (values.plan) print(JSON.stringify(plan, null, 2))
-  const task = {
-    seed,
-    keepsLines: values.trace,
-    ...(bug !== undefined && { bug: bug.name, scenario: bug.name }),
-  }
-  const sound: boolean[] = []
-  await runAll([task], (_, result) => {
-    for (const line of [...result.lines, ...describe(result)]) print(line)
+  let isSound = false
+  await runAll([{ ...taskOf(seed), keepsLines: values.trace }], (_, result) => {
+    for (const line of result.lines) print(line)
+    isSound = report(result)
     if (values.counts || values.marks) for (const [name, count] of result.counts) print(`${count} ${name}`)
-    sound.push(isSound(result))
-    print(`${isSound(result) ? 'sound' : 'FAULTY'} seed ${seed} trace ${result.traceHash}`)
+    print(`${verdictOf(isSound)} seed ${seed} trace ${result.traceHash}`)
   })
-  return sound.every(Boolean)
+  return isSound
 }
 
-const seedsFrom = (from: number, count: number): number[] => Array.from({ length: count }, (_, i) => from + i)
-
-/** Returns the first `count` seeds from `from` on whose plan has transactions. */
-function seedsWithTransactions(from: number, count: number): number[] {
-  const seeds: number[] = []
-  for (let seed = from; seeds.length < count; seed++)
-    if (planFor(seed).transactions !== null) seeds.push(seed)
-  return seeds
-}
-
-async function runSeeds(from: number, count: number): Promise<boolean> {
+/** Runs seeds until there were `count` of them or the time is over. */
+async function runSeeds(from: number, count: number, forMs: number): Promise<boolean> {
   const faulty: number[] = []
   const counts = new Map<string, number>()
-  let [operations, simulatedMs] = [0, 0]
-  const begun = performance.now()
-  const seeds = values.transactions ? seedsWithTransactions(from, count) : seedsFrom(from, count)
-  const tasks = seeds.map((seed) => ({ seed }))
+  let [operations, simulatedMs, started, last] = [0, 0, 0, from]
+  const begunMs = performance.now()
+  function* tasks(): Generator<Task> {
+    for (let seed = from; started < count && performance.now() - begunMs < forMs; seed++) {
+      if (values.transactions && planFor(seed).transactions === null) continue
+      started++
+      last = seed
+      yield taskOf(seed)
+    }
+  }
   const take = (result: Result): void => {
     operations += result.operations
     simulatedMs += result.simulatedMs
     for (const [name, times] of result.counts) counts.set(name, (counts.get(name) ?? 0) + times)
-    const lines = describe(result)
-    if (lines.length > 0) faulty.push(result.seed)
-    for (const line of lines) print(line)
+    if (!report(result)) faulty.push(result.seed)
   }
-  await runAll(tasks, (_, result) => take(result), processes)
-  const seconds = (performance.now() - begun) / 1000
+  await runAll(tasks(), (_, result) => take(result), processes)
+  const seconds = (performance.now() - begunMs) / 1000
   for (const [name, times] of [...counts].sort(([a], [b]) => (a < b ? -1 : 1))) print(`${times} ${name}`)
   print(`${operations} operations, ${Math.round(simulatedMs / 1000)} simulated s in ${seconds.toFixed(1)} s`)
   const which = faulty.length === 0 ? '' : `: ${faulty.sort((a, b) => a - b).join(' ')}`
   print(
-    `${faulty.length === 0 ? 'sound' : 'FAULTY'} ${count} seeds from ${from} to ${seeds.at(-1)}, ${faulty.length} faulty${which}`,
+    `${verdictOf(faulty.length === 0)} ${started} seeds from ${from} to ${last}, ${faulty.length} faulty${which}`,
   )
   return faulty.length === 0
 }
 
-/** Plants each bug, and counts the seeds in which it is caught. */
-async function runBugs(from: number, count: number): Promise<boolean> {
-  const planted = bugs.filter(({ name }) => values.bug === undefined || name.includes(values.bug))
+/** Plants each bug, and prints what caught it. A bug that its own seed missed comes with the seed to record. */
+async function runBugs(seeds: number | undefined): Promise<boolean> {
+  const toRecord: string[] = []
   let missed = 0
-  for (const { name: bug } of planted) {
-    const caught: number[] = []
-    const take = (result: Result): void => {
-      if (!isSound(result)) caught.push(result.seed)
-    }
-    const tasks = seedsFrom(from, count).map((seed) => ({ seed, bug, scenario: bug, endsAtViolation: true }))
-    await runAll(tasks, (_, result) => take(result), processes)
-    if (caught.length === 0) missed++
-    print(
-      `${caught.length} of ${count}: ${bug} (${caught
-        .sort((a, b) => a - b)
-        .slice(0, 8)
-        .join(' ')})`,
-    )
+  const take = ({ name, seed }: Bug, attempts: readonly Attempt[]): void => {
+    const caught = attempts.filter(({ outcome }) => outcome === 'caught')
+    const [first] = caught
+    const isCaught = first !== undefined && attempts.every(({ outcome }) => outcome !== 'broken')
+    print(`${isCaught ? 'caught' : 'NOT CAUGHT'} by ${caught.length} of ${attempts.length} seeds: ${name}`)
+    for (const one of attempts.filter((one) => one === first || one.outcome !== 'caught'))
+      print(
+        `    seed ${one.seed} ${one.outcome}: ${one.finding?.split('\n')[0]?.slice(0, 200) ?? 'no finding'}`,
+      )
+    if (!isCaught) missed++
+    else if (!caught.some((one) => one.seed === seed)) toRecord.push(`record seed ${first.seed}: ${name}`)
   }
-  print(
-    `${missed === 0 ? 'sound' : 'FAULTY'} ${planted.length} planted bugs, ${missed} not caught in ${count} seeds`,
-  )
+  await hunt(chosen, take, { seeds, processes })
+  for (const line of toRecord) print(line)
+  print(`${verdictOf(missed === 0)} ${chosen.length} planted bugs, ${missed} not caught`)
   return missed === 0
 }
 
-const [from, count] = [Number(values.from), Number(values.seeds)]
-const isGood =
-  values.seed !== undefined
-    ? await runSeed(Number(values.seed))
-    : values.bugs
-      ? await runBugs(from, count)
-      : await runSeeds(from, count)
-process.exitCode = isGood ? 0 : 1
+function run(): Promise<boolean> {
+  const [seed, seeds, minutes] = [numberOf('seed'), numberOf('seeds'), numberOf('minutes')]
+  if (seed !== undefined) return runSeed(seed)
+  if (values.bugs) return runBugs(seeds)
+  const count = seeds ?? (minutes === undefined ? 100 : Infinity)
+  return runSeeds(numberOf('from') ?? 0, count, (minutes ?? Infinity) * 60_000)
+}
+
+process.exitCode = (await run()) ? 0 : 1

@@ -52,14 +52,20 @@ export function planFor(seed: number): Plan {
   return planOf(seed, new SeededRandom(seed).fork('plan'))
 }
 
-export function isSound({ violations, anomalies }: Pick<Verdict, 'violations' | 'anomalies'>): boolean {
-  return violations.length + anomalies.length === 0
+/** Returns one line for each violation and each anomaly; none for a sound run. */
+export function findingsOf({ violations, anomalies }: Pick<Verdict, 'violations' | 'anomalies'>): string[] {
+  return [...violations, ...anomalies.map(({ kind, key, detail }) => `${kind} ${key}: ${detail}`)]
 }
 
-export async function simulate(
-  seed: number,
-  options: { plan?: Plan; keepsLines?: boolean; endsAtViolation?: boolean } = {},
-): Promise<Verdict> {
+export interface SimulationOptions {
+  /** The plan of the seed by default. */
+  readonly plan?: Plan
+  readonly keepsLines?: boolean
+  /** Ends the run at the first violation that matches. */
+  readonly endsAt?: RegExp
+}
+
+export async function simulate(seed: number, options: SimulationOptions = {}): Promise<Verdict> {
   const plan = options.plan ?? planFor(seed)
   const clock = new VirtualClock()
   const recorder = new Recorder(clock, options.keepsLines === true)
@@ -76,8 +82,8 @@ export async function simulate(
     void running.finally(() => {
       isDone = true
     })
-    // An exception would have ended the process of a broker, so it ends the run.
-    const isDecided = (): boolean => options.endsAtViolation === true && recorder.violations.length > 0
+    const isDecided = (): boolean => recorder.violations.some((one) => options.endsAt?.test(one))
+    // An exception in a timer would have ended the process of a broker, so it ends the run.
     while (!isDone && !isDecided() && clock.monotonic() < simulatedMsMax) await clock.advance(50)
     if (!isDone && !isDecided()) recorder.violate(`hangs: ${simulation.phase}`)
   } catch (error) {

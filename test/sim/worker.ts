@@ -33,9 +33,10 @@ process.on('message', (message) => {
 })
 process.send?.('ready')
 
-async function run({ seed, scenario, keepsLines = false, endsAtViolation = false }: Task): Promise<Result> {
+async function run({ seed, scenario, keepsLines = false, endsWhenCaught = false }: Task): Promise<Result> {
   const bug = bugs.find((one) => one.name === scenario)
   const plan = bug === undefined ? planFor(seed) : planAgainst(bug, planFor(seed))
-  const { counts, ...verdict } = await simulate(seed, { plan, keepsLines, endsAtViolation })
+  const end = endsWhenCaught && bug !== undefined && { endsAt: bug.caughtBy }
+  const { counts, ...verdict } = await simulate(seed, { plan, keepsLines, ...end })
   return { ...verdict, counts: [...counts] }
 }

@@ -9,6 +9,7 @@ import {
   threeBrokers,
   withSettings,
 } from './scenarios.ts'
+import * as violations from './violations.ts'
 
 /** All writes go to the thread pool, and the disk is slow. */
 const asyncWrites = (plan: Plan): Plan => ({
@@ -31,6 +32,7 @@ const repeatedlyKilled = (plan: Plan): Plan => {
 export const asyncWriteBugs: readonly Bug[] = [
   {
     name: 'a write in progress counts as written',
+    caughtBy: violations.lostAtRestart,
     seed: 0,
     scenario: (plan) => asyncWrites(threeBrokers(...attackNewLeaders('losePower'))(plan)),
     edits: [
@@ -43,12 +45,14 @@ export const asyncWriteBugs: readonly Bug[] = [
   },
   {
     name: 'acks=1 is answered before the record is written',
+    caughtBy: /^ack-contract /,
     seed: 0,
     scenario: repeatedlyKilled,
     edits: [edit('replica/acknowledgements', 'return this.#log.offsetAt(this.#log.writtenPosition);', 'return this.#log.end;')], // biome-ignore format: one edit
   },
   {
     name: 'a truncation ignores a write in progress',
+    caughtBy: /must hold: a write continues its segment/,
     seed: 0,
     scenario: (plan) =>
       asyncWrites(onePartition(threeBrokers(...attackLeaders('isolateWithSlowDisk', 700, 350))(plan))),
@@ -56,6 +60,7 @@ export const asyncWriteBugs: readonly Bug[] = [
   },
   {
     name: 'a buffer is reused while the log is writing it',
+    caughtBy: violations.releasedBuffer,
     seed: 0,
     scenario: asyncWrites,
     edits: [

@@ -4,6 +4,7 @@
  */
 import type { Plan } from '../plan.ts'
 import { type Bug, edit } from './bug.ts'
+import * as violations from './violations.ts'
 
 /** Batches are served from memory, which is very small. */
 const smallTail = (plan: Plan): Plan => {
@@ -14,6 +15,7 @@ const smallTail = (plan: Plan): Plan => {
 export const bufferReuseBugs: readonly Bug[] = [
   {
     name: 'a buffer is reused before the log has written it',
+    caughtBy: violations.releasedBuffer,
     seed: 0,
     edits: [
       edit('log/append-queue', 'retain(bytes);', ''),
@@ -23,6 +25,7 @@ export const bufferReuseBugs: readonly Bug[] = [
   },
   {
     name: 'a buffer is reused before a follower has appended it',
+    caughtBy: violations.releasedBuffer,
     seed: 0,
     edits: [
       edit('replica/replica-host', 'retainAll(message.entries.batches);', ''),
@@ -31,6 +34,7 @@ export const bufferReuseBugs: readonly Bug[] = [
   },
   {
     name: 'a buffer is reused while a consumer reads it',
+    caughtBy: violations.releasedBuffer,
     seed: 0,
     scenario: smallTail,
     edits: [edit('log/read/hot-tail', 'retain(batch.bytes);', '')],

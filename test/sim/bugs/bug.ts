@@ -4,7 +4,12 @@ import type { Plan } from '../plan.ts'
 
 export interface Bug {
   readonly name: string
-  /** A seed that catches the bug. */
+  /**
+   * The violation or anomaly that must catch the bug, as `npm run sim -- --seed N --bug NAME` prints it. No other
+   * finding counts.
+   */
+  readonly caughtBy: RegExp
+  /** The first seed that is tried. `npm run sim -- --bugs` prints a better one when this one misses. */
   readonly seed: number
   /** The faults that the bug needs; those of the seed by default. */
   readonly faults?: readonly Fault[]

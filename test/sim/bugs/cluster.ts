@@ -15,18 +15,21 @@ import {
   votersCrash,
   withBrokers,
 } from './scenarios.ts'
+import * as violations from './violations.ts'
 
 const isRead = 'const position = reachedByMajority(this.#state.membership,'
 
 export const clusterBugs: readonly Bug[] = [
   {
     name: 'a vote is not stored',
+    caughtBy: violations.twoLeaders,
     seed: 0,
     scenario: threeBrokers(...votersCrash),
     edits: [edit('replica/ballot-file', 'await this.#slots.store(value)', 'void value')],
   },
   {
     name: 'a vote is sent before it is durable',
+    caughtBy: violations.twoLeaders,
     seed: 3,
     scenario: (plan) => ({
       ...threeBrokers(...attackNewLeaders('isolateAndCrashVoters'))(plan),
@@ -42,6 +45,7 @@ export const clusterBugs: readonly Bug[] = [
   },
   {
     name: 'a broker votes twice in an epoch',
+    caughtBy: violations.twoLeaders,
     seed: 8,
     scenario: clusterWith(5, powerFailures),
     edits: [
@@ -51,12 +55,14 @@ export const clusterBugs: readonly Bug[] = [
   },
   {
     name: 'a vote ignores how recent the log is',
+    caughtBy: violations.incompleteLeader,
     seed: 0,
     scenario: threeBrokers(...successorsDie),
     edits: [edit('raft/raft', 'request.lastEpoch > state.log.lastEpoch ||', 'true ||')],
   },
   {
     name: 'a vote compares only the length of the logs',
+    caughtBy: /which does not hold it|was committed in epoch/,
     seed: 2,
     scenario: threeBrokers(...successorsDie),
     edits: [
@@ -66,12 +72,14 @@ export const clusterBugs: readonly Bug[] = [
   },
   {
     name: 'a refused vote counts',
+    caughtBy: violations.twoLeaders,
     seed: 0,
     scenario: clusterWith(5, powerFailures),
     edits: [edit('raft/candidate', 'this.#answers.set(from, granted)', 'this.#answers.set(from, true)')],
   },
   {
     name: 'a leader serves before an entry of its epoch is committed',
+    caughtBy: /^(unseen|stale-hw|hw-regress) /,
     seed: 10,
     scenario: threeBrokers(...successorsDie),
     edits: [
@@ -80,12 +88,14 @@ export const clusterBugs: readonly Bug[] = [
   },
   {
     name: 'half of the voters count as a majority',
+    caughtBy: violations.minorityCommit,
     seed: 0,
     scenario: withBrokers(4),
     edits: [edit('raft/quorum', '(count >>> 1) + 1', '(count + 1) >>> 1')],
   },
   {
     name: 'observers count as voters',
+    caughtBy: violations.minorityCommit,
     seed: 7,
     scenario: (plan) => ({ ...withBrokers(5)(plan), voters: [1, 2, 3] }),
     edits: [
@@ -98,6 +108,7 @@ export const clusterBugs: readonly Bug[] = [
   },
   {
     name: 'a follower acknowledges entries that it has not synced',
+    caughtBy: violations.overestimatedVoter,
     seed: 0,
     edits: [
       edit(
@@ -109,11 +120,13 @@ export const clusterBugs: readonly Bug[] = [
   },
   {
     name: 'a leader counts entries that it has not synced',
+    caughtBy: violations.minorityCommit,
     seed: 0,
     edits: [edit('raft/replication', 'return log.durable', 'return log.end')],
   },
   {
     name: 'a follower acknowledges entries that its leader does not have',
+    caughtBy: violations.overestimatedVoter,
     seed: 1,
     scenario: threeBrokers(...attackNewLeaders('isolate', 500, 60)),
     edits: [
@@ -126,6 +139,7 @@ export const clusterBugs: readonly Bug[] = [
   },
   {
     name: 'a follower commits entries that its leader does not have',
+    caughtBy: violations.committedTwice,
     seed: 1,
     scenario: threeBrokers(...attackNewLeaders('isolate', 500, 60)),
     edits: [
@@ -138,6 +152,7 @@ export const clusterBugs: readonly Bug[] = [
   },
   {
     name: 'a follower does not compare epochs before an append',
+    caughtBy: violations.committedTwice,
     seed: 2,
     scenario: threeBrokers(...successorsDie),
     edits: [
@@ -150,6 +165,7 @@ export const clusterBugs: readonly Bug[] = [
   },
   {
     name: 'an isolated leader does not step down',
+    caughtBy: /is isolated and still leads/,
     seed: 0,
     scenario: threeBrokers(
       ...every(900, (atMs) => ({
@@ -165,6 +181,7 @@ export const clusterBugs: readonly Bug[] = [
   },
   {
     name: 'a joint configuration needs only one majority',
+    caughtBy: violations.minorityCommit,
     seed: 1,
     scenario: reassignments,
     edits: [
@@ -178,6 +195,7 @@ export const clusterBugs: readonly Bug[] = [
   },
   {
     name: 'a wiped disk is not recognised',
+    caughtBy: /leads with an empty disk|although its disk is empty/,
     seed: 0,
     scenario: threeBrokers(
       ...every(500, (atMs) => ({ kind: 'wipeDisk', atMs, node: ((atMs / 500) % 3) + 1, forMs: 400 })),
@@ -191,12 +209,14 @@ export const clusterBugs: readonly Bug[] = [
   },
   {
     name: 'producers are not told that leadership is lost',
+    caughtBy: violations.lostWrite,
     seed: 0,
     scenario: threeBrokers(...attackLeaders('isolate')),
     edits: [edit('replica/quorum-member', 'if (hasLostLeadership)', 'if (false)')],
   },
   {
     name: 'a coordinator serves before it has replayed its log',
+    caughtBy: /belongs to cluster|^commit-regress /,
     seed: 0,
     scenario: threeBrokers(...attackLeaders('kill')),
     edits: [
@@ -210,18 +230,21 @@ export const clusterBugs: readonly Bug[] = [
   },
   {
     name: 'an installed log lacks its voters',
+    caughtBy: /the newest in its log are others/,
     seed: 0,
     scenario: frequentImages,
     edits: [edit('replica/raft-driver', 'voters: mark,', 'voters: { ...mark, voters: [] },')],
   },
   {
     name: 'an installed log lacks its image',
+    caughtBy: /^__consumer_offsets-\d+ at \d+: .* holds/,
     seed: 1,
     scenario: frequentImages,
     edits: [edit('log/segmented-log', 'if (image !== undefined)', 'if (false)')],
   },
   {
     name: 'the only new voter of a joint configuration counts as a single voter',
+    caughtBy: /^metadata: .* of the core does not answer/,
     seed: 0,
     scenario: threeBrokers(
       { kind: 'reassign', atMs: 0, partition: 0, replicas: [3] },

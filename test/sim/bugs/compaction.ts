@@ -15,12 +15,14 @@ const compacting =
 export const compactionBugs: readonly Bug[] = [
   {
     name: 'compaction removes the newest record of a key',
+    caughtBy: /was acknowledged$/,
     seed: 0,
     scenario: compacting(clusterWith(1, [])),
     edits: [edit('log/compaction/batch-filter', 'offset >= offsets.get(', 'offset > offsets.get(')],
   },
   {
     name: 'a follower whose log ends inside an empty batch takes all of it',
+    caughtBy: /must hold: a batch begins at the end of the log/,
     seed: 1,
     scenario: compacting(threeBrokers(...attackNewLeaders('kill', 300))),
     edits: [edit('replica/log-entries', 'restOf(batch.value, log.end)', 'batch.value')],

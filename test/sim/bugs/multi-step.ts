@@ -15,6 +15,7 @@ import {
   withElectionTimeout,
   withSettings,
 } from './scenarios.ts'
+import * as violations from './violations.ts'
 
 /**
  * Figure 8 of the Raft paper: a leader is isolated with entries that it has appended, and so is its
@@ -111,6 +112,7 @@ const delayedReplies = (plan: Plan): Plan => {
 export const multiStepBugs: readonly Bug[] = [
   {
     name: 'a sync that began before a truncation counts',
+    caughtBy: /\d+ durable and \d+ written|count as durable/,
     seed: 3,
     scenario: (plan) => onePartition(threeBrokers(...attackLeaders('isolateWithSlowDisk', 700, 350))(plan)),
     edits: [
@@ -122,18 +124,21 @@ export const multiStepBugs: readonly Bug[] = [
   },
   {
     name: 'entries of earlier epochs are committed by counting replicas',
+    caughtBy: /which lacks it, can still be elected/,
     seed: 1,
     scenario: figure8,
     edits: [edit('raft/leader', 'if (position > this.#epochStart)', 'if (true)')],
   },
   {
     name: 'a leader answers reads without confirming its leadership',
+    caughtBy: /^stale-hw /,
     seed: 0,
     scenario: staleLeaders,
     edits: [edit('raft/heartbeats', 'if (this.#reached(Infinity, ({ answeredMs }) => answeredMs) < sentMs)', 'if (false)')], // biome-ignore format: one edit
   },
   {
     name: 'a change of voters begins before the last one is committed',
+    caughtBy: violations.incompleteLeader,
     seed: 0,
     scenario: reassignedAndAttacked('isolateNewVoters'),
     edits: [
@@ -146,12 +151,14 @@ export const multiStepBugs: readonly Bug[] = [
   },
   {
     name: 'truncated voters stay in force',
+    caughtBy: /uses the voters/,
     seed: 2,
     scenario: reassignedAndAttacked('isolate'),
     edits: [edit('raft/membership', 'while (this.current.position >= position)', 'while (false)')],
   },
   {
     name: 'a coordinator answers before its decision is committed',
+    caughtBy: /^commit-regress /,
     seed: 0,
     scenario: (plan) => {
       const cluster = threeBrokers(...every(500, (atMs) => isolate(((atMs / 500) % 3) + 1, atMs, 350)))(plan)
@@ -167,6 +174,7 @@ export const multiStepBugs: readonly Bug[] = [
   },
   {
     name: 'a broker accepts the metadata of an earlier leader',
+    caughtBy: /speaks of leader epoch/,
     seed: 0,
     scenario: (plan) => {
       const cluster = clusterWith(5, attackLeaders('isolate', 700, 450))(plan)
@@ -178,6 +186,7 @@ export const multiStepBugs: readonly Bug[] = [
   },
   {
     name: 'a batch behind a refused one is reported as out of order',
+    caughtBy: /lacks batches that a producer has sent/,
     seed: 0,
     scenario: pipelinedBatches,
     edits: [
@@ -186,18 +195,21 @@ export const multiStepBugs: readonly Bug[] = [
   },
   {
     name: 'a step of the wall clock expires producers',
+    caughtBy: violations.duplicate,
     seed: 0,
     scenario: (plan) => onePartition(threeBrokers(...clockSteps)(plan)),
     edits: [edit('log/state/producers', 'this.#timeZeroMs + this.#clock.monotonic()', 'this.#clock.now()')],
   },
   {
     name: 'a duplicate batch is acknowledged before it is committed',
+    caughtBy: /lacks batches that a producer has sent|^(lost-write|unseen) /,
     seed: 3,
     scenario: (plan) => onePartition(threeBrokers(...attackLeaders('isolate'))(plan)),
     edits: [edit('broker/partitions/partition', 'endOffset: verdict.lastOffset + 1', 'endOffset: 0')],
   },
   {
     name: 'a reply to an earlier leadership counts',
+    caughtBy: /a follower holds no more than its leader|: counts on \d+ of/,
     seed: 3,
     scenario: delayedReplies,
     edits: [

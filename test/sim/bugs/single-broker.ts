@@ -18,6 +18,7 @@ import type { Fault } from '../faults.ts'
 import type { Plan } from '../plan.ts'
 import type { Bug } from './bug.ts'
 import { getter, method, together } from './patch.ts'
+import * as violations from './violations.ts'
 
 const every = (fault: (atMs: number) => Fault): readonly Fault[] =>
   [500, 1000, 1500, 2000, 2500, 3000].map(fault)
@@ -36,6 +37,7 @@ const withConfigs =
 export const singleBrokerBugs: readonly Bug[] = [
   {
     name: 'records are acknowledged before they are synced',
+    caughtBy: violations.lostAtRestart,
     seed: 2,
     plant: getter(LogWriter.prototype, 'durablePosition', function () {
       return this.writtenPosition
@@ -43,6 +45,7 @@ export const singleBrokerBugs: readonly Bug[] = [
   },
   {
     name: 'records are acknowledged before they are written',
+    caughtBy: violations.lostWrite,
     seed: 0,
     faults: powerFailures,
     plant: method(
@@ -57,6 +60,7 @@ export const singleBrokerBugs: readonly Bug[] = [
   },
   {
     name: 'acknowledgements come a few records too early',
+    caughtBy: violations.lostWrite,
     seed: 2,
     faults: powerFailures,
     plant: method(
@@ -70,6 +74,7 @@ export const singleBrokerBugs: readonly Bug[] = [
   },
   {
     name: 'a failure is reported as an acknowledgement',
+    caughtBy: violations.lostWrite,
     seed: 1,
     faults: failedSyncs,
     plant: method(
@@ -84,6 +89,7 @@ export const singleBrokerBugs: readonly Bug[] = [
   },
   {
     name: 'the high watermark includes uncommitted records',
+    caughtBy: /was called out of range|^hw-regress /,
     seed: 1,
     faults: powerFailures,
     plant: getter(QuorumMember.prototype, 'highWatermark', function () {
@@ -92,6 +98,7 @@ export const singleBrokerBugs: readonly Bug[] = [
   },
   {
     name: 'a fetch reads above the high watermark',
+    caughtBy: /^read-above-hw /,
     seed: 1,
     faults: powerFailures,
     plant: method(
@@ -105,12 +112,14 @@ export const singleBrokerBugs: readonly Bug[] = [
   },
   {
     name: 'duplicate batches are not recognised',
+    caughtBy: violations.duplicate,
     seed: 0,
     faults: kills,
     plant: method(Producers.prototype, 'check', () => () => 'append'),
   },
   {
     name: 'producer states are lost at a restart',
+    caughtBy: violations.duplicate,
     seed: 2,
     faults: kills,
     plant: together(
@@ -128,11 +137,13 @@ export const singleBrokerBugs: readonly Bug[] = [
   },
   {
     name: 'a producer id is assigned twice',
+    caughtBy: /^inconsistent-offsets |^unseen /,
     seed: 6,
     plant: method(ProducerIds.prototype, 'next', () => async () => 7),
   },
   {
     name: 'the barrier is beyond what is durable',
+    caughtBy: /does not start: .* the segments end at offset/,
     seed: 0,
     plant: method(
       Barrier.prototype,
@@ -145,6 +156,7 @@ export const singleBrokerBugs: readonly Bug[] = [
   },
   {
     name: 'a failed sync is retried',
+    caughtBy: violations.lostAtRestart,
     seed: 0,
     faults: failedSyncs,
     plant: method(
@@ -162,18 +174,21 @@ export const singleBrokerBugs: readonly Bug[] = [
   },
   {
     name: 'folders are not synced',
+    caughtBy: violations.lostAtRestart,
     seed: 0,
     faults: powerFailures,
     plant: method(Durability.prototype, 'syncFolder', () => async () => {}),
   },
   {
     name: 'the journal is not synced',
+    caughtBy: violations.lostAtRestart,
     seed: 0,
     faults: powerFailures,
     plant: method(Journal.prototype, 'sync', () => async () => {}),
   },
   {
     name: 'records are removed before the decision is durable',
+    caughtBy: /^final reading: .* no leader/,
     seed: 6,
     faults: powerFailures,
     scenario: withConfigs({ 'retention.bytes': '3000' }),
@@ -196,6 +211,7 @@ export const singleBrokerBugs: readonly Bug[] = [
   },
   {
     name: 'retention removes too many records',
+    caughtBy: /^retention-legal /,
     seed: 3,
     // Young records in small segments, which retention checks often.
     scenario: (plan) => ({
@@ -213,6 +229,7 @@ export const singleBrokerBugs: readonly Bug[] = [
   },
   {
     name: 'the index points one batch too far',
+    caughtBy: /^(int-)?poll-skip /,
     seed: 0,
     faults: powerFailures,
     plant: method(
@@ -226,12 +243,14 @@ export const singleBrokerBugs: readonly Bug[] = [
   },
   {
     name: 'the log is trimmed before the image is durable',
+    caughtBy: /does not start: .* there is no image/,
     seed: 16,
     faults: powerFailures,
     plant: method(ImageFiles.prototype, 'write', () => async () => {}),
   },
   {
     name: 'retention continues after a shutdown',
+    caughtBy: /timers are left after a clean stop/,
     seed: 0,
     plant: method(Retention.prototype, 'stop', () => async () => {}),
   },

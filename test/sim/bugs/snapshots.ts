@@ -22,6 +22,7 @@ const kills = saving(
 export const snapshotBugs: readonly Bug[] = [
   {
     name: 'records are removed before the snapshot that replaces them exists',
+    caughtBy: /follows a state at offset|^the state lacks|^snapshots: /,
     seed: 32,
     scenario: kills,
     edits: [
@@ -35,12 +36,14 @@ export const snapshotBugs: readonly Bug[] = [
   },
   {
     name: 'the log starts one record after the oldest snapshot',
+    caughtBy: /follows a state at offset|^snapshots: /,
     seed: 1,
     scenario: saving(threeBrokers(...attackNewLeaders('kill', 700))),
     edits: [edit('broker/snapshots/snapshots', 'Math.min(oldest.offset,', 'Math.min(oldest.offset + 1,')],
   },
   {
     name: 'the newest snapshot is removed with the old ones',
+    caughtBy: /follows a state at offset|^the state lacks|^snapshots: /,
     seed: 0,
     scenario: saving(clusterWith(1, [])),
     edits: [

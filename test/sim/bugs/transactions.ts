@@ -32,6 +32,7 @@ const slowRestarts = (plan: Plan): Plan => ({ ...restarts(plan), syncMaxMs: 30 }
 export const transactionBugs: readonly Bug[] = [
   {
     name: 'read_committed ends at the high watermark',
+    caughtBy: /^early-read:/,
     seed: 0,
     scenario: calm,
     edits: [
@@ -40,12 +41,14 @@ export const transactionBugs: readonly Bug[] = [
   },
   {
     name: 'aborted transactions are not reported',
+    caughtBy: /^aborted-read:/,
     seed: 0,
     scenario: calm,
     edits: [edit('handlers/records/fetch-plan', 'response.abortedTransactions = ', 'void ')],
   },
   {
     name: 'a restart forgets aborted transactions',
+    caughtBy: /^aborted-read:/,
     seed: 0,
     scenario: calm,
     edits: [
@@ -58,12 +61,14 @@ export const transactionBugs: readonly Bug[] = [
   },
   {
     name: 'the search for aborted transactions ends with the segment',
+    caughtBy: /^aborted-read:/,
     seed: 0,
     scenario: calm,
     edits: [edit('log/state/aborted-index', 'part.firstOpen >= to', 'true')],
   },
   {
     name: 'a snapshot forgets open transactions',
+    caughtBy: /^(aborted|early)-read:/,
     seed: 0,
     scenario: restarts,
     edits: [
@@ -76,6 +81,7 @@ export const transactionBugs: readonly Bug[] = [
   },
   {
     name: 'a partition joins a transaction without its coordinator',
+    caughtBy: /is decided up to/,
     seed: 0,
     scenario: calm,
     edits: [
@@ -88,6 +94,7 @@ export const transactionBugs: readonly Bug[] = [
   },
   {
     name: 'a marker is tried once',
+    caughtBy: /^(aborted-read|torn|lost):|is decided up to/,
     seed: 0,
     scenario: kills,
     edits: [
@@ -96,12 +103,14 @@ export const transactionBugs: readonly Bug[] = [
   },
   {
     name: 'a new coordinator does not complete transactions',
+    caughtBy: /is decided up to|is in state Prepare/,
     seed: 0,
     scenario: slowRestarts,
     edits: [edit('broker/transactions/transactions-topic', 'of listed.filter(isPrepared)', 'of []')],
   },
   {
     name: 'a fenced producer commits',
+    caughtBy: /^aborted-read:/,
     seed: 0,
     scenario: transactional(clusterWith(1, []), 1),
     edits: [
@@ -114,12 +123,14 @@ export const transactionBugs: readonly Bug[] = [
   },
   {
     name: 'a transaction has no time-out',
+    caughtBy: /is decided up to|is in state Ongoing/,
     seed: 1,
     scenario: calm,
     edits: [edit('machines/transactions/expiry', "transaction?.phase !== 'Ongoing'", 'true')],
   },
   {
     name: 'offsets of aborted transactions count',
+    caughtBy: /^offset:/,
     seed: 0,
     scenario: calm,
     edits: [
