@@ -4,7 +4,8 @@
  */
 import { once } from 'node:events'
 import type { Socket } from 'node:net'
-import { Reader, Writer } from '../../src/base/bytes.ts'
+import { Reader } from '../../src/base/bytes.ts'
+import { Writer } from '../../src/base/writer.ts'
 import { decodeResponseHeader, encodeRequestHeader } from '../../src/protocol/header.ts'
 import type { AnyApi, RequestInput, ResponseOf } from '../../src/protocol/notation.ts'
 import { dial } from './dial.ts'

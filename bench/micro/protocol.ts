@@ -1,5 +1,6 @@
 /** Requests and answers as bytes: six partitions each. */
-import { Reader, Writer } from '../../src/base/bytes.ts'
+import { Reader } from '../../src/base/bytes.ts'
+import { Writer } from '../../src/base/writer.ts'
 import { Fetch } from '../../src/protocol/apis/fetch.ts'
 import { Produce } from '../../src/protocol/apis/produce.ts'
 import { payload } from '../load/topic.ts'

@@ -7,8 +7,9 @@
  * request fails with TimedOut, the others with ConnectionLost.
  */
 
-import { Reader, Writer } from '../../src/base/bytes.ts'
+import { Reader } from '../../src/base/bytes.ts'
 import { messageOf } from '../../src/base/errors.ts'
+import { Writer } from '../../src/base/writer.ts'
 import { decodeResponseHeader, encodeRequestHeader } from '../../src/protocol/header.ts'
 import type { AnyApi, RequestInput, ResponseOf } from '../../src/protocol/notation.ts'
 import { responseMs } from '../base/delay-warnings.ts'

@@ -8,7 +8,8 @@
  * generation into the user data: Java alone, librdkafka after the previous assignment.
  * @source KIP-54, KIP-429, KIP-792
  */
-import { Malformed, Reader, Writer } from '../../src/base/bytes.ts'
+import { Malformed, Reader } from '../../src/base/bytes.ts'
+import { Writer } from '../../src/base/writer.ts'
 import {
   decodeAssignment,
   decodeSubscription,

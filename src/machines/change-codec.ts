@@ -7,8 +7,9 @@
  *     value  the layout's bytes
  */
 
-import { Reader, Writer } from '../base/bytes.ts'
+import { Reader } from '../base/bytes.ts'
 import { Faulted } from '../base/errors.ts'
+import { Writer } from '../base/writer.ts'
 import type { Layout, Shape } from '../protocol/notation.ts'
 
 export interface ChangeKind {

@@ -1,10 +1,10 @@
 /** Encodes and decodes the frames between brokers; protocol/peer/frame.ts has their layout. */
 import type { BufferPool } from '../base/buffer-pool.ts'
 import { sizeOf } from '../base/buffers.ts'
-import { Writer } from '../base/bytes.ts'
 import { crc32c } from '../base/crc32c.ts'
 import { Faulted } from '../base/errors.ts'
 import { FrameDecoder } from '../base/frame-decoder.ts'
+import { Writer } from '../base/writer.ts'
 import { prefixBytes } from '../protocol/peer/frame.ts'
 
 /** A frame to send. */

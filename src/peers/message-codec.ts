@@ -3,7 +3,8 @@
  * at one end of a connection and the decoder at the other keep the same numbers of replicas, so each encoded
  * frame must be sent, or the connection closed.
  */
-import { Malformed, Reader, type Writer } from '../base/bytes.ts'
+import { Malformed, Reader } from '../base/bytes.ts'
+import type { Writer } from '../base/writer.ts'
 import { frameKinds } from '../protocol/peer/frame.ts'
 import { names, replicaNumbers, sectionKinds } from '../protocol/peer/messages.ts'
 import type { PeerMessage } from '../replica/outbox.ts'

@@ -2,7 +2,8 @@
  * Converts Raft messages into the sections of a frame, and back. `sections` has one entry for each kind of
  * message.
  */
-import { Malformed, type Reader, type Writer } from '../base/bytes.ts'
+import { Malformed, type Reader } from '../base/bytes.ts'
+import type { Writer } from '../base/writer.ts'
 import type { Mark, PlacedMark } from '../log/log.ts'
 import type { ValueInput, ValueOf } from '../protocol/notation.ts'
 import * as wire from '../protocol/peer/messages.ts'

@@ -7,8 +7,9 @@
  * single hidden class.
  */
 import { assert } from '../base/assert.ts'
-import type { Reader, Writer } from '../base/bytes.ts'
+import type { Reader } from '../base/bytes.ts'
 import { zeroUuid } from '../base/uuid.ts'
+import type { Writer } from '../base/writer.ts'
 import type { AnyField, Shape, Type } from './notation.ts'
 
 /** The version that code is emitted for. */

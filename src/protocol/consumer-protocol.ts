@@ -6,7 +6,8 @@
  * the remaining bytes are ignored. Some clients name version 1 and omit its fields, which is accepted.
  * @source KIP-54, KIP-429, KIP-792, KIP-881
  */
-import { Malformed, Reader, Writer } from '../base/bytes.ts'
+import { Malformed, Reader } from '../base/bytes.ts'
+import { Writer } from '../base/writer.ts'
 import {
   array,
   bytes,

@@ -3,7 +3,8 @@
  * `Api.requestHeaderVersion` and `Api.responseHeaderVersion` return the version of the header that belongs to
  * a version of the body.
  */
-import { Reader, type Writer } from '../base/bytes.ts'
+import { Reader } from '../base/bytes.ts'
+import type { Writer } from '../base/writer.ts'
 import { int16, int32, layout, string, type ValueInput, type ValueOf } from './notation.ts'
 
 /**

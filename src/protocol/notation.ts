@@ -16,7 +16,8 @@
  * defaults; null when the field is nullable. Names are Kafka's in camelCase.
  */
 import { assert } from '../base/assert.ts'
-import type { Reader, Writer } from '../base/bytes.ts'
+import type { Reader } from '../base/bytes.ts'
+import type { Writer } from '../base/writer.ts'
 import { compileDecoder, compileEncoder } from './compiler.ts'
 
 export { zeroUuid } from '../base/uuid.ts'

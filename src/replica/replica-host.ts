@@ -9,7 +9,7 @@
  */
 import { assert } from '../base/assert.ts'
 import { retainAll } from '../base/buffer-pool.ts'
-import type { Clock, Disk, Random, Timer } from '../io/world.ts'
+import type { Clock, Disk, Random } from '../io/world.ts'
 import { FilePool } from '../log/files/file-pool.ts'
 import type { Log } from '../log/log.ts'
 import type { Message } from '../raft/message.ts'
@@ -29,6 +29,7 @@ import type { ReplicaSettings } from './replica.ts'
 import type { ReplicaEvent } from './replica-event.ts'
 import type { SlowLeaderSettings } from './slow-leader.ts'
 import { SyncQueue } from './sync-queue.ts'
+import { Ticker } from './ticker.ts'
 import { VoterDisks } from './voter-disks.ts'
 import { WatermarkFile } from './watermark-file.ts'
 
@@ -113,16 +114,14 @@ export class ReplicaHost implements MemberHost {
   readonly #ticking = new Set<HostedMember>()
   readonly #flushes: Deadlines<HostedMember>
   readonly #delayedReads: Deadlines<HostedMember>
-  #timer: Timer | null = null
-  #tickDueMs = 0
-  /** How much of the monotonic time does not count. */
-  #deafMs = 0
+  readonly #ticker: Ticker
   #isClosed = false
 
   constructor(options: HostOptions) {
     const { world, settings, outbox } = options
     this.#options = options
     this.#clock = world.clock
+    this.#ticker = new Ticker(world.clock, settings, () => this.#tick())
     this.throttle = options.throttle ?? null
     this.syncs = new SyncQueue(settings.syncsInFlightMax, world.clock)
     this.#raftSettings = {
@@ -263,19 +262,14 @@ export class ReplicaHost implements MemberHost {
   async close(): Promise<void> {
     this.#isClosed = true
     await Promise.all([...this.#members.values()].map((member) => member.close()))
-    this.#timer?.cancel()
+    this.#ticker.cancel()
     this.#flushes.close()
     this.#delayedReads.close()
   }
 
-  /**
-   * Monotonic time in which this process could hear its peers: a pause, or any other time in which its timers could
-   * not run, counts for one heartbeat interval at most. Otherwise brokers that get no CPU time for a while would
-   * all take each other for dead.
-   */
+  /** See `Ticker.nowMs`. */
   nowMs(): number {
-    const nowMs = this.#clock.monotonic() - this.#deafMs
-    return this.#timer === null ? nowMs : Math.min(nowMs, this.#tickDueMs + this.#raftSettings.heartbeatMs)
+    return this.#ticker.nowMs()
   }
 
   markDirty(member: HostedMember): void {
@@ -361,19 +355,7 @@ export class ReplicaHost implements MemberHost {
 
   #maybeStartTimer(): void {
     const isNeeded = this.#ticking.size > 0 || this.#brokerHeartbeats.hasPeers
-    if (this.#timer !== null || !isNeeded || this.#isClosed) return
-    const { tickMs } = this.#options.settings
-    this.#tickDueMs = this.nowMs() + tickMs
-    this.#timer = this.#clock.setTimer(tickMs, () => this.#timerFired())
-  }
-
-  #timerFired(): void {
-    const lateMs = this.#clock.monotonic() - this.#deafMs - this.#tickDueMs
-    this.#deafMs += Math.max(0, lateMs - this.#raftSettings.heartbeatMs)
-    if (lateMs < this.#raftSettings.electionTimeoutMs / 2) this.#tick()
-    // The process was paused, and the messages of its peers wait in the sockets: they are read before any
-    // time-out is judged (R-43).
-    else this.#clock.soon(() => this.#clock.soon(() => this.#tick()))
+    if (isNeeded && !this.#isClosed) this.#ticker.schedule()
   }
 
   #tick(): void {
@@ -382,7 +364,7 @@ export class ReplicaHost implements MemberHost {
     if (this.#dirty.length > 0) this.#processDirty()
     this.#brokerHeartbeats.tick(nowMs)
     for (const member of this.#ticking) if (member.deadlineMs <= nowMs) member.step({ type: 'tick', nowMs })
-    this.#timer = null
+    this.#ticker.endTick()
     this.#maybeStartTimer()
   }
 }

@@ -5,8 +5,9 @@
  * could not read an error without knowing the API. The exception is ApiVersions, with which a client finds
  * out what is served: a request of any version gets a response of version 0 (KIP-511).
  */
-import { Reader, Writer } from '../base/bytes.ts'
+import { Reader } from '../base/bytes.ts'
 import { Refused } from '../base/errors.ts'
+import { Writer } from '../base/writer.ts'
 import type { Broker } from '../broker/broker.ts'
 import { unsupportedApiVersions } from '../handlers/cluster/api-versions.ts'
 import { type ApiHandler, noResponse, type RequestContext } from '../handlers/handler.ts'

@@ -1,8 +1,9 @@
 import fc from 'fast-check'
 import t from 'tap'
 import { AssertionFailed } from '../../src/base/assert.ts'
-import { Malformed, Reader, stringSizeMax, Writer } from '../../src/base/bytes.ts'
+import { Malformed, Reader, stringSizeMax } from '../../src/base/bytes.ts'
 import { Faulted } from '../../src/base/errors.ts'
+import { Writer } from '../../src/base/writer.ts'
 
 /**
  * What `write` wrote, in the middle of other bytes, so that a Reader that forgets its position is found out.

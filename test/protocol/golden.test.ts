@@ -1,5 +1,6 @@
 import t from 'tap'
-import { Malformed, Reader, Writer } from '../../src/base/bytes.ts'
+import { Malformed, Reader } from '../../src/base/bytes.ts'
+import { Writer } from '../../src/base/writer.ts'
 import {
   decodeAssignment,
   decodeSubscription,

@@ -1,6 +1,7 @@
 import t from 'tap'
 import { AssertionFailed } from '../../src/base/assert.ts'
-import { Malformed, Reader, Writer } from '../../src/base/bytes.ts'
+import { Malformed, Reader } from '../../src/base/bytes.ts'
+import { Writer } from '../../src/base/writer.ts'
 import {
   api,
   array,

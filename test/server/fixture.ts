@@ -1,6 +1,7 @@
 /** A server with the handlers that a test chooses, and clients that write and read frames. */
-import { Reader, Writer } from '../../src/base/bytes.ts'
+import { Reader } from '../../src/base/bytes.ts'
 import type { BrokerEvent } from '../../src/base/event.ts'
+import { Writer } from '../../src/base/writer.ts'
 import type { Broker } from '../../src/broker/broker.ts'
 import { Purgatory } from '../../src/broker/partitions/purgatory.ts'
 import type { ApiHandler } from '../../src/handlers/handler.ts'

@@ -11,66 +11,33 @@
  */
 import type { ErrorName } from '../../base/error-codes.ts'
 import { type Faulted, Refused } from '../../base/errors.ts'
-import type { BrokerEvent } from '../../base/event.ts'
 import type { TopicSettings } from '../../config/topic-settings.ts'
 import type { AbortedTransaction, ReadBatches, RecordPlace } from '../../log/log.ts'
 import type { Topic } from '../../machines/cluster/state.ts'
-import * as batch from '../../records/batch.ts'
 import type { EndTransactionMarker } from '../../records/end-transaction-marker.ts'
-import { validateProduced } from '../../records/validate.ts'
-import type { Proposed, Replica } from '../../replica/replica.ts'
-import type { DiskSpace } from '../storage/disk-space.ts'
-import { inSyncRefusal, shortageRefusal } from './append-refusals.ts'
+import type { Replica } from '../../replica/replica.ts'
+import { Appender, type AppenderOptions, type AppendOptions, type AppendResult } from './appender.ts'
 import { readForConsumer } from './consumer-read.ts'
 import { divergence, type EpochEnd, epochEnd } from './epoch-end.ts'
 import { ReadFaults } from './read-faults.ts'
-import { checkKeys } from './record-keys.ts'
-import { type ProducerSequence, producerSequence, RefusedSequences } from './refused-sequences.ts'
-import { checkSchemas, type RegisteredSchemas } from './schema-validation.ts'
+import { RefusedSequences } from './refused-sequences.ts'
 import {
   appendMarker,
-  checkTransaction,
   type MarkerOptions,
   startVerification,
   type TransactionVerification,
 } from './transactions.ts'
 
-export interface PartitionOptions {
+export interface PartitionOptions extends AppenderOptions {
   readonly topic: Topic
   readonly index: number
   readonly replica: Replica
   readonly settings: TopicSettings
-  /** Absent: the disk always has room. */
-  readonly space?: Pick<DiskSpace, 'refusal'>
-  /** Absent: no topic asks for values with a registered schema. */
-  readonly schemas?: RegisteredSchemas
-  readonly onEvent: (event: BrokerEvent) => void
   /** Called when the log, or a machine's image in it, turns out to be damaged while the partition is open. */
   readonly onDamaged?: (fault: Faulted) => void
 }
 
-export interface AppendOptions {
-  /** The version of the Produce request. */
-  readonly version: number
-  readonly nowMs: number
-  /** acks=all: the batch is refused while fewer than `min.insync.replicas` are in sync. */
-  readonly isForAll?: boolean
-  /** For the first batch of a transaction: what `startVerification` returned, now that the coordinator agrees. */
-  readonly verification?: TransactionVerification | null
-}
-
-/** The offsets of an appended batch, or those of the original when the batch is a duplicate. */
-export interface AppendResult {
-  readonly baseOffset: number
-  /** Exclusive. */
-  readonly endOffset: number
-  /** For `replica.onCommitted` and `onWritten`, which take it with `endOffset`. */
-  readonly epoch: number
-  /** -1 unless the topic's timestamps are the broker's. */
-  readonly logAppendTimeMs: number
-  /** For `refusedSequences`; null without a producer id. */
-  readonly sequence: ProducerSequence | null
-}
+export type { AppendOptions, AppendResult }
 
 /** Values of `isolation.level`: whether a consumer sees the records of transactions before their end. */
 export type IsolationLevel = 'read_uncommitted' | 'read_committed'
@@ -93,11 +60,9 @@ export class Partition {
    */
   publishedEpoch = -1
   readonly #onDamaged: (fault: Faulted) => void
-  readonly #onEvent: (event: BrokerEvent) => void
   readonly #watchers = new Set<PartitionWatcher>()
   readonly #unsubscribe: () => void
-  readonly #space: PartitionOptions['space']
-  readonly #schemas: PartitionOptions['schemas']
+  readonly #appender: Appender
   readonly #readFaults: ReadFaults
   #settings: TopicSettings
   isClosed = false
@@ -108,9 +73,7 @@ export class Partition {
     this.replica = options.replica
     this.name = `${options.topic.name}-${options.index}`
     this.#settings = options.settings
-    this.#space = options.space
-    this.#schemas = options.schemas
-    this.#onEvent = options.onEvent
+    this.#appender = new Appender(this, options)
     this.#onDamaged = options.onDamaged ?? (() => {})
     this.#readFaults = new ReadFaults(this, options.onEvent)
     this.#unsubscribe = options.replica.onChange(({ log, highWatermark }) => {
@@ -176,71 +139,7 @@ export class Partition {
    * @throws Refused
    */
   append(records: Buffer, options: AppendOptions): AppendResult {
-    try {
-      return this.#append(records, options)
-    } catch (error) {
-      if (error instanceof Refused) {
-        this.#onEvent({
-          level: 'debug',
-          event: 'produce.refused',
-          message: `a batch for ${this.name} is refused: ${error.message}`,
-          partition: this.name,
-          code: error.code,
-        })
-      }
-      throw error
-    }
-  }
-
-  #append(records: Buffer, options: AppendOptions): AppendResult {
-    const { replica } = this
-    const code = this.refusal(-1)
-    if (code !== null) {
-      this.refusedSequences.refused(producerSequence(records), code)
-      throw new Refused(code)
-    }
-    const settings = this.#settings
-    const fault = validateProduced(records, {
-      maxBatchBytes: settings.maxMessageBytes,
-      version: options.version,
-      timestampType: settings.messageTimestampType,
-      timestampBeforeMaxMs: settings.messageTimestampBeforeMaxMs,
-      timestampAfterMaxMs: settings.messageTimestampAfterMaxMs,
-      nowMs: options.nowMs,
-    })
-    if (fault !== null) throw new Refused(fault.code, fault.detail)
-    if (settings.isCompacted) checkKeys(records, this.name)
-    const isStampedHere = settings.messageTimestampType === 'LogAppendTime'
-    const sequence = producerSequence(records)
-    if (sequence !== null) {
-      const verdict = replica.log.producers.check(records)
-      if (verdict !== 'append' && 'baseOffset' in verdict) {
-        this.refusedSequences.placed(sequence.producerId)
-        return {
-          baseOffset: verdict.baseOffset,
-          endOffset: verdict.lastOffset + 1,
-          // The present epoch, not that of the original: the log of this leader contains the batch, so this
-          // leader commits it.
-          epoch: replica.epoch,
-          logAppendTimeMs: isStampedHere ? verdict.timestamp : -1,
-          sequence,
-        }
-      }
-      const refusal = this.refusedSequences.refusalOfPipelined(sequence)
-      if (refusal !== null) {
-        this.refusedSequences.refused(sequence, refusal)
-        throw new Refused(
-          refusal,
-          `the batch before sequence ${sequence.baseSequence} was refused; send it again first`,
-        )
-      }
-      if (verdict !== 'append') throw new Refused(verdict.refused, verdict.detail)
-      if (batch.isTransactional(records, 0)) checkTransaction(replica, sequence, options)
-    }
-    if (settings.validatesValueSchemas) checkSchemas(this, records, this.#schemas)
-    if (isStampedHere) batch.setLogAppendTime(records, 0, options.nowMs)
-    const { baseOffset, endOffset, epoch } = this.#propose(records, options.isForAll ?? false, sequence)
-    return { baseOffset, endOffset, epoch, logAppendTimeMs: isStampedHere ? options.nowMs : -1, sequence }
+    return this.#appender.append(records, options)
   }
 
   /** See `startVerification` in transactions.ts. */
@@ -272,20 +171,6 @@ export class Partition {
   ): readonly AbortedTransaction[] | Promise<readonly AbortedTransaction[]> {
     const found = this.replica.log.abortedTransactions(from, to)
     return found instanceof Promise ? this.#readFaults.report(found) : found
-  }
-
-  #propose(records: Buffer, isForAll: boolean, sequence: ProducerSequence | null): Proposed {
-    try {
-      const refusal =
-        (isForAll ? inSyncRefusal(this) : null) ?? this.#space?.refusal() ?? shortageRefusal(this)
-      if (refusal !== null) throw refusal
-      const proposed = this.replica.propose(records)
-      if (sequence !== null) this.refusedSequences.placed(sequence.producerId)
-      return proposed
-    } catch (error) {
-      if (error instanceof Refused) this.refusedSequences.refused(sequence, error.code)
-      throw error
-    }
   }
 
   /** Bytes appended and not committed yet. */

@@ -17,7 +17,8 @@
  *                             int64 first append ms, int64 last append ms,
  *     producers and aborted transactions at the end, see producer-snapshots.ts
  */
-import { Malformed, Writer } from '../../base/bytes.ts'
+import { Malformed } from '../../base/bytes.ts'
+import { Writer } from '../../base/writer.ts'
 import type { Durability } from '../durability.ts'
 import type { FilePool } from '../files/file-pool.ts'
 import { cleanName } from '../files/names.ts'

@@ -20,9 +20,10 @@
  * Offset and epoch together identify one history of the log. A snapshot that a truncation deleted and a crash
  * brought back does not match the log any more, and is ignored.
  */
-import { Malformed, Reader, Writer } from '../../base/bytes.ts'
+import { Malformed, Reader } from '../../base/bytes.ts'
 import { crc32c } from '../../base/crc32c.ts'
 import { OutOfResources } from '../../base/errors.ts'
+import { Writer } from '../../base/writer.ts'
 import type { Disk, File } from '../../io/world.ts'
 import type { FilePool } from '../files/file-pool.ts'
 import { offsetName, offsetsIn, snapshotSuffix } from '../files/names.ts'

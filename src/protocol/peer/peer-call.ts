@@ -1,5 +1,6 @@
 /** How a request from one broker to another is declared. call-kinds.ts holds the declarations. */
-import { Reader, Writer } from '../../base/bytes.ts'
+import { Reader } from '../../base/bytes.ts'
+import { Writer } from '../../base/writer.ts'
 import { type Decoded, type Input, layout, type Shape } from '../notation.ts'
 import { peerVersions } from './frame.ts'
 

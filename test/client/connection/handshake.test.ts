@@ -1,8 +1,8 @@
 /** The handshake: brokers of any version, and what they answer to ApiVersions. */
 import t from 'tap'
 import { UnsupportedVersion } from '../../../client/base/errors.ts'
-import { Writer } from '../../../src/base/bytes.ts'
 import { errorCode } from '../../../src/base/error-codes.ts'
+import { Writer } from '../../../src/base/writer.ts'
 import { ApiVersions } from '../../../src/protocol/apis/api-versions.ts'
 import { Metadata } from '../../../src/protocol/apis/metadata.ts'
 import { createImpatientClient } from '../create-client.ts'

@@ -189,9 +189,7 @@ export const multiStepBugs: readonly Bug[] = [
     caughtBy: /lacks batches that a producer has sent/,
     seed: 0,
     scenario: pipelinedBatches,
-    edits: [
-      edit('broker/partitions/partition', 'this.refusedSequences.refusalOfPipelined(sequence)', 'null'),
-    ],
+    edits: [edit('broker/partitions/appender', 'refusedSequences.refusalOfPipelined(sequence)', 'null')],
   },
   {
     name: 'a step of the wall clock expires producers',
@@ -205,7 +203,7 @@ export const multiStepBugs: readonly Bug[] = [
     caughtBy: /lacks batches that a producer has sent|^(lost-write|unseen) /,
     seed: 3,
     scenario: (plan) => onePartition(threeBrokers(...attackLeaders('isolate'))(plan)),
-    edits: [edit('broker/partitions/partition', 'endOffset: verdict.lastOffset + 1', 'endOffset: 0')],
+    edits: [edit('broker/partitions/appender', 'endOffset: verdict.lastOffset + 1', 'endOffset: 0')],
   },
   {
     name: 'a reply to an earlier leadership counts',

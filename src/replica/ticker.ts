@@ -1,0 +1,62 @@
+/** The timer of a `ReplicaHost`, and the time by which its members judge timeouts. */
+import type { Clock, Timer } from '../io/world.ts'
+
+interface TickerSettings {
+  readonly tickMs: number
+  readonly heartbeatMs: number
+  readonly electionTimeoutMs: number
+}
+
+export class Ticker {
+  readonly #clock: Clock
+  readonly #settings: TickerSettings
+  readonly #onTick: () => void
+  /** Set from `schedule` until `endTick`. */
+  #timer: Timer | null = null
+  #tickDueMs = 0
+  /** The part of the monotonic time that was spent paused, and does not count. */
+  #pausedMs = 0
+
+  constructor(clock: Clock, settings: TickerSettings, onTick: () => void) {
+    this.#clock = clock
+    this.#settings = settings
+    this.#onTick = onTick
+  }
+
+  /**
+   * Monotonic time in which this process could hear its peers: a pause, or any other time in which its timers could
+   * not run, counts for one heartbeat interval at most. Otherwise brokers that get no CPU time for a while would
+   * all take each other for dead.
+   */
+  nowMs(): number {
+    const nowMs = this.#clock.monotonic() - this.#pausedMs
+    return this.#timer === null ? nowMs : Math.min(nowMs, this.#tickDueMs + this.#settings.heartbeatMs)
+  }
+
+  /** Schedules one tick, unless one is scheduled or running. */
+  schedule(): void {
+    if (this.#timer !== null) return
+    const { tickMs } = this.#settings
+    this.#tickDueMs = this.nowMs() + tickMs
+    this.#timer = this.#clock.setTimer(tickMs, () => this.#timerFired())
+  }
+
+  /** The tick has been handled, so the next one can be scheduled. */
+  endTick(): void {
+    this.#timer = null
+  }
+
+  cancel(): void {
+    this.#timer?.cancel()
+  }
+
+  #timerFired(): void {
+    const { heartbeatMs, electionTimeoutMs } = this.#settings
+    const lateMs = this.#clock.monotonic() - this.#pausedMs - this.#tickDueMs
+    this.#pausedMs += Math.max(0, lateMs - heartbeatMs)
+    if (lateMs < electionTimeoutMs / 2) this.#onTick()
+    // The process was paused, and the messages of its peers wait in the sockets: they are read before any
+    // timeout is judged (R-43).
+    else this.#clock.soon(() => this.#clock.soon(() => this.#onTick()))
+  }
+}
