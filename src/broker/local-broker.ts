@@ -237,7 +237,14 @@ export class LocalBroker implements Broker {
     const offsets = new PeerOffsets({ image, partitions, calls, coordinators: this.coordinators })
     this.snapshots = new Snapshots({ ...options, clock, image, partitions, offsets })
     const { coordinators, producerIds } = this
-    const markers = new Markers({ clock, image, partitions, groups: coordinators, calls })
+    const markers = new Markers({
+      nodeId: options.nodeId,
+      clock,
+      image,
+      partitions,
+      groups: coordinators,
+      calls,
+    })
     const completions = new Completions({ ...options, clock, image, commands, calls })
     const topic = new TransactionsTopic({ ...options, clock }, completions)
     topics.runMachines(transactionsTopicName, topic)

@@ -25,7 +25,7 @@ export interface CompletionsOptions {
   readonly clock: Clock
   readonly image: Readonly<ClusterState>
   readonly commands: Pick<Commands, 'catchUp'>
-  readonly calls: Pick<PeerCalls, 'call' | 'leaderOrSelf'>
+  readonly calls: Pick<PeerCalls, 'serve' | 'call' | 'leaderOrSelf'>
   readonly onEvent: (event: BrokerEvent) => void
 }
 
@@ -36,6 +36,12 @@ export interface Prepared {
   readonly executor: TransactionExecutor
   /** The partition of the coordinator, whose epoch is that of the markers. */
   readonly partition: Partition
+}
+
+interface Completion extends Prepared {
+  readonly marker: Omit<MarkerRequest, 'partitions'>
+  /** The partitions that had no marker after the last attempt; undefined during the first one. */
+  unmarked?: readonly TopicPartition[]
 }
 
 /** The pauses between attempts, in ms: a new leader is found within the first few. */
@@ -49,13 +55,22 @@ export class Completions {
   readonly #pauses: Pauses
   /** By transactional id: callers that wait until its transaction is complete. */
   readonly #waiting = new Map<string, Set<() => void>>()
-  /** By transactional id: the partitions that could not take the marker at the last attempt. */
-  readonly #unmarked = new Map<string, readonly TopicPartition[]>()
+  /** By producer id. */
+  readonly #running = new Map<number, Completion>()
   #isClosed = false
 
   constructor(options: CompletionsOptions) {
     this.#options = options
     this.#pauses = new Pauses(options.clock)
+    options.calls.serve(
+      peerCalls.confirmMarker,
+      ({ producerId, producerEpoch, coordinatorEpoch, isCommit }) => {
+        const marker = this.#running.get(producerId)?.marker
+        const isSameEpoch =
+          marker?.producerEpoch === producerEpoch && marker.coordinatorEpoch === coordinatorEpoch
+        return { isCurrent: isSameEpoch && marker.isCommit === isCommit }
+      },
+    )
   }
 
   /** Resolves when the transaction is complete, or after `timeoutMs`. */
@@ -75,43 +90,51 @@ export class Completions {
   }
 
   /** The partitions of a prepared transaction that have no marker yet; undefined before the first attempt. */
-  unmarked(transactionalId: string): readonly TopicPartition[] | undefined {
-    return this.#unmarked.get(transactionalId)
+  unmarked(producerId: number): readonly TopicPartition[] | undefined {
+    return this.#running.get(producerId)?.unmarked
   }
 
-  /** Writes the markers and completes the transaction, unless this broker ceases to coordinate it. */
+  /**
+   * Writes the markers and completes the transaction, unless this broker ceases to coordinate it. A coordinator
+   * that has reloaded its state calls this again for the same transaction, which cancels the earlier call.
+   */
   async complete(prepared: Prepared): Promise<void> {
-    const isMarked = await this.#mark(prepared)
-    this.#unmarked.delete(prepared.transactionalId)
+    const { producerId, producerEpoch, phase, transactionVersion } = prepared.transaction
+    const coordinatorEpoch = prepared.partition.replica.epoch
+    const isCommit = phase === 'PrepareCommit'
+    const marker = { producerId, producerEpoch, isCommit, coordinatorEpoch, transactionVersion }
+    const completion = { ...prepared, marker }
+    this.#running.set(producerId, completion)
+    const isMarked = (await this.#mark(completion)) && this.#isCurrent(completion)
+    if (this.#running.get(producerId) === completion) this.#running.delete(producerId)
     if (isMarked) await this.#markComplete(prepared)
   }
 
-  /** Returns false when this broker has ceased to coordinate the transaction. */
-  async #mark({ transactionalId, transaction, executor, partition }: Prepared): Promise<boolean> {
-    const { producerId, producerEpoch, phase, transactionVersion } = transaction
-    const { epoch } = partition.replica
-    const marker = {
-      producerId,
-      producerEpoch,
-      isCommit: phase === 'PrepareCommit',
-      coordinatorEpoch: epoch,
-      transactionVersion,
-    }
+  /** Retries until every partition has the marker. Returns false if the completion is cancelled first. */
+  async #mark(completion: Completion): Promise<boolean> {
+    const { transactionalId, transaction, marker } = completion
     let left: readonly TopicPartition[] = [...transaction.partitions].flatMap(([topic, indexes]) =>
       [...indexes].map((index) => ({ topic, index })),
     )
     let reportAtMs = this.#options.clock.monotonic() + reportedAfterMs
-    for (let pauseMs = pauseMinMs; ; pauseMs = Math.min(2 * pauseMs, pauseMaxMs)) {
+    for (let pauseMs = pauseMinMs; this.#isCurrent(completion); pauseMs = Math.min(2 * pauseMs, pauseMaxMs)) {
       left = await this.#writeMarkers({ ...marker, partitions: left })
-      if (this.#isClosed || !executor.isReady || partition.replica.epoch !== epoch) return false
       if (left.length === 0) return true
-      this.#unmarked.set(transactionalId, left)
+      if (!this.#isCurrent(completion)) break
+      completion.unmarked = left
       if (this.#options.clock.monotonic() >= reportAtMs) {
         reportAtMs = Number.POSITIVE_INFINITY
         this.#reportIncomplete(transactionalId, left)
       }
       await this.#pauses.wait(pauseMs)
     }
+    return false
+  }
+
+  #isCurrent(completion: Completion): boolean {
+    const { executor, partition, marker } = completion
+    const isCoordinator = executor.isReady && partition.replica.epoch === marker.coordinatorEpoch
+    return !this.#isClosed && isCoordinator && this.#running.get(marker.producerId) === completion
   }
 
   async #markComplete({ transactionalId, transaction, executor }: Prepared): Promise<void> {

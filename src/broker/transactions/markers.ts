@@ -2,18 +2,25 @@
  * Writes the markers that end transactions, in the partitions that this broker leads. A marker for a
  * partition of the groups' topic is a command of the group coordinator there, whose state holds the offsets
  * of transactions.
+ *
+ * A stale marker must not end the producer's next transaction. The producer epoch fences it from
+ * transaction.version 2 on, and the coordinator epoch fences that of a deposed coordinator. That leaves a call
+ * that timed out, was retried, and still arrives, with both epochs current. So the sender of a marker without an
+ * epoch bump is asked to confirm it.
  */
 import { type ErrorName, errorCode } from '../../base/error-codes.ts'
 import { Refused } from '../../base/errors.ts'
 import type { Clock } from '../../io/world.ts'
+import { isEnabled } from '../../machines/cluster/features.ts'
 import type { ClusterState } from '../../machines/cluster/state.ts'
+import { epochBumpSince } from '../../machines/transactions/transitions.ts'
 import { peerCalls } from '../../protocol/peer/call-kinds.ts'
 import type { EndTransactionMarker } from '../../records/end-transaction-marker.ts'
 import { whenCommitted } from '../../replica/when-committed.ts'
 import type { PeerCalls } from '../cluster/peer-calls.ts'
 import type { Coordinators } from '../groups/coordinators.ts'
 import type { HostedPartitions } from '../partitions/hosted-partitions.ts'
-import { groupsTopicName } from '../partitions/internal-topics.ts'
+import { groupsTopicName, transactionsTopicName } from '../partitions/internal-topics.ts'
 
 export interface TopicPartition {
   readonly topic: string
@@ -27,11 +34,12 @@ export interface MarkerRequest extends EndTransactionMarker {
 }
 
 export interface MarkersOptions {
+  readonly nodeId: number
   readonly clock: Pick<Clock, 'now'>
   readonly image: Readonly<ClusterState>
   readonly partitions: Pick<HostedPartitions, 'get'>
   readonly groups: Pick<Coordinators, 'forPartition'>
-  readonly calls: Pick<PeerCalls, 'serve'>
+  readonly calls: Pick<PeerCalls, 'serve' | 'call'>
 }
 
 export class Markers {
@@ -39,33 +47,64 @@ export class Markers {
 
   constructor(options: MarkersOptions) {
     this.#options = options
-    options.calls.serve(peerCalls.writeMarkers, async (request) => ({
-      errorCodes: (await this.write(request)).map(errorCode),
-    }))
+    options.calls.serve(peerCalls.writeMarkers, async (request, from) => {
+      const mayBeDelayed = from !== options.nodeId && request.transactionVersion < epochBumpSince
+      const needsConfirmation = mayBeDelayed && isEnabled(options.image, 'markerConfirmation')
+      const errors = await (needsConfirmation ? this.#writeConfirmed(request, from) : this.write(request))
+      return { errorCodes: errors.map(errorCode) }
+    })
   }
 
   /** Resolves with an error for each partition, NONE where the marker is committed. */
   async write(request: MarkerRequest): Promise<ErrorName[]> {
+    return await Promise.all(request.partitions.map((partition) => this.#outcome(request, partition)))
+  }
+
+  /** @throws Refused when the sender cannot be asked */
+  async #writeConfirmed(request: MarkerRequest, from: number): Promise<ErrorName[]> {
+    const { producerId, partitions } = request
+    const before = partitions.map((partition) => this.#producerState(producerId, partition))
+    const { isCurrent } = await this.#options.calls.call(from, peerCalls.confirmMarker, request)
     return await Promise.all(
-      request.partitions.map(async (partition) => {
-        try {
-          await this.#write(request, partition)
-          return 'NONE'
-        } catch (error) {
-          if (!(error instanceof Refused)) throw error
-          return error.code
-        }
+      partitions.map(async (partition, at) => {
+        // The confirmation may be delayed as well, and the next transaction may have begun meanwhile.
+        const isUnchanged = this.#producerState(producerId, partition) === before[at]
+        return isCurrent && isUnchanged ? await this.#outcome(request, partition) : 'CONCURRENT_TRANSACTIONS'
       }),
     )
   }
 
+  /** Returns a value that changes with every batch, offset commit and marker of the producer. */
+  #producerState(producerId: number, { topic, index }: TopicPartition): unknown {
+    const { image, partitions, groups } = this.#options
+    if (topic === groupsTopicName) {
+      const coordinator = groups.forPartition(index)
+      return coordinator?.isReady ? coordinator.query(({ producers }) => producers.get(producerId)) : null
+    }
+    const replica = partitions.get(image.topics.byName(topic)?.id ?? '', index)?.replica
+    return replica && `${replica.epoch} ${replica.log.producers.lastOffset(producerId)}`
+  }
+
+  async #outcome(request: MarkerRequest, partition: TopicPartition): Promise<ErrorName> {
+    try {
+      await this.#write(request, partition)
+      return 'NONE'
+    } catch (error) {
+      if (!(error instanceof Refused)) throw error
+      return error.code
+    }
+  }
+
   async #write(request: MarkerRequest, { topic: name, index }: TopicPartition): Promise<void> {
     const { clock, image, partitions, groups } = this.#options
-    const { producerId, producerEpoch, isCommit, transactionVersion } = request
+    const { producerId, producerEpoch, coordinatorEpoch, isCommit, transactionVersion } = request
+    if (producerId < 0) throw new Refused('INVALID_REQUEST', `a marker names producer ${producerId}`)
+    // No client can write there, so there is no transaction to end.
+    if (name === transactionsTopicName) return
     if (name === groupsTopicName) {
       const coordinator = groups.forPartition(index)
       if (coordinator === undefined) throw new Refused('NOT_LEADER_OR_FOLLOWER')
-      const command = { producerId, producerEpoch, isCommit, transactionVersion }
+      const command = { producerId, producerEpoch, coordinatorEpoch, isCommit, transactionVersion }
       await coordinator.execute<'endTransaction'>({ type: 'endTransaction', ...command })
       return
     }

@@ -134,7 +134,7 @@ export class TransactionCoordinators {
   /** Of a transaction that has ended, names only the partitions without a marker, as Kafka does. */
   async describe(transactionalId: string): Promise<TransactionDescription> {
     const described = await this.execute({ type: 'describeTransaction', transactionalId })
-    const unmarked = this.#options.completions.unmarked(transactionalId)
+    const unmarked = this.#options.completions.unmarked(described.producerId)
     if (!isPrepared(described) || unmarked === undefined) return described
     const partitions = new Map<string, Set<number>>()
     for (const { topic, index } of unmarked) {

@@ -12,6 +12,7 @@ export const featureLevels = {
   compaction: 2,
   snapshots: 2,
   finalizedLevels: 3,
+  markerConfirmation: 3,
 } as const
 
 export type Feature = keyof typeof featureLevels

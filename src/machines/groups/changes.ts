@@ -53,6 +53,7 @@ export type GroupChange =
       readonly type: 'transactionEnded'
       readonly producerId: number
       readonly producerEpoch: number
+      readonly coordinatorEpoch: number
       readonly isCommit: boolean
       readonly endedMs: number
     }
@@ -103,6 +104,9 @@ export function ownMembership(membership: GroupMembership): GroupMembership {
 
 /** Topic ids are tagged fields, which brokers of the first release skip during a rolling upgrade. */
 export const topicIdField = uuid.tag(0)
+
+/** Older releases skip the field and omit it. No marker is then fenced until the producer's next one. */
+export const coordinatorEpochField = int32.or(-1).tag(0)
 
 const committedTopics = array({
   name: string,
@@ -178,7 +182,13 @@ export const groupChanges = changeCodec<GroupChange>({
   transactionEnded: {
     kind: 7,
     layout: layout(
-      { producerId: int64, producerEpoch: int16, isCommit: bool, endedMs: int64 },
+      {
+        producerId: int64,
+        producerEpoch: int16,
+        isCommit: bool,
+        endedMs: int64,
+        coordinatorEpoch: coordinatorEpochField,
+      },
       { ...v0, name: 'transactionEnded' },
     ),
     toWire: same,

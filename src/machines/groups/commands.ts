@@ -123,13 +123,14 @@ export interface CommitTransactionalOffsetsCommand {
 
 /**
  * The marker of a transaction for this partition of the groups' topic: the offsets that the transaction has
- * committed count from now on, or are dropped. Repeating the command is harmless.
+ * committed count from now on, or are dropped. See `handleMarker` for stale markers.
  */
 export interface TransactionMarkerCommand {
   readonly type: 'endTransaction'
   readonly producerId: number
   /** The epoch of the marker: since transaction.version 2 it is higher than that of the transaction (KIP-890). */
   readonly producerEpoch: number
+  readonly coordinatorEpoch: number
   readonly isCommit: boolean
   /** As in WriteTxnMarkers (KIP-1228). Absent before transaction.version 2. */
   readonly transactionVersion?: number

@@ -1,7 +1,7 @@
 /** Encodes all groups and offsets of one machine. */
 import { array, bool, int16, int32, int64, layout, nearest64, string } from '../../protocol/notation.ts'
 import { decodeImage, encodeImage } from '../image-codec.ts'
-import { membershipShape, ownMembership, topicIdField } from './changes.ts'
+import { coordinatorEpochField, membershipShape, ownMembership, topicIdField } from './changes.ts'
 import { addPartition, child } from './pending-offsets.ts'
 import { emptyGroupsState, type GroupRecord, type GroupsState } from './state.ts'
 
@@ -36,7 +36,13 @@ const imageLayout = layout(
         topicId: topicIdField,
       }).since(1),
     }),
-    producers: array({ producerId: int64, epoch: int16, endedCount: int32, changedMs: int64 }).since(1),
+    producers: array({
+      producerId: int64,
+      epoch: int16,
+      endedCount: int32,
+      changedMs: int64,
+      coordinatorEpoch: coordinatorEpochField,
+    }).since(1),
   },
   { versions: [0, 1], flexible: 0, name: 'groups image' },
 )
@@ -54,9 +60,7 @@ export const groupsImage = {
       })),
       pending: listPending(pending),
     }))
-    const producers = [...state.producers].map(([producerId, { epoch, endedCount, changedMs }]) => ({
-      ...{ producerId, epoch, endedCount, changedMs },
-    }))
+    const producers = [...state.producers].map(([producerId, producer]) => ({ producerId, ...producer }))
     return encodeImage(imageLayout, { groups, producers }, version)
   },
 

@@ -60,6 +60,7 @@ export function endPending(state: GroupsState, change: Ended): void {
   known?.pending.clear()
   updateProducer(state, producerId, {
     epoch: change.producerEpoch,
+    coordinatorEpoch: change.coordinatorEpoch,
     changedMs: change.endedMs,
     endedCount: (known?.endedCount ?? 0) + 1,
   })
@@ -109,9 +110,9 @@ export function deletePending(pending: PendingOffsets, topic: string, index: num
 function updateProducer(
   { producers }: GroupsState,
   producerId: number,
-  update: Pick<TransactionalProducer, 'epoch' | 'changedMs'> & { endedCount?: number },
+  update: Pick<TransactionalProducer, 'epoch' | 'changedMs'> & Partial<TransactionalProducer>,
 ): TransactionalProducer {
-  const known = producers.get(producerId) ?? { endedCount: 0, pending: new Map() }
+  const known = producers.get(producerId) ?? { coordinatorEpoch: -1, endedCount: 0, pending: new Map() }
   const producer = { ...known, ...update }
   producers.set(producerId, producer)
   return producer

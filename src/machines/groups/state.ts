@@ -66,6 +66,8 @@ export interface PendingOffset extends CommittedOffset {
 export interface TransactionalProducer {
   /** The newest epoch that was seen. Commits of older ones are refused. */
   readonly epoch: number
+  /** The epoch of the transaction coordinator that wrote its last marker; -1 if that is unknown. */
+  readonly coordinatorEpoch: number
   /** How many of its transactions have ended here. */
   readonly endedCount: number
   /** The coordinator's time of its last commit or marker. */

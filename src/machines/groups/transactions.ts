@@ -1,6 +1,7 @@
 /** TxnOffsetCommit, and the markers that make its offsets count or drop them. */
 import { Refused } from '../../base/errors.ts'
 import type { Now, Token } from '../machine.ts'
+import { epochBumpSince } from '../transactions/transitions.ts'
 import type { CommitTransactionalOffsetsCommand, TransactionMarkerCommand } from './commands.ts'
 import type { GroupDecision } from './draft.ts'
 import type { Group } from './group.ts'
@@ -52,20 +53,44 @@ function checkTransactionalCommit(group: Readonly<Group>, command: CommitTransac
   checkMember(group, command)
 }
 
-/** A marker that was written before, or that belongs to an earlier transaction, changes nothing. */
+/**
+ * Ends the producer's transaction, under the rules for a marker in any other partition (`checkMarker` in
+ * src/log/state/producers.ts).
+ * @throws Refused TRANSACTION_COORDINATOR_FENCED, INVALID_PRODUCER_EPOCH
+ */
 export function handleMarker(
   producer: TransactionalProducer | undefined,
   command: TransactionMarkerCommand,
   now: Now,
   token: Token,
 ): GroupDecision {
-  const { producerId, producerEpoch, isCommit, transactionVersion = 0 } = command
-  const epoch = producer?.epoch ?? -1
-  const isStale = transactionVersion >= 2 ? producerEpoch <= epoch : producerEpoch < epoch
+  const { producerId, producerEpoch, coordinatorEpoch, isCommit } = command
+  const isDuplicate = producer !== undefined && checkMarker(producer, command) === 'duplicate'
   const ended = {
     type: 'transactionEnded',
-    ...{ producerId, producerEpoch, isCommit },
+    ...{ producerId, producerEpoch, coordinatorEpoch, isCommit },
     endedMs: now.wallMs,
   } as const
-  return { changes: isStale ? [] : [ended], volatile: [], replies: [{ to: token, reply: null }] }
+  return { changes: isDuplicate ? [] : [ended], volatile: [], replies: [{ to: token, reply: null }] }
+}
+
+function checkMarker(
+  producer: TransactionalProducer,
+  { producerId, producerEpoch, coordinatorEpoch, transactionVersion = 0 }: TransactionMarkerCommand,
+): 'new' | 'duplicate' {
+  if (coordinatorEpoch < producer.coordinatorEpoch) {
+    throw new Refused(
+      'TRANSACTION_COORDINATOR_FENCED',
+      `a marker of producer ${producerId} has coordinator epoch ${coordinatorEpoch}, and the last one had ${producer.coordinatorEpoch}`,
+    )
+  }
+  if (producerEpoch > producer.epoch) return 'new'
+  if (producerEpoch === producer.epoch) {
+    if (transactionVersion < epochBumpSince) return 'new'
+    if (producer.pending.size === 0) return 'duplicate'
+  }
+  throw new Refused(
+    'INVALID_PRODUCER_EPOCH',
+    `a marker of producer ${producerId} has epoch ${producerEpoch}, and the producer is at epoch ${producer.epoch}`,
+  )
 }

@@ -93,6 +93,14 @@ export const peerCalls = {
     response: { errorCodes: array(int16) },
   }),
 
+  /** To the sender of `writeMarkers`: whether it is still completing a transaction with this marker. */
+  confirmMarker: peerCall({
+    kind: 50,
+    timeoutMs: 2000,
+    request: { producerId: int64, producerEpoch: int16, coordinatorEpoch: int32, isCommit: bool },
+    response: { isCurrent: bool },
+  }),
+
   /** To the leader of a partition: advance the log start offset, at most to the high watermark. */
   logStart: peerCall({
     kind: 20,

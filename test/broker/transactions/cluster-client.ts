@@ -41,10 +41,14 @@ export class ClusterClient implements Asking {
     this.#cluster.close()
   }
 
-  async coordinator(): Promise<number> {
+  /** Of the transactional id, or of a group. */
+  async coordinator(groupId?: string): Promise<number> {
     let nodeId = -1
     await this.#brokers.until(async () => {
-      const keys = { keyType: 1, coordinatorKeys: [this.transactionalId] }
+      const keys = {
+        keyType: groupId === undefined ? 1 : 0,
+        coordinatorKeys: [groupId ?? this.transactionalId],
+      }
       const { coordinators } = await this.#cluster.request('any', FindCoordinator, () => keys)
       nodeId = coordinators[0]?.nodeId ?? -1
       return nodeId >= 0
@@ -67,11 +71,12 @@ export class ClusterClient implements Asking {
       JSON.stringify(request),
     )
     const isForLeader = api.name === 'Produce' || api.name === 'DescribeProducers'
+    const groupId = api.name === 'TxnOffsetCommit' ? (request as { groupId: string }).groupId : undefined
     for (let attempts = 0; ; attempts++) {
       try {
         const nodeId = isForLeader
           ? await this.leader(place?.[1] ?? '', Number(place?.[2] ?? 0))
-          : await this.coordinator()
+          : await this.coordinator(groupId)
         const response = await this.#cluster.request(nodeId, api, () => request, { maxVersion: version })
         const codes = JSON.stringify(response).matchAll(/"\w*[eE]rrorCode":(-?\d+)/g)
         const isTemporary = [...codes].some(([, code]) => temporary.includes(errorName(Number(code))))

@@ -3,11 +3,13 @@
  * (KIP-890).
  */
 import { errorName } from '../../../src/base/error-codes.ts'
+import { AddOffsetsToTxn } from '../../../src/protocol/apis/add-offsets-to-txn.ts'
 import { AddPartitionsToTxn } from '../../../src/protocol/apis/add-partitions-to-txn.ts'
 import { EndTxn } from '../../../src/protocol/apis/end-txn.ts'
 import { FindCoordinator } from '../../../src/protocol/apis/find-coordinator.ts'
 import { InitProducerId } from '../../../src/protocol/apis/init-producer-id.ts'
 import { Produce } from '../../../src/protocol/apis/produce.ts'
+import { TxnOffsetCommit } from '../../../src/protocol/apis/txn-offset-commit.ts'
 import { type AnyApi, type RequestInput, type ResponseOf, zeroUuid } from '../../../src/protocol/notation.ts'
 import { batchOf } from '../../handlers/fixture.ts'
 
@@ -87,6 +89,23 @@ export class TransactionalProducer {
     const errorCode = responses[0]?.partitionResponses[0]?.errorCode ?? -1
     if (errorCode === 0) this.#sequences.set(key, baseSequence + values.length)
     return errorName(errorCode)
+  }
+
+  /** Commits an offset of partition 0. Older clients add the group first. */
+  async commitOffset(groupId: string, topic: string, committedOffset: number): Promise<string> {
+    const { transactionalId, producerId, producerEpoch, transactionVersion } = this
+    const request = { transactionalId, producerId, producerEpoch, groupId }
+    if (transactionVersion === 0) {
+      const { errorCode } = await this.node.ask(AddOffsetsToTxn, request)
+      if (errorCode !== 0) return errorName(errorCode)
+    }
+    const partitions = [{ partitionIndex: 0, committedOffset, committedMetadata: null }]
+    const { topics } = await this.node.ask(
+      TxnOffsetCommit,
+      { ...request, topics: [{ name: topic, partitions }] },
+      transactionVersion === 0 ? 4 : 5,
+    )
+    return errorName(topics[0]?.partitions[0]?.errorCode ?? -1)
   }
 
   async end(isCommit: boolean): Promise<string> {

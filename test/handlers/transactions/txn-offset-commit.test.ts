@@ -97,7 +97,7 @@ t.test(
       join: async (partition: Parameters<typeof join>[0]) => {
         if (joins++ === 0) {
           const marker = { producerId: 7, producerEpoch: 0, isCommit: true }
-          await groups.executors[0]?.execute({ type: 'endTransaction', ...marker })
+          await groups.executors[0]?.execute({ type: 'endTransaction', coordinatorEpoch: 0, ...marker })
         }
         await join(partition)
       },

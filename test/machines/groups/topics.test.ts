@@ -27,7 +27,7 @@ t.test('a deletion leaves the offsets of a new topic of the same name', async (t
   harness.ask({ type: 'forgetTopics', topics: [old] })
   harness.checkReplica()
   for (const producerId of [0, 1])
-    harness.ask({ type: 'endTransaction', producerId, producerEpoch: 0, isCommit: true })
+    harness.ask({ type: 'endTransaction', coordinatorEpoch: 0, producerId, producerEpoch: 0, isCommit: true })
   const found = harness.ask({ type: 'fetchOffsets', groupId: 'g', topics: null, requireStable: true }).value
   t.strictSame(found.committedFor, [recreated])
   t.strictSame(

@@ -14,6 +14,7 @@ const end = (
 ) =>
   harness.ask({
     type: 'endTransaction',
+    coordinatorEpoch: 0,
     ...{ producerId: producer.id, producerEpoch: producer.epoch, isCommit, transactionVersion: version },
   })
 
