@@ -32,6 +32,7 @@ import { TypedClient } from './typed.ts'
 
 export type { Admin, AdminOptions, ClusterDescription, LogDir } from './admin/admin.ts'
 export type { ConfigEntry, ConfigResource } from './admin/admin-configs.ts'
+export type { FeatureDescription, UpdateFeaturesOptions } from './admin/admin-features.ts'
 export type { GroupDescription, GroupListing, GroupOffset, OffsetReset } from './admin/admin-groups.ts'
 export type { ElectionType } from './admin/admin-leaders.ts'
 export type { PartitionQuorum, QuorumDescription, QuorumReplica } from './admin/admin-quorum.ts'

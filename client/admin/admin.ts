@@ -13,6 +13,7 @@ import type { BrokerMetadata, TopicMetadata } from '../connection/metadata.ts'
 import { committedOffsets } from '../consumer/group-offsets.ts'
 import { listOffsets } from '../consumer/list-offsets.ts'
 import { alterConfigs, type ConfigEntry, type ConfigResource, describeConfigs } from './admin-configs.ts'
+import * as features from './admin-features.ts'
 import * as groups from './admin-groups.ts'
 import { type ElectionType, electLeaders, transferLeadership } from './admin-leaders.ts'
 import {
@@ -192,6 +193,19 @@ export class Admin {
       Promise.all(brokers.map((nodeId) => logDirsOf(cluster, nodeId))),
     )
     return perBroker.flat()
+  }
+
+  /** Lists the features that the controller supports, each with the cluster's level. */
+  describeFeatures(): Promise<features.FeatureDescription[]> {
+    return this.#run('describeFeatures', (cluster) => features.describeFeatures(cluster))
+  }
+
+  /** Finalizes higher levels, by feature name. Brokers that do not support them can no longer start. */
+  updateFeatures(
+    levels: Readonly<Record<string, number>>,
+    options: features.UpdateFeaturesOptions = {},
+  ): Promise<void> {
+    return this.#run('updateFeatures', (cluster) => features.updateFeatures(cluster, levels, options))
   }
 
   /** Describes the Raft quorum of the controllers, as seen by its leader. */

@@ -20,7 +20,7 @@ export class Refused extends Error {
   }
 }
 
-export type Door = 'disk' | 'net' | 'bytes'
+export type Door = 'disk' | 'net' | 'bytes' | 'version'
 
 /**
  * The disk, the network or received bytes are at fault. `operation` names what was tried and on what; `cause`
@@ -46,6 +46,18 @@ export class Faulted extends Error {
  */
 export class OutOfResources extends Faulted {
   override name = 'OutOfResources'
+}
+
+/**
+ * Intact data in a format that only a newer release knows. This is never damage: nothing may be repaired,
+ * quarantined or removed because of it.
+ */
+export class UpgradeRequired extends Faulted {
+  override name = 'UpgradeRequired'
+  /** @param subject for example 'a journal entry of kind 9' */
+  constructor(subject: string) {
+    super('version', `${subject} was written by a newer release of lograft: upgrade this broker`)
+  }
 }
 
 const shortageCodes = new Set<unknown>(['ENOSPC', 'EDQUOT', 'EMFILE', 'ENFILE'])

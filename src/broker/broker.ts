@@ -9,6 +9,8 @@ import type { Leaders } from './cluster/leaders.ts'
 import type { ClusterQuorumDescription } from './controller/cluster-quorum.ts'
 import type { Controller } from './controller/controller.ts'
 import type { ProducerIds } from './controller/producer-ids.ts'
+import type { FeatureLevels } from './features/feature-levels.ts'
+import type { Finalization } from './features/finalization.ts'
 import type { Coordinators } from './groups/coordinators.ts'
 import type { ConditionalAppends } from './partitions/conditional-appends.ts'
 import type { LogCleaner } from './partitions/log-cleaner.ts'
@@ -31,6 +33,8 @@ export interface Broker {
   /** The state of the cluster, as far as this broker has applied the controller's decisions. */
   readonly image: Readonly<ClusterState>
   readonly controller: Controller
+  readonly features: Pick<FeatureLevels, 'level' | 'maxLevel' | 'checkTransactions'>
+  readonly finalization: Pick<Finalization, 'finalize'>
   readonly coordinators: Coordinators
   readonly transactions: TransactionCoordinators
   readonly partitionJoins: PartitionJoins

@@ -18,6 +18,8 @@ import { ClusterQuorum, type ClusterQuorumDescription } from './controller/clust
 import { Commands } from './controller/commands.ts'
 import { serveControllerCalls } from './controller/controller-calls.ts'
 import type { HostedTopics } from './controller/hosted-topics.ts'
+import type { FeatureLevels } from './features/feature-levels.ts'
+import { Finalization } from './features/finalization.ts'
 import { LeadershipBroadcast } from './leaders/leadership-broadcast.ts'
 import { LeadershipTransfers } from './leaders/leadership-transfers.ts'
 import { Reassignments } from './leaders/reassignments.ts'
@@ -42,6 +44,7 @@ export interface ClusterMembershipOptions {
   /** The controllers that the cluster began with, at their present addresses. */
   readonly voters: readonly Voter[]
   readonly image: Readonly<ClusterState>
+  readonly features: FeatureLevels
   readonly clusterLog: ClusterLog
   readonly partitions: HostedPartitions
   readonly topics: HostedTopics
@@ -56,6 +59,7 @@ export interface ClusterMembershipOptions {
 export class ClusterMembership implements PartitionListener {
   readonly peers: ClusterPeers
   readonly commands: Commands
+  readonly finalization: Finalization
   readonly leadership: LeadershipTransfers
   readonly conditionalAppends: ConditionalAppends
   readonly #options: ClusterMembershipOptions
@@ -78,6 +82,7 @@ export class ClusterMembership implements PartitionListener {
     this.peers = peers
     this.commands = commands
     this.#registration = new Registration({ ...options, commands, peers })
+    this.finalization = new Finalization({ ...options, commands, registration: this.#registration })
     this.#quorum = new ClusterQuorum({ ...options, clock, replica, peers })
     this.#broadcast = new LeadershipBroadcast({ ...options, clock, peers })
     this.#reassignments = new Reassignments({ ...options, clock, commands })

@@ -6,12 +6,14 @@ import type { ClusterMembership } from './cluster-membership.ts'
 import { applyBrokerConfigs, reportUnusableConfigs } from './controller/broker-configs.ts'
 import type { HostedTopics } from './controller/hosted-topics.ts'
 import type { ImageListener } from './controller/image-follower.ts'
+import type { FeatureLevels } from './features/feature-levels.ts'
 import type { HostedPartitions } from './partitions/hosted-partitions.ts'
 
 export interface ImageEffectsOptions {
   readonly nodeId: number
   readonly settings: Settings
   readonly image: Readonly<ClusterState>
+  readonly features: FeatureLevels
   readonly partitions: HostedPartitions
   readonly topics: HostedTopics
   readonly membership: ClusterMembership
@@ -43,6 +45,10 @@ export class ImageEffects implements ImageListener {
   topicConfigsChanged(topic: Topic): void {
     reportUnusableConfigs(topic, this.#options.onEvent)
     this.#options.partitions.configure(topic)
+  }
+
+  levelChanged(): void {
+    void this.#options.features.levelChanged()
   }
 
   brokersChanged(): void {

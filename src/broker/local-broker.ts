@@ -25,11 +25,14 @@ import { PeerCalls } from './cluster/peer-calls.ts'
 import { peerInbox, peerOutbox } from './cluster/peer-inbox.ts'
 import { ClusterMembership } from './cluster-membership.ts'
 import { ClusterController } from './controller/cluster-controller.ts'
-import { type ClusterLog, openClusterLog } from './controller/cluster-log.ts'
+import { type ClusterLog, clusterLogName, openClusterLog } from './controller/cluster-log.ts'
 import type { ClusterQuorumDescription } from './controller/cluster-quorum.ts'
 import { HostedTopics } from './controller/hosted-topics.ts'
 import { ImageFollower } from './controller/image-follower.ts'
 import { ProducerIds } from './controller/producer-ids.ts'
+import { FeatureLevels } from './features/feature-levels.ts'
+import type { Finalization } from './features/finalization.ts'
+import { wasClosedAtLevel1 } from './features/unfinalized-level.ts'
 import { Coordinators } from './groups/coordinators.ts'
 import { GroupsTopic } from './groups/groups-topic.ts'
 import { ImageEffects } from './image-effects.ts'
@@ -87,6 +90,7 @@ interface Opened {
   readonly replicas: LocalReplicas
   readonly space: DiskSpace
   readonly image: ClusterState
+  readonly features: FeatureLevels
   readonly follower: ImageFollower
   readonly partitions: HostedPartitions
   readonly clusterLog: ClusterLog
@@ -131,6 +135,7 @@ export class LocalBroker implements Broker {
     let network: PeerNetwork | null = null
     let broker: LocalBroker | null = null
     const image = emptyClusterState()
+    const features = new FeatureLevels({ image, settings, folder, onEvent })
     const host = new ReplicaHost({
       world,
       nodeId,
@@ -147,9 +152,10 @@ export class LocalBroker implements Broker {
         nodeId,
         diskId,
         clusterId: () => folder.identity.clusterId,
+        levels: features,
         secret: peer.secret,
         settings: peerSettingsOf(settings),
-        inbox: peerInbox(host, folder, onEvent),
+        inbox: peerInbox(host, folder, features, onEvent),
         onEvent,
         onConnected: (id) => broker?.membership.peerConnected(id),
       })
@@ -161,6 +167,8 @@ export class LocalBroker implements Broker {
       const replicas = new LocalReplicas({ ...options, host, files, space })
       const partitions = new HostedPartitions({ ...options, clock, image, folder, replicas, space })
       const follower = new ImageFollower(image)
+      if (wasClosedAtLevel1({ disk, files }, folder.partitionFolder(clusterLogName)))
+        await features.inherit(1)
       const clusterLog = await openClusterLog({ ...options, clock, folder, replicas, follower })
       broker = new LocalBroker(options, {
         folder,
@@ -169,6 +177,7 @@ export class LocalBroker implements Broker {
         replicas,
         space,
         image,
+        features,
         follower,
         partitions,
         clusterLog,
@@ -184,7 +193,7 @@ export class LocalBroker implements Broker {
 
   private constructor(options: LocalBrokerOptions, opened: Opened) {
     const { nodeId, world, loopBudget, settings, dataDir, voters } = options
-    const { folder, image, partitions } = opened
+    const { folder, image, features, partitions } = opened
     const { clock } = world
     this.#options = options
     this.#opened = opened
@@ -217,6 +226,7 @@ export class LocalBroker implements Broker {
     const { commands, peers, leadership } = membership
     const controller = new ClusterController({
       image,
+      features,
       random: world.random,
       settings,
       topics,
@@ -238,9 +248,10 @@ export class LocalBroker implements Broker {
     this.snapshots = new Snapshots({ ...options, clock, image, partitions, offsets })
     const { coordinators, producerIds } = this
     const markers = new Markers({
-      nodeId: options.nodeId,
+      nodeId,
       clock,
       image,
+      features,
       partitions,
       groups: coordinators,
       calls,
@@ -251,6 +262,7 @@ export class LocalBroker implements Broker {
     this.transactions = new TransactionCoordinators({
       clock,
       image,
+      features,
       topic,
       completions,
       controller,
@@ -265,6 +277,14 @@ export class LocalBroker implements Broker {
 
   get conditionalAppends(): ConditionalAppends {
     return this.membership.conditionalAppends
+  }
+
+  get features(): FeatureLevels {
+    return this.#opened.features
+  }
+
+  get finalization(): Finalization {
+    return this.membership.finalization
   }
 
   get clusterId(): string {
@@ -287,12 +307,15 @@ export class LocalBroker implements Broker {
    *   from it; Faulted
    */
   async join(address: Address): Promise<void> {
-    const { follower, space, partitions } = this.#opened
+    const { image, features, follower, space, partitions } = this.#opened
     const [topics, membership] = [this.#topics, this.membership]
     this.#address = address
     await membership.join(address, this.#options.peer)
-    const effects = new ImageEffects({ ...this.#options, image: this.image, partitions, topics, membership })
+    const effects = new ImageEffects({ ...this.#options, image, features, partitions, topics, membership })
+    // No partition may be written at a level that the data folder does not record.
+    await features.levelChanged()
     follower.listen(effects)
+    effects.levelChanged()
     effects.brokerConfigsChanged()
     effects.brokersChanged()
     await topics.openAll()

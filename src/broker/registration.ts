@@ -7,6 +7,7 @@ import type { World } from '../io/world.ts'
 import type { Address, ClusterPeers } from './cluster/cluster-peers.ts'
 import type { ClusterLog } from './controller/cluster-log.ts'
 import type { Commands } from './controller/commands.ts'
+import type { FeatureLevels } from './features/feature-levels.ts'
 import type { DataFolder } from './storage/data-folder.ts'
 import { DataFolderRefused } from './storage/identity.ts'
 
@@ -14,6 +15,7 @@ export interface RegistrationOptions {
   readonly world: Pick<World, 'clock' | 'random'>
   readonly settings: Settings
   readonly folder: DataFolder
+  readonly features: Pick<FeatureLevels, 'maxLevel'>
   readonly clusterLog: Pick<ClusterLog, 'replica'>
   readonly commands: Pick<Commands, 'execute'>
   readonly peers: Pick<ClusterPeers, 'address' | 'describeMissingController'>
@@ -86,13 +88,19 @@ export class Registration {
     }
   }
 
+  /** Registers again, so that the controller has what this broker supports now. @throws Refused */
+  async refresh(): Promise<void> {
+    if (this.#registered === null) throw new Refused('BROKER_NOT_AVAILABLE', 'it is still starting')
+    await this.#options.commands.execute(this.#command(this.#registered))
+  }
+
   /** To be called before the commands are closed, so that a refusal is not taken for the cluster's answer. */
   close(): void {
     this.#isClosed = true
   }
 
   #command(address: Address) {
-    const { folder, settings, peers, world } = this.#options
+    const { folder, features, settings, peers, world } = this.#options
     const { nodeId, diskId } = folder.identity
     return {
       type: 'registerBroker',
@@ -102,6 +110,7 @@ export class Registration {
       rack: settings.get('broker.rack') || null,
       peerHost: peers.address?.host ?? null,
       peerPort: peers.address?.port ?? 0,
+      maxLevel: features.maxLevel,
       freshClusterId: uuidOf(world.random.bytes(16)),
     } as const
   }

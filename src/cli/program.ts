@@ -340,6 +340,16 @@ never accepts the broker's id again.`,
     .action(async (nodeId, options) =>
       (await import('./commands/cluster-decommission.ts')).runClusterDecommission(nodeId, options),
     )
+  addClientFlags(cluster.command('upgrade'))
+    .description('Finalize the newest feature level after all brokers have been upgraded.')
+    .option('--dry-run', 'only check that all brokers support it')
+    .addHelpText(
+      'after',
+      `
+All brokers must be running. Until the level is finalized, the cluster can be rolled back to its
+previous release. Afterwards, older releases refuse the data folders; this cannot be undone.`,
+    )
+    .action(async (options) => (await import('./commands/cluster-upgrade.ts')).runClusterUpgrade(options))
 }
 
 function addLog(root: Command): void {

@@ -18,6 +18,8 @@ export const defaultKnobs = {
   uncommittedBytesMax: 67_108_864,
   /** A replicated machine writes an image after so many changes. */
   imageChangesMax: 10_000,
+  /** A broker claims no higher feature level than this, and so acts as an earlier release. */
+  featureLevelMax: Number.POSITIVE_INFINITY,
 
   /** Pipelined requests in progress of one connection. */
   connectionRequestsMax: 64,

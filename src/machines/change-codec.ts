@@ -8,9 +8,11 @@
  */
 
 import { Reader } from '../base/bytes.ts'
-import { Faulted } from '../base/errors.ts'
+import { Faulted, UpgradeRequired } from '../base/errors.ts'
 import { Writer } from '../base/writer.ts'
 import type { Layout, Shape } from '../protocol/notation.ts'
+
+const keyBytes = 4
 
 export interface ChangeKind {
   readonly kind: number
@@ -43,13 +45,15 @@ export function changeCodec<Change extends { readonly type: string }>(
   return {
     encode(change: Change): { key: Buffer; value: Buffer } {
       const kind = kinds[change.type as Change['type']]
-      const key = Buffer.allocUnsafe(4)
+      const key = Buffer.allocUnsafe(keyBytes)
       key.writeInt16BE(kind.kind, 0)
       key.writeInt16BE(kind.layout.max, 2)
       return { key, value: toBytes(kind.layout, kind.toWire(change as never)) }
     },
-    /** @throws Faulted for a kind or version that only a newer release knows */
+    /** @throws UpgradeRequired for an unknown kind or version; Faulted for a record that is no change */
     decode(key: Buffer, value: Buffer): Change {
+      if (key.length !== keyBytes)
+        throw new Faulted('bytes', `read a replicated change with a key of ${key.length} bytes`)
       const number = key.readInt16BE(0)
       const version = key.readInt16BE(2)
       const [type, kind] = byNumber.get(number) ?? []
@@ -59,10 +63,7 @@ export function changeCodec<Change extends { readonly type: string }>(
         version > kind.layout.max ||
         version < kind.layout.min
       ) {
-        throw new Faulted(
-          'bytes',
-          `read a replicated change of kind ${number} version ${version}: unknown to this release`,
-        )
+        throw new UpgradeRequired(`a replicated change of kind ${number}, version ${version},`)
       }
       const reader = new Reader(value)
       const fields = kind.layout.decode(reader, version)

@@ -1,6 +1,6 @@
 /** Encodes the whole state of a machine. The first two bytes of an image are the version of its layout. */
 import { Reader } from '../base/bytes.ts'
-import { Faulted } from '../base/errors.ts'
+import { UpgradeRequired } from '../base/errors.ts'
 import type { Decoded, Layout, Shape } from '../protocol/notation.ts'
 import { toBytes } from './change-codec.ts'
 
@@ -11,12 +11,12 @@ export function encodeImage(layout: Layout<Shape>, state: unknown, version = lay
 
 /**
  * @param machine its name, for the error
- * @throws Faulted when a newer release wrote the image
+ * @throws UpgradeRequired when a newer release wrote the image
  */
 export function decodeImage<S extends Shape>(layout: Layout<S>, machine: string, image: Buffer): Decoded<S> {
   const version = image.readUInt16BE(0)
   if (version > layout.max) {
-    throw new Faulted('bytes', `read a ${machine} image of version ${version}: unknown to this release`)
+    throw new UpgradeRequired(`a ${machine} image of version ${version}`)
   }
   const reader = new Reader(image.subarray(2))
   const state = layout.decode(reader, version)

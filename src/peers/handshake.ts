@@ -34,6 +34,10 @@ export interface BrokerIdentity {
   readonly nodeId: number
   readonly clusterId: string
   readonly diskId: string
+  /** The feature level of the broker's cluster, as far as it knows. */
+  readonly level: number
+  /** The highest feature level that the broker supports. */
+  readonly maxLevel: number
 }
 
 export interface PeerAddress {
@@ -128,8 +132,9 @@ export class Dialer {
       )
     }
     if (version < peerVersions[0] || version > peerVersions[1]) throw wrongVersion(version, version)
-    this.#local.check(welcome)
-    return { identity: welcome, kind: this.#kind, version, frameBytesMax, address: null }
+    const identity = identityOf(welcome, version)
+    this.#local.check(identity)
+    return { identity, kind: this.#kind, version, frameBytesMax, address: null }
   }
 }
 
@@ -173,7 +178,8 @@ export class Acceptor {
           'check the addresses in --voters',
       )
     }
-    local.check(hello)
+    const peer = identityOf(hello, version)
+    local.check(peer)
     const kind = connectionKindOf(hello.connectionKind)
     const { frameBytesMax, host, port } = hello
     const writer = beginFrame(frameKinds.welcome)
@@ -185,13 +191,21 @@ export class Acceptor {
     const frame = endFrame(writer)
     const welcome = headOf(frame)
     const address = host === null ? null : { host, port }
-    const result = { identity: hello, kind, version, frameBytesMax, address }
+    const result = { identity: peer, kind, version, frameBytesMax, address }
     this.#greeted = { result, hello: helloHead, welcome }
     return {
       send: [frame, proofFrame(proofOf(local.secret, 'acceptor', helloHead, welcome))],
       result: null,
     }
   }
+}
+
+/** A release that sends no feature levels has the level of its protocol version. */
+function identityOf(
+  { nodeId, clusterId, diskId, level, maxLevel }: BrokerIdentity,
+  version: number,
+): BrokerIdentity {
+  return { nodeId, clusterId, diskId, level: level || version, maxLevel: maxLevel || version }
 }
 
 export function refusalFrame({ reason }: HandshakeRefused): Frame {
@@ -233,7 +247,8 @@ function wrongVersion(min: number, max: number): HandshakeRefused {
 }
 
 const refusalsByPeer: { readonly [R in RefusalReason]: string } = {
-  version: 'it supports no version of the protocol between brokers that this one has: upgrade the older one',
+  version:
+    'its release and that of this broker have no protocol version or feature level in common: upgrade the older one',
   cluster: 'it belongs to another cluster: check --voters on both',
   node: 'it has the node id of this broker: give each broker an id of its own',
   disk: 'it knows this broker with another disk: a broker that lost its data needs a new id',

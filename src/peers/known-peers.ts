@@ -72,9 +72,9 @@ export class KnownPeers {
   }
 
   /** The peer has completed a handshake. Before this, none of its messages is delivered. */
-  identified({ nodeId, diskId }: BrokerIdentity): void {
+  identified({ nodeId, diskId, level }: BrokerIdentity): void {
     if (!this.isKnown(nodeId)) return
     if (this.diskIdOf(nodeId) === null) this.#learnedDisks.set(nodeId, diskId)
-    this.#inbox.identify(nodeId, diskId)
+    this.#inbox.identify(nodeId, diskId, level)
   }
 }

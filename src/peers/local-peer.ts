@@ -1,6 +1,16 @@
 import type { Random } from '../io/world.ts'
-import type { BrokerIdentity, PeerAddress } from './handshake.ts'
+import { type BrokerIdentity, HandshakeRefused, type PeerAddress } from './handshake.ts'
 import type { KnownPeers } from './known-peers.ts'
+
+/** The feature levels of this broker (machines/cluster/features.ts). */
+export interface LocalLevels {
+  /** The cluster's level: nothing above it is written. */
+  readonly level: number
+  /** The highest level that this broker supports. */
+  readonly maxLevel: number
+  /** The level that a broker must support to read what the cluster has written. */
+  readonly requiredLevel: number
+}
 
 export interface LocalPeerOptions {
   readonly nodeId: number
@@ -8,6 +18,7 @@ export interface LocalPeerOptions {
   readonly diskId: string
   /** '' until the cluster has formed. */
   readonly clusterId: () => string
+  readonly levels: LocalLevels
   /** The secret that all brokers of the cluster share; null for none. */
   readonly secret: Buffer | null
   readonly frameBytesMax: number
@@ -30,13 +41,19 @@ export class LocalPeer {
   }
 
   get identity(): BrokerIdentity {
-    const { nodeId, diskId, clusterId } = this.#options
-    return { nodeId, diskId, clusterId: clusterId() }
+    const { nodeId, diskId, clusterId, levels } = this.#options
+    return { nodeId, diskId, clusterId: clusterId(), level: levels.level, maxLevel: levels.maxLevel }
   }
 
   /** @throws HandshakeRefused when a broker with this identity may not connect */
   check(peer: BrokerIdentity): void {
     this.#options.knownPeers.check(peer, this.identity)
+    const { requiredLevel } = this.#options.levels
+    if (peer.maxLevel >= requiredLevel) return
+    throw new HandshakeRefused(
+      'version',
+      `it supports feature levels up to ${peer.maxLevel}, and this cluster requires level ${requiredLevel}: upgrade that broker`,
+    )
   }
 
   nonce(): Buffer {

@@ -14,6 +14,9 @@ export interface PeerInbox {
   connectionLost(peer: number): void
   /** The peer refused a connection and has none open to this broker, so its process has ended. */
   connectionRefused(peer: number): void
-  /** A peer with this disk has connected. Called before its first message is delivered. */
-  identify(peer: number, diskId: string): void
+  /**
+   * A peer with this disk has connected, and takes the cluster to be at this feature level. Called before its
+   * first message is delivered.
+   */
+  identify(peer: number, diskId: string, level: number): void
 }

@@ -36,7 +36,7 @@ import type { Outbox, PeerMessage } from '../replica/outbox.ts'
 import type { PeerAddress } from './handshake.ts'
 import type { PeerRequestHandler } from './inbound-connection.ts'
 import { KnownPeers, type Peer } from './known-peers.ts'
-import { LocalPeer } from './local-peer.ts'
+import { type LocalLevels, LocalPeer } from './local-peer.ts'
 import { PeerConnections, type PeerConnectionsOwner } from './peer-connections.ts'
 import { eventIntervalMs, type PeerEvent } from './peer-event.ts'
 import type { PeerInbox } from './peer-inbox.ts'
@@ -50,6 +50,7 @@ export interface PeerNetworkOptions {
   readonly diskId: string
   /** '' until the cluster has formed. */
   readonly clusterId: () => string
+  readonly levels: LocalLevels
   /** The secret that all brokers of the cluster share; null for none. */
   readonly secret: Buffer | null
   readonly settings: PeerSettings
@@ -86,7 +87,7 @@ export class PeerNetwork implements Outbox, PeerConnectionsOwner, PeerListenerOw
   #isClosed = false
 
   constructor(options: PeerNetworkOptions) {
-    const { world, nodeId, diskId, clusterId, secret, settings, inbox, onEvent } = options
+    const { world, nodeId, diskId, clusterId, levels, secret, settings, inbox, onEvent } = options
     const { clock, random } = world
     this.#options = options
     this.#events = new EventLimiter({ clock, onEvent, countMax: 1, intervalMs: eventIntervalMs })
@@ -96,6 +97,7 @@ export class PeerNetwork implements Outbox, PeerConnectionsOwner, PeerListenerOw
       nodeId,
       diskId,
       clusterId,
+      levels,
       secret,
       frameBytesMax: settings.frameBytesMax,
       random,

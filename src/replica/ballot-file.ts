@@ -5,7 +5,7 @@
  *
  * A partition that never had more than one voter has no such file; raft.ts explains why.
  */
-import { Faulted } from '../base/errors.ts'
+import { Faulted, UpgradeRequired } from '../base/errors.ts'
 import type { Disk } from '../io/world.ts'
 import type { FilePool } from '../log/files/file-pool.ts'
 import { TwoSlotFile } from '../log/files/two-slot-file.ts'
@@ -26,11 +26,9 @@ export class BallotFile {
   read(): Ballot {
     const value = this.#slots.value
     if (value === null) return { epoch: 0, votedFor: -1 }
+    if ((value[0] ?? 0) > version) throw new UpgradeRequired(`a ballot of version ${value[0]}`)
     if (value.length !== size || value[0] !== version) {
-      throw new Faulted(
-        'bytes',
-        `read a ballot of ${value.length} bytes, version ${value[0]}: unknown to this release`,
-      )
+      throw new Faulted('bytes', `read a ballot of ${value.length} bytes and version ${value[0]}`)
     }
     return { epoch: value.readInt32BE(1), votedFor: value.readInt32BE(5) }
   }

@@ -2,6 +2,7 @@
  * Broker 1 of a cluster, for its handlers. Broker 2 is up and 3 is down. The machine of the controller makes
  * the decisions, and the test says which broker leads what.
  */
+
 import { Reader } from '../../src/base/bytes.ts'
 import { Refused } from '../../src/base/errors.ts'
 import type { Broker } from '../../src/broker/broker.ts'
@@ -11,6 +12,7 @@ import { Settings } from '../../src/config/settings.ts'
 import { apiHandlers } from '../../src/handlers/table.ts'
 import { cluster } from '../../src/machines/cluster/cluster.ts'
 import type { ClusterCommand } from '../../src/machines/cluster/commands.ts'
+import { newestLevel } from '../../src/machines/cluster/features.ts'
 import { decodeResponseHeader } from '../../src/protocol/header.ts'
 import type { AnyApi, RequestInput, ResponseOf } from '../../src/protocol/notation.ts'
 import { Dispatch } from '../../src/server/dispatch.ts'
@@ -36,7 +38,15 @@ export function startCluster(placements: Readonly<Record<string, string>>) {
   for (const id of [1, 2, 3, 4]) {
     const address = { host: `${id}.example`, port: 9092, peerHost: `${id}.peer`, peerPort: 9093 }
     const freshClusterId = '99999999-9999-4999-8999-999999999999'
-    decide({ type: 'registerBroker', id, diskId: diskOf(id), rack: `rack ${id}`, freshClusterId, ...address })
+    decide({
+      type: 'registerBroker',
+      id,
+      diskId: diskOf(id),
+      rack: `rack ${id}`,
+      freshClusterId,
+      maxLevel: newestLevel,
+      ...address,
+    })
   }
   for (const [name, text] of Object.entries(placements)) {
     const assignment = text.split(' ').map((ids) => ids.split(',').map(Number))

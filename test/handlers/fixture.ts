@@ -1,4 +1,5 @@
 /** A broker with fake partitions, which gets requests in any version over the wire format. */
+
 import { Reader } from '../../src/base/bytes.ts'
 import type { BrokerEvent } from '../../src/base/event.ts'
 import type { Broker } from '../../src/broker/broker.ts'
@@ -11,6 +12,7 @@ import { type TopicSettings, topicSettings } from '../../src/config/topic-settin
 import type { ApiHandler } from '../../src/handlers/handler.ts'
 import { apiHandlers } from '../../src/handlers/table.ts'
 import { LoopBudget } from '../../src/io/loop-budget.ts'
+import { newestLevel } from '../../src/machines/cluster/features.ts'
 import { emptyClusterState, type Topic } from '../../src/machines/cluster/state.ts'
 import { decodeResponseHeader } from '../../src/protocol/header.ts'
 import type { AnyApi, RequestInput, ResponseOf } from '../../src/protocol/notation.ts'
@@ -81,6 +83,7 @@ export function startHandlers(
     port: 9092,
     rack: 'b',
     peerHost: null,
+    maxLevel: newestLevel,
     peerPort: 0,
   })
   const replicas = [new FakeReplica(), new FakeReplica()] as const
@@ -98,6 +101,7 @@ export function startHandlers(
     world: { clock, disk: { freeBytes: () => 5_000_000 } },
     settings,
     image,
+    features: { level: newestLevel, maxLevel: newestLevel, checkTransactions: () => {} },
     loopBudget,
     purgatory: new Purgatory(clock, loopBudget, settings.knobs),
     recompression: new Recompression(options.recompressionThread ?? null),

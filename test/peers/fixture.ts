@@ -96,6 +96,7 @@ export class Node {
       world: { clock, net, random: new SeededRandom(id), buffers: new PoisonedBuffers() },
       nodeId: id,
       diskId: this.diskId,
+      levels: { level: 3, maxLevel: 3, requiredLevel: 1 },
       clusterId: () => options.clusterId ?? clusterId,
       secret: options.secret === undefined ? null : Buffer.from(options.secret),
       settings: { ...peerSettings, ...options.settings },

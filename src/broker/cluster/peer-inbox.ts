@@ -7,10 +7,11 @@ import type { Outbox } from '../../replica/outbox.ts'
 import type { ReplicaHost } from '../../replica/replica-host.ts'
 import type { DataFolder } from '../storage/data-folder.ts'
 
-/** Delivers to the replicas what peers send, and remembers the disks of the peers. */
+/** Delivers to the replicas what peers send, and remembers the disks and the feature level of the peers. */
 export function peerInbox(
   host: ReplicaHost,
   folder: DataFolder,
+  features: { inherit(level: number): Promise<void> },
   onEvent: (event: BrokerEvent) => void,
 ): PeerInbox {
   const rememberDisk = async (id: number, diskId: string): Promise<void> => {
@@ -33,9 +34,10 @@ export function peerInbox(
     receiveBrokerHeartbeat: (from, heartbeat) => host.receiveBrokerHeartbeat(from, heartbeat),
     connectionLost: (id) => host.connectionLost(id),
     connectionRefused: (id) => host.connectionRefused(id),
-    identify: (id, diskId) => {
+    identify: (id, diskId, level) => {
       host.identify(id, diskId)
       void rememberDisk(id, diskId)
+      void features.inherit(level)
     },
   }
 }

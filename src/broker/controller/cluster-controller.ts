@@ -21,8 +21,15 @@ const producerIdsPerBlock = 1000
 /** The settings that say how many partitions an internal topic gets. */
 type InternalTopicPartitions = 'offsets.topic.num.partitions' | 'transaction.state.log.num.partitions'
 
+/** Checked by the broker that receives a request, because the controller may run a release without the check. */
+interface ConfigGate {
+  /** @throws Refused INVALID_CONFIG for a config that the cluster's feature level does not allow */
+  checkConfigs(configs: ReadonlyMap<string, string>): void
+}
+
 export interface ClusterControllerOptions {
   readonly image: Readonly<ClusterState>
+  readonly features: ConfigGate
   readonly random: Random
   readonly settings: Settings
   readonly topics: Pick<HostedTopics, 'underWay' | 'beginning' | 'offline'>
@@ -44,7 +51,8 @@ export class ClusterController implements Controller {
   }
 
   async createTopic(topic: Parameters<Controller['createTopic']>[0]): Promise<ClusterReplies['createTopic']> {
-    const { commands, random, topics } = this.#options
+    const { commands, features, random, topics } = this.#options
+    features.checkConfigs(topic.configs)
     try {
       const created = await commands.execute({
         type: 'createTopic',
@@ -98,11 +106,13 @@ export class ClusterController implements Controller {
   }
 
   async alterTopicConfigs(change: Parameters<Controller['alterTopicConfigs']>[0]): Promise<void> {
+    this.#options.features.checkConfigs(change.set)
     await this.#options.commands.execute({ type: 'alterTopicConfigs', ...change })
     await this.#inForce(change.topic)
   }
 
   async alterBrokerConfigs(change: Parameters<Controller['alterBrokerConfigs']>[0]): Promise<void> {
+    this.#options.features.checkConfigs(change.set)
     await this.#options.commands.execute({ type: 'alterBrokerConfigs', ...change })
   }
 

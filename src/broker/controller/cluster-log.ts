@@ -2,7 +2,7 @@
  * Opens the cluster's own log and runs the controller's machine on it. Only this log says which topics there
  * are, so it is opened before all partitions.
  */
-import { Faulted } from '../../base/errors.ts'
+import { Faulted, UpgradeRequired } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'
 import type { Settings } from '../../config/settings.ts'
 import { topicSettings } from '../../config/topic-settings.ts'
@@ -62,6 +62,9 @@ export async function openClusterLog(options: ClusterLogOptions): Promise<Cluste
   try {
     return await open(options)
   } catch (error) {
+    if (error instanceof UpgradeRequired) {
+      throw new DataFolderRefused(`the cluster's own log cannot be read: ${error.operation}`)
+    }
     if (!(error instanceof Faulted) || error.door !== 'bytes') throw error
     throw new DataFolderRefused(
       `the cluster's own log cannot be read, and only it knows which topics there are: ${error.operation}. ` +

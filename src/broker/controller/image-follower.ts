@@ -18,6 +18,8 @@ export interface ImageListener {
   replicasMoved(topic: Topic, indexes: Iterable<number>): void
   topicDeleted(topic: Topic): void
   topicConfigsChanged(topic: Topic): void
+  /** A feature level was finalized. */
+  levelChanged(): void
   brokersChanged(): void
   brokerConfigsChanged(): void
 }
@@ -55,6 +57,9 @@ export class ImageFollower implements StateFollower<ClusterState, ClusterChange>
       case 'reassignmentFinished':
         listener?.replicasMoved(this.#topic(change.topicId), [change.index])
         return
+      case 'levelFinalized':
+        listener?.levelChanged()
+        return
       case 'brokerRegistered':
       case 'brokerRetired':
         listener?.brokersChanged()
@@ -78,6 +83,7 @@ export class ImageFollower implements StateFollower<ClusterState, ClusterChange>
     replaceClusterState(image, cluster.image.decode(cluster.image.encode(state)))
     const listener = this.#listener
     if (listener === null) return
+    listener.levelChanged()
     for (const topic of before.keys()) {
       if (image.topics.byId(topic.id) === undefined) listener.topicDeleted(topic)
     }

@@ -4,7 +4,7 @@
  * not affect the others.
  */
 import { assert } from '../../base/assert.ts'
-import { Faulted, OutOfResources } from '../../base/errors.ts'
+import { Faulted, OutOfResources, UpgradeRequired } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'
 import { groupBy } from '../../base/group-by.ts'
 import type { Settings } from '../../config/settings.ts'
@@ -212,11 +212,7 @@ export class HostedPartitions {
     this.#options.onEvent({
       level: 'error',
       event: 'partition.offline',
-      message:
-        error instanceof OutOfResources
-          ? `${partition} is offline, and is opened again by itself when there is room: ${error.message}`
-          : `${partition} is offline until its disk or its folder ${folder} is repaired ` +
-            `and the broker restarted: ${error.message}`,
+      message: `${partition} is offline${remedyFor(error, folder)}: ${error.message}`,
       partition,
       folder,
     })
@@ -332,4 +328,10 @@ export class HostedPartitions {
 function stopServing(hosted: Hosted): void {
   hosted.partition?.close()
   hosted.partition = null
+}
+
+function remedyFor(fault: Faulted, folder: string): string {
+  if (fault instanceof OutOfResources) return ', and is opened again by itself when there is room'
+  if (fault instanceof UpgradeRequired) return '; its data is intact'
+  return ` until its disk or its folder ${folder} is repaired and the broker restarted`
 }

@@ -14,6 +14,7 @@ import {
   DataFolderRefused,
   type FolderIdentity,
   readIdentity,
+  unrecordedLevel,
   type Voter,
   writeIdentity,
 } from './identity.ts'
@@ -27,6 +28,8 @@ export class DataFolder {
   readonly #lock: { release(): void }
   readonly lostReplicas: LostReplicas
   #identity: FolderIdentity
+  /** What identity.json holds. It differs from `#identity` during a write, and after one that failed. */
+  #stored: FolderIdentity
   /** The last write of identity.json: writes run one after the other. */
   #writing: Promise<void> = Promise.resolve()
 
@@ -40,6 +43,7 @@ export class DataFolder {
     this.#lock = lock
     this.lostReplicas = new LostReplicas(disk, path)
     this.#identity = identity
+    this.#stored = identity
   }
 
   /**
@@ -84,7 +88,13 @@ export class DataFolder {
             'folder away',
         )
       }
-      const identity = found ?? { nodeId, diskId: freshUuid(), clusterId: '', voters }
+      const identity = found ?? {
+        nodeId,
+        diskId: freshUuid(),
+        clusterId: '',
+        voters,
+        featureLevel: unrecordedLevel,
+      }
       if (found === null) await writeIdentity(disk, path, identity)
       disk.mkdir(`${path}/deleted`)
       return new DataFolder(world, path, lock, identity)
@@ -119,9 +129,21 @@ export class DataFolder {
     })
   }
 
+  /** Durable when it resolves. @throws Faulted */
+  async setFeatureLevel(featureLevel: number): Promise<void> {
+    if (featureLevel === this.#identity.featureLevel && this.#stored === this.#identity) return
+    await this.#changeIdentity({ ...this.#identity, featureLevel })
+  }
+
   async #changeIdentity(identity: FolderIdentity): Promise<void> {
     this.#identity = identity
-    this.#writing = this.#writing.then(() => writeIdentity(this.#disk, this.path, this.#identity))
+    const write = async (): Promise<void> => {
+      const newest = this.#identity
+      await writeIdentity(this.#disk, this.path, newest)
+      this.#stored = newest
+    }
+    // A write that failed, on a full disk for example, must not fail the later ones.
+    this.#writing = this.#writing.then(write, write)
     await this.#writing
   }
 

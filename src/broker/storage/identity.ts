@@ -1,10 +1,11 @@
 /**
  * identity.json says to which node, disk and cluster a data folder belongs, as Kafka's meta.properties does.
- * It is written when the folder is made, when the broker joins its cluster, and when it first meets the other
- * controllers.
+ * It is written when the folder is created, when the broker joins its cluster, when it first meets the other
+ * controllers, and when the feature level changes.
  */
 import { putUuid } from '../../base/uuid.ts'
 import type { Disk } from '../../io/world.ts'
+import { newestLevel } from '../../machines/cluster/features.ts'
 
 /** This broker cannot use the data folder. The message says why, and what to do. */
 export class DataFolderRefused extends Error {
@@ -25,6 +26,8 @@ export interface FolderIdentity {
    * broker.
    */
   readonly voters: readonly Voter[]
+  /** The feature level of the data in the folder. From level 3 on, releases that do not support it refuse it. */
+  readonly featureLevel: number
 }
 
 /** A controller, with the address on which it listens for other brokers. */
@@ -41,7 +44,11 @@ export function withDisks(named: readonly Voter[], known: readonly Voter[]): Vot
   return named.map((voter) => ({ ...known.find(({ id }) => id === voter.id), ...voter }))
 }
 
-const version = 1
+/** The level of a folder that names none, as the releases of levels 1 and 2 leave it. */
+export const unrecordedLevel = 2
+
+/** Those releases ignore `featureLevel`, but refuse every version of this file except 1. */
+const versionAt = (featureLevel: number): number => (featureLevel > unrecordedLevel ? 2 : 1)
 
 /**
  * null for a folder without the file. @throws DataFolderRefused when the file is damaged or of another
@@ -57,19 +64,23 @@ export function readIdentity(disk: Disk, folder: string): FolderIdentity | null 
   file.close()
   const fields = fieldsOf(text)
   if (fields === null) throw damaged(path, 'it is no JSON object')
-  const { nodeId, diskId, clusterId } = fields
-  if (typeof fields.version === 'number' && fields.version !== version) {
+  const { version, nodeId, diskId, clusterId, featureLevel = unrecordedLevel } = fields
+  if (typeof version !== 'number') throw damaged(path, "its 'version' is missing")
+  if (typeof featureLevel !== 'number' || !Number.isSafeInteger(featureLevel) || featureLevel < 1)
+    throw damaged(path, "its 'featureLevel' is not a positive integer")
+  if (featureLevel > newestLevel || version > versionAt(newestLevel)) {
     throw new DataFolderRefused(
-      `${path} is of version ${fields.version}, and this lograft reads version ${version}: start the ` +
-        'release that wrote it',
+      `${path} was written by a newer release (version ${version}, feature level ${featureLevel}), and this one ` +
+        `supports feature levels up to ${newestLevel}: upgrade this broker`,
     )
   }
-  if (fields.version !== version) throw damaged(path, "its 'version' is missing")
+  if (version !== versionAt(featureLevel))
+    throw damaged(path, "its 'version' does not match its 'featureLevel'")
   if (!Number.isSafeInteger(nodeId)) throw damaged(path, "its 'nodeId' is no number")
   if (typeof diskId !== 'string' || !putUuid(Buffer.alloc(16), 0, diskId))
     throw damaged(path, "its 'diskId' is no uuid")
   if (typeof clusterId !== 'string') throw damaged(path, "its 'clusterId' is missing")
-  return { nodeId: nodeId as number, diskId, clusterId, voters: votersIn(fields.voters, path) }
+  return { nodeId: nodeId as number, diskId, clusterId, voters: votersIn(fields.voters, path), featureLevel }
 }
 
 function votersIn(field: unknown, path: string): Voter[] {
@@ -87,8 +98,9 @@ function votersIn(field: unknown, path: string): Voter[] {
 
 /** Durable when it resolves. A crash before that leaves the earlier file. @throws Faulted */
 export async function writeIdentity(disk: Disk, folder: string, identity: FolderIdentity): Promise<void> {
-  const { nodeId, diskId, clusterId, voters } = identity
-  const text = `${JSON.stringify({ version, nodeId, diskId, clusterId, voters }, null, 2)}\n`
+  const { nodeId, diskId, clusterId, voters, featureLevel } = identity
+  const version = versionAt(featureLevel)
+  const text = `${JSON.stringify({ version, featureLevel, nodeId, diskId, clusterId, voters }, null, 2)}\n`
   const temporary = `${pathIn(folder)}.new`
   disk.remove(temporary)
   const file = disk.open(temporary, 'create')

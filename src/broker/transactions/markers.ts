@@ -18,6 +18,7 @@ import { peerCalls } from '../../protocol/peer/call-kinds.ts'
 import type { EndTransactionMarker } from '../../records/end-transaction-marker.ts'
 import { whenCommitted } from '../../replica/when-committed.ts'
 import type { PeerCalls } from '../cluster/peer-calls.ts'
+import type { FeatureLevels } from '../features/feature-levels.ts'
 import type { Coordinators } from '../groups/coordinators.ts'
 import type { HostedPartitions } from '../partitions/hosted-partitions.ts'
 import { groupsTopicName, transactionsTopicName } from '../partitions/internal-topics.ts'
@@ -37,6 +38,7 @@ export interface MarkersOptions {
   readonly nodeId: number
   readonly clock: Pick<Clock, 'now'>
   readonly image: Readonly<ClusterState>
+  readonly features: Pick<FeatureLevels, 'checkTransactions'>
   readonly partitions: Pick<HostedPartitions, 'get'>
   readonly groups: Pick<Coordinators, 'forPartition'>
   readonly calls: Pick<PeerCalls, 'serve' | 'call'>
@@ -96,7 +98,8 @@ export class Markers {
   }
 
   async #write(request: MarkerRequest, { topic: name, index }: TopicPartition): Promise<void> {
-    const { clock, image, partitions, groups } = this.#options
+    const { clock, image, features, partitions, groups } = this.#options
+    features.checkTransactions()
     const { producerId, producerEpoch, coordinatorEpoch, isCommit, transactionVersion } = request
     if (producerId < 0) throw new Refused('INVALID_REQUEST', `a marker names producer ${producerId}`)
     // No client can write there, so there is no transaction to end.

@@ -1,5 +1,6 @@
 /** `lograft cluster status` */
 import type { ClusterDescription } from '../../../client/admin/admin.ts'
+import { type FeatureDescription, findFeatureLevel } from '../../../client/admin/admin-features.ts'
 import type { QuorumDescription, QuorumReplica } from '../../../client/admin/admin-quorum.ts'
 import type { OngoingReassignment } from '../../../client/admin/admin-reassignments.ts'
 import { formatAddress } from '../../../client/base/address.ts'
@@ -13,13 +14,14 @@ export function runClusterStatus(flags: ClientFlags): Promise<void> {
   return withClient(flags, async (client) => {
     const admin = client.admin()
     const controller = client.admin({ timeoutMs: controllerTimeoutMs })
-    const [cluster, topics, quorum, reassignments] = await Promise.all([
+    const [cluster, topics, quorum, reassignments, features] = await Promise.all([
       admin.describeCluster(),
       admin.listTopics({ internal: true }),
       nullIfUnavailable(controller.describeQuorum()),
       nullIfUnavailable(controller.listPartitionReassignments()),
+      nullIfUnavailable(controller.describeFeatures()),
     ])
-    const status = toStatus(cluster, topics, quorum, reassignments ?? [])
+    const status = toStatus(cluster, topics, quorum, reassignments ?? [], findFeatureLevel(features ?? []))
     return flags.json === true ? printJson(status) : printStatus(status)
   })
 }
@@ -44,6 +46,7 @@ function toStatus(
   topics: readonly TopicMetadata[],
   quorum: QuorumDescription | null,
   reassignments: readonly OngoingReassignment[],
+  feature: FeatureDescription | undefined,
 ) {
   const partitions = partitionsOf(topics).map(({ topic, partition, leader, replicas, inSync }) => ({
     topic,
@@ -59,6 +62,8 @@ function toStatus(
   return {
     clusterId: cluster.clusterId,
     controllerId: nullIfUnknown(controller),
+    featureLevel: feature?.level ?? null,
+    maxFeatureLevel: feature?.maxLevel ?? null,
     brokers: ids.map((nodeId) => ({
       nodeId,
       // Metadata responses omit brokers that are down.
@@ -111,7 +116,7 @@ async function printStatus(status: Status): Promise<void> {
     )
   }
   await print(
-    `cluster ${status.clusterId ?? '?'}  controller ${status.controllerId ?? 'unknown'}\n` +
+    `cluster ${status.clusterId ?? '?'}  controller ${status.controllerId ?? 'unknown'}${describeLevel(status)}\n` +
       `${count(status.topics, 'topic')}, ${count(status.partitions, 'partition')}: ${verdict}\n\n`,
   )
   await printTable(
@@ -130,6 +135,13 @@ async function printStatus(status: Status): Promise<void> {
   await printPartitions('without a leader', leaderless)
   await printPartitions('that are under-replicated', underReplicated)
   if (status.reassignments.length > 0) await printReassignments(status.reassignments)
+}
+
+function describeLevel({ featureLevel, maxFeatureLevel }: Status): string {
+  if (featureLevel === null) return ''
+  const pending =
+    featureLevel === maxFeatureLevel ? '' : ` (\`lograft cluster upgrade\` finalizes ${maxFeatureLevel})`
+  return `  feature level ${featureLevel}${pending}`
 }
 
 async function printQuorum({ epoch, highWatermark, replicas }: NonNullable<Status['quorum']>): Promise<void> {

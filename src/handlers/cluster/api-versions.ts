@@ -6,7 +6,7 @@ import { errorCode } from '../../base/error-codes.ts'
 import { ApiVersions } from '../../protocol/apis/api-versions.ts'
 import type { ResponseInput } from '../../protocol/notation.ts'
 import { type ApiHandler, handler } from '../handler.ts'
-import { finalizedFeatures, finalizedFeaturesEpoch, supportedFeatures } from './features.ts'
+import { featuresOf } from './features.ts'
 
 /** Kafka's pattern for the name and version of a client. */
 const softwareName = /^[a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?$/
@@ -16,22 +16,23 @@ const levelZeroSince = 4
 
 /** @param served returns all handlers, this one included */
 export function apiVersionsHandler(served: () => readonly ApiHandler[]): ApiHandler {
-  return handler(ApiVersions, (request, { version }) => {
+  return handler(ApiVersions, (request, { broker, version }) => {
     const isNamed =
       version < softwareNameSince ||
       (softwareName.test(request.clientSoftwareName) && softwareName.test(request.clientSoftwareVersion))
-    return isNamed
-      ? {
-          errorCode: 0,
-          apiKeys: rangesOf(served()),
-          throttleTimeMs: 0,
-          supportedFeatures: supportedFeatures.filter(
-            ({ minVersion }) => minVersion > 0 || version >= levelZeroSince,
-          ),
-          finalizedFeatures,
-          finalizedFeaturesEpoch,
-        }
-      : { errorCode: errorCode('INVALID_REQUEST'), apiKeys: [], throttleTimeMs: 0 }
+    if (!isNamed) return { errorCode: errorCode('INVALID_REQUEST'), apiKeys: [], throttleTimeMs: 0 }
+    const features = featuresOf(broker.features)
+    return {
+      errorCode: 0,
+      apiKeys: rangesOf(served()),
+      throttleTimeMs: 0,
+      supportedFeatures: features.filter(({ minVersion }) => minVersion > 0 || version >= levelZeroSince),
+      finalizedFeatures: features
+        .filter(({ finalized }) => finalized > 0)
+        .map(({ name, finalized }) => ({ name, minVersionLevel: finalized, maxVersionLevel: finalized })),
+      // Clients keep the features with the highest epoch, and a finalized level only grows.
+      finalizedFeaturesEpoch: broker.features.level,
+    }
   })
 }
 

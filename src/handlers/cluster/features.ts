@@ -1,20 +1,32 @@
 /**
- * The features of Kafka whose levels a cluster agrees on. With transaction.version 2 clients leave it to the
- * leaders of partitions to add them to a transaction, and each transaction has an epoch of its own (KIP-890).
- * Clients that do not know it are served as well, so there is no need for another level. The other features
- * are at level 0, which is the protocol without them.
+ * The features that clients and Kafka's tools see. `lograft.version` is the cluster's feature level. With
+ * transaction.version 2 clients leave it to the leaders of partitions to add them to a transaction, and each
+ * transaction has an epoch of its own (KIP-890); clients that do not know it are served as well. Kafka's other
+ * features are at level 0, which is the protocol without them.
  * @source KIP-584, KIP-1022
  */
-export const supportedFeatures = [
-  { name: 'group.version', minVersion: 0, maxVersion: 0 },
-  { name: 'kraft.version', minVersion: 0, maxVersion: 0 },
-  { name: 'transaction.version', minVersion: 2, maxVersion: 2 },
-]
+import type { FeatureLevels } from '../../broker/features/feature-levels.ts'
+import { transactionsLevel } from '../../broker/features/unfinalized-level.ts'
+import { levelFeatureName } from '../../protocol/apis/update-features.ts'
 
-/** Features at level 0 are not listed. */
-export const finalizedFeatures = supportedFeatures
-  .filter(({ maxVersion }) => maxVersion > 0)
-  .map(({ name, maxVersion }) => ({ name, maxVersionLevel: maxVersion, minVersionLevel: maxVersion }))
+export interface FeatureRange {
+  readonly name: string
+  readonly minVersion: number
+  readonly maxVersion: number
+  /** 0: the feature is off. */
+  readonly finalized: number
+}
 
-/** Clients take the features with the highest epoch, and the levels never change. */
-export const finalizedFeaturesEpoch = 0
+export function featuresOf({ level, maxLevel }: Pick<FeatureLevels, 'level' | 'maxLevel'>): FeatureRange[] {
+  return [
+    { name: 'group.version', minVersion: 0, maxVersion: 0, finalized: 0 },
+    { name: 'kraft.version', minVersion: 0, maxVersion: 0, finalized: 0 },
+    { name: levelFeatureName, minVersion: 1, maxVersion: maxLevel, finalized: level },
+    {
+      name: 'transaction.version',
+      minVersion: 2,
+      maxVersion: 2,
+      finalized: level >= transactionsLevel ? 2 : 0,
+    },
+  ]
+}

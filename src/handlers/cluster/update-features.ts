@@ -1,26 +1,45 @@
-/** UpdateFeatures: one update that is refused refuses them all. @source Kafka's FeatureControlManager */
-import { errorCode } from '../../base/error-codes.ts'
-import { UpdateFeatures } from '../../protocol/apis/update-features.ts'
+/**
+ * UpdateFeatures: finalizes the cluster's feature level. The other features follow from it, and no level can be
+ * lowered. One update that is refused refuses them all. @source Kafka's FeatureControlManager
+ */
+import { Refused } from '../../base/errors.ts'
+import { levelFeatureName, UpdateFeatures } from '../../protocol/apis/update-features.ts'
 import { handler } from '../handler.ts'
-import { supportedFeatures } from './features.ts'
+import { catchRefused, distinct, noError, refuseRepeated } from '../request-parts.ts'
+import { type FeatureRange, featuresOf } from './features.ts'
 
-export const updateFeaturesHandler = handler(UpdateFeatures, ({ featureUpdates }) => {
-  const faults = featureUpdates.flatMap(
-    ({ feature, maxVersionLevel }) => fault(feature, maxVersionLevel) ?? [],
-  )
-  if (faults[0] !== undefined) {
-    const errorMessage = `The update failed for all features since the following feature had an error: ${faults[0]}`
-    return { errorCode: errorCode('INVALID_UPDATE_VERSION'), errorMessage, results: [] }
+export const updateFeaturesHandler = handler(UpdateFeatures, ({ featureUpdates, validateOnly }, { broker }) =>
+  catchRefused(
+    async () => {
+      const features = featuresOf(broker.features)
+      const level = featureUpdates.find(({ feature }) => feature === levelFeatureName)?.maxVersionLevel
+      for (const { part, isRepeated } of distinct(featureUpdates, ({ feature }) => feature)) {
+        refuseRepeated(isRepeated, `feature ${part.feature}`)
+        checkUpdate(part.feature, part.maxVersionLevel, features)
+      }
+      if (level !== undefined) await broker.finalization.finalize(level, validateOnly)
+      return { ...noError, results: featureUpdates.map(({ feature }) => ({ feature, ...noError })) }
+    },
+    ({ errorCode, errorMessage }) => ({
+      errorCode,
+      errorMessage: `The update failed for all features since the following feature had an error: ${errorMessage}`,
+      results: [],
+    }),
+  ),
+)
+
+/** @throws Refused INVALID_UPDATE_VERSION */
+function checkUpdate(feature: string, level: number, features: readonly FeatureRange[]): void {
+  const invalid = (reason: string) =>
+    new Refused('INVALID_UPDATE_VERSION', `Invalid update version ${level} for feature ${feature}. ${reason}`)
+  const known = features.find(({ name }) => name === feature)
+  if (known === undefined) throw invalid('This broker does not support this feature.')
+  const { minVersion, maxVersion, finalized } = known
+  if (level < minVersion || level > maxVersion) {
+    throw invalid(`This broker only supports versions ${minVersion}-${maxVersion}`)
   }
-  const results = featureUpdates.map(({ feature }) => ({ feature, errorCode: 0, errorMessage: null }))
-  return { errorCode: 0, errorMessage: null, results }
-})
-
-function fault(feature: string, level: number): string | null {
-  const supported = supportedFeatures.find(({ name }) => name === feature)
-  const invalid = `Invalid update version ${level} for feature ${feature}.`
-  if (supported === undefined) return `${invalid} This broker does not support this feature.`
-  const { minVersion, maxVersion } = supported
-  if (level >= minVersion && level <= maxVersion) return null
-  return `${invalid} This broker only supports versions ${minVersion}-${maxVersion}`
+  if (level < finalized) throw invalid(`The cluster is at level ${finalized}, and a level cannot be lowered.`)
+  if (level > finalized && feature !== levelFeatureName) {
+    throw invalid(`This feature follows ${levelFeatureName}: upgrade that instead.`)
+  }
 }

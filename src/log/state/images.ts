@@ -10,6 +10,7 @@
 import { assert } from '../../base/assert.ts'
 import { putInt64 } from '../../base/big-endian.ts'
 import { crc32c } from '../../base/crc32c.ts'
+import { UpgradeRequired } from '../../base/errors.ts'
 import type { Disk } from '../../io/world.ts'
 import type { OnLogEvent } from '../events.ts'
 import type { FilePool } from '../files/file-pool.ts'
@@ -59,7 +60,7 @@ export class ImageFiles implements Images {
   async #write(offset: number, epoch: number, image: Buffer): Promise<void> {
     const { disk, folder } = this.#options
     const id = { offset, epoch }
-    await replaceWholeFile(this.#options, this.#path(id), [headerOf(id, image), image])
+    await replaceWholeFile(this.#options, this.#path(id), [headerOf(id, image, version), image])
     await disk.syncFolder(folder)
     for (const other of this.#list()) if (compare(other, id) < 0) disk.remove(this.#path(other))
   }
@@ -86,7 +87,10 @@ export class ImageFiles implements Images {
     const bytes = readWholeFile(this.#options, this.#path(id))
     if (bytes.length < headerSize) return null
     const image = bytes.subarray(headerSize)
-    return headerOf(id, image).equals(bytes.subarray(0, headerSize)) ? image : null
+    const found = bytes.readUInt8(4)
+    if (!headerOf(id, image, found).equals(bytes.subarray(0, headerSize))) return null
+    if (found !== version) throw new UpgradeRequired(`${this.#path(id)}, an image file of version ${found},`)
+    return image
   }
 
   /** The images in the folder, oldest first. */
@@ -109,11 +113,11 @@ function compare(a: ImageId, b: ImageId): number {
   return a.offset - b.offset || a.epoch - b.epoch
 }
 
-function headerOf({ offset, epoch }: ImageId, image: Buffer): Buffer {
+function headerOf({ offset, epoch }: ImageId, image: Buffer, fileVersion: number): Buffer {
   assert(image.length <= 0xffffffff, 'an image is smaller than 4 GiB')
   const bytes = Buffer.alloc(headerSize)
   bytes.writeUInt32BE(magic, 0)
-  bytes.writeUInt8(version, 4)
+  bytes.writeUInt8(fileVersion, 4)
   putInt64(bytes, 5, offset)
   bytes.writeInt32BE(epoch, 13)
   bytes.writeUInt32BE(image.length, 17)

@@ -19,7 +19,7 @@
 import { assert } from '../../base/assert.ts'
 import { int64At, putInt64 } from '../../base/big-endian.ts'
 import { crc32c } from '../../base/crc32c.ts'
-import { Faulted } from '../../base/errors.ts'
+import { UpgradeRequired } from '../../base/errors.ts'
 import { putUuid, uuidAt, zeroUuid } from '../../base/uuid.ts'
 import type { Base, Mark, PlacedMark } from '../log.ts'
 
@@ -136,10 +136,12 @@ function readVoters(body: Buffer): VotersMark {
 
 /**
  * The checksum was right, so a body of an unknown kind comes from a newer version and not from damage.
- * @throws Faulted
+ * @throws UpgradeRequired
  */
 function decodeBody(body: Buffer): JournalEntry {
   const kind = body.readUInt8(0)
+  if (!Object.values<number>(kinds).includes(kind))
+    throw new UpgradeRequired(`a journal entry of kind ${kind}`)
   if (kind === kinds.truncate) return { kind: 'truncate', position: int64At(body, 1) }
   const header = { offset: int64At(body, 1), position: int64At(body, 9), epoch: body.readInt32BE(17) }
   if (kind === kinds.base) return { kind: 'base', base: { ...header, start: int64At(body, bodyHeaderSize) } }
@@ -152,9 +154,7 @@ function decodeMark(kind: number, body: Buffer): Mark {
       return { kind: 'epochStart', leaderId: body.readInt32BE(bodyHeaderSize) }
     case kinds.logStart:
       return { kind: 'logStart', offset: int64At(body, bodyHeaderSize) }
-    case kinds.voters:
-      return readVoters(body)
     default:
-      throw new Faulted('bytes', `a journal entry of unknown kind ${kind}: written by a newer version?`)
+      return readVoters(body)
   }
 }

@@ -9,14 +9,14 @@ import { table } from '../../config/table.ts'
 import { canonicalText, parse } from '../../config/values.ts'
 import type { ClusterChange } from './changes.ts'
 import type { ClusterCommand } from './commands.ts'
-import { newestLevel } from './features.ts'
+import { featureLevels } from './features.ts'
 import type { ClusterState, RegisteredBroker } from './state.ts'
 
 type Command<T extends ClusterCommand['type']> = Extract<ClusterCommand, { type: T }>
 
 export function registerBroker(state: Readonly<ClusterState>, command: Command<'registerBroker'>) {
   const { type, freshClusterId, ...broker } = command
-  const { id, diskId } = broker
+  const { id, diskId, maxLevel } = broker
   const known = state.brokers.get(id)
   if (known !== undefined && known.diskId !== diskId) {
     throw new Refused(
@@ -30,10 +30,17 @@ export function registerBroker(state: Readonly<ClusterState>, command: Command<'
       `broker ${id} was removed from this cluster: start it with an empty data folder and an id that was never used`,
     )
   }
+  if (maxLevel < state.finalizedLevel) {
+    throw new Refused(
+      'UNSUPPORTED_VERSION',
+      `the cluster is at feature level ${state.finalizedLevel}, which broker ${id} does not support: upgrade that broker`,
+    )
+  }
   const changes: ClusterChange[] = []
   const clusterId = state.clusterId === '' ? freshClusterId : state.clusterId
   if (state.clusterId === '') {
-    changes.push({ type: 'clusterFormed', clusterId }, { type: 'levelFinalized', level: newestLevel })
+    changes.push({ type: 'clusterFormed', clusterId })
+    if (maxLevel >= featureLevels.finalizedLevels) changes.push({ type: 'levelFinalized', level: maxLevel })
   }
   if (known === undefined || !isSame(known, broker)) changes.push({ type: 'brokerRegistered', ...broker })
   return { changes, reply: { clusterId } }
@@ -45,7 +52,8 @@ function isSame(known: RegisteredBroker, broker: RegisteredBroker): boolean {
     known.port === broker.port &&
     known.rack === broker.rack &&
     known.peerHost === broker.peerHost &&
-    known.peerPort === broker.peerPort
+    known.peerPort === broker.peerPort &&
+    known.maxLevel === broker.maxLevel
   )
 }
 

@@ -15,6 +15,7 @@ export type ClusterChange =
       readonly rack: string | null
       readonly peerHost: string | null
       readonly peerPort: number
+      readonly maxLevel: number
     }
   | { readonly type: 'brokerRetired'; readonly id: number }
   | {
@@ -59,6 +60,8 @@ export const brokerShape = {
   rack: string.nullable,
   peerHost: string.nullable,
   peerPort: int32,
+  /** A tagged field, which releases below level 3 skip. */
+  maxLevel: int16.tag(0),
 } as const
 export const topicShape = {
   name: string,

@@ -8,6 +8,7 @@ import { applyClusterChange } from './apply.ts'
 import { allocateProducerIds, alterBrokerConfigs, registerBroker, retireBroker } from './brokers.ts'
 import { type ClusterChange, clusterChanges } from './changes.ts'
 import type { ClusterCommand, ClusterReplies } from './commands.ts'
+import { finalizeLevel } from './features.ts'
 import { clusterImage } from './image.ts'
 import { finishReassignment, reassignPartition } from './reassignments.ts'
 import { type ClusterState, emptyClusterState } from './state.ts'
@@ -55,6 +56,8 @@ function outcome(state: Readonly<ClusterState>, command: ClusterCommand): Outcom
       return finishReassignment(state, command)
     case 'retireBroker':
       return retireBroker(state, command)
+    case 'finalizeLevel':
+      return finalizeLevel(state, command)
     case 'idle':
       return { changes: [], reply: null }
   }

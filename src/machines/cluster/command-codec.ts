@@ -3,7 +3,7 @@
  * to the leading controller.
  */
 import type { Reader } from '../../base/bytes.ts'
-import { array, bool, int32, int64, layout, string, uuid } from '../../protocol/notation.ts'
+import { array, bool, int16, int32, int64, layout, string, uuid } from '../../protocol/notation.ts'
 import { changeCodec, toBytes } from '../change-codec.ts'
 import {
   brokerShape,
@@ -136,6 +136,12 @@ const commands = changeCodec<Exclude<ClusterCommand, { type: 'idle' }>>({
     fromWire: same,
   },
   retireBroker: { kind: 10, layout: layout({ id: int32 }, v0), toWire: same, fromWire: same },
+  finalizeLevel: {
+    kind: 11,
+    layout: layout({ level: int16, validateOnly: bool }, v0),
+    toWire: same,
+    fromWire: same,
+  },
 })
 
 export type ForwardedCommand = Exclude<ClusterCommand, { type: 'idle' }>
@@ -147,7 +153,7 @@ export function encodeCommand(command: ForwardedCommand): Buffer {
   return Buffer.concat([key, value])
 }
 
-/** @throws Faulted for a command that this release does not know */
+/** @throws UpgradeRequired for a command that this release does not know */
 export function decodeCommand(bytes: Buffer): ForwardedCommand {
   return commands.decode(bytes.subarray(0, keyBytes), bytes.subarray(keyBytes))
 }
@@ -164,6 +170,7 @@ const replies = {
   reassignPartition: nothing,
   finishReassignment: nothing,
   retireBroker: nothing,
+  finalizeLevel: nothing,
 } as const
 
 export function encodeReply<T extends ForwardedCommand['type']>(type: T, reply: ClusterReplies[T]): Buffer {

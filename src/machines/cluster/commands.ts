@@ -11,6 +11,8 @@ export type ClusterCommand =
       readonly rack: string | null
       readonly peerHost: string | null
       readonly peerPort: number
+      /** The highest feature level that the broker supports. A new cluster starts at that of its first broker. */
+      readonly maxLevel: number
       /** Becomes the cluster's id when the cluster has none yet. */
       readonly freshClusterId: string
     }
@@ -84,6 +86,7 @@ export type ClusterCommand =
       readonly reassignmentId: number
     }
   | { readonly type: 'retireBroker'; readonly id: number }
+  | { readonly type: 'finalizeLevel'; readonly level: number; readonly validateOnly: boolean }
   | { readonly type: 'idle' }
 
 export interface CreatedTopic {
@@ -104,5 +107,6 @@ export type ClusterReplies = {
   reassignPartition: null
   finishReassignment: null
   retireBroker: null
+  finalizeLevel: null
   idle: null
 }

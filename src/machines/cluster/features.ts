@@ -2,15 +2,18 @@
  * Feature levels: what a cluster may write to disk and send between brokers. Nothing above the cluster's level
  * is written or sent, so every broker can read everything, and a release can be rolled back until the
  * operator finalizes its level.
+ *
+ * Levels 1 and 2 are never finalized, because their releases cannot read the record that would say so
+ * (broker/features/unfinalized-level.ts).
  * @source KIP-584
  */
+import { Refused } from '../../base/errors.ts'
+import type { ClusterChange } from './changes.ts'
+import type { ClusterCommand } from './commands.ts'
 import type { ClusterState } from './state.ts'
 
 /** The lowest level at which each feature may be used. A level that has been released never changes. */
 export const featureLevels = {
-  transactions: 2,
-  compaction: 2,
-  snapshots: 2,
   finalizedLevels: 3,
   markerConfirmation: 3,
 } as const
@@ -20,5 +23,32 @@ export type Feature = keyof typeof featureLevels
 export const newestLevel = 3
 
 export function isEnabled(state: Readonly<ClusterState>, feature: Feature): boolean {
-  return Math.max(2, state.finalizedLevel) >= featureLevels[feature]
+  return state.finalizedLevel >= featureLevels[feature]
+}
+
+/** The refusal of something that needs a higher level. @param subject for example 'a transaction' */
+export function levelTooLow(subject: string, needed: number, level: number): string {
+  return (
+    `${subject} requires feature level ${needed}, and this cluster is at level ${level}: ` +
+    'upgrade all brokers, then run `lograft cluster upgrade`'
+  )
+}
+
+export function finalizeLevel(
+  state: Readonly<ClusterState>,
+  { level, validateOnly }: Extract<ClusterCommand, { type: 'finalizeLevel' }>,
+): { changes: ClusterChange[]; reply: null } {
+  if (level === state.finalizedLevel) return { changes: [], reply: null }
+  const lowest = Math.max(state.finalizedLevel, featureLevels.finalizedLevels)
+  if (level < lowest) {
+    throw new Refused('INVALID_UPDATE_VERSION', `the lowest level that can be finalized is ${lowest}`)
+  }
+  const behind = [...state.brokers.values()].find(({ maxLevel }) => maxLevel < level)
+  if (behind !== undefined) {
+    throw new Refused(
+      'INVALID_UPDATE_VERSION',
+      `broker ${behind.id} does not support feature level ${level}: upgrade it first`,
+    )
+  }
+  return { changes: validateOnly ? [] : [{ type: 'levelFinalized', level }], reply: null }
 }

@@ -12,6 +12,7 @@ import {
 } from './changes.ts'
 import { type ClusterState, emptyClusterState } from './state.ts'
 
+/** Version 1 is written from feature level 3 on. */
 const imageLayout = layout(
   {
     clusterId: string,

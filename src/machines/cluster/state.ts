@@ -32,6 +32,8 @@ export interface RegisteredBroker {
   /** The address for other brokers; null when this broker does not listen for them. */
   readonly peerHost: string | null
   readonly peerPort: number
+  /** The highest feature level that the broker supports; 0 for a release that does not register one. */
+  readonly maxLevel: number
 }
 
 /** A reassignment under way. It is cancelled by one back to `from`. */

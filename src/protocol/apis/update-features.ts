@@ -1,5 +1,8 @@
 import { api, array, bool, int8, int16, int32, string } from '../notation.ts'
 
+/** The feature whose level is that of a lograft cluster. */
+export const levelFeatureName = 'lograft.version'
+
 /**
  * Changes the levels of features that the whole cluster has agreed on.
  *

@@ -41,6 +41,12 @@ export const peerCalls = {
   /** To the controller: remove a broker from the cluster. The change is committed below `offset`. */
   unregister: peerCall({ kind: 5, timeoutMs: 30_000, request: { id: int32 }, response: { offset: int64 } }),
 
+  /** To all brokers, before a feature level is finalized: register the supported level again. */
+  registerLevel: peerCall({ kind: 30, timeoutMs: 10_000, request: {} }),
+
+  /** To all brokers, before a feature level is finalized: make older releases refuse the data folder. */
+  fenceLevel: peerCall({ kind: 31, timeoutMs: 10_000, request: { level: int16 } }),
+
   /** To all brokers: the sender is stopping, so leadership should not be transferred to it. */
   stopping: peerCall({ kind: 6, timeoutMs: 500, request: {} }),
 

@@ -24,6 +24,12 @@ const allVersions = { versions: [0, 0], flexible: 0 } as const
  */
 export const connectionKinds = { control: 0, data: 1 } as const
 
+/**
+ * The feature level of the sender's cluster, and the highest that the sender supports. Releases below level 3
+ * send neither: for them both equal the highest version of this protocol that they support.
+ */
+const levels = { level: int16.tag(0), maxLevel: int16.tag(1) } as const
+
 export const hello = layout(
   {
     minVersion: int16,
@@ -44,12 +50,21 @@ export const hello = layout(
     /** Where the dialer accepts connections itself; null: it does not tell. */
     host: string.nullable,
     port: int32,
+    ...levels,
   },
   { ...allVersions, name: 'hello' },
 )
 
 export const welcome = layout(
-  { version: int16, clusterId: string, nodeId: int32, diskId: uuid, frameBytesMax: int32, nonce: bytes },
+  {
+    version: int16,
+    clusterId: string,
+    nodeId: int32,
+    diskId: uuid,
+    frameBytesMax: int32,
+    nonce: bytes,
+    ...levels,
+  },
   { ...allVersions, name: 'welcome' },
 )
 

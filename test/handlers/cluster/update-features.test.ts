@@ -4,43 +4,95 @@ import { ApiVersions } from '../../../src/protocol/apis/api-versions.ts'
 import { UpdateFeatures } from '../../../src/protocol/apis/update-features.ts'
 import { startHandlers } from '../fixture.ts'
 
-t.test('every feature has one level', async (t) => {
-  const { ask } = startHandlers()
-  const names = { clientSoftwareName: 'client', clientSoftwareVersion: '1' }
-  const transactions = { name: 'transaction.version', minVersion: 2, maxVersion: 2 }
-  const finalized = {
-    finalizedFeatures: [{ name: 'transaction.version', minVersionLevel: 2, maxVersionLevel: 2 }],
-    finalizedFeaturesEpoch: 0,
-  }
-  const newest = await ask(ApiVersions, 4, names)
-  t.match(newest, finalized)
-  t.strictSame(newest?.supportedFeatures.map(({ name }) => name).sort(), [
-    'group.version',
-    'kraft.version',
-    'transaction.version',
-  ])
-  t.match(
-    await ask(ApiVersions, 3, names),
-    { ...finalized, supportedFeatures: [transactions] },
-    'older clients cannot read level 0',
-  )
+const names = { clientSoftwareName: 'client', clientSoftwareVersion: '1' }
 
-  const update = (version: number, ...updates: [feature: string, maxVersionLevel: number][]) =>
+function startAtLevel(level: number) {
+  const { ask, broker } = startHandlers()
+  const finalized: [number, boolean][] = []
+  const finalize = async (to: number, validateOnly: boolean) => void finalized.push([to, validateOnly])
+  Object.assign(broker, { features: { level, maxLevel: 3 }, finalization: { finalize } })
+  const update = (version: number, updates: [string, number][], validateOnly = false) =>
     ask(UpdateFeatures, version, {
       featureUpdates: updates.map(([feature, maxVersionLevel]) => ({ feature, maxVersionLevel })),
+      validateOnly,
     })
-  t.match(await update(1, ['transaction.version', 2]), {
-    errorCode: 0,
-    results: [{ feature: 'transaction.version', errorCode: 0 }],
-  })
-  t.match(await update(2, ['transaction.version', 2]), { errorCode: 0, errorMessage: null })
-  for (const refused of [
+  return { ask, update, finalized }
+}
+
+t.test('ApiVersions lists the supported ranges and the finalized levels', async (t) => {
+  const { ask } = startAtLevel(2)
+  const newest = await ask(ApiVersions, 4, names)
+  t.strictSame(newest?.finalizedFeatures, [
+    { name: 'lograft.version', minVersionLevel: 2, maxVersionLevel: 2 },
+    { name: 'transaction.version', minVersionLevel: 2, maxVersionLevel: 2 },
+  ])
+  t.strictSame(
+    newest?.supportedFeatures.map(({ name }) => name),
+    ['group.version', 'kraft.version', 'lograft.version', 'transaction.version'],
+  )
+  t.strictSame(
+    (await ask(ApiVersions, 3, names))?.supportedFeatures,
+    [
+      { name: 'lograft.version', minVersion: 1, maxVersion: 3 },
+      { name: 'transaction.version', minVersion: 2, maxVersion: 2 },
+    ],
+    'older clients cannot read level 0',
+  )
+  const lower = await startAtLevel(1).ask(ApiVersions, 4, names)
+  t.strictSame(
+    lower?.finalizedFeatures.map(({ name }) => name),
+    ['lograft.version'],
+    'level 1 has no transactions',
+  )
+  t.ok(Number(lower?.finalizedFeaturesEpoch) < Number(newest?.finalizedFeaturesEpoch))
+})
+
+t.test(
+  'UpdateFeatures finalizes lograft.version and accepts the current level of other features',
+  async (t) => {
+    const { update, finalized } = startAtLevel(2)
+    t.match(await update(1, [['transaction.version', 2]]), {
+      errorCode: 0,
+      results: [{ feature: 'transaction.version', errorCode: 0 }],
+    })
+    t.strictSame(finalized, [])
+    t.match(await update(2, [['lograft.version', 3]], true), { errorCode: 0, errorMessage: null })
+    t.match(await update(0, [['lograft.version', 3]]), { errorCode: 0 })
+    t.strictSame(finalized, [
+      [3, true],
+      [3, false],
+    ])
+  },
+)
+
+t.test('one invalid update refuses all', async (t) => {
+  const { update, finalized } = startAtLevel(2)
+  for (const [feature, level] of [
     ['transaction.version', 1],
     ['no.such', 1],
-  ] as [string, number][]) {
-    t.match(await update(2, ['group.version', 0], refused), {
-      errorCode: errorCode('INVALID_UPDATE_VERSION'),
-      errorMessage: new RegExp(`all features.*version ${refused[1]} for feature ${refused[0]}`),
-    })
+  ] as const) {
+    t.match(
+      await update(2, [
+        ['lograft.version', 3],
+        [feature, level],
+      ]),
+      {
+        errorCode: errorCode('INVALID_UPDATE_VERSION'),
+        errorMessage: new RegExp(`all features.*version ${level} for feature ${feature}`),
+      },
+    )
   }
+  t.match(await update(2, [['lograft.version', 1]]), { errorMessage: /cannot be lowered/ })
+  t.match(await update(2, [['lograft.version', 4]]), { errorMessage: /only supports versions 1-3/ })
+  t.match(
+    await update(2, [
+      ['lograft.version', 3],
+      ['lograft.version', 2],
+    ]),
+    { errorCode: errorCode('INVALID_REQUEST') },
+  )
+  t.match(await startAtLevel(1).update(2, [['transaction.version', 2]]), {
+    errorMessage: /follows lograft.version/,
+  })
+  t.strictSame(finalized, [])
 })

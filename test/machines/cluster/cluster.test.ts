@@ -1,6 +1,7 @@
 import t from 'tap'
 import { cluster } from '../../../src/machines/cluster/cluster.ts'
 import type { ClusterCommand } from '../../../src/machines/cluster/commands.ts'
+import { newestLevel } from '../../../src/machines/cluster/features.ts'
 import { type ClusterState, votersAtOpen } from '../../../src/machines/cluster/state.ts'
 
 const now = { wallMs: 1_700_000_000_000, monotonicMs: 0 }
@@ -30,6 +31,7 @@ function formed(brokers = 1): ClusterState {
       rack: null,
       peerHost: '127.0.0.1',
       peerPort: 9191 + id,
+      maxLevel: newestLevel,
       freshClusterId: uuid(100 + id),
     })
   }
@@ -66,6 +68,7 @@ t.test(
       rack: 'a',
       peerHost: 'moved',
       peerPort: 2,
+      maxLevel: newestLevel,
       freshClusterId: uuid(9),
     } as const
     t.match(ask(state, { ...again, diskId: uuid(1) }), { reply: { clusterId: uuid(101) } })
@@ -260,10 +263,10 @@ t.test('a change or an image of a newer release is refused, not misread', async 
   const { key, value } = cluster.changes.encode({ type: 'producerIdsAllocated', next: 5 })
   const newer = Buffer.from(key)
   newer.writeInt16BE(99, 2)
-  t.throws(() => cluster.changes.decode(newer, value), { name: 'Faulted' })
+  t.throws(() => cluster.changes.decode(newer, value), { name: 'UpgradeRequired' })
   const image = cluster.image.encode(formed())
   image.writeUInt16BE(99, 0)
-  t.throws(() => cluster.image.decode(image), { name: 'Faulted' })
+  t.throws(() => cluster.image.decode(image), { name: 'UpgradeRequired' })
 })
 
 t.test('replicas of a partition lie in as many racks as there are, and leaders come out even', async (t) => {
@@ -278,6 +281,7 @@ t.test('replicas of a partition lie in as many racks as there are, and leaders c
       rack: ['a', 'a', 'a', 'b', 'b', 'c'][id - 1] ?? null,
       peerHost: null,
       peerPort: 0,
+      maxLevel: newestLevel,
       freshClusterId: uuid(100),
     })
   }

@@ -1,0 +1,64 @@
+/** The feature levels of a cluster. @source KIP-584 */
+import { ApiVersions } from '../../src/protocol/apis/api-versions.ts'
+import { levelFeatureName, UpdateFeatures } from '../../src/protocol/apis/update-features.ts'
+import { expectNoError } from '../base/errors.ts'
+import type { Cluster } from '../connection/cluster.ts'
+
+export interface FeatureDescription {
+  readonly name: string
+  /** The cluster's level; 0 when the feature is off. */
+  readonly level: number
+  /** The range that the controller supports. */
+  readonly minLevel: number
+  readonly maxLevel: number
+}
+
+export interface UpdateFeaturesOptions {
+  /** Only checks whether the update would succeed. */
+  readonly validateOnly?: boolean
+}
+
+export function describeFeatures(cluster: Cluster): Promise<FeatureDescription[]> {
+  const what = 'the features of the cluster'
+  return cluster.retry(what, async () => {
+    const { errorCode, supportedFeatures, finalizedFeatures } = await cluster.request(
+      'controller',
+      ApiVersions,
+      {
+        clientSoftwareName: 'lograft',
+        clientSoftwareVersion: cluster.settings.softwareVersion,
+      },
+    )
+    expectNoError(errorCode, what)
+    return supportedFeatures.map(({ name, minVersion, maxVersion }) => ({
+      name,
+      level: finalizedFeatures.find((feature) => feature.name === name)?.maxVersionLevel ?? 0,
+      minLevel: minVersion,
+      maxLevel: maxVersion,
+    }))
+  })
+}
+
+/** Returns the feature level of a lograft cluster; undefined for other brokers. */
+export function findFeatureLevel(features: readonly FeatureDescription[]): FeatureDescription | undefined {
+  return features.find(({ name }) => name === levelFeatureName)
+}
+
+export function updateFeatures(
+  cluster: Cluster,
+  levels: Readonly<Record<string, number>>,
+  { validateOnly = false }: UpdateFeaturesOptions,
+): Promise<void> {
+  const what = 'the update of feature levels'
+  const featureUpdates = Object.entries(levels).map(([feature, maxVersionLevel]) => ({
+    feature,
+    maxVersionLevel,
+  }))
+  return cluster.retry(what, async () => {
+    const response = await cluster.request('controller', UpdateFeatures, { featureUpdates, validateOnly })
+    expectNoError(response.errorCode, what, response.errorMessage)
+    for (const { feature, errorCode, errorMessage } of response.results) {
+      expectNoError(errorCode, `feature ${feature}`, errorMessage)
+    }
+  })
+}

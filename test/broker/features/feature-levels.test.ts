@@ -1,0 +1,138 @@
+/** The knob `featureLevelMax` makes a broker act as an earlier release; test/upgrade runs the real ones. */
+import t from 'tap'
+import type { Client } from '../../../client/client.ts'
+import { readIdentity } from '../../../src/broker/storage/identity.ts'
+import { newestLevel } from '../../../src/machines/cluster/features.ts'
+import { Brokers } from '../brokers.ts'
+
+const settings = { 'offsets.topic.num.partitions': 1, 'transaction.state.log.num.partitions': 1 }
+const all = [1, 2, 3]
+
+const startAt = (t: Parameters<typeof Brokers.start>[0], featureLevelMax: number) =>
+  Brokers.start(t, 3, { settings: { ...settings, featureLevelMax } })
+
+async function restart(brokers: Brokers, id: number, level = newestLevel): Promise<void> {
+  await brokers.stopOne(id)
+  await brokers.start(id, { set: { featureLevelMax: String(level) } })
+}
+
+async function upgradeAll(brokers: Brokers): Promise<void> {
+  for (const id of all) await restart(brokers, id)
+}
+
+const levelOf = async (client: Client) =>
+  (await client.admin().describeFeatures()).find(({ name }) => name === 'lograft.version')?.level
+const finalize = (client: Client, validateOnly = false) =>
+  client.admin().updateFeatures({ 'lograft.version': newestLevel }, { validateOnly })
+const storedLevels = (brokers: Brokers, ids = all) =>
+  ids.map((id) => readIdentity(brokers.diskOf(id).mount(), '/data')?.featureLevel)
+
+async function transact(client: Client): Promise<void> {
+  await using producer = client.producer({ transactionalId: 'id' })
+  await producer.transaction((transaction) => void transaction.send({ topic: 'events', value: 'x' }))
+}
+
+t.test('a new cluster starts at the newest level, and its data folders record it', async (t) => {
+  const brokers = await Brokers.start(t, 3)
+  t.equal(await levelOf(brokers.client()), newestLevel)
+  t.strictSame(storedLevels(brokers), [newestLevel, newestLevel, newestLevel])
+  t.strictSame(
+    brokers.events.filter(({ event }) => event.startsWith('feature.')),
+    [],
+  )
+})
+
+t.test('a cluster of level 2 keeps its features and its level until the next is finalized', async (t) => {
+  const brokers = await startAt(t, 2)
+  await restart(brokers, 1)
+  await transact(brokers.client())
+  await restart(brokers, 2)
+  await restart(brokers, 3)
+  const client = brokers.client()
+  await finalize(client, true)
+  t.equal(await levelOf(client), 2)
+  t.strictSame(storedLevels(brokers), [2, 2, 2], 'a dry run fences nothing')
+  t.match(brokers.eventsOf(3, 'feature.level.pending'), [{ message: /lograft cluster upgrade/ }])
+
+  await finalize(client)
+  t.equal(await levelOf(client), newestLevel)
+  t.strictSame(storedLevels(brokers), [newestLevel, newestLevel, newestLevel])
+  await finalize(client)
+  await upgradeAll(brokers)
+  t.equal(await levelOf(brokers.client()), newestLevel, 'the level survives restarts')
+})
+
+t.test(
+  'a broker that was rolled back, or is down, prevents finalization, and no folder is fenced',
+  async (t) => {
+    const brokers = await startAt(t, 2)
+    await upgradeAll(brokers)
+    await restart(brokers, 3, 2)
+    await brokers.until(() =>
+      finalize(brokers.client(1), true).then(
+        () => false,
+        (error) => error.code === 'INVALID_UPDATE_VERSION',
+      ),
+    )
+    await t.rejects(finalize(brokers.client(1)), { code: 'INVALID_UPDATE_VERSION' })
+    await restart(brokers, 3)
+    await brokers.stopOne(3)
+    await t.rejects(finalize(brokers.client()), {
+      code: 'FEATURE_UPDATE_FAILED',
+      message: /broker 3 has not confirmed.*start it, or decommission it/,
+    })
+    t.strictSame(storedLevels(brokers), [2, 2, 2])
+  },
+)
+
+t.test('a cluster of level 1 refuses the features of level 2 until it is finalized', async (t) => {
+  const brokers = await startAt(t, 1)
+  await brokers
+    .client()
+    .admin()
+    .createTopics([{ name: 'events' }])
+  await upgradeAll(brokers)
+  await brokers.start(4, { set: { featureLevelMax: String(newestLevel) } })
+  await brokers.until(() => storedLevels(brokers, [4])[0] === 1)
+  const client = brokers.client()
+  const admin = client.admin()
+  const message = /requires feature level 2, and this cluster is at level 1.*lograft cluster upgrade/
+  const compacted = { name: 'table', configs: { 'cleanup.policy': 'compact' } }
+  await t.rejects(transact(client), { code: 'UNSUPPORTED_VERSION', message })
+  await t.rejects(admin.createTopics([compacted]), { message })
+  await t.rejects(admin.alterConfigs({ type: 'topic', name: 'events' }, { 'cleanup.policy': 'snapshot' }), {
+    message,
+  })
+  await t.rejects(admin.alterConfigs({ type: 'broker', name: '' }, { 'compression.type': 'lz4' }), {
+    message,
+  })
+  t.strictSame(
+    (await admin.listTopics({ internal: true })).map(({ name }) => name),
+    ['events'],
+  )
+
+  await finalize(client)
+  await brokers.until(() =>
+    [1, 2, 3, 4].every((id) => brokers.eventsOf(id, 'feature.level.finalized').length === 1),
+  )
+  await transact(brokers.client())
+  await admin.createTopics([compacted])
+})
+
+for (const [level, max] of [
+  [newestLevel, 2],
+  [2, 1],
+] as const) {
+  t.test(`a cluster that uses level ${level} refuses a broker of level ${max}`, async (t) => {
+    const brokers = await startAt(t, level)
+    await transact(brokers.client())
+    const aborter = new AbortController()
+    const joining = brokers.start(4, { set: { featureLevelMax: String(max) }, signal: aborter.signal })
+    const ended = t.rejects(joining)
+    const refusal = new RegExp(`feature levels up to ${max}, and this cluster requires level ${level}`)
+    await brokers.until(() => brokers.events.some(({ message }) => refusal.test(message)))
+    aborter.abort()
+    await ended
+    t.equal(await levelOf(brokers.client()), level)
+  })
+}

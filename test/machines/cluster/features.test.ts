@@ -1,0 +1,45 @@
+import t from 'tap'
+import { cluster } from '../../../src/machines/cluster/cluster.ts'
+import type { ClusterCommand } from '../../../src/machines/cluster/commands.ts'
+import { isEnabled } from '../../../src/machines/cluster/features.ts'
+
+function controller() {
+  const state = cluster.empty()
+  const ask = (command: ClusterCommand) => {
+    const { changes, replies } = cluster.decide(state, command, { wallMs: 0, monotonicMs: 0 }, 1)
+    for (const change of changes) cluster.apply(state, change)
+    return replies[0]
+  }
+  const register = (id: number, maxLevel: number) => {
+    const diskId = `00000000-0000-4000-8000-00000000000${id}`
+    const address = { host: 'host', port: id, rack: null, peerHost: null, peerPort: 0 }
+    return ask({ type: 'registerBroker', id, diskId, ...address, maxLevel, freshClusterId: 'cluster' })
+  }
+  const finalize = (level: number, validateOnly = false) =>
+    ask({ type: 'finalizeLevel', level, validateOnly })
+  return { state, register, finalize }
+}
+
+t.test('a level is finalized only when every registered broker supports it', async (t) => {
+  const { state, register, finalize } = controller()
+  register(1, 0)
+  register(2, 3)
+  t.match(finalize(3), { refused: 'INVALID_UPDATE_VERSION', detail: /broker 1 does not support/ })
+  register(1, 3)
+  t.match(finalize(2), { refused: 'INVALID_UPDATE_VERSION' }, 'releases of level 2 could not read the change')
+  t.match(finalize(3, true), { reply: null })
+  t.notOk(isEnabled(state, 'finalizedLevels'))
+  t.equal(cluster.image.encode(state).readUInt16BE(0), 0, 'the image keeps the layout of older releases')
+
+  t.match(finalize(3), { reply: null })
+  t.ok(isEnabled(state, 'finalizedLevels'))
+  t.equal(cluster.image.decode(cluster.image.encode(state)).finalizedLevel, 3)
+  t.match(register(3, 0), { refused: 'UNSUPPORTED_VERSION', detail: /upgrade that broker/ })
+})
+
+t.test('a new cluster starts at the level of its first broker, and a level is never lowered', async (t) => {
+  const { state, register, finalize } = controller()
+  register(1, 4)
+  t.equal(state.finalizedLevel, 4)
+  t.match(finalize(3), { refused: 'INVALID_UPDATE_VERSION' })
+})
