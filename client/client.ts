@@ -37,7 +37,12 @@ export type { GroupDescription, GroupListing, GroupOffset, OffsetReset } from '.
 export type { ElectionType } from './admin/admin-leaders.ts'
 export type { PartitionQuorum, QuorumDescription, QuorumReplica } from './admin/admin-quorum.ts'
 export type { OngoingReassignment, Reassignment } from './admin/admin-reassignments.ts'
-export type { PartitionRetention, RetentionOptions, SegmentRetention } from './admin/admin-retention.ts'
+export type {
+  PartitionRetention,
+  RetentionOptions,
+  SegmentRetention,
+  TombstoneRetention,
+} from './admin/admin-retention.ts'
 export type { CreatedTopic, DeletedRecords, NewTopic, RecordsToDelete } from './admin/admin-topics.ts'
 export type {
   HangingOptions,

@@ -29,11 +29,24 @@ export interface SegmentRetention {
   readonly compaction: string | null
 }
 
+/** Tombstones and transaction markers are removed only where every replica has compacted its log. */
+export interface TombstoneRetention {
+  /** Those below this offset go after `delete.retention.ms`; the others stay. */
+  readonly removalOffset: number
+  /**
+   * The brokers that keep the offset from advancing. `reason` is 'offline', 'upgrade' (it runs an older release),
+   * 'replica unavailable', 'reassignment', or 'compaction' (it has not compacted that far).
+   */
+  readonly heldBy: readonly { readonly nodeId: number; readonly reason: string }[]
+}
+
 export interface PartitionRetention extends TopicPartition {
   readonly logStart: number
   readonly highWatermark: number
   /** From oldest to newest; the last one is written to. */
   readonly segments: readonly SegmentRetention[]
+  /** Absent unless the topic is compacted, and from brokers of older releases. */
+  readonly tombstones?: TombstoneRetention
 }
 
 export interface RetentionOptions {
@@ -91,5 +104,8 @@ function toRetention({ topic, partition }: TopicPartition, row: Row, timeMs: num
       expiresInMs: expiresMs < 0 ? null : Math.max(0, expiresMs - timeMs),
       bytesLeft: bytesLeft < 0 ? null : bytesLeft,
     })),
+    ...(row.removalOffset < 0
+      ? {}
+      : { tombstones: { removalOffset: row.removalOffset, heldBy: row.removalHeldBy } }),
   }
 }

@@ -17,6 +17,7 @@ import type { LogCleaner } from './partitions/log-cleaner.ts'
 import type { Partition } from './partitions/partition.ts'
 import type { Purgatory } from './partitions/purgatory.ts'
 import type { Recompression } from './partitions/recompression.ts'
+import type { RemovalOffsets } from './partitions/removal-offsets.ts'
 import type { Snapshots } from './snapshots/snapshots.ts'
 import type { Markers } from './transactions/markers.ts'
 import type { PartitionJoins } from './transactions/partition-joins.ts'
@@ -51,6 +52,7 @@ export interface Broker {
   readonly conditionalAppends: Pick<ConditionalAppends, 'append'>
   readonly snapshots: Pick<Snapshots, 'publish'>
   readonly logCleaner: Pick<LogCleaner, 'figures'>
+  readonly removalOffsets: Pick<RemovalOffsets, 'of'>
   /** The broker that leads the cluster; -1 while that is not known. */
   readonly controllerId: number
   /** Describes the quorum of the cluster's log. @throws Refused NOT_CONTROLLER while it has no leader */

@@ -13,13 +13,12 @@ import type { Settings } from '../config/settings.ts'
 import type { LoopBudget } from '../io/loop-budget.ts'
 import type { World } from '../io/world.ts'
 import { FilePool } from '../log/files/file-pool.ts'
-import type { LogMemory } from '../log/segmented-log.ts'
 import { type ClusterState, emptyClusterState } from '../machines/cluster/state.ts'
 import { PeerNetwork } from '../peers/peer-network.ts'
 import { peerSettingsOf } from '../peers/settings.ts'
 import { ReplicaHost } from '../replica/replica-host.ts'
 import type { Broker } from './broker.ts'
-import type { Address, PeerPort } from './cluster/cluster-peers.ts'
+import type { Address } from './cluster/cluster-peers.ts'
 import { Leaders } from './cluster/leaders.ts'
 import { PeerCalls } from './cluster/peer-calls.ts'
 import { peerInbox, peerOutbox } from './cluster/peer-inbox.ts'
@@ -37,6 +36,7 @@ import { Coordinators } from './groups/coordinators.ts'
 import { GroupsTopic } from './groups/groups-topic.ts'
 import { ImageEffects } from './image-effects.ts'
 import { ReplicationThrottle } from './leaders/replication-throttle.ts'
+import type { LocalBrokerOptions } from './local-broker-options.ts'
 import { hostSettings } from './partitions/component-settings.ts'
 import type { ConditionalAppends } from './partitions/conditional-appends.ts'
 import { HostedPartitions } from './partitions/hosted-partitions.ts'
@@ -45,42 +45,19 @@ import { LocalReplicas } from './partitions/local-replicas.ts'
 import { LogCleaner } from './partitions/log-cleaner.ts'
 import type { Partition } from './partitions/partition.ts'
 import { Purgatory } from './partitions/purgatory.ts'
-import { Recompression, type RecompressionThread } from './partitions/recompression.ts'
+import { Recompression } from './partitions/recompression.ts'
+import { RemovalOffsets } from './partitions/removal-offsets.ts'
 import { Retention } from './partitions/retention.ts'
-import type { RegisteredSchemas } from './partitions/schema-validation.ts'
 import { PeerOffsets } from './snapshots/peer-offsets.ts'
 import { Snapshots } from './snapshots/snapshots.ts'
 import { DataFolder } from './storage/data-folder.ts'
 import { DiskSpace } from './storage/disk-space.ts'
-import { type Voter, withDisks } from './storage/identity.ts'
+import { withDisks } from './storage/identity.ts'
 import { Completions } from './transactions/completions.ts'
 import { Markers } from './transactions/markers.ts'
 import { PartitionJoins } from './transactions/partition-joins.ts'
 import { TransactionCoordinators } from './transactions/transaction-coordinators.ts'
 import { TransactionsTopic } from './transactions/transactions-topic.ts'
-
-export interface LocalBrokerOptions {
-  readonly nodeId: number
-  readonly world: World
-  readonly loopBudget: LoopBudget
-  readonly dataDir: string
-  readonly settings: Settings
-  readonly openFilesMax: number
-  /** The memory that this process may use. */
-  readonly memoryBytes: number
-  readonly logMemory: LogMemory
-  readonly schemas?: RegisteredSchemas
-  /** Absent: everything is compressed on the event loop. */
-  readonly recompressionThread?: RecompressionThread | undefined
-  /**
-   * The controllers that the cluster begins with; [] for a single broker, or when the data folder knows them.
-   */
-  readonly voters: readonly Voter[]
-  readonly peer: PeerPort
-  readonly onEvent: (event: BrokerEvent) => void
-  /** Called when the cluster has removed this broker, which then has to stop. */
-  readonly onRetired: () => void
-}
 
 /** What `open` has opened for the constructor. */
 interface Opened {
@@ -120,6 +97,7 @@ export class LocalBroker implements Broker {
   readonly #topics: HostedTopics
   readonly #groups: GroupsTopic
   readonly logCleaner: LogCleaner
+  readonly removalOffsets: RemovalOffsets
   readonly #transactionsTopic: TransactionsTopic
   readonly #completions: Completions
   readonly #retention: Retention
@@ -207,10 +185,11 @@ export class LocalBroker implements Broker {
     this.purgatory = new Purgatory(clock, loopBudget, settings.knobs)
     this.recompression = new Recompression(options.recompressionThread ?? null)
     this.#retention = new Retention({ ...options, clock, partitions })
-    this.logCleaner = new LogCleaner({ ...options, clock, partitions })
     const { leaders } = this
     const calls = new PeerCalls({ nodeId, network: opened.network, leaders })
     this.calls = calls
+    this.removalOffsets = new RemovalOffsets({ ...options, clock, partitions, calls })
+    this.logCleaner = new LogCleaner({ ...options, clock, partitions, removalOffsets: this.removalOffsets })
     const topics = new HostedTopics({ ...options, clock, image, partitions, folder, leaders })
     const known = folder.identity.voters
     const membership = new ClusterMembership({
@@ -322,6 +301,7 @@ export class LocalBroker implements Broker {
     space.start({ diskHasRoom: () => topics.diskHasRoom(), unwrittenBytes: () => partitions.unwrittenBytes })
     this.#retention.start()
     this.logCleaner.start()
+    this.removalOffsets.start()
     this.snapshots.start()
     membership.start()
   }
@@ -391,7 +371,8 @@ export class LocalBroker implements Broker {
       await Promise.all([this.#topics.idle(), partitions.close(), this.logCleaner.stop()])
       await replicas.close("the cluster's log", clusterLog.replica)
       await host.close()
-      await this.membership.close()
+      // A call to a broker that does not respond ends when the network closes.
+      await Promise.all([this.removalOffsets.stop(), this.membership.close()])
     } finally {
       folder.close()
     }

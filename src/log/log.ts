@@ -38,7 +38,7 @@
  *     barrier                         the position up to which all is durable       barrier.ts
  *     clean                           written by `close`, removed by any change     clean-marker.ts
  *     <offset>-<epoch>.image          state of the machine that lives on the log    images.ts
- *     cleaner-offset-checkpoint       up to where the log is compacted; a cache     cleaner-offset.ts
+ *     compacted-offset                up to where the log is compacted; a cache     cleaner-offset.ts
  *     <offset>-<end>.swap             a compacted segment on its way into place     segment-swap.ts
  *
  * Invariants:
@@ -183,6 +183,11 @@ export interface Log {
   /** From oldest to newest; the last one is written to. Retention goes by them. */
   readonly segmentSummaries: readonly SegmentSummary[]
 
+  /**
+   * Exclusive: below it each key has one record at most, and no record depends on a transaction marker.
+   * @throws Faulted
+   */
+  readonly cleanOffset: number
   /** What `compact` could clean now. The most urgent log is chosen by it. */
   compactionBacklog(limits: CompactionLimits): CompactionBacklog
   /** The offsets that `compact` could clean now, exclusive of `end`. Everything below `from` is clean. */

@@ -217,6 +217,10 @@ class SegmentedLog extends LogWriter implements face.Log {
     return this.marks.between(fromPosition, toPosition)
   }
 
+  get cleanOffset(): number {
+    return this.#compaction.cleanOffset
+  }
+
   compactionBacklog(limits: CompactionLimits): CompactionBacklog {
     return this.#compaction.backlog(limits)
   }

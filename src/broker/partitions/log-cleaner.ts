@@ -1,8 +1,9 @@
 /**
  * Compacts the logs of topics with `cleanup.policy=compact`, one at a time, the dirtiest first. Every replica
- * does this for itself.
+ * does this for itself, but removes tombstones and markers only below its removal offset (removal-offsets.ts).
  * @source org.apache.kafka.storage.internals.log.LogCleanerManager#grabFilthiestCompactedLog
  */
+import { describeHolders } from '../../base/compaction-holders.ts'
 import { Faulted, OutOfResources, Refused } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'
 import type { Settings } from '../../config/settings.ts'
@@ -15,6 +16,7 @@ import type { HostedPartitions } from './hosted-partitions.ts'
 import { isInternalTopic } from './internal-topics.ts'
 import type { Partition } from './partition.ts'
 import type { RecompressionThread } from './recompression.ts'
+import type { RemovalOffsets } from './removal-offsets.ts'
 
 export interface LogCleanerOptions {
   readonly clock: Clock
@@ -23,6 +25,7 @@ export interface LogCleanerOptions {
   /** The memory that this process may use. */
   readonly memoryBytes: number
   readonly partitions: Pick<HostedPartitions, 'all'>
+  readonly removalOffsets: Pick<RemovalOffsets, 'of'>
   /** Absent: large batches are compressed on the event loop, too. */
   readonly recompressionThread?: RecompressionThread | undefined
   readonly onEvent: (event: BrokerEvent) => void
@@ -34,6 +37,8 @@ export interface LogCleanerFigures {
   readonly recordsRemoved: number
   /** The partitions whose last round has failed. */
   readonly failedPartitions: number
+  /** The partitions that keep expired tombstones or markers for another replica. */
+  readonly heldPartitions: number
   /** Of the log that needs compaction most: its part that is not compacted, 0 to 1. */
   readonly dirtyRatioMax: number
 }
@@ -49,6 +54,8 @@ export class LogCleaner {
   readonly #loop: BackgroundLoop
   /** When to try the partitions again whose compaction has failed, by the monotonic clock. */
   readonly #failed = new Map<Partition, number>()
+  /** The partitions that keep expired tombstones or markers, and whether an event has told of it. */
+  readonly #held = new Map<Partition, boolean>()
   #bytesRemoved = 0
   #recordsRemoved = 0
   #dirtyRatioMax = 0
@@ -73,6 +80,7 @@ export class LogCleaner {
       bytesRemoved: this.#bytesRemoved,
       recordsRemoved: this.#recordsRemoved,
       failedPartitions: this.#failed.size,
+      heldPartitions: this.#held.size,
       dirtyRatioMax: this.#dirtyRatioMax,
     }
   }
@@ -92,34 +100,63 @@ export class LogCleaner {
     const { loopBudget, partitions } = this.#options
     const open = new Set(partitions.all())
     for (const partition of this.#failed.keys()) if (!open.has(partition)) this.#failed.delete(partition)
+    for (const partition of this.#held.keys())
+      if (!open.has(partition) || !partition.settings.isCompacted) this.#held.delete(partition)
     const due: { readonly partition: Partition; readonly ratio: number }[] = []
     this.#dirtyRatioMax = 0
     for (const partition of open) {
       await loopBudget.yieldIfSpent()
       const ratio = this.#ratioOfDue(partition)
-      if (ratio > 0) due.push({ partition, ratio })
+      if (ratio !== null) due.push({ partition, ratio })
     }
     return due.sort((one, other) => other.ratio - one.ratio).map(({ partition }) => partition)
   }
 
-  /** The part of a log that is not compacted, when it is time to do that; else 0. */
-  #ratioOfDue(partition: Partition): number {
+  /** The part of a log that is not compacted, when it is time to do that; else null. */
+  #ratioOfDue(partition: Partition): number | null {
     const { clock } = this.#options
     const { settings, replica, topic } = partition
     // The logs of machines are trimmed below their images, whatever the broker's default for topics is.
-    if (isInternalTopic(topic.name)) return 0
-    if (!settings.isCompacted || partition.isClosed || replica.fault !== null) return 0
-    if (replica.log.fault !== null || clock.monotonic() < (this.#failed.get(partition) ?? 0)) return 0
+    if (isInternalTopic(topic.name)) return null
+    if (!settings.isCompacted || partition.isClosed || replica.fault !== null) return null
+    if (replica.log.fault !== null || clock.monotonic() < (this.#failed.get(partition) ?? 0)) return null
     try {
       replica.log.maybeRoll()
       const backlog = replica.log.compactionBacklog(compactionLimitsOf(partition, settings))
       this.#dirtyRatioMax = Math.max(this.#dirtyRatioMax, backlog.dirtyRatio)
-      return isCompactionDue(backlog, settings, clock.now()) ? backlog.dirtyRatio : 0
+      const isReleased = (backlog.heldOffset ?? Infinity) < this.#options.removalOffsets.of(partition).offset
+      this.#noteHeld(partition, backlog)
+      const isDue = backlog.dirtyRatio > 0 && isCompactionDue(backlog, settings, clock.now())
+      return isDue || isReleased ? backlog.dirtyRatio : null
     } catch (error) {
       if (!(error instanceof Faulted)) throw error
       this.#compactionFailed(partition, error)
-      return 0
+      return null
     }
+  }
+
+  /** Warns once of brokers that hold back removal, unless they only have to reach their own next round. */
+  #noteHeld(partition: Partition, { heldOffset }: CompactionBacklog): void {
+    if (heldOffset === undefined) {
+      this.#held.delete(partition)
+      return
+    }
+    const { removalOffsets, onEvent } = this.#options
+    const holders = removalOffsets
+      .of(partition)
+      .heldBy.filter(({ reason }) => reason !== 'compaction' && reason !== 'reassignment')
+    const wasReported = this.#held.get(partition) === true
+    this.#held.set(partition, holders.length > 0)
+    if (wasReported || holders.length === 0) return
+    onEvent({
+      level: 'warn',
+      event: 'log.compaction.held',
+      message:
+        `${partition.name} keeps expired tombstones and transaction markers from offset ${heldOffset} on, ` +
+        `because ${describeHolders(holders)}. They take disk space until every replica has compacted its log: ` +
+        'restore or upgrade the broker, or reassign the partition',
+      partition: partition.name,
+    })
   }
 
   /** Compacts one partition as far as one round goes. Resolves with whether anything was compacted. */
@@ -131,6 +168,7 @@ export class LogCleaner {
       const { bytesBefore, bytesAfter, recordsRemoved } = await replica.log.compact({
         ...compactionLimitsOf(partition, partition.settings),
         deleteRetentionMs: partition.settings.deleteRetentionMs,
+        removalOffset: this.#options.removalOffsets.of(partition).offset,
         keyMapBytesMax: settings.getWithin('log.cleaner.dedupe.buffer.size', memoryBytes * memoryShare),
         budget: loopBudget,
         thread: recompressionThread,

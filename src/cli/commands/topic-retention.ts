@@ -1,5 +1,6 @@
 /** `lograft topic retention TOPIC`: what removes each segment, when, and what holds it back. */
 import type { SegmentRetention } from '../../../client/admin/admin-retention.ts'
+import { describeHolders } from '../../base/compaction-holders.ts'
 import { duration } from '../format.ts'
 import { print, printJson, printTable } from '../terminal.ts'
 import { type ClientFlags, withClient } from '../with-client.ts'
@@ -49,6 +50,13 @@ export function runTopicRetention(name: string, flags: RetentionFlags): Promise<
         ]),
       ),
     )
+    for (const { partition, tombstones } of found) {
+      if (tombstones === undefined || tombstones.heldBy.length === 0) continue
+      await print(
+        `  partition ${partition}: removal of tombstones and transaction markers is held back ` +
+          `from offset ${tombstones.removalOffset} on, because ${describeHolders(tombstones.heldBy)}\n`,
+      )
+    }
   })
 }
 

@@ -50,7 +50,9 @@ function describe(broker: Broker, topic: string, index: number, assumed: Assumed
   const nowMs = broker.world.clock.now()
   const isEnabled = broker.settings.get('log.cleaner.enable')
   const compactionOf = orRefused(() => compactionStatus(partition, settings, { nowMs, isEnabled }))
+  const { offset, heldBy } = broker.removalOffsets.of(partition)
   return {
+    ...(settings.isCompacted ? { removalOffset: offset, removalHeldBy: heldBy } : {}),
     logStartOffset: partition.start,
     highWatermark: partition.highWatermark,
     segments: decideFor(partition, settings, nowMs).map((decision) => ({

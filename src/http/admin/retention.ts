@@ -40,6 +40,25 @@ const PartitionRetention = Type.Object({
     }),
     { description: 'from oldest to newest; the last one is written to' },
   ),
+  tombstones: Type.Optional(
+    Type.Object(
+      {
+        removalOffset: Type.Integer({
+          description: 'tombstones and transaction markers from this offset on stay for other replicas',
+        }),
+        heldBy: Type.Array(
+          Type.Object({
+            nodeId: Type.Integer(),
+            reason: Type.String({
+              description: "'offline', 'upgrade', 'replica unavailable', 'reassignment' or 'compaction'",
+            }),
+          }),
+          { description: 'the brokers that keep removalOffset from advancing' },
+        ),
+      },
+      { description: 'only with cleanup.policy=compact' },
+    ),
+  ),
 })
 
 export function retentionRoutes(app: FastifyInstance, { client }: HttpContext): void {

@@ -3,7 +3,8 @@ import type { HttpContext } from '../context.ts'
 import type { Exposition } from './exposition.ts'
 
 export function addCompaction(out: Exposition, { broker }: HttpContext): void {
-  const { bytesRemoved, recordsRemoved, failedPartitions, dirtyRatioMax } = broker.logCleaner.figures
+  const { bytesRemoved, recordsRemoved, failedPartitions, heldPartitions, dirtyRatioMax } =
+    broker.logCleaner.figures
   out.add(
     'counter',
     'lograft_compaction_removed_bytes_total',
@@ -21,6 +22,12 @@ export function addCompaction(out: Exposition, { broker }: HttpContext): void {
     'lograft_compaction_failed_partitions',
     'Replicas whose last compaction has failed.',
     failedPartitions,
+  )
+  out.add(
+    'gauge',
+    'lograft_compaction_held_partitions',
+    'Replicas that keep expired tombstones or transaction markers, because another replica may need them.',
+    heldPartitions,
   )
   out.add(
     'gauge',

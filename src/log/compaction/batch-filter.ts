@@ -20,6 +20,8 @@ export interface BatchFilterOptions {
   /** When the round began, by the wall clock. */
   readonly nowMs: number
   readonly deleteRetentionMs: number
+  /** See `CompactionOptions.removalOffset`. */
+  readonly removalOffset?: number
   readonly compression: BatchCompression
   readonly budget: Pick<LoopBudget, 'yieldIfSpent'>
 }
@@ -44,6 +46,8 @@ export class BatchFilter {
   readonly #options: BatchFilterOptions
   /** `delete.retention.ms` may be the largest int64, which stands for ever. */
   readonly #horizonMs: number
+  /** See `CompactionBacklog.heldOffset`. */
+  heldOffset: number | null = null
 
   constructor(options: BatchFilterOptions) {
     this.#options = options
@@ -71,9 +75,13 @@ export class BatchFilter {
     }
   }
 
-  /** Whether the tombstones or the marker in the batch may go. */
-  isPastHorizon(buffer: Buffer, at: number): boolean {
-    return hasDeleteHorizon(buffer, at) && this.#options.nowMs >= batch.baseTimestamp(buffer, at)
+  /** Whether the tombstone or the marker at `offset`, in the batch at `at`, may go. */
+  mayRemove(buffer: Buffer, at: number, offset: number): boolean {
+    const { nowMs, removalOffset = Infinity } = this.#options
+    if (!hasDeleteHorizon(buffer, at) || nowMs < batch.baseTimestamp(buffer, at)) return false
+    if (offset < removalOffset) return true
+    this.heldOffset ??= offset
+    return false
   }
 
   /** The same batch with a delete horizon, from now on. */
@@ -94,7 +102,6 @@ export class BatchFilter {
     const { offsets, endOffset, budget } = this.#options
     const baseOffset = batch.baseOffset(buffer, at)
     const baseTimestamp = batch.baseTimestamp(buffer, at)
-    const keepsTombstones = !this.isPastHorizon(buffer, at)
     const runs: number[] = []
     let count = 0
     let maxTimestamp = -1
@@ -104,7 +111,9 @@ export class BatchFilter {
       const offset = baseOffset + record.offsetDelta
       const isRetained =
         offset >= endOffset ||
-        (keyFrom >= 0 && (hasValue || keepsTombstones) && offset >= offsets.get(records, keyFrom, keyEnd))
+        (keyFrom >= 0 &&
+          offset >= offsets.get(records, keyFrom, keyEnd) &&
+          (hasValue || !this.mayRemove(buffer, at, offset)))
       if (!isRetained) return
       count++
       maxTimestamp = Math.max(maxTimestamp, baseTimestamp + record.timestampDelta)

@@ -1,7 +1,7 @@
 /**
  * What a round of cleaning knows of transactions while it goes through the log. The records of an aborted one are
- * removed. A marker goes later than all records of its transaction, as a tombstone does: in a later round, after
- * `delete.retention.ms`.
+ * removed, and those of a committed one lose their transactional flag. The marker then goes as a tombstone does:
+ * in a later round, after `delete.retention.ms`.
  * @source org.apache.kafka.storage.internals.log.CleanedTransactionMetadata
  */
 import * as batch from '../../records/batch.ts'

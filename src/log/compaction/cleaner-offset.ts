@@ -1,5 +1,5 @@
 /**
- * The offset up to which a log is clean, in the file `cleaner-offset-checkpoint`. It is not synced: without it, or
+ * The offset up to which a log is clean, in the file `compacted-offset`. It is not synced: without it, or
  * with an older one, the log is cleaned again.
  *
  *     uint32 crc32c of the rest, int64 offset

@@ -43,6 +43,8 @@ export interface CleaningRoundOptions extends LogContext, CompactionOptions {
 
 export class CleaningRound {
   readonly totals = { bytesBefore: 0, bytesAfter: 0, recordsRemoved: 0 }
+  /** See `CompactionBacklog.heldOffset`. Set by `run`. */
+  heldOffset: number | null = null
   readonly #log: CompactedLog
   readonly #options: CleaningRoundOptions
   readonly #range: DirtyRange
@@ -84,6 +86,7 @@ export class CleaningRound {
     )
     const transactions = new CleanedTransactions()
     for (const group of groupsOf(segments, settings())) await this.#cleanGroup(group, filter, transactions)
+    this.heldOffset = filter.heldOffset
     return cleanEnd
   }
 
@@ -93,6 +96,7 @@ export class CleaningRound {
    */
   async #mapKeys(): Promise<number> {
     const { from, end } = this.#range
+    if (from === end) return end
     const { budget } = this.#options
     const transactions = new CleanedTransactions()
     for (const segment of this.#log.closedSegments) {

@@ -33,6 +33,7 @@ export class LogCompaction {
   readonly #options: LogCompactionOptions
   /** The offset up to which the log is clean; null before it is read from its file. */
   #cleanEnd: number | null = null
+  #heldOffset: number | null = null
   #round: CleaningRound | null = null
   #running: Promise<unknown> = Promise.resolve()
   #isStopped = false
@@ -44,7 +45,8 @@ export class LogCompaction {
 
   /** See Log.compactionBacklog. @throws Faulted */
   backlog(limits: CompactionLimits): CompactionBacklog {
-    return backlogOf(this.#log.closedSegments, this.dirtyRange(limits))
+    const backlog = backlogOf(this.#log.closedSegments, this.dirtyRange(limits))
+    return this.#heldOffset === null ? backlog : { ...backlog, heldOffset: this.#heldOffset }
   }
 
   /** See Log.compact. Calls that overlap run one after the other. */
@@ -66,7 +68,8 @@ export class LogCompaction {
     const { random, ...context } = this.#options
     const hash = new Chaskey(random?.bytes(chaskeyKeySize) ?? Buffer.alloc(chaskeyKeySize))
     const round = new CleaningRound(this.#log, range, hash, { ...context, ...options })
-    if (this.#isStopped || range.end === range.from)
+    const isReleased = (this.#heldOffset ?? Infinity) < (options.removalOffset ?? Infinity)
+    if (this.#isStopped || (range.end === range.from && !isReleased))
       return { ...round.totals, cleanOffset: range.from, isComplete: !this.#isStopped }
     this.#round = round
     try {
@@ -74,6 +77,7 @@ export class LogCompaction {
       // Otherwise a crash could bring back an old segment that counts as clean.
       await this.#log.swap.sync()
       this.#cleanEnd = cleanEnd
+      this.#heldOffset = round.heldOffset
       writeCleanerOffset(this.#options, cleanEnd)
       return { ...round.totals, cleanOffset: cleanEnd, isComplete: cleanEnd >= range.end }
     } catch (error) {
@@ -86,10 +90,19 @@ export class LogCompaction {
 
   /** See Log.compactionRange. @throws Faulted */
   dirtyRange(limits: CompactionLimits): DirtyRange {
+    return dirtyRange(this.#log.closedSegments, this.cleanOffset, limits, this.#options.clock.now())
+  }
+
+  /** See Log.cleanOffset. @throws Faulted */
+  get cleanOffset(): number {
     this.#cleanEnd ??= readCleanerOffset(this.#options)
-    const { start, end, closedSegments } = this.#log
+    const { start, end } = this.#log
     // The file may be left from another log: an operator has copied the folder.
-    const firstDirty = this.#cleanEnd > end ? start : Math.max(start, this.#cleanEnd)
-    return dirtyRange(closedSegments, firstDirty, limits, this.#options.clock.now())
+    if (this.#cleanEnd > end) {
+      // Otherwise it would count again once the log has grown, and other replicas rely on it.
+      writeCleanerOffset(this.#options, 0)
+      this.#cleanEnd = 0
+    }
+    return Math.max(start, this.#cleanEnd)
   }
 }

@@ -22,12 +22,22 @@ export interface CompactionBacklog {
    * segment is closed in time.
    */
   readonly dirtySinceMs: number | null
+  /**
+   * The first expired tombstone or marker that the last round kept because of its `removalOffset`; absent without
+   * any. Another round is worthwhile once the removal offset is above it, even if nothing is dirty.
+   */
+  readonly heldOffset?: number
 }
 
 export interface CompactionOptions extends CompactionLimits {
   /** `delete.retention.ms`: how long records without a value stay after their first cleaning (KIP-534). */
   readonly deleteRetentionMs: number
-  /** The most memory for the map of keys, 24 bytes for each (`log.cleaner.dedupe.buffer.size`). */
+  /**
+   * Exclusive: tombstones and markers from here on stay, because another replica may need them. Absent: the log
+   * has no other replica.
+   */
+  readonly removalOffset?: number
+  /** The most memory for the map of keys, 32 bytes for each (`log.cleaner.dedupe.buffer.size`). */
   readonly keyMapBytesMax: number
   readonly budget: Pick<LoopBudget, 'yieldIfSpent'>
   /** For large batches; absent: these are compressed and expanded on the event loop, too. */

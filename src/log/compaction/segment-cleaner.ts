@@ -61,8 +61,11 @@ export class SegmentCleaner {
   async #clean(buffer: Buffer, at: number): Promise<Buffer | null | 'same'> {
     const { filter, transactions, producers } = this.#options
     if (batch.isControl(buffer, at)) return await this.#cleanMarker(buffer, at)
-    const { removed, bytes } = await filter.filter(buffer, at, transactions.isAborted(buffer, at))
+    const isAborted = transactions.isAborted(buffer, at)
+    const { removed, bytes } = await filter.filter(buffer, at, isAborted)
     this.recordsRemoved += removed
+    if (bytes !== null && !isAborted && batch.isTransactional(buffer, at))
+      return asCommitted(bytes === 'same' ? buffer.subarray(at, at + batch.batchSize(buffer, at)) : bytes)
     if (bytes !== null || !producers.has(buffer, at)) return bytes
     return removed === 0 ? 'same' : withoutRecords(buffer, at)
   }
@@ -75,11 +78,22 @@ export class SegmentCleaner {
     // The last marker of a producer tells other replicas its epoch.
     const mustStay = openProducers === null || producers.lastOffset(producerId) === offset
     const wasOpen = this.#openProducers.delete(producerId)
-    if (!hasRecords && !mustStay && !wasOpen && filter.isPastHorizon(buffer, at)) {
+    if (!hasRecords && !mustStay && !wasOpen && filter.mayRemove(buffer, at, offset)) {
       if (aborted !== null) this.removedMarkers.add(offset)
       return null
     }
     if (aborted !== null) this.aborted.push(aborted)
     return hasRecords ? 'same' : await filter.withDeleteHorizon(buffer, at)
   }
+}
+
+/**
+ * Copies a batch of a committed transaction without the transactional flag, so that it no longer needs its marker.
+ * A new replica may get the batch from this one, and the rest of the log from another that has removed the marker.
+ */
+function asCommitted(bytes: Buffer): Buffer {
+  const copy = Buffer.from(bytes)
+  copy.writeInt16BE(batch.attributes(copy, 0) & ~batch.attributeBits.transactional, 21)
+  batch.writeCrc(copy, 0)
+  return copy
 }

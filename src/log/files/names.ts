@@ -17,8 +17,11 @@ export const setAsideSuffix = '.cut'
 export const journalName = 'journal'
 export const barrierName = 'barrier'
 export const cleanName = 'clean'
-/** Named as in Kafka, which has one for all partitions. */
-export const cleanerOffsetName = 'cleaner-offset-checkpoint'
+/**
+ * Not `cleaner-offset-checkpoint`: releases that write that file leave committed batches transactional, so their
+ * offset promises less than other replicas rely on.
+ */
+export const cleanerOffsetName = 'compacted-offset'
 /** An empty file: a sync has failed, and the page cache may show what never reached the disk. */
 export const syncFailedName = 'sync-failed'
 

@@ -48,6 +48,10 @@ export const DescribeRetention = api({
           /** The bytes that can be appended before retention.bytes removes the segment; -1: it never does. */
           bytesLeft: int64,
         }).or([]),
+        /** In a compacted topic: tombstones and transaction markers from this offset on stay. Else -1. */
+        removalOffset: int64.or(-1).tag(0),
+        /** The brokers for whose replicas they stay; the reasons are in base/compaction-holders.ts. */
+        removalHeldBy: array({ nodeId: int32, reason: string }).or([]).tag(1),
       }),
     }),
   },

@@ -122,4 +122,15 @@ export const peerCalls = {
     request: { groupId: string, topic: string, index: int32 },
     response: { offset: int64 },
   }),
+
+  /**
+   * To the other replicas of compacted partitions: how far each has compacted its log (-1: it is not open), and
+   * which brokers it knows to hold the partition. The reports are in the order of the request.
+   */
+  cleanOffsets: peerCall({
+    kind: 40,
+    timeoutMs: 5000,
+    request: { partitions: array(struct(partition)) },
+    response: { reports: array({ cleanOffset: int64, replicas: array(int32) }) },
+  }),
 } as const

@@ -4,6 +4,7 @@ import { Faulted, OutOfResources } from '../../../src/base/errors.ts'
 import type { BrokerEvent } from '../../../src/base/event.ts'
 import { LogCleaner } from '../../../src/broker/partitions/log-cleaner.ts'
 import type { Partition } from '../../../src/broker/partitions/partition.ts'
+import type { Removal } from '../../../src/broker/partitions/removal-offset.ts'
 import { topicSettings } from '../../../src/config/topic-settings.ts'
 import type { CompactionOptions } from '../../../src/log/compaction/options.ts'
 import { ManualClock } from '../../server/world.ts'
@@ -19,6 +20,8 @@ class DirtyPartition {
   damage: Faulted[] = []
   compactions: CompactionOptions[] = []
   fault: Faulted | null = null
+  removal: Removal = { offset: 0, heldBy: [] }
+  heldOffset: number | undefined
 
   constructor(
     readonly name: string,
@@ -45,6 +48,7 @@ class DirtyPartition {
           dirtyBytes: this.dirtyRatio * 1000,
           dirtyRatio: this.dirtyRatio,
           dirtySinceMs: this.dirtySinceMs,
+          heldOffset: this.heldOffset,
         },
       }),
       compact: async (options: CompactionOptions) => {
@@ -52,6 +56,7 @@ class DirtyPartition {
         await options.throttle?.wait(1000)
         if (this.fault !== null) throw this.fault
         this.dirtyRatio = 0
+        this.heldOffset = undefined
         return { isComplete: true, bytesBefore: 1000, bytesAfter: 400, recordsRemoved: 6 }
       },
     }
@@ -67,6 +72,7 @@ function startCleaner(t: Test, partitions: readonly DirtyPartition[], settings: 
     settings: settingsOf({ 'log.cleaner.backoff.ms': 1000, ...settings }),
     memoryBytes: 64 * 2 ** 20,
     partitions: { all: () => partitions as unknown as Iterable<Partition> },
+    removalOffsets: { of: (partition) => (partition as unknown as DirtyPartition).removal },
     onEvent: (event) => void events.push(event),
   })
   t.teardown(() => cleaner.stop())
@@ -90,7 +96,13 @@ t.test('the dirtiest log comes first, and only those above their ratio or lag', 
   await clock.advance(10)
   t.strictSame(compacted(), ['most', 'half', 'eager', 'late'])
   t.strictSame(cleaner.figures, {
-    ...{ bytesRemoved: 4 * 600, recordsRemoved: 24, failedPartitions: 0, dirtyRatioMax: 0.4 },
+    ...{
+      bytesRemoved: 4 * 600,
+      recordsRemoved: 24,
+      failedPartitions: 0,
+      heldPartitions: 0,
+      dirtyRatioMax: 0.4,
+    },
   })
   const eager = partitions[7]?.compactions[0]
   t.match(eager, { boundOffset: 77, minLagMs: 3, deleteRetentionMs: 86_400_000, keyMapBytesMax: 4 * 2 ** 20 })
@@ -138,6 +150,28 @@ t.test(
     t.equal(clock.pendingTimers, 0)
   },
 )
+
+t.test('a log that keeps expired tombstones is due when its removal offset has passed them', async (t) => {
+  const held = new DirtyPartition('held', 0)
+  held.heldOffset = 10
+  held.removal = { offset: 10, heldBy: [{ nodeId: 2, reason: 'compaction' }] }
+  const { clock, events, cleaner, compacted } = startCleaner(t, [held])
+  await clock.advance(3000)
+  t.strictSame(events, [], 'a replica that waits for its own next round is no reason to warn')
+  t.equal(cleaner.figures.heldPartitions, 1)
+  held.removal = { offset: 10, heldBy: [{ nodeId: 2, reason: 'upgrade' }] }
+  await clock.advance(3000)
+  t.equal(events.length, 1)
+  t.match(events[0], {
+    event: 'log.compaction.held',
+    message: /offset 10 on, because broker 2 runs an older/,
+  })
+  held.removal = { offset: 11, heldBy: [] }
+  await clock.advance(3000)
+  t.strictSame(compacted(), ['held'])
+  t.match(held.compactions, [{ removalOffset: 11 }])
+  t.equal(cleaner.figures.heldPartitions, 0)
+})
 
 t.test('log.cleaner.enable=false', async (t) => {
   const { clock, compacted } = startCleaner(t, [new DirtyPartition('a', 1)], { 'log.cleaner.enable': false })

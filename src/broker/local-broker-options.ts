@@ -1,0 +1,32 @@
+import type { BrokerEvent } from '../base/event.ts'
+import type { Settings } from '../config/settings.ts'
+import type { LoopBudget } from '../io/loop-budget.ts'
+import type { World } from '../io/world.ts'
+import type { LogMemory } from '../log/segmented-log.ts'
+import type { PeerPort } from './cluster/cluster-peers.ts'
+import type { RecompressionThread } from './partitions/recompression.ts'
+import type { RegisteredSchemas } from './partitions/schema-validation.ts'
+import type { Voter } from './storage/identity.ts'
+
+export interface LocalBrokerOptions {
+  readonly nodeId: number
+  readonly world: World
+  readonly loopBudget: LoopBudget
+  readonly dataDir: string
+  readonly settings: Settings
+  readonly openFilesMax: number
+  /** The memory that this process may use. */
+  readonly memoryBytes: number
+  readonly logMemory: LogMemory
+  readonly schemas?: RegisteredSchemas
+  /** Absent: everything is compressed on the event loop. */
+  readonly recompressionThread?: RecompressionThread | undefined
+  /**
+   * The controllers that the cluster begins with; [] for a single broker, or when the data folder knows them.
+   */
+  readonly voters: readonly Voter[]
+  readonly peer: PeerPort
+  readonly onEvent: (event: BrokerEvent) => void
+  /** Called when the cluster has removed this broker, which then has to stop. */
+  readonly onRetired: () => void
+}
