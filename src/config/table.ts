@@ -65,6 +65,11 @@ export const table = {
       min: 1,
     },
   ),
+  'lograft.partition.producers.max': int(
+    100_000,
+    'How many idempotent and transactional producers a partition remembers. At the limit, the least recently used ones without an open transaction expire early. Raise it when more producers than that write to one partition at the same time.',
+    { min: 1, max: 8_000_000 },
+  ),
   'lograft.files.open.max': int(
     0,
     'How many files all logs together keep open. 0 stands for half of what the system allows this process, at most 65536; connections get the rest. ' +
@@ -130,7 +135,7 @@ export const table = {
   'group.max.size': int(2_147_483_647, 'How many members a group may have.', { min: 1 }),
   'lograft.groups.max': int(
     100_000,
-    'How many groups the broker coordinates. Raise it when new groups are refused and the broker has the memory.',
+    'How many groups the cluster may have, in equal shares for the partitions of __consumer_offsets. Raise it when new groups are rejected and the brokers have the memory.',
     { min: 1 },
   ),
   'offsets.retention.minutes': int(
@@ -151,6 +156,11 @@ export const table = {
   'transactional.id.expiration.ms': int(
     604_800_000,
     'How long a transactional id is remembered after its last use, in ms.',
+    { min: 1 },
+  ),
+  'lograft.transactional.ids.max': int(
+    4_000_000,
+    'How many transactional ids the cluster remembers, in equal shares of at most 8 million for the partitions of __transaction_state. At the limit, the least recently used idle ids expire early. An id takes about 250 bytes on each replica; the default is lowered so that all take at most an eighth of the memory that the process may use. Raise it when idle producers lose their ids and the brokers have the memory.',
     { min: 1 },
   ),
   'transaction.state.log.num.partitions': int(

@@ -34,6 +34,7 @@ import {
   stateLoading,
   tooManyWaiting,
 } from './refusals.ts'
+import { runInTurns } from './steps.ts'
 
 /** A batch of changes is proposed early when it reaches this size. A decision is never split. */
 const batchBytesTarget = 262_144
@@ -99,7 +100,7 @@ export class Executor<
     this.#machine = machine
     this.#replica = replica
     this.#state = new MachineState(machine, replica.log, options.follower)
-    this.#images = new ImageWriter(settings, replica)
+    this.#images = new ImageWriter(settings, replica, options.clock)
     this.#timer = new LazyTimer(options.clock, () => (this.isReady ? this.#timerFired() : this.#catchUp()))
     this.#unsubscribe = replica.onChange(() => this.#replicaChanged())
   }
@@ -282,6 +283,7 @@ export class Executor<
     const wasServing = this.#phase === 'serving'
     this.#phase = into
     this.#timer.cancel()
+    if (this.#isOver) this.#images.close()
     if (!wasServing) return
     this.#stopCount++
     this.#batch = null
@@ -313,7 +315,9 @@ export class Executor<
     try {
       while (this.#phase === 'loading' || this.#phase === 'following') {
         if (this.#phase === 'loading' || this.#state.isBehindLog) {
-          this.#state.load()
+          const bytes = await runInTurns(this.#state.load(), this.#options.clock, () => this.#isOver)
+          if (bytes === null || this.#isOver) return
+          this.#images.imageLoaded(bytes)
           this.#replica.retainFrom(this.#state.applied)
           this.#phase = 'following'
         }
@@ -368,18 +372,16 @@ export class Executor<
       this.#isHolding = true
       return
     }
-    const { applied } = this.#state
-    if (this.#images.isDurable(applied)) {
-      void this.#writeImage(applied, this.#machine.image.encode(this.#state.value))
-    }
+    if (this.#images.isDurable(this.#state.applied)) void this.#writeImage(this.#state.applied)
     this.#isHolding = false
     for (const { command, token } of this.#held.splice(0)) this.#decideOrHold(command, token)
   }
 
-  async #writeImage(offset: number, image: Buffer): Promise<void> {
-    const fault = await this.#images.write(offset, image)
-    if (fault === null) await this.#images.trimLog(offset, this.#phase === 'serving')
-    else this.#event('warn', 'machine.image.failed', `no image, so the log is kept: ${fault.message}`)
+  async #writeImage(offset: number): Promise<void> {
+    const outcome = await this.#images.write(offset, this.#state.encode())
+    if (outcome === true) await this.#images.trimLog(offset, this.#phase === 'serving')
+    else if (outcome)
+      this.#event('warn', 'machine.image.failed', `no image, so the log is kept: ${outcome.message}`)
   }
 
   #fail(error: unknown): void {

@@ -1,6 +1,9 @@
 /** The images of a machine: when the next one is due, and the log that each one makes dispensable. */
 import { Faulted, Refused } from '../base/errors.ts'
+import type { Clock } from '../io/world.ts'
+import type { Steps } from '../machines/image-codec.ts'
 import type { Replica } from '../replica/replica.ts'
+import { runInTurns } from './steps.ts'
 
 export interface ImageSettings {
   readonly imageEveryBytes: number
@@ -10,19 +13,37 @@ export interface ImageSettings {
 export class ImageWriter {
   readonly #settings: ImageSettings
   readonly #replica: Replica
+  readonly #clock: Pick<Clock, 'soon'>
   /** Committed changes, and their bytes, since the last image. */
   #changes = 0
   #bytes = 0
+  /** The size of the last image. */
+  #imageBytes = 0
   #isWriting = false
+  #isClosed = false
 
-  constructor(settings: ImageSettings, replica: Replica) {
+  constructor(settings: ImageSettings, replica: Replica, clock: Pick<Clock, 'soon'>) {
+    this.#clock = clock
     this.#settings = settings
     this.#replica = replica
   }
 
   get isDue(): boolean {
     if (this.#isWriting) return false
-    return this.#changes >= this.#settings.imageEveryChanges || this.#bytes >= this.#settings.imageEveryBytes
+    const { imageEveryChanges, imageEveryBytes } = this.#settings
+    // A large state waits for a log of about half its size, which keeps the cost per change constant (Raft
+    // dissertation, section 5.1.2).
+    if (this.#bytes < (this.#imageBytes - imageEveryBytes) / 2) return false
+    return this.#changes >= imageEveryChanges || this.#bytes >= imageEveryBytes
+  }
+
+  imageLoaded(bytes: number): void {
+    this.#imageBytes = bytes
+  }
+
+  /** Cancels an image that is being encoded. */
+  close(): void {
+    this.#isClosed = true
   }
 
   countCommitted(changes: number, bytes: number): void {
@@ -37,17 +58,23 @@ export class ImageWriter {
   }
 
   /**
-   * Writes the state at `offset`. Returns the fault, or null. The count starts over even after a fault, so
-   * that a full disk is not tried again at every change; until an image succeeds the log is kept.
+   * Writes the state at `offset`. Returns false when that was cancelled, or the fault. The count starts over even
+   * after a fault, so that a full disk is not tried again at every change; until an image succeeds the log is kept.
    */
-  async write(offset: number, image: Buffer): Promise<Faulted | null> {
+  async write(offset: number, encoded: Buffer | Steps<Buffer>): Promise<boolean | Faulted> {
     const { log } = this.#replica
+    const epoch = Math.max(0, log.epochOf(offset - 1))
+    // The log starts after `offset` when a newer image has been installed.
+    const isCancelled = () => this.#isClosed || log.start > offset
     this.#isWriting = true
     this.#changes = 0
     this.#bytes = 0
     try {
-      await log.images.write(offset, Math.max(0, log.epochOf(offset - 1)), image)
-      return null
+      const image = Buffer.isBuffer(encoded) ? encoded : await runInTurns(encoded, this.#clock, isCancelled)
+      if (image === null) return false
+      this.#imageBytes = image.length
+      await log.images.write(offset, epoch, image)
+      return true
     } catch (error) {
       if (error instanceof Faulted) return error
       throw error

@@ -5,6 +5,7 @@
  */
 import { Faulted, Refused } from '../base/errors.ts'
 import type { Log } from '../log/log.ts'
+import type { Steps } from '../machines/image-codec.ts'
 import type { Machine } from '../machines/machine.ts'
 import { readChanges } from './replay.ts'
 
@@ -62,10 +63,11 @@ export class MachineState<State, Change> {
   }
 
   /**
-   * Starts over from the newest image, or from the empty state when the log begins at offset 0.
+   * Starts over from the newest image, or from the empty state when the log begins at offset 0. Returns the size
+   * of the image.
    * @throws Faulted
    */
-  load(): void {
+  *load(): Steps<number> {
     const { start, end, folder, images } = this.#log
     const image = images.newest()
     // An image may lie above the log's end: it was installed, and a crash came before its log.
@@ -78,12 +80,24 @@ export class MachineState<State, Change> {
         `load ${this.#machine.name} from ${folder}: the log holds offsets ${start} to ${end}, and ${found}`,
       )
     }
-    this.value = image === null ? this.#machine.empty() : this.#machine.image.decode(image.image)
+    const codec = this.#machine.image
+    // Releases the old state first, so that a large one is not in memory twice.
+    this.value = this.#machine.empty()
+    if (image !== null) {
+      this.value = codec.decodeInSteps ? yield* codec.decodeInSteps(image.image) : codec.decode(image.image)
+    }
     this.#applied = offset
-    if (offset <= this.#notified) return
-    this.#notified = offset
-    this.#follower?.replace(this.value)
-    this.#resolveWaiting()
+    if (offset > this.#notified) {
+      this.#notified = offset
+      this.#follower?.replace(this.value)
+      this.#resolveWaiting()
+    }
+    return image?.image.length ?? 0
+  }
+
+  encode(): Buffer | Steps<Buffer> {
+    const { image } = this.#machine
+    return image.encodeInSteps?.(this.value) ?? image.encode(this.value)
   }
 
   /**

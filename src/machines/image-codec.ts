@@ -14,12 +14,28 @@ export function encodeImage(layout: Layout<Shape>, state: unknown, version = lay
  * @throws UpgradeRequired when a newer release wrote the image
  */
 export function decodeImage<S extends Shape>(layout: Layout<S>, machine: string, image: Buffer): Decoded<S> {
-  const version = image.readUInt16BE(0)
-  if (version > layout.max) {
-    throw new UpgradeRequired(`a ${machine} image of version ${version}`)
-  }
+  const version = imageVersion(layout, machine, image)
   const reader = new Reader(image.subarray(2))
   const state = layout.decode(reader, version)
   reader.expectEnd(`${machine} image`)
   return state
+}
+
+/** @throws as `decodeImage` */
+export function imageVersion(layout: Layout<Shape>, machine: string, image: Buffer): number {
+  const version = image.readUInt16BE(0)
+  if (version > layout.max) {
+    throw new UpgradeRequired(`a ${machine} image of version ${version}`)
+  }
+  return version
+}
+
+/** Long work that yields whenever the caller may do something else. */
+export type Steps<Result> = Generator<void, Result, void>
+
+export function runSteps<Result>(steps: Steps<Result>): Result {
+  for (;;) {
+    const step = steps.next()
+    if (step.done === true) return step.value
+  }
 }

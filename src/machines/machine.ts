@@ -56,7 +56,13 @@ export interface Machine<
     encode(change: Change): { key: Buffer; value: Buffer }
     decode(key: Buffer, value: Buffer): Change
   }
-  readonly image: { encode(state: Readonly<State>): Buffer; decode(image: Buffer): State }
+  readonly image: {
+    encode(state: Readonly<State>): Buffer
+    decode(image: Buffer): State
+    /** For a state too large to encode in one turn. The first step captures it, and it may change after that. */
+    encodeInSteps?(state: Readonly<State>): Steps<Buffer>
+    decodeInSteps?(image: Buffer): Steps<State>
+  }
 }
 
 export interface Now {
@@ -83,3 +89,4 @@ export type ReplyTo<Reply> =
   | { readonly to: Token; readonly refused: ErrorName; readonly detail: string }
 
 import type { ErrorName } from '../base/error-codes.ts'
+import type { Steps } from './image-codec.ts'

@@ -3,8 +3,10 @@
  * or follower.
  */
 import { Refused } from '../../base/errors.ts'
+import type { BrokerEvent } from '../../base/event.ts'
 import { zeroUuid } from '../../base/uuid.ts'
 import type { Settings } from '../../config/settings.ts'
+import type { EventLimiter } from '../../io/event-limiter.ts'
 import { withTimeout } from '../../io/waiting.ts'
 import type { Topic } from '../../machines/cluster/state.ts'
 import type { GroupVolatile } from '../../machines/groups/apply.ts'
@@ -14,7 +16,9 @@ import { type GroupsMachine, groupsMachine } from '../../machines/groups/groups.
 import { type GroupSettings, groupSettingDefaults } from '../../machines/groups/settings.ts'
 import type { GroupsState } from '../../machines/groups/state.ts'
 import { topicsWithOffsets } from '../../machines/groups/topics.ts'
+import { limitEvents } from '../partitions/limit-events.ts'
 import { MachineTopic, type MachineTopicOptions } from '../partitions/machine-topic.ts'
+import type { Partition } from '../partitions/partition.ts'
 import { type ClusterMetadata, forgetDeletedTopics } from './deleted-topics.ts'
 import type { GroupExecutor } from './group-executor.ts'
 
@@ -34,14 +38,21 @@ export class GroupsTopic extends MachineTopic<
   GroupReplies
 > {
   readonly #options: GroupsTopicOptions
+  readonly #events: EventLimiter<BrokerEvent>
+  #groupsMax = Number.POSITIVE_INFINITY
+  /** The executors whose changes are followed. */
+  readonly #followed = new WeakSet<GroupExecutor>()
 
   constructor(options: GroupsTopicOptions) {
     super(options)
     this.#options = options
+    this.#events = limitEvents(options)
   }
 
   protected override createMachine(partitions: number): GroupsMachine {
-    return groupsMachine(groupSettings(this.#options.settings, partitions))
+    const settings = groupSettings(this.#options.settings, partitions)
+    this.#groupsMax = settings.groupsMax
+    return groupsMachine(settings)
   }
 
   /** Removes the committed offsets of a deleted topic from the groups that are coordinated here. */
@@ -62,10 +73,27 @@ export class GroupsTopic extends MachineTopic<
   /**
    * A new coordinator may have missed that a topic was deleted, when the one before it failed at that moment.
    */
-  protected override serves(executor: GroupExecutor): void {
+  protected override serves(executor: GroupExecutor, { name }: Partition): void {
+    if (!this.#followed.has(executor)) {
+      this.#followed.add(executor)
+      executor.onApplied((_, { groups }) => {
+        if (executor.isReady && groups.size >= this.#groupsMax) this.#reportLimit(name)
+      })
+    }
     void this.#reportKept(() =>
       forgetDeletedTopics(executor, executor.query(topicsWithOffsets), this.#options),
     )
+  }
+
+  #reportLimit(partition: string): void {
+    this.#events.reportLimited(partition, {
+      level: 'warn',
+      event: 'groups.limit',
+      message:
+        `${partition} holds ${this.#groupsMax} groups, its share of lograft.groups.max. New groups there are ` +
+        'rejected with POLICY_VIOLATION. Raise the limit, delete unused groups, or lower offsets.retention.minutes',
+      partition,
+    })
   }
 
   /** Every coordinator gets the command, also when another one fails. */

@@ -8,8 +8,6 @@ import type { HostSettings } from '../../replica/replica-host.ts'
 
 /** The limit for a compressed batch that is expanded to find a record by its timestamp. */
 export const expandedBytesMax = 67_108_864
-/** Idempotent producers that one partition remembers. Those idle for longest are forgotten first. */
-const producersMax = 100_000
 /** A leader is slow when its mean write time is too long in this many windows in a row. */
 const slowWindows = 3
 const slowWindowMs = 1000
@@ -28,7 +26,7 @@ export function logSettings(topic: TopicSettings, settings: Settings): LogSettin
     indexBytesMax: topic.indexBytesMax,
     expandedBytesMax,
     producerExpirationMs: settings.get('producer.id.expiration.ms'),
-    producersMax,
+    producersMax: settings.get('lograft.partition.producers.max'),
   }
 }
 

@@ -5,6 +5,7 @@
 import { Faulted, Refused } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'
 import type { Settings } from '../../config/settings.ts'
+import type { EventLimiter } from '../../io/event-limiter.ts'
 import type { LoopBudget } from '../../io/loop-budget.ts'
 import { BackgroundLoop } from '../../io/waiting.ts'
 import type { Clock } from '../../io/world.ts'
@@ -16,6 +17,7 @@ import {
 } from '../../log/retention.ts'
 import type { HostedPartitions } from './hosted-partitions.ts'
 import { isInternalTopic } from './internal-topics.ts'
+import { limitEvents } from './limit-events.ts'
 import type { Partition } from './partition.ts'
 
 export interface RetentionOptions {
@@ -34,10 +36,12 @@ export function decideFor(partition: Partition, limits: RetentionLimits, nowMs: 
 export class Retention {
   readonly #options: RetentionOptions
   readonly #loop: BackgroundLoop
+  readonly #limitEvents: EventLimiter<BrokerEvent>
 
   constructor(options: RetentionOptions) {
     this.#options = options
     this.#loop = new BackgroundLoop(options.clock)
+    this.#limitEvents = limitEvents(options)
   }
 
   start(): void {
@@ -61,6 +65,7 @@ export class Retention {
       const { replica } = partition
       const isHealthy = replica.isReady && replica.fault === null && replica.log.fault === null
       if (!isHealthy || isInternalTopic(partition.topic.name)) continue
+      this.#checkProducers(partition)
       try {
         await this.#apply(partition)
       } catch (error) {
@@ -75,6 +80,21 @@ export class Retention {
         })
       }
     }
+  }
+
+  /** The log evicts producer states by itself; this pass only tells the operator. */
+  #checkProducers({ name, replica }: Partition): void {
+    const producersMax = this.#options.settings.get('lograft.partition.producers.max')
+    if (replica.log.producers.size < producersMax) return
+    this.#limitEvents.reportLimited('', {
+      level: 'warn',
+      event: 'producers.limit',
+      message:
+        `${name} holds the state of ${producersMax} producers, which is lograft.partition.producers.max. The least ` +
+        'recently used ones expire early, and a retry by one of them would not be recognized as a duplicate. Raise ' +
+        'the limit, or lower producer.id.expiration.ms',
+      partition: name,
+    })
   }
 
   async #apply(partition: Partition): Promise<void> {

@@ -3,17 +3,29 @@
  * and has the transactions completed that those which lead have prepared.
  */
 import { Refused } from '../../base/errors.ts'
-import type { Settings } from '../../config/settings.ts'
+import type { BrokerEvent } from '../../base/event.ts'
+import type { EventLimiter } from '../../io/event-limiter.ts'
 import type { TransactionVolatile } from '../../machines/transactions/apply.ts'
 import type { TransactionChange } from '../../machines/transactions/changes.ts'
 import type { TransactionCommand, TransactionReplies } from '../../machines/transactions/commands.ts'
 import { type TransactionSettings, transactionSettingDefaults } from '../../machines/transactions/settings.ts'
 import { isPrepared, type Transaction, type TransactionsState } from '../../machines/transactions/state.ts'
 import { type TransactionsMachine, transactionsMachine } from '../../machines/transactions/transactions.ts'
+import { limitEvents } from '../partitions/limit-events.ts'
 import { MachineTopic, type MachineTopicOptions } from '../partitions/machine-topic.ts'
 import type { Partition } from '../partitions/partition.ts'
 import type { Completions } from './completions.ts'
 import type { TransactionExecutor } from './transaction-executor.ts'
+
+export interface TransactionsTopicOptions extends MachineTopicOptions {
+  /** The memory that the process may use. */
+  readonly memoryBytes: number
+}
+
+/** An id takes about 250 bytes, so by default all of them take at most an eighth of the memory. */
+const memoryBytesPerId = 2048
+/** V8 limits a Map to 2^24 slots, and deleted entries may occupy half of them. */
+const idsPerMachineMax = 8_000_000
 
 export class TransactionsTopic extends MachineTopic<
   TransactionsState,
@@ -22,26 +34,32 @@ export class TransactionsTopic extends MachineTopic<
   TransactionVolatile,
   TransactionReplies
 > {
-  readonly #settings: Settings
+  readonly #options: TransactionsTopicOptions
+  readonly #events: EventLimiter<BrokerEvent>
+  #idsMax = Number.POSITIVE_INFINITY
   readonly #completions: Pick<Completions, 'complete'>
   /** The executors whose changes are followed. */
   readonly #followed = new WeakSet<TransactionExecutor>()
 
-  constructor(options: MachineTopicOptions, completions: Pick<Completions, 'complete'>) {
+  constructor(options: TransactionsTopicOptions, completions: Pick<Completions, 'complete'>) {
     super(options)
-    this.#settings = options.settings
+    this.#options = options
+    this.#events = limitEvents(options)
     this.#completions = completions
   }
 
-  protected override createMachine(): TransactionsMachine {
-    return transactionsMachine(transactionSettings(this.#settings))
+  protected override createMachine(partitions: number): TransactionsMachine {
+    const settings = transactionSettings(this.#options, partitions)
+    this.#idsMax = settings.transactionsMax
+    return transactionsMachine(settings)
   }
 
   protected override serves(executor: TransactionExecutor, partition: Partition): void {
     if (!this.#followed.has(executor)) {
       this.#followed.add(executor)
-      executor.onApplied((change) => {
+      executor.onApplied((change, { transactions }) => {
         if (change.type !== 'transactionStored' || !executor.isReady) return
+        if (transactions.size >= this.#idsMax) this.#reportLimit(partition)
         this.#complete(executor, partition, change.transactionalId, change.transaction)
       })
     }
@@ -52,9 +70,12 @@ export class TransactionsTopic extends MachineTopic<
   async #completePrepared(executor: TransactionExecutor, partition: Partition): Promise<void> {
     try {
       // The reply comes when all that it tells is committed, and no marker may be written earlier.
-      const listed = await executor.execute({ type: 'listTransactions' })
+      const listed = await executor.execute({
+        type: 'listTransactions',
+        phases: ['PrepareCommit', 'PrepareAbort'],
+      })
       const { transactions } = executor.query((state) => state)
-      for (const { transactionalId } of listed.filter(isPrepared)) {
+      for (const { transactionalId } of listed) {
         const transaction = transactions.get(transactionalId)
         if (transaction !== undefined) this.#complete(executor, partition, transactionalId, transaction)
       }
@@ -62,6 +83,18 @@ export class TransactionsTopic extends MachineTopic<
       // The next coordinator does it.
       if (!(error instanceof Refused)) throw error
     }
+  }
+
+  #reportLimit({ name }: Partition): void {
+    this.#events.reportLimited(name, {
+      level: 'warn',
+      event: 'transactional.ids.limit',
+      message:
+        `${name} holds ${this.#idsMax} transactional ids, its share of lograft.transactional.ids.max. The least ` +
+        'recently used idle ids now expire early, and their producers have to initialize again. Raise the limit, ' +
+        'or lower transactional.id.expiration.ms',
+      partition: name,
+    })
   }
 
   #complete(
@@ -75,9 +108,14 @@ export class TransactionsTopic extends MachineTopic<
   }
 }
 
-function transactionSettings(settings: Settings): TransactionSettings {
+function transactionSettings(
+  { settings, memoryBytes }: TransactionsTopicOptions,
+  partitions: number,
+): TransactionSettings {
+  const idsMax = settings.getWithin('lograft.transactional.ids.max', memoryBytes / memoryBytesPerId)
   return {
     ...transactionSettingDefaults,
+    transactionsMax: Math.min(Math.ceil(idsMax / partitions), idsPerMachineMax),
     timeoutMaxMs: settings.get('transaction.max.timeout.ms'),
     expirationMs: settings.get('transactional.id.expiration.ms'),
   }

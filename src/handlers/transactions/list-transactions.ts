@@ -19,7 +19,7 @@ export const listTransactionsHandler = handler(ListTransactions, async (request,
     const isWanted = await filterOf(request, broker.world.clock.now())
     const transactionStates: ResponseInput<typeof ListTransactions>['transactionStates'][number][] = []
     for (const coordinator of broker.transactions.all()) {
-      for (const transaction of await transactionsOf(coordinator)) {
+      for (const transaction of await transactionsOf(coordinator, request.stateFilters)) {
         await broker.loopBudget.yieldIfSpent()
         if (!isWanted(transaction)) continue
         const { transactionalId, producerId, phase: transactionState } = transaction
@@ -34,17 +34,11 @@ export const listTransactionsHandler = handler(ListTransactions, async (request,
 
 /** @throws Refused INVALID_REGULAR_EXPRESSION */
 async function filterOf(
-  {
-    stateFilters,
-    producerIdFilters,
-    durationFilter,
-    transactionalIdPattern,
-  }: RequestOf<typeof ListTransactions>,
+  { producerIdFilters, durationFilter, transactionalIdPattern }: RequestOf<typeof ListTransactions>,
   nowMs: number,
 ): Promise<(transaction: TransactionListing) => boolean> {
   const pattern = transactionalIdPattern ? await compileIdPattern(transactionalIdPattern) : null
-  return ({ transactionalId, phase, producerId, startMs }) => {
-    if (stateFilters.length > 0 && !stateFilters.includes(phase)) return false
+  return ({ transactionalId, producerId, startMs }) => {
     if (producerIdFilters.length > 0 && !producerIdFilters.includes(producerId)) return false
     if (durationFilter >= 0 && (startMs < 0 || nowMs - startMs <= durationFilter)) return false
     return pattern?.testExact(transactionalId) !== false
@@ -52,9 +46,12 @@ async function filterOf(
 }
 
 /** A coordinator that has just lost its leadership lists nothing: its successor does. @throws Refused */
-async function transactionsOf(coordinator: TransactionExecutor): Promise<readonly TransactionListing[]> {
+async function transactionsOf(
+  coordinator: TransactionExecutor,
+  phases: readonly string[],
+): Promise<readonly TransactionListing[]> {
   try {
-    return await coordinator.execute({ type: 'listTransactions' })
+    return await coordinator.execute({ type: 'listTransactions', ...(phases.length > 0 && { phases }) })
   } catch (error) {
     if (coordinatorError(error) === 'NOT_COORDINATOR') return []
     throw error

@@ -23,15 +23,15 @@ const offsetsPerStep = 10_000
 
 /** How long a producer without an open transaction is remembered: Kafka's `producer.id.expiration.ms`. */
 const producerRetentionMs = 86_400_000
-/** Those that one sweep forgets: they are in one change, which has to fit into a batch. */
-const producersPerSweep = 10_000
+/** Those that one step forgets: they are in one change, which has to fit into a batch. */
+const producersPerStep = 10_000
 
 /**
  * Decides the next step of the sweep through all groups. A new sweep starts one interval
  * after the last has ended.
  */
 export function sweep(state: Readonly<GroupsState>, now: Now, settings: GroupSettings): GroupDecision {
-  const isBegun = state.sweep.position < state.sweep.groupIds.length
+  const isBegun = state.sweep.groupIds.length > 0
   const groupIds = isBegun ? state.sweep.groupIds : [...state.groups.keys()]
   const changes: GroupChange[] = []
   let position = isBegun ? state.sweep.position : 0
@@ -45,8 +45,8 @@ export function sweep(state: Readonly<GroupsState>, now: Now, settings: GroupSet
     const change = expire(groupId, record, state.live.get(groupId), now, settings)
     if (change !== null) changes.push(change)
   }
-  const isOver = position === groupIds.length
-  const producerIds = isOver ? expiredProducers(state, now) : []
+  const producerIds = position === groupIds.length ? expiredProducers(state, now) : []
+  const isOver = position === groupIds.length && producerIds.length < producersPerStep
   if (producerIds.length > 0) changes.push({ type: 'producersExpired', producerIds })
   const moved = isOver
     ? { nextMs: now.monotonicMs + settings.offsetsRetentionCheckIntervalMs, groupIds: [], position: 0 }
@@ -55,12 +55,12 @@ export function sweep(state: Readonly<GroupsState>, now: Now, settings: GroupSet
 }
 
 function expiredProducers({ producers }: Readonly<GroupsState>, now: Now): number[] {
-  return [...producers]
-    .filter(
-      ([, { pending, changedMs }]) => pending.size === 0 && now.wallMs - changedMs >= producerRetentionMs,
-    )
-    .slice(0, producersPerSweep)
-    .map(([producerId]) => producerId)
+  const ids: number[] = []
+  for (const [producerId, { pending, changedMs }] of producers) {
+    if (pending.size === 0 && now.wallMs - changedMs >= producerRetentionMs) ids.push(producerId)
+    if (ids.length === producersPerStep) break
+  }
+  return ids
 }
 
 function expire(

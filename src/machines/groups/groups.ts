@@ -143,7 +143,7 @@ function groupOrNew(state: Readonly<GroupsState>, groupId: string, settings: Gro
   if (state.groups.size >= settings.groupsMax || state.live.size >= settings.groupsMax) {
     throw new Refused(
       'POLICY_VIOLATION',
-      `this coordinator already has ${settings.groupsMax} groups, which is the limit`,
+      `this coordinator already has ${settings.groupsMax} groups, its share of lograft.groups.max`,
     )
   }
   return noGroup(groupId)

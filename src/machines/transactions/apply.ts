@@ -3,7 +3,7 @@
  * leading member keeps.
  */
 import type { TransactionChange } from './changes.ts'
-import type { Partitions, Transaction, TransactionsState } from './state.ts'
+import { compactTransaction, type Partitions, type Transaction, type TransactionsState } from './state.ts'
 
 export function applyTransactionChange({ transactions }: TransactionsState, change: TransactionChange): void {
   switch (change.type) {
@@ -35,7 +35,7 @@ export function applyTransactionChange({ transactions }: TransactionsState, chan
 /** Keeps the order of `TransactionsState.transactions`. */
 function putLast(transactions: Map<string, Transaction>, id: string, transaction: Transaction): void {
   transactions.delete(id)
-  transactions.set(id, transaction)
+  transactions.set(id, compactTransaction(transaction, transaction.phase, transaction.partitions))
 }
 
 function addAll(known: Transaction['partitions'], added: Partitions): Transaction['partitions'] {

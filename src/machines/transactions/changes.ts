@@ -5,7 +5,7 @@
 import { assert } from '../../base/assert.ts'
 import { array, int8, int16, int32, int64, layout, string } from '../../protocol/notation.ts'
 import { changeCodec } from '../change-codec.ts'
-import { type Partitions, type Transaction, transactionPhases } from './state.ts'
+import { compactTransaction, type Partitions, type Transaction, transactionPhases } from './state.ts'
 
 export type TransactionChange =
   | {
@@ -44,18 +44,20 @@ export const transactionShape = {
 } as const
 
 type WireTransaction = Omit<Transaction, 'phase' | 'partitions'> & {
+  readonly transactionalId: string
   readonly phase: number
   readonly topics: WireTopics
 }
 
-export function transactionToWire({ phase, partitions, ...rest }: Transaction): WireTransaction {
-  return { ...rest, phase: transactionPhases.indexOf(phase), topics: topicsOf(partitions) }
+export function transactionToWire(transactionalId: string, transaction: Transaction): WireTransaction {
+  const phase = transactionPhases.indexOf(transaction.phase)
+  return { transactionalId, topics: topicsOf(transaction.partitions), ...transaction, phase }
 }
 
-export function transactionFromWire({ phase: at, topics, ...rest }: WireTransaction): Transaction {
-  const phase = transactionPhases[at]
-  assert(phase !== undefined, `a stored transaction has a known phase, not ${at}`)
-  return { ...rest, phase, partitions: partitionsOf(topics) }
+export function transactionFromWire(wire: WireTransaction): Transaction {
+  const phase = transactionPhases[wire.phase]
+  assert(phase !== undefined, `a stored transaction has a known phase, not ${wire.phase}`)
+  return compactTransaction(wire, phase, partitionsOf(wire.topics))
 }
 
 function topicsOf(partitions: Partitions): WireTopics {
@@ -77,10 +79,10 @@ export const transactionChanges = changeCodec<TransactionChange>({
   transactionStored: {
     kind: 1,
     layout: layout({ transactionalId: string, ...transactionShape }, { ...v0, name: 'transactionStored' }),
-    toWire: ({ transactionalId, transaction }) => ({ transactionalId, ...transactionToWire(transaction) }),
-    fromWire: ({ transactionalId, ...rest }: { transactionalId: string } & WireTransaction) => ({
-      transactionalId,
-      transaction: transactionFromWire(rest),
+    toWire: ({ transactionalId, transaction }) => transactionToWire(transactionalId, transaction),
+    fromWire: (wire: WireTransaction) => ({
+      transactionalId: wire.transactionalId,
+      transaction: transactionFromWire(wire),
     }),
   },
   partitionsAdded: {

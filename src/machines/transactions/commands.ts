@@ -73,7 +73,8 @@ export type TransactionCommand =
   | EndTxnCommand
   | CompleteTransactionCommand
   | { readonly type: 'describeTransaction'; readonly transactionalId: string }
-  | { readonly type: 'listTransactions' }
+  /** Without `phases`, all transactions are listed. */
+  | { readonly type: 'listTransactions'; readonly phases?: readonly string[] }
   /** Sent by the executor when `Machine.deadline` has passed. */
   | { readonly type: 'tick' }
 

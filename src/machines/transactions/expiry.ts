@@ -1,4 +1,5 @@
 /** Aborts transactions that exceed their time-out, and forgets transactional ids that are idle for long. */
+import { Refused } from '../../base/errors.ts'
 import type { Now, Token } from '../machine.ts'
 import type { TransactionVolatile } from './apply.ts'
 import type { TransactionChange } from './changes.ts'
@@ -9,6 +10,8 @@ import { fence } from './transitions.ts'
 
 /** After a pause of the process all may be due at once. */
 const transactionsPerTick = 100
+/** The ids that expire together are one change, which has to fit into a batch. */
+const expiredCharactersMax = 65_536
 
 export function tick(
   state: Readonly<TransactionsState>,
@@ -26,25 +29,51 @@ export function tick(
     changes.push({ type: 'transactionStored', transactionalId, transaction: aborted })
   }
   if (state.expiryMs <= now.monotonicMs) {
-    const transactionalIds = expired(state, now, settings)
+    const transactionalIds = oldestIdle(state, Number.POSITIVE_INFINITY, now.wallMs - settings.expirationMs)
     if (transactionalIds.length > 0) changes.push({ type: 'transactionsExpired', transactionalIds })
-    const isPartial = transactionalIds.length === transactionsPerTick
-    const expiryMs = now.monotonicMs + (isPartial ? 0 : settings.expiryIntervalMs)
+    const expiryMs = now.monotonicMs + (transactionalIds.length > 0 ? 0 : settings.expiryIntervalMs)
     volatile.push({ type: 'expirySet', expiryMs })
   }
   return { changes, volatile, replies: [{ to: token, reply: null }] }
 }
 
-function expired(
+/**
+ * Returns the change that makes room for a new transactional id, if one is needed. It frees a thousandth of the
+ * limit, because the search for the oldest id skips all that were deleted since the Map was last rehashed.
+ * @throws Refused POLICY_VIOLATION when every id has an unfinished transaction
+ */
+export function evictions(
+  state: Readonly<TransactionsState>,
+  { transactionsMax }: TransactionSettings,
+): TransactionChange[] {
+  const excess = state.transactions.size - transactionsMax
+  if (excess < 0) return []
+  const transactionalIds = oldestIdle(
+    state,
+    excess + Math.ceil(transactionsMax / 1000),
+    Number.POSITIVE_INFINITY,
+  )
+  if (transactionalIds.length > 0) return [{ type: 'transactionsExpired', transactionalIds }]
+  throw new Refused(
+    'POLICY_VIOLATION',
+    `all ${state.transactions.size} transactional ids of this coordinator have an unfinished transaction; raise lograft.transactional.ids.max`,
+  )
+}
+
+/** The least recently changed ids without an unfinished transaction, as many as fit into one change. */
+function oldestIdle(
   { transactions }: Readonly<TransactionsState>,
-  { wallMs }: Now,
-  { expirationMs }: TransactionSettings,
+  countMax: number,
+  updatedMsMax: number,
 ): string[] {
   const ids: string[] = []
-  // The least recently changed come first.
+  let characters = 0
   for (const [transactionalId, transaction] of transactions) {
-    if (transaction.updatedMs + expirationMs > wallMs || ids.length === transactionsPerTick) break
-    if (transaction.phase !== 'Ongoing' && !isPrepared(transaction)) ids.push(transactionalId)
+    if (transaction.updatedMs > updatedMsMax || ids.length >= countMax || characters >= expiredCharactersMax)
+      break
+    if (transaction.phase === 'Ongoing' || isPrepared(transaction)) continue
+    ids.push(transactionalId)
+    characters += transactionalId.length
   }
   return ids
 }

@@ -1,30 +1,65 @@
-/** Encodes all transactions of one machine. */
-import { array, layout, string } from '../../protocol/notation.ts'
-import { decodeImage, encodeImage } from '../image-codec.ts'
+/**
+ * Encodes all transactions of one machine. There may be a million, so the image is encoded and decoded in steps.
+ *
+ *     int16 version, compact array of entries, tagged fields
+ */
+import { Reader } from '../../base/bytes.ts'
+import { Writer } from '../../base/writer.ts'
+import { layout, string } from '../../protocol/notation.ts'
+import { imageVersion, runSteps, type Steps } from '../image-codec.ts'
 import { transactionFromWire, transactionShape, transactionToWire } from './changes.ts'
-import { emptyTransactionsState, type TransactionsState } from './state.ts'
+import { copyPartitions, emptyTransactionsState, type Transaction, type TransactionsState } from './state.ts'
 
-const imageLayout = layout(
-  { transactions: array({ transactionalId: string, ...transactionShape }) },
+const entryLayout = layout(
+  { transactionalId: string, ...transactionShape },
   { versions: [0, 0], flexible: 0, name: 'transactions image' },
 )
 
-export const transactionsImage = {
-  encode(state: Readonly<TransactionsState>): Buffer {
-    const transactions = [...state.transactions].map(([transactionalId, transaction]) => ({
-      transactionalId,
-      ...transactionToWire(transaction),
-    }))
-    return encodeImage(imageLayout, { transactions })
-  },
+/** A few milliseconds of work. */
+const entriesPerStep = 2000
 
-  /** @throws Faulted when a newer release wrote it */
-  decode(image: Buffer): TransactionsState {
-    const fields = decodeImage(imageLayout, 'transactions', image)
-    const state = emptyTransactionsState()
-    for (const { transactionalId, ...transaction } of fields.transactions) {
-      state.transactions.set(transactionalId, transactionFromWire(transaction))
-    }
-    return state
-  },
+function* encodeInSteps({ transactions }: Readonly<TransactionsState>): Steps<Buffer> {
+  const ids = [...transactions.keys()]
+  // Only the partitions of an open transaction change in place.
+  const captured = [...transactions.values()].map((transaction) =>
+    transaction.phase === 'Ongoing'
+      ? { ...transaction, partitions: copyPartitions(transaction.partitions) }
+      : transaction,
+  )
+  const writer = new Writer()
+  writer.int16(entryLayout.max)
+  writer.uvarint(ids.length + 1)
+  for (const [at, transactionalId] of ids.entries()) {
+    if (at > 0 && at % entriesPerStep === 0) yield
+    entryLayout.encode(
+      writer,
+      transactionToWire(transactionalId, captured[at] as Transaction),
+      entryLayout.max,
+    )
+  }
+  writer.uvarint(0)
+  return Buffer.concat(writer.finish())
+}
+
+/** @throws UpgradeRequired when a newer release wrote it */
+function* decodeInSteps(image: Buffer): Steps<TransactionsState> {
+  const version = imageVersion(entryLayout, 'transactions', image)
+  const reader = new Reader(image, 2)
+  const state = emptyTransactionsState()
+  const count = reader.compactCount(1, false, 'transactions')
+  for (let at = 0; at < count; at++) {
+    if (at > 0 && at % entriesPerStep === 0) yield
+    const entry = entryLayout.decode(reader, version)
+    state.transactions.set(entry.transactionalId, transactionFromWire(entry))
+  }
+  reader.skipTags('transactions image')
+  reader.expectEnd('transactions image')
+  return state
+}
+
+export const transactionsImage = {
+  encode: (state: Readonly<TransactionsState>): Buffer => runSteps(encodeInSteps(state)),
+  decode: (image: Buffer): TransactionsState => runSteps(decodeInSteps(image)),
+  encodeInSteps,
+  decodeInSteps,
 }

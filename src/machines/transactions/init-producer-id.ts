@@ -7,13 +7,17 @@ import { checkStorable } from '../groups/storable.ts'
 import type { Now, Token } from '../machine.ts'
 import type { InitProducerIdCommand } from './commands.ts'
 import { answer, producerIdOf, type TransactionDecision } from './decision.ts'
+import { evictions } from './expiry.ts'
 import type { TransactionSettings } from './settings.ts'
 import { isPrepared, type Transaction, type TransactionsState } from './state.ts'
 import { clientIdentity, epochMax, fence, isEpochExhausted, type ProducerIdentity } from './transitions.ts'
 
 type CurrentProducer = InitProducerIdCommand['current']
 
-/** @throws Refused INVALID_REQUEST, INVALID_TRANSACTION_TIMEOUT, PRODUCER_FENCED, CONCURRENT_TRANSACTIONS */
+/**
+ * @throws Refused INVALID_REQUEST, INVALID_TRANSACTION_TIMEOUT, PRODUCER_FENCED, CONCURRENT_TRANSACTIONS,
+ *   POLICY_VIOLATION
+ */
 export function initProducerId(
   state: Readonly<TransactionsState>,
   command: InitProducerIdCommand,
@@ -47,12 +51,7 @@ export function initProducerId(
   }
   const isIdNeeded = known === undefined || isExhausted(known, current)
   if (isIdNeeded && freshProducerId === null) return answer(token, { type: 'producerIdRequired' })
-  if (known === undefined && state.transactions.size >= settings.transactionsMax) {
-    throw new Refused(
-      'POLICY_VIOLATION',
-      `this coordinator already has ${settings.transactionsMax} transactional ids, which is the limit`,
-    )
-  }
+  const evicted = known === undefined ? evictions(state, settings) : []
   const transaction: Transaction = {
     ...(known ?? noTransaction),
     ...(isIdNeeded && freshProducerId !== null
@@ -65,7 +64,7 @@ export function initProducerId(
     updatedMs: now.wallMs,
   }
   return {
-    changes: [{ type: 'transactionStored', transactionalId, transaction }],
+    changes: [...evicted, { type: 'transactionStored', transactionalId, transaction }],
     volatile: [],
     replies: [{ to: token, reply: producerIdOf(transaction) }],
   }

@@ -6,14 +6,14 @@ export interface TransactionSettings {
   readonly expirationMs: number
   /** How often expired transactional ids are looked for. */
   readonly expiryIntervalMs: number
-  /** The limit for the transactional ids of one machine. Further ones are refused. */
+  /** The limit for the transactional ids of one machine. At the limit, the oldest idle ones expire early. */
   readonly transactionsMax: number
 }
 
-/** Kafka's defaults, except `transactionsMax`, which is unlimited in Kafka. */
+/** Kafka's defaults, except `transactionsMax`, which is unlimited in Kafka, and `expiryIntervalMs`. */
 export const transactionSettingDefaults: TransactionSettings = {
   timeoutMaxMs: 900_000,
   expirationMs: 604_800_000,
-  expiryIntervalMs: 3_600_000,
-  transactionsMax: 100_000,
+  expiryIntervalMs: 60_000,
+  transactionsMax: 1_000_000,
 }

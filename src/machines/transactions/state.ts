@@ -65,6 +65,37 @@ export function emptyTransactionsState(): TransactionsState {
   return { transactions: new Map(), deadlines: new KeyedHeap(), expiryMs: Number.POSITIVE_INFINITY }
 }
 
+/** Shared by all transactions without partitions, except open ones, whose partitions are added in place. */
+const noPartitions: Transaction['partitions'] = new Map()
+
+/**
+ * Returns the transaction in the form that takes the least memory, because an id stays for days: an object
+ * literal holds its fields inline, and an empty Map of its own would double the size.
+ */
+export function compactTransaction(
+  fields: Omit<Transaction, 'phase' | 'partitions'>,
+  phase: TransactionPhase,
+  partitions: Transaction['partitions'],
+): Transaction {
+  return {
+    producerId: fields.producerId,
+    producerEpoch: fields.producerEpoch,
+    previousProducerId: fields.previousProducerId,
+    lastProducerEpoch: fields.lastProducerEpoch,
+    nextProducerId: fields.nextProducerId,
+    timeoutMs: fields.timeoutMs,
+    phase,
+    partitions: partitions.size === 0 && phase !== 'Ongoing' ? noPartitions : partitions,
+    startMs: fields.startMs,
+    updatedMs: fields.updatedMs,
+    transactionVersion: fields.transactionVersion,
+  }
+}
+
+export function copyPartitions(partitions: Partitions): Transaction['partitions'] {
+  return new Map([...partitions].map(([topic, indexes]) => [topic, new Set(indexes)]))
+}
+
 /** Whether the outcome is decided and markers are still to be written. */
 export function isPrepared({ phase }: Pick<Transaction, 'phase'>): boolean {
   return phase === 'PrepareCommit' || phase === 'PrepareAbort'

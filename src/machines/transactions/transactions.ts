@@ -27,7 +27,7 @@ import { transactionsImage } from './image.ts'
 import { initProducerId } from './init-producer-id.ts'
 import { addPartitions, verifyPartitions } from './partitions.ts'
 import type { TransactionSettings } from './settings.ts'
-import { emptyTransactionsState, type TransactionsState } from './state.ts'
+import { copyPartitions, emptyTransactionsState, type TransactionsState } from './state.ts'
 
 export type TransactionsMachine = Machine<
   TransactionsState,
@@ -88,7 +88,7 @@ function decide(
     case 'describeTransaction':
       return answer(token, describe(state, command.transactionalId))
     case 'listTransactions':
-      return answer(token, list(state))
+      return answer(token, list(state, command.phases))
     case 'tick':
       return tick(state, now, token, settings)
   }
@@ -102,17 +102,19 @@ function describe({ transactions }: Readonly<TransactionsState>, id: string): Tr
   }
   const { phase, producerId, producerEpoch, timeoutMs, startMs } = transaction
   // The reply leaves later, and must not show partitions whose addition is not committed by then.
-  const partitions = new Map([...transaction.partitions].map(([topic, indexes]) => [topic, new Set(indexes)]))
+  const partitions = copyPartitions(transaction.partitions)
   return { phase, producerId, producerEpoch, timeoutMs, startMs, partitions }
 }
 
-function list({ transactions }: Readonly<TransactionsState>): TransactionListing[] {
-  return [...transactions].map(([transactionalId, { phase, producerId, startMs }]) => ({
-    transactionalId,
-    phase,
-    producerId,
-    startMs,
-  }))
+function list(
+  { transactions }: Readonly<TransactionsState>,
+  phases?: readonly string[],
+): TransactionListing[] {
+  const listed: TransactionListing[] = []
+  for (const [transactionalId, { phase, producerId, startMs }] of transactions) {
+    if (phases?.includes(phase) !== false) listed.push({ transactionalId, phase, producerId, startMs })
+  }
+  return listed
 }
 
 /** A transaction goes on with what the wall clock leaves of its time-out. */

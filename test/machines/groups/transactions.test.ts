@@ -140,10 +140,10 @@ t.test('a group and its offsets stay while a transaction is open', async (t) => 
 t.test('very many producers are forgotten in several changes', async (t) => {
   const harness = new GroupsHarness()
   for (let id = 0; id < 15_000; id++) end(harness, { id, epoch: 0 }, true)
+  const { changes } = harness
   harness.advance(day)
-  t.equal(harness.state.producers.size, 5000)
-  harness.advance(day / 24)
-  t.equal(harness.state.producers.size, 0)
+  t.equal(harness.state.producers.size, 0, 'in one sweep')
+  t.ok(harness.changes - changes > 1)
 })
 
 t.test('deleted offsets, topics and groups do not come back with a marker', async (t) => {

@@ -117,7 +117,8 @@ t.test('InitProducerId checks what it is asked', async (t) => {
   t.equal(client.add(0), 'INVALID_PRODUCER_ID_MAPPING')
   t.equal(client.end(true), 'INVALID_PRODUCER_ID_MAPPING')
   t.equal(client.init(), '1000/0')
-  t.equal(new TransactionalClient(harness, 0, 'more').init(), 'POLICY_VIOLATION')
+  client.add(0)
+  t.equal(new TransactionalClient(harness, 0, 'more').init(), 'POLICY_VIOLATION', 'no id is idle')
   client.producerId = 7
   t.equal(client.add(0), 'INVALID_PRODUCER_ID_MAPPING')
   t.equal(client.end(true), 'INVALID_PRODUCER_ID_MAPPING')

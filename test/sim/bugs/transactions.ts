@@ -106,7 +106,7 @@ export const transactionBugs: readonly Bug[] = [
     caughtBy: /is decided up to|is in state Prepare/,
     seed: 0,
     scenario: slowRestarts,
-    edits: [edit('broker/transactions/transactions-topic', 'of listed.filter(isPrepared)', 'of []')],
+    edits: [edit('broker/transactions/transactions-topic', 'of listed', 'of []')],
   },
   {
     name: 'a fenced producer commits',
