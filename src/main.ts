@@ -2,12 +2,13 @@
  * The composition root: the only place that joins the real clock, disk and network with a broker and its
  * listener.
  */
-import { hostname } from 'node:os'
+import { availableParallelism, hostname } from 'node:os'
 import { Faulted, Refused } from './base/errors.ts'
 import type { BrokerEvent } from './base/event.ts'
 import type { PeerPort } from './broker/cluster/cluster-peers.ts'
 import { type Figures, stallEvent } from './broker/figures.ts'
 import { LocalBroker } from './broker/local-broker.ts'
+import { validationThreads } from './broker/partitions/validation-threads.ts'
 import type { Voter } from './broker/storage/identity.ts'
 import type { Settings } from './config/settings.ts'
 import type { HttpPort, HttpPortOptions } from './http/http-port.ts'
@@ -145,6 +146,10 @@ export async function startBroker(given: StartOptions): Promise<RunningBroker> {
       options.world === undefined
         ? new WorkerThread('records/recompression-thread.js', 'lograft-compression')
         : undefined,
+    validationThreads:
+      options.world === undefined
+        ? validationThreads({ cores: availableParallelism(), memoryBytes }, onEvent)
+        : [],
     voters: options.voters ?? [],
     peer: peerPort(options, world),
     onEvent,

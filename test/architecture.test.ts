@@ -98,6 +98,7 @@ const nativeAllowed: { readonly [file: string]: readonly string[] } = {
   'src/peers/proof.ts': ['node:crypto'],
   'src/records/gzip.ts': ['node:zlib'],
   'src/records/recompression-thread.ts': ['node:worker_threads'],
+  'src/records/validation-thread.ts': ['node:worker_threads'],
   'src/records/zstd.ts': ['node:zlib'],
   'client/base/compression-thread.ts': ['node:worker_threads'],
   'src/records/zstd-wasm.ts': ['node:fs', 'node:module'],

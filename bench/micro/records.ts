@@ -1,8 +1,11 @@
 /** Batches and their codecs, at 64 KiB. */
 import { crc32c } from '../../src/base/crc32c.ts'
+import { batchHeaderSize } from '../../src/records/batch.ts'
 import { codecs, compress, expand } from '../../src/records/codecs.ts'
+import { scanRecords } from '../../src/records/record-scan.ts'
 import { BatchBuilder, forEachRecord } from '../../src/records/records.ts'
-import { validateProduced } from '../../src/records/validate.ts'
+import { validateHeader } from '../../src/records/validate.ts'
+import { validateRecords } from '../../src/records/validate-records.ts'
 import { payload } from '../load/topic.ts'
 import type { Micro } from './measure.ts'
 
@@ -19,11 +22,25 @@ export function recordMicros(): Micro[] {
     timestampBeforeMaxMs: Number.POSITIVE_INFINITY,
     timestampAfterMaxMs: Number.POSITIVE_INFINITY,
     nowMs: Date.now(),
+    partition: 'micro-0',
+    expandedBytesMax: 1 << 20,
+    compression: null,
+    validatesCompressed: true,
+    needsKeys: false,
+    needsSchemaIds: false,
   } as const
   return [
     { what: 'crc32c of 100 B', pieces: 100, run: () => times(100, () => crc32c(value)) },
     { what: 'crc32c of 64 KiB', run: () => crc32c(large) },
-    { what: 'batch of 64 KiB validated', run: () => validateProduced(batch, rules) },
+    {
+      what: 'batch of 64 KiB validated',
+      run: () => validateHeader(batch, rules) ?? validateRecords(batch, rules),
+    },
+    {
+      what: 'record of 100 B validated',
+      pieces: records,
+      run: () => scanRecords(batch, batch.subarray(batchHeaderSize)),
+    },
     {
       what: 'record of 100 B put into a batch',
       pieces: records,

@@ -12,11 +12,11 @@ import type { ProducerIds } from './controller/producer-ids.ts'
 import type { FeatureLevels } from './features/feature-levels.ts'
 import type { Finalization } from './features/finalization.ts'
 import type { Coordinators } from './groups/coordinators.ts'
+import type { BatchValidator } from './partitions/batch-validator.ts'
 import type { ConditionalAppends } from './partitions/conditional-appends.ts'
 import type { LogCleaner } from './partitions/log-cleaner.ts'
 import type { Partition } from './partitions/partition.ts'
 import type { Purgatory } from './partitions/purgatory.ts'
-import type { Recompression } from './partitions/recompression.ts'
 import type { RemovalOffsets } from './partitions/removal-offsets.ts'
 import type { Snapshots } from './snapshots/snapshots.ts'
 import type { Markers } from './transactions/markers.ts'
@@ -42,7 +42,7 @@ export interface Broker {
   /** Writes the markers of transactions in the partitions that this broker leads. */
   readonly markers: Pick<Markers, 'write'>
   readonly purgatory: Purgatory
-  readonly recompression: Recompression
+  readonly validator: BatchValidator
   readonly producerIds: ProducerIds
   /** undefined for a partition that is unknown, offline, or on other brokers only. */
   partition(topicId: string, index: number): Partition | undefined

@@ -24,10 +24,10 @@ import { LeadershipBroadcast } from './leaders/leadership-broadcast.ts'
 import { LeadershipTransfers } from './leaders/leadership-transfers.ts'
 import { Reassignments } from './leaders/reassignments.ts'
 import { Repairs } from './leaders/repairs.ts'
+import type { BatchValidator } from './partitions/batch-validator.ts'
 import { ConditionalAppends } from './partitions/conditional-appends.ts'
 import type { HostedPartitions, PartitionListener } from './partitions/hosted-partitions.ts'
 import type { Partition } from './partitions/partition.ts'
-import type { Recompression } from './partitions/recompression.ts'
 import { Scrubber } from './partitions/scrubber.ts'
 import { Registration } from './registration.ts'
 import type { DataFolder } from './storage/data-folder.ts'
@@ -50,7 +50,7 @@ export interface ClusterMembershipOptions {
   readonly topics: HostedTopics
   readonly leaders: Leaders
   readonly calls: PeerCalls
-  readonly recompression: Recompression
+  readonly validator: BatchValidator
   readonly onEvent: (event: BrokerEvent) => void
   /** Called when the cluster has removed this broker, which then has to stop. */
   readonly onRetired: () => void

@@ -4,8 +4,9 @@ import type { LoopBudget } from '../io/loop-budget.ts'
 import type { World } from '../io/world.ts'
 import type { LogMemory } from '../log/segmented-log.ts'
 import type { PeerPort } from './cluster/cluster-peers.ts'
-import type { RecompressionThread } from './partitions/recompression.ts'
+import type { RecompressionThread } from './partitions/log-cleaner.ts'
 import type { RegisteredSchemas } from './partitions/schema-validation.ts'
+import type { ValidationThread } from './partitions/validation-threads.ts'
 import type { Voter } from './storage/identity.ts'
 
 export interface LocalBrokerOptions {
@@ -21,6 +22,8 @@ export interface LocalBrokerOptions {
   readonly schemas?: RegisteredSchemas
   /** Absent: everything is compressed on the event loop. */
   readonly recompressionThread?: RecompressionThread | undefined
+  /** Absent: large batches are validated on the event loop. */
+  readonly validationThreads?: readonly ValidationThread[]
   /**
    * The controllers that the cluster begins with; [] for a single broker, or when the data folder knows them.
    */

@@ -37,6 +37,7 @@ import { GroupsTopic } from './groups/groups-topic.ts'
 import { ImageEffects } from './image-effects.ts'
 import { ReplicationThrottle } from './leaders/replication-throttle.ts'
 import type { LocalBrokerOptions } from './local-broker-options.ts'
+import { BatchValidator } from './partitions/batch-validator.ts'
 import { hostSettings } from './partitions/component-settings.ts'
 import type { ConditionalAppends } from './partitions/conditional-appends.ts'
 import { HostedPartitions } from './partitions/hosted-partitions.ts'
@@ -45,7 +46,6 @@ import { LocalReplicas } from './partitions/local-replicas.ts'
 import { LogCleaner } from './partitions/log-cleaner.ts'
 import type { Partition } from './partitions/partition.ts'
 import { Purgatory } from './partitions/purgatory.ts'
-import { Recompression } from './partitions/recompression.ts'
 import { RemovalOffsets } from './partitions/removal-offsets.ts'
 import { Retention } from './partitions/retention.ts'
 import { PeerOffsets } from './snapshots/peer-offsets.ts'
@@ -81,7 +81,7 @@ export class LocalBroker implements Broker {
   readonly dataDir: string
   readonly image: ClusterState
   readonly purgatory: Purgatory
-  readonly recompression: Recompression
+  readonly validator: BatchValidator
   readonly producerIds: ProducerIds
   readonly coordinators: Coordinators
   readonly transactions: TransactionCoordinators
@@ -183,7 +183,8 @@ export class LocalBroker implements Broker {
     this.image = image
     this.leaders = new Leaders(clock)
     this.purgatory = new Purgatory(clock, loopBudget, settings.knobs)
-    this.recompression = new Recompression(options.recompressionThread ?? null)
+    const threads = options.validationThreads ?? []
+    this.validator = new BatchValidator({ ...options, clock, knobs: settings.knobs, threads })
     this.#retention = new Retention({ ...options, clock, partitions })
     const { leaders } = this
     const calls = new PeerCalls({ nodeId, network: opened.network, leaders })
@@ -200,7 +201,7 @@ export class LocalBroker implements Broker {
       topics,
       leaders,
       calls,
-      recompression: this.recompression,
+      validator: this.validator,
     })
     const { commands, peers, leadership } = membership
     const controller = new ClusterController({
@@ -343,7 +344,6 @@ export class LocalBroker implements Broker {
    */
   async releaseWaiting(): Promise<void> {
     this.purgatory.close()
-    this.recompression.close()
     // A coordinator that cannot commit has refused its requests already.
     await Promise.allSettled([this.#groups.settle()])
     this.#groups.close()
@@ -362,6 +362,7 @@ export class LocalBroker implements Broker {
   async #close(): Promise<void> {
     const { folder, partitions, clusterLog, replicas, host, space } = this.#opened
     try {
+      await this.validator.close()
       await this.membership.stop()
       space.stop()
       await Promise.all([this.#retention.stop(), this.snapshots.stop()])

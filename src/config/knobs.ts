@@ -16,6 +16,8 @@ export const defaultKnobs = {
   threadPoolWriteBytesMin: 524_288,
   /** What one partition may hold uncommitted before it refuses records. */
   uncommittedBytesMax: 67_108_864,
+  /** Batches that decompress to more than this are validated off the event loop. gzip takes about 1 ms for it. */
+  inlineValidationBytesMax: 262_144,
   /** A replicated machine writes an image after so many changes. */
   imageChangesMax: 10_000,
   /** A broker claims no higher feature level than this, and so acts as an earlier release. */

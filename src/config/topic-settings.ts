@@ -34,6 +34,7 @@ export interface TopicSettings {
   /** At most `maxCompactionLagMs` in a compacted topic, since only closed segments are compacted. */
   readonly segmentMs: number
   readonly snapshotsKept: number
+  readonly validatesCompressed: boolean
   readonly validatesValueSchemas: boolean
   /** Groups whose committed offsets hold the log start back. */
   readonly snapshotPinGroups: readonly string[]
@@ -129,6 +130,7 @@ export function topicSettings(settings: Settings, configs: ReadonlyMap<string, s
     segmentBytes: value('log.segment.bytes'),
     segmentMs: Math.min(limit(value('log.roll.ms')), isCompacted ? maxCompactionLagMs : Infinity),
     snapshotsKept: value('lograft.snapshot.keep'),
+    validatesCompressed: value('lograft.validate.compressed'),
     validatesValueSchemas: value('lograft.value.schema.validation'),
     snapshotPinGroups: listItems(value('lograft.snapshot.pin.groups')),
   }

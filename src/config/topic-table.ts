@@ -150,6 +150,14 @@ export const topicTable = {
       'With cleanup.policy=snapshot: consumer groups, separated by commas, whose records are kept until they have committed them.',
     ),
   ),
+  'lograft.validate.compressed': topic(
+    'lograft.validate.compressed',
+    boolean(
+      true,
+      'Whether compressed batches are decompressed to validate their records. false saves that CPU time, and is only for ' +
+        'trusted producers: one malformed batch blocks the consumers of its partition.',
+    ),
+  ),
   'lograft.value.schema.validation': topicOnly(
     'lograft.value.schema.validation',
     boolean(

@@ -4,26 +4,33 @@ import { Worker } from 'node:worker_threads'
 
 /**
  * A worker thread that answers one message after the other. It starts with the first, and keeps the process alive
- * only while it works.
+ * only while it works. A thread that fails is replaced with the next message, unless it has never answered one.
  */
 export class WorkerThread<Task, Outcome> {
   readonly #file: URL
   readonly #name: string
+  readonly #onFailure: (error: Error) => void
   #worker: Worker | null = null
-  /** Whether the thread cannot be started, or has ended. */
+  /** Whether the thread cannot be started, or was closed. */
   #isGone = false
   /** Who waits for an answer, in the order of the tasks. */
   #waiting: ((outcome: Outcome | null) => void)[] = []
 
   /** @param path of the program, relative to src or to the bundle, which both have this file one folder below */
-  constructor(path: string, name: string) {
+  constructor(path: string, name: string, onFailure: (error: Error) => void = () => {}) {
     this.#file = new URL(`../${path}`, import.meta.url)
     this.#name = name
+    this.#onFailure = onFailure
+  }
+
+  /** The number of tasks in progress; Infinity when there will be no thread. */
+  get load(): number {
+    return this.#isGone ? Infinity : this.#waiting.length
   }
 
   /**
    * Resolves with null when there is no thread: the caller does the work itself. That is so in an application that
-   * was bundled into one file, under Node's permission model, and after the program has failed.
+   * was bundled into one file, under Node's permission model, and when the thread fails with the task.
    * @param transfer memory that the thread takes over
    */
   run(task: Task, transfer: readonly ArrayBuffer[]): Promise<Outcome | null> {
@@ -51,13 +58,20 @@ export class WorkerThread<Task, Outcome> {
       return null
     }
     const worker = this.#worker
+    let hasAnswered = false
+    let failure = new Error('the thread has exited')
     worker.on('message', (outcome: Outcome) => {
+      hasAnswered = true
       this.#waiting.shift()?.(outcome)
       if (this.#waiting.length === 0) worker.unref()
     })
-    worker.on('error', () => {}) // also ends the thread, and 'exit' handles that
+    worker.on('error', (error) => {
+      failure = error // 'exit' follows
+    })
     worker.on('exit', () => {
-      this.#isGone = true
+      if (!this.#isGone) this.#onFailure(failure)
+      this.#isGone ||= !hasAnswered
+      this.#worker = null
       const waiting = this.#waiting
       this.#waiting = []
       for (const answer of waiting) answer(null)

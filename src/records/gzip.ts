@@ -1,12 +1,21 @@
 /** @source RFC 1952 */
 
-import { gunzipSync, gzipSync } from 'node:zlib'
+import * as zlib from 'node:zlib'
 import { messageOf } from '../base/errors.ts'
 import { CorruptPayload, ExpandedTooLarge } from './errors.ts'
 
+/** The magic number, the method (deflate), and flags for no optional fields. */
+const plainHeader = 0x1f8b0800
+const headerSize = 10
+const trailerSize = 8
+const ratioMax = 1032
+
+/** Node 21, 22.0 and 22.1 lack it. */
+const crc32 = (zlib as Partial<typeof zlib>).crc32
+
 /** @param level 1 to 9; by default zlib's 6 */
 export function compressGzip(bytes: Buffer, level?: number): Buffer {
-  return gzipSync(bytes, { ...(level !== undefined && { level }), chunkSize: chunkSize(bytes.length) })
+  return zlib.gzipSync(bytes, { ...(level !== undefined && { level }), chunkSize: chunkSize(bytes.length) })
 }
 
 /** Several members in a row are read as one, as in Java's GZIPInputStream. */
@@ -15,13 +24,40 @@ export function expandGzip(bytes: Buffer, maxBytes: number): Buffer {
   const maxOutputLength = Math.max(1, maxBytes)
   let expanded: Buffer
   try {
-    expanded = gunzipSync(bytes, { maxOutputLength, chunkSize: chunkSize(bytes.length * 4) })
+    expanded = zlib.gunzipSync(bytes, { maxOutputLength, chunkSize: chunkSize(bytes.length * 4) })
   } catch (cause) {
     if (isTooLarge(cause)) throw new ExpandedTooLarge('gzip', maxBytes)
     throw new CorruptPayload('gzip', messageOf(cause))
   }
   if (expanded.length > maxBytes) throw new ExpandedTooLarge('gzip', maxBytes)
   return expanded
+}
+
+/**
+ * Decompresses one member without optional fields and with nothing after it, which is what Kafka's clients write.
+ * Returns null for anything else, valid or not, and for more than `maxBytes`: `expandGzip` then decides.
+ */
+export function expandSingleGzipMember(bytes: Buffer, maxBytes: number): Buffer | null {
+  if (bytes.length < headerSize + trailerSize || bytes.readUInt32BE(0) !== plainHeader) return null
+  const deflated = bytes.subarray(headerSize, -trailerSize)
+  const size = bytes.readUInt32LE(bytes.length - 4)
+  if (size === 0 || size > Math.min(maxBytes, deflated.length * ratioMax)) return null
+  // With room to spare zlib needs a single chunk.
+  const options = { info: true, maxOutputLength: size, chunkSize: size + zlib.constants.Z_MIN_CHUNK }
+  try {
+    const { buffer, engine } = zlib.inflateRawSync(deflated, options) as unknown as Inflated
+    if (buffer.length !== size || engine.bytesWritten !== deflated.length) return null
+    if (crc32 === undefined) return expandGzip(bytes, size)
+    return crc32(buffer) === bytes.readUInt32LE(bytes.length - trailerSize) ? buffer : null
+  } catch {
+    return null
+  }
+}
+
+/** What zlib returns with the option `info`. */
+interface Inflated {
+  readonly buffer: Buffer
+  readonly engine: { readonly bytesWritten: number }
 }
 
 /** The size of zlib's output chunks: small ones need many calls, large ones waste memory. */

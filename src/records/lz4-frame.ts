@@ -106,6 +106,11 @@ export function expandLz4(
   return to * 2 < bound ? Buffer.from(expanded) : expanded
 }
 
+/** Whether blocks may refer to earlier ones. @throws CorruptPayload for an invalid frame header */
+export function hasLinkedBlocks(bytes: Buffer): boolean {
+  return !readFrameHeader(bytes).independent
+}
+
 function expandInto(
   out: Buffer,
   to: number,

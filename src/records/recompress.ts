@@ -11,11 +11,15 @@ export interface Compression {
  * A copy of a batch whose records are compressed with another codec.
  * @throws Refused when the records cannot be read, or take more than `expandedBytesMax` without compression
  */
-export function recompress(records: Buffer, { codec, level }: Compression, expandedBytesMax: number): Buffer {
-  const header = records.subarray(0, batch.batchHeaderSize)
-  const expanded = expand(batch.codecOf(records, 0), records.subarray(header.length), expandedBytesMax)
-  const bytes = Buffer.concat([header, compress(codec, expanded, level)])
-  const attributes = batch.attributes(records, 0) & ~batch.attributeBits.codec
+export function recompress(bytes: Buffer, compression: Compression, expandedBytesMax: number): Buffer {
+  const records = expand(batch.codecOf(bytes, 0), bytes.subarray(batch.batchHeaderSize), expandedBytesMax)
+  return withRecords(bytes, records, compression)
+}
+
+/** A new batch with the header at the start of `header` and these uncompressed records. */
+export function withRecords(header: Buffer, records: Buffer, { codec, level }: Compression): Buffer {
+  const bytes = Buffer.concat([header.subarray(0, batch.batchHeaderSize), compress(codec, records, level)])
+  const attributes = batch.attributes(header, 0) & ~batch.attributeBits.codec
   bytes.writeInt32BE(bytes.length - batch.batchOverhead, 8)
   bytes.writeInt16BE(attributes | codecId(codec), 21)
   batch.writeCrc(bytes, 0)

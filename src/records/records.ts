@@ -1,14 +1,12 @@
 /**
  * Record batches: clients send them, the log stores them and consumers get them with the same bytes.
  *
- *   batch.ts     reads and writes the header of a batch in place, on the hot paths of the broker
- *   validate.ts  checks a produced batch: the header and the checksum, but not the records
- *   scan.ts      finds whole batches in bytes that are not trusted: recovery, fetch responses
- *   records.ts   reads the records of a batch, and builds batches
- *   codecs.ts    compresses, and expands up to a bound
- *
- * The broker reads records only to look up timestamps, for compaction and in its own batches. It never
- * encodes a batch again.
+ *   batch.ts             reads and writes the header of a batch in place, on the hot paths of the broker
+ *   validate.ts          checks the header and the checksum of a produced batch
+ *   validate-records.ts  checks its records, and repairs what Kafka repairs
+ *   scan.ts              finds whole batches in bytes that are not trusted: recovery, fetch responses
+ *   records.ts           reads the records of a batch, and builds batches
+ *   codecs.ts            compresses, and decompresses up to a bound
  */
 import { assert } from '../base/assert.ts'
 import { putInt64 } from '../base/big-endian.ts'
@@ -57,7 +55,21 @@ export function forEachRecord(
   visit: (record: RecordView) => boolean | undefined,
 ): void {
   const payload = buffer.subarray(at + batch.batchHeaderSize, at + batch.batchSize(buffer, at))
-  const records = expand(batch.codecOf(buffer, at), payload, limits.maxExpandedBytes)
+  forEachExpandedRecord(
+    buffer,
+    at,
+    expand(batch.codecOf(buffer, at), payload, limits.maxExpandedBytes),
+    visit,
+  )
+}
+
+/** As `forEachRecord`, for the uncompressed `records` of the batch at `at`. @throws MalformedRecords */
+export function forEachExpandedRecord(
+  buffer: Buffer,
+  at: number,
+  records: Buffer,
+  visit: (record: RecordView) => boolean | undefined,
+): void {
   const count = batch.recordCount(buffer, at)
   if (count < 0) throw new MalformedRecords(`${count} records`)
   const frame: RecordFrame = {

@@ -67,6 +67,15 @@ export function expandSnappy(
   return expanded.length === 1 && expanded[0] !== undefined ? expanded[0] : Buffer.concat(expanded)
 }
 
+/** Whether valid `bytes` are a raw block, or one stream with the usual header. */
+export function isSingleSnappyStream(bytes: Buffer): boolean {
+  if (!isHeader(bytes, 0)) return true
+  if (!header.equals(bytes.subarray(0, headerSize))) return false
+  let at = headerSize
+  while (at < bytes.length && !isHeader(bytes, at)) at += 4 + bytes.readInt32BE(at)
+  return at === bytes.length
+}
+
 function blocksOf(bytes: Buffer): Buffer[] {
   if (bytes.length < headerSize) throw new CorruptPayload('snappy', 'it ends inside the header')
   const blocks: Buffer[] = []

@@ -1,20 +1,34 @@
 /**
- * Checks a produced batch: its header and its checksum. The records are not read, so that the cost is that of
- * a checksum; consumers have to check them anyway.
+ * Checks the header and the checksum of a produced batch. validate-records.ts checks its records.
  * @source org.apache.kafka.common.requests.ProduceRequest#validateRecords,
  *   org.apache.kafka.storage.internals.log.UnifiedLog and LogValidator (Kafka 4)
  */
 import type { ErrorName } from '../base/error-codes.ts'
 import * as batch from './batch.ts'
 import { codecOfId } from './codecs.ts'
+import type { Compression } from './recompress.ts'
 import { recordSizeMin } from './record.ts'
 
-/** `detail` is the error message of Produce since version 8 (KIP-467). */
-export type BatchFault = { code: ErrorName; detail: string }
+/** `detail` and `recordErrors` are in Produce responses since version 8 (KIP-467). */
+export interface BatchFault {
+  readonly code: ErrorName
+  readonly detail: string
+  readonly recordErrors?: readonly RecordError[]
+}
 
+export interface RecordError {
+  readonly batchIndex: number
+  readonly batchIndexErrorMessage: string
+}
+
+/** Plain data, so that a worker thread can receive it. */
 export interface ProduceRules {
-  /** The topic's `max.message.bytes`: the limit for the batch as it was sent, compressed. */
+  /** Its name, for messages. */
+  partition: string
+  /** The topic's `max.message.bytes`: the limit for the batch as it was sent, and as it is stored. */
   maxBatchBytes: number
+  /** The limit for its records after decompression. */
+  expandedBytesMax: number
   /** The version of the Produce request. */
   version: number
   /** The topic's `message.timestamp.type`. */
@@ -24,6 +38,14 @@ export interface ProduceRules {
   /** The topic's `message.timestamp.after.max.ms`: how far in the future a timestamp may be. */
   timestampAfterMaxMs: number
   nowMs: number
+  /** The topic's `compression.type`; null keeps the producer's codec. */
+  compression: Compression | null
+  /** The topic's `lograft.validate.compressed`. */
+  validatesCompressed: boolean
+  /** Whether the topic is compacted. */
+  needsKeys: boolean
+  /** The topic's `lograft.value.schema.validation`. */
+  needsSchemaIds: boolean
 }
 
 /** The position of the magic byte, which is the same in all formats. */
@@ -33,37 +55,46 @@ const zstdSince = 7
 /** The highest ratio of compression: an RLE block of zstd has 4 bytes for 128 KiB. */
 const ratioMax = 32_768
 
-/** Returns null when `records`, the field of one partition, is a single batch that may be appended. */
-export function validateProduced(records: Buffer, rules: ProduceRules): BatchFault | null {
+/** Returns null when `records`, the field of one partition, is a single batch with a valid header. */
+export function validateHeader(records: Buffer, rules: ProduceRules): BatchFault | null {
   return (
     frameFault(records, rules) ??
     codecFault(records, rules) ??
     checksumFault(records) ??
+    trailerFault(records) ??
     contentFault(records) ??
     producerFault(records) ??
-    timestampFault(records, rules)
+    timestampTypeFault(records, rules)
   )
 }
 
-/** Checks that there is exactly one whole batch of the current format, within the limit. */
+/** Checks that the bytes begin with a whole batch of the current format, within the limit. */
 function frameFault(records: Buffer, rules: ProduceRules): BatchFault | null {
   if (records.length > magicAt) {
     const magic = batch.magic(records, 0)
+    if (magic < 0 || magic > batch.currentMagic) return corrupt(`magic ${magic} is unknown`)
     // Old formats are not converted, as in Kafka 4 (KIP-724).
     if (magic !== batch.currentMagic) return invalid(`magic ${magic} where only 2 is accepted`)
   }
   if (records.length < batch.batchHeaderSize) return invalid(`${records.length} bytes are no batch`)
   const size = batch.batchSize(records, 0)
   if (size < batch.batchHeaderSize) return corrupt(`a batch of ${size} bytes`)
-  if (size > rules.maxBatchBytes) {
-    return {
-      code: 'MESSAGE_TOO_LARGE',
-      detail: `a batch of ${size} bytes where ${rules.maxBatchBytes} are allowed`,
-    }
-  }
-  if (size > records.length) return invalid(`${records.length} bytes of a batch of ${size}`)
-  if (size < records.length) return invalid('exactly one batch per partition is accepted')
-  return null
+  const truncated = size > records.length ? invalid(`${records.length} bytes of a batch of ${size}`) : null
+  return sizeFault(size, rules) ?? truncated
+}
+
+export function sizeFault(size: number, { maxBatchBytes }: ProduceRules): BatchFault | null {
+  if (size <= maxBatchBytes) return null
+  return { code: 'MESSAGE_TOO_LARGE', detail: `a batch of ${size} bytes where ${maxBatchBytes} are allowed` }
+}
+
+/** Kafka drops an incomplete batch after the first one without a word; here nothing may follow. */
+function trailerFault(records: Buffer): BatchFault | null {
+  const end = batch.batchSize(records, 0)
+  if (end === records.length) return null
+  const isCorrupt =
+    records.length - end >= batch.batchOverhead && batch.batchSize(records, end) < batch.batchHeaderSize
+  return (isCorrupt ? corrupt : invalid)('exactly one batch per partition is accepted')
 }
 
 function codecFault(records: Buffer, rules: ProduceRules): BatchFault | null {
@@ -100,9 +131,6 @@ function contentFault(records: Buffer): BatchFault | null {
 
 function producerFault(records: Buffer): BatchFault | null {
   if (batch.isControl(records, 0)) return invalid('control batches are not for clients')
-  if ((batch.attributes(records, 0) & batch.attributeBits.deleteHorizon) !== 0) {
-    return invalid('a delete horizon is not for clients')
-  }
   const producerId = batch.producerId(records, 0)
   const sequence = batch.baseSequence(records, 0)
   if (producerId >= 0 && sequence < 0) return invalid(`sequence ${sequence} of producer ${producerId}`)
@@ -114,30 +142,11 @@ function producerFault(records: Buffer): BatchFault | null {
   return null
 }
 
-/**
- * Only the first and the largest timestamp are in the header, so that an old record in the middle is not
- * noticed. As in Kafka, clients may never set the bit of LogAppendTime, whatever the topic's setting is.
- */
-function timestampFault(records: Buffer, rules: ProduceRules): BatchFault | null {
-  if (batch.timestampType(records, 0) === 'LogAppendTime') {
-    return { code: 'INVALID_TIMESTAMP', detail: 'a producer may not set the timestamp type to LogAppendTime' }
-  }
-  if (rules.timestampType === 'LogAppendTime') return null
-  const latest = batch.maxTimestamp(records, 0)
-  const first = batch.baseTimestamp(records, 0)
-  if (latest > rules.nowMs + rules.timestampAfterMaxMs) {
-    return {
-      code: 'INVALID_TIMESTAMP',
-      detail: `timestamp ${latest} is more than ${rules.timestampAfterMaxMs} ms ahead of ${rules.nowMs}`,
-    }
-  }
-  if (first !== -1 && first < rules.nowMs - rules.timestampBeforeMaxMs) {
-    return {
-      code: 'INVALID_TIMESTAMP',
-      detail: `timestamp ${first} is more than ${rules.timestampBeforeMaxMs} ms behind ${rules.nowMs}`,
-    }
-  }
-  return null
+/** As in Kafka, the bit of LogAppendTime is tolerated, and cleared, only where the producer's timestamps count. */
+function timestampTypeFault(records: Buffer, rules: ProduceRules): BatchFault | null {
+  if (batch.timestampType(records, 0) === 'CreateTime') return null
+  if (rules.timestampType === 'CreateTime' && batch.maxTimestamp(records, 0) !== -1) return null
+  return { code: 'INVALID_TIMESTAMP', detail: 'a producer may not set the timestamp type to LogAppendTime' }
 }
 
 function invalid(detail: string): BatchFault {

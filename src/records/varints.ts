@@ -12,8 +12,22 @@ export class RecordCursor {
     public end: number,
   ) {}
 
-  /** An int32 of five bytes at most. */
+  /** An int32 of five bytes at most. Most take one or two, and that path is small enough for V8 to inline. */
   varint(): number {
+    const { buffer, at } = this
+    if (at + 1 >= this.end) return this.#longVarint()
+    let value = buffer[at]!
+    if (value < 0x80) this.at = at + 1
+    else {
+      const second = buffer[at + 1]!
+      if (second >= 0x80) return this.#longVarint()
+      value = (value & 0x7f) | (second << 7)
+      this.at = at + 2
+    }
+    return (value >> 1) ^ -(value & 1)
+  }
+
+  #longVarint(): number {
     let value = 0
     for (let shift = 0; shift < 35; shift += 7) {
       const byte = this.byte()
@@ -46,11 +60,17 @@ export class RecordCursor {
 
   bytes(length: number): Buffer {
     const from = this.at
-    if (length < 0 || length > this.end - from) {
-      throw new MalformedRecords(`${length} bytes where ${this.end - from} follow`)
-    }
-    this.at = from + length
+    this.skip(length)
     return this.buffer.subarray(from, this.at)
+  }
+
+  skip(length: number): void {
+    if (length < 0 || length > this.end - this.at) throw this.#beyondEnd(length)
+    this.at += length
+  }
+
+  #beyondEnd(length: number): MalformedRecords {
+    return new MalformedRecords(`${length} bytes where ${this.end - this.at} follow`)
   }
 
   byte(): number {

@@ -17,6 +17,8 @@ export interface ZstdFrame {
   declared: number | null
   /** The largest possible output: the declared size, or what the blocks can hold. */
   bound: number
+  /** The memory that a streaming decoder needs; 0 if the frame has no window descriptor. */
+  windowBytes: number
 }
 
 /**
@@ -70,7 +72,10 @@ function walkFrame(bytes: Buffer, from: number): ZstdFrame {
   if (declared !== null && declared > bound) {
     throw new CorruptPayload('zstd', `it declares ${declared} bytes where its blocks hold ${bound}`)
   }
-  return { from, end: at + ((descriptor & 0x04) !== 0 ? 4 : 0), declared, bound: declared ?? bound }
+  const window = bytes[from + 5] ?? 0
+  const windowBytes = singleSegment ? 0 : 2 ** (10 + (window >> 3)) * (1 + (window & 7) / 8)
+  const end = at + ((descriptor & 0x04) !== 0 ? 4 : 0)
+  return { from, end, declared, bound: declared ?? bound, windowBytes }
 }
 
 function contentSizeBytes(code: number, singleSegment: boolean): number {

@@ -64,6 +64,8 @@ export class ClientConnection implements Caller, WaitingReader {
   #isReading = true
   /** The share of this connection in `requestMemory`. */
   #requestBytes = 0
+  /** Of `#requestBytes`: frames that handlers still read. They count even after the connection has closed. */
+  #heldBytes = 0
   /** Reserved in `responseMemory` for a response that is being read. */
   #reservedBytes = 0
   #framesDecoded = 0
@@ -226,11 +228,23 @@ export class ClientConnection implements Caller, WaitingReader {
         if (route.handler.releasesFrame) release(frame)
         this.#complete(request, encoded)
       }
-      if (response instanceof Promise) response.then(complete, (error: unknown) => this.#fail(error, request))
-      else complete(response)
+      if (response instanceof Promise) {
+        response.then(complete, (error: unknown) => this.#fail(error, request))
+        if (route.handler.releasesFrame) this.#hold(request.frameBytes, response)
+      } else complete(response)
     } catch (error) {
       this.#fail(error, request)
     }
+  }
+
+  /** Otherwise clients that send and disconnect could queue any number of batches for validation. */
+  #hold(bytes: number, until: Promise<unknown>): void {
+    this.#heldBytes += bytes
+    const end = (): void => {
+      this.#heldBytes -= bytes
+      if (this.#isClosed) this.#listener.requestMemory.release(bytes)
+    }
+    until.then(end, end)
   }
 
   /**
@@ -338,7 +352,7 @@ export class ClientConnection implements Caller, WaitingReader {
     this.#responses.close()
     this.#share.close()
     this.#listener.requestMemory.leave(this)
-    this.#listener.requestMemory.release(this.#requestBytes)
+    this.#listener.requestMemory.release(this.#requestBytes - this.#heldBytes)
     this.#requestBytes = 0
     this.#listener.onClosed(this)
   }

@@ -5,9 +5,10 @@ import type { BrokerEvent } from '../../src/base/event.ts'
 import type { Broker } from '../../src/broker/broker.ts'
 import { Leaders } from '../../src/broker/cluster/leaders.ts'
 import { ProducerIds } from '../../src/broker/controller/producer-ids.ts'
+import { BatchValidator } from '../../src/broker/partitions/batch-validator.ts'
 import { Partition } from '../../src/broker/partitions/partition.ts'
 import { Purgatory } from '../../src/broker/partitions/purgatory.ts'
-import { Recompression, type RecompressionThread } from '../../src/broker/partitions/recompression.ts'
+import type { ValidationThread } from '../../src/broker/partitions/validation-threads.ts'
 import { type TopicSettings, topicSettings } from '../../src/config/topic-settings.ts'
 import type { ApiHandler } from '../../src/handlers/handler.ts'
 import { apiHandlers } from '../../src/handlers/table.ts'
@@ -48,7 +49,7 @@ export function startHandlers(
     handlers?: readonly ApiHandler[]
     allocate?: () => Promise<{ first: number; count: number }>
     clock?: ManualClock
-    recompressionThread?: RecompressionThread
+    threads?: readonly ValidationThread[]
     /** Takes the place of the partitions on fake replicas. */
     hosted?: (topic: Topic, index: number, settings: TopicSettings) => Partition | undefined
   } = {},
@@ -104,7 +105,13 @@ export function startHandlers(
     features: { level: newestLevel, maxLevel: newestLevel, checkTransactions: () => {} },
     loopBudget,
     purgatory: new Purgatory(clock, loopBudget, settings.knobs),
-    recompression: new Recompression(options.recompressionThread ?? null),
+    validator: new BatchValidator({
+      clock,
+      loopBudget,
+      knobs: settings.knobs,
+      threads: options.threads ?? [],
+      onEvent,
+    }),
     producerIds: new ProducerIds({ allocateProducerIds: allocate }),
     partition: (id: string, index: number) => {
       if (id !== topicId) return undefined

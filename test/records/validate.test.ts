@@ -3,7 +3,8 @@ import type { ErrorName } from '../../src/base/error-codes.ts'
 import * as batch from '../../src/records/batch.ts'
 import { codecs } from '../../src/records/codecs.ts'
 import { BatchBuilder, type BatchOptions } from '../../src/records/records.ts'
-import { type ProduceRules, validateProduced } from '../../src/records/validate.ts'
+import { type BatchFault, type ProduceRules, validateHeader } from '../../src/records/validate.ts'
+import { validateRecords } from '../../src/records/validate-records.ts'
 import { fixture, text } from './plain.ts'
 
 const nowMs = 1_700_000_000_000
@@ -16,6 +17,17 @@ const rules: ProduceRules = {
   timestampBeforeMaxMs: Number.MAX_SAFE_INTEGER,
   timestampAfterMaxMs: hour,
   nowMs,
+  partition: 'events-0',
+  expandedBytesMax: 1 << 20,
+  compression: null,
+  validatesCompressed: true,
+  needsKeys: false,
+  needsSchemaIds: false,
+}
+
+function validateProduced(records: Buffer, rules: ProduceRules): BatchFault | null {
+  const verdict = validateHeader(records, rules) ?? validateRecords(records, rules)
+  return 'code' in verdict ? verdict : null
 }
 
 const idempotent = { producerId: 4000, producerEpoch: 0, baseSequence: 0 }
@@ -49,6 +61,8 @@ t.test('what may be appended', async (t) => {
     ['exactly as far ahead as allowed', build({}, [nowMs, nowMs + hour])],
     ['exactly as old as allowed', build({}, [nowMs - hour]), { timestampBeforeMaxMs: hour }],
     ['any time where the broker sets it', build({}, [0, nowMs * 2]), { timestampType: 'LogAppendTime' }],
+    ['a delete horizon, which is cleared', withFlags(batch.attributeBits.deleteHorizon)],
+    ['LogAppendTime, which is cleared', build({ timestampType: 'LogAppendTime' })],
     ['zstd from version 7', build({ codec: 'zstd' }), { version: 7 }],
   ]
   for (const [name, records, override] of accepted) {
@@ -79,7 +93,7 @@ t.test('what is refused, and as what', async (t) => {
     ['bytes after the batch', 'INVALID_RECORD', Buffer.concat([build(), Buffer.alloc(1)])],
     ['magic 1', 'INVALID_RECORD', changed((bytes) => bytes.writeInt8(1, 16))],
     ['magic 0, shorter than a header', 'INVALID_RECORD', Buffer.alloc(30)],
-    ['magic 3', 'INVALID_RECORD', changed((bytes) => bytes.writeInt8(3, 16))],
+    ['magic 3', 'CORRUPT_MESSAGE', changed((bytes) => bytes.writeInt8(3, 16))],
     ['a length below a header', 'CORRUPT_MESSAGE', lengthOf(48)],
     ['a negative length', 'CORRUPT_MESSAGE', lengthOf(-1)],
     ['over max.message.bytes', 'MESSAGE_TOO_LARGE', build(), { maxBatchBytes: build().length - 1 }],
@@ -95,7 +109,6 @@ t.test('what is refused, and as what', async (t) => {
     ['more records than they can expand to', 'INVALID_RECORD', counts(2 ** 31 - 1, 2 ** 31 - 2, 'gzip')],
     ['a base offset', 'INVALID_RECORD', changed((bytes) => batch.setBaseOffset(bytes, 0, 5))],
     ['a control batch', 'INVALID_RECORD', build({ ...idempotent, isControl: true })],
-    ['a delete horizon', 'INVALID_RECORD', withFlags(batch.attributeBits.deleteHorizon)],
     ['a producer without sequence', 'INVALID_RECORD', build({ producerId: 1, producerEpoch: 0 })],
     ['a producer without epoch', 'INVALID_RECORD', build({ producerId: 1, baseSequence: 0 })],
     ['a transaction without producer', 'INVALID_RECORD', build({ isTransactional: true })],
@@ -104,7 +117,7 @@ t.test('what is refused, and as what', async (t) => {
     ['zstd before version 7', 'UNSUPPORTED_COMPRESSION_TYPE', build({ codec: 'zstd' }), { version: 6 }],
     ['too far ahead', 'INVALID_TIMESTAMP', build({}, [nowMs, nowMs + hour + 1])],
     ['too old', 'INVALID_TIMESTAMP', build({}, [nowMs - hour - 1]), { timestampBeforeMaxMs: hour }],
-    ["the broker's own time", 'INVALID_TIMESTAMP', build({ timestampType: 'LogAppendTime' })],
+    ['LogAppendTime without a time', 'INVALID_TIMESTAMP', build({ timestampType: 'LogAppendTime' }, [-1])],
     [
       "the broker's own time, where the broker sets it",
       'INVALID_TIMESTAMP',

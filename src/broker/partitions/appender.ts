@@ -5,10 +5,11 @@ import type { BrokerEvent } from '../../base/event.ts'
 import type { TopicSettings } from '../../config/topic-settings.ts'
 import type { Topic } from '../../machines/cluster/state.ts'
 import * as batch from '../../records/batch.ts'
-import { validateProduced } from '../../records/validate.ts'
+import { validateHeader } from '../../records/validate.ts'
+import { type ValidBatch, type Verdict, validateRecords } from '../../records/validate-records.ts'
 import type { Proposed, Replica } from '../../replica/replica.ts'
 import type { DiskSpace } from '../storage/disk-space.ts'
-import { checkKeys } from './record-keys.ts'
+import { produceRules } from './produce-rules.ts'
 import { type ProducerSequence, producerSequence, type RefusedSequences } from './refused-sequences.ts'
 import { checkSchemas, type RegisteredSchemas } from './schema-validation.ts'
 import { checkTransaction, type TransactionVerification } from './transactions.ts'
@@ -29,6 +30,8 @@ export interface AppendOptions {
   readonly isForAll?: boolean
   /** For the first batch of a transaction: what `startVerification` returned, now that the coordinator agrees. */
   readonly verification?: TransactionVerification | null
+  /** From `BatchValidator`; its batch is the one that is appended. Absent: the batch is validated here. */
+  readonly verdict?: Verdict
 }
 
 /** The offsets of an appended batch, or those of the original when the batch is a duplicate. */
@@ -66,7 +69,7 @@ export class Appender {
   /** See `Partition.append`. */
   append(records: Buffer, options: AppendOptions): AppendResult {
     try {
-      return this.#append(records, options)
+      return this.#append(this.#validated(records, options), options)
     } catch (error) {
       if (error instanceof Refused) {
         this.#options.onEvent({
@@ -81,24 +84,28 @@ export class Appender {
     }
   }
 
-  #append(records: Buffer, options: AppendOptions): AppendResult {
+  /** @throws Refused also when this broker does not lead */
+  #validated(records: Buffer, options: AppendOptions): ValidBatch {
     const partition = this.#partition
-    const { replica, settings, name, refusedSequences } = partition
     const code = partition.refusal(-1)
-    if (code !== null) {
-      refusedSequences.refused(producerSequence(records), code)
-      throw new Refused(code)
+    const verdict =
+      code === null ? (options.verdict ?? this.#validate(records, options)) : { code, detail: '' }
+    if (!('code' in verdict)) return verdict
+    if (code !== null || verdict.code === 'NOT_LEADER_OR_FOLLOWER') {
+      partition.refusedSequences.refused(producerSequence(records), verdict.code)
     }
-    const fault = validateProduced(records, {
-      maxBatchBytes: settings.maxMessageBytes,
-      version: options.version,
-      timestampType: settings.messageTimestampType,
-      timestampBeforeMaxMs: settings.messageTimestampBeforeMaxMs,
-      timestampAfterMaxMs: settings.messageTimestampAfterMaxMs,
-      nowMs: options.nowMs,
-    })
-    if (fault !== null) throw new Refused(fault.code, fault.detail)
-    if (settings.isCompacted) checkKeys(records, name)
+    throw new Refused(verdict.code, verdict.detail)
+  }
+
+  #validate(records: Buffer, options: AppendOptions): Verdict {
+    const rules = produceRules(this.#partition, options)
+    return validateHeader(records, rules) ?? validateRecords(records, rules)
+  }
+
+  #append(valid: ValidBatch, options: AppendOptions): AppendResult {
+    const partition = this.#partition
+    const { replica, settings, refusedSequences } = partition
+    const { records } = valid
     const isStampedHere = settings.messageTimestampType === 'LogAppendTime'
     const sequence = producerSequence(records)
     if (sequence !== null) {
@@ -126,7 +133,7 @@ export class Appender {
       if (verdict !== 'append') throw new Refused(verdict.refused, verdict.detail)
       if (batch.isTransactional(records, 0)) checkTransaction(replica, sequence, options)
     }
-    if (settings.validatesValueSchemas) checkSchemas(partition, records, this.#options.schemas)
+    checkSchemas(partition, valid, this.#options.schemas)
     if (isStampedHere) batch.setLogAppendTime(records, 0, options.nowMs)
     const { baseOffset, endOffset, epoch } = this.#propose(records, options.isForAll ?? false, sequence)
     return { baseOffset, endOffset, epoch, logAppendTimeMs: isStampedHere ? options.nowMs : -1, sequence }

@@ -6,8 +6,8 @@ import type { LogSettings } from '../../log/log.ts'
 import type { ReplicaSettings } from '../../replica/replica.ts'
 import type { HostSettings } from '../../replica/replica-host.ts'
 
-/** The limit for a compressed batch that is expanded to find a record by its timestamp. */
-export const expandedBytesMax = 67_108_864
+/** The limit for the records of a batch after decompression, unless `max.message.bytes` is higher. */
+const expandedBytesMax = 67_108_864
 /** A leader is slow when its mean write time is too long in this many windows in a row. */
 const slowWindows = 3
 const slowWindowMs = 1000
@@ -15,6 +15,10 @@ const slowWindowMs = 1000
 const imageEveryBytes = 4_194_304
 /** Commands of one machine that wait for their answers. */
 const commandsPendingMax = 10_000
+
+export function expandedBytesMaxOf(topic: TopicSettings): number {
+  return Math.max(expandedBytesMax, topic.maxMessageBytes)
+}
 
 export function logSettings(topic: TopicSettings, settings: Settings): LogSettings {
   return {
@@ -24,7 +28,7 @@ export function logSettings(topic: TopicSettings, settings: Settings): LogSettin
     preallocatedBytesMin: 0,
     indexIntervalBytes: topic.indexIntervalBytes,
     indexBytesMax: topic.indexBytesMax,
-    expandedBytesMax,
+    expandedBytesMax: expandedBytesMaxOf(topic),
     producerExpirationMs: settings.get('producer.id.expiration.ms'),
     producersMax: settings.get('lograft.partition.producers.max'),
   }

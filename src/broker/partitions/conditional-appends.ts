@@ -6,10 +6,11 @@ import { Refused } from '../../base/errors.ts'
 import { withTimeout } from '../../io/waiting.ts'
 import type { World } from '../../io/world.ts'
 import { peerCalls } from '../../protocol/peer/call-kinds.ts'
+import type { Verdict } from '../../records/validate-records.ts'
 import { whenCommitted } from '../../replica/when-committed.ts'
 import type { PeerCalls } from '../cluster/peer-calls.ts'
+import type { BatchValidator } from './batch-validator.ts'
 import type { HostedPartitions } from './hosted-partitions.ts'
-import type { Recompression } from './recompression.ts'
 
 export interface ConditionalAppend {
   readonly topicId: string
@@ -23,7 +24,7 @@ export interface ConditionalAppend {
 export interface ConditionalAppendsOptions {
   readonly world: Pick<World, 'clock'>
   readonly partitions: Pick<HostedPartitions, 'get'>
-  readonly recompression: Pick<Recompression, 'compressed'>
+  readonly validator: Pick<BatchValidator, 'validate'>
   readonly calls: Pick<PeerCalls, 'serve' | 'callLeader'>
 }
 
@@ -64,11 +65,13 @@ export class ConditionalAppends {
 
   /** For the broker that leads the partition. */
   async #appendHere({ topicId, index, expectedEnd, records }: ConditionalAppend): Promise<number> {
-    const { partitions, recompression, world } = this.#options
+    const { partitions, validator, world } = this.#options
     const partition = partitions.get(topicId, index)
     if (partition === undefined) throw new Refused('NOT_LEADER_OR_FOLLOWER')
-    const compressed = await recompression.compressed(partition.settings, records)
-    if (compressed instanceof Refused) throw compressed
+    const request = { version: produceVersion, nowMs: world.clock.now(), isForAll: true }
+    const verdict = await new Promise<Verdict>((resolve) =>
+      validator.validate(partition, records, request, resolve),
+    )
     const { replica, name } = partition
     // Nothing is awaited between the comparison and the append, which fixes the offsets.
     if (partition.refusal(-1) === null && replica.log.end !== expectedEnd) {
@@ -77,8 +80,7 @@ export class ConditionalAppends {
         `${name} ends at offset ${replica.log.end}, not at ${expectedEnd}`,
       )
     }
-    const request = { version: produceVersion, nowMs: world.clock.now(), isForAll: true }
-    const appended = partition.append(compressed, request)
+    const appended = partition.append(records, { ...request, verdict })
     await withTimeout(world.clock, whenCommitted(replica, appended), timeoutMs, () => {
       throw new Refused('REQUEST_TIMED_OUT', 'not committed within the time-out, but it may still be')
     })

@@ -10,13 +10,16 @@ import type { Settings } from '../../config/settings.ts'
 import type { TopicSettings } from '../../config/topic-settings.ts'
 import type { LoopBudget } from '../../io/loop-budget.ts'
 import { BackgroundLoop } from '../../io/waiting.ts'
+import type { WorkerThread } from '../../io/worker-thread.ts'
 import type { Clock } from '../../io/world.ts'
 import type { CompactionBacklog, CompactionLimits } from '../../log/compaction/options.ts'
+import type { RecompressionOutcome, RecompressionTask } from '../../records/recompression-thread.ts'
 import type { HostedPartitions } from './hosted-partitions.ts'
 import { isInternalTopic } from './internal-topics.ts'
 import type { Partition } from './partition.ts'
-import type { RecompressionThread } from './recompression.ts'
 import type { RemovalOffsets } from './removal-offsets.ts'
+
+export type RecompressionThread = Pick<WorkerThread<RecompressionTask, RecompressionOutcome>, 'run' | 'close'>
 
 export interface LogCleanerOptions {
   readonly clock: Clock
@@ -73,6 +76,7 @@ export class LogCleaner {
 
   async stop(): Promise<void> {
     await this.#loop.stop()
+    this.#options.recompressionThread?.close()
   }
 
   get figures(): LogCleanerFigures {

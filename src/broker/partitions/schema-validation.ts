@@ -5,8 +5,7 @@
  * @source https://docs.confluent.io/platform/current/schema-registry/schema-validation.html
  */
 import { messageOf, Refused } from '../../base/errors.ts'
-import { forEachRecord } from '../../records/records.ts'
-import { expandedBytesMax } from './component-settings.ts'
+import type { ValidBatch } from '../../records/validate-records.ts'
 import { producerSequence, type RefusedSequences } from './refused-sequences.ts'
 
 /** What a broker knows of the schema registry. */
@@ -32,57 +31,28 @@ export class UnknownSchema extends Refused {
   }
 }
 
-const headerBytes = 5
-
 /**
- * `records`: a valid batch, whose order among those of its producer is known.
- * @throws Refused INVALID_RECORD; UnknownSchema
+ * Checks a batch whose order among those of its producer is known.
+ * @throws UnknownSchema
  */
 export function checkSchemas(
   { topic, refusedSequences }: { topic: { name: string }; refusedSequences: RefusedSequences },
-  records: Buffer,
+  { records, schemaIds }: ValidBatch,
   schemas: RegisteredSchemas | undefined,
 ): void {
-  const refusal = schemas === undefined ? null : refusalOf(records, topic.name, schemas)
-  if (refusal === null) return
-  if (refusal instanceof UnknownSchema) refusedSequences.refused(producerSequence(records), refusal.code)
-  throw refusal
-}
-
-function refusalOf(records: Buffer, topicName: string, schemas: RegisteredSchemas): Refused | null {
-  const subject = `${topicName}-value`
-  /** Most batches have one schema. */
-  let accepted = -1
-  let index = 0
-  let refusal: Refused | null = null
-  forEachRecord(records, 0, { maxExpandedBytes: expandedBytesMax }, ({ value }) => {
-    // A record without a value deletes its key.
-    if (value !== null) refusal = check(value, index)
-    index++
-    return refusal === null
-  })
-  return refusal
-
-  function check(value: Buffer, at: number): Refused | null {
-    if (value.length < headerBytes || value[0] !== 0) {
-      return new Refused(
-        'INVALID_RECORD',
-        `record ${at} of the batch names no schema, which the topic asks for`,
-      )
-    }
-    const id = value.readInt32BE(1)
-    if (id === accepted) return null
-    if (schemas.isKnown(id, subject)) {
-      accepted = id
-      return null
-    }
-    const detail = `record ${at} of the batch has schema id ${id}, which is not registered for subject '${subject}'`
+  if (schemas === undefined || schemaIds === null) return
+  const subject = `${topic.name}-value`
+  for (const [id, index] of schemaIds) {
+    if (schemas.isKnown(id, subject)) continue
+    const detail = `record ${index} of the batch has schema id ${id}, which is not registered for subject '${subject}'`
     const again = (why: string) => new Refused('NOT_ENOUGH_REPLICAS', `${why}: send the batch again`)
     const outcome = schemas.isRegistered(id, subject).then(
       (isRegistered) =>
         isRegistered ? again(`schema id ${id} is new here`) : new Refused('INVALID_RECORD', detail),
       (error) => again(`the schema registry could not be read (${messageOf(error)})`),
     )
-    return new UnknownSchema(detail, outcome)
+    const refusal = new UnknownSchema(detail, outcome)
+    refusedSequences.refused(producerSequence(records), refusal.code)
+    throw refusal
   }
 }

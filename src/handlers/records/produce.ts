@@ -1,13 +1,14 @@
 /**
- * Produce. All that depends on the order of requests (checks, sequences, offsets) happens before the first
- * await, for one partition after the other. So the connection may start its next produce request while this
- * one is in progress.
+ * Produce. Before its first await the handler passes every batch to the validator, which keeps their order for
+ * each partition. So the connection may start its next produce request while this one is in progress.
  *
  * | acks | the response leaves when                                                                       |
  * |------|------------------------------------------------------------------------------------------------|
  * | all  | every batch is committed or refused, or `timeoutMs` is over (REQUEST_TIMED_OUT: outcome open)  |
  * | 1    | the batches are written to the leader's log                                                    |
  * | 0    | never; an error closes the connection, so that the client looks for the leader again           |
+ *
+ * As in Kafka, `timeoutMs` does not include the time for validation.
  *
  * The first batch of a transaction in a partition waits for the transaction's coordinator, and so do the
  * batches of the same producer behind it.
@@ -25,12 +26,13 @@ import type { Topic } from '../../machines/cluster/state.ts'
 import { Produce } from '../../protocol/apis/produce.ts'
 import type { RequestOf } from '../../protocol/notation.ts'
 import { isSnapshotsTopic } from '../../protocol/snapshot-format.ts'
+import type { RecordError } from '../../records/validate.ts'
+import type { ValidBatch, Verdict } from '../../records/validate-records.ts'
 import { findPartitionOf, findTopic } from '../find-partition.ts'
 import { handler, type NoResponse, noResponse, type RequestContext } from '../handler.ts'
 import { joinRefusal } from '../transactions/join-refusal.ts'
 import { commitTimeoutMs } from './commit-timeout.ts'
 import { LeaderHints, type NodeEndpoint } from './leader-hints.ts'
-import { keyErrors, type RecordError, timestampErrors } from './record-errors.ts'
 
 type Request = RequestOf<typeof Produce>
 
@@ -88,6 +90,9 @@ class ProduceRequest {
    */
   #timeoutMs: number | null = null
   #onComplete: (() => void) | null = null
+  /** Batches that wait for their verdict. The validator reads the request's memory until then. */
+  #validatingCount = 0
+  #onValidated: (() => void) | null = null
 
   constructor(request: Request, context: RequestContext) {
     this.#request = request
@@ -110,11 +115,18 @@ class ProduceRequest {
         else this.#append(response, topic, records?.[0] ?? nothing)
       }
     }
+    if (this.#validatingCount === 0) return this.#respond()
+    return new Promise<void>((resolve) => {
+      this.#onValidated = resolve
+    }).then(() => this.#respond())
+  }
+
+  #respond(): Response | NoResponse | Promise<Response | NoResponse> {
     return this.#pendingCount > 0 ? this.#whenComplete().then(() => this.#response()) : this.#response()
   }
 
   #append(response: PartitionResponse, topic: Topic, records: Buffer): void {
-    const { broker } = this.#context
+    const { broker, version, arrivedMs } = this.#context
     if (hasMachine(topic.name)) {
       this.#refuse(response, 'INVALID_TOPIC_EXCEPTION', `topic '${topic.name}' is internal`)
       return
@@ -125,41 +137,34 @@ class ProduceRequest {
       return
     }
     response.logStartOffset = partition.start
-    if (isSnapshotsTopic(topic.name) && describesSnapshot(records)) {
-      this.#publishSnapshot(response, partition, records)
-      return
-    }
-    if (broker.recompression.isNeeded(partition, records)) this.#recompress(partition, response, records)
-    else this.#appendOrJoin(partition, response, records)
-  }
-
-  /** Appends the batch when it is compressed as the topic wants it. */
-  #recompress(partition: Partition, response: PartitionResponse, records: Buffer): void {
-    const sequence = producerSequence(records)
-    this.#pend(response)
-    this.#awaitQuorum(partition)
-    this.#context.broker.recompression.run(partition, records, (outcome) => {
-      // After a time-out the response has left, and the memory of the records with it.
-      if (outcome instanceof Refused || !response.isPending) {
-        partition.refusedSequences.refused(sequence, 'NOT_ENOUGH_REPLICAS')
-        if (outcome instanceof Refused) this.#settle(response, outcome, partition.topic)
-      } else this.#resume(response, () => this.#appendOrJoin(partition, response, outcome))
+    this.#validatingCount++
+    broker.validator.validate(partition, records, { version, nowMs: arrivedMs }, (verdict) => {
+      // The partition refuses an invalid batch, unless it has a reason that comes first.
+      if ('code' in verdict) this.#appendTo(partition, response, records, { verdict })
+      else this.#appendValid(partition, response, verdict)
+      if (--this.#validatingCount === 0) this.#onValidated?.()
     })
   }
 
-  #appendOrJoin(partition: Partition, response: PartitionResponse, records: Buffer): void {
+  #appendValid(partition: Partition, response: PartitionResponse, verdict: ValidBatch): void {
+    const { records } = verdict
+    if (isSnapshotsTopic(partition.topic.name) && describesSnapshot(records)) {
+      this.#publishSnapshot(response, partition, verdict)
+      return
+    }
     const verification = this.#request.transactionalId === null ? null : partition.startVerification(records)
-    if (verification === null) this.#appendTo(partition, response, records, null)
-    else this.#join(partition, response, records, verification)
+    if (verification === null) this.#appendTo(partition, response, records, { verdict })
+    else this.#join(partition, response, verdict, verification)
   }
 
   /** Appends the first batch of a transaction when its coordinator has agreed. */
   #join(
     partition: Partition,
     response: PartitionResponse,
-    records: Buffer,
+    verdict: ValidBatch,
     verification: TransactionVerification,
   ): void {
+    const { records } = verdict
     const sequence = producerSequence(records)
     const { transactionalId } = this.#request
     if (sequence === null || transactionalId === null) return
@@ -182,8 +187,8 @@ class ProduceRequest {
       const now = partition.startVerification(records)
       const isOvertaken = now !== null && !isSameVerification(now, verification)
       this.#resume(response, () => {
-        if (isOvertaken) this.#join(partition, response, records, now)
-        else this.#appendTo(partition, response, records, verification)
+        if (isOvertaken) this.#join(partition, response, verdict, now)
+        else this.#appendTo(partition, response, records, { verdict, verification })
       })
     })
   }
@@ -200,7 +205,7 @@ class ProduceRequest {
     partition: Partition,
     response: PartitionResponse,
     records: Buffer,
-    verification: TransactionVerification | null,
+    { verdict, verification }: { verdict: Verdict; verification?: TransactionVerification },
   ): void {
     const { broker, version, arrivedMs } = this.#context
     try {
@@ -209,7 +214,8 @@ class ProduceRequest {
         version,
         nowMs: arrivedMs,
         isForAll: acks === -1,
-        verification,
+        verification: verification ?? null,
+        verdict,
       })
       const { baseOffset, endOffset, epoch, logAppendTimeMs } = appended
       response.baseOffset = baseOffset
@@ -238,22 +244,22 @@ class ProduceRequest {
         this.#pend(response)
         void error.outcome.then((refused) => this.#settle(response, refused, partition.topic))
       } else this.#refuse(response, error.code, error.detail, partition.topic)
-      if (error.code === 'INVALID_TIMESTAMP')
-        response.recordErrors = timestampErrors(records, partition.settings, arrivedMs)
-      if (error.code === 'INVALID_RECORD') response.recordErrors = keyErrors(records, partition.settings)
+      if ('code' in verdict && verdict.code === error.code) response.recordErrors = verdict.recordErrors ?? []
     }
   }
 
   /** The broker reads the whole snapshot before it answers. */
-  #publishSnapshot(response: PartitionResponse, partition: Partition, records: Buffer): void {
+  #publishSnapshot(response: PartitionResponse, partition: Partition, verdict: ValidBatch): void {
     const { broker, version, arrivedMs } = this.#context
     this.#pend(response)
     this.#awaitQuorum(partition)
     // The response may leave before, after the time-out, and the memory of the request is released with it.
-    const published = broker.snapshots.publish(partition, Buffer.from(records), {
+    const records = Buffer.from(verdict.records)
+    const published = broker.snapshots.publish(partition, records, {
       version,
       nowMs: arrivedMs,
       isForAll: true,
+      verdict: { ...verdict, records },
     })
     const settle = (refused: Refused | null): void => this.#settle(response, refused, partition.topic)
     void published.then(

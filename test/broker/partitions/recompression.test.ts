@@ -4,12 +4,12 @@ import { WorkerThread } from '../../../src/io/worker-thread.ts'
 import { Produce } from '../../../src/protocol/apis/produce.ts'
 import * as batch from '../../../src/records/batch.ts'
 import type { Codec } from '../../../src/records/codecs.ts'
-import type { RecompressionOutcome, RecompressionTask } from '../../../src/records/recompression-thread.ts'
 import { readRecords } from '../../../src/records/records.ts'
+import type { ValidationOutcome, ValidationTask } from '../../../src/records/validation-thread.ts'
 import { batchOf, startHandlers } from '../../handlers/fixture.ts'
 
-const thread = new WorkerThread<RecompressionTask, RecompressionOutcome>(
-  'records/recompression-thread.js',
+const thread = new WorkerThread<ValidationTask, ValidationOutcome>(
+  'records/validation-thread.js',
   'compression of the test',
 )
 t.teardown(() => thread.close())
@@ -17,7 +17,7 @@ t.teardown(() => thread.close())
 const large = (text: string) => Array.from({ length: 100 }, (_, i) => `${text} ${i} ${'x'.repeat(1000)}`)
 
 function start(configs: Record<string, string>) {
-  const { ask, replicas } = startHandlers({ configs, recompressionThread: thread })
+  const { ask, replicas } = startHandlers({ configs, threads: [thread] })
   const [replica] = replicas
   const produce = async (records: Buffer, acks = 1) => {
     const topicData = [{ name: 'events', partitionData: [{ index: 0, records: [records] }] }]
@@ -84,8 +84,8 @@ t.test('a batch that cannot be read is refused, with acks=0 as well', async (t) 
     return bytes
   }
   const { produce, replica } = start({ 'compression.type': 'zstd' })
-  t.match(await produce(broken()), { errorCode: errorCode('CORRUPT_MESSAGE') })
-  await t.rejects(produce(broken(), 0), { code: 'CORRUPT_MESSAGE' })
+  t.match(await produce(broken()), { errorCode: errorCode('INVALID_RECORD') })
+  await t.rejects(produce(broken(), 0), { code: 'INVALID_RECORD' })
   const damaged = batchOf(['a'])
   damaged[damaged.length - 1] = 0xff
   t.match(await produce(damaged), { errorCode: errorCode('CORRUPT_MESSAGE') }, 'a wrong checksum')
@@ -94,8 +94,8 @@ t.test('a batch that cannot be read is refused, with acks=0 as well', async (t) 
 })
 
 t.test('without a thread the event loop compresses', async (t) => {
-  const missing = new WorkerThread<RecompressionTask, RecompressionOutcome>('no-such-file.js', 'missing')
-  t.equal(await missing.run({} as RecompressionTask, []), null)
+  const missing = new WorkerThread<ValidationTask, ValidationOutcome>('no-such-file.js', 'missing')
+  t.equal(await missing.run({} as ValidationTask, []), null)
   thread.close()
   const { produce, replica } = start({ 'compression.type': 'gzip' })
   await produce(batchOf(large('a')))

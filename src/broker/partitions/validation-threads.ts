@@ -1,0 +1,30 @@
+import type { BrokerEvent } from '../../base/event.ts'
+import { WorkerThread } from '../../io/worker-thread.ts'
+import type { ValidationOutcome, ValidationTask } from '../../records/validation-thread.ts'
+
+export type ValidationThread = Pick<WorkerThread<ValidationTask, ValidationOutcome>, 'run' | 'close' | 'load'>
+
+/** Four decompress more than one event loop can append. */
+const threadsMax = 4
+/** A thread may hold a few copies of 64 MiB, which has to be a small part of the memory. */
+const memoryBytesPerThread = 1024 * 1024 * 1024
+
+/** One thread for each core but the event loop's, and at least one. Each starts with its first batch. */
+export function validationThreads(
+  { cores, memoryBytes }: { readonly cores: number; readonly memoryBytes: number },
+  onEvent: (event: BrokerEvent) => void,
+): ValidationThread[] {
+  const count = Math.max(1, Math.min(threadsMax, cores - 1, Math.floor(memoryBytes / memoryBytesPerThread)))
+  const onFailure = (error: Error): void =>
+    onEvent({
+      level: 'warn',
+      event: 'produce.thread.failed',
+      message:
+        `a thread that validates large batches has failed: ${error.message}. No batch is lost, but its batches ` +
+        "are validated on the event loop, which delays other requests. If this repeats, check the broker's memory",
+    })
+  return Array.from(
+    { length: count },
+    () => new WorkerThread('records/validation-thread.js', 'lograft-validation', onFailure),
+  )
+}
