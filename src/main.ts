@@ -9,8 +9,11 @@ import type { PeerPort } from './broker/cluster/cluster-peers.ts'
 import { type Figures, stallEvent } from './broker/figures.ts'
 import { LocalBroker } from './broker/local-broker.ts'
 import { validationThreads } from './broker/partitions/validation-threads.ts'
+import { statusOf } from './broker/status-of.ts'
 import type { Voter } from './broker/storage/identity.ts'
 import type { Settings } from './config/settings.ts'
+import { Gateway } from './gateway/gateway.ts'
+import { serveAppendIf } from './handlers/records/conditional-produce.ts'
 import type { HttpPort, HttpPortOptions } from './http/http-port.ts'
 import { DurationHistogram } from './io/duration-histogram.ts'
 import { EventCounter } from './io/event-counter.ts'
@@ -25,7 +28,7 @@ import { WorkerThread } from './io/worker-thread.ts'
 import type { Net, World } from './io/world.ts'
 import { HotMemory } from './log/read/hot-tail.ts'
 import { PageCache } from './log/read/page-cache.ts'
-import { SchemaIds } from './registry/schema-ids.ts'
+import { SharedSchemaStore } from './registry/shared-store.ts'
 import { Server } from './server/server.ts'
 
 export type { Figures } from './broker/figures.ts'
@@ -131,7 +134,7 @@ export async function startBroker(given: StartOptions): Promise<RunningBroker> {
     batchBytesMin: knobs.tailBatchBytesMin,
   })
   const pageCache = new PageCache(Math.min(pageCacheBytesMax, memoryBytes / 4))
-  const schemas = new SchemaIds()
+  const schemas = new SharedSchemaStore(onEvent)
   const broker = await LocalBroker.open({
     nodeId,
     world,
@@ -155,6 +158,7 @@ export async function startBroker(given: StartOptions): Promise<RunningBroker> {
     onEvent,
     onRetired: () => retire(),
   })
+  serveAppendIf(broker)
   const abort = (): void => void broker.close()
   options.signal?.addEventListener('abort', abort)
   try {
@@ -174,7 +178,8 @@ export async function startBroker(given: StartOptions): Promise<RunningBroker> {
     }
     const loop = options.world === undefined ? measureLoop(world, options) : null
     const bootstrap = `${connectable(host)}:${server.port}`
-    schemas.connect(broker, bootstrap)
+    const gateway = new Gateway(broker, server)
+    schemas.connect(gateway)
     const figures = (): Figures => ({
       connections: server.connections,
       ...server.memory,
@@ -183,8 +188,10 @@ export async function startBroker(given: StartOptions): Promise<RunningBroker> {
       aheadBytes: 0,
       loop: loop === null ? null : { recent: loop.recent, sinceStart: loop.sinceStart },
     })
-    const http = await openHttp(options, bootstrap, {
-      broker,
+    const http = await openHttp(options, world, gateway, {
+      schemas,
+      status: statusOf(broker),
+      clock: world.clock,
       figures,
       requests: () => server.requests,
       syncs,
@@ -192,14 +199,16 @@ export async function startBroker(given: StartOptions): Promise<RunningBroker> {
       onEvent,
     }).catch(async (error) => {
       loop?.stop()
+      await schemas.close()
       await server.close(0)
       throw error
     })
     const stop = once(async () => {
       loop?.stop()
       const graceMs = settings.get('controlled.shutdown.timeout.ms')
-      await Promise.all([http?.close(graceMs * handOverShare), schemas.close()])
+      await http?.close(graceMs * handOverShare)
       await broker.transferAllLeadership(graceMs * handOverShare)
+      await schemas.close()
       await Promise.all([server.close(graceMs), broker.releaseWaiting()])
       await broker.close()
     })
@@ -222,14 +231,15 @@ export async function startBroker(given: StartOptions): Promise<RunningBroker> {
 }
 
 async function openHttp(
-  { http, host, onEvent }: StartOptions,
-  bootstrap: string,
+  { http, host, settings, onEvent }: StartOptions,
+  { disk }: World,
+  gateway: Gateway,
   context: HttpPortOptions['context'],
 ): Promise<HttpPort | null> {
   if (http === undefined) return null
   const { HttpPort } = await import('./http/http-port.ts')
   try {
-    return await HttpPort.open({ host, port: http.port, bootstrap, context })
+    return await HttpPort.open({ host, port: http.port, settings, disk, gateway, context })
   } catch (error) {
     const isExpected = error instanceof Faulted || error instanceof Refused
     if (http.isOptional !== true || !isExpected) throw error

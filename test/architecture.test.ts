@@ -66,18 +66,20 @@ const mayImport: { readonly [folder: string]: readonly string[] } = {
     'src/broker',
   ],
   'src/server': ['src/base', 'src/io', 'src/config', 'src/protocol', 'src/broker', 'src/handlers'],
-  // The HTTP API is an ordinary user of the client; what only this broker knows it asks the broker.
+  // Connects a client to the handlers of any broker; main.ts gives it the server and the peer network.
+  'src/gateway': ['src/base', 'src/io', 'src/protocol', 'src/records', 'client'],
+  // The HTTP API is an ordinary user of the client. Of the broker and the server it sees `readOnlyViews` only.
   'src/http': [
     'src/base',
     'src/config',
     'src/io',
-    'src/records',
     'src/broker',
     'src/server',
+    'src/gateway',
     'src/registry',
     'client',
   ],
-  'src/registry': ['src/base', 'src/records', 'src/broker', 'client'],
+  'src/registry': ['src/base', 'src/gateway', 'client'],
   // The browser application uses the HTTP API and nothing else.
   'src/console': [],
   'src/sim': ['src/base', 'src/io'],
@@ -222,6 +224,27 @@ t.test('the files of src/broker have no import cycle', async (t) => {
     brokerCycles((path) => path),
     [],
   )
+})
+
+/** Types of plain values for metrics and probes. */
+const readOnlyViews = ['src/broker/figures.ts', 'src/broker/status.ts', 'src/server/request-metrics.ts']
+
+t.test('HTTP and the registry reach a partition only through the handlers', async (t) => {
+  const entrances = ['src/http', 'src/registry', 'src/gateway']
+  const harmless = [...entrances, 'client', 'src/base', 'src/config', 'src/io', 'src/protocol', 'src/records']
+  const byPath = new Map(sources.map((source) => [source.path, source]))
+  // The loop also visits what it adds, so it follows indirect imports, and those of types.
+  const reached = new Set(sources.filter(({ folder }) => entrances.includes(folder)))
+  const wrong: string[] = []
+  for (const source of reached) {
+    for (const specifier of source.imports) {
+      const target = byPath.get(targetOf(source, specifier) ?? '')
+      if (target === undefined) continue
+      if (harmless.includes(target.folder) || readOnlyViews.includes(target.path)) reached.add(target)
+      else wrong.push(`${source.path} imports ${target.path}`)
+    }
+  }
+  t.strictSame(wrong, [])
 })
 
 t.test('imports name files, with their ending', async (t) => {

@@ -5,7 +5,9 @@ import type { Settings } from '../config/settings.ts'
 import type { LoopBudget } from '../io/loop-budget.ts'
 import type { World } from '../io/world.ts'
 import type { ClusterState } from '../machines/cluster/state.ts'
+import type { Forwarding } from '../peers/forwarding.ts'
 import type { Leaders } from './cluster/leaders.ts'
+import type { PeerCalls } from './cluster/peer-calls.ts'
 import type { ClusterQuorumDescription } from './controller/cluster-quorum.ts'
 import type { Controller } from './controller/controller.ts'
 import type { ProducerIds } from './controller/producer-ids.ts'
@@ -13,7 +15,6 @@ import type { FeatureLevels } from './features/feature-levels.ts'
 import type { Finalization } from './features/finalization.ts'
 import type { Coordinators } from './groups/coordinators.ts'
 import type { BatchValidator } from './partitions/batch-validator.ts'
-import type { ConditionalAppends } from './partitions/conditional-appends.ts'
 import type { LogCleaner } from './partitions/log-cleaner.ts'
 import type { Partition } from './partitions/partition.ts'
 import type { Purgatory } from './partitions/purgatory.ts'
@@ -49,7 +50,9 @@ export interface Broker {
   /** The fault for which a partition is offline on this broker. */
   fault(topicId: string, index: number): Faulted | undefined
   readonly leaders: Leaders
-  readonly conditionalAppends: Pick<ConditionalAppends, 'append'>
+  readonly calls: Pick<PeerCalls, 'call' | 'serve'>
+  /** null for a single broker. */
+  readonly forwarding: Forwarding | null
   readonly snapshots: Pick<Snapshots, 'publish'>
   readonly logCleaner: Pick<LogCleaner, 'figures'>
   readonly removalOffsets: Pick<RemovalOffsets, 'of'>

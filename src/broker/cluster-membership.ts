@@ -24,8 +24,6 @@ import { LeadershipBroadcast } from './leaders/leadership-broadcast.ts'
 import { LeadershipTransfers } from './leaders/leadership-transfers.ts'
 import { Reassignments } from './leaders/reassignments.ts'
 import { Repairs } from './leaders/repairs.ts'
-import type { BatchValidator } from './partitions/batch-validator.ts'
-import { ConditionalAppends } from './partitions/conditional-appends.ts'
 import type { HostedPartitions, PartitionListener } from './partitions/hosted-partitions.ts'
 import type { Partition } from './partitions/partition.ts'
 import { Scrubber } from './partitions/scrubber.ts'
@@ -50,7 +48,6 @@ export interface ClusterMembershipOptions {
   readonly topics: HostedTopics
   readonly leaders: Leaders
   readonly calls: PeerCalls
-  readonly validator: BatchValidator
   readonly onEvent: (event: BrokerEvent) => void
   /** Called when the cluster has removed this broker, which then has to stop. */
   readonly onRetired: () => void
@@ -61,7 +58,6 @@ export class ClusterMembership implements PartitionListener {
   readonly commands: Commands
   readonly finalization: Finalization
   readonly leadership: LeadershipTransfers
-  readonly conditionalAppends: ConditionalAppends
   readonly #options: ClusterMembershipOptions
   readonly #registration: Registration
   readonly #quorum: ClusterQuorum
@@ -89,7 +85,6 @@ export class ClusterMembership implements PartitionListener {
     this.leadership = new LeadershipTransfers({ ...options, clock, peers })
     this.#repairs = new Repairs({ ...options, clock, lostReplicas })
     this.#scrubber = new Scrubber({ ...options, clock })
-    this.conditionalAppends = new ConditionalAppends(options)
     serveControllerCalls(calls, { image, clusterLog, quorum: this.#quorum, membership: this })
     replica.onChange(() => this.#quorum.reconcileObservers())
     partitions.listen(this)

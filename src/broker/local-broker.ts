@@ -39,7 +39,6 @@ import { ReplicationThrottle } from './leaders/replication-throttle.ts'
 import type { LocalBrokerOptions } from './local-broker-options.ts'
 import { BatchValidator } from './partitions/batch-validator.ts'
 import { hostSettings } from './partitions/component-settings.ts'
-import type { ConditionalAppends } from './partitions/conditional-appends.ts'
 import { HostedPartitions } from './partitions/hosted-partitions.ts'
 import { groupsTopicName, transactionsTopicName } from './partitions/internal-topics.ts'
 import { LocalReplicas } from './partitions/local-replicas.ts'
@@ -201,7 +200,6 @@ export class LocalBroker implements Broker {
       topics,
       leaders,
       calls,
-      validator: this.validator,
     })
     const { commands, peers, leadership } = membership
     const controller = new ClusterController({
@@ -255,8 +253,8 @@ export class LocalBroker implements Broker {
     this.#completions = completions
   }
 
-  get conditionalAppends(): ConditionalAppends {
-    return this.membership.conditionalAppends
+  get forwarding(): PeerNetwork | null {
+    return this.#opened.network
   }
 
   get features(): FeatureLevels {

@@ -9,6 +9,9 @@ import type { AnyApi, RequestOf, ResponseInput } from '../protocol/notation.ts'
 export interface RequestContext {
   readonly broker: Broker
   readonly version: number
+  /** See `RequestOrigin`. */
+  readonly listener: string
+  readonly principal: string
   readonly clientId: string | null
   /** The client's address in the form of Kafka's group descriptions: '/127.0.0.1'. */
   readonly clientHost: string

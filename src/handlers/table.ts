@@ -28,6 +28,7 @@ import { offsetDeleteHandler } from './groups/offset-delete.ts'
 import { offsetFetchHandler } from './groups/offset-fetch.ts'
 import { syncGroupHandler } from './groups/sync-group.ts'
 import type { ApiHandler } from './handler.ts'
+import { conditionalProduceHandler } from './records/conditional-produce.ts'
 import { deleteRecordsHandler } from './records/delete-records.ts'
 import { describeProducersHandler } from './records/describe-producers.ts'
 import { describeRetentionHandler } from './records/describe-retention.ts'
@@ -56,6 +57,7 @@ export const apiHandlers: readonly ApiHandler[] = [
   apiVersionsHandler(() => apiHandlers),
   // records
   produceHandler,
+  conditionalProduceHandler,
   fetchHandler,
   listOffsetsHandler,
   offsetForLeaderEpochHandler,

@@ -5,7 +5,6 @@ import fastify from 'fastify'
 import { nextTurn } from '../io/waiting.ts'
 import { markNumbers } from '../registry/json-text.ts'
 import { RegisteredValues } from '../registry/registered-values.ts'
-import { SchemaStore } from '../registry/store.ts'
 import { guard } from './access.ts'
 import { clusterRoutes } from './admin/cluster.ts'
 import { groupRoutes } from './admin/groups.ts'
@@ -41,7 +40,7 @@ export async function httpApplication(context: HttpContext, token: string | null
   await app.register(swagger, {
     openapi: { openapi: '3.1.0', info: { title: 'lograft', version: '1' } },
   })
-  const { clock } = context.broker.world
+  const { clock, schemas } = context
   await nextTurn(clock)
   // Clients of schema registries have a JSON type of their own. Java's names it even where it sends no body.
   const parse = app.getDefaultJsonParser('error', 'ignore')
@@ -60,7 +59,6 @@ export async function httpApplication(context: HttpContext, token: string | null
   clusterRoutes(app, context)
   topicRoutes(app, context)
   retentionRoutes(app, context)
-  const schemas = new SchemaStore(context.client, context.broker)
   recordRoutes(app, context, new RegisteredValues(schemas))
   groupRoutes(app, context)
   registryRoutes(app, schemas)

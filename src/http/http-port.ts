@@ -4,11 +4,14 @@
  * it.
  */
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
-import type { Client } from '../../client/client.ts'
 import { Faulted, messageOf, Refused } from '../base/errors.ts'
-import type { BrokerEvent } from '../base/event.ts'
+import { anonymous } from '../base/request-origin.ts'
+import type { Settings } from '../config/settings.ts'
+import type { Gateway } from '../gateway/gateway.ts'
+import type { GatewayClient } from '../gateway/gateway-client.ts'
 import { readSecret } from '../io/secret-file.ts'
 import { nextTurn } from '../io/waiting.ts'
+import type { Disk } from '../io/world.ts'
 import type { HttpApplication } from './application.ts'
 import type { HttpContext } from './context.ts'
 
@@ -16,14 +19,19 @@ export interface HttpPortOptions {
   readonly host: string
   /** 0 picks a free one. */
   readonly port: number
-  /** Where the routes' client connects. */
-  readonly bootstrap: string
+  readonly settings: Settings
+  /** Holds the file with the token. */
+  readonly disk: Disk
+  readonly gateway: Gateway
   readonly context: Omit<HttpContext, 'client'>
 }
 
 /** Bounds what clients can make the broker hold before a route sees their requests. */
 const headersTimeoutMs = 10_000
 const connectionsMax = 1000
+
+/** All callers share one client, since nobody is authenticated as a user. */
+const origin = { listener: 'HTTP', principal: anonymous, address: '127.0.0.1' }
 
 /**
  * Node evaluates a module and all that it imports without a pause, and clients of the broker wait meanwhile. So
@@ -43,7 +51,7 @@ export class HttpPort {
   readonly #server: Server
   readonly #options: HttpPortOptions
   readonly #token: string | null
-  #client: Client | null = null
+  #client: GatewayClient | null = null
   #application: Promise<HttpApplication> | null = null
 
   private constructor(server: Server, options: HttpPortOptions, token: string | null) {
@@ -60,8 +68,8 @@ export class HttpPort {
    *   the port is in use
    */
   static async open(options: HttpPortOptions): Promise<HttpPort> {
-    const { host, port, context } = options
-    const token = tokenFor(host, context)
+    const { host, port } = options
+    const token = tokenFor(options)
     const server = createServer({ headersTimeout: headersTimeoutMs })
     server.maxConnections = connectionsMax
     await new Promise<void>((resolve, reject) => {
@@ -77,7 +85,7 @@ export class HttpPort {
   async close(graceMs: number): Promise<void> {
     const closed = new Promise<void>((resolve) => this.#server.close(() => resolve()))
     this.#server.closeIdleConnections()
-    const { clock } = this.#options.context.broker.world
+    const { clock } = this.#options.context
     const timer = clock.setTimer(graceMs, () => this.#server.closeAllConnections())
     await closed
     timer.cancel()
@@ -99,32 +107,28 @@ export class HttpPort {
   }
 
   async #load(): Promise<HttpApplication> {
-    const { context, bootstrap } = this.#options
-    const { clock } = context.broker.world
+    const { context, gateway } = this.#options
+    const { clock, onEvent } = context
     for (const load of largePackages) {
       await load()
       await nextTurn(clock)
     }
-    const { Client } = await import('../../client/client.ts')
+    const { GatewayClient } = await import('../gateway/gateway-client.ts')
     const { httpApplication } = await import('./application.ts')
-    const report = (level: BrokerEvent['level']) => (details: object, message: string) =>
-      context.onEvent({ level, event: 'http.client', message, ...details })
-    const logger = {
-      debug: report('debug'),
-      info: report('info'),
-      warn: report('warn'),
-      error: report('error'),
-    }
-    this.#client ??= new Client({ bootstrap, clientId: 'lograft-http', logger })
+    this.#client ??= new GatewayClient(gateway, {
+      origin,
+      clientId: 'lograft-http',
+      event: 'http.client',
+      onEvent,
+    })
     return await httpApplication({ ...this.#options.context, client: this.#client }, this.#token)
   }
 }
 
 /** null where no token is needed. */
-function tokenFor(host: string, { broker }: Pick<HttpContext, 'broker'>): string | null {
-  const { settings, world } = broker
+function tokenFor({ host, settings, disk }: HttpPortOptions): string | null {
   const path = settings.get('lograft.http.token.file')
-  if (path !== '') return readSecret(world.disk, path, 'lograft.http.token.file').toString()
+  if (path !== '') return readSecret(disk, path, 'lograft.http.token.file').toString()
   if (isLoopback(host) || settings.get('lograft.http.allow.anonymous')) return null
   throw new Refused(
     'INVALID_CONFIG',

@@ -130,6 +130,16 @@ export class Channel {
     this.#connection.destroy()
   }
 
+  /**
+   * Ends the exchange of frames and returns the open connection, whose next owner sets its handlers. Nothing may be
+   * queued, and `channelClosed` does not follow.
+   */
+  detach(): Connection {
+    this.#state = 'closed'
+    this.#connection.onClose = () => {}
+    return this.#connection
+  }
+
   #received(chunk: Buffer): void {
     this.heardMs = this.#options.clock.monotonic()
     if (this.#state !== 'open') return

@@ -54,6 +54,8 @@ export interface HandshakeResult {
   readonly frameBytesMax: number
   /** Where the other broker accepts connections; null when it did not tell. */
   readonly address: PeerAddress | null
+  /** Whether the acceptor knows forwarded connections. */
+  readonly acceptsForwarded: boolean
 }
 
 export interface HandshakeStep {
@@ -124,7 +126,7 @@ export class Dialer {
   #welcomed(reader: Reader): HandshakeResult {
     const welcome = wire.welcome.decode(reader, 0)
     reader.expectEnd('welcome')
-    const { nodeId, version, frameBytesMax } = welcome
+    const { nodeId, version, frameBytesMax, acceptsForwarded } = welcome
     if (nodeId !== this.#to) {
       throw new HandshakeRefused(
         'address',
@@ -134,7 +136,7 @@ export class Dialer {
     if (version < peerVersions[0] || version > peerVersions[1]) throw wrongVersion(version, version)
     const identity = identityOf(welcome, version)
     this.#local.check(identity)
-    return { identity, kind: this.#kind, version, frameBytesMax, address: null }
+    return { identity, kind: this.#kind, version, frameBytesMax, address: null, acceptsForwarded }
   }
 }
 
@@ -185,13 +187,19 @@ export class Acceptor {
     const writer = beginFrame(frameKinds.welcome)
     wire.welcome.encode(
       writer,
-      { ...identity, version, frameBytesMax: local.frameBytesMax, nonce: local.nonce() },
+      {
+        ...identity,
+        version,
+        frameBytesMax: local.frameBytesMax,
+        nonce: local.nonce(),
+        acceptsForwarded: true,
+      },
       0,
     )
     const frame = endFrame(writer)
     const welcome = headOf(frame)
     const address = host === null ? null : { host, port }
-    const result = { identity: peer, kind, version, frameBytesMax, address }
+    const result = { identity: peer, kind, version, frameBytesMax, address, acceptsForwarded: true }
     this.#greeted = { result, hello: helloHead, welcome }
     return {
       send: [frame, proofFrame(proofOf(local.secret, 'acceptor', helloHead, welcome))],
@@ -228,6 +236,7 @@ function checkProof(reader: Reader, expected: Buffer): void {
 function connectionKindOf(number: number): ConnectionKind {
   if (number === wire.connectionKinds.control) return 'control'
   if (number === wire.connectionKinds.data) return 'data'
+  if (number === wire.connectionKinds.forwarded) return 'forwarded'
   throw new Malformed(`a connection of unknown kind ${number}`)
 }
 

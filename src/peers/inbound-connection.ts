@@ -5,10 +5,12 @@ import { type Faulted, Refused } from '../base/errors.ts'
 import type { Clock, Connection } from '../io/world.ts'
 import { brokerHeartbeat } from '../protocol/peer/broker-heartbeat.ts'
 import * as wire from '../protocol/peer/calls.ts'
+import { envelope } from '../protocol/peer/envelope.ts'
 import { frameKinds } from '../protocol/peer/frame.ts'
 import type { BrokerHeartbeat } from '../replica/broker-heartbeats.ts'
 import type { PeerMessage } from '../replica/outbox.ts'
 import { Channel, type ChannelOwner } from './channel.ts'
+import type { ForwardingTarget } from './forwarding.ts'
 import { beginFrame, emptyFrame, endFrame, headBytesMax, type ReceivedFrame } from './frames.ts'
 import { Acceptor, HandshakeRefused, type HandshakeResult, refusalFrame } from './handshake.ts'
 import type { LocalPeer } from './local-peer.ts'
@@ -34,6 +36,8 @@ export interface InboundConnectionOwner {
   /** undefined: the request is refused. */
   handlerOf(from: number, kind: number): PeerRequestHandler | undefined
   requestFailed(from: number, kind: number, error: unknown): void
+  /** null: the peer may not forward requests at present. */
+  forwardingTarget(from: number): ForwardingTarget | null
   /** Called once. `fault`: what was wrong with the peer or its bytes; null when nothing was. */
   connectionClosed(connection: InboundConnection, reason: string, fault: Faulted | null): void
 }
@@ -101,6 +105,7 @@ export class InboundConnection implements ChannelOwner {
 
   frameReceived(frame: ReceivedFrame): void {
     if (this.#result === null) this.#continueHandshake(frame)
+    else if (this.#result.kind === 'forwarded') this.#envelopeReceived(frame, this.#result)
     else this.#received(frame, this.#result)
   }
 
@@ -114,6 +119,7 @@ export class InboundConnection implements ChannelOwner {
       for (const frame of send) this.#channel.send(frame)
       if (result === null) return
       this.#result = result
+      if (result.kind === 'forwarded') return
       this.#decoder = new MessageDecoder(result.version)
       this.#channel.frameBytesMax = this.#options.settings.frameBytesMax
       this.#options.owner.connectionOpened(this, result)
@@ -153,6 +159,24 @@ export class InboundConnection implements ChannelOwner {
       default:
         throw new Malformed(`a frame of unknown kind ${kind}`)
     }
+  }
+
+  /** @throws Malformed */
+  #envelopeReceived({ head }: ReceivedFrame, { identity }: HandshakeResult): void {
+    const { owner } = this.#options
+    const reader = new Reader(head)
+    const kind = reader.int8('kind of frame')
+    if (kind !== frameKinds.envelope) throw new Malformed(`frame ${kind} where an envelope was due`)
+    const origin = envelope.decode(reader, 0)
+    reader.expectEnd('envelope')
+    const target = owner.forwardingTarget(identity.nodeId)
+    if (target === null) {
+      this.destroy('its requests cannot be served')
+      return
+    }
+    this.#channel.send(emptyFrame(frameKinds.envelopeAccepted))
+    owner.connectionClosed(this, 'it carries Kafka requests now', null)
+    target.acceptForwarded(this.#channel.detach(), origin)
   }
 
   #requestReceived(reader: Reader, from: number, version: number): void {

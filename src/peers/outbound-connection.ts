@@ -82,6 +82,8 @@ export class OutboundConnection implements ChannelOwner {
   /** Runs while the next attempt is waited for. */
   #timer: Timer | null = null
   #attemptSinceMs = 0
+  /** Of the last attempt. */
+  #address: PeerAddress = { host: '', port: 0 }
   /** When the unanswered ping was sent; null: it is answered. */
   #pingSentMs: number | null = null
 
@@ -94,6 +96,10 @@ export class OutboundConnection implements ChannelOwner {
 
   get isOpen(): boolean {
     return this.#open !== null
+  }
+  /** Where the peer has been reached, and what it has told; null while the connection is not open. */
+  get reached(): { readonly address: PeerAddress; readonly handshake: HandshakeResult } | null {
+    return this.#open === null ? null : { address: this.#address, handshake: this.#open.result }
   }
   get hasChannel(): boolean {
     return this.#channel !== null
@@ -235,7 +241,8 @@ export class OutboundConnection implements ChannelOwner {
     const attempt = ++this.#attempt
     this.#timer?.cancel()
     this.#timer = null
-    const { host, port } = owner.addressFor(attempt)
+    this.#address = owner.addressFor(attempt)
+    const { host, port } = this.#address
     this.#attemptSinceMs = world.clock.monotonic()
     void world.net.connect({ host, port, timeoutMs: settings.connectTimeoutMs }).then(
       (connection) => {

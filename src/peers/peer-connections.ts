@@ -73,6 +73,9 @@ export class PeerConnections implements OutboundConnectionOwner {
   get isConnected(): boolean {
     return this.#isConnected
   }
+  get reached(): OutboundConnection['reached'] {
+    return this.#control.reached
+  }
   get waitingBytes(): number {
     return this.#control.waitingBytes + this.#data.waitingBytes
   }

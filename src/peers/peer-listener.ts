@@ -4,6 +4,7 @@ import type { EventLimiter } from '../io/event-limiter.ts'
 import type { Connection, Listener, World } from '../io/world.ts'
 import type { BrokerHeartbeat } from '../replica/broker-heartbeats.ts'
 import type { PeerMessage } from '../replica/outbox.ts'
+import type { ForwardingTarget } from './forwarding.ts'
 import { HandshakeRefused, type HandshakeResult, type PeerAddress } from './handshake.ts'
 import {
   InboundConnection,
@@ -44,6 +45,7 @@ export class PeerListener implements InboundConnectionOwner {
   /** The kinds of requests that unknown peers may send. */
   readonly #openKinds = new Set<number>()
   #listener: Listener | null = null
+  #forwardingTarget: ForwardingTarget | null = null
   #isClosed = false
   #onEmpty: (() => void) | null = null
   /** Messages for replicas that are not hosted here. */
@@ -74,6 +76,10 @@ export class PeerListener implements InboundConnectionOwner {
     assert(!this.#handlers.has(kind), `requests of kind ${kind} have one handler`)
     this.#handlers.set(kind, handler)
     if (allowUnknownPeers) this.#openKinds.add(kind)
+  }
+
+  serveForwarded(target: ForwardingTarget): void {
+    this.#forwardingTarget = target
   }
 
   /** Peers that connected while they were unknown may be known now. */
@@ -143,6 +149,10 @@ export class PeerListener implements InboundConnectionOwner {
   handlerOf(from: number, kind: number): PeerRequestHandler | undefined {
     const isAllowed = this.#options.knownPeers.isKnown(from) || this.#openKinds.has(kind)
     return isAllowed ? this.#handlers.get(kind) : undefined
+  }
+
+  forwardingTarget(from: number): ForwardingTarget | null {
+    return this.#options.knownPeers.isKnown(from) ? this.#forwardingTarget : null
   }
 
   requestFailed(from: number, kind: number, error: unknown): void {

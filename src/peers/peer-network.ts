@@ -7,6 +7,7 @@
  *   channel.ts           frames on a connection            frames.ts               frames as bytes
  *   message-codec.ts, message-sections.ts                  Raft messages as frames
  *   handshake.ts, proof.ts, local-peer.ts, known-peers.ts  who may connect
+ *   forwarding.ts        further connections, which carry Kafka requests
  *
  * A connection carries the messages and requests of the broker that has opened it, and the responses to them.
  * So a broker can always repair by itself what it needs to send. One pair of connections for both directions
@@ -28,11 +29,13 @@
  * TLS.
  */
 import { assert } from '../base/assert.ts'
-import { Refused } from '../base/errors.ts'
+import { Faulted, Refused } from '../base/errors.ts'
+import type { RequestOrigin } from '../base/request-origin.ts'
 import { EventLimiter } from '../io/event-limiter.ts'
-import type { Timer, World } from '../io/world.ts'
+import type { Connection, Timer, World } from '../io/world.ts'
 import type { BrokerHeartbeat } from '../replica/broker-heartbeats.ts'
 import type { Outbox, PeerMessage } from '../replica/outbox.ts'
+import { dialForwarded, type Forwarding, type ForwardingTarget } from './forwarding.ts'
 import type { PeerAddress } from './handshake.ts'
 import type { PeerRequestHandler } from './inbound-connection.ts'
 import { KnownPeers, type Peer } from './known-peers.ts'
@@ -74,7 +77,7 @@ export interface PeerStatus {
  */
 const checkMsMax = 1000
 
-export class PeerNetwork implements Outbox, PeerConnectionsOwner, PeerListenerOwner {
+export class PeerNetwork implements Outbox, Forwarding, PeerConnectionsOwner, PeerListenerOwner {
   readonly #options: PeerNetworkOptions
   readonly #events: EventLimiter<PeerEvent>
   readonly #knownPeers: KnownPeers
@@ -168,6 +171,23 @@ export class PeerNetwork implements Outbox, PeerConnectionsOwner, PeerListenerOw
    */
   handle(kind: number, handler: PeerRequestHandler, { allowUnknownPeers = false } = {}): void {
     this.#listener.handle(kind, handler, allowUnknownPeers)
+  }
+
+  isUnsupportedBy(peer: number): boolean {
+    return this.#connections.get(peer)?.reached?.handshake.acceptsForwarded === false
+  }
+
+  async forward(peer: number, origin: RequestOrigin): Promise<Connection> {
+    const { world, settings } = this.#options
+    const reached = this.#connections.get(peer)?.reached
+    if (reached?.handshake.acceptsForwarded !== true)
+      throw new Faulted('net', `node ${peer} is not connected`)
+    const options = { world, local: this.#local, peer, origin, timeoutMs: settings.connectTimeoutMs }
+    return await dialForwarded(reached.address, options)
+  }
+
+  serveForwarded(target: ForwardingTarget): void {
+    this.#listener.serveForwarded(target)
   }
 
   /** Whether both connections to the peer are open. */

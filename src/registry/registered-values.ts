@@ -10,11 +10,11 @@ const headerBytes = 5
 const decodersMax = 200
 
 export class RegisteredValues {
-  readonly #store: SchemaStore
+  readonly #store: Pick<SchemaStore, 'read'>
   /** By schema id; null where a schema is unknown or cannot be used. */
   readonly #decoders = new Map<number, Promise<Decoder | null>>()
 
-  constructor(store: SchemaStore) {
+  constructor(store: Pick<SchemaStore, 'read'>) {
     this.#store = store
   }
 

@@ -76,6 +76,12 @@ export class RegistryState {
     return withDeleted ? all : all.filter(({ deleted }) => !deleted)
   }
 
+  /** Soft-deleted schemas count, because their records can still be read. */
+  hasId(subject: string, id: number): boolean {
+    for (const schema of this.#subjects.get(subject)?.values() ?? []) if (schema.id === id) return true
+    return false
+  }
+
   all(): StoredSchema[] {
     return [...this.#subjects.values()].flatMap((versions) => [...versions.values()])
   }

@@ -2,11 +2,11 @@
  * The topic `_schemas`, read to its end before each answer and written only at the end that was read. So
  * every broker can serve the registry, and of two that write at once one reads again and decides anew.
  */
-import { toRecordContent } from '../../client/base/record.ts'
-import { type Client, KafkaError } from '../../client/client.ts'
-import { Refused } from '../base/errors.ts'
-import type { Broker } from '../broker/broker.ts'
-import { BatchBuilder } from '../records/records.ts'
+import { KafkaError } from '../../client/client.ts'
+import type { BrokerEvent } from '../base/event.ts'
+import { brokerPrincipal } from '../base/request-origin.ts'
+import type { Gateway } from '../gateway/gateway.ts'
+import { GatewayClient } from '../gateway/gateway-client.ts'
 import { RegistryError } from './errors.ts'
 import { type RegistryRecord, RegistryState } from './state.ts'
 
@@ -22,17 +22,27 @@ export interface RegistryDecision<Reply> {
 }
 
 export class SchemaStore {
-  readonly #client: Client
-  readonly #broker: Broker
-  readonly #state = new RegistryState()
+  /** As of the last read. */
+  readonly state = new RegistryState()
+  readonly #gateway: Gateway
+  readonly #client: GatewayClient
+  readonly #onEvent: (event: BrokerEvent) => void
   #position = 0
   #reading: Promise<void> | null = null
   /** Writes of this broker follow each other, instead of competing. */
   #writing: Promise<unknown> = Promise.resolve()
 
-  constructor(client: Client, broker: Broker) {
-    this.#client = client
-    this.#broker = broker
+  constructor(gateway: Gateway, onEvent: (event: BrokerEvent) => void) {
+    // The store serves all users of the registry, so it acts on the broker's own behalf.
+    const origin = { listener: 'REGISTRY', principal: brokerPrincipal(gateway.nodeId), address: '127.0.0.1' }
+    this.#gateway = gateway
+    this.#client = new GatewayClient(gateway, {
+      origin,
+      clientId: 'lograft-schemas',
+      event: 'registry.client',
+      onEvent,
+    })
+    this.#onEvent = onEvent
   }
 
   /** The state after everything that was written before the call. */
@@ -43,7 +53,7 @@ export class SchemaStore {
       this.#reading = null
     })
     await this.#reading
-    return this.#state
+    return this.state
   }
 
   /** `decide` only reads the state. It is called again when another broker has written meanwhile. */
@@ -51,6 +61,10 @@ export class SchemaStore {
     const outcome = this.#writing.then(() => this.#write(decide))
     this.#writing = outcome.catch(() => {})
     return outcome
+  }
+
+  close(): Promise<void> {
+    return this.#client.close()
   }
 
   async #write<Reply>(decide: (state: RegistryState) => RegistryDecision<Reply>): Promise<Reply> {
@@ -65,20 +79,22 @@ export class SchemaStore {
 
   /** false when the topic ends elsewhere by now. */
   async #append(records: readonly RegistryRecord[]): Promise<boolean> {
-    const topicId = this.#broker.image.topics.byName(topic)?.id
-    if (topicId === undefined) throw new RegistryError(50001, `The topic ${topic} is gone`)
-    const now = this.#broker.world.clock.now()
-    const batch = new BatchBuilder({ codec: 'none' })
-    for (const { key, value } of records) {
-      const text = value === null ? null : JSON.stringify(value)
-      batch.append(toRecordContent({ topic, key: JSON.stringify(key), value: text }, now))
-    }
-    const wanted = { topicId, index: partition, expectedEnd: this.#position, records: batch.build() }
+    const texts = records.map(({ key, value }) => ({
+      topic,
+      key: JSON.stringify(key),
+      value: value === null ? null : JSON.stringify(value),
+    }))
     try {
-      await this.#broker.conditionalAppends.append(wanted)
+      await this.#client.conditional.append({
+        topic,
+        partition,
+        expectedEnd: this.#position,
+        records: texts,
+        awaitsTopic: true,
+      })
       return true
     } catch (error) {
-      if (!(error instanceof Refused)) throw error
+      if (!(error instanceof KafkaError)) throw error
       if (error.code === 'OFFSET_OUT_OF_RANGE') return false
       const code = error.code === 'REQUEST_TIMED_OUT' ? 50002 : 50001
       throw new RegistryError(code, `Register operation failed: ${error.message}`)
@@ -86,8 +102,8 @@ export class SchemaStore {
   }
 
   async #createTopic(): Promise<void> {
-    if (this.#broker.image.topics.byName(topic) !== undefined) return
-    const replicationFactor = Math.min(replicasMax, this.#broker.image.brokers.size)
+    if (this.#gateway.hasTopic(topic)) return
+    const replicationFactor = Math.min(replicasMax, this.#gateway.brokerCount)
     try {
       const configs = { 'retention.ms': '-1', 'retention.bytes': '-1' }
       await this.#client.admin().createTopics([{ name: topic, partitions: 1, replicationFactor, configs }])
@@ -97,7 +113,7 @@ export class SchemaStore {
   }
 
   async #readToEnd(): Promise<void> {
-    if (this.#broker.image.topics.byName(topic) === undefined) return
+    if (!this.#gateway.hasTopic(topic)) return
     const [end] = await this.#client.admin().listOffsets([{ topic, partition, at: 'end' }])
     if (end === undefined || end.offset <= this.#position) return
     const consumer = this.#client.consumer({
@@ -119,10 +135,10 @@ export class SchemaStore {
 
   #apply(key: string, value: string | null): void {
     try {
-      this.#state.apply({ key: JSON.parse(key), value: value === null ? null : JSON.parse(value) })
+      this.state.apply({ key: JSON.parse(key), value: value === null ? null : JSON.parse(value) })
     } catch (error) {
       if (!(error instanceof SyntaxError)) throw error
-      this.#broker.event({
+      this.#onEvent({
         level: 'warn',
         event: 'registry.record.ignored',
         message: `a record in ${topic} is not JSON and is ignored: it was not written by a schema registry`,

@@ -14,6 +14,7 @@ import { sizeOf } from '../base/buffers.ts'
 import { Malformed } from '../base/bytes.ts'
 import { Faulted, messageOf, Refused } from '../base/errors.ts'
 import type { BrokerEvent } from '../base/event.ts'
+import type { RequestOrigin } from '../base/request-origin.ts'
 import type { LoopBudget } from '../io/loop-budget.ts'
 import type { Clock, Connection } from '../io/world.ts'
 import type { Caller, Dispatch, EncodedResponse, Route } from './dispatch.ts'
@@ -50,8 +51,7 @@ const prefixBytes = 4
 
 export class ClientConnection implements Caller, WaitingReader {
   readonly id: string
-  readonly address: string
-  readonly clientHost: string
+  readonly origin: RequestOrigin
   readonly #connection: Connection
   readonly #listener: ListenerContext
   readonly #decoder: RequestFrameDecoder
@@ -78,10 +78,13 @@ export class ClientConnection implements Caller, WaitingReader {
   #discardedBytes = 0
   #isClosed = false
 
-  constructor(connection: Connection, client: { id: string; address: string }, listener: ListenerContext) {
+  constructor(
+    connection: Connection,
+    client: { id: string; origin: RequestOrigin },
+    listener: ListenerContext,
+  ) {
     this.id = client.id
-    this.address = client.address
-    this.clientHost = `/${client.address}`
+    this.origin = client.origin
     this.#connection = connection
     this.#listener = listener
     this.#decoder = new RequestFrameDecoder(listener.limits.frameBytesMax, listener.buffers)
@@ -361,7 +364,7 @@ export class ClientConnection implements Caller, WaitingReader {
     this.#listener.report({
       level,
       event,
-      message: `${this.address}: ${message}`,
+      message: `${this.origin.address}: ${message}`,
       connection: this.id,
       ...details,
     })

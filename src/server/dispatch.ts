@@ -7,6 +7,7 @@
  */
 import { Reader } from '../base/bytes.ts'
 import { Refused } from '../base/errors.ts'
+import type { RequestOrigin } from '../base/request-origin.ts'
 import { Writer } from '../base/writer.ts'
 import type { Broker } from '../broker/broker.ts'
 import { unsupportedApiVersions } from '../handlers/cluster/api-versions.ts'
@@ -18,7 +19,7 @@ import type { AnyApi } from '../protocol/notation.ts'
 /** The client that a request came from. */
 export interface Caller {
   readonly id: string
-  readonly clientHost: string
+  readonly origin: RequestOrigin
   readonly reserve: RequestContext['reserve']
 }
 
@@ -76,12 +77,15 @@ export class Dispatch {
     const header = decodeRequestHeader(reader, api.requestHeaderVersion(version))
     const request = api.decodeRequest(reader, version)
     const broker = this.#broker
+    const { origin } = caller
     const references: Buffer[] = []
     const context: RequestContext = {
       broker,
       version,
+      listener: origin.listener,
+      principal: origin.principal,
       clientId: header.clientId,
-      clientHost: caller.clientHost,
+      clientHost: `/${origin.address}`,
       connection: caller.id,
       arrivedMs: broker.world.clock.now(),
       reserve: caller.reserve,

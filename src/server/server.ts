@@ -18,6 +18,9 @@
  * |                           |                                           | a slow client has one response |
  * | a client that stalls      | lograft.connection.stalled.ms             | it is disconnected             |
  *
+ * The HTTP port and the registry connect through the gateway, within the process or forwarded by a peer. Their
+ * requests have the same bounds; their connections are exempt from max.connections and max.connections.per.ip.
+ *
  * Events: connection.refused, connection.waiting, connection.idle, connection.stalled, frame.foreign (TLS, HTTP or SSH on this
  * port), frame.size, frame.late, request.malformed, request.refused (an API or version that is not served; or
  * a refusal without a response, as with acks=0), request.failed (a bug of lograft).
@@ -25,6 +28,7 @@
  * Extension points: TLS is another Net below the connection. Authentication is a state of ClientConnection,
  * to be checked by Dispatch.route before it looks up the API.
  */
+import { anonymous, type RequestOrigin } from '../base/request-origin.ts'
 import type { Broker } from '../broker/broker.ts'
 import type { ApiHandler } from '../handlers/handler.ts'
 import { apiHandlers } from '../handlers/table.ts'
@@ -49,6 +53,9 @@ export interface ServerOptions {
   readonly resources?: ProcessResources
 }
 
+type Arrival = 'accepted' | 'local' | 'forwarded'
+
+const listenerName = 'PLAINTEXT'
 const unlimitedResources: ProcessResources = { memoryBytes: Infinity, connectionsMax: Infinity }
 
 /** Events of one name: a client that floods the port must not flood the log, too. */
@@ -60,7 +67,9 @@ const checkMsMin = 10
 export class Server {
   readonly #broker: Broker
   readonly #context: ListenerContext
-  readonly #connections = new Set<ClientConnection>()
+  /** Each with the way in which it has arrived. */
+  readonly #connections = new Map<ClientConnection, Arrival>()
+  readonly #counts: Record<Arrival, number> = { accepted: 0, local: 0, forwarded: 0 }
   readonly #byAddress = new Map<string, number>()
   readonly #waiting = new WaitingConnections()
   readonly #checkMs: number
@@ -79,6 +88,7 @@ export class Server {
       ({ message }) => server.#context.report({ level: 'warn', event: 'connection.refused', message }),
     )
     broker.listener = { host: server.host, port: server.port }
+    broker.forwarding?.serveForwarded(server)
     return server
   }
 
@@ -116,9 +126,9 @@ export class Server {
   get port(): number {
     return this.#listener?.port ?? 0
   }
-  /** The number of open connections. */
+  /** The number of open connections of Kafka clients. */
   get connections(): number {
-    return this.#connections.size
+    return this.#counts.accepted
   }
   /** The requests so far, by API. */
   get requests(): readonly ApiMetrics[] {
@@ -142,10 +152,10 @@ export class Server {
     await this.#listener?.close()
     this.#broker.purgatory.close()
     this.#waiting.closeAll()
-    for (const connection of this.#connections) connection.finish()
+    for (const connection of this.#connections.keys()) connection.finish()
     if (this.#connections.size > 0) {
       const timer = this.#context.clock.setTimer(graceMs, () => {
-        for (const connection of this.#connections) connection.destroy()
+        for (const connection of this.#connections.keys()) connection.destroy()
       })
       await this.#whenEmpty.wait()
       timer.cancel()
@@ -153,27 +163,49 @@ export class Server {
     this.#timer?.cancel()
   }
 
+  /** Serves a connection from within this process. */
+  acceptLocal(connection: Connection, origin: RequestOrigin): void {
+    if (this.#isClosing) connection.destroy()
+    else this.#serve(connection, origin, 'local')
+  }
+
+  /** Serves a connection on which a peer forwards requests. */
+  acceptForwarded(connection: Connection, origin: RequestOrigin): void {
+    const refusal = this.#socketRefusal()
+    if (refusal === null) this.#serve(connection, origin, 'forwarded')
+    else this.#refuse(connection, refusal)
+  }
+
   #accept(connection: Connection): void {
-    const address = addressOf(connection.remote)
-    const refusal = this.#refusal(address)
-    if (refusal !== null) {
-      this.#report('connection.refused', connection, refusal)
-      connection.destroy()
-    } else if (this.#connections.size < this.#context.limits.connectionsMax) {
-      this.#serve(connection, address)
-    } else if (this.#waiting.add(connection, this.#context.clock.monotonic())) {
+    const refusal = this.#socketRefusal() ?? this.#addressRefusal(addressOf(connection.remote))
+    if (refusal !== null) this.#refuse(connection, refusal)
+    else if (this.#hasRoom) this.#serveClient(connection)
+    else if (this.#waiting.add(connection, this.#context.clock.monotonic())) {
       this.#report('connection.waiting', connection, `waits until another one closes: ${this.#bound}`)
-    } else {
-      this.#report('connection.refused', connection, `too many are waiting: ${this.#bound}`)
-      connection.destroy()
-    }
+    } else this.#refuse(connection, `too many are waiting: ${this.#bound}`)
     this.#timer ??= this.#arm()
   }
 
-  #serve(connection: Connection, address: string): void {
+  #serveClient(connection: Connection): void {
+    const address = addressOf(connection.remote)
     this.#byAddress.set(address, (this.#byAddress.get(address) ?? 0) + 1)
+    this.#serve(connection, { listener: listenerName, principal: anonymous, address }, 'accepted')
+  }
+
+  #serve(connection: Connection, origin: RequestOrigin, arrival: Arrival): void {
     const id = `${connection.remote}-${++this.#serial}`
-    this.#connections.add(new ClientConnection(connection, { id, address }, this.#context))
+    this.#connections.set(new ClientConnection(connection, { id, origin }, this.#context), arrival)
+    this.#counts[arrival]++
+    this.#timer ??= this.#arm()
+  }
+
+  #refuse(connection: Connection, why: string): void {
+    this.#report('connection.refused', connection, why)
+    connection.destroy()
+  }
+
+  get #hasRoom(): boolean {
+    return this.#counts.accepted < this.#context.limits.connectionsMax
   }
 
   get #bound(): string {
@@ -184,37 +216,42 @@ export class Server {
     this.#context.report({ level: 'warn', event, message: `${addressOf(remote)}: ${why}`, remote })
   }
 
-  #refusal(address: string): string | null {
-    const { descriptorsMax, connectionsPerAddressMax } = this.#context.limits
+  #socketRefusal(): string | null {
     if (this.#isClosing) return 'the broker is stopping'
-    const open = this.#connections.size + this.#waiting.size
-    if (open >= descriptorsMax) {
-      return `${open} connections are open: more would take the descriptors that are reserved for files: raise ulimit -n`
-    }
-    if ((this.#byAddress.get(address) ?? 0) >= connectionsPerAddressMax) {
-      return `${connectionsPerAddressMax} connections are open from this address (max.connections.per.ip)`
-    }
-    return null
+    const open = this.#counts.accepted + this.#counts.forwarded + this.#waiting.size
+    if (open < this.#context.limits.descriptorsMax) return null
+    return `${open} connections are open: more would take the descriptors that are reserved for files: raise ulimit -n`
+  }
+
+  #addressRefusal(address: string): string | null {
+    const { connectionsPerAddressMax } = this.#context.limits
+    if ((this.#byAddress.get(address) ?? 0) < connectionsPerAddressMax) return null
+    return `${connectionsPerAddressMax} connections are open from this address (max.connections.per.ip)`
   }
 
   #closed(connection: ClientConnection): void {
+    const arrival = this.#connections.get(connection)
+    if (arrival === undefined) return
     this.#connections.delete(connection)
-    const left = (this.#byAddress.get(connection.address) ?? 1) - 1
-    if (left === 0) this.#byAddress.delete(connection.address)
-    else this.#byAddress.set(connection.address, left)
+    this.#counts[arrival]--
     this.#broker.purgatory.abandon(connection.id)
-    if (!this.#isClosing && this.#connections.size < this.#context.limits.connectionsMax) {
-      const next = this.#waiting.next()
-      if (next !== undefined) this.#serve(next, addressOf(next.remote))
-    }
+    if (arrival === 'accepted') this.#clientLeft(connection.origin.address)
     if (this.#connections.size === 0) this.#whenEmpty.resolveAll()
+  }
+
+  #clientLeft(address: string): void {
+    const left = (this.#byAddress.get(address) ?? 1) - 1
+    if (left === 0) this.#byAddress.delete(address)
+    else this.#byAddress.set(address, left)
+    const next = !this.#isClosing && this.#hasRoom ? this.#waiting.next() : undefined
+    if (next !== undefined) this.#serveClient(next)
   }
 
   /** One timer checks all connections, while there are any. */
   #arm(): Timer {
     return this.#context.clock.setTimer(this.#checkMs, () => {
       const nowMs = this.#context.clock.monotonic()
-      for (const connection of this.#connections) connection.check(nowMs)
+      for (const connection of this.#connections.keys()) connection.check(nowMs)
       this.#waiting.check(nowMs)
       this.#timer = this.#connections.size + this.#waiting.size > 0 ? this.#arm() : null
     })

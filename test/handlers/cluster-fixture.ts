@@ -120,7 +120,11 @@ export function startCluster(placements: Readonly<Record<string, string>>) {
       version = api.clientMax,
     ): Promise<ResponseOf<A>> {
       const frame = frameOf(api, version, request, 42).subarray(4)
-      const caller = { id: 'c', clientHost: '/127.0.0.1', reserve: (bytes: number) => bytes }
+      const caller = {
+        id: 'c',
+        origin: { listener: 'PLAINTEXT', principal: 'User:ANONYMOUS', address: '127.0.0.1' },
+        reserve: (bytes: number) => bytes,
+      }
       const answer = await dispatch.run(frame, dispatch.route(frame), caller)
       const reader = new Reader(Buffer.concat(answer?.buffers ?? []), 4)
       decodeResponseHeader(reader, api.responseHeaderVersion(version))

@@ -91,7 +91,11 @@ t.test('damaged requests get a response or are malformed', async (t) => {
   replicas[0].commit()
   const first = Buffer.from(replicas[0].batches[0] ?? [])
   const dispatch = new Dispatch(broker, apiHandlers)
-  const caller = { id: 'c', clientHost: '/127.0.0.1', reserve: (bytes: number) => bytes }
+  const caller = {
+    id: 'c',
+    origin: { listener: 'PLAINTEXT', principal: 'User:ANONYMOUS', address: '127.0.0.1' },
+    reserve: (bytes: number) => bytes,
+  }
   const below = chance(1)
   for (const [api, request] of requests) {
     const outcomes = { answered: 0, malformed: 0, refused: 0, unexpected: [] as string[] }

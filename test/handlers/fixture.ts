@@ -141,7 +141,7 @@ export function startHandlers(
       const frame = frameOf(api, version, request, 42).subarray(4)
       const caller = {
         id: connection,
-        clientHost: '/127.0.0.1',
+        origin: { listener: 'PLAINTEXT', principal: 'User:ANONYMOUS', address: '127.0.0.1' },
         reserve: (bytes: number) => Math.min(bytes, reserved),
       }
       const answer = await dispatch.run(frame, dispatch.route(frame), caller)

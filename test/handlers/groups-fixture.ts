@@ -160,7 +160,11 @@ export function startGroups(settings: Partial<GroupSettings> = {}, options: { pa
       return api.decodeResponse(reader, version) as ResponseOf<A>
     },
     async send(frame: Buffer): Promise<Buffer> {
-      const caller = { id: 'c', clientHost: '/127.0.0.1', reserve: (bytes: number) => bytes }
+      const caller = {
+        id: 'c',
+        origin: { listener: 'PLAINTEXT', principal: 'User:ANONYMOUS', address: '127.0.0.1' },
+        reserve: (bytes: number) => bytes,
+      }
       return Buffer.concat((await dispatch.run(frame, dispatch.route(frame), caller))?.buffers ?? [])
     },
   }

@@ -33,6 +33,7 @@ import { handler, type NoResponse, noResponse, type RequestContext } from '../ha
 import { joinRefusal } from '../transactions/join-refusal.ts'
 import { commitTimeoutMs } from './commit-timeout.ts'
 import { LeaderHints, type NodeEndpoint } from './leader-hints.ts'
+import { checkLogEnd } from './log-end.ts'
 
 type Request = RequestOf<typeof Produce>
 
@@ -66,18 +67,17 @@ interface Response {
   readonly nodeEndpoints: readonly NodeEndpoint[]
 }
 
-export const produceHandler = handler(
-  Produce,
-  (request, context) => new ProduceRequest(request, context).run(),
-  {
-    isPipelined: true,
-    releasesFrame: true,
-  },
-)
+export const produceHandler = handler(Produce, produce, { isPipelined: true, releasesFrame: true })
+
+/** @param expectedEnd the log end offset at which alone a batch is appended (conditional-produce.ts) */
+export function produce(request: Request, context: RequestContext, expectedEnd?: number) {
+  return new ProduceRequest(request, context, expectedEnd).run()
+}
 
 class ProduceRequest {
   readonly #request: Request
   readonly #context: RequestContext
+  readonly #expectedEnd: number | undefined
   readonly #topics: (Response['responses'][number] & { readonly partitionResponses: PartitionResponse[] })[] =
     []
   #hints: LeaderHints | null = null
@@ -94,7 +94,8 @@ class ProduceRequest {
   #validatingCount = 0
   #onValidated: (() => void) | null = null
 
-  constructor(request: Request, context: RequestContext) {
+  constructor(request: Request, context: RequestContext, expectedEnd: number | undefined) {
+    this.#expectedEnd = expectedEnd
     this.#request = request
     this.#context = context
   }
@@ -210,6 +211,7 @@ class ProduceRequest {
     const { broker, version, arrivedMs } = this.#context
     try {
       const { acks } = this.#request
+      if (this.#expectedEnd !== undefined) checkLogEnd(partition, this.#expectedEnd)
       const appended = partition.append(records, {
         version,
         nowMs: arrivedMs,

@@ -36,15 +36,14 @@ const quorum = {
 const Quorum = Type.Object(quorum)
 const PartitionQuorum = Type.Object({ partition: Type.Integer(), ...quorum })
 
-export function clusterRoutes(app: FastifyInstance, { client, broker }: HttpContext): void {
+export function clusterRoutes(app: FastifyInstance, { client, status }: HttpContext): void {
   const admin = client.admin()
   app.get('/api/cluster', { schema: { tags: ['cluster'], response: { 200: Cluster } } }, async () => {
     const { clusterId, controllerId, brokers } = await admin.describeCluster()
-    const isReachable = (nodeId: number): boolean => nodeId === broker.nodeId || broker.isAlive(nodeId)
     return {
       clusterId,
       controllerId,
-      brokers: brokers.map((one) => ({ ...one, isReachable: isReachable(one.nodeId) })),
+      brokers: brokers.map((one) => ({ ...one, isReachable: status.isAlive(one.nodeId) })),
     }
   })
   app.get('/api/cluster/quorum', { schema: { tags: ['cluster'], response: { 200: Quorum } } }, () =>

@@ -50,7 +50,7 @@ const ResetOffset = Type.Object({
   to: Type.Integer(),
 })
 
-export function groupRoutes(app: FastifyInstance, { client, broker }: HttpContext): void {
+export function groupRoutes(app: FastifyInstance, { client, clock }: HttpContext): void {
   const admin = client.admin()
 
   app.get<{ Querystring: Static<typeof PageQuery> }>(
@@ -89,7 +89,7 @@ export function groupRoutes(app: FastifyInstance, { client, broker }: HttpContex
   async function agesOf(
     offsets: readonly { topic: string; partition: number; committed: number; lag: number }[],
   ): Promise<(number | null)[]> {
-    const now = broker.world.clock.now()
+    const now = clock.now()
     return await Promise.all(
       offsets.map(async ({ topic, partition, committed, lag }) => {
         if (lag <= 0) return lag === 0 ? 0 : null

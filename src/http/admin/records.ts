@@ -52,7 +52,7 @@ const keepAliveMs = 20_000
 
 export function recordRoutes(
   app: FastifyInstance,
-  { client, broker }: HttpContext,
+  { client, onEvent }: HttpContext,
   registered: RegisteredValues,
 ): void {
   const producer = client.producer()
@@ -92,7 +92,7 @@ export function recordRoutes(
       const records = [body].flat().map((record) => toProducerRecord(params.topic, record, query.encoding))
       const expected = headers['if-match']
       if (expected === undefined) return await producer.sendAll(records)
-      return await appendIfMatching(broker, records, expected)
+      return await appendIfMatching(client.conditional, records, expected)
     },
   )
 
@@ -216,7 +216,7 @@ export function recordRoutes(
         if (!reply.raw.write(`id: ${id}\ndata: ${data}\n\n`)) await drained(reply)
       }
     } catch (error) {
-      broker.event({
+      onEvent({
         level: 'warn',
         event: 'http.tail.ended',
         message: `a live tail of '${params.topic}' ended: ${(error as Error).message}`,

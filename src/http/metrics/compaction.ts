@@ -2,9 +2,9 @@
 import type { HttpContext } from '../context.ts'
 import type { Exposition } from './exposition.ts'
 
-export function addCompaction(out: Exposition, { broker }: HttpContext): void {
+export function addCompaction(out: Exposition, { status }: HttpContext): void {
   const { bytesRemoved, recordsRemoved, failedPartitions, heldPartitions, dirtyRatioMax } =
-    broker.logCleaner.figures
+    status.compaction()
   out.add(
     'counter',
     'lograft_compaction_removed_bytes_total',

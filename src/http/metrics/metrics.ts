@@ -84,30 +84,20 @@ interface TopicFigures {
   lag: number
 }
 
-function addTopics(out: Exposition, { broker }: HttpContext): void {
+function addTopics(out: Exposition, { status }: HttpContext): void {
   const topics = new Map<string, TopicFigures>()
   let offline = 0
-  for (const { name, id, placements } of broker.image.topics.all()) {
-    for (const [index, replicas] of placements.entries()) {
-      if (!replicas.includes(broker.nodeId)) continue
-      const partition = broker.partition(id, index)
-      if (partition === undefined || partition.replica.fault !== null) {
-        offline++
-        continue
-      }
-      const label = topics.has(name) || topics.size < topicsMax ? name : others
-      const figures = topics.get(label) ?? { partitions: 0, led: 0, bytes: 0, records: 0, lag: 0 }
-      topics.set(label, figures)
-      const { replica } = partition
-      figures.partitions++
-      figures.bytes += replica.log.sizeBytes
-      if (!replica.isReady) continue
-      figures.led++
-      figures.records += replica.highWatermark
-      for (const { endOffset } of replica.replicationStatus()) {
-        figures.lag = Math.max(figures.lag, replica.log.end - endOffset)
-      }
-    }
+  for (const topic of status.topics()) {
+    offline += topic.offline
+    if (topic.partitions === 0) continue
+    const label = topics.size < topicsMax ? topic.name : others
+    const figures = topics.get(label) ?? { partitions: 0, led: 0, bytes: 0, records: 0, lag: 0 }
+    topics.set(label, figures)
+    figures.partitions += topic.partitions
+    figures.led += topic.led
+    figures.bytes += topic.bytes
+    figures.records += topic.records
+    figures.lag = Math.max(figures.lag, topic.lag)
   }
   const byTopic = (of: (figures: TopicFigures) => number) =>
     [...topics].map(([topic, figures]) => [{ topic }, of(figures)] as const)
@@ -146,35 +136,22 @@ function addTopics(out: Exposition, { broker }: HttpContext): void {
     'gauge',
     'lograft_controller',
     '1 on the broker that leads the cluster.',
-    broker.controllerId === broker.nodeId ? 1 : 0,
+    status.controllerId() === status.nodeId ? 1 : 0,
   )
 }
 
 /** Of the groups that this broker coordinates. */
-async function addGroups(out: Exposition, { client, broker }: HttpContext): Promise<void> {
-  const groups = broker.coordinators
-    .all()
-    .flatMap((executor) => executor.query((state) => [...state.groups]))
-    .slice(0, groupsMax)
-  const partitions = new Map<string, { topic: string; partition: number }>()
-  const committed = groups.flatMap(([group, { offsets }]) =>
-    [...offsets].flatMap(([topic, byPartition]) =>
-      [...byPartition].map(([partition, { offset }]) => {
-        partitions.set(`${topic} ${partition}`, { topic, partition })
-        return { group, topic, partition, offset }
-      }),
-    ),
+async function addGroups(out: Exposition, { client, status }: HttpContext): Promise<void> {
+  const committed = status.groupOffsets(groupsMax)
+  // A partition without a leader has no end at present, and would hold up the others.
+  const led = new Map(
+    committed
+      .filter(({ hasLeader }) => hasLeader)
+      .map(({ topic, partition }) => [`${topic} ${partition}`, { topic, partition, at: 'end' as const }]),
   )
   const ends = new Map<string, number>()
-  // A partition without a leader has no end at present, and would hold up the others.
-  const led = [...partitions.values()].filter(({ topic, partition }) => {
-    const id = broker.image.topics.byName(topic)?.id
-    const leader = id === undefined ? undefined : broker.leaders.leaderOf(id, partition)
-    return leader !== undefined && (leader === broker.nodeId || broker.isAlive(leader))
-  })
   try {
-    const positions = led.map((one) => ({ ...one, at: 'end' as const }))
-    const found = await client.admin({ timeoutMs: endsTimeoutMs }).listOffsets(positions)
+    const found = await client.admin({ timeoutMs: endsTimeoutMs }).listOffsets([...led.values()])
     for (const { topic, partition, offset } of found) ends.set(`${topic} ${partition}`, offset)
   } catch {
     // A leader has just been lost: the lag is left out of this scrape.
@@ -205,7 +182,7 @@ function addEvents(out: Exposition, { events }: HttpContext): void {
   )
 }
 
-function addProcess(out: Exposition, { broker }: HttpContext): void {
+function addProcess(out: Exposition, { clock }: HttpContext): void {
   const { rss, heapUsed } = process.memoryUsage()
   const { user, system } = process.cpuUsage()
   out.add('gauge', 'process_resident_memory_bytes', 'Resident memory of the process.', rss)
@@ -215,7 +192,7 @@ function addProcess(out: Exposition, { broker }: HttpContext): void {
     'gauge',
     'process_start_time_seconds',
     'Start of the process since 1970.',
-    Math.round(broker.world.clock.now() / 1000 - process.uptime()),
+    Math.round(clock.now() / 1000 - process.uptime()),
   )
   const files = openFiles()
   out.add('gauge', 'process_open_fds', 'Open files and sockets.', files ?? [])

@@ -56,7 +56,10 @@ export const peerCalls = {
    */
   restore: peerCall({ kind: 7, timeoutMs: 5000, request: { ...partition, isLost: bool } }),
 
-  /** To the leader of a partition: append a batch if the log ends at an offset. Responds when it is committed. */
+  /**
+   * To the leader of a partition: append a batch if the log ends at an offset. Responds when it is committed. Only
+   * used with a release that has neither forwarding nor ConditionalProduce.
+   */
   appendIf: peerCall({
     kind: 8,
     timeoutMs: 10_000,

@@ -31,4 +31,6 @@ export const frameKinds = {
   request: 8,
   response: 9,
   brokerHeartbeat: 10,
+  envelope: 11,
+  envelopeAccepted: 12,
 } as const

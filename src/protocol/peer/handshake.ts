@@ -14,15 +14,15 @@
  * nonce, so that a proof is useless on another connection, and to the other side. Without a secret it is
  * empty.
  */
-import { bytes, int8, int16, int32, layout, string, uuid } from '../notation.ts'
+import { bool, bytes, int8, int16, int32, layout, string, uuid } from '../notation.ts'
 
 const allVersions = { versions: [0, 0], flexible: 0 } as const
 
 /**
  * A broker opens two connections to each other broker, so that nothing large delays what is sent on the
- * control connection (R-28).
+ * control connection (R-28). Forwarded connections are opened on demand (envelope.ts).
  */
-export const connectionKinds = { control: 0, data: 1 } as const
+export const connectionKinds = { control: 0, data: 1, forwarded: 2 } as const
 
 /**
  * The feature level of the sender's cluster, and the highest that the sender supports. Releases below level 3
@@ -64,6 +64,8 @@ export const welcome = layout(
     frameBytesMax: int32,
     nonce: bytes,
     ...levels,
+    /** Earlier releases take a forwarded connection for invalid bytes. */
+    acceptsForwarded: bool.tag(2),
   },
   { ...allVersions, name: 'welcome' },
 )

@@ -1,0 +1,144 @@
+/** Sends ConditionalProduce to the leader of a partition, again only while it is certain that nothing was appended. */
+import { CancellationScope } from '../../client/base/cancellation-scope.ts'
+import { ClientClosed, KafkaError } from '../../client/base/errors.ts'
+import { type ProducerRecord, type RecordMetadata, toRecordContent } from '../../client/base/record.ts'
+import type { ClientSettings } from '../../client/base/settings.ts'
+import { BrokerPool } from '../../client/connection/broker-pool.ts'
+import type { Connection } from '../../client/connection/connection.ts'
+import { type ErrorName, errorName, isRetriable } from '../base/error-codes.ts'
+import { zeroUuid } from '../base/uuid.ts'
+import { ConditionalProduce } from '../protocol/apis/conditional-produce.ts'
+import { Metadata } from '../protocol/apis/metadata.ts'
+import { BatchBuilder } from '../records/records.ts'
+import { type Gateway, localAddress } from './gateway.ts'
+
+export interface ConditionalAppend {
+  readonly topic: string
+  readonly partition: number
+  /** The offset that the first record is to have. */
+  readonly expectedEnd: number
+  readonly records: readonly ProducerRecord[]
+  /** The topic has just been created, so this broker may not know it yet. */
+  readonly awaitsTopic?: boolean
+}
+
+/** For finding a leader, and again for the commit. */
+const timeoutMs = 10_000
+/** The broker's own timeout has to expire first, since the client's closes the connection. */
+const responseTimeoutMs = timeoutMs + 5000
+const retryMs = 50
+/** Appends of independent callers share a connection, and are committed together. */
+const inFlightMax = 64
+/** Nothing was appended, and the partition is about to have a leader that can be reached. */
+const whileLeaderMoves: ReadonlySet<string> = new Set([
+  'NOT_LEADER_OR_FOLLOWER',
+  'LEADER_NOT_AVAILABLE',
+  'BROKER_NOT_AVAILABLE',
+  'NETWORK_EXCEPTION',
+  'UNKNOWN_TOPIC_ID',
+])
+
+export class ConditionalProducer {
+  readonly #gateway: Gateway
+  readonly #settings: ClientSettings
+  readonly #scope: CancellationScope
+  /** Knows no broker but this one. Its Metadata is a call within the process, so it is not cached. */
+  readonly #local: BrokerPool
+  readonly #leaders: BrokerPool
+
+  constructor(gateway: Gateway, settings: ClientSettings) {
+    this.#gateway = gateway
+    this.#settings = settings
+    this.#scope = new CancellationScope(settings.transport.clock)
+    this.#local = new BrokerPool(settings, this.#scope)
+    this.#leaders = new BrokerPool({ ...settings, inFlightMax }, this.#scope)
+  }
+
+  /**
+   * Appends the records as one batch, and resolves when it is committed.
+   * @throws KafkaError OFFSET_OUT_OF_RANGE when the partition ends elsewhere; REQUEST_TIMED_OUT when the outcome is
+   *   unknown; all other errors of Produce
+   */
+  async append(wanted: ConditionalAppend): Promise<RecordMetadata[]> {
+    const { topic, partition, expectedEnd, records, awaitsTopic = false } = wanted
+    const { clock } = this.#settings.transport
+    const contents = records.map((record) => toRecordContent(record, clock.now()))
+    const builder = new BatchBuilder({ codec: 'none' })
+    for (const content of contents) builder.append(content)
+    const batch = builder.build()
+    const deadlineMs = clock.monotonic() + timeoutMs
+    // The condition refers to one topic, and not to a later one with the same name.
+    let topicId: string | undefined
+    for (;;) {
+      try {
+        const leader = await this.#findLeader(topic, partition, topicId)
+        topicId = leader.topicId
+        const appendedMs = await this.#send(await leader.connect(), topicId, wanted, batch)
+        return contents.map(({ timestamp }, at) => ({
+          topic,
+          partition,
+          offset: expectedEnd + at,
+          timestamp: appendedMs < 0 ? timestamp : appendedMs,
+        }))
+      } catch (error) {
+        if (!(error instanceof KafkaError)) throw error
+        const mayRetry =
+          whileLeaderMoves.has(error.code) || (awaitsTopic && error.code === 'UNKNOWN_TOPIC_OR_PARTITION')
+        if (!mayRetry || clock.monotonic() + retryMs > deadlineMs) throw error
+        await this.#scope.sleep(retryMs)
+      }
+    }
+  }
+
+  close(): void {
+    this.#scope.cancel(new ClientClosed('client'))
+  }
+
+  async #findLeader(name: string, index: number, knownId: string | undefined) {
+    const local = await this.#local.anyConnection()
+    const request = {
+      topics: [{ name, topicId: zeroUuid }],
+      allowAutoTopicCreation: false,
+      includeTopicAuthorizedOperations: false,
+    }
+    const { topics, brokers } = await local.request(Metadata, request, this.#settings.requestTimeoutMs)
+    const [topic] = topics
+    if (topic === undefined || topic.errorCode !== 0 || topic.topicId !== (knownId ?? topic.topicId))
+      throw refusal('UNKNOWN_TOPIC_OR_PARTITION', `there is no topic '${name}'`)
+    const leaderId = topic.partitions[index]?.leaderId
+    if (leaderId === undefined)
+      throw refusal('UNKNOWN_TOPIC_OR_PARTITION', `topic '${name}' has no partition ${index}`)
+    if (leaderId < 0) throw refusal('LEADER_NOT_AVAILABLE', `${name}-${index} has no leader`)
+    const { nodeId } = this.#gateway
+    this.#leaders.update([...brokers, { nodeId, ...localAddress }])
+    // This broker's handler passes the request on to a leader that does not know it.
+    const target = this.#gateway.lacksForwarding(leaderId) ? nodeId : leaderId
+    return { topicId: topic.topicId, connect: () => this.#leaders.connection(target, 'main') }
+  }
+
+  /** Resolves with the log append time. */
+  async #send(
+    connection: Connection,
+    topicId: string,
+    wanted: ConditionalAppend,
+    records: Buffer,
+  ): Promise<number> {
+    const { topic, partition: index, expectedEnd } = wanted
+    const request = { topicId, index, expectedEnd, timeoutMs, records }
+    const response = await connection
+      .request(ConditionalProduce, request, responseTimeoutMs)
+      .catch((cause: unknown) => {
+        if (!(cause instanceof KafkaError) || cause.code !== 'NETWORK_EXCEPTION') throw cause
+        throw refusal(
+          'REQUEST_TIMED_OUT',
+          `${cause.message}; the records may have been appended to ${topic}-${index}`,
+        )
+      })
+    if (response.errorCode !== 0) throw refusal(errorName(response.errorCode), response.errorMessage ?? '')
+    return response.logAppendTimeMs
+  }
+}
+
+function refusal(code: ErrorName, message: string): KafkaError {
+  return new KafkaError(code, message, { retriable: isRetriable(code) })
+}

@@ -1,0 +1,78 @@
+/** A Kafka client whose connections go through the gateway, for one origin. It can also append conditionally. */
+import { formatAddress } from '../../client/base/address.ts'
+import { ConnectFailed } from '../../client/base/errors.ts'
+import { type Logger, settingsOf } from '../../client/base/settings.ts'
+import { nodeTransport, type Stream, type Transport } from '../../client/base/transport.ts'
+import { Client } from '../../client/client.ts'
+import { Faulted, messageOf } from '../base/errors.ts'
+import type { BrokerEvent } from '../base/event.ts'
+import type { RequestOrigin } from '../base/request-origin.ts'
+import type { Connection } from '../io/world.ts'
+import { ConditionalProducer } from './conditional-producer.ts'
+import { type Gateway, localAddress } from './gateway.ts'
+
+export interface GatewayClientOptions {
+  readonly origin: RequestOrigin
+  readonly clientId: string
+  /** The name of the events that hold the client's log. */
+  readonly event: string
+  readonly onEvent: (event: BrokerEvent) => void
+}
+
+export class GatewayClient extends Client {
+  readonly conditional: ConditionalProducer
+
+  constructor(gateway: Gateway, { origin, clientId, event, onEvent }: GatewayClientOptions) {
+    const report = (level: BrokerEvent['level']) => (details: object, message: string) =>
+      onEvent({ level, event, message, ...details })
+    const logger: Logger = {
+      debug: report('debug'),
+      info: report('info'),
+      warn: report('warn'),
+      error: report('error'),
+    }
+    const options = {
+      bootstrap: formatAddress(localAddress),
+      clientId,
+      logger,
+      transport: transportOf(gateway, origin),
+    }
+    super(options)
+    this.conditional = new ConditionalProducer(gateway, settingsOf(options))
+  }
+
+  override close(options: { timeoutMs?: number } = {}): Promise<void> {
+    this.conditional.close()
+    return super.close(options)
+  }
+}
+
+function transportOf(gateway: Gateway, origin: RequestOrigin): Transport {
+  const connect: Transport['net']['connect'] = async ({ host, port, timeoutMs }) => {
+    try {
+      return streamOf(await gateway.connect({ host, port }, origin, timeoutMs))
+    } catch (cause) {
+      if (!(cause instanceof Faulted)) throw cause
+      throw new ConnectFailed(formatAddress({ host, port }), `cannot be reached: ${messageOf(cause)}`, {
+        cause,
+      })
+    }
+  }
+  return { ...nodeTransport, net: { connect } }
+}
+
+function streamOf(connection: Connection): Stream {
+  const stream: Stream = {
+    onData: () => {},
+    onClose: () => {},
+    onDrain: () => {},
+    write: (buffers) => connection.write(buffers),
+    destroy: () => connection.destroy(),
+  }
+  // The client keeps slices of a chunk, while the broker's sockets read into shared memory.
+  connection.onData = (chunk) => stream.onData(Buffer.from(chunk))
+  connection.readInto = () => null
+  connection.onClose = (fault) => stream.onClose(fault)
+  connection.onDrain = () => stream.onDrain()
+  return stream
+}

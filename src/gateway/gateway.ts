@@ -1,0 +1,90 @@
+/**
+ * The way from the HTTP port and the schema registry to the request handlers of any broker: a pipe to this
+ * broker's own, and a forwarded connection over the peer port to the others. Advertised addresses are meant for
+ * clients and may be unreachable from here, so they only identify a broker.
+ */
+import { Faulted } from '../base/errors.ts'
+import type { RequestOrigin } from '../base/request-origin.ts'
+import { pipe } from '../io/pipe.ts'
+import type { Connection, World } from '../io/world.ts'
+
+export interface BrokerAddress {
+  readonly host: string
+  readonly port: number
+}
+
+/** What the gateway knows of this broker and its cluster. */
+export interface GatewayBroker {
+  readonly nodeId: number
+  readonly world: Pick<World, 'clock' | 'net'>
+  readonly image: {
+    readonly brokers: ReadonlyMap<number, unknown>
+    readonly topics: { byName(name: string): unknown }
+  }
+  /** The advertised address. */
+  endpoint(nodeId: number): BrokerAddress | undefined
+  /** See `Forwarding` in src/peers; null for a single broker. */
+  readonly forwarding: {
+    isUnsupportedBy(peer: number): boolean
+    forward(peer: number, origin: RequestOrigin): Promise<Connection>
+  } | null
+}
+
+/** This broker's Kafka server. */
+export interface LocalServer {
+  acceptLocal(connection: Connection, origin: RequestOrigin): void
+}
+
+/** Stands for this broker, whatever it advertises. No resolver knows the domain (RFC 6761). */
+export const localAddress: BrokerAddress = { host: 'local.invalid', port: 9092 }
+
+export class Gateway {
+  readonly #broker: GatewayBroker
+  readonly #server: LocalServer
+
+  constructor(broker: GatewayBroker, server: LocalServer) {
+    this.#broker = broker
+    this.#server = server
+  }
+
+  get nodeId(): number {
+    return this.#broker.nodeId
+  }
+
+  /** Unlike Metadata, this counts brokers that are offline. */
+  get brokerCount(): number {
+    return this.#broker.image.brokers.size
+  }
+
+  /** Unlike a client, this does not wait for a topic that is missing. */
+  hasTopic(name: string): boolean {
+    return this.#broker.image.topics.byName(name) !== undefined
+  }
+
+  /** Whether the broker runs a release without forwarding, so that only its advertised address leads to its handlers. */
+  lacksForwarding(nodeId: number): boolean {
+    return this.#broker.forwarding?.isUnsupportedBy(nodeId) === true
+  }
+
+  /** Opens a connection to the broker that advertises `address`. @throws Faulted('net') */
+  async connect(address: BrokerAddress, origin: RequestOrigin, timeoutMs: number): Promise<Connection> {
+    const { nodeId, world, forwarding } = this.#broker
+    const target = this.#brokerAt(address)
+    if (target === nodeId) {
+      const [near, far] = pipe(world.clock)
+      this.#server.acceptLocal(far, origin)
+      return near
+    }
+    if (target === undefined || forwarding === null)
+      throw new Faulted('net', 'no broker of the cluster has this address')
+    if (this.lacksForwarding(target)) return await world.net.connect({ ...address, timeoutMs })
+    return await forwarding.forward(target, origin)
+  }
+
+  #brokerAt({ host, port }: BrokerAddress): number | undefined {
+    const broker = this.#broker
+    const isSame = (other?: BrokerAddress): boolean => other?.host === host && other.port === port
+    if (isSame(localAddress)) return broker.nodeId
+    return [broker.nodeId, ...broker.image.brokers.keys()].find((id) => isSame(broker.endpoint(id)))
+  }
+}

@@ -1,0 +1,101 @@
+/**
+ * Connections on which a broker forwards Kafka requests to a peer; protocol/peer/envelope.ts shows how they begin.
+ * Each is a socket of its own, so a waiting fetch or a large response never delays replication.
+ */
+import { Malformed } from '../base/bytes.ts'
+import { Faulted } from '../base/errors.ts'
+import type { RequestOrigin } from '../base/request-origin.ts'
+import type { Connection, Timer, World } from '../io/world.ts'
+import { envelope } from '../protocol/peer/envelope.ts'
+import { frameKinds } from '../protocol/peer/frame.ts'
+import { Channel, type ChannelOwner } from './channel.ts'
+import { beginFrame, endFrame, type ReceivedFrame } from './frames.ts'
+import { Dialer, type PeerAddress } from './handshake.ts'
+import type { LocalPeer } from './local-peer.ts'
+
+/** Serves the Kafka requests of a connection that a peer has opened. */
+export interface ForwardingTarget {
+  acceptForwarded(connection: Connection, origin: RequestOrigin): void
+}
+
+/** `PeerNetwork` implements it. */
+export interface Forwarding {
+  /** Whether the peer is connected and runs a release that accepts no forwarded connections. */
+  isUnsupportedBy(peer: number): boolean
+  /** Opens a connection whose Kafka requests the peer serves for `origin`. @throws Faulted('net') */
+  forward(peer: number, origin: RequestOrigin): Promise<Connection>
+  /** Forwarded connections are closed until there is a target. */
+  serveForwarded(target: ForwardingTarget): void
+}
+
+export interface ForwardingDialerOptions {
+  readonly world: Pick<World, 'clock' | 'net'>
+  readonly local: LocalPeer
+  readonly peer: number
+  readonly origin: RequestOrigin
+  /** For connecting, and again for the handshake. */
+  readonly timeoutMs: number
+}
+
+/** @throws Faulted('net') */
+export async function dialForwarded(
+  address: PeerAddress,
+  options: ForwardingDialerOptions,
+): Promise<Connection> {
+  const connection = await options.world.net.connect({ ...address, timeoutMs: options.timeoutMs })
+  return await new Promise(
+    (resolve, reject) => new ForwardingDialer(connection, options, { resolve, reject }),
+  )
+}
+
+interface Outcome {
+  resolve(connection: Connection): void
+  reject(fault: Faulted): void
+}
+
+class ForwardingDialer implements ChannelOwner {
+  readonly #outcome: Outcome
+  readonly #origin: RequestOrigin
+  readonly #channel: Channel
+  readonly #timer: Timer
+  /** null when the handshake is complete. */
+  #dialer: Dialer | null
+
+  constructor(
+    connection: Connection,
+    { world, local, peer, origin, timeoutMs }: ForwardingDialerOptions,
+    outcome: Outcome,
+  ) {
+    const { clock } = world
+    this.#outcome = outcome
+    this.#origin = origin
+    this.#dialer = new Dialer(local, peer, 'forwarded')
+    this.#channel = new Channel(connection, { owner: this, clock, queueBytesMax: 0 })
+    this.#timer = clock.setTimer(timeoutMs, () =>
+      this.#channel.destroy('the handshake was not completed in time'),
+    )
+    this.#channel.send(this.#dialer.hello())
+  }
+
+  frameReceived({ head }: ReceivedFrame): void {
+    if (this.#dialer === null) {
+      if (head[0] !== frameKinds.envelopeAccepted)
+        throw new Malformed(`frame ${head[0]} in response to an envelope`)
+      this.#timer.cancel()
+      this.#outcome.resolve(this.#channel.detach())
+      return
+    }
+    const { send, result } = this.#dialer.receive(head)
+    for (const frame of send) this.#channel.send(frame)
+    if (result === null) return
+    this.#dialer = null
+    const writer = beginFrame(frameKinds.envelope)
+    envelope.encode(writer, this.#origin, 0)
+    this.#channel.send(endFrame(writer))
+  }
+
+  channelClosed(reason: string): void {
+    this.#timer.cancel()
+    this.#outcome.reject(new Faulted('net', reason))
+  }
+}
