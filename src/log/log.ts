@@ -134,8 +134,8 @@ export interface Log {
    * Reads whole batches from the one that holds `offset`, which may begin earlier; none at or above the
    * bound. What is in memory or in the page cache is usually returned without a promise. The caller releases
    * the buffers (base/buffer-pool.ts). Batches of an earlier process are verified when they are first read.
-   * @throws Refused OFFSET_OUT_OF_RANGE below `start` or above `end`; Faulted 'bytes' when a batch is
-   *   damaged; or rejects with them
+   * @throws Refused OFFSET_OUT_OF_RANGE below `start` or above `end`; Faulted 'bytes' when the first
+   *   batch is damaged (a later one ends the read); or rejects with them
    */
   read(offset: number, limits: FetchLimits): ReadBatches | Promise<ReadBatches>
   /**

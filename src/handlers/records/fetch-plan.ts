@@ -6,6 +6,7 @@ import type { IsolationLevel, Partition } from '../../broker/partitions/partitio
 import type { Topic } from '../../machines/cluster/state.ts'
 import type { Fetch } from '../../protocol/apis/fetch.ts'
 import type { RequestOf } from '../../protocol/notation.ts'
+import { joinEmptyBatches } from '../../records/empty-batch.ts'
 import { findPartitionOf } from '../find-partition.ts'
 import type { RequestContext } from '../handler.ts'
 import { LeaderHints, type NodeEndpoint } from './leader-hints.ts'
@@ -276,7 +277,7 @@ export class FetchPlan {
         return this.#readFailed(partition, response, error)
       }
     }
-    response.records = records
+    response.records = joinEmptyBatches(records)
     return bytes
   }
 

@@ -20,6 +20,8 @@ export interface BatchFilterOptions {
   /** When the round began, by the wall clock. */
   readonly nowMs: number
   readonly deleteRetentionMs: number
+  /** See `CompactionLimits.boundOffset`. */
+  readonly boundOffset: number
   /** See `CompactionOptions.removalOffset`. */
   readonly removalOffset?: number
   readonly compression: BatchCompression
@@ -77,8 +79,10 @@ export class BatchFilter {
 
   /** Whether the tombstone or the marker at `offset`, in the batch at `at`, may go. */
   mayRemove(buffer: Buffer, at: number, offset: number): boolean {
-    const { nowMs, removalOffset = Infinity } = this.#options
+    const { nowMs, boundOffset, removalOffset = Infinity } = this.#options
     if (!hasDeleteHorizon(buffer, at) || nowMs < batch.baseTimestamp(buffer, at)) return false
+    // The last record stays: kafka-go goes back to offset 1 after a response with nothing but an empty batch.
+    if (offset === boundOffset - 1) return false
     if (offset < removalOffset) return true
     this.heldOffset ??= offset
     return false

@@ -7,7 +7,7 @@
  */
 import type { Disk, File } from '../../io/world.ts'
 import * as batch from '../../records/batch.ts'
-import { emptyBatch } from '../../records/empty-batch.ts'
+import { emptyBatch, emptyBatchOffsetsMax } from '../../records/empty-batch.ts'
 import type { FilePool } from '../files/file-pool.ts'
 import { cleanedSuffix } from '../files/names.ts'
 import { Segment, type SegmentStore } from '../segment/segment.ts'
@@ -17,8 +17,6 @@ import type { Marks } from '../state/marks.ts'
 
 /** So much is synced at a time: a sync of a whole segment would keep the disk from other logs for seconds. */
 const syncBytes = 16 * 1024 * 1024
-/** The last offset delta of a batch is an int32. */
-const offsetsMax = 0x7fffffff
 
 export interface CleanedSegmentOptions {
   readonly disk: Disk
@@ -59,7 +57,7 @@ export class CleanedSegment {
     const joins =
       removed !== null &&
       removed.epoch === epoch &&
-      end - removed.from <= offsetsMax &&
+      end - removed.from <= emptyBatchOffsetsMax &&
       this.#marks.nextMarkOffset(removed.from) >= end &&
       this.#marks.base.offset !== from
     if (!joins) this.#endRemoved()

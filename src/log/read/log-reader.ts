@@ -6,7 +6,7 @@
  *     disk          segment-reader.ts   reads in the thread pool
  */
 import { release, releaseAll } from '../../base/buffer-pool.ts'
-import { Refused } from '../../base/errors.ts'
+import { Faulted, Refused } from '../../base/errors.ts'
 import type { FetchLimits, ReadBatches, RecordPlace } from '../log.ts'
 import type { Segment } from '../segment/segment.ts'
 import type { ReadSlice } from './batch-cursor.ts'
@@ -100,7 +100,11 @@ export class LogReader {
         const left = { boundOffset, maxBytes, minOne: limits.minOne && bytes === 0 }
         slice = await this.#segmentReader.read(segment, nextOffset, left, truncations)
       } catch (error) {
-        if (!(error instanceof StaleRead) && !segment.isRemoved) throw error
+        if (!(error instanceof StaleRead) && !segment.isRemoved) {
+          // The batches of earlier segments are intact. The next read starts at the fault and reports it.
+          if (error instanceof Faulted && bytes > 0 && truncations === log.truncations) break
+          throw error
+        }
         releaseAll(batches.splice(0))
         bytes = 0
         nextOffset = offset

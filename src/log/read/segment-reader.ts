@@ -112,7 +112,28 @@ export class SegmentReader {
     )
   }
 
+  /**
+   * Damage fails only the read that starts with it. One that merely reaches it is repeated with ever smaller limits,
+   * down to one batch.
+   */
   async #readFromDisk(
+    segment: Segment,
+    offset: number,
+    limits: FetchLimits,
+    truncations: number,
+  ): Promise<ReadSlice> {
+    for (let tried = limits; ; ) {
+      try {
+        const slice = await this.#readVerified(segment, offset, tried, truncations)
+        return tried === limits ? slice : { ...slice, mayContinue: false }
+      } catch (error) {
+        if (!isDamage(error) || segment.isRemoved || tried.maxBytes === 0) throw error
+        tried = { ...limits, maxBytes: Math.floor(Math.min(tried.maxBytes, segment.bytes) / 4), minOne: true }
+      }
+    }
+  }
+
+  async #readVerified(
     segment: Segment,
     offset: number,
     limits: FetchLimits,

@@ -73,6 +73,8 @@ export class Segment implements SegmentSummary {
   readonly recoveredBytes: number
   readonly #recoveredEndOffset: number
   readonly #verified = new VerifiedRanges()
+  /** What `rebuildIndex` has found. Consumers repeat a fetch that fails, and each would scan the segment again. */
+  #damage: Faulted | null = null
   readonly #preallocation: Preallocation
   /** Where the last write began. Readers that keep up with the log continue there, and need no search. */
   #lastWrite: IndexedPosition | null = null
@@ -232,6 +234,7 @@ export class Segment implements SegmentSummary {
   /** Drops the batches from `place` on. The caller truncates the file. */
   truncate(place: IndexedPosition): void {
     assert(place.position <= this.bytes, 'a truncation lies inside the segment')
+    this.#damage = null
     this.#lastWrite = null
     this.#preallocation.forget()
     this.#withIndex(() => this.#index.truncate(place.offset - this.baseOffset))
@@ -245,6 +248,7 @@ export class Segment implements SegmentSummary {
    * @throws Faulted 'bytes' when the batches are damaged themselves
    */
   rebuildIndex(why: string): void {
+    if (this.#damage !== null) throw this.#damage
     const entries = new EntryList()
     const totals = new SegmentTotals(this.baseOffset)
     const interval = this.#store.indexIntervalBytes
@@ -255,7 +259,10 @@ export class Segment implements SegmentSummary {
       misplaced: () => null,
       onBatch: (buffer, at) => totals.add(buffer, at, interval, entries.add),
     })
-    if (problem !== null) throw damaged(this.file.path, problem.position, problem.detail)
+    if (problem !== null) {
+      this.#damage = damaged(this.file.path, problem.position, problem.detail)
+      throw this.#damage
+    }
     assert(
       totals.endOffset === this.endOffset && totals.bytes === this.bytes,
       'the scan finds what the segment holds',

@@ -4,6 +4,9 @@ import { Faulted } from '../../../src/base/errors.ts'
 import { zeroUuid } from '../../../src/base/uuid.ts'
 import { Fetch } from '../../../src/protocol/apis/fetch.ts'
 import type { RequestInput, ResponseOf } from '../../../src/protocol/notation.ts'
+import * as batch from '../../../src/records/batch.ts'
+import { withoutRecords } from '../../../src/records/empty-batch.ts'
+import { batchPositions } from '../../../src/records/scan.ts'
 import { turns } from '../../server/world.ts'
 import { batchOf, type HandlerFixture, startHandlers, topicId } from '../fixture.ts'
 
@@ -133,7 +136,7 @@ t.test('a fetch keeps to its limits, but always returns a batch', async (t) => {
   const size = batchOf(['x'.repeat(100)]).length
   stored(fixture, 0, ['x'.repeat(100)], ['x'.repeat(100)], ['x'.repeat(100)])
   stored(fixture, 1, ['x'.repeat(100)], ['x'.repeat(100)])
-  for (const replica of fixture.replicas) replica.commit()
+  for (const replica of fixture.replicas) replica.commit(15)
   const sizes = async (asked: Asked[], rest: Partial<RequestInput<typeof Fetch>>, reserved?: number) =>
     recordsOf(
       await fixture.ask(Fetch, 12, request(asked, rest), reserved === undefined ? {} : { reserved }),
@@ -402,4 +405,34 @@ t.test('of many fetches that wait for a record a bounded number wakes in each tu
   )
   t.equal(answers[150], undefined, 'but for the one that is gone')
   t.equal(fixture.broker.purgatory.size, 0)
+})
+
+t.test('a response never has two empty batches in a row, on which kafka-go panics', async (t) => {
+  const fixture = startHandlers()
+  const [replica] = fixture.replicas
+  // The response is read in parts of 2 MiB, and the first one ends between two empty batches.
+  const large = batchOf(['x'.repeat(2 * 1024 * 1024 - 150)])
+  const empty = () => withoutRecords(batchOf(['a', 'b']), 0)
+  for (const bytes of [
+    large,
+    empty(),
+    empty(),
+    empty(),
+    batchOf(['c']),
+    empty(),
+    batchOf(['d']),
+    empty(),
+    empty(),
+  ])
+    replica.propose(bytes)
+  replica.commit(15)
+  const maxBytes = 4 * 1024 * 1024
+  const [records = Buffer.alloc(0)] = recordsOf(
+    await fixture.ask(Fetch, 12, request([{ partitionMaxBytes: maxBytes }], { maxBytes })),
+  )
+  const batches = [...batchPositions(records)].map((at) => {
+    t.ok(batch.verifyCrc(records, at))
+    return `${batch.baseOffset(records, at)}-${batch.lastOffset(records, at)}: ${batch.recordCount(records, at)}`
+  })
+  t.strictSame(batches, ['0-0: 1', '1-6: 0', '7-7: 1', '8-9: 0', '10-10: 1', '11-14: 0'])
 })

@@ -92,3 +92,24 @@ t.test('a copy that changes its source between a transaction and its commit mark
   t.strictSame(tableOf(await committedRecordsOf(added, 0)), { a: '2', filler: 'x' })
   await Promise.all([ahead.close(), behind.close(), added.close()])
 })
+
+t.test(
+  'the last record stays even as an expired tombstone, so that a log never ends in an empty batch',
+  async (t) => {
+    // kafka-go goes back to offset 1 after a response that has nothing but an empty batch.
+    const keyed = await KeyedLog.open(new Bench({ settings }))
+    const { bench, log: leader } = keyed
+    const follower = await openOn(bench.mount, bench, '/data/follower')
+    keyed.append([['a', null]])
+    keyed.append([['b', null]])
+    await keyed.roll()
+    await leader.compact(compactionOptions)
+    await copy(leader, follower)
+    await bench.clock.advance(settings.segmentMs + 1)
+    follower.maybeRoll()
+    await follower.compact({ ...compactionOptions, boundOffset: follower.end })
+    t.match(await keyedRecordsOf(follower), [{ key: 'b' }])
+    t.equal(follower.compactionBacklog(limits).heldOffset, undefined)
+    await Promise.all([leader.close(), follower.close()])
+  },
+)
