@@ -42,6 +42,8 @@ export class BrokerNode {
   onEvent: (event: NodeEvent) => void = () => {}
   /** Output that was no event: usually why the broker did not start, or why it died. */
   text = ''
+  /** The program of the next start. */
+  executable = executable
   readonly #options: NodeOptions
   #child: ChildProcess | null = null
   #isPaused = false
@@ -91,7 +93,7 @@ export class BrokerNode {
     const args = [
       '--import',
       steppedClock,
-      executable,
+      this.executable,
       'start',
       '--json',
       '--no-http',

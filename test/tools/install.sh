@@ -6,8 +6,9 @@
 #   flink    Apache Flink's jars; needs JDK 17 and Maven
 #   python   Confluent's serializers in a virtual environment; needs Python 3
 #   go       the Go clients, into Go's own caches; needs Go
+#   releases builds of earlier releases, for the upgrade tests; needs the git history
 #
-# Jars and the virtual environment go to $LOGRAFT_TEST_TOOLS, by default ~/.cache/lograft.
+# Jars, releases and the virtual environment go to $LOGRAFT_TEST_TOOLS, by default ~/.cache/lograft.
 set -euo pipefail
 cd "$(dirname "$0")"
 cache=${LOGRAFT_TEST_TOOLS:-${XDG_CACHE_HOME:-$HOME/.cache}/lograft}
@@ -70,12 +71,25 @@ install_go() {
   go -C ../wire/go build -buildvcs=false -o /dev/null .
 }
 
-[ $# -gt 0 ] || set -- debian kafka flink python go
+install_releases() {
+  local commit folder
+  for commit in 718c09a 68264e8; do
+    folder=$cache/releases/$commit
+    [ ! -d "$folder" ] || continue
+    git cat-file -e "$commit^{commit}" || fail "commit $commit is not in this clone: run git fetch --unshallow"
+    rm -rf "$folder.partial" && mkdir -p "$folder.partial"
+    git -C ../.. archive "$commit" | tar -x -C "$folder.partial"
+    (cd "$folder.partial" && npm ci --silent --ignore-scripts && npm run --silent build)
+    mv "$folder.partial" "$folder"
+  done
+}
+
+[ $# -gt 0 ] || set -- debian kafka flink python go releases
 for part in "$@"; do
   echo "install: $part"
   case $part in
-    debian | python | go) "install_$part" ;;
+    debian | python | go | releases) "install_$part" ;;
     kafka | flink) install_jars "$part" ;;
-    *) fail "there is no part $part: the parts are debian, kafka, flink, python and go" ;;
+    *) fail "there is no part $part: the parts are debian, kafka, flink, python, go and releases" ;;
   esac
 done
