@@ -141,7 +141,7 @@ export class LocalBroker implements Broker {
       const files = new FilePool({ disk, openMax: openFilesMax })
       const freeBytesMin = settings.get('lograft.disk.free.bytes.min')
       const space = new DiskSpace({ clock, disk, path: dataDir, freeBytesMin, onEvent })
-      const replicas = new LocalReplicas({ ...options, host, files, space })
+      const replicas = new LocalReplicas({ ...options, folder, host, files, space })
       const partitions = new HostedPartitions({ ...options, clock, image, folder, replicas, space })
       const follower = new ImageFollower(image)
       if (wasClosedAtLevel1({ disk, files }, folder.partitionFolder(clusterLogName)))

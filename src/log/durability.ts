@@ -102,10 +102,14 @@ export class Durability {
       this.#snapshots.prune((offset) => this.#segments.has(offset))
       if (!this.#barrier.exists) {
         await this.#barrier.create({ ...syncedEnd }, this.#lastAppendMs)
-        await this.#disk.syncFolder(this.#folder)
+        await this.syncFolder()
+      }
+      if (syncedEnd.position >= this.#position) {
+        this.#barrier.write({ ...syncedEnd }, this.#lastAppendMs)
+        const last = this.#segments.list.findLast(({ baseOffset }) => baseOffset < syncedEnd.offset)
+        if (this.#barrier.needsSyncFor(last?.baseOffset ?? Infinity)) await this.#barrier.sync()
       }
       this.#position = Math.max(this.#position, syncedEnd.position)
-      if (this.#position === syncedEnd.position) this.#barrier.write(syncedEnd, this.#lastAppendMs)
     } finally {
       this.#syncedEnds.delete(syncedEnd)
     }

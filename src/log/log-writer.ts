@@ -97,7 +97,7 @@ export class LogWriter {
    * @param obsolete base offsets of segments below the start of the log, which are deleted
    */
   async finishRecovery(obsolete: readonly number[]): Promise<void> {
-    if (this.#cleanMarker.exists || this.#journal.bytes === 0) return
+    if ((this.#cleanMarker.exists && this.#recovered.barrier.exists) || this.#journal.bytes === 0) return
     this.#durability.markFolderDirty()
     if (obsolete.length > 0) this.writer.takeSnapshot(this.#end)
     await this.sync()

@@ -35,6 +35,8 @@ export interface OpenLogOptions {
   readonly world: Pick<World, 'disk' | 'clock'> & Partial<Pick<World, 'buffers' | 'random'>>
   /** Created if it does not exist. The caller makes its name durable in the parent folder. */
   readonly folder: string
+  /** The log is known to have been synced before: without its files it is damaged, not new. */
+  readonly wasSynced?: boolean
   readonly settings: face.LogSettings
   /** Shared by all logs of the broker. */
   readonly files: FilePool
@@ -68,7 +70,7 @@ export async function openLog(options: OpenLogOptions): Promise<face.Log> {
     room: options.room,
   }
   disk.mkdir(folder)
-  const recovered = await recover(context)
+  const recovered = await recover(context, options.wasSynced)
   const log = new SegmentedLog(context, recovered, current, options)
   await log.finishRecovery(recovered.obsolete)
   return log

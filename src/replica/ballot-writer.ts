@@ -8,6 +8,7 @@ import type { Ballot } from '../raft/ready.ts'
 import type { BallotFile } from './ballot-file.ts'
 import type { LogEntries } from './log-entries.ts'
 import type { RaftDriver } from './raft-driver.ts'
+import { type RequiredFiles, untracked } from './required-files.ts'
 import type { SyncTask } from './sync-queue.ts'
 
 /** The pause before a ballot is stored again that found no room. */
@@ -18,15 +19,19 @@ type BallotDriver = Pick<RaftDriver, 'background' | 'host' | 'member' | 'send' |
 export class BallotWriter implements SyncTask {
   readonly #driver: BallotDriver
   readonly #file: BallotFile
+  readonly #requiredFiles: RequiredFiles
+  #isRequired: boolean
   /** The newest ballot that is not stored yet. */
   #ballot: Ballot | null = null
   #isStoring = false
   #isWaitingForRoom = false
   #messages: Envelope<LogEntries>[] = []
 
-  constructor(driver: BallotDriver, file: BallotFile) {
+  constructor(driver: BallotDriver, file: BallotFile, requiredFiles: RequiredFiles = untracked) {
     this.#driver = driver
     this.#file = file
+    this.#requiredFiles = requiredFiles
+    this.#isRequired = requiredFiles.has('vote')
   }
 
   store(ballot: Ballot): void {
@@ -64,27 +69,55 @@ export class BallotWriter implements SyncTask {
   }
 
   async #run(): Promise<void> {
-    const { host, member } = this.#driver
-    try {
-      while (this.#ballot !== null) {
-        const ballot = this.#ballot
-        this.#ballot = null
-        try {
-          await this.#file.store(ballot)
-        } catch (error) {
-          if (!(error instanceof OutOfResources)) throw error
-          this.#ballot ??= ballot
-          this.#isWaitingForRoom = true
-          host.scheduleFlush(member, shortageRetryMs)
-          return
-        }
-        this.#driver.step({ type: 'ballotDurable', epoch: ballot.epoch, nowMs: host.nowMs() })
+    while (this.#ballot !== null) {
+      const ballot = this.#ballot
+      this.#ballot = null
+      try {
+        await this.#file.store(ballot)
+      } catch (error) {
+        this.#failed(ballot, error)
+        return
       }
+      if (!this.#isRequired) {
+        this.#driver.background.run(this.#require(ballot))
+        return
+      }
+      this.#stored(ballot)
+    }
+    this.#sendWaiting()
+  }
+
+  /** Runs outside of the sync queue, so that the records of many first ballots share one sync. */
+  async #require(ballot: Ballot): Promise<void> {
+    try {
+      await this.#requiredFiles.add('vote')
     } catch (error) {
-      // The waiting messages are never sent: what they promise could be forgotten.
-      member.fail(error)
+      this.#failed(ballot, error)
       return
     }
+    this.#isRequired = true
+    this.#stored(ballot)
+    if (this.#ballot === null) this.#sendWaiting()
+    else this.#driver.host.syncs.request(this)
+  }
+
+  #stored({ epoch }: Ballot): void {
+    this.#driver.step({ type: 'ballotDurable', epoch, nowMs: this.#driver.host.nowMs() })
+  }
+
+  #failed(ballot: Ballot, error: unknown): void {
+    const { host, member } = this.#driver
+    if (error instanceof OutOfResources) {
+      this.#ballot ??= ballot
+      this.#isWaitingForRoom = true
+      host.scheduleFlush(member, shortageRetryMs)
+    } else {
+      // The waiting messages are never sent: what they promise could be forgotten.
+      member.fail(error)
+    }
+  }
+
+  #sendWaiting(): void {
     this.#isStoring = false
     const messages = this.#messages
     this.#messages = []

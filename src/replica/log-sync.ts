@@ -7,10 +7,13 @@
  * a stop have to deal with one segment at most. Marks always wait for a sync: otherwise a loss of power
  * could let an epoch begin twice, or a trimmed file go before the decision to trim it is on disk.
  *
+ * Nothing counts as durable before the log is among the required files (required-files.ts).
+ *
  * While the log has a `shortage`, a sync twice a second tries whether there is room again.
  */
 import type { RaftDriver } from './raft-driver.ts'
 import type { ReplicaSettings } from './replica.ts'
+import { type RequiredFiles, untracked } from './required-files.ts'
 import type { SyncTask } from './sync-queue.ts'
 
 type SyncDriver = Pick<RaftDriver, 'background' | 'host' | 'log' | 'logDurable' | 'member' | 'raft'>
@@ -19,6 +22,8 @@ const shortageRetryMs = 500
 
 export class LogSync implements SyncTask {
   readonly #driver: SyncDriver
+  readonly #requiredFiles: RequiredFiles
+  #isRequired: boolean
   #settings: ReplicaSettings
   #state: 'idle' | 'queued' | 'running' | 'closed' = 'idle'
   /** The position after the last mark. */
@@ -29,9 +34,11 @@ export class LogSync implements SyncTask {
   #isFlushDue = false
   #isRetryScheduled = false
 
-  constructor(driver: SyncDriver, settings: ReplicaSettings) {
+  constructor(driver: SyncDriver, settings: ReplicaSettings, requiredFiles: RequiredFiles = untracked) {
     const { log } = driver
     this.#driver = driver
+    this.#requiredFiles = requiredFiles
+    this.#isRequired = requiredFiles.has('barrier')
     this.#settings = settings
     this.#syncedEnd = log.offsetAt(log.durablePosition)
   }
@@ -47,6 +54,7 @@ export class LogSync implements SyncTask {
   /** Everything below this position counts as durable. */
   get durablePosition(): number {
     const { log } = this.#driver
+    if (!this.#isRequired) return 0
     const writtenCounts = this.#settings.flushMessages > 1 && log.durablePosition >= this.#markEnd
     return writtenCounts ? log.writtenPosition : log.durablePosition
   }
@@ -125,12 +133,29 @@ export class LogSync implements SyncTask {
     try {
       const position = await log.sync()
       this.#syncedEnd = log.offsetAt(position)
-      if (this.#state === 'running') this.#state = 'idle'
-      this.#driver.logDurable(position, truncations)
+      if (this.#isRequired || position === 0) this.#synced(position, truncations)
+      else this.#driver.background.run(this.#require(position, truncations))
     } catch (error) {
       // A failed sync is never repeated: the kernel may have dropped the pages (R-15).
       // The state stays 'running'.
       member.fail(error)
     }
+  }
+
+  /** Runs outside of the sync queue, so that the records of many new logs share one sync. */
+  async #require(position: number, truncations: number): Promise<void> {
+    try {
+      await this.#requiredFiles.add('barrier')
+    } catch (error) {
+      this.#driver.member.fail(error)
+      return
+    }
+    this.#isRequired = true
+    this.#synced(position, truncations)
+  }
+
+  #synced(position: number, truncations: number): void {
+    if (this.#state === 'running') this.#state = 'idle'
+    this.#driver.logDurable(position, truncations)
   }
 }

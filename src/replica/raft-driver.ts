@@ -26,6 +26,7 @@ import { LogSync } from './log-sync.ts'
 import type { HostedMember, MemberHost } from './member-host.ts'
 import type { QuorumMember } from './quorum-member.ts'
 import type { ReplicaSettings } from './replica.ts'
+import type { RequiredFiles } from './required-files.ts'
 import type { VoterDisks } from './voter-disks.ts'
 import type { WatermarkFile } from './watermark-file.ts'
 
@@ -37,6 +38,7 @@ export interface RaftDriverOptions {
   readonly raft: Raft<LogEntries>
   readonly ballotFile: BallotFile
   readonly watermarkFile: WatermarkFile
+  readonly requiredFiles: RequiredFiles
   readonly voterDisks: VoterDisks
   /** Sizes in bytes: of one message with a part of an image, and of the largest image. */
   readonly images: { readonly pieceBytes: number; readonly bytesMax: number }
@@ -75,8 +77,8 @@ export class RaftDriver {
     this.raft = raft
     this.#options = options
     this.startAdvances = new LogStartAdvances(this, options.hasMachine)
-    this.#ballots = new BallotWriter(this, options.ballotFile)
-    this.#sync = new LogSync(this, options.settings)
+    this.#ballots = new BallotWriter(this, options.ballotFile, options.requiredFiles)
+    this.#sync = new LogSync(this, options.settings, options.requiredFiles)
     this.#imageSender = new ImageSender(log, raft.membershipAt(0))
     this.#imageReceiver = new ImageReceiver(options.images.bytesMax)
     log.onWritten = () => host.markDirty(member)

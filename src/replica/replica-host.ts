@@ -27,6 +27,7 @@ import type { Outbox, PeerMessage } from './outbox.ts'
 import { QuorumMember } from './quorum-member.ts'
 import type { ReplicaSettings } from './replica.ts'
 import type { ReplicaEvent } from './replica-event.ts'
+import { type RequiredFiles, untracked } from './required-files.ts'
 import type { SlowLeaderSettings } from './slow-leader.ts'
 import { SyncQueue } from './sync-queue.ts'
 import { Ticker } from './ticker.ts'
@@ -87,6 +88,8 @@ export interface OpenOptions {
    * covers it. Default: false.
    */
   readonly hasMachine?: boolean
+  /** Absent: a replica that has lost its folder is taken for a new one. */
+  readonly requiredFiles?: RequiredFiles
   readonly settings: ReplicaSettings
 }
 
@@ -165,7 +168,8 @@ export class ReplicaHost implements MemberHost {
     return new Promise((resolve) => resolve(this.#open(options)))
   }
 
-  #open({ name, folder, log, voters, disks, hasMachine = false, settings }: OpenOptions): QuorumMember {
+  #open(options: OpenOptions): QuorumMember {
+    const { name, folder, log, voters, disks, hasMachine = false, settings } = options
     assert(!this.#isClosed, 'members are opened before their host closes')
     assert(!this.#members.has(name), `'${name}' is opened once`)
     const { world, nodeId } = this.#options
@@ -194,6 +198,7 @@ export class ReplicaHost implements MemberHost {
       raft,
       ballotFile,
       watermarkFile,
+      requiredFiles: options.requiredFiles ?? untracked,
       voterDisks: new VoterDisks(disks ?? new Map(), this.#disks),
       images: {
         pieceBytes: this.#raftSettings.appendBytesMax,

@@ -68,7 +68,8 @@ export async function openClusterLog(options: ClusterLogOptions): Promise<Cluste
     if (!(error instanceof Faulted) || error.door !== 'bytes') throw error
     throw new DataFolderRefused(
       `the cluster's own log cannot be read, and only it knows which topics there are: ${error.operation}. ` +
-        `Nothing was removed; restore ${options.folder.partitionFolder(clusterLogName)} from a backup`,
+        `Nothing was removed; restore ${options.folder.partitionFolder(clusterLogName)} from a backup. ` +
+        options.folder.acceptedLosses.advice(clusterLogName),
     )
   }
 }
@@ -79,11 +80,11 @@ async function open(options: ClusterLogOptions): Promise<ClusterLog> {
   const { voters } = folder.identity
   const replica = await replicas.open({
     name: clusterLogName,
-    folder: folder.partitionFolder(clusterLogName),
     voters: voters.length === 0 ? [nodeId] : voters.map(({ id }) => id),
     disks: new Map(
       voters.flatMap(({ id, diskId }): [number, string][] => (diskId === undefined ? [] : [[id, diskId]])),
     ),
+    isOnlyReplica: isOnlyController(folder),
     settings: topicSettings(settings, configs),
     hasMachine: true,
     reservedBytes,
@@ -113,11 +114,18 @@ async function open(options: ClusterLogOptions): Promise<ClusterLog> {
  */
 function checkPresence(folder: DataFolder): void {
   const { clusterId } = folder.identity
-  if (clusterId === '' || folder.hasPartition(clusterLogName)) return
+  if (clusterId === '' || folder.hasFiles(clusterLogName)) return
+  const mayRefetch = !isOnlyController(folder)
+  if (mayRefetch && folder.acceptedLosses.endOffsetMin(clusterLogName) !== undefined) return
   throw new DataFolderRefused(
     `the data folder ${folder.path} belongs to cluster ${clusterId}, and the cluster's own log is missing: ` +
-      `restore ${folder.partitionFolder(clusterLogName)}, or move the whole folder away and start with a new one`,
+      `restore ${folder.partitionFolder(clusterLogName)}, or move the whole folder away and start with a new one` +
+      (mayRefetch ? ` under a new node id. ${folder.acceptedLosses.advice(clusterLogName)}` : ''),
   )
+}
+
+function isOnlyController({ identity }: DataFolder): boolean {
+  return identity.voters.every(({ id }) => id === identity.nodeId)
 }
 
 /** Reports each leader of the cluster, because topics and brokers cannot change without one. */

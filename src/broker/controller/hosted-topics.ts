@@ -6,12 +6,14 @@
 import type { Faulted } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'
 import type { Clock } from '../../io/world.ts'
+import { isEnabled } from '../../machines/cluster/features.ts'
 import type { ClusterState, Topic } from '../../machines/cluster/state.ts'
 import type { Leaders } from '../cluster/leaders.ts'
 import type { HostedPartitions } from '../partitions/hosted-partitions.ts'
 import type { Partition } from '../partitions/partition.ts'
 import { keyOf } from '../partitions/partition-table.ts'
 import type { DataFolder } from '../storage/data-folder.ts'
+import type { PlacedReplica } from '../storage/inventory.ts'
 import { clusterLogName } from './cluster-log.ts'
 
 /** The machines on the partitions of an internal topic; see MachineTopic. */
@@ -24,6 +26,7 @@ export interface TopicMachines {
 }
 
 export interface HostedTopicsOptions {
+  readonly nodeId: number
   readonly clock: Clock
   readonly image: Readonly<ClusterState>
   readonly partitions: HostedPartitions
@@ -73,6 +76,7 @@ export class HostedTopics {
   async openAll(): Promise<void> {
     const { topics } = this.#options.image
     this.#moveOrphansAside()
+    await this.#reconcileInventory()
     for (const topic of topics.all()) this.open(topic)
     await Promise.all(this.#underWay.values())
   }
@@ -124,6 +128,7 @@ export class HostedTopics {
   /** Opens an empty replica in place of one that is in quarantine. @throws Faulted */
   async recreate(topic: Topic, index: number): Promise<void> {
     const { partitions, folder } = this.#options
+    await folder.inventory.replace(keyOf(topic.id, index))
     await folder.lostReplicas.set(keyOf(topic.id, index), 'new')
     await partitions.reset(topic, index)
     this.open(topic)
@@ -181,6 +186,33 @@ export class HostedTopics {
 
   #closeMachine(topic: Topic, index: number): void {
     this.#machines.get(topic.name)?.closePartition(index)
+  }
+
+  /** @throws Faulted */
+  async #reconcileInventory(): Promise<void> {
+    const { nodeId, image, folder, onEvent } = this.#options
+    const { inventory, lostReplicas } = folder
+    const placed = new Map<string, PlacedReplica>()
+    placed.set(clusterLogName, { isReplicated: false, mayBeReplacement: false })
+    for (const topic of image.topics.all()) {
+      for (const [index, replicas] of topic.placements.entries()) {
+        if (!replicas.includes(nodeId)) continue
+        const name = keyOf(topic.id, index)
+        const isFounder = topic.origins.get(index)?.kept.includes(nodeId) ?? true
+        const mayBeReplacement = !isFounder || lostReplicas.of(name) === 'new'
+        placed.set(name, { isReplicated: replicas.length > 1, mayBeReplacement })
+      }
+    }
+    const wasLost = await inventory.reconcile(placed, !isEnabled(image, 'finalizedLevels'))
+    if (!wasLost) return
+    onEvent({
+      level: 'warn',
+      event: 'inventory.rebuilt',
+      message:
+        `${inventory.path} was missing or empty and has been rebuilt from the partition folders; a replica that ` +
+        'has no files here is treated as lost. Find out what removed the file',
+      path: inventory.path,
+    })
   }
 
   #moveOrphansAside(): void {

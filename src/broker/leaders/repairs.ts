@@ -169,8 +169,8 @@ export class Repairs {
       level: 'error',
       event: 'partition.quarantined',
       message:
-        `${partition} is damaged here and is being restored from its other replicas; ` +
-        `the damaged files are kept in ${path}: ${fault.message}`,
+        `${partition} is damaged or incomplete here, and does not vote until it is restored from a majority of ` +
+        `its other replicas; any remaining files are kept in ${path}: ${fault.message}`,
       partition,
       path,
     })

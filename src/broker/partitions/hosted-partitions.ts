@@ -178,19 +178,15 @@ export class HostedPartitions {
   }
 
   async #openReplica({ topic, index }: Hosted, settings: TopicSettings): Promise<Replica> {
-    const { nodeId, image, folder, replicas } = this.#options
+    const { nodeId, image, replicas } = this.#options
     assert(topic.placements[index] !== undefined, 'a partition that is opened has a placement')
-    const name = keyOf(topic.id, index)
-    const lost = folder.lostReplicas.of(name)
-    if (lost === 'damaged') throw new Faulted('bytes', `open ${topic.name}-${index}: it was damaged`)
-    // The replacement of a lost replica votes only when its quorum has added it.
-    const voters = lost === 'new' ? [] : votersAtOpen(topic, index, nodeId)
+    const voters = votersAtOpen(topic, index, nodeId)
     const disks = voters.map((id): [number, string] => [id, image.brokers.get(id)?.diskId ?? ''])
     return await replicas.open({
-      name,
-      folder: folder.partitionFolder(name),
+      name: keyOf(topic.id, index),
       voters,
       disks: new Map(disks.filter(([, disk]) => disk !== '')),
+      isOnlyReplica: topic.placements[index].length === 1,
       settings,
       hasMachine: hasMachine(topic.name),
     })
@@ -208,11 +204,13 @@ export class HostedPartitions {
     const isDamaged = error.door === 'bytes'
     if (isDamaged && this.#listener?.partitionDamaged(topic, index, error) === true) return
     const partition = `${topic.name}-${index}`
-    const folder = this.#options.folder.partitionFolder(keyOf(topic.id, index))
+    const name = keyOf(topic.id, index)
+    const folder = this.#options.folder.partitionFolder(name)
+    const alternative = isDamaged ? `. ${this.#options.folder.acceptedLosses.advice(name)}` : ''
     this.#options.onEvent({
       level: 'error',
       event: 'partition.offline',
-      message: `${partition} is offline${remedyFor(error, folder)}: ${error.message}`,
+      message: `${partition} is offline${remedyFor(error, folder)}: ${error.message}${alternative}`,
       partition,
       folder,
     })

@@ -8,16 +8,21 @@ import type { Settings } from '../../config/settings.ts'
 import type { TopicSettings } from '../../config/topic-settings.ts'
 import type { World } from '../../io/world.ts'
 import type { FilePool } from '../../log/files/file-pool.ts'
+import type { Log } from '../../log/log.ts'
 import type { SharedRoom } from '../../log/log-context.ts'
+import { requireImage } from '../../log/recovery/missing-files.ts'
+import { salvageLog } from '../../log/recovery/salvage.ts'
 import { type LogMemory, openLog } from '../../log/segmented-log.ts'
 import { WriteOffload } from '../../log/write-offload.ts'
 import type { Replica } from '../../replica/replica.ts'
 import type { ReplicaHost } from '../../replica/replica-host.ts'
+import type { DataFolder } from '../storage/data-folder.ts'
 import { logSettings, replicaSettings } from './component-settings.ts'
 
 export interface LocalReplicasOptions {
   readonly world: World
   readonly settings: Settings
+  readonly folder: DataFolder
   readonly host: ReplicaHost
   readonly files: FilePool
   readonly logMemory: LogMemory
@@ -28,11 +33,12 @@ export interface LocalReplicasOptions {
 export interface ReplicaOptions {
   /** As in the partition's folder, for logs and metrics. */
   readonly name: string
-  readonly folder: string
   /** The first voters of the quorum, for a replica whose log does not say who votes. */
   readonly voters: readonly number[]
   /** The disks of these voters, as far as they are known; see replica-host.ts. */
   readonly disks: ReadonlyMap<number, string>
+  /** No other broker has a replica of this log. */
+  readonly isOnlyReplica: boolean
   readonly settings: TopicSettings
   /**
    * Whether a replicated machine grows from the log, which is then trimmed only below an image of the
@@ -53,25 +59,105 @@ export class LocalReplicas {
     this.#writeOffload = new WriteOffload({ ...options.world, bytesMin })
   }
 
-  /** @throws Faulted when the disk fails, or when the log is damaged below the position that was durable */
-  async open({ name, folder, settings, reservedBytes = 0, ...quorum }: ReplicaOptions): Promise<Replica> {
-    const { world, files, host, logMemory, space, onEvent } = this.#options
-    const log = await openLog({
+  /**
+   * @throws Faulted when the disk fails; 'bytes' when something that was durable is damaged or missing, unless an
+   *   operator has accepted that
+   */
+  async open(options: ReplicaOptions): Promise<Replica> {
+    const { acceptedLosses } = this.#options.folder
+    const endOffsetMin = acceptedLosses.endOffsetMin(options.name)
+    if (endOffsetMin === undefined) return await this.#open(options)
+    const replica =
+      (await this.#openUnlessDamaged(options)) ?? (await this.#openAfterLoss(options, endOffsetMin))
+    await acceptedLosses.remove(options.name).catch(async (error: unknown) => {
+      await this.close(options.name, replica)
+      throw error
+    })
+    return replica
+  }
+
+  async #openUnlessDamaged(options: ReplicaOptions): Promise<Replica | null> {
+    try {
+      return await this.#open(options)
+    } catch (error) {
+      if (error instanceof Faulted && error.door === 'bytes') return null
+      throw error
+    }
+  }
+
+  /** The only replica keeps what is intact. Any other keeps its log if that is whole, and else starts empty. */
+  async #openAfterLoss(options: ReplicaOptions, endOffsetMin: number): Promise<Replica> {
+    const { world, files, folder: dataFolder, onEvent } = this.#options
+    const { name, hasMachine, isOnlyReplica } = options
+    const folder = dataFolder.partitionFolder(name)
+    const report = (outcome: string): void =>
+      onEvent({
+        level: 'warn',
+        event: 'partition.loss.accepted',
+        message: `${folder} continues after a loss that an operator has accepted: ${outcome}`,
+        partition: name,
+      })
+    if (isOnlyReplica) {
+      const { nodeId } = dataFolder.identity
+      const { disk, clock } = world
+      const salvage = { disk, clock, files, folder, onEvent, nodeId, hasMachine, endOffsetMin }
+      const { lost, endOffset } = await salvageLog(salvage)
+      disk.remove(`${folder}/vote`)
+      const ranges = lost.map(({ from, to }) => `${from} to ${to - 1}`).join(', ')
+      report(
+        `the next offset is ${endOffset}, and ${ranges === '' ? 'no offset below it is missing' : `offsets ${ranges} are lost`}`,
+      )
+    }
+    await dataFolder.forgetPromises(name)
+    if (isOnlyReplica) return await this.#open(options)
+    report('it votes again, although it may have forgotten votes and records')
+    const replica = await this.#openUnlessDamaged(options)
+    if (replica !== null) return replica
+    await dataFolder.setAside(name, world.clock.now())
+    return await this.#open(options)
+  }
+
+  async #open(options: ReplicaOptions): Promise<Replica> {
+    const { name, settings, hasMachine } = options
+    const { inventory, lostReplicas } = this.#options.folder
+    const folder = this.#options.folder.partitionFolder(name)
+    const lost = lostReplicas.of(name)
+    if (lost === 'damaged') throw new Faulted('bytes', `open ${folder}: it was damaged`)
+    inventory.check(name)
+    const log = await this.#openLog(options, folder)
+    // The replacement of a lost replica votes only when its quorum has added it.
+    const isFounder = lost !== 'new' && !inventory.isRejoining(name)
+    try {
+      if (hasMachine) requireImage({ disk: this.#options.world.disk, folder }, log.start)
+      await inventory.adopt(name)
+      return await this.#options.host.open({
+        name,
+        folder,
+        log,
+        voters: isFounder ? options.voters : [],
+        disks: isFounder ? options.disks : new Map(),
+        hasMachine,
+        requiredFiles: inventory.requiredFiles(name),
+        settings: replicaSettings(settings, this.#options.settings),
+      })
+    } catch (error) {
+      await log.discard()
+      throw error
+    }
+  }
+
+  #openLog({ name, settings, reservedBytes = 0 }: ReplicaOptions, folder: string): Promise<Log> {
+    const { world, files, logMemory, space, onEvent } = this.#options
+    return openLog({
       world,
       folder,
+      wasSynced: this.#options.folder.inventory.requiredFiles(name).has('barrier'),
       files,
       memory: logMemory,
       writeOffload: this.#writeOffload,
       room: space,
       settings: { ...logSettings(settings, this.#options.settings), preallocatedBytesMin: reservedBytes },
       onEvent: (event) => onEvent({ partition: name, ...event }),
-    })
-    return await host.open({
-      name,
-      folder,
-      log,
-      ...quorum,
-      settings: replicaSettings(settings, this.#options.settings),
     })
   }
 

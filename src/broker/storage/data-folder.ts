@@ -3,13 +3,16 @@
  *
  *     lock                             held while a broker runs
  *     identity.json                    the node, disk and cluster that the folder belongs to (identity.ts)
+ *     inventory                        the files that each replica must have (inventory.ts)
  *     partitions/<topic id>-<index>/   one log each; topic names never reach the file system
  *     deleted/                         folders of deleted topics, until their files are removed
  *     orphans/                         folders of no known topic, kept in case the image is wrong (R-33)
  *     damaged/                         folders of damaged replicas: moved aside for an operator to examine
  *     forgotten/                       one file for each replica that has lost its log (lost-replicas.ts)
+ *     accept-loss-<topic id>-<index>   created by an operator (accepted-losses.ts)
  */
 import type { Disk, World } from '../../io/world.ts'
+import { AcceptedLosses } from './accepted-losses.ts'
 import {
   DataFolderRefused,
   type FolderIdentity,
@@ -18,6 +21,7 @@ import {
   type Voter,
   writeIdentity,
 } from './identity.ts'
+import { Inventory, rollbackSentinel } from './inventory.ts'
 import { LostReplicas } from './lost-replicas.ts'
 
 /** Folders that are renamed with one sync. The event loop is free between two such batches. */
@@ -27,6 +31,7 @@ export class DataFolder {
   readonly #disk: Disk
   readonly #lock: { release(): void }
   readonly lostReplicas: LostReplicas
+  readonly acceptedLosses: AcceptedLosses
   #identity: FolderIdentity
   /** What identity.json holds. It differs from `#identity` during a write, and after one that failed. */
   #stored: FolderIdentity
@@ -38,10 +43,12 @@ export class DataFolder {
     readonly path: string,
     lock: { release(): void },
     identity: FolderIdentity,
+    readonly inventory: Inventory,
   ) {
     this.#disk = disk
     this.#lock = lock
     this.lostReplicas = new LostReplicas(disk, path)
+    this.acceptedLosses = new AcceptedLosses(disk, path)
     this.#identity = identity
     this.#stored = identity
   }
@@ -82,10 +89,11 @@ export class DataFolder {
             `(--voters with this broker alone, everywhere), or start with an empty folder`,
         )
       }
-      if (found === null && disk.list(`${path}/partitions`).length > 0) {
+      const inventory = new Inventory(disk, path)
+      if (found === null && (disk.list(`${path}/partitions`).length > 0 || !inventory.isEmpty)) {
         throw new DataFolderRefused(
-          `the data folder ${path} holds partitions but no identity.json: restore that file, or move the ` +
-            'folder away',
+          `the data folder ${path} holds partitions but no identity.json: restore that file from any backup of ` +
+            'this folder. Otherwise move the folder away and start with an empty one, in a cluster under a new node id',
         )
       }
       const identity = found ?? {
@@ -95,9 +103,12 @@ export class DataFolder {
         voters,
         featureLevel: unrecordedLevel,
       }
-      if (found === null) await writeIdentity(disk, path, identity)
+      if (found === null) {
+        await inventory.create()
+        await writeIdentity(disk, path, identity)
+      }
       disk.mkdir(`${path}/deleted`)
-      return new DataFolder(world, path, lock, identity)
+      return new DataFolder(world, path, lock, identity, inventory)
     } catch (error) {
       lock.release()
       throw error
@@ -155,11 +166,16 @@ export class DataFolder {
     return this.#disk.stat(this.partitionFolder(name)) !== null
   }
 
+  hasFiles(name: string): boolean {
+    return this.hasPartition(name) && this.#disk.list(this.partitionFolder(name)).length > 0
+  }
+
   /**
    * Moves the folders of deleted partitions to `deleted/`; durable when it resolves. After a crash before
    * that, the next start finds them as orphans. @throws Faulted
    */
   async delete(names: readonly string[]): Promise<void> {
+    await this.inventory.forget(names)
     for (let at = 0; at < names.length; at += renamesPerSync) {
       const deleted = names.slice(at, at + renamesPerSync).filter((name) => this.#delete(name))
       if (deleted.length > 0) await this.#disk.syncFolder(`${this.path}/partitions`)
@@ -180,7 +196,7 @@ export class DataFolder {
 
   /** The folders in `deleted/`, for `removeDeleted`. @throws Faulted */
   get deleted(): string[] {
-    return this.#disk.list(`${this.path}/deleted`)
+    return this.#disk.list(`${this.path}/deleted`).filter((name) => name !== rollbackSentinel)
   }
 
   /** Removes the files of one folder in `deleted/`, which may take long. @throws Faulted */
@@ -195,6 +211,11 @@ export class DataFolder {
    */
   async quarantine(name: string, nowMs: number): Promise<string> {
     await this.lostReplicas.set(name, 'damaged')
+    return await this.setAside(name, nowMs)
+  }
+
+  /** Moves the folder of a replica to `damaged/`, durably. Resolves with its new path. @throws Faulted */
+  async setAside(name: string, nowMs: number): Promise<string> {
     const to = `${this.path}/damaged/${name}.${nowMs}`
     if (!this.hasPartition(name)) return to
     await makeFolder(this.#disk, `${this.path}/damaged`)
@@ -202,6 +223,12 @@ export class DataFolder {
     await this.#disk.syncFolder(`${this.path}/damaged`)
     await this.#disk.syncFolder(`${this.path}/partitions`)
     return to
+  }
+
+  /** Lets a replica that has lost state open like a founding voter. @throws Faulted */
+  async forgetPromises(name: string): Promise<void> {
+    await this.inventory.forget([name])
+    this.lostReplicas.clear(name)
   }
 
   /**

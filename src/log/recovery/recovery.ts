@@ -25,6 +25,7 @@ import { type CleanState, decodeCleanMarker } from '../state/clean-marker.ts'
 import { Journal } from '../state/journal.ts'
 import { ProducerSnapshots } from '../state/producer-snapshots.ts'
 import { Producers } from '../state/producers.ts'
+import { requireBarrier, requireJournal } from './missing-files.ts'
 import { type CheckResult, damagedBelowBarrier, SegmentChecker } from './segment-checker.ts'
 
 export interface Recovered {
@@ -45,10 +46,11 @@ export interface Recovered {
 }
 
 /**
+ * @param wasSynced whether the log is known to have been synced before, so that it cannot be a new one
  * @throws Faulted 'bytes' when something that was durable is damaged; no file is changed then, except that a
  *   segment swap is completed
  */
-export async function recover(context: LogContext): Promise<Recovered> {
+export async function recover(context: LogContext, wasSynced = false): Promise<Recovered> {
   const { disk, clock, folder, settings } = context
   const fileNames = await completeSwaps(context, disk.list(folder))
   const journal = Journal.load(context)
@@ -59,7 +61,10 @@ export async function recover(context: LogContext): Promise<Recovered> {
   const kept = endingAbove(baseOffsets, base.offset)
 
   const clean = readCleanMarker(context, fileNames, journal, kept)
+  // The marker of a clean close proves that the log is complete, as the barrier does.
+  if (wasSynced && clean === null) requireBarrier(context)
   const barrier = readBarrier(context)
+  if (barrier === null || barrier.durable.position > 0) requireJournal(context)
   const durableEnd = higherOf(clean ?? barrier?.durable ?? null, base)
 
   const producers = new Producers(settings(), clock)
@@ -97,6 +102,7 @@ export async function recover(context: LogContext): Promise<Recovered> {
   const segments = new Segments({ ...context, indexIntervalBytes: () => settings().indexIntervalBytes })
   if (isClean) {
     journal.markDurable()
+    recovered.barrier.markDurable()
     for (const segment of checked.segments) segments.add(segment.baseOffset, segment)
     return { ...recovered, segments, scanned: [], obsolete: [] }
   }

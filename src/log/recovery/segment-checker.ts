@@ -79,7 +79,11 @@ export class SegmentChecker {
       const expected = Math.max(end, base)
       // Segments below the base are read for the producer states alone, and may have gaps.
       if (baseOffset > base && baseOffset !== expected) {
-        this.#throwIfDurable(expected, `${this.#path(baseOffset)} begins where offset ${expected} comes next`)
+        const problem = `${this.#path(baseOffset)} begins where offset ${expected} comes next`
+        this.#throwIfDurable(
+          expected,
+          baseOffset > expected ? `${this.#gapAt(expected)}: ${problem}` : problem,
+        )
         return { segments, end, detached: baseOffsets.slice(index), boundaries }
       }
       const next = baseOffsets[index + 1]
@@ -99,10 +103,20 @@ export class SegmentChecker {
     if (durableEnd !== null && Math.max(end, base) < durableEnd.offset) {
       throw damagedBelowBarrier(
         folder,
-        `the segments end at offset ${end}, but were durable up to ${durableEnd.offset}`,
+        `${this.#gapAt(Math.max(end, base))}: the segments end at offset ${end}, but were durable up to ${durableEnd.offset}`,
       )
     }
     return { segments, end, detached: [], boundaries }
+  }
+
+  /** Names the file in which the log should continue at `offset`. */
+  #gapAt(offset: number): string {
+    const { fileNames, marks } = this.#options
+    const path = this.#path(offset)
+    if (fileNames.includes(offsetName(offset, segmentSuffixes.batches))) return `${path} is empty`
+    return offset === marks.base.offset
+      ? `the first segment is missing (${path}, or an earlier one that holds this offset)`
+      : `${path} is missing, or the segment before it is truncated`
   }
 
   /** The intact part ends at `end` because of `problem`. @throws Faulted unless the rest was never durable */

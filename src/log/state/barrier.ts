@@ -3,9 +3,9 @@
  * above the barrier for a write that was torn by a crash, and truncates them. Bad bytes below it are damage:
  * the log does not open.
  *
- * The barrier is written after each sync, but not synced itself. If it is too low after a crash, damage of
- * the last writes is taken for a torn tail. It must never be too high, so it is lowered, durably, before a
- * truncation below it changes a file.
+ * The barrier is written after each sync, but synced itself only once for each segment, so that the loss of a
+ * whole segment is always noticed. If it is too low after a crash, damage of the last writes is taken for a torn
+ * tail. It must never be too high, so it is lowered, durably, before a truncation below it changes a file.
  *
  *     value: int64 offset, int64 position, int64 time of the last append (missing in older files)
  */
@@ -24,6 +24,8 @@ export interface DurableEnd {
 export class Barrier {
   readonly #slots: TwoSlotFile
   #durable: DurableEnd
+  /** What the file says even after a power loss, at least. */
+  #synced: DurableEnd = { offset: 0, position: 0 }
   /** When the broker last appended to the log, as of the last `write`; null if the file does not say it. */
   readonly storedAppendMs: number | null
 
@@ -52,6 +54,7 @@ export class Barrier {
   async create(durable: DurableEnd, lastAppendMs: number): Promise<void> {
     this.#durable = durable
     await this.#slots.create(encode(durable, lastAppendMs))
+    this.#synced = durable
   }
 
   /** Does nothing before the first `create`, which a full disk may have prevented. @throws Faulted */
@@ -61,9 +64,23 @@ export class Barrier {
     this.#durable = durable
   }
 
+  /** Whether a power loss could leave a barrier that requires neither the journal nor this segment. */
+  needsSyncFor(segmentBaseOffset: number): boolean {
+    const [now, synced] = [this.#durable, this.#synced]
+    if (synced.position === 0) return now.position > 0
+    return now.offset > segmentBaseOffset && synced.offset <= segmentBaseOffset
+  }
+
+  /** After a clean close the file has been synced as far as `needsSyncFor` asks. */
+  markDurable(): void {
+    this.#synced = this.#durable
+  }
+
   /** @throws Faulted */
   async sync(): Promise<void> {
+    const durable = this.#durable
     await this.#slots.sync()
+    this.#synced = durable
   }
 
   close(): void {

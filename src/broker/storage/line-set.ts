@@ -1,0 +1,141 @@
+/**
+ * A durable set of short lines, in a file of fixed-size slots:
+ *
+ *     slot (64 bytes): the line, padded with spaces to 55 bytes; its CRC-32C in 8 hex digits; a line feed
+ *
+ * A slot with a wrong checksum is free. A torn write can therefore affect only a line that was being added or
+ * deleted, deleting needs no disk space, and the file needs no compaction. All changes that arrive during a sync
+ * share the next one (group commit).
+ */
+import { assert } from '../../base/assert.ts'
+import { crc32c } from '../../base/crc32c.ts'
+import type { Disk } from '../../io/world.ts'
+
+const slotBytes = 64
+const lineBytes = 55
+const freeSlot = `${' '.repeat(slotBytes - 1)}\n`
+
+export class LineSet {
+  readonly #disk: Disk
+  readonly #folder: string
+  readonly #path: string
+  /** The content of each slot; null where it is free. */
+  readonly #lines: (string | null)[] = []
+  readonly #slotOf = new Map<string, number>()
+  readonly #free: number[] = []
+  /** The slots that the next write covers. */
+  #dirty = { from: Infinity, to: 0 }
+  #isNameDurable = false
+  #running: Promise<void> = Promise.resolve()
+  #queued: Promise<void> | null = null
+
+  /** Without the file the set is empty. @throws Faulted */
+  constructor(disk: Disk, folder: string, name: string) {
+    this.#disk = disk
+    this.#folder = folder
+    this.#path = `${folder}/${name}`
+    const text = this.#read()
+    for (let slot = 0; (slot + 1) * slotBytes <= text.length; slot++) {
+      const line = lineIn(text.slice(slot * slotBytes, (slot + 1) * slotBytes))
+      const isUsed = line !== null && !this.#slotOf.has(line)
+      this.#lines.push(isUsed ? line : null)
+      if (isUsed) this.#slotOf.set(line, slot)
+      else this.#free.push(slot)
+    }
+    // An earlier process may have ended before its sync, or with a failed one (R-15).
+    if (this.#lines.length > 0) this.#markDirty(0, this.#lines.length)
+  }
+
+  has(line: string): boolean {
+    return this.#slotOf.has(line)
+  }
+
+  values(): string[] {
+    return [...this.#slotOf.keys()]
+  }
+
+  add(line: string): void {
+    assert(line.length <= lineBytes, `a line fits into its slot: ${line}`)
+    if (this.has(line)) return
+    const slot = this.#free.pop() ?? this.#lines.length
+    this.#slotOf.set(line, slot)
+    this.#set(slot, line)
+  }
+
+  /** Returns whether the line was in the set. */
+  delete(line: string): boolean {
+    const slot = this.#slotOf.get(line)
+    if (slot === undefined) return false
+    this.#slotOf.delete(line)
+    this.#free.push(slot)
+    this.#set(slot, null)
+    return true
+  }
+
+  /** Resolves when all changes so far are durable. After a failure the next call writes them again. @throws Faulted */
+  flush(): Promise<void> {
+    const start = (): Promise<void> => {
+      this.#queued = null
+      this.#running = this.#writeDirty()
+      return this.#running
+    }
+    this.#queued ??= this.#running.then(start, start)
+    return this.#queued
+  }
+
+  #set(slot: number, line: string | null): void {
+    this.#lines[slot] = line
+    this.#markDirty(slot, slot + 1)
+  }
+
+  #markDirty(from: number, to: number): void {
+    this.#dirty = { from: Math.min(this.#dirty.from, from), to: Math.max(this.#dirty.to, to) }
+  }
+
+  async #writeDirty(): Promise<void> {
+    const { from, to } = this.#dirty
+    if (from >= to) return
+    this.#dirty = { from: Infinity, to: 0 }
+    try {
+      await this.#write(Buffer.from(this.#lines.slice(from, to).map(slotFor).join(''), 'latin1'), from)
+    } catch (error) {
+      this.#markDirty(from, to)
+      throw error
+    }
+  }
+
+  async #write(bytes: Buffer, slot: number): Promise<void> {
+    const file = this.#disk.open(this.#path, 'create')
+    try {
+      file.write([bytes], slot * slotBytes)
+      await file.sync()
+    } finally {
+      file.close()
+    }
+    if (!this.#isNameDurable) await this.#disk.syncFolder(this.#folder)
+    this.#isNameDurable = true
+  }
+
+  #read(): string {
+    const size = this.#disk.stat(this.#path)?.size ?? 0
+    if (size === 0) return ''
+    const file = this.#disk.open(this.#path, 'read')
+    try {
+      const bytes = Buffer.alloc(size)
+      return bytes.toString('latin1', 0, file.read(bytes, 0))
+    } finally {
+      file.close()
+    }
+  }
+}
+
+function slotFor(line: string | null): string {
+  if (line === null) return freeSlot
+  const checksum = crc32c(Buffer.from(line, 'latin1')).toString(16).padStart(8, '0')
+  return `${line.padEnd(lineBytes)}${checksum}\n`
+}
+
+function lineIn(slot: string): string | null {
+  const line = slot.slice(0, lineBytes).trimEnd()
+  return line !== '' && slotFor(line) === slot ? line : null
+}

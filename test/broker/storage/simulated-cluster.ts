@@ -1,0 +1,247 @@
+/** Whole brokers and a real client on simulated machines and in virtual time, for tests that change their disks. */
+import type { Test } from 'tap'
+import type { Stream, Transport } from '../../../client/base/transport.ts'
+import { Client } from '../../../client/client.ts'
+import type { BrokerEvent } from '../../../src/base/event.ts'
+import { SeededRandom } from '../../../src/sim/seeded-random.ts'
+import { SimNet } from '../../../src/sim/sim-net.ts'
+import { VirtualClock } from '../../../src/sim/virtual-clock.ts'
+import type { SettingValues } from '../../settings.ts'
+import { hostOf, Machine, port } from '../../sim/machine.ts'
+
+/** The content of a data folder by relative path, parents first; null for a folder. */
+export type Files = ReadonlyMap<string, Buffer | null>
+
+export const clusterLog = 'partitions/00000000-0000-0000-0000-000000000001-0'
+
+const simulatedMsMax = 600_000
+
+export class SimulatedCluster {
+  readonly clock = new VirtualClock()
+  readonly net: SimNet
+  readonly events: (BrokerEvent & { readonly node: number })[] = []
+  readonly ids: readonly number[]
+  readonly #machines = new Map<number, Machine>()
+  readonly #random: SeededRandom
+
+  /** Runs `scenario` with brokers that are not started yet, and advances the clock until it has ended. */
+  static async run<T>(
+    options: { readonly brokers: number; readonly settings?: SettingValues; readonly seed?: number },
+    scenario: (cluster: SimulatedCluster) => Promise<T>,
+  ): Promise<T> {
+    const cluster = new SimulatedCluster(options.brokers, options.settings ?? {}, options.seed ?? 1)
+    let isDone = false
+    const running = scenario(cluster)
+    void Promise.allSettled([running]).then(() => {
+      isDone = true
+    })
+    while (!isDone) {
+      if (cluster.clock.monotonic() > simulatedMsMax) throw new Error('the scenario hangs')
+      await cluster.clock.advance(50)
+    }
+    return await running
+  }
+
+  private constructor(brokers: number, settings: SettingValues, seed: number) {
+    const { clock } = this
+    this.#random = new SeededRandom(seed)
+    this.net = new SimNet({ clock, random: this.#random })
+    this.ids = Array.from({ length: brokers }, (_, at) => at + 1)
+    for (const nodeId of this.ids) {
+      const machine = new Machine({
+        nodeId,
+        voters: brokers === 1 ? [] : this.ids.slice(0, 3),
+        clock,
+        net: this.net,
+        random: this.#random.fork(`machine ${nodeId}`),
+        settings: { 'group.initial.rebalance.delay.ms': 0, ...fast, ...settings },
+        onEvent: (event) => this.events.push({ ...event, node: nodeId }),
+        onStateChange: () => {},
+        onProcessEnd: () => {},
+      })
+      this.#machines.set(nodeId, machine)
+    }
+  }
+
+  machine(id: number): Machine {
+    const machine = this.#machines.get(id)
+    if (machine === undefined) throw new Error(`there is no broker ${id}`)
+    return machine
+  }
+
+  /** Starts these brokers, or all. @throws the error of one that refuses to start */
+  async start(...ids: number[]): Promise<void> {
+    const starts = (ids.length > 0 ? ids : this.ids).map(async (id) => {
+      const error = await this.machine(id).start()
+      if (error !== null) throw error
+    })
+    await Promise.all(starts)
+  }
+
+  /** Stops these brokers, or all. */
+  async stop(...ids: number[]): Promise<void> {
+    await Promise.all((ids.length > 0 ? ids : this.ids).map((id) => this.machine(id).stop()))
+  }
+
+  /** Runs `work` with a client of the brokers that serve now. */
+  async withClient<T>(work: (client: Client) => Promise<T>): Promise<T> {
+    const client = new Client({
+      bootstrap: this.ids.filter((id) => this.machine(id).isUp).map((id) => `${hostOf(id)}:${port}`),
+      transport: this.#transport(),
+      logger: { debug() {}, info() {}, warn() {}, error() {} },
+    })
+    try {
+      return await work(client)
+    } finally {
+      await client.close({ timeoutMs: 0 })
+    }
+  }
+
+  #transport(): Transport {
+    const { clock } = this
+    const net = this.net.at('client')
+    return {
+      clock: {
+        now: () => Math.floor(clock.now()),
+        monotonic: () => clock.monotonic(),
+        setTimer: (delayMs, callback) => clock.setTimer(delayMs, callback),
+        soon: (callback) => clock.soon(callback),
+      },
+      net: { connect: async (to) => (await net.connect(to)) as Stream },
+      random: this.#random.fork('client'),
+    }
+  }
+
+  /** Creates a topic of one partition. Resolves with the relative path of its folder. */
+  async createTopic(name: string, replicationFactor: number, configs: Record<string, string> = {}) {
+    return await this.withClient(async (client) => {
+      const [topic] = await client.admin().createTopics([{ name, partitions: 1, replicationFactor, configs }])
+      return `partitions/${topic?.topicId}-0`
+    })
+  }
+
+  async reassign(topic: string, replicas: readonly number[]): Promise<void> {
+    await this.withClient(async (client) => {
+      await client.admin().alterPartitionReassignments([{ topic, partition: 0, replicas }])
+      await client.admin().awaitReassignments([{ topic, partition: 0 }])
+    })
+  }
+
+  /** Sends each value in a batch of its own, and resolves with the offset of the last. */
+  async produce(topic: string, values: readonly string[]): Promise<number> {
+    return await this.withClient(async (client) => {
+      const producer = client.producer()
+      let offset = -1
+      for (const value of values) offset = Number((await producer.send({ topic, key: value, value })).offset)
+      return offset
+    })
+  }
+
+  /** The committed records, as `<offset> <value>`. */
+  async consume(topic: string): Promise<string[]> {
+    return await this.withClient(async (client) => {
+      const options = { from: 'beginning', stopAtEnd: true, isolation: 'read_committed' } as const
+      const records: string[] = []
+      for await (const { offset, value } of client.consumer({ topics: [topic], ...options }))
+        records.push(`${offset} ${value}`)
+      return records
+    })
+  }
+
+  /** Resolves when every partition has a leader, and all of its replicas are in sync. */
+  async untilInSync(): Promise<void> {
+    await this.withClient((client) =>
+      this.until(async () => {
+        const topics = await client.admin().listTopics({ internal: true })
+        const partitions = topics.flatMap((topic) => topic.partitions)
+        return partitions.every(
+          ({ leader, inSync, replicas }) => leader >= 0 && inSync.length === replicas.length,
+        )
+      }),
+    )
+  }
+
+  async until(condition: () => boolean | Promise<boolean>): Promise<void> {
+    const endMs = this.clock.monotonic() + 30_000
+    while (!(await condition())) {
+      if (this.clock.monotonic() > endMs) throw new Error(`this never holds: ${condition}`)
+      await this.pass(200)
+    }
+  }
+
+  /** Lets virtual time pass. */
+  pass(ms: number): Promise<void> {
+    return new Promise((resolve) => this.clock.setTimer(ms, resolve))
+  }
+
+  eventsOf(id: number, name: string): BrokerEvent[] {
+    return this.events.filter(({ node, event }) => node === id && event === name)
+  }
+
+  /** Asserts that no broker has taken anything for lost. */
+  assertNoAlarm(t: Test, message = 'nothing is taken for lost'): void {
+    const alarms = /^(partition\.(offline|quarantined)|inventory\.|folder\.orphan)/
+    t.strictSame(
+      this.events.filter(({ event }) => alarms.test(event)),
+      [],
+      message,
+    )
+  }
+
+  files(id: number): Files {
+    const { mount, dataDir } = this.machine(id)
+    const files = new Map<string, Buffer | null>()
+    const add = (path: string): void => {
+      const { isFolder = true, size = 0 } = mount.stat(`${dataDir}/${path}`) ?? {}
+      const bytes = isFolder ? null : Buffer.alloc(size)
+      files.set(path, bytes)
+      if (bytes === null) for (const name of mount.list(`${dataDir}/${path}`)) add(`${path}/${name}`)
+      else {
+        const file = mount.open(`${dataDir}/${path}`, 'read')
+        file.read(bytes, 0)
+        file.close()
+      }
+    }
+    for (const name of mount.list(dataDir)) add(name)
+    return files
+  }
+
+  /** Replaces the data folder of a broker that does not run. */
+  async setFiles(id: number, files: Files): Promise<void> {
+    const { mount, dataDir } = this.machine(id)
+    await mount.removeFolder(dataDir)
+    mount.mkdir(dataDir)
+    for (const [path, bytes] of files) {
+      if (bytes === null) mount.mkdir(`${dataDir}/${path}`)
+      else this.write(id, path, bytes)
+    }
+  }
+
+  /** Removes files and folders of a broker that does not run. */
+  async remove(id: number, ...paths: string[]): Promise<void> {
+    await this.setFiles(id, without(this.files(id), paths))
+  }
+
+  write(id: number, path: string, content: Buffer | string): void {
+    const { mount, dataDir } = this.machine(id)
+    const file = mount.open(`${dataDir}/${path}`, 'create')
+    file.write([Buffer.from(content)], 0)
+    file.close()
+  }
+
+  /** Does what the error of a lost replica suggests as the last resort. */
+  acceptLoss(id: number, folder: string, content = ''): void {
+    this.write(id, folder.replace('partitions/', 'accept-loss-'), content)
+  }
+}
+
+export function without(files: Files, paths: readonly string[]): Files {
+  return new Map([...files].filter(([path]) => !paths.some((gone) => `${path}/`.startsWith(`${gone}/`))))
+}
+
+/** `count` values that are long enough to fill small segments. */
+export function values(prefix: string, count: number): string[] {
+  return Array.from({ length: count }, (_, n) => `${prefix}-${n}`.padEnd(100, '.'))
+}
+
+const fast = { 'lograft.heartbeat.ms': 100, 'lograft.election.timeout.ms': 400 }
