@@ -1,5 +1,11 @@
 import { BufferPool, type PooledMemory } from '../src/base/buffer-pool.ts'
 
+const poison = 0xdb
+
+/** Whether a buffer begins as memory does that was released and not used again. */
+export const isPoisoned = (buffer: Buffer): boolean =>
+  buffer.length >= 8 && buffer.subarray(0, 8).every((byte) => byte === poison)
+
 /**
  * Pools every buffer and overwrites memory as soon as it is free, so that a read after the release does not
  * see the old bytes.
@@ -10,7 +16,7 @@ export class PoisonedBuffers extends BufferPool {
   }
 
   override putBack(memory: PooledMemory): void {
-    Buffer.from(memory).fill(0xdb)
+    Buffer.from(memory).fill(poison)
     super.putBack(memory)
   }
 }

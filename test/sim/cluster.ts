@@ -5,6 +5,7 @@ import { SimNet } from '../../src/sim/sim-net.ts'
 import { quickPath } from '../../src/sim/sim-path.ts'
 import type { VirtualClock } from '../../src/sim/virtual-clock.ts'
 import type { Link } from './faults.ts'
+import { settingsFor } from './features.ts'
 import { hostOf, Machine } from './machine.ts'
 import type { Plan } from './plan.ts'
 import type { Recorder } from './recorder.ts'
@@ -28,7 +29,8 @@ export class Cluster {
     recorder: Recorder,
     stateChecker: StateChecker,
   ) {
-    const { brokers, voters, settings } = plan
+    const { brokers, voters } = plan
+    const settings = { ...plan.settings, ...settingsFor(plan) }
     this.stateChecker = stateChecker
     this.#clock = clock
     this.net = new SimNet({ clock, random: random.fork('net'), shape: plan.net })
@@ -45,8 +47,9 @@ export class Cluster {
           // The broker has survived an exception, which is a bug all the same.
           if (typeof event.stack === 'string') recorder.violate(`uncaught: ${event.stack}`)
           if (event.code === 'INVALID_TIMESTAMP') recorder.refusedForGood.add(String(event.partition))
-          if (clock.monotonic() < deliveryTimeoutMs && isWrongGap(event, recorder))
-            recorder.violate(event.message)
+          // A broker that has forgotten a producer accepts its retries in any order.
+          const isInOrder = clock.monotonic() < deliveryTimeoutMs && plan.expiry.producerMs === null
+          if (isInOrder && isWrongGap(event, recorder)) recorder.violate(event.message)
         },
         onStateChange: (what) => recorder.trace(what),
         onProcessEnd: () => stateChecker.processEnded(nodeId),

@@ -26,6 +26,16 @@ export function sleep(context: Pick<Context, 'clock'>, ms: number): Promise<void
   return new Promise((resolve) => void context.clock.setTimer(ms, resolve))
 }
 
+/**
+ * To be called after an attempt of an idempotent producer. If brokers may have forgotten the producer since its first
+ * attempt, the values may be stored twice, as in Kafka.
+ */
+export function noteAttempt(context: Context, values: readonly string[], firstMs: number): void {
+  const { plan, clock, recorder } = context
+  if (clock.monotonic() - firstMs < (plan.expiry.producerMs ?? Infinity)) return
+  for (const value of values) recorder.repeatable.add(value)
+}
+
 export function pick<T>(items: readonly T[], random: SeededRandom): T {
   const item = items[random.below(items.length)]
   if (item === undefined) throw new Error('there is something to pick from')

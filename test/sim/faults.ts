@@ -3,12 +3,19 @@
  * down, read, and reduced. The injector carries them out.
  */
 import type { SeededRandom } from '../../src/sim/seeded-random.ts'
+import { pick } from './context.ts'
+import { type RemovedFiles, removedFiles } from './file-removal.ts'
 
 /** The path from one broker to another, in this direction only. */
 export type Link = readonly [from: number, to: number]
 
+export type Shutdown = 'kill' | 'losePower' | 'stop'
+
+/** An index into the partitions of the planned topics, or the name of another topic for its first partition. */
+export type PartitionRef = number | string
+
 export type Fault = { readonly atMs: number } & (
-  | { readonly kind: 'kill' | 'losePower' | 'stop'; readonly node: number; readonly downMs: number }
+  | { readonly kind: Shutdown; readonly node: number; readonly downMs: number }
   /** All brokers lose their power at the same time. */
   | { readonly kind: 'losePowerOfAll'; readonly downMs: number }
   /** The broker loses its power at the `operations`-th change of its disk from now on. */
@@ -73,9 +80,22 @@ export type Fault = { readonly atMs: number } & (
    * The broker starts with an empty disk under its old id, and must be refused; then it gets its disk back.
    */
   | { readonly kind: 'wipeDisk'; readonly node: number; readonly forMs: number }
-  | { readonly kind: 'reassign'; readonly partition: number; readonly replicas: readonly number[] }
+  /**
+   * The broker is shut down and loses files for good: of one random replica, of all, of the cluster's log, or one
+   * file beside the partitions. Only replicas with two other voters are hit, and only one broker in a run. If it
+   * refuses to start, it gets the files back.
+   */
+  | {
+      readonly kind: 'removeFiles'
+      readonly node: number
+      readonly shutdown: Shutdown
+      readonly of: 'oneReplica' | 'allReplicas' | 'clusterLog' | 'dataFolder'
+      readonly files: RemovedFiles
+      readonly downMs: number
+    }
+  | { readonly kind: 'reassign'; readonly partition: PartitionRef; readonly replicas: readonly number[] }
   /** The preferred leader of the partition is elected. */
-  | { readonly kind: 'transferLeadership'; readonly partition: number }
+  | { readonly kind: 'transferLeadership'; readonly partition: PartitionRef }
 )
 
 /**
@@ -100,6 +120,8 @@ interface FaultOptions {
   readonly brokers: readonly number[]
   /** How many partitions there are. */
   readonly partitions: number
+  /** The topics besides the planned ones. */
+  readonly topics: readonly string[]
   readonly durationMs: number
   readonly random: SeededRandom
 }
@@ -118,7 +140,74 @@ export function faultsOf(options: FaultOptions): Fault[] {
     const generate = generators[random.below(generators.length)]
     if (generate !== undefined) faults.push(generate(atMs))
   }
-  return [...faults, ...shortagesOf(options)].sort((a, b) => a.atMs - b.atMs)
+  const others = [shortagesOf, outagesOf, removalsOf, movesOf].flatMap((draw) => draw(options))
+  return [...faults, ...others].sort((a, b) => a.atMs - b.atMs)
+}
+
+const shutdowns: readonly Shutdown[] = ['kill', 'losePower', 'stop']
+
+/** Up to `countMax` faults at random times, in the given share of the runs. */
+function sometimes(
+  { durationMs }: FaultOptions,
+  random: SeededRandom,
+  { share, countMax }: { share: number; countMax: number },
+  generate: (atMs: number) => Fault[],
+): Fault[] {
+  const length = random.chance(share) ? 1 + random.below(countMax) : 0
+  return Array.from({ length }, () => generate(400 + random.below(durationMs - 600))).flat()
+}
+
+/** A broker is down or isolated for longer than anything is retained or remembered. */
+function outagesOf(options: FaultOptions): Fault[] {
+  const { brokers } = options
+  const random = options.random.fork('outages')
+  return sometimes(options, random, { share: 0.5, countMax: 2 }, (atMs) => {
+    const [node, forMs] = [pick(brokers, random), 700 + random.below(1500)]
+    if (random.chance(0.7)) return [{ kind: pick(shutdowns, random), atMs, node, downMs: forMs }]
+    return [{ kind: 'cut', atMs, links: linksOf(brokers).filter((link) => link.includes(node)), forMs }]
+  })
+}
+
+function removalsOf(options: FaultOptions): Fault[] {
+  if (options.brokers.length < 3) return []
+  const random = options.random.fork('removals')
+  const node = pick(options.brokers, random)
+  const targets = [
+    'oneReplica',
+    'allReplicas',
+    'allReplicas',
+    'allReplicas',
+    'clusterLog',
+    'dataFolder',
+  ] as const
+  return sometimes(options, random, { share: 0.4, countMax: 3 }, (atMs) => {
+    const what = { of: pick(targets, random), files: pick([...removedFiles, 'folder'] as const, random) }
+    return [
+      {
+        kind: 'removeFiles',
+        atMs,
+        node,
+        shutdown: pick(shutdowns, random),
+        ...what,
+        downMs: random.below(400),
+      },
+    ]
+  })
+}
+
+/** The topics of the features are reassigned, and led by their new preferred replica. */
+function movesOf(options: FaultOptions): Fault[] {
+  const { brokers, topics } = options
+  if (brokers.length < 2) return []
+  const random = options.random.fork('moves')
+  return sometimes(options, random, { share: 0.4, countMax: 4 }, (atMs) => {
+    const partition = pick(topics, random)
+    const replicas = shuffled(brokers, random).slice(0, pick([1, 2, 3, 3, 3, 4], random))
+    return [
+      { kind: 'reassign', atMs, partition, replicas },
+      { kind: 'transferLeadership', atMs: atMs + 200, partition },
+    ]
+  })
 }
 
 /** A quarter of the runs each have a disk that others fill slowly, and too few descriptors. */
@@ -249,4 +338,9 @@ function clockStepMs(random: SeededRandom): number {
   const hourMs = 3_600_000
   const stepMs = random.below(2 * hourMs) - hourMs
   return stepMs < 0 ? stepMs : 48 * stepMs
+}
+
+/** The most by which the wall clocks of two brokers, or of one at two times, can be apart. */
+export function clockSkewMs({ faults }: { readonly faults: readonly Fault[] }): number {
+  return faults.reduce((sum, one) => sum + (one.kind === 'jumpClock' ? Math.abs(one.byMs) : 0), 0)
 }

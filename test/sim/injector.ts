@@ -9,12 +9,13 @@ import type { DiskFault, DiskOperation } from '../../src/sim/sim-disk.ts'
 import { type AttackTarget, faultsOfAttack } from './attack.ts'
 import type { Cluster } from './cluster.ts'
 import { type Context, sleep } from './context.ts'
-import type { Fault } from './faults.ts'
+import { Elections } from './elections.ts'
+import type { Fault, Shutdown } from './faults.ts'
+import { FileRemover } from './file-removal.ts'
 import type { Machine } from './machine.ts'
 import { Operator } from './operator.ts'
 import type { QuorumEvent } from './state-checker.ts'
 
-export type Shutdown = 'kill' | 'losePower' | 'stop'
 type PendingAttack = Extract<Fault, { kind: 'attackAfterEvent' }>
 type FaultOfNode = Extract<Fault, { node: number }>
 
@@ -29,6 +30,7 @@ export class Injector {
   readonly #context: Context
   readonly #cluster: Cluster
   readonly #operator: Operator
+  readonly remover: FileRemover
   /** The brokers that suffer a fault. */
   readonly #busy = new Set<number>()
   /** How often each broker was started or stopped: a start that is not the last one gives up. */
@@ -44,6 +46,7 @@ export class Injector {
     this.#context = context
     this.#cluster = cluster
     this.#operator = new Operator(context)
+    this.remover = new FileRemover(context, cluster.stateChecker)
     cluster.stateChecker.onEvent = (event) => this.#onQuorumEvent(event)
   }
 
@@ -81,11 +84,12 @@ export class Injector {
     this.#attempts.set(nodeId, attempt)
     while (this.#attempts.get(nodeId) === attempt) {
       const error = await machine.start()
-      if (error === null) return
+      if (error === null) return this.remover.started(machine)
       this.#context.recorder.count('start failed')
-      // No fault may damage a data folder so that the broker refuses it.
+      // Only the removal of files may damage a data folder so that the broker refuses it.
       const isRefused =
         error instanceof DataFolderRefused || (error instanceof Faulted && error.door === 'bytes')
+      if (isRefused && this.remover.putBack(machine)) continue
       if (isRefused || this.isHealed)
         this.#context.recorder.violate(`n${nodeId} does not start: ${String(error)}`)
       if (isRefused) return
@@ -217,6 +221,12 @@ export class Injector {
         return
       case 'jumpClock':
         machine.jumpClock(fault.byMs)
+        return
+      case 'removeFiles':
+        await this.bringDown(machine, fault.shutdown)
+        this.remover.remove(machine, fault)
+        await sleep(this.#context, fault.downMs)
+        void this.bringUp(machine)
         return
       case 'wipeDisk':
         await this.#wipeDisk(machine, fault.forMs)
@@ -363,20 +373,4 @@ export class Injector {
 function diskFull({ kind, bytes, growth = 0 }: DiskOperation): DiskFault | undefined {
   const needsSpace = growth > 0 || kind === 'create' || kind === 'mkdir'
   return needsSpace ? { code: 'ENOSPC', written: Math.floor(bytes / 2) } : undefined
-}
-
-type Election = Pick<QuorumEvent, 'node' | 'name'>
-
-/** Resolves promises for elections that will happen. */
-class Elections {
-  readonly #waiting: { readonly election: Election; readonly resolve: () => void }[] = []
-
-  when(election: Election): Promise<void> {
-    return new Promise((resolve) => this.#waiting.push({ election, resolve }))
-  }
-
-  won({ node, name }: Election): void {
-    for (const { election, resolve } of this.#waiting)
-      if (election.node === node && election.name === name) resolve()
-  }
 }

@@ -10,7 +10,7 @@ import type { SeededRandom } from '../../src/sim/seeded-random.ts'
 import { type DiskFault, type DiskOperation, SimDisk } from '../../src/sim/sim-disk.ts'
 import type { SimNet } from '../../src/sim/sim-net.ts'
 import type { VirtualClock } from '../../src/sim/virtual-clock.ts'
-import { PoisonedBuffers } from '../poisoned-buffers.ts'
+import { isPoisoned, PoisonedBuffers } from '../poisoned-buffers.ts'
 import { type SettingValues, settingsOf } from '../settings.ts'
 import { ProcessClock } from './process-clock.ts'
 
@@ -52,6 +52,7 @@ export class Machine {
   #disk: SimDisk
   /** Each start draws other random numbers; otherwise two starts would create the same ids. */
   #starts = 0
+  #removals = 0
   #process: ProcessClock | null = null
   #broker: RunningBroker | null = null
 
@@ -104,7 +105,7 @@ export class Machine {
       },
       world: {
         clock: process,
-        disk: this.#disk.mount(),
+        disk: this.#watched(this.#disk.mount()),
         net: net.at(this.host),
         random: ownRandom,
         buffers: new PoisonedBuffers(),
@@ -206,6 +207,38 @@ export class Machine {
       this.#options.onStateChange(`n${this.nodeId} has its disk back`)
       this.#disk = before
     }
+  }
+
+  /** Removes files and folders. The process must have ended. Returns a function that puts them back. */
+  remove(paths: readonly string[]): () => void {
+    const moves = paths.map((path) => ({ path, aside: `/srv/${this.host}/removed-${this.#removals++}` }))
+    this.#options.onStateChange(`n${this.nodeId} loses ${paths.join(' ')}`)
+    for (const { path, aside } of moves) this.mount.rename(path, aside)
+    this.#disk.syncAll()
+    return () => {
+      this.#options.onStateChange(`n${this.nodeId} has its files back`)
+      for (const { path, aside } of moves) this.mount.rename(aside, path)
+      this.#disk.syncAll()
+    }
+  }
+
+  /** Reports writes of buffers that have gone back to their pool, at once: what follows may never end. */
+  #watched(disk: Disk): Disk {
+    const check = (buffers: readonly Buffer[], path: string): void => {
+      if (buffers.some(isPoisoned)) throw new Error(`n${this.nodeId} writes a released buffer to ${path}`)
+    }
+    const open = disk.open.bind(disk)
+    disk.open = (path, mode) => {
+      const file = open(path, mode)
+      const [write, writeAsync] = [file.write.bind(file), file.writeAsync.bind(file)]
+      file.write = (buffers, position) => {
+        check(buffers, path)
+        write(buffers, position)
+      }
+      file.writeAsync = (buffers, position) => writeAsync(buffers, position).then(() => check(buffers, path))
+      return file
+    }
+    return disk
   }
 
   #newDisk(): SimDisk {

@@ -9,6 +9,7 @@ import { ElectLeaders } from '../../src/protocol/apis/elect-leaders.ts'
 import { type AnyApi, type RequestInput, type ResponseOf, zeroUuid } from '../../src/protocol/notation.ts'
 import { ClusterClient } from './cluster-client.ts'
 import type { Context } from './context.ts'
+import type { PartitionRef } from './faults.ts'
 
 const timeoutMs = 1000
 /** On a full disk a broker answers DeleteTopics when it has given up waiting for its group coordinators. */
@@ -16,15 +17,17 @@ const deletionTimeoutMs = 5000
 
 export class Operator {
   readonly #context: Context
+  readonly #name: string
   #requests = 0
 
-  constructor(context: Context) {
+  constructor(context: Context, name = 'operator') {
+    this.#name = name
     this.#context = context
   }
 
   /** Reassigns a partition to these brokers, of which the first is the preferred leader. */
-  async reassign(index: number, replicas: readonly number[] | null): Promise<void> {
-    const tp = this.#partition(index)
+  async reassign(ref: PartitionRef, replicas: readonly number[] | null): Promise<void> {
+    const tp = this.#partition(ref)
     if (tp === undefined) return
     const answer = await this.#ask(AlterPartitionReassignments, {
       timeoutMs,
@@ -35,8 +38,8 @@ export class Operator {
   }
 
   /** Elects the preferred leader. */
-  async transferLeadership(index: number): Promise<void> {
-    const tp = this.#partition(index)
+  async transferLeadership(ref: PartitionRef): Promise<void> {
+    const tp = this.#partition(ref)
     if (tp === undefined) return
     const answer = await this.#ask(ElectLeaders, {
       electionType: 0,
@@ -62,8 +65,9 @@ export class Operator {
     return row === undefined ? null : errorName(row.errorCode)
   }
 
-  #partition(index: number): TopicPartition | undefined {
-    return this.#context.partitions[index % this.#context.partitions.length]
+  #partition(ref: PartitionRef): TopicPartition | undefined {
+    if (typeof ref === 'string') return { topic: ref, partition: 0 }
+    return this.#context.partitions[ref % this.#context.partitions.length]
   }
 
   /** Uses a client of its own for each request, because several may be in progress. */
@@ -72,7 +76,7 @@ export class Operator {
     request: RequestInput<A>,
     waitMs = timeoutMs,
   ): Promise<ResponseOf<A> | null> {
-    const client = new ClusterClient(this.#context, `operator-${this.#requests++}`, waitMs)
+    const client = new ClusterClient(this.#context, `${this.#name}-${this.#requests++}`, waitMs)
     const answer = await client.any().ask(api, request)
     client.close()
     return answer

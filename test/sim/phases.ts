@@ -1,15 +1,18 @@
 /** The phases before and after the faults, see simulation.ts. */
 import { partitionName, type TopicPartition } from '../../client/base/partition.ts'
+import { clusterPartition, clusterTopicId } from '../../src/broker/partitions/internal-topics.ts'
 import type { Cluster } from './cluster.ts'
 import { ClusterClient } from './cluster-client.ts'
-import { compactedTopic, compareTables } from './compacted-topic.ts'
 import { type Context, sleep } from './context.ts'
 import { compareDisks, readCopies } from './disk-comparison.ts'
 import type { Injector } from './injector.ts'
+import { differencesOf, viewReplicas } from './replica-views.ts'
 import { checkTopics, type TopicStates } from './workloads/admin.ts'
+import { compactedTopic } from './workloads/compaction.ts'
 import { readCommitted } from './workloads/offset-commits.ts'
 import { createTopic, placements, probe, reassigning } from './workloads/probes.ts'
 import { readAll } from './workloads/readers.ts'
+import type { Workload } from './workloads/workload.ts'
 
 const recoveryTimeoutMs = 30_000
 
@@ -126,21 +129,48 @@ export class Phases {
     await this.#startAll()
   }
 
+  /** Reads the committed state of every replica, and compares it with the others and with the history. */
+  async checkReplicas(workloads: readonly Workload[]): Promise<void> {
+    const { plan, recorder } = this.#context
+    const client = new ClusterClient(this.#context, 'prober')
+    const clusterLog = { topic: 'cluster', topicId: clusterTopicId, partition: clusterPartition, leader: -1 }
+    const checked = new Set<string>()
+    await this.eventually('replicas', async () => {
+      const moving = await reassigning(client, plan.brokers[0] ?? 1)
+      const placed = await placements(client, plan.brokers[0] ?? 1)
+      if (moving === null || placed === null) return 'no answer'
+      let problem = moving.length === 0 ? null : `${moving.join(' ')} is being reassigned`
+      for (const placement of [...placed, { ...clusterLog, replicas: plan.brokers }]) {
+        const name = partitionName(placement)
+        if (checked.has(name) || moving.includes(name)) continue
+        const views = await viewReplicas(this.#cluster.stateChecker, placement)
+        if (typeof views === 'string') {
+          problem ??= views
+          continue
+        }
+        checked.add(name)
+        const decided = views.filter((view) => view.lastStableOffset === view.highWatermark)
+        const anomalies = workloads.flatMap((one) =>
+          decided.flatMap((view) => [...(one.anomaliesOf?.(view) ?? [])]),
+        )
+        for (const finding of [...differencesOf(views), ...anomalies]) recorder.violate(finding)
+      }
+      return problem
+    })
+    client.close()
+  }
+
   /** Reads everything for the checker of the history, and compares the disks. */
-  async checkAll(topics: TopicStates): Promise<void> {
+  async checkAll(topics: TopicStates, workloads: readonly Workload[]): Promise<void> {
     const context = this.#context
     const { plan, recorder, partitions } = context
     await this.eventually('final reading', () => readAll(context, 'final'))
     const groups = Array.from({ length: plan.clients.offsetCommitters }, (_, i) => `group-${i}`)
     await this.eventually('committed offsets', () => readCommitted(context, 'final', groups))
     await this.eventually('topics', () => checkTopics(context, 'final', topics))
-    const client = new ClusterClient(context, 'prober')
-    await this.eventually('reassignments', async () => {
-      const names = await reassigning(client, plan.brokers[0] ?? 1)
-      if (names === null) return 'no answer'
-      return names.length === 0 ? null : names.join(' ')
-    })
+    await this.checkReplicas(workloads)
     await this.converge()
+    const client = new ClusterClient(context, 'prober')
     const placed = (await placements(client, plan.brokers[0] ?? 1)) ?? []
     client.close()
     const { machines, stateChecker } = this.#cluster
@@ -148,8 +178,6 @@ export class Phases {
     const logStartOf = (quorum: string, nodeId: number): number => stateChecker.logStartOf(quorum, nodeId)
     const copied = placed.filter(({ topic }) => topic !== compactedTopic)
     for (const difference of await compareDisks(machines, copied, logStartOf)) recorder.violate(difference)
-    const difference = await compareTables(machines, placed)
-    if (difference !== null) recorder.violate(difference)
     recorder.copies.push(...(await readCopies(machines, placed, recorder.operations, partitions)))
   }
 
@@ -180,7 +208,9 @@ export class Phases {
     })
     return partitions.filter((tp) => {
       const replicas = replicasOf.get(partitionName(tp)) ?? []
-      const inCore = replicas.filter((nodeId) => plan.core.includes(nodeId)).length
+      // A replica that has lost files may need more than the core for its repair.
+      const isIntact = (nodeId: number): boolean => nodeId !== this.#injector.remover.victim
+      const inCore = replicas.filter((nodeId) => plan.core.includes(nodeId) && isIntact(nodeId)).length
       const inSyncMin = this.#minInsyncReplicas(tp)
       // A reassignment may have left fewer replicas than min.insync.replicas.
       if (moving.has(partitionName(tp)) || (hasReassigned && inSyncMin > 1)) return false

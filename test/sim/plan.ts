@@ -2,10 +2,16 @@
  * What a seed stands for, as data: the cluster, its settings, the workloads and the faults of a run. It is
  * drawn before the run begins. Each feature is switched on or off, not only varied.
  */
+import { snapshotsTopicOf } from '../../src/protocol/snapshot-format.ts'
 import type { SeededRandom } from '../../src/sim/seeded-random.ts'
 import type { PathShape } from '../../src/sim/sim-path.ts'
 import type { SettingValues } from '../settings.ts'
 import { type Fault, faultsOf, shuffled } from './faults.ts'
+import { type Features, featuresOf } from './features.ts'
+import { compactedTopic } from './workloads/compaction.ts'
+import { recreatedTopic } from './workloads/recreation.ts'
+
+export type { SnapshotsPlan, TransactionsPlan } from './features.ts'
 
 export interface TopicPlan {
   readonly name: string
@@ -14,29 +20,7 @@ export interface TopicPlan {
   readonly configs: { readonly [name: string]: string }
 }
 
-export interface TransactionsPlan {
-  readonly producers: number
-  /** With fewer ids than producers, some share one and fence each other. */
-  readonly transactionalIds: number
-  /** Consumers with read_committed. */
-  readonly consumers: number
-  readonly partitions: number
-  readonly replicas: number
-}
-
-export interface SnapshotsPlan {
-  readonly applications: number
-  readonly kept: number
-  readonly replicas: number
-}
-
-export interface CompactionPlan {
-  readonly writers: number
-  readonly segmentBytes: number
-  readonly replicas: number
-}
-
-export interface Plan {
+export interface Plan extends Features {
   readonly seed: number
   readonly durationMs: number
   readonly brokers: readonly number[]
@@ -63,12 +47,6 @@ export interface Plan {
     readonly managesTopics: boolean
     readonly codecs: readonly ('none' | 'gzip' | 'snappy' | 'lz4')[]
   }
-  /** null: no transactions. */
-  readonly transactions: TransactionsPlan | null
-  /** null: no applications that save snapshots. */
-  readonly snapshots: SnapshotsPlan | null
-  /** null: no compacted topic. */
-  readonly compaction: CompactionPlan | null
   readonly faults: readonly Fault[]
   /** The brokers that are healthy in the liveness phase. The others are dead or isolated until its end. */
   readonly core: readonly number[]
@@ -88,7 +66,7 @@ export function planOf(seed: number, random: SeededRandom): Plan {
   const voters = on(0.7) ? brokers : brokers.slice(0, 1 + random.below(brokers.length))
   const electionTimeoutMs = oneOf(160, 160, 320, 640)
   const topics = topicsOf(brokers.length, random, on, oneOf)
-  const compaction = compactionOf(brokers.length, random.fork('compaction'))
+  const features = featuresOf(brokers.length, random)
   const partitions = topics.reduce((sum, { partitions }) => sum + partitions, 0)
   return {
     seed,
@@ -100,7 +78,6 @@ export function planOf(seed: number, random: SeededRandom): Plan {
       ...settingsOf(electionTimeoutMs, oneOf),
       ...tailSettings(seed),
       ...threadPoolSettings(seed),
-      ...(compaction !== null && { 'log.cleaner.backoff.ms': 20 }),
     },
     topics,
     net: {
@@ -124,40 +101,23 @@ export function planOf(seed: number, random: SeededRandom): Plan {
       managesTopics: on(0.3),
       codecs: on() ? ['none'] : ['none', 'gzip', 'snappy', 'lz4'],
     },
-    transactions: transactionsOf(brokers.length, random.fork('transactions')),
-    snapshots: snapshotsOf(brokers.length, random.fork('snapshots')),
-    compaction,
-    faults: faultsOf({ brokers, partitions, durationMs, random }),
+    ...features,
+    faults: faultsOf({ brokers, partitions, topics: topicsOfFeatures(features), durationMs, random }),
     core: coreOf(brokers, voters, random),
     others: oneOf('dead', 'isolated'),
     finalShutdown: oneOf('kill', 'losePower', 'losePower', 'stop'),
   }
 }
 
-function transactionsOf(brokers: number, random: SeededRandom): TransactionsPlan | null {
-  if (!random.chance(0.4)) return null
-  const producers = 1 + random.below(3)
-  return {
-    producers,
-    transactionalIds: random.chance(0.7) ? producers : 1 + random.below(producers),
-    consumers: 1 + random.below(2),
-    partitions: 1 + random.below(3),
-    replicas: Math.min(brokers, 3),
-  }
-}
-
-function snapshotsOf(brokers: number, random: SeededRandom): SnapshotsPlan | null {
-  if (!random.chance(0.3)) return null
-  return { applications: 1 + random.below(3), kept: 1 + random.below(2), replicas: Math.min(brokers, 3) }
-}
-
-function compactionOf(brokers: number, random: SeededRandom): CompactionPlan | null {
-  if (!random.chance(0.4)) return null
-  return {
-    writers: 1 + random.below(3),
-    segmentBytes: 1024 << random.below(4),
-    replicas: Math.min(brokers, 3),
-  }
+/** The topics that the workloads of the features use, those of the brokers included. */
+function topicsOfFeatures({ transactions, snapshots, compaction, recreation }: Features): string[] {
+  return [
+    '__consumer_offsets',
+    ...(transactions === null ? [] : ['transactional', '__transaction_state']),
+    ...(snapshots === null ? [] : ['events', snapshotsTopicOf('events')]),
+    ...(compaction === null ? [] : [compactedTopic, compactedTopic]),
+    ...(recreation === null ? [] : [recreatedTopic]),
+  ]
 }
 
 /** Every other seed serves small batches from memory, and half of those have very little memory for it. */

@@ -24,6 +24,7 @@ export class Recorder {
   readonly refusedForGood = new Set<string>()
   readonly policies = new Map<string, Policy>()
   readonly copies: Copy[] = []
+  readonly repeatable = new Set<string>()
   /** Violations that are not a matter of the history. */
   readonly violations: string[] = []
   /** How often each notable event happened. */
@@ -76,8 +77,8 @@ export class Recorder {
   }
 
   history(): History {
-    const { operations, disruptions, unsynced, policies, copies } = this
-    return { operations, disruptions, unsynced, policies, copies }
+    const { operations, disruptions, unsynced, policies, copies, repeatable } = this
+    return { operations, disruptions, unsynced, policies, copies, repeatable }
   }
 }
 

@@ -4,7 +4,7 @@
  *     1  safety        clients work while faults happen
  *     2  liveness      only a random core of the cluster is healed, and must serve within 30 seconds
  *     3  convergence   everything is healed, and all replicas must come to hold the same
- *     4  final checks  everything is read; the history is checked; the disks are compared; all brokers stop
+ *     4  final checks  everything is read, from every replica; the history is checked; the disks are compared
  *
  * The same plan gives the same trace, byte for byte, because the seed decides time, order and randomness.
  */
@@ -16,6 +16,7 @@ import { check } from './checker/check.ts'
 import type { Anomaly } from './checker/history.ts'
 import { Cluster } from './cluster.ts'
 import { type Context, sleep } from './context.ts'
+import { clockSkewMs } from './faults.ts'
 import { Injector } from './injector.ts'
 import { Phases } from './phases.ts'
 import { type Plan, planOf } from './plan.ts'
@@ -31,8 +32,10 @@ import { commitOffsets } from './workloads/offset-commits.ts'
 import { produce } from './workloads/producers.ts'
 import { produceRaw } from './workloads/raw-producers.ts'
 import { listOffsets, read } from './workloads/readers.ts'
+import { RecreationWorkload } from './workloads/recreation.ts'
 import { SnapshotWorkload } from './workloads/snapshots.ts'
 import { TransactionWorkload } from './workloads/transactions.ts'
+import type { Workload } from './workloads/workload.ts'
 
 export interface Verdict {
   readonly seed: number
@@ -114,9 +117,7 @@ class Simulation {
   readonly #context: Context
   readonly #injector: Injector
   readonly #phases: Phases
-  readonly #transactions: TransactionWorkload | null
-  readonly #snapshots: SnapshotWorkload | null
-  readonly #compaction: CompactionWorkload | null
+  readonly #workloads: ReadonlyMap<string, Workload>
 
   constructor(plan: Plan, clock: VirtualClock, recorder: Recorder, stateChecker: StateChecker) {
     const random = new SeededRandom(plan.seed)
@@ -137,10 +138,7 @@ class Simulation {
     }
     this.#injector = new Injector(this.#context, cluster)
     this.#phases = new Phases(this.#context, cluster, this.#injector)
-    this.#transactions =
-      plan.transactions && new TransactionWorkload(transactionContext(this.#context), plan.transactions)
-    this.#snapshots = plan.snapshots && new SnapshotWorkload(this.#context, plan.snapshots)
-    this.#compaction = plan.compaction && new CompactionWorkload(this.#context, plan.compaction)
+    this.#workloads = workloadsOf(this.#context)
   }
 
   async run(): Promise<void> {
@@ -148,13 +146,8 @@ class Simulation {
     this.#describeTopics()
     this.#enter('first start')
     await this.#phases.start()
-    const [transactions, snapshots, compaction] = [this.#transactions, this.#snapshots, this.#compaction]
-    if (transactions !== null)
-      await this.#phases.eventually('the transactional topic', () => transactions.createTopic())
-    if (snapshots !== null)
-      await this.#phases.eventually('the topic with snapshots', () => snapshots.createTopic())
-    if (compaction !== null)
-      await this.#phases.eventually('the compacted topic', () => compaction.createTopic())
+    for (const [name, workload] of this.#workloads)
+      await this.#phases.eventually(`the topic for ${name}`, () => workload.createTopic())
     this.#enter('safety')
     const topics: TopicStates = new Map()
     const workloads = this.#startWorkloads(topics)
@@ -169,12 +162,13 @@ class Simulation {
     await Promise.all(workloads)
     this.#enter('convergence')
     await this.#phases.converge()
+    // A restart would hide what is wrong only in memory.
+    await this.#phases.checkReplicas([...this.#workloads.values()])
     await this.#phases.restartAll()
     this.#enter('final checks')
-    if (transactions !== null) await this.#phases.eventually('transactions', () => transactions.check())
-    if (snapshots !== null) await this.#phases.eventually('snapshots', () => snapshots.check())
-    if (compaction !== null) await this.#phases.eventually('the compacted topic', () => compaction.check())
-    await this.#phases.checkAll(topics)
+    for (const [name, workload] of this.#workloads)
+      await this.#phases.eventually(name, () => workload.check())
+    await this.#phases.checkAll(topics, [...this.#workloads.values()])
     this.#enter('done')
   }
 
@@ -189,9 +183,7 @@ class Simulation {
     const several = (count: number, start: (i: number) => Promise<void>): Promise<void>[] =>
       Array.from({ length: count }, (_, i) => start(i))
     return [
-      ...(this.#transactions?.start() ?? []),
-      ...(this.#snapshots?.start() ?? []),
-      ...(this.#compaction?.start() ?? []),
+      ...[...this.#workloads.values()].flatMap((workload) => workload.start()),
       ...several(clients.producers, (i) => produce(context, `producer-${i}`)),
       ...several(clients.rawProducers, (i) => produceRaw(context, `raw-${i}`)),
       ...several(clients.readers, (i) => read(context, `reader-${i}`)),
@@ -206,10 +198,7 @@ class Simulation {
 
   /** Tells the checker what the topics promise. */
   #describeTopics(): void {
-    const jumpedMs = this.#plan.faults.reduce(
-      (sum, one) => sum + (one.kind === 'jumpClock' ? Math.abs(one.byMs) : 0),
-      0,
-    )
+    const jumpedMs = clockSkewMs(this.#plan)
     for (const { name, partitions, configs } of this.#plan.topics) {
       for (let partition = 0; partition < partitions; partition++) {
         const key = partitionName({ topic: name, partition })
@@ -223,6 +212,18 @@ class Simulation {
       }
     }
   }
+}
+
+/** The workloads of the features that the plan has, by the name that violations call them. */
+function workloadsOf(context: Context): Map<string, Workload> {
+  const { transactions, snapshots, compaction, recreation } = context.plan
+  const workloads = new Map<string, Workload>()
+  if (transactions !== null)
+    workloads.set('transactions', new TransactionWorkload(transactionContext(context), transactions))
+  if (snapshots !== null) workloads.set('snapshots', new SnapshotWorkload(context, snapshots))
+  if (compaction !== null) workloads.set('compaction', new CompactionWorkload(context, compaction))
+  if (recreation !== null) workloads.set('recreation', new RecreationWorkload(context, recreation))
+  return workloads
 }
 
 function partitionsOf(plan: Plan): TopicPartition[] {

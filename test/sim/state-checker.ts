@@ -3,10 +3,13 @@
  * ever committed. After each turn of each member it checks the invariants of the quorum. The name is
  * TigerBeetle's.
  *
- * The code under test knows nothing of it: `attach` wraps two methods. A member is recognised by the folder
+ * The code under test knows nothing of it: `attach` wraps three methods. A member is recognised by the folder
  * of its log, whose path contains the name of the machine.
  */
-import { isJoint, isVoter, members } from '../../src/raft/membership.ts'
+import { clusterLogName } from '../../src/broker/controller/cluster-log.ts'
+import { Executor } from '../../src/executor/executor.ts'
+import type { MachineState } from '../../src/executor/machine-state.ts'
+import { haveSameMembers, isJoint, isVoter, type Membership, members } from '../../src/raft/membership.ts'
 import { Raft } from '../../src/raft/raft.ts'
 import type { LogEntries } from '../../src/replica/log-entries.ts'
 import { QuorumMember } from '../../src/replica/quorum-member.ts'
@@ -36,6 +39,12 @@ export interface QuorumEvent {
   readonly voters: readonly number[]
 }
 
+export interface OpenReplica {
+  readonly member: QuorumMember
+  /** The state machine that runs on its log. */
+  readonly machine: ConstructorParameters<typeof MachineState<unknown, unknown>>[0] | undefined
+}
+
 type Violate = (what: string) => void
 
 export class StateChecker {
@@ -44,6 +53,7 @@ export class StateChecker {
   readonly #recorder: Recorder
   readonly #quorums = new Map<string, QuorumState>()
   readonly #wiped = new Set<number>()
+  readonly #machines = new WeakMap<object, OpenReplica['machine']>()
   #detach: () => void = () => {}
 
   constructor(recorder: Recorder) {
@@ -54,6 +64,7 @@ export class StateChecker {
   attach(): void {
     const { processReady } = QuorumMember.prototype
     const { ready } = Raft.prototype
+    const { open } = Executor
     const rafts = new WeakMap<QuorumMember, Raft<LogEntries>>()
     let current: QuorumMember | null = null
     const after = (member: QuorumMember): void => {
@@ -73,7 +84,12 @@ export class StateChecker {
       if (current !== null) rafts.set(current, this)
       return ready.call(this) as ReturnType<Raft<LogEntries>['ready']>
     } as typeof ready
+    Executor.open = (options) => {
+      this.#machines.set(options.replica, options.machine)
+      return open(options)
+    }
     this.#detach = () => {
+      Executor.open = open
       QuorumMember.prototype.processReady = processReady
       Raft.prototype.ready = ready
     }
@@ -140,11 +156,35 @@ export class StateChecker {
     return this.#quorums.get(name)?.members.get(node)?.member.log.start ?? 0
   }
 
+  /** Returns the replica on a node, or why it is not in service. */
+  openReplica(name: string, node: number): OpenReplica | string {
+    const state = this.#quorums.get(name)?.members.get(node)
+    if (state === undefined || state.hasEnded || !state.member.isOpen) return 'is not open'
+    const { member, raft } = state
+    if (name !== clusterLogName && !isVoter(raft.membership, node)) return 'does not vote'
+    return { member, machine: this.#machines.get(member) }
+  }
+
+  /**
+   * Returns the quorums that can do without the copy of a node: it is one of at least three voters, on which all
+   * of them agree.
+   */
+  redundantOn(node: number): string[] {
+    const isRedundant = ({ name, members }: QuorumState): boolean => {
+      const voters = this.leaderOf(name)?.voters ?? []
+      const memberships = voters.map((voter) => members.get(voter)?.raft.membership)
+      const agrees = (one?: Membership): boolean =>
+        one !== undefined && !isJoint(one) && haveSameMembers(one.voters, voters)
+      return voters.length >= 3 && voters.includes(node) && memberships.every(agrees)
+    }
+    return [...this.#quorums.values()].filter(isRedundant).map(({ name }) => name)
+  }
+
   /** Returns why the replicas do not all hold the same, committed and durable; null when they do. */
   notConverged(isAlive: (node: number) => boolean): string | null {
     for (const { name, members } of this.#quorums.values()) {
       const live = [...members].filter(([node]) => isAlive(node)).map(([, state]) => state)
-      const leader = live.find(({ role }) => role === 'leader')
+      const leader = live.find(({ role, member }) => role === 'leader' && member.isOpen)
       if (leader === undefined) {
         if (canElect(live)) return `${name} has not elected a leader yet`
         // The partition is deleted or offline, and the final reading will tell if it should not be.

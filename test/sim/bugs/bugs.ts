@@ -1,4 +1,5 @@
 /** All planted bugs, and the plans that catch them within a few seeds. */
+import { noFeatures } from '../features.ts'
 import type { Plan } from '../plan.ts'
 import { asyncWriteBugs } from './async-writes.ts'
 import { bufferReuseBugs } from './buffer-reuse.ts'
@@ -24,8 +25,12 @@ export const bugs: readonly Bug[] = [
 /** Returns the plan of a seed with the faults and the scenario of a bug. */
 export function planAgainst({ faults, scenario }: Bug, plan: Plan): Plan {
   // Reads from memory would hide what is wrong on disk.
-  const settings = { ...plan.settings, 'lograft.tail.bytes.max': 0, 'log.cleaner.backoff.ms': 15_000 }
-  const fromDisk = { ...plan, settings, transactions: null, snapshots: null, compaction: null }
+  const settings = { ...plan.settings, 'lograft.tail.bytes.max': 0 }
+  // A scenario has only the features that it asks for.
+  const ofTopics = plan.faults.filter(
+    (one) => one.kind !== 'removeFiles' && !('partition' in one && typeof one.partition === 'string'),
+  )
+  const fromDisk = { ...plan, ...noFeatures, settings, faults: ofTopics }
   const withFaults = faults === undefined ? fromDisk : { ...underLoad(fromDisk), faults }
   return scenario === undefined ? withFaults : scenario(withFaults)
 }

@@ -1,6 +1,8 @@
 /** Scenarios for planted bugs: plans whose faults make the moment likely in which a bug matters. */
 import { linksBetween } from '../attack.ts'
 import type { Attack, Fault } from '../faults.ts'
+import type { CompactionPlan } from '../features.ts'
+import type { RemovedFiles } from '../file-removal.ts'
 import type { Plan } from '../plan.ts'
 
 const durationMs = 3500
@@ -139,3 +141,48 @@ export const reassignments = clusterWith(5, [
   }),
   ...attackNewLeaders('isolate', 400, 20),
 ])
+
+/** Adds writers of a compacted topic whose logs are cleaned all the time, and removes most other clients. */
+export const compacting =
+  (scenario: (plan: Plan) => Plan, changes: Partial<CompactionPlan> = {}) =>
+  (plan: Plan): Plan => {
+    const changed = scenario(plan)
+    const topic = { segmentBytes: 1024, deleteRetentionMs: 86_400_000, replicas: changed.brokers.length }
+    const compaction = { writers: 2, transactionalWriters: 0, ...topic, ...changes }
+    return {
+      ...changed,
+      clients: { ...changed.clients, producers: 0, rawProducers: 1, readers: 1 },
+      compaction,
+    }
+  }
+
+/**
+ * The brokers are offline in turn, for much longer than tombstones and transaction markers are retained. Their
+ * disks are fast, so that the cleaner gets through several rounds meanwhile.
+ */
+const returningReplicas = (writers: Pick<CompactionPlan, 'writers' | 'transactionalWriters'>) => {
+  const outages = [3, 2, 1].map(
+    (node, i): Fault => ({ kind: 'stop', atMs: 900 + 900 * i, node, downMs: 700 }),
+  )
+  const cluster = (plan: Plan): Plan => ({
+    ...withSettings(threeBrokers(...outages)(plan), { appendBytesMax: 1_048_576, appendsInFlightMax: 64 }),
+    syncMaxMs: 1,
+  })
+  return compacting(cluster, { deleteRetentionMs: 20, ...writers })
+}
+
+/** A replica that misses a tombstone is caught by /^table-resurrected:/. */
+export const missedTombstones = returningReplicas({ writers: 1, transactionalWriters: 0 })
+/** A replica that misses a marker is caught by /^table-(aborted|lost):|is stable up to/. */
+export const missedMarkers = returningReplicas({ writers: 0, transactionalWriters: 5 })
+
+/**
+ * Broker 2 loses files of all its replicas, of which broker 3 has missed the last records, and returns while broker
+ * 1 is down. A replica that votes all the same is caught by `violations.lostAtRestart`.
+ */
+export const lostFiles = (files: RemovedFiles) =>
+  threeBrokers(
+    { kind: 'kill', atMs: 1000, node: 3, downMs: 700 },
+    { kind: 'removeFiles', atMs: 1500, node: 2, shutdown: 'kill', of: 'allReplicas', files, downMs: 200 },
+    { kind: 'kill', atMs: 1500, node: 1, downMs: 1200 },
+  )

@@ -1,7 +1,7 @@
 /**
  * commit-regress: the committed offset of a group is a register. A fetch returns an offset that was
  * committed, and no newer commit may have ended before the fetch began. A commit without a response may take
- * effect at any time, or never.
+ * effect at any time, or never. An offset whose retention is over may be gone.
  */
 import { groupBy } from '../../../src/base/group-by.ts'
 import type { Anomaly, Commit, Committed } from './history.ts'
@@ -14,7 +14,9 @@ export function* commitRegressions({ operations }: HistoryIndex): Generator<Anom
   )
   for (const register of groupBy(relevant, ({ group, key }) => `${group} ${key}`).values()) {
     const commits = register.filter((one): one is Commit => one.kind === 'commit')
-    const fetches = register.filter((one): one is Committed => one.kind === 'committed')
+    const fetches = register.filter(
+      (one): one is Committed => one.kind === 'committed' && !mayHaveExpired(one, commits),
+    )
     for (const fetch of fetches) {
       const fault = violationOf(fetch, commits)
       if (fault !== null) yield anomaly('commit-regress', fetch.key, `${fetch.group}: ${fault}`)
@@ -23,12 +25,27 @@ export function* commitRegressions({ operations }: HistoryIndex): Generator<Anom
   }
 }
 
-function violationOf(fetch: Committed, commits: readonly Commit[]): string | null {
-  // A fetch returns nothing older than the last commit that was confirmed before it began.
+/** Whether the fetch found nothing, and a commit that may have been the last one has expired. */
+function mayHaveExpired(fetch: Committed, commits: readonly Commit[]): boolean {
+  if (fetch.offset !== -1) return false
+  const floor = floorOf(fetch, commits)
+  return commits.some(
+    ({ began, ended, expiresMs = Infinity }) =>
+      began < fetch.ended && ended >= floor && expiresMs <= (fetch.endedMs ?? 0),
+  )
+}
+
+/** A fetch returns nothing older than the last commit that was confirmed before it began. */
+function floorOf(fetch: Committed, commits: readonly Commit[]): number {
   let floor = -Infinity
   for (const { outcome, began, ended } of commits) {
     if (outcome === 'ok' && ended < fetch.began) floor = Math.max(floor, began)
   }
+  return floor
+}
+
+function violationOf(fetch: Committed, commits: readonly Commit[]): string | null {
+  const floor = floorOf(fetch, commits)
   if (fetch.offset === -1)
     return floor > -Infinity ? 'nothing is committed after a commit was acknowledged' : null
   const source = latestEnd(fetch.offset, fetch.ended, commits)

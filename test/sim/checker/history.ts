@@ -75,6 +75,8 @@ export interface Commit extends Timed {
   readonly group: string
   readonly key: string
   readonly offset: number
+  /** The earliest time at which the offset may expire, in ms; never by default. */
+  readonly expiresMs?: number
 }
 
 /** The result of OffsetFetch; -1 when nothing is committed. */
@@ -83,6 +85,8 @@ export interface Committed extends Timed {
   readonly group: string
   readonly key: string
   readonly offset: number
+  /** Needed only where offsets expire. */
+  readonly endedMs?: number
 }
 
 export type Operation = Send | Poll | Bound | Seek | Trim | Commit | Committed
@@ -118,6 +122,8 @@ export interface History {
   /** The keys that may lose old records. All others keep everything. */
   readonly policies: ReadonlyMap<string, Policy>
   readonly copies: readonly Copy[]
+  /** The values that were retried for so long that brokers may have forgotten their producer. */
+  readonly repeatable?: ReadonlySet<string>
 }
 
 export type AnomalyKind =

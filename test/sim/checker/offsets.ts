@@ -16,6 +16,7 @@ export function* duplicates(view: HistoryIndex): Generator<Anomaly> {
   for (const { key, offsetsOf, sendOf } of stableKeys(view)) {
     for (const [value, offsets] of offsetsOf) {
       if (offsets.size < 2 || sendOf.get(value)?.isOrdered === false) continue
+      if (view.history.repeatable?.has(value) === true) continue
       yield anomaly('duplicate', key, `${value} lies at ${[...offsets].join(' and ')}`)
     }
   }

@@ -9,7 +9,7 @@ export function* sendOrder(view: HistoryIndex): Generator<Anomaly> {
   for (const { key, sends } of stableKeys(view)) {
     const last = new Map<string, Send>()
     for (const send of sends) {
-      if (!send.isOrdered || !isPlaced(send)) continue
+      if (!send.isOrdered || !isPlaced(send) || view.history.repeatable?.has(send.value) === true) continue
       const before = last.get(send.process)
       if (before !== undefined && (before.offset ?? 0) > (send.offset ?? 0)) {
         yield anomaly(

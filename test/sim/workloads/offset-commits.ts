@@ -5,8 +5,11 @@ import { OffsetCommit } from '../../../src/protocol/apis/offset-commit.ts'
 import { OffsetFetch } from '../../../src/protocol/apis/offset-fetch.ts'
 import { ClusterClient } from '../cluster-client.ts'
 import { type Context, pick, sleep } from '../context.ts'
+import { clockSkewMs } from '../faults.ts'
 
 const commitVersion = 7
+/** The last version with a retention time. */
+const retentionVersion = 4
 const fetchVersion = 5
 
 export async function commitOffsets(context: Context, group: string): Promise<void> {
@@ -14,7 +17,8 @@ export async function commitOffsets(context: Context, group: string): Promise<vo
   const client = new ClusterClient(context, group)
   const tp = pick(context.partitions, random)
   for (let offset = 1; !context.isStopping; offset += 1 + random.below(3)) {
-    await commitOnce(context, client, group, tp, offset)
+    const retentionMs = random.chance(0.7) ? context.plan.expiry.offsetsMs : null
+    await commitOnce(context, client, group, tp, { offset, retentionMs })
     if (random.chance(0.5)) await fetchCommitted(context, client, group, group, tp)
     await sleep(context, random.below(150))
   }
@@ -43,15 +47,17 @@ async function commitOnce(
   client: ClusterClient,
   group: string,
   tp: TopicPartition,
-  offset: number,
+  { offset, retentionMs }: { offset: number; retentionMs: number | null },
 ): Promise<void> {
   const coordinator = await client.coordinator(group)
   if (coordinator === null) return
   const begun = context.recorder.begin(group)
+  const expiresMs = context.clock.monotonic() + (retentionMs ?? Infinity) - clockSkewMs(context.plan)
   const request = {
     groupId: group,
     memberId: '',
     groupInstanceId: null,
+    retentionTimeMs: retentionMs ?? -1,
     topics: [
       {
         name: tp.topic,
@@ -59,11 +65,15 @@ async function commitOnce(
       },
     ],
   }
-  const answer = await coordinator.ask(OffsetCommit, request, commitVersion)
+  const answer = await coordinator.ask(
+    OffsetCommit,
+    request,
+    retentionMs === null ? commitVersion : retentionVersion,
+  )
   const row = answer?.topics[0]?.partitions[0]
   const isDone = row?.errorCode === 0
   if (!isDone) client.forget(group)
-  begun.end(isDone ? 'ok' : 'info', { kind: 'commit', group, key: partitionName(tp), offset })
+  begun.end(isDone ? 'ok' : 'info', { kind: 'commit', group, key: partitionName(tp), offset, expiresMs })
 }
 
 async function fetchCommitted(
@@ -83,6 +93,12 @@ async function fetchCommitted(
     client.forget(group)
     return false
   }
-  begun.end('ok', { kind: 'committed', group, key: partitionName(tp), offset: row.committedOffset })
+  begun.end('ok', {
+    kind: 'committed',
+    group,
+    key: partitionName(tp),
+    offset: row.committedOffset,
+    endedMs: context.clock.monotonic(),
+  })
   return true
 }

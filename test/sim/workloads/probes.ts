@@ -3,11 +3,12 @@
 import { partitionName, type TopicPartition } from '../../../client/base/partition.ts'
 import { errorName } from '../../../src/base/error-codes.ts'
 import { CreateTopics } from '../../../src/protocol/apis/create-topics.ts'
+import { ListOffsets } from '../../../src/protocol/apis/list-offsets.ts'
 import { ListPartitionReassignments } from '../../../src/protocol/apis/list-partition-reassignments.ts'
 import { Metadata } from '../../../src/protocol/apis/metadata.ts'
 import { Produce } from '../../../src/protocol/apis/produce.ts'
 import { BatchBuilder } from '../../../src/records/records.ts'
-import type { ClusterClient } from '../cluster-client.ts'
+import { ClusterClient } from '../cluster-client.ts'
 import type { Context } from '../context.ts'
 
 /** Produces a record with acks=all. Resolves with the error, or null. */
@@ -95,4 +96,28 @@ export async function reassigning(client: ClusterClient, nodeId: number): Promis
   return answer.topics.flatMap(({ name, partitions }) =>
     partitions.map(({ partitionIndex }) => partitionName({ topic: name, partition: partitionIndex })),
   )
+}
+
+/**
+ * Returns the log start offset and the end of a partition in which every transaction is decided. Otherwise
+ * resolves with the problem.
+ */
+export async function boundsOf(
+  context: Context,
+  tp: TopicPartition,
+): Promise<{ start: number; end: number } | string> {
+  const client = new ClusterClient(context, 'prober of bounds')
+  const leader = await client.leader(tp)
+  const offsetAt = async (timestamp: number, isolationLevel: 0 | 1): Promise<number | null> => {
+    const partitions = [{ partitionIndex: tp.partition, currentLeaderEpoch: -1, timestamp }]
+    const request = { replicaId: -1, isolationLevel, topics: [{ name: tp.topic, partitions }] }
+    const row = (await leader?.client.ask(ListOffsets, request))?.topics[0]?.partitions[0]
+    return row?.errorCode === 0 ? row.offset : null
+  }
+  const [start, decided, end] = [await offsetAt(-2, 0), await offsetAt(-1, 1), await offsetAt(-1, 0)]
+  client.close()
+  if (start === null || decided === null || end === null) return `no ListOffsets of ${partitionName(tp)}`
+  return decided === end
+    ? { start, end }
+    : `${partitionName(tp)} is decided up to ${decided}, and ends at ${end}`
 }

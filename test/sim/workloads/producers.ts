@@ -6,7 +6,7 @@ import { partitionName } from '../../../client/base/partition.ts'
 import type { Transport } from '../../../client/base/transport.ts'
 import { Client } from '../../../client/client.ts'
 import { messageOf } from '../../../src/base/errors.ts'
-import { type Context, pick, sleep } from '../context.ts'
+import { type Context, noteAttempt, pick, sleep } from '../context.ts'
 import { hostOf, port } from '../machine.ts'
 
 /** A producer gives up a batch after this time. */
@@ -73,4 +73,5 @@ async function send(
     context.recorder.count(`send ${(error as { code?: string }).code ?? String(error)}`)
     begun.end('info', { ...fixed, beganMs, offset: null })
   }
+  noteAttempt(context, [value], beganMs)
 }

@@ -11,7 +11,7 @@ import { BatchBuilder } from '../../../src/records/records.ts'
 import type { SeededRandom } from '../../../src/sim/seeded-random.ts'
 import type { Outcome } from '../checker/history.ts'
 import { ClusterClient } from '../cluster-client.ts'
-import { type Context, pick, sleep } from '../context.ts'
+import { type Context, noteAttempt, pick, sleep } from '../context.ts'
 
 /** Errors after which the batch is certainly not stored. */
 const definiteErrors = new Set([
@@ -39,6 +39,7 @@ interface Batch {
   readonly tp: TopicPartition
   readonly values: readonly string[]
   readonly bytes: Buffer
+  readonly builtMs: number
 }
 
 export async function produceRaw(context: Context, name: string): Promise<void> {
@@ -141,8 +142,14 @@ class RawProducer {
     const again = await this.#ask(batch, -1)
     if (again.error !== 'NONE') return
     recorder.count('acknowledged batch sent again')
-    if (again.baseOffset !== baseOffset && !recorder.unsynced.has(partitionName(batch.tp)))
+    if (again.baseOffset !== baseOffset && this.#isRemembered(batch))
       recorder.violate(`a batch at ${baseOffset} was acknowledged again at ${again.baseOffset}`)
+  }
+
+  /** Whether brokers must still recognize the batch. */
+  #isRemembered({ tp, values }: Batch): boolean {
+    const { unsynced, repeatable } = this.#context.recorder
+    return !unsynced.has(partitionName(tp)) && !values.some((value) => repeatable.has(value))
   }
 
   async #identify(): Promise<Identity | null> {
@@ -174,7 +181,7 @@ class RawProducer {
       builder.append({ timestamp, key: null, value: Buffer.from(content), headers: [] })
     }
     identity?.sequences.set(partitionName(tp), sequence + values.length)
-    return { tp, values, bytes: builder.build() }
+    return { tp, values, bytes: builder.build(), builtMs: this.#context.clock.monotonic() }
   }
 
   #begin(
@@ -201,8 +208,7 @@ class RawProducer {
   async #askTwice(batch: Batch): Promise<Answer> {
     const answers = await Promise.all([this.#ask(batch, -1), this.#ask(batch, -1, this.#secondClient)])
     const [first, second] = answers.filter(({ error }) => error === 'NONE')
-    const isKept = !this.#context.recorder.unsynced.has(partitionName(batch.tp))
-    if (isKept && second !== undefined && second.baseOffset !== first?.baseOffset)
+    if (this.#isRemembered(batch) && second !== undefined && second.baseOffset !== first?.baseOffset)
       this.#context.recorder.violate(`a batch lies at ${first?.baseOffset} and at ${second.baseOffset}`)
     return first ?? answers[0]
   }
@@ -211,6 +217,7 @@ class RawProducer {
     const leader = await client.leader(batch.tp)
     if (leader === null) return { error: 'LEADER_NOT_AVAILABLE', baseOffset: -1 }
     const answer = await leader.client.ask(Produce, requestOf(batch, acks))
+    noteAttempt(this.#context, batch.values, batch.builtMs)
     const row = answer?.responses[0]?.partitionResponses[0]
     if (row?.errorCode !== 0) client.forget(batch.tp)
     return row === undefined

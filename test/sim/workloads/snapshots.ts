@@ -166,7 +166,9 @@ export class SnapshotWorkload {
     const found = new Set(state.events)
     const missing = [...this.#acknowledged].filter((event) => !found.has(event))
     if (missing.length > 0) this.#context.recorder.violate(`the state lacks ${missing.join(' ')}`)
-    if (found.size < state.events.length) this.#context.recorder.violate('the state contains an event twice')
+    const remembersProducers = this.#context.plan.expiry.producerMs === null
+    if (remembersProducers && found.size < state.events.length)
+      this.#context.recorder.violate('the state contains an event twice')
     return null
   }
 }

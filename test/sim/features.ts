@@ -1,0 +1,126 @@
+/** The features of a run besides plain topics. Each seed draws its own mix of them. */
+import type { SeededRandom } from '../../src/sim/seeded-random.ts'
+import type { SettingValues } from '../settings.ts'
+import { pick } from './context.ts'
+
+export interface TransactionsPlan {
+  readonly producers: number
+  /** With fewer ids than producers, some share one and fence each other. */
+  readonly transactionalIds: number
+  /** Consumers with read_committed. */
+  readonly consumers: number
+  readonly partitions: number
+  readonly replicas: number
+}
+
+export interface SnapshotsPlan {
+  readonly applications: number
+  readonly kept: number
+  readonly replicas: number
+}
+
+export interface CompactionPlan {
+  readonly writers: number
+  readonly transactionalWriters: number
+  readonly segmentBytes: number
+  readonly deleteRetentionMs: number
+  readonly replicas: number
+  /** Further settings of the topic. */
+  readonly configs?: { readonly [name: string]: string }
+}
+
+export interface RecreationPlan {
+  /** The mean lifetime of the topic. */
+  readonly everyMs: number
+  readonly replicas: number
+}
+
+/** After how long brokers forget what is idle; null for the default, which no run reaches. */
+export interface ExpiryPlan {
+  readonly producerMs: number | null
+  readonly transactionalIdMs: number | null
+  readonly offsetsMs: number | null
+}
+
+/** null: the run does not use the feature. */
+export interface Features {
+  readonly transactions: TransactionsPlan | null
+  readonly snapshots: SnapshotsPlan | null
+  readonly compaction: CompactionPlan | null
+  readonly recreation: RecreationPlan | null
+  readonly expiry: ExpiryPlan
+}
+
+export const noFeatures: Features = {
+  transactions: null,
+  snapshots: null,
+  compaction: null,
+  recreation: null,
+  expiry: { producerMs: null, transactionalIdMs: null, offsetsMs: null },
+}
+
+export function featuresOf(brokers: number, random: SeededRandom): Features {
+  const replicas = Math.min(brokers, 3)
+  return {
+    transactions: transactionsOf(replicas, random.fork('transactions')),
+    snapshots: snapshotsOf(replicas, random.fork('snapshots')),
+    compaction: compactionOf(replicas, random.fork('compaction')),
+    recreation: recreationOf(replicas, random.fork('recreation')),
+    expiry: expiryOf(random.fork('expiry')),
+  }
+}
+
+/** The settings of the brokers that follow from the features. */
+export function settingsFor({ compaction, expiry }: Features): SettingValues {
+  const { producerMs, transactionalIdMs, offsetsMs } = expiry
+  return {
+    ...(compaction !== null && { 'log.cleaner.backoff.ms': 20 }),
+    ...(producerMs !== null && { 'producer.id.expiration.ms': producerMs }),
+    ...(transactionalIdMs !== null && { 'transactional.id.expiration.ms': transactionalIdMs }),
+    // The shortest `offsets.retention.minutes` is longer than a run, so each commit names its own retention.
+    ...(offsetsMs !== null && { 'offsets.retention.check.interval.ms': 50 }),
+  }
+}
+
+function transactionsOf(replicas: number, random: SeededRandom): TransactionsPlan | null {
+  if (!random.chance(0.4)) return null
+  const producers = 1 + random.below(3)
+  return {
+    producers,
+    transactionalIds: random.chance(0.7) ? producers : 1 + random.below(producers),
+    consumers: 1 + random.below(2),
+    partitions: 1 + random.below(3),
+    replicas,
+  }
+}
+
+function snapshotsOf(replicas: number, random: SeededRandom): SnapshotsPlan | null {
+  if (!random.chance(0.3)) return null
+  return { applications: 1 + random.below(3), kept: 1 + random.below(2), replicas }
+}
+
+function compactionOf(replicas: number, random: SeededRandom): CompactionPlan | null {
+  if (!random.chance(0.5)) return null
+  const retention = pick([{ 'retention.ms': '1500' }, { 'retention.bytes': '8000' }], random)
+  return {
+    writers: 1 + random.below(2),
+    transactionalWriters: random.below(3),
+    segmentBytes: 1024 << random.below(3),
+    deleteRetentionMs: pick([0, 50, 300, 86_400_000], random),
+    replicas,
+    configs: {
+      ...(random.chance(0.25) && { 'cleanup.policy': 'compact,delete', ...retention }),
+      ...(random.chance(0.2) && { 'min.compaction.lag.ms': '200' }),
+      ...(random.chance(0.2) && { 'segment.ms': '200' }),
+    },
+  }
+}
+
+function recreationOf(replicas: number, random: SeededRandom): RecreationPlan | null {
+  return random.chance(0.25) ? { everyMs: pick([300, 1000], random), replicas } : null
+}
+
+function expiryOf(random: SeededRandom): ExpiryPlan {
+  const maybe = (): number | null => (random.chance(0.25) ? pick([200, 600], random) : null)
+  return { producerMs: maybe(), transactionalIdMs: maybe(), offsetsMs: maybe() }
+}

@@ -1,0 +1,95 @@
+/** Removes files from a stopped broker, as an operator, a cleanup job or a file system check may. */
+import { clusterLogName } from '../../src/broker/controller/cluster-log.ts'
+import type { SeededRandom } from '../../src/sim/seeded-random.ts'
+import { type Context, pick } from './context.ts'
+import type { Fault } from './faults.ts'
+import type { Machine } from './machine.ts'
+import type { StateChecker } from './state-checker.ts'
+
+type Choice = (names: readonly string[], random: SeededRandom) => readonly string[]
+
+const matching = (pattern: RegExp) => (names: readonly string[]) => names.filter((name) => pattern.test(name))
+const oneOf: Choice = (names, random) => (names.length === 0 ? [] : [pick(names, random)])
+const segments = matching(/\.log$/)
+
+/** From the sorted names in the folder of a partition. '' stands for the folder itself. */
+const choices = {
+  folder: () => [''],
+  allFiles: (names) => names,
+  anyFile: oneOf,
+  someFiles: (names, random) => names.filter(() => random.chance(0.3)),
+  vote: matching(/^vote$/),
+  journal: matching(/^journal$/),
+  barrier: matching(/^barrier$/),
+  allSegments: segments,
+  anySegment: (names, random) => oneOf(segments(names), random),
+  firstSegment: (names) => segments(names).slice(0, 1),
+  lastSegment: (names) => segments(names).slice(-1),
+  images: matching(/\.image$/),
+  caches: matching(/\.(index|producers)$|^(watermark|clean|cleaner-offset-checkpoint)$/),
+} satisfies Record<string, Choice>
+
+export type RemovedFiles = keyof typeof choices
+export const removedFiles = Object.keys(choices) as RemovedFiles[]
+
+type Removal = Extract<Fault, { kind: 'removeFiles' }>
+
+export class FileRemover {
+  /** The only broker that loses files, so that every quorum keeps a majority with all its data. */
+  victim: number | null = null
+  readonly #context: Context
+  readonly #stateChecker: StateChecker
+  readonly #random: SeededRandom
+  /** Undoes the removals since the victim last served. */
+  #undo: (() => void)[] = []
+
+  constructor(context: Context, stateChecker: StateChecker) {
+    this.#context = context
+    this.#stateChecker = stateChecker
+    this.#random = context.random.fork('removed files')
+  }
+
+  remove(machine: Machine, removal: Removal): void {
+    const paths = (this.victim ?? machine.nodeId) === machine.nodeId ? this.#pathsOf(machine, removal) : []
+    if (paths.length === 0) return
+    this.victim = machine.nodeId
+    this.#context.recorder.count(
+      `removed ${removal.of === 'dataFolder' ? 'a file' : removal.files} of ${removal.of}`,
+    )
+    // Records that only this broker had written are lost.
+    this.#context.recorder.disrupt()
+    const putBack = machine.remove(paths)
+    // A broker must start whichever replicas it has lost.
+    if (removal.of === 'clusterLog' || removal.of === 'dataFolder') this.#undo.unshift(putBack)
+  }
+
+  started({ nodeId }: Machine): void {
+    if (nodeId === this.victim) this.#undo = []
+  }
+
+  /** The broker has refused to start. Returns whether there were files to give back. */
+  putBack({ nodeId }: Machine): boolean {
+    const undo = nodeId === this.victim ? this.#undo.splice(0) : []
+    for (const putBack of undo) putBack()
+    return undo.length > 0
+  }
+
+  #pathsOf({ nodeId, mount, dataDir }: Machine, { of, files }: Removal): string[] {
+    const random = this.#random
+    const namesIn = (folder: string): string[] =>
+      mount.stat(folder) === null ? [] : mount.list(folder).sort()
+    if (of === 'dataFolder') {
+      const names = namesIn(dataDir).filter((name) => name !== 'partitions')
+      return oneOf(names, random).map((name) => `${dataDir}/${name}`)
+    }
+    const redundant = this.#stateChecker.redundantOn(nodeId)
+    const replicas = namesIn(`${dataDir}/partitions`).filter(
+      (name) => redundant.includes(name) && (name === clusterLogName) === (of === 'clusterLog'),
+    )
+    const choose: Choice = choices[files]
+    return (of === 'oneReplica' ? oneOf(replicas, random) : replicas).flatMap((replica) => {
+      const folder = `${dataDir}/partitions/${replica}`
+      return choose(namesIn(folder), random).map((name) => (name === '' ? folder : `${folder}/${name}`))
+    })
+  }
+}

@@ -1,0 +1,128 @@
+/**
+ * Reads the committed state from every replica, followers included: what each would serve if it led now. A
+ * replica that has missed a tombstone or a transaction marker holds valid bytes, so only this shows it.
+ */
+import { isDeepStrictEqual } from 'node:util'
+import { AbortedTransactions } from '../../client/consumer/aborted-transactions.ts'
+import { releaseAll } from '../../src/base/buffer-pool.ts'
+import { Faulted, Refused } from '../../src/base/errors.ts'
+import { MachineState } from '../../src/executor/machine-state.ts'
+import type { Log } from '../../src/log/log.ts'
+import { isControl } from '../../src/records/batch.ts'
+import { readRecords } from '../../src/records/records.ts'
+import { batchPositions } from '../../src/records/scan.ts'
+import type { OpenReplica, StateChecker } from './state-checker.ts'
+import { compactedTopic } from './workloads/compaction.ts'
+import type { Placement } from './workloads/probes.ts'
+import { textOf } from './workloads/readers.ts'
+
+export interface ViewedRecord {
+  readonly offset: number
+  readonly key: string | null
+  readonly value: string | null
+}
+
+export interface ReplicaView extends Pick<Placement, 'topic' | 'topicId' | 'partition'> {
+  readonly node: number
+  /** The log start offset. */
+  readonly start: number
+  readonly lastStableOffset: number
+  readonly highWatermark: number
+  /** What a read_committed consumer gets. Empty for the log of a state machine. */
+  readonly records: readonly ViewedRecord[]
+  /** Groups, transactions or the cluster, as the image and log of this replica give them; else null. */
+  readonly state: unknown
+}
+
+/** Small, so that the list of aborted transactions is requested for many ranges. */
+const fetchBytes = 2000
+
+/** Resolves with the views of all replicas at the same offset, or with why there are none yet. */
+export async function viewReplicas(
+  checker: StateChecker,
+  placement: Placement,
+): Promise<ReplicaView[] | string> {
+  const { topic, topicId, partition, replicas } = placement
+  const views: ReplicaView[] = []
+  for (const node of replicas) {
+    const replica = checker.openReplica(`${topicId}-${partition}`, node)
+    const view = typeof replica === 'string' ? replica : await viewOf(replica)
+    if (typeof view === 'string') return `${topic}-${partition} on n${node} ${view}`
+    views.push({ topic, topicId, partition, node, ...view })
+  }
+  const ends = views.map((view) => `${view.lastStableOffset} of ${view.highWatermark}`)
+  if (new Set(ends).size === 1) return views
+  return `${topic}-${partition} is stable up to ${ends.map((end, i) => `${end} on n${replicas[i]}`).join(', ')}`
+}
+
+async function viewOf({ member, machine }: OpenReplica) {
+  const { log, highWatermark } = member
+  const { start, sizeBytes } = log
+  const lastStableOffset = Math.max(start, log.producers.lastStableOffset(highWatermark))
+  try {
+    const records = machine === undefined ? await committedRecords(log, lastStableOffset) : []
+    const state = machine === undefined ? null : await replay(machine, log, highWatermark)
+    // Compaction may have removed a tombstone after its value was read.
+    if (log.sizeBytes !== sizeBytes || log.start !== start) return 'changes while it is read'
+    return { start, lastStableOffset, highWatermark, records, state }
+  } catch (error) {
+    if (error instanceof Refused || error instanceof Faulted) return `cannot be read: ${error.message}`
+    throw error
+  }
+}
+
+async function committedRecords(log: Log, boundOffset: number): Promise<ViewedRecord[]> {
+  const records: ViewedRecord[] = []
+  for (let from = log.start; from < boundOffset; ) {
+    const read = await log.read(from, { boundOffset, maxBytes: fetchBytes, minOne: true })
+    if (read.bytes === 0) throw new Faulted('bytes', `no batch holds offset ${from}`)
+    const aborted = new AbortedTransactions(await log.abortedTransactions(from, read.nextOffset))
+    for (const run of read.batches) {
+      for (const at of batchPositions(run)) {
+        if (aborted.includes(run, at) || isControl(run, at)) continue
+        for (const { offset, key, value } of readRecords(run, at, { maxExpandedBytes: 1 << 20 })) {
+          if (offset >= from) records.push({ offset, key: key && textOf(key), value: value && textOf(value) })
+        }
+      }
+    }
+    releaseAll(read.batches)
+    from = read.nextOffset
+  }
+  return records
+}
+
+async function replay(machine: NonNullable<OpenReplica['machine']>, log: Log, end: number): Promise<unknown> {
+  const state = new MachineState(machine, log, undefined)
+  state.load()
+  while (state.applied < end && !state.isBehindLog) await state.replay(end)
+  // The image leaves out what only a leader keeps.
+  return machine.image.decode(machine.image.encode(state.value as object))
+}
+
+/** Returns how the views of one partition differ. Retention may have removed more on one than on another. */
+export function* differencesOf(views: readonly ReplicaView[]): Generator<string> {
+  const [first, ...others] = views
+  if (first === undefined) return
+  const from = Math.max(...views.map(({ start }) => start))
+  const expected = contentOf(first, from)
+  for (const other of others) {
+    const where = `replicas-differ: ${first.topic}-${first.partition} on n${first.node} and n${other.node}`
+    if (!isDeepStrictEqual(first.state, other.state)) yield `${where} give different states`
+    const found = contentOf(other, from)
+    const name = [...expected.keys(), ...found.keys()].find((one) => expected.get(one) !== found.get(one))
+    if (name !== undefined)
+      yield `${where}: ${name} is ${expected.get(name) ?? 'missing'} and ${found.get(name) ?? 'missing'}`
+  }
+}
+
+/** The latest value of each key for the compacted topic, and the record at each offset for all others. */
+function contentOf({ topic, records }: ReplicaView, from: number): Map<string, string> {
+  const content = new Map<string, string>()
+  for (const { offset, key, value } of records) {
+    if (offset < from) continue
+    if (topic !== compactedTopic) content.set(`offset ${offset}`, `${key}=${value}`)
+    else if (value === null) content.delete(`key ${key}`)
+    else content.set(`key ${key}`, value)
+  }
+  return content
+}

@@ -1,0 +1,13 @@
+import type { ReplicaView } from '../replica-views.ts'
+
+/** Clients with a topic of their own, and the checks of what they did. */
+export interface Workload {
+  /** Resolves with the error, or null. */
+  createTopic(): Promise<string | null>
+  /** Each promise resolves when its client has ended. */
+  start(): Promise<void>[]
+  /** Reads the topic a last time and reports anomalies. Resolves with what prevents that, or null. */
+  check(): Promise<string | null>
+  /** Returns the anomalies of one replica of any topic, in which every transaction is decided. */
+  anomaliesOf?(replica: ReplicaView): Iterable<string>
+}
