@@ -65,9 +65,9 @@ export interface GroupOffset extends TopicPartition {
 }
 
 export async function listGroups(cluster: Cluster): Promise<GroupListing[]> {
-  await cluster.retry('brokers', () => cluster.metadata.refresh())
+  const brokers = await cluster.liveBrokers()
   const lists = await Promise.all(
-    cluster.brokers.nodeIds.map((nodeId) =>
+    brokers.map(({ nodeId }) =>
       cluster.retry(`groups of broker ${nodeId}`, async () => {
         const response = await cluster.request(nodeId, ListGroups, {})
         expectNoError(response.errorCode, `groups of broker ${nodeId}`)

@@ -52,9 +52,9 @@ export async function listTransactions(
   cluster: Cluster,
   filter: { readonly producerIds?: readonly number[] } = {},
 ): Promise<TransactionListing[]> {
-  await cluster.retry('brokers', () => cluster.metadata.refresh())
+  const brokers = await cluster.liveBrokers()
   const lists = await Promise.all(
-    cluster.brokers.nodeIds.map((coordinator) =>
+    brokers.map(({ nodeId: coordinator }) =>
       cluster.retry(`transactions of broker ${coordinator}`, async () => {
         const response = await cluster.request(coordinator, ListTransactions, {
           stateFilters: [],

@@ -67,7 +67,8 @@ async function moveReplicas(
   const ongoing = new Map(
     (await listPartitionReassignments(cluster, null)).map((move) => [partitionName(move), move]),
   )
-  const { brokers, topics } = await cluster.retry('topics', () => cluster.metadata.fetch(null, false))
+  const brokers = await cluster.liveBrokers()
+  const { topics } = await cluster.retry('topics', () => cluster.metadata.fetch(null, false))
   const partitions = partitionsOf(topics.values())
   const held = partitions.filter(({ replicas }) => replicas.includes(nodeId))
   // Without the replicas that are being removed already. A move to the broker is reversed by the plan.

@@ -38,6 +38,7 @@ export class BrokerPool {
   readonly #settings: ClientSettings
   readonly #scope: CancellationScope
   #nodes = new Map<number, Address>()
+  #offline: ReadonlySet<number> = new Set()
   /** Keyed by 'PURPOSE HOST:PORT'. */
   readonly #pool = new Map<string, PooledConnection>()
   readonly delays: DelayWarnings
@@ -79,6 +80,24 @@ export class BrokerPool {
     }
   }
 
+  /**
+   * Closes the connections to brokers that are newly reported offline. A failed broker stays in Metadata for some
+   * seconds, and requests to a frozen one would otherwise wait for their timeout.
+   */
+  markOffline(nodeIds: ReadonlySet<number>): void {
+    const before = this.#offline
+    this.#offline = nodeIds
+    for (const [nodeId, node] of this.#nodes) {
+      if (!nodeIds.has(nodeId) || before.has(nodeId)) continue
+      const address = formatAddress(node)
+      for (const [key, pooled] of this.#pool) {
+        if (!key.endsWith(` ${address}`)) continue
+        this.#pool.delete(key)
+        pooled.connection?.close(new ConnectionLost(address, 'the broker is reported offline'))
+      }
+    }
+  }
+
   /** Adds a broker that a response other than Metadata named, such as a coordinator. */
   add(node: { nodeId: number; host: string; port: number }): void {
     this.#nodes.set(node.nodeId, { host: node.host, port: node.port })
@@ -97,7 +116,7 @@ export class BrokerPool {
 
   /**
    * Returns a connection to any broker. Prefers an open one, then tries the known brokers in random order,
-   * then the bootstrap addresses, because all known brokers may have moved.
+   * offline ones last, then the bootstrap addresses, because all known brokers may have moved.
    */
   async anyConnection(): Promise<Connection> {
     const open = [...this.#pool]
@@ -105,10 +124,14 @@ export class BrokerPool {
       .map(([, { connection }]) => connection as Connection)
       .sort((a, b) => a.pendingCount - b.pendingCount)
     if (open[0] !== undefined) return open[0]
+    const nodes = this.#shuffled([...this.#nodes])
+      .sort(([a], [b]) => Number(this.#offline.has(a)) - Number(this.#offline.has(b)))
+      .map(([, address]) => address)
     const candidates = new Map(
-      [...this.#shuffled([...this.#nodes.values()]), ...this.#shuffled(this.#settings.bootstrap)].map(
-        (address) => [formatAddress(address), address],
-      ),
+      [...nodes, ...this.#shuffled(this.#settings.bootstrap)].map((address) => [
+        formatAddress(address),
+        address,
+      ]),
     )
     const failures: KafkaError[] = []
     for (const address of candidates.values()) {

@@ -22,7 +22,7 @@ import type { Clock } from '../base/transport.ts'
 import { BrokerPool, type ConnectionPurpose } from './broker-pool.ts'
 import { Compressor } from './compressor.ts'
 import type { RequestForVersion } from './connection.ts'
-import { Metadata, type TopicMetadata } from './metadata.ts'
+import { type BrokerMetadata, Metadata, type TopicMetadata } from './metadata.ts'
 
 export type RequestTarget = number | 'any' | 'controller'
 
@@ -158,6 +158,11 @@ export class Cluster {
       )
     })
     return response.finally(() => slow.cancel())
+  }
+
+  /** Asks without topics, because a response with topics still lists a broker that has just failed. */
+  async liveBrokers(): Promise<readonly BrokerMetadata[]> {
+    return (await this.retry('brokers', () => this.metadata.fetch([], false))).brokers
   }
 
   async #connection(target: RequestTarget, purpose: ConnectionPurpose) {

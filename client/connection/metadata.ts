@@ -236,6 +236,7 @@ export class Metadata {
     // The request has one flag for all its topics, and only those that a producer writes to may be created.
     if (create.size > 0) await this.fetch([...create], true)
     const metadata = await this.fetch([...names], false)
+    this.#brokers.markOffline(offlineBrokers(metadata))
     const now = this.#settings.transport.clock.monotonic()
     for (const [name, received] of metadata.topics) {
       const cached = this.#topics.get(name)
@@ -273,6 +274,14 @@ function withLatestLeaders(cached: TopicMetadata, received: TopicMetadata): Topi
   return partitions.every((partition, i) => partition === received.partitions[i])
     ? received
     : { ...received, partitions }
+}
+
+/** The brokers that have offline replicas and lead nothing. */
+function offlineBrokers({ topics }: ClusterMetadata): Set<number> {
+  const partitions = [...topics.values()].flatMap((topic) => topic.partitions)
+  const offline = new Set(partitions.flatMap((partition) => partition.offline))
+  for (const { leader } of partitions) offline.delete(leader)
+  return offline
 }
 
 function parseResponse(response: ResponseOf<typeof MetadataApi>): ClusterMetadata {

@@ -6,6 +6,7 @@ import type { LoopBudget } from '../io/loop-budget.ts'
 import type { World } from '../io/world.ts'
 import type { ClusterState } from '../machines/cluster/state.ts'
 import type { Forwarding } from '../peers/forwarding.ts'
+import type { Absence } from './cluster/cluster-peers.ts'
 import type { Leaders } from './cluster/leaders.ts'
 import type { PeerCalls } from './cluster/peer-calls.ts'
 import type { ClusterQuorumDescription } from './controller/cluster-quorum.ts'
@@ -62,6 +63,8 @@ export interface Broker {
   describeQuorum(): Promise<ClusterQuorumDescription>
   /** Whether this broker is connected to another one. */
   isAlive(nodeId: number): boolean
+  /** For a broker that is not alive. */
+  absence(nodeId: number): Absence
   /** The address of a broker for clients. */
   endpoint(nodeId: number): { host: string; port: number } | undefined
   /** Where the broker listens for clients; undefined until it does. */

@@ -18,7 +18,7 @@ import { PeerNetwork } from '../peers/peer-network.ts'
 import { peerSettingsOf } from '../peers/settings.ts'
 import { ReplicaHost } from '../replica/replica-host.ts'
 import type { Broker } from './broker.ts'
-import type { Address } from './cluster/cluster-peers.ts'
+import type { Absence, Address } from './cluster/cluster-peers.ts'
 import { Leaders } from './cluster/leaders.ts'
 import { PeerCalls } from './cluster/peer-calls.ts'
 import { peerInbox, peerOutbox } from './cluster/peer-inbox.ts'
@@ -311,6 +311,10 @@ export class LocalBroker implements Broker {
 
   fault(topicId: string, index: number): Faulted | undefined {
     return this.#opened.partitions.fault(topicId, index)
+  }
+
+  absence(nodeId: number): Absence {
+    return this.membership.peers.absence(nodeId)
   }
 
   isAlive(nodeId: number): boolean {

@@ -36,7 +36,6 @@ const names: ReadonlySet<string> = new Set([
   'background.threads',
   'broker.heartbeat.interval.ms',
   'broker.id.generation.enable',
-  'broker.session.timeout.ms',
   'connection.failed.authentication.delay.ms',
   'connections.max.reauth.ms',
   'controlled.shutdown.enable',

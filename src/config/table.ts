@@ -248,6 +248,10 @@ export const table = {
       'leaders move too often on slow disks; 0 turns it off.',
     { min: 0 },
   ),
+  'broker.session.timeout.ms': int(
+    9000,
+    'How long an unreachable broker stays in the metadata of producers and consumers, in ms. Leaders fail over independently of it.',
+  ),
   'auto.leader.rebalance.enable': boolean(
     true,
     'Whether leaders hand over to the preferred leader, the first replica, when it is in sync.',

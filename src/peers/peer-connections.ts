@@ -55,12 +55,14 @@ export class PeerConnections implements OutboundConnectionOwner {
   #toldAddress: PeerAddress | null = null
   #hasDropped = false
   #isConnected = false
+  #disconnectedAtMs: number
   #onClosed: (() => void) | null = null
   /** Messages to this peer that were dropped since it was created. */
   droppedMessages = 0
 
   constructor(options: PeerConnectionsOptions) {
     this.#options = options
+    this.#disconnectedAtMs = options.world.clock.monotonic()
     this.#peer = options.peer
     const { dataQueueBytesMax, controlQueueBytesMax } = options.settings
     this.#control = this.#open('control', controlQueueBytesMax)
@@ -70,6 +72,11 @@ export class PeerConnections implements OutboundConnectionOwner {
   get peer(): Peer {
     return this.#peer
   }
+  /** For how long the peer has not been connected; 0 while it is. */
+  get disconnectedMs(): number {
+    return this.#isConnected ? 0 : this.#options.world.clock.monotonic() - this.#disconnectedAtMs
+  }
+
   get isConnected(): boolean {
     return this.#isConnected
   }
@@ -156,6 +163,7 @@ export class PeerConnections implements OutboundConnectionOwner {
     if (closed.isRefused) owner.connectionRefused(id)
     const wasConnected = this.#isConnected
     this.#isConnected = false
+    if (wasConnected) this.#disconnectedAtMs = this.#options.world.clock.monotonic()
     if (this.#onClosed !== null) {
       if (this.#areClosed) this.#onClosed()
       return

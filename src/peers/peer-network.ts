@@ -195,6 +195,11 @@ export class PeerNetwork implements Outbox, Forwarding, PeerConnectionsOwner, Pe
     return this.#connections.get(nodeId)?.isConnected === true
   }
 
+  /** The time since the peer was last connected, or since it became known; Infinity for an unknown one. */
+  disconnectedMs(nodeId: number): number {
+    return this.#connections.get(nodeId)?.disconnectedMs ?? Number.POSITIVE_INFINITY
+  }
+
   /** The disk by which the peer is recognised; null while it is unknown. */
   diskIdOf(nodeId: number): string | null {
     return this.#knownPeers.diskIdOf(nodeId)

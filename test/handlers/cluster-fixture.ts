@@ -79,6 +79,7 @@ export function startCluster(placements: Readonly<Record<string, string>>) {
     leaders,
     controllerId: 2,
     isAlive: (id: number) => image.brokers.has(id) && !down.has(id),
+    absence: () => ({ durationMs: Number.POSITIVE_INFINITY, isAnnounced: true }),
     endpoint: (id: number) => image.brokers.get(id),
     partition: (topicId: string, index: number) => {
       const isHere = image.topics.byId(topicId)?.placements[index]?.includes(1)

@@ -31,6 +31,13 @@ export interface PeerPort {
   readonly secret: Buffer | null
 }
 
+/** What this broker knows about a broker that it is not connected to. */
+export interface Absence {
+  readonly durationMs: number
+  /** The broker has announced that it stops. Otherwise it may have failed, or only be unreachable from here. */
+  readonly isAnnounced: boolean
+}
+
 export interface ClusterPeersOptions {
   readonly nodeId: number
   /** null for a single broker. */
@@ -94,6 +101,11 @@ export class ClusterPeers {
   isAlive(id: number): boolean {
     const { nodeId, network } = this.#options
     return id === nodeId || network?.isConnected(id) === true
+  }
+
+  absence(id: number): Absence {
+    const durationMs = this.#options.network?.disconnectedMs(id) ?? Number.POSITIVE_INFINITY
+    return { durationMs, isAnnounced: this.#stopping.has(id) }
   }
 
   /** Whether a broker is alive and has not announced its stop, so that it may become a leader. */

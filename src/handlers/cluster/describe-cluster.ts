@@ -2,8 +2,8 @@
 import { errorCode } from '../../base/error-codes.ts'
 import { DescribeCluster } from '../../protocol/apis/describe-cluster.ts'
 import { handler } from '../handler.ts'
+import { brokersOf, controllerOf } from '../listed-brokers.ts'
 import { clusterOperations, operationsOmitted } from '../security/authorized-operations.ts'
-import { brokersOf, controllerOf } from '../topics/metadata.ts'
 
 const endpointType = { brokers: 1, controllers: 2 } as const
 
@@ -24,7 +24,7 @@ export const describeClusterHandler = handler(DescribeCluster, (request, { broke
     errorCode: 0,
     clusterId: broker.clusterId,
     controllerId: controllerOf(broker),
-    brokers: brokersOf(broker).map(({ nodeId, host, port, rack }) => ({
+    brokers: brokersOf(broker, 'no topics').map(({ nodeId, host, port, rack }) => ({
       brokerId: nodeId,
       host,
       port,

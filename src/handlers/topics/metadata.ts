@@ -12,6 +12,7 @@ import { topicNameFault } from '../../machines/cluster/topic-name.ts'
 import { Metadata } from '../../protocol/apis/metadata.ts'
 import type { RequestOf, ResponseInput } from '../../protocol/notation.ts'
 import { handler, type RequestContext } from '../handler.ts'
+import { brokersOf, controllerOf } from '../listed-brokers.ts'
 import { partitionState } from '../partition-state.ts'
 import { distinct } from '../request-parts.ts'
 import { clusterOperations, operationsOmitted, topicOperations } from '../security/authorized-operations.ts'
@@ -35,7 +36,7 @@ export const metadataHandler = handler(Metadata, async (request, context): Promi
     ? [...broker.image.topics.all()].map((topic) => describe(broker, topic, operations))
     : await Promise.all(named.map((topic) => findOrCreate(topic, request, context, operations)))
   return {
-    brokers: brokersOf(broker),
+    brokers: brokersOf(broker, isForAll ? 'all topics' : named.length > 0 ? 'named topics' : 'no topics'),
     clusterId: broker.clusterId,
     controllerId: controllerOf(broker),
     topics,
@@ -52,22 +53,6 @@ function namesOf(broker: Broker, requested: readonly RequestedTopic[]): string[]
 /** Version 0 has no null: its empty list means all topics. */
 function isForAllTopics(request: Request, context: RequestContext): boolean {
   return request.topics === null || (context.version === 0 && request.topics.length === 0)
-}
-
-/** The brokers that can be reached, since clients connect to any of them. */
-export function brokersOf(broker: Broker) {
-  return [...broker.image.brokers.values()]
-    .filter(({ id }) => broker.isAlive(id))
-    .map(({ id, rack }) => {
-      const { host, port } = broker.endpoint(id) ?? { host: '', port: 0 }
-      return { nodeId: id, host, port, rack }
-    })
-    .sort((a, b) => a.nodeId - b.nodeId)
-}
-
-/** -1 unless the controller can be reached: clients look for it among the brokers. */
-export function controllerOf(broker: Broker): number {
-  return broker.isAlive(broker.controllerId) ? broker.controllerId : -1
 }
 
 async function findOrCreate(

@@ -35,3 +35,29 @@ t.test('a leader that is not among the brokers is none', async (t) => {
   t.equal(cluster.metadata.cachedLeader('orders', 0), -1)
   await t.rejects(cluster.metadata.leader('orders', 0), { code: 'LEADER_NOT_AVAILABLE', retriable: true })
 })
+
+t.test('requests to a listed broker fail at once when its replicas are reported offline', async (t) => {
+  const [live, frozen] = [await ScriptedBroker.listen(t, { orders: 1 }), await ScriptedBroker.listen(t, {})]
+  let offlineReplicas: number[] = []
+  live.on(Metadata, (request) => {
+    const { brokers, topics, ...rest } = live.metadata(request)
+    return {
+      ...rest,
+      brokers: [...brokers, { nodeId: 2, host: '127.0.0.1', port: frozen.port, rack: null }],
+      topics: topics.map((topic) => ({
+        ...topic,
+        partitions: topic.partitions.map((partition) => ({ ...partition, offlineReplicas })),
+      })),
+    }
+  })
+  const cluster = new Cluster(settingsOf({ bootstrap: live.bootstrap }))
+  t.teardown(() => cluster.close())
+  await cluster.metadata.refresh(['orders'])
+  const connection = await cluster.brokers.connection(2, 'fetch-1')
+  offlineReplicas = [2]
+  await cluster.metadata.refresh()
+  t.equal(connection.isOpen, false)
+  const reopened = await cluster.brokers.connection(2, 'fetch-1')
+  await cluster.metadata.refresh()
+  t.equal(reopened.isOpen, true, 'a broker with one failed disk stays usable')
+})
