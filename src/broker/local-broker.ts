@@ -31,7 +31,7 @@ import { ImageFollower } from './controller/image-follower.ts'
 import { ProducerIds } from './controller/producer-ids.ts'
 import { FeatureLevels } from './features/feature-levels.ts'
 import type { Finalization } from './features/finalization.ts'
-import { wasClosedAtLevel1 } from './features/unfinalized-level.ts'
+import { wasWrittenAtLevel1 } from './features/unfinalized-level.ts'
 import { Coordinators } from './groups/coordinators.ts'
 import { GroupsTopic } from './groups/groups-topic.ts'
 import { ImageEffects } from './image-effects.ts'
@@ -144,7 +144,7 @@ export class LocalBroker implements Broker {
       const replicas = new LocalReplicas({ ...options, folder, host, files, space })
       const partitions = new HostedPartitions({ ...options, clock, image, folder, replicas, space })
       const follower = new ImageFollower(image)
-      if (wasClosedAtLevel1({ disk, files }, folder.partitionFolder(clusterLogName)))
+      if (wasWrittenAtLevel1({ disk, files, folder: folder.partitionFolder(clusterLogName) }))
         await features.inherit(1)
       const clusterLog = await openClusterLog({ ...options, clock, folder, replicas, follower })
       broker = new LocalBroker(options, {

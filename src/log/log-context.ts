@@ -28,4 +28,6 @@ export interface LogContext {
   readonly onEvent: OnLogEvent
   /** Absent: the disk always has room. */
   readonly room?: SharedRoom | undefined
+  /** Whether releases of feature level 1 must be able to open the log. */
+  readonly isLevel1?: (() => boolean) | undefined
 }

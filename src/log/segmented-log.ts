@@ -46,6 +46,8 @@ export interface OpenLogOptions {
   /** Shared by all logs of the broker. */
   readonly writeOffload?: WriteOffload
   readonly room?: SharedRoom
+  /** See `LogContext`. */
+  readonly isLevel1?: () => boolean
 }
 
 /** What the page cache is assumed to hold of a log that is opened without `memory`. */
@@ -61,6 +63,7 @@ export async function openLog(options: OpenLogOptions): Promise<face.Log> {
   const current = { settings: options.settings }
   const { disk, clock } = world
   const context = {
+    isLevel1: options.isLevel1,
     disk,
     clock,
     folder,

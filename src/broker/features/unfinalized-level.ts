@@ -3,12 +3,9 @@
  * is inferred: a cluster is at level 2 unless a broker of level 1 has been seen in it, and always once it uses a
  * feature of level 2.
  */
+import { Faulted } from '../../base/errors.ts'
 import type { Settings } from '../../config/settings.ts'
-import type { Disk } from '../../io/world.ts'
-import type { FilePool } from '../../log/files/file-pool.ts'
-import { cleanName } from '../../log/files/names.ts'
-import { readWholeFile } from '../../log/files/whole-file.ts'
-import { isLevel1Marker } from '../../log/state/clean-marker.ts'
+import { Barrier, type BarrierOptions } from '../../log/state/barrier.ts'
 import type { ClusterState } from '../../machines/cluster/state.ts'
 import { transactionsTopicName } from '../partitions/internal-topics.ts'
 
@@ -31,12 +28,17 @@ export function findLevel2Config(configs: Iterable<readonly [string, string]>): 
   return undefined
 }
 
-/**
- * Whether a release of level 1 has closed this log. To be called before the log is opened. A crash leaves no
- * evidence. @throws Faulted
- */
-export function wasClosedAtLevel1(io: { disk: Disk; files: FilePool }, logFolder: string): boolean {
-  return isLevel1Marker(readWholeFile(io, `${logFolder}/${cleanName}`))
+/** Whether the last sync of a log was at level 1. @throws Faulted when the disk fails */
+export function wasWrittenAtLevel1(log: BarrierOptions): boolean {
+  try {
+    const barrier = new Barrier(log)
+    barrier.close()
+    return barrier.exists && barrier.storedAppendMs === null
+  } catch (error) {
+    // Recovery reports the damage.
+    if (error instanceof Faulted && error.door === 'bytes') return false
+    throw error
+  }
 }
 
 export function usesLevel2(image: Readonly<ClusterState>, settings: Settings): boolean {

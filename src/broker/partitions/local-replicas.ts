@@ -156,6 +156,7 @@ export class LocalReplicas {
       memory: logMemory,
       writeOffload: this.#writeOffload,
       room: space,
+      isLevel1: () => this.#options.folder.identity.featureLevel === 1,
       settings: { ...logSettings(settings, this.#options.settings), preallocatedBytesMin: reservedBytes },
       onEvent: (event) => onEvent({ partition: name, ...event }),
     })

@@ -7,7 +7,7 @@
  * whole segment is always noticed. If it is too low after a crash, damage of the last writes is taken for a torn
  * tail. It must never be too high, so it is lowered, durably, before a truncation below it changes a file.
  *
- *     value: int64 offset, int64 position, int64 time of the last append (missing in older files)
+ *     value: int64 offset, int64 position, int64 time of the last append (missing at feature level 1)
  */
 import { int64At, putInt64 } from '../../base/big-endian.ts'
 import { Faulted } from '../../base/errors.ts'
@@ -21,7 +21,18 @@ export interface DurableEnd {
   readonly position: number
 }
 
+export interface BarrierOptions {
+  readonly disk: Disk
+  readonly files: FilePool
+  readonly folder: string
+  /** Whether releases of feature level 1 must be able to read the file. They take a longer value for damage. */
+  readonly isLevel1?: (() => boolean) | undefined
+}
+
+const level1Bytes = 16
+
 export class Barrier {
+  readonly #isLevel1: (() => boolean) | undefined
   readonly #slots: TwoSlotFile
   #durable: DurableEnd
   /** What the file says even after a power loss, at least. */
@@ -30,11 +41,12 @@ export class Barrier {
   readonly storedAppendMs: number | null
 
   /** @throws Faulted 'bytes' when the file is damaged */
-  constructor(options: { disk: Disk; files: FilePool; folder: string }) {
+  constructor(options: BarrierOptions) {
+    this.#isLevel1 = options.isLevel1
     const path = `${options.folder}/${barrierName}`
     this.#slots = new TwoSlotFile({ disk: options.disk, files: options.files, path })
     const { value } = this.#slots
-    if (value !== null && value.length !== 16 && value.length !== 24)
+    if (value !== null && value.length !== level1Bytes && value.length !== 24)
       throw new Faulted('bytes', `${path}: a value of ${value.length} bytes`)
     this.#durable =
       value === null ? { offset: 0, position: 0 } : { offset: int64At(value, 0), position: int64At(value, 8) }
@@ -53,14 +65,14 @@ export class Barrier {
   /** Creates the file. It is durable once the caller has synced the folder. @throws Faulted */
   async create(durable: DurableEnd, lastAppendMs: number): Promise<void> {
     this.#durable = durable
-    await this.#slots.create(encode(durable, lastAppendMs))
+    await this.#slots.create(this.#encode(durable, lastAppendMs))
     this.#synced = durable
   }
 
   /** Does nothing before the first `create`, which a full disk may have prevented. @throws Faulted */
   write(durable: DurableEnd, lastAppendMs: number): void {
     if (durable.position === this.#durable.position || !this.exists) return
-    this.#slots.write(encode(durable, lastAppendMs))
+    this.#slots.write(this.#encode(durable, lastAppendMs))
     this.#durable = durable
   }
 
@@ -86,12 +98,12 @@ export class Barrier {
   close(): void {
     this.#slots.close()
   }
-}
 
-function encode(durable: DurableEnd, lastAppendMs: number): Buffer {
-  const value = Buffer.alloc(24)
-  putInt64(value, 0, durable.offset)
-  putInt64(value, 8, durable.position)
-  putInt64(value, 16, Math.round(lastAppendMs))
-  return value
+  #encode(durable: DurableEnd, lastAppendMs: number): Buffer {
+    const value = Buffer.alloc(24)
+    putInt64(value, 0, durable.offset)
+    putInt64(value, 8, durable.position)
+    putInt64(value, 16, Math.round(lastAppendMs))
+    return this.#isLevel1?.() === true ? value.subarray(0, level1Bytes) : value
+  }
 }

@@ -122,15 +122,6 @@ function encode(state: CleanState): Buffer[] {
 
 /** Returns null if the marker is damaged or of an unknown version. The log is then checked. */
 export function decodeCleanMarker(bytes: Buffer): CleanState | null {
-  return decode(bytes)?.state ?? null
-}
-
-/** Whether a release of feature level 1 closed the log: its markers end before the aborted transactions. */
-export function isLevel1Marker(bytes: Buffer): boolean {
-  return decode(bytes)?.hasAborted === false
-}
-
-function decode(bytes: Buffer): { state: CleanState; hasAborted: boolean } | null {
   const reader = readChecked(bytes, version)
   if (reader === null) return null
   try {
@@ -149,9 +140,7 @@ function decode(bytes: Buffer): { state: CleanState; hasAborted: boolean } | nul
       })
     }
     const producers = decodeProducers(reader)
-    const hasAborted = reader.remaining > 0
-    const aborted = decodeAborted(reader)
-    return { state: { offset, position, journalBytes, segments, producers, aborted }, hasAborted }
+    return { offset, position, journalBytes, segments, producers, aborted: decodeAborted(reader) }
   } catch (error) {
     if (error instanceof Malformed) return null
     throw error
