@@ -15,6 +15,7 @@ import { openmessaging } from './suites/openmessaging.ts'
 import { producing } from './suites/producing.ts'
 import { recovery } from './suites/recovery.ts'
 import { startup } from './suites/startup.ts'
+import { validation } from './suites/validation.ts'
 
 const usage = `
 The benchmark of one broker: start-up, memory, throughput, latency; and beside what the machine gives a bare program. Prints tables
@@ -35,6 +36,7 @@ const suites = {
   openmessaging,
   acks,
   codecs,
+  validation,
   consume: consuming,
   cold,
   fanout,

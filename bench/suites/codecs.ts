@@ -1,4 +1,4 @@
-/** Batches of the same size on the wire from each codec: a broker that looks into none of them spends the same on all. */
+/** Batches of the same size on the wire from each codec. The broker decompresses them at produce, but not at fetch. */
 import { consumeThroughput } from '../load/consume.ts'
 import { produceThroughput } from '../load/produce.ts'
 import { inTurns, medianOf, type Sample, sampleOf } from '../load/sample.ts'
