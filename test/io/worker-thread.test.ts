@@ -2,6 +2,7 @@ import { execFile } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import t from 'tap'
+import { WorkerThread } from '../../src/io/worker-thread.ts'
 
 t.test('a thread without work does not keep the process alive', async (t) => {
   const source = fileURLToPath(new URL('../../src/io/worker-thread.js', import.meta.url))
@@ -15,4 +16,21 @@ t.test('a thread without work does not keep the process alive', async (t) => {
     timeout: 60_000,
   })
   t.equal(stdout, 'records\n')
+})
+
+t.test('a thread that fails is replaced, unless it has never answered', async (t) => {
+  const failures: Error[] = []
+  const start = () =>
+    new WorkerThread<object, object>('records/recompression-thread.js', 'test', (error) =>
+      failures.push(error),
+    )
+  const task = { records: new Uint8Array(61), compression: { codec: 'none' }, expandedBytesMax: 1 }
+  const thread = start()
+  t.ok(await thread.run(task, []))
+  t.same(await Promise.all([thread.run({}, []), thread.run(task, [])]), [null, null])
+  t.ok(await thread.run(task, []))
+  thread.close()
+  const broken = start()
+  t.same([await broken.run({}, []), await broken.run(task, []), broken.load], [null, null, Infinity])
+  t.match(failures, { length: 2, 0: TypeError })
 })

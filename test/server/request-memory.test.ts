@@ -1,5 +1,9 @@
 import t from 'tap'
+import { handler, noResponse } from '../../src/handlers/handler.ts'
+import { Produce } from '../../src/protocol/apis/produce.ts'
 import { RequestMemory } from '../../src/server/request-memory.ts'
+import { startServer } from './fixture.ts'
+import { turns } from './world.ts'
 
 /** A connection that reads requests and takes memory for them. */
 class ReadingConnection {
@@ -68,4 +72,24 @@ t.test('incomplete requests that fill the memory do not wait for each other fore
   t.equal(whole, 5)
   t.equal(memory.used, 0)
   t.ok(mostUsed <= 100 + 80 + 5 * 10, `the bound, one frame, and a read of each: ${mostUsed}`)
+})
+
+t.test('a produce request counts until it is complete, even if its client has disconnected', async (t) => {
+  const waiting: (() => void)[] = []
+  const wait = () => new Promise<typeof noResponse>((resolve) => waiting.push(() => resolve(noResponse)))
+  const { server, client } = await startServer([
+    handler(Produce, wait, { isPipelined: true, releasesFrame: true }),
+  ])
+  const one = await client()
+  const partitionData = [{ index: 0, records: [Buffer.alloc(10_000)] }]
+  one.ask(Produce, 9, { acks: 0, timeoutMs: 0, topicData: [{ name: 'events', partitionData }] })
+  await turns()
+  one.end()
+  await one.closed
+  await turns()
+  t.ok(server.memory.requestBytes > 10_000)
+  waiting[0]?.()
+  await turns()
+  t.equal(server.memory.requestBytes, 0)
+  await server.close(0)
 })

@@ -61,6 +61,17 @@ t.test('retention.ms goes by the clock of the broker, not by the timestamps of p
   t.strictSame(await node.offsets('future'), [1, 1], 'a record with a timestamp in the future is removed')
 })
 
+t.test('retention.ms keeps batches that are stored without a max timestamp', async (t) => {
+  const node = await Node.start(t, { settings: quick })
+  await node.createTopic('events', 1, { 'retention.ms': String(day) })
+  t.equal(await node.produce('events', [kib], { timestamp: -1 }), 0)
+  await node.restart()
+  await node.clock.advance(day - 60_000)
+  t.strictSame(await node.offsets('events'), [0, 1])
+  await node.clock.advance(120_000)
+  t.strictSame(await node.offsets('events'), [1, 1])
+})
+
 t.test('retention.bytes: the oldest segments are removed while the rest is large enough', async (t) => {
   const node = await Node.start(t, { settings: quick })
   await node.createTopic('orders')

@@ -436,3 +436,11 @@ t.test('a response never has two empty batches in a row, on which kafka-go panic
   })
   t.strictSame(batches, ['0-0: 1', '1-6: 0', '7-7: 1', '8-9: 0', '10-10: 1', '11-14: 0'])
 })
+
+t.test('as in Kafka 4, versions that predate zstd get zstd batches as they are', async (t) => {
+  const { ask, replicas } = startHandlers({ configs: { 'compression.type': 'zstd' } })
+  const bytes = batchOf(['a'], { codec: 'zstd' })
+  replicas[0].propose(bytes)
+  replicas[0].commit()
+  for (const version of [4, 9, 10]) t.same(recordsOf(await ask(Fetch, version, request([{}]))), [bytes])
+})
