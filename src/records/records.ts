@@ -80,8 +80,13 @@ export function forEachExpandedRecord(
       batch.timestampType(buffer, at) === 'LogAppendTime' ? batch.maxTimestamp(buffer, at) : null,
   }
   const cursor = new RecordCursor(records, 0, records.length)
+  // Until compaction removes one, each record has the next offset. Some producers send other deltas, which earlier
+  // releases stored without a repair.
+  const isDense = count === frame.lastOffsetDelta + 1
   for (let i = 0; i < count; i++) {
-    if (visit(readRecord(cursor, frame)) === false) return
+    const record = readRecord(cursor, frame)
+    if (isDense) record.offset = frame.baseOffset + i
+    if (visit(record) === false) return
   }
   if (cursor.at !== cursor.end) {
     throw new MalformedRecords(`${cursor.end - cursor.at} bytes after the last of ${count} records`)

@@ -12,7 +12,7 @@ import type { LoopBudget } from '../../io/loop-budget.ts'
 import { BackgroundLoop } from '../../io/waiting.ts'
 import type { WorkerThread } from '../../io/worker-thread.ts'
 import type { Clock } from '../../io/world.ts'
-import type { CompactionBacklog, CompactionLimits } from '../../log/compaction/options.ts'
+import type { CompactionBacklog, CompactionLimits, MalformedBatches } from '../../log/compaction/options.ts'
 import type { RecompressionOutcome, RecompressionTask } from '../../records/recompression-thread.ts'
 import type { HostedPartitions } from './hosted-partitions.ts'
 import { isInternalTopic } from './internal-topics.ts'
@@ -59,6 +59,8 @@ export class LogCleaner {
   readonly #failed = new Map<Partition, number>()
   /** The partitions that keep expired tombstones or markers, and whether an event has told of it. */
   readonly #held = new Map<Partition, boolean>()
+  /** The offset of the malformed batch that was last reported. Every round meets it again. */
+  readonly #reportedMalformed = new WeakMap<Partition, number>()
   #bytesRemoved = 0
   #recordsRemoved = 0
   #dirtyRatioMax = 0
@@ -169,7 +171,7 @@ export class LogCleaner {
     const { name, replica } = partition
     const startMs = clock.monotonic()
     try {
-      const { bytesBefore, bytesAfter, recordsRemoved } = await replica.log.compact({
+      const { bytesBefore, bytesAfter, recordsRemoved, malformed } = await replica.log.compact({
         ...compactionLimitsOf(partition, partition.settings),
         deleteRetentionMs: partition.settings.deleteRetentionMs,
         removalOffset: this.#options.removalOffsets.of(partition).offset,
@@ -179,6 +181,7 @@ export class LogCleaner {
         throttle: { wait: (bytes) => this.#throttle(bytes) },
       })
       this.#failed.delete(partition)
+      if (malformed !== undefined) this.#reportMalformed(partition, malformed)
       if (bytesBefore === 0) return false
       this.#bytesRemoved += bytesBefore - bytesAfter
       this.#recordsRemoved += recordsRemoved
@@ -196,6 +199,20 @@ export class LogCleaner {
       if (error instanceof Faulted && !partition.isClosed) this.#compactionFailed(partition, error)
       return false
     }
+  }
+
+  #reportMalformed(partition: Partition, { count, offset, detail }: MalformedBatches): void {
+    if (this.#reportedMalformed.get(partition) === offset) return
+    this.#reportedMalformed.set(partition, offset)
+    this.#options.onEvent({
+      level: 'warn',
+      event: 'log.compaction.malformed',
+      message:
+        `${partition.name} has ${count} batch(es) whose records cannot be read, the first at offset ${offset} (${detail}). ` +
+        'Consumers may fail there. Compaction keeps these batches and all tombstones after them. ' +
+        'List them with lograft log verify, and copy the other records to a new topic',
+      ...{ partition: partition.name, offset, count },
+    })
   }
 
   #compactionFailed(partition: Partition, fault: Faulted): void {

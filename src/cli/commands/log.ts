@@ -1,4 +1,5 @@
 /** `lograft log ...`: reads segments without a broker. */
+import { Refused } from '../../base/errors.ts'
 import { NodeDisk } from '../../io/node-disk.ts'
 import {
   type BatchSummary,
@@ -33,13 +34,15 @@ export async function runLogDump(path: string, flags: { records?: boolean; json?
   for (const segment of existingSegments(disk, path)) {
     if (flags.json !== true) await print(`${segment.path}\n`)
     const batches = batchesOf(disk, segment)
+    let isReadable = true
     let next = await batches.next()
     for (; next.done !== true && !interrupted.aborted; next = await batches.next()) {
-      await printBatch(segment, next.value, flags)
+      if (!(await printBatch(segment, next.value, flags))) isReadable = false
     }
-    if (next.done !== true || next.value === null) continue
-    damaged++
-    const { position, detail } = next.value
+    const problem = next.done === true ? next.value : null
+    if (problem !== null || !isReadable) damaged++
+    if (problem === null) continue
+    const { position, detail } = problem
     if (flags.json === true) await printJson({ file: segment.path, position, problem: detail })
     else await print(`  position ${position}: ${detail}\n`)
   }
@@ -49,19 +52,30 @@ export async function runLogDump(path: string, flags: { records?: boolean; json?
     )
 }
 
+/** Resolves with false when the records were asked for and cannot be read. */
 async function printBatch(
   segment: SegmentFile,
-  { summary, buffer, at }: FoundBatch,
+  found: FoundBatch,
   flags: { records?: boolean; json?: boolean },
-): Promise<void> {
-  const records =
-    flags.records === true ? recordsOf(buffer, at, expandedBytesMax).map(storedRecordToJson) : undefined
-  if (flags.json === true) {
-    await printJson({ file: segment.path, ...summary, ...(records !== undefined && { records }) })
-    return
+): Promise<boolean> {
+  const { summary } = found
+  const content = flags.records === true ? contentOf(found) : {}
+  if (flags.json === true) await printJson({ file: segment.path, ...summary, ...content })
+  else {
+    await print(`  ${formatBatch(summary)}\n`)
+    for (const record of content.records ?? []) await print(`    ${JSON.stringify(record)}\n`)
+    if (content.problem !== undefined) await print(`    the records cannot be read: ${content.problem}\n`)
   }
-  await print(`  ${formatBatch(summary)}\n`)
-  for (const record of records ?? []) await print(`    ${JSON.stringify(record)}\n`)
+  return content.problem === undefined
+}
+
+function contentOf({ buffer, at }: FoundBatch): { records?: object[]; problem?: string } {
+  try {
+    return { records: recordsOf(buffer, at, expandedBytesMax).map(storedRecordToJson) }
+  } catch (error) {
+    if (!(error instanceof Refused)) throw error
+    return { problem: error.detail }
+  }
 }
 
 function formatBatch(summary: BatchSummary): string {

@@ -6,6 +6,7 @@ import { Refused } from '../../base/errors.ts'
 import * as batch from '../../records/batch.ts'
 import { expand } from '../../records/codecs.ts'
 import { type Compression, recompress } from '../../records/recompress.ts'
+import { checkStoredRecords } from '../../records/record-scan.ts'
 import type { CompactionOptions } from './options.ts'
 
 /** Smaller batches take less than 0.5 ms; to pass one to a thread and back costs 0.1 ms. */
@@ -21,12 +22,22 @@ export class BatchCompression {
     this.#expandedBytesMax = expandedBytesMax
   }
 
-  /** The uncompressed records of the batch at `at`. @throws Refused when they cannot be read */
+  /**
+   * The uncompressed records of the batch at `at`, validated: a record that consumers cannot read must neither
+   * replace another one nor be copied into a new batch.
+   * @throws Refused when they cannot be decompressed, or are malformed
+   */
   async expandedRecords(buffer: Buffer, at: number): Promise<Buffer> {
-    const codec = batch.codecOf(buffer, at)
     const bytes = buffer.subarray(at, at + batch.batchSize(buffer, at))
-    const expanded =
-      codec === 'none' ? null : await this.#byThread(bytes, { codec: 'none', level: undefined })
+    const records = await this.#expanded(bytes)
+    checkStoredRecords(bytes, records)
+    return records
+  }
+
+  async #expanded(bytes: Buffer): Promise<Buffer> {
+    const codec = batch.codecOf(bytes, 0)
+    if (codec === 'none') return bytes.subarray(batch.batchHeaderSize)
+    const expanded = await this.#byThread(bytes, { codec: 'none', level: undefined })
     if (expanded !== null) return expanded.subarray(batch.batchHeaderSize)
     return expand(codec, bytes.subarray(batch.batchHeaderSize), this.#expandedBytesMax)
   }

@@ -11,6 +11,7 @@ import * as batch from '../../records/batch.ts'
 import { varlongSize, writeVarint, writeVarlong } from '../../records/varints.ts'
 import type { BatchCompression } from './batch-compression.ts'
 import type { OffsetMap } from './offset-map.ts'
+import type { MalformedBatches } from './options.ts'
 import { RecordFields, visitRecords } from './record-fields.ts'
 
 export interface BatchFilterOptions {
@@ -50,6 +51,7 @@ export class BatchFilter {
   readonly #horizonMs: number
   /** See `CompactionBacklog.heldOffset`. */
   heldOffset: number | null = null
+  malformed: MalformedBatches | null = null
 
   constructor(options: BatchFilterOptions) {
     this.#options = options
@@ -73,6 +75,8 @@ export class BatchFilter {
       return { removed, bytes: await this.#rebuild(buffer, at, records, retained, needsHorizon) }
     } catch (error) {
       if (!(error instanceof Refused)) throw error
+      const first = this.malformed ?? { count: 0, offset: batch.baseOffset(buffer, at), detail: error.detail }
+      this.malformed = { ...first, count: first.count + 1 }
       return unchanged
     }
   }
@@ -117,7 +121,8 @@ export class BatchFilter {
         offset >= endOffset ||
         (keyFrom >= 0 &&
           offset >= offsets.get(records, keyFrom, keyEnd) &&
-          (hasValue || !this.mayRemove(buffer, at, offset)))
+          // A malformed batch may hold the key, which would come back without its tombstone.
+          (hasValue || this.malformed !== null || !this.mayRemove(buffer, at, offset)))
       if (!isRetained) return
       count++
       maxTimestamp = Math.max(maxTimestamp, baseTimestamp + record.timestampDelta)

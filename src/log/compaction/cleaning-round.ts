@@ -16,7 +16,7 @@ import { type Chunk, chunksOf, LogChanged } from './chunks.ts'
 import { CleanedSegment } from './cleaned-segment.ts'
 import { CleanedTransactions } from './cleaned-transactions.ts'
 import { OffsetMap } from './offset-map.ts'
-import type { CompactionOptions } from './options.ts'
+import type { CompactionOptions, MalformedBatches } from './options.ts'
 import { RecordFields, visitRecords } from './record-fields.ts'
 import { SegmentCleaner } from './segment-cleaner.ts'
 import { groupsOf } from './segment-groups.ts'
@@ -45,6 +45,7 @@ export class CleaningRound {
   readonly totals = { bytesBefore: 0, bytesAfter: 0, recordsRemoved: 0 }
   /** See `CompactionBacklog.heldOffset`. Set by `run`. */
   heldOffset: number | null = null
+  malformed: MalformedBatches | null = null
   readonly #log: CompactedLog
   readonly #options: CleaningRoundOptions
   readonly #range: DirtyRange
@@ -87,6 +88,7 @@ export class CleaningRound {
     const transactions = new CleanedTransactions()
     for (const group of groupsOf(segments, settings())) await this.#cleanGroup(group, filter, transactions)
     this.heldOffset = filter.heldOffset
+    this.malformed = filter.malformed
     return cleanEnd
   }
 
@@ -126,8 +128,6 @@ export class CleaningRound {
     const count = batch.recordCount(buffer, at)
     try {
       const records = await this.#compression.expandedRecords(buffer, at)
-      // A record that consumers cannot read must not replace one that they can.
-      await visitRecords(new RecordFields(records), count, budget, () => true)
       let missing: number | null = null
       await visitRecords(new RecordFields(records), count, budget, ({ keyFrom, keyEnd, offsetDelta }) => {
         const offset = baseOffset + offsetDelta

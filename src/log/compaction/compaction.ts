@@ -79,7 +79,8 @@ export class LogCompaction {
       this.#cleanEnd = cleanEnd
       this.#heldOffset = round.heldOffset
       writeCleanerOffset(this.#options, cleanEnd)
-      return { ...round.totals, cleanOffset: cleanEnd, isComplete: cleanEnd >= range.end }
+      const result = { ...round.totals, cleanOffset: cleanEnd, isComplete: cleanEnd >= range.end }
+      return round.malformed === null ? result : { ...result, malformed: round.malformed }
     } catch (error) {
       if (!(error instanceof LogChanged)) throw error
       return { ...round.totals, cleanOffset: range.from, isComplete: false }

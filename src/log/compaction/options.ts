@@ -55,4 +55,13 @@ export interface CompactionResult {
   readonly bytesBefore: number
   readonly bytesAfter: number
   readonly recordsRemoved: number
+  readonly malformed?: MalformedBatches
+}
+
+/** The batches that a round has left as they are, because their records cannot be read. */
+export interface MalformedBatches {
+  readonly count: number
+  /** The base offset of the first, and what is wrong with it. */
+  readonly offset: number
+  readonly detail: string
 }

@@ -1,7 +1,9 @@
 /** Finds records by timestamp: the index leads to a batch, whose records are then looked at. */
 import { release } from '../../base/buffer-pool.ts'
+import { Refused } from '../../base/errors.ts'
 import * as batch from '../../records/batch.ts'
-import { readRecords } from '../../records/records.ts'
+import { ExpandedTooLarge } from '../../records/errors.ts'
+import { forEachRecord } from '../../records/records.ts'
 import type { RecordPlace } from '../log.ts'
 import type { Segment } from '../segment/segment.ts'
 import type { SegmentReader } from './segment-reader.ts'
@@ -20,7 +22,7 @@ export interface LookupOptions {
 const readBytes = 64 * 1024
 
 /**
- * The first record at or after `timestamp`. @throws Faulted, StaleRead, Refused when a batch expands too far
+ * The first record at or after `timestamp`. @throws Faulted, StaleRead
  */
 export async function findTime(
   segments: readonly Segment[],
@@ -117,7 +119,10 @@ async function firstBatch(
   return null
 }
 
-/** The last record of a batch, in order, that is `better` than the one chosen before it. */
+/**
+ * The last record of a batch, in order, that is `better` than the one chosen before it. Malformed records are
+ * skipped. A batch that is only too large to decompress counts as one record with its max timestamp.
+ */
 function pick(
   bytes: Buffer,
   at: number,
@@ -126,9 +131,20 @@ function pick(
 ): RecordPlace | null {
   if (batch.isControl(bytes, at)) return null
   let best: RecordPlace | null = null
-  for (const { offset, timestamp } of readRecords(bytes, at, { maxExpandedBytes: expandedBytesMax })) {
-    if (offset < start || offset >= boundOffset || !isBetter(timestamp, best)) continue
+  const visit = ({ offset, timestamp }: { offset: number; timestamp: number }): undefined => {
+    if (offset < start || offset >= boundOffset || !isBetter(timestamp, best)) return
     best = { offset, timestamp, epoch: batch.leaderEpoch(bytes, at) }
+  }
+  try {
+    forEachRecord(bytes, at, { maxExpandedBytes: expandedBytesMax }, visit)
+  } catch (error) {
+    if (!(error instanceof Refused)) throw error
+    if (error instanceof ExpandedTooLarge) {
+      visit({
+        offset: Math.max(start, batch.baseOffset(bytes, at)),
+        timestamp: batch.maxTimestamp(bytes, at),
+      })
+    }
   }
   return best
 }

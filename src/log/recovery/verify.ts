@@ -5,12 +5,15 @@
 import { Faulted, Refused } from '../../base/errors.ts'
 import { groupBy } from '../../base/group-by.ts'
 import type { Disk } from '../../io/world.ts'
+import { batchHeaderSize } from '../../records/batch.ts'
+import { expand } from '../../records/codecs.ts'
+import { checkStoredRecords } from '../../records/record-scan.ts'
 import { FilePool } from '../files/file-pool.ts'
 import * as names from '../files/names.ts'
 import { Barrier, type DurableEnd } from '../state/barrier.ts'
 import { Journal } from '../state/journal.ts'
 import type { Marks } from '../state/marks.ts'
-import { type BatchSummary, batchesOf, recordsOf, type SegmentFile, segmentFiles } from './dump.ts'
+import { type BatchSummary, batchesOf, type SegmentFile, segmentFiles } from './dump.ts'
 
 export interface Finding {
   /**
@@ -182,11 +185,11 @@ class FolderCheck {
     return durable !== null && offset >= durable.offset
   }
 
-  #checkRecords({ path }: SegmentFile, { position, count }: BatchSummary, buffer: Buffer, at: number): void {
+  #checkRecords({ path }: SegmentFile, summary: BatchSummary, buffer: Buffer, at: number): void {
+    const { position, bytes, codec } = summary
+    const payload = buffer.subarray(at + batchHeaderSize, at + bytes)
     try {
-      const found = recordsOf(buffer, at, this.#options.expandedBytesMax).length
-      if (found !== count)
-        this.#report('unreadable', path, position, `${found} records where the header says ${count}`)
+      checkStoredRecords(buffer.subarray(at), expand(codec, payload, this.#options.expandedBytesMax))
     } catch (error) {
       if (!(error instanceof Refused)) throw error
       this.#report('unreadable', path, position, error.message)

@@ -6,7 +6,7 @@ import { LogCleaner } from '../../../src/broker/partitions/log-cleaner.ts'
 import type { Partition } from '../../../src/broker/partitions/partition.ts'
 import type { Removal } from '../../../src/broker/partitions/removal-offset.ts'
 import { topicSettings } from '../../../src/config/topic-settings.ts'
-import type { CompactionOptions } from '../../../src/log/compaction/options.ts'
+import type { CompactionOptions, MalformedBatches } from '../../../src/log/compaction/options.ts'
 import { ManualClock } from '../../server/world.ts'
 import { type SettingValues, settingsOf } from '../../settings.ts'
 
@@ -22,6 +22,7 @@ class DirtyPartition {
   fault: Faulted | null = null
   removal: Removal = { offset: 0, heldBy: [] }
   heldOffset: number | undefined
+  malformed: MalformedBatches | undefined
 
   constructor(
     readonly name: string,
@@ -57,7 +58,13 @@ class DirtyPartition {
         if (this.fault !== null) throw this.fault
         this.dirtyRatio = 0
         this.heldOffset = undefined
-        return { isComplete: true, bytesBefore: 1000, bytesAfter: 400, recordsRemoved: 6 }
+        return {
+          isComplete: true,
+          bytesBefore: 1000,
+          bytesAfter: 400,
+          recordsRemoved: 6,
+          malformed: this.malformed,
+        }
       },
     }
   }
@@ -177,4 +184,18 @@ t.test('log.cleaner.enable=false', async (t) => {
   const { clock, compacted } = startCleaner(t, [new DirtyPartition('a', 1)], { 'log.cleaner.enable': false })
   await clock.advance(60_000)
   t.strictSame(compacted(), [])
+})
+
+t.test('malformed batches are reported once, and not in every round', async (t) => {
+  const partition = new DirtyPartition('accounts-0', 0.9)
+  partition.malformed = { offset: 12, count: 2, detail: 'record 0 of 3 is malformed' }
+  const { clock, events, compacted } = startCleaner(t, [partition])
+  await clock.advance(10)
+  partition.dirtyRatio = 0.9
+  await clock.advance(1100)
+  t.equal(compacted().length, 2)
+  t.match(
+    events.filter(({ event }) => event === 'log.compaction.malformed'),
+    { length: 1, 0: { level: 'warn', partition: 'accounts-0', offset: 12, message: /record 0 of 3/ } },
+  )
 })

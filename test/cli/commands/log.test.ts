@@ -1,7 +1,8 @@
 /** `lograft log`, on the folder of a broker that has stopped. */
-import { open, readdir } from 'node:fs/promises'
+import { open, readdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import t from 'tap'
+import { rawBatch, recordsWith, varint } from '../../records/raw-batch.ts'
 import { startBroker } from '../../wire/broker.ts'
 import { commandsFor, jsonLines, lograft } from '../executable.ts'
 
@@ -37,4 +38,26 @@ t.test('dump and verify', async (t) => {
   const damaged = await lograft(['log', 'verify', folder])
   t.equal(damaged.code, 1)
   t.match(damaged.stderr, /lograft: the log is damaged: copy the folder before you try to repair anything/)
+})
+
+t.test('dump and verify name malformed batches, and continue after them', async (t) => {
+  const segment = join(t.testdir(), '00000000000000000000.log')
+  const batches = [
+    rawBatch({ leaderEpoch: 1, records: recordsWith({ value: varint(500) }) }),
+    rawBatch({ leaderEpoch: 1, baseOffset: 3, records: recordsWith({ offsetDelta: varint(0) }) }),
+    rawBatch({ leaderEpoch: 1, baseOffset: 6 }),
+  ]
+  await writeFile(segment, Buffer.concat(batches))
+  const dump = await lograft(['log', 'dump', segment, '--records', '--json'])
+  t.match(jsonLines(dump), [
+    { baseOffset: 0, problem: /500 bytes/ },
+    { baseOffset: 3 },
+    { records: { length: 3 } },
+  ])
+  t.match([dump.code, dump.stderr], [1, /1 segment with invalid bytes/])
+  t.match(jsonLines(await lograft(['log', 'verify', segment, '--json'])), [
+    { kind: 'unreadable', position: 0, detail: /record 1 of 3 is malformed/ },
+    { kind: 'unreadable', detail: /offsets of its records repeat/ },
+    { batches: 3, findings: 2 },
+  ])
 })
