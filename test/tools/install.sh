@@ -51,9 +51,10 @@ install_jars() {
   need javac 'install JDK 17 or newer'
   if is_current "$1" "$1.pom.xml"; then return; fi
   need mvn 'install Maven'
-  rm -rf "${cache:?}/$1" "$cache/$1.partial"
+  rm -rf "${cache:?}/$1.partial"
   mvn -q -B -f "$1.pom.xml" org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies \
     -DoutputDirectory="$cache/$1.partial"
+  rm -rf "${cache:?}/$1"
   mv "$cache/$1.partial" "$cache/$1"
   mark_current "$1" "$1.pom.xml"
 }
@@ -67,7 +68,7 @@ install_python() {
 }
 
 install_go() {
-  need go 'install Go'
+  need go 'install the version that test/wire/go/go.mod names'
   go -C ../wire/go build -buildvcs=false -o /dev/null .
 }
 

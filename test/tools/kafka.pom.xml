@@ -42,5 +42,10 @@
       <artifactId>log4j-core</artifactId>
       <version>2.25.1</version>
     </dependency>
+    <dependency>
+      <groupId>org.slf4j</groupId>
+      <artifactId>slf4j-simple</artifactId>
+      <version>1.7.36</version>
+    </dependency>
   </dependencies>
 </project>

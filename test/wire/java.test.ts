@@ -13,6 +13,7 @@ import { connectWorker, kafkaJars, newFolder, patienceMs, stop } from './java.ts
 
 const { skip } = kafkaJars
 t.setTimeout(4 * patienceMs)
+t.comment(`timeout=${4 * patienceMs}`)
 
 async function startCompacting(
   t: Test,

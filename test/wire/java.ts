@@ -32,7 +32,8 @@ class Jars {
   javaArguments(main: string, args: readonly string[]): string[] {
     // The optimizing compiler and a parallel collector cost these short runs more than they save.
     const options = ['-Xmx512M', '-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC']
-    return [...options, '-cp', this.#classPath, main, ...args]
+    const logging = '-Dorg.slf4j.simpleLogger.defaultLogLevel=warn'
+    return [...options, logging, '-cp', this.#classPath, main, ...args]
   }
 
   /** Runs a tool, such as org.apache.kafka.tools.TopicCommand, until it exits. The caller checks the exit code. */

@@ -1,19 +1,12 @@
 /**
  * A group member that runs Kafka's own consumer: VerifiableConsumer, which reports its progress as JSON and
- * commits after every poll. KAFKA_HOME names the Kafka installation.
+ * commits after every poll.
  */
-import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
+import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { createInterface } from 'node:readline'
 import type { AssignorName } from '../../../client/consumer/assignors.ts'
-
-const home = process.env.KAFKA_HOME
-
-/** For `t.test(name, { skip: missingJava() }, ...)`: false, or the reason to skip the test. */
-export function missingJava(): string | false {
-  if (home === undefined) return 'KAFKA_HOME names no Kafka, whose tools are the Java members'
-  return spawnSync('java', ['-version']).status === 0 ? false : 'not installed: java'
-}
+import { kafkaJars } from '../../wire/java.ts'
 
 const classes: Partial<Record<AssignorName, string>> = {
   range: 'RangeAssignor',
@@ -47,12 +40,11 @@ export class JavaMember {
     const { bootstrap, topic, group, strategy } = args
     const child = spawn(
       'java',
-      [
-        ...['-Xmx128m', '-cp', `${home}/libs/*`, 'org.apache.kafka.tools.VerifiableConsumer'],
+      kafkaJars.javaArguments('org.apache.kafka.tools.VerifiableConsumer', [
         ...['--bootstrap-server', bootstrap, '--topic', topic, '--group-id', group],
         ...['--reset-policy', 'earliest', '--session-timeout', '6000', '--verbose'],
         ...['--assignment-strategy', `org.apache.kafka.clients.consumer.${classes[strategy] ?? strategy}`],
-      ],
+      ]),
       { stdio: ['ignore', 'pipe', 'ignore'] },
     )
     this.#child = child

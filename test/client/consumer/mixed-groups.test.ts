@@ -12,9 +12,10 @@ import type { Consumer } from '../../../client/consumer/consumer.ts'
 import { until as waitUntil } from '../../until.ts'
 import { bootstrap } from '../../wire/broker.ts'
 import { missing, unique } from '../../wire/clients.ts'
+import { kafkaJars } from '../../wire/java.ts'
 import type { MemberArgs } from '../../wire/member.ts'
 import { Member } from '../../wire/observed-member.ts'
-import { JavaMember, missingJava } from './java-member.ts'
+import { JavaMember } from './java-member.ts'
 
 t.setTimeout(400_000)
 t.jobs = 4
@@ -192,9 +193,9 @@ const committedBy = async (group: string): Promise<Map<number, number>> =>
 
 type Library = MemberArgs['library'] | 'java'
 const peers: readonly [Library, AssignorName, string | false][] = [
-  ['java', 'cooperative-sticky', missingJava()],
-  ['java', 'sticky', missingJava()],
-  ['java', 'range', missingJava()],
+  ['java', 'cooperative-sticky', kafkaJars.skip],
+  ['java', 'sticky', kafkaJars.skip],
+  ['java', 'range', kafkaJars.skip],
   ['confluent_kafka', 'cooperative-sticky', missing('confluent_kafka')],
   ['confluent_kafka', 'range', missing('confluent_kafka')],
   ['kafka', 'roundrobin', missing('kafka')],
