@@ -1,3 +1,4 @@
+// @integration needs Linux
 /** Output that cannot be written ends a command with one sentence. */
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -22,7 +23,7 @@ async function runOnFullDisk(...words: string[]) {
   return { code, stderr }
 }
 
-t.test('a full disk', { skip: platform() !== 'linux' && 'needs /dev/full' }, async (t) => {
+t.test('a full disk', { skip: platform() !== 'linux' && 'platform: no /dev/full' }, async (t) => {
   await run('topic', 'create', 'orders')
   await runWithInput('a\nb\n', 'produce', 'orders')
   const group = ['--group', 'billing', '--exit-at-end']

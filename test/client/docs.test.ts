@@ -1,3 +1,4 @@
+// @integration compiles and starts each example
 /** docs/client.md: its examples compile and run, and its tables agree with the code. */
 import { execFile } from 'node:child_process'
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'

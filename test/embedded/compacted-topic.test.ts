@@ -48,11 +48,10 @@ async function startCompacted(t: Test, nodes: number): Promise<{ cluster: Cluste
   return { cluster, client }
 }
 
-t.test('kafkajs and kcat read the latest value of each key', async (t) => {
+t.test('kafkajs and kcat read the latest value of each key', { skip: missing('kcat') }, async (t) => {
   const { cluster } = await startCompacted(t, 1)
   await until('only those are left', async () => (await readWithKafkajs(cluster)).length === latest.length)
   t.strictSame(await readWithKafkajs(cluster), latest)
-  if (missing('kcat') !== false) return
   const { stdout } = await kcat(cluster.bootstrap[0] ?? '', [
     '-C',
     '-e',

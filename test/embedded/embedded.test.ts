@@ -1,6 +1,6 @@
 /** Brokers inside the process that uses them. */
 import { execFileSync } from 'node:child_process'
-import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
@@ -27,11 +27,6 @@ async function connect(cluster: Cluster): Promise<NodeClient> {
 }
 
 t.test("the README's example does what it says, and its process ends by itself", async (t) => {
-  const bundle = join(root, 'build/bundle/embedded/embedded.js')
-  if (!existsSync(bundle)) {
-    t.comment('skipped: `npm run build` makes what packages export')
-    return
-  }
   const readme = readFileSync(join(root, 'README.md'), 'utf8')
   const example = /```js\n(import \{ startCluster \}[\s\S]*?)```/.exec(readme)?.[1]
   if (example === undefined) throw new Error('the README has an example')

@@ -1,3 +1,4 @@
+// @integration starts test runners
 /** A cluster that a failed test has not stopped does not keep its runner alive; elsewhere a cluster keeps its program alive. */
 import { spawn, spawnSync } from 'node:child_process'
 import { fileURLToPath } from 'node:url'

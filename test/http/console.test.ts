@@ -5,6 +5,7 @@ import { delimiter, join } from 'node:path'
 import { chromium } from 'playwright-core'
 import t from 'tap'
 import { startCluster } from '../../src/embedded/embedded.ts'
+import { notInstalled } from '../tools/cache.ts'
 import { startHttp } from './fixture.ts'
 
 function installed(names: readonly string[]): string | undefined {
@@ -30,7 +31,7 @@ const args = [
   '--no-first-run',
 ]
 const executablePath = installed(['chromium', 'chromium-browser', 'google-chrome'])
-const skip = executablePath === undefined && 'chromium is not installed'
+const skip = executablePath === undefined && notInstalled('chromium')
 
 t.test('topics, records, groups, schemas and the cluster', { skip }, async (t) => {
   const { url, client, request } = await startHttp(t)

@@ -10,7 +10,7 @@ t.teardown(() => rmSync(folder, { recursive: true, force: true }))
 
 t.test('descriptors are closed after the calls that still use them', async (t) => {
   const disk = new NodeDisk()
-  const open = (): number => readdirSync('/proc/self/fd').length
+  const open = (): number => readdirSync('/dev/fd').length
   const before = open()
   const files = Array.from({ length: 50 }, (_, i) => disk.open(join(folder, `file-${i}`), 'create'))
   for (const file of files) file.write([Buffer.from('x')], 0)

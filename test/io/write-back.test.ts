@@ -1,3 +1,4 @@
+// @integration needs Linux
 import { spawnSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import t from 'tap'
@@ -31,11 +32,15 @@ t.test('writes are fast when the threshold is reached before pages are 30 s old'
   t.notOk(dirtiesFast('', '', 50), 'a system without /proc/vmstat')
 })
 
-t.test('the running kernel has the counters', { skip: process.platform !== 'linux' }, async (t) => {
-  const now = readFileSync('/proc/vmstat', 'latin1').slice(0, 4096) // as many bytes as WriteBack reads
-  t.ok(isWriteBackNear(now.replace(/^nr_dirty .*$/m, 'nr_dirty 999999999')))
-  t.ok(dirtiesFast(now.replace(/^nr_dirtied .*$/m, 'nr_dirtied 0'), now, 0.001))
-})
+t.test(
+  'the running kernel has the counters',
+  { skip: process.platform !== 'linux' && 'platform: not Linux' },
+  async (t) => {
+    const now = readFileSync('/proc/vmstat', 'latin1').slice(0, 4096) // as many bytes as WriteBack reads
+    t.ok(isWriteBackNear(now.replace(/^nr_dirty .*$/m, 'nr_dirty 999999999')))
+    t.ok(dirtiesFast(now.replace(/^nr_dirtied .*$/m, 'nr_dirtied 0'), now, 0.001))
+  },
+)
 
 t.test('WriteBack does not fail when the process may open no more files', async (t) => {
   const script = `

@@ -11,6 +11,7 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import t from 'tap'
 import { environment } from '../wire/broker.ts'
+import { missing } from '../wire/clients.ts'
 import type { Report } from './attack.ts'
 import { whyNot } from './faults.ts'
 import { whyNoNamespaces } from './namespaces.ts'
@@ -20,16 +21,24 @@ t.setTimeout(240_000)
 const program = fileURLToPath(new URL('./nemesis.js', import.meta.url))
 const everywhere = ['kill', 'kill-leader', 'term', 'pause-leader', 'kill-controller', 'damage']
 
-t.test('three brokers under attack', async (t) => {
-  const absent = whyNoNamespaces()
-  if (absent !== false) t.comment(`no lost links: ${absent}`)
-  const noStrace = whyNot('fsync')
-  if (noStrace !== false) t.comment(noStrace)
-  const rounds = process.env.LOGRAFT_TEST_NEMESIS?.split(',') ?? [
-    ...everywhere,
-    ...(absent === false ? ['isolate'] : []),
-    ...(noStrace === false ? ['fsync'] : []),
-  ]
+const absent = whyNoNamespaces()
+const noStrace = whyNot('fsync')
+const rounds = process.env.LOGRAFT_TEST_NEMESIS?.split(',') ?? [
+  ...everywhere,
+  ...(absent === false ? ['isolate'] : []),
+  ...(noStrace === false ? ['fsync'] : []),
+]
+
+// The attack runs with what the machine has. What it lacks is reported as skipped.
+const omitted = {
+  'lost links': absent && `platform: ${absent}`,
+  'failed syncs': noStrace,
+  librdkafka: missing('confluent_kafka'),
+}
+for (const [what, skip] of Object.entries(omitted))
+  if (skip) t.test(`the attack with ${what}`, { skip }, () => {})
+
+t.test(`three brokers under attack: ${rounds.join(', ')}`, async (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'lograft-nemesis-report-'))
   t.teardown(() => rmSync(folder, { recursive: true, force: true }))
   const file = join(folder, 'report.json')

@@ -1,3 +1,4 @@
+// @integration measures real time
 /**
  * A quorum of three brokers that are connected by PeerNetwork, on a simulated network and on real sockets.
  */

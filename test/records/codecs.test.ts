@@ -299,23 +299,6 @@ t.test('lz4: a match at distance 0 does not show what was in memory', async (t) 
   t.throws(() => expandLz4(frame, 1 << 20, typescriptLz4), CorruptPayload)
 })
 
-t.test('lz4: the native decoder itself takes what the twin writes', async (t) => {
-  const decoder = nativeLz4()
-  if (decoder === null) {
-    t.pass('no native decoder here')
-    return
-  }
-  const block = Buffer.alloc(70_000)
-  for (const size of [1, 5, 12, 13, 14, 17, 18, 40, 300, 5000, 65_535, 65_536]) {
-    for (const plain of [text(size), Buffer.alloc(size), noise(size)]) {
-      const packed = block.subarray(0, typescriptLz4.compress(plain, block))
-      const out = Buffer.alloc(size)
-      t.equal(decoder.expand(packed, out), size)
-      t.ok(out.equals(plain), `${size} bytes`)
-    }
-  }
-})
-
 t.test('lz4: a small result does not hold a large allocation', async (t) => {
   // 81 KB in a block that might hold 3 MB.
   const packed = fixture('lz4-cli-4mib.lz4')

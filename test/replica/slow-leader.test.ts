@@ -1,3 +1,4 @@
+// @integration simulates for ten seconds
 /** A leader whose disk has become very slow hands over. */
 import t from 'tap'
 import { Refused } from '../../src/base/errors.ts'

@@ -1,5 +1,6 @@
 /** Turns the output of a test file into results of tests. A test is a `t.test` at the top level of its file. */
 import { type FinalResults, Parser, type Result } from 'tap-parser'
+import { withSourcePositions } from './source-positions.ts'
 import type { Output } from './test-process.ts'
 
 export interface TestResult {
@@ -62,7 +63,12 @@ export function resultsOf(file: string, output: Output, skips: SkipPolicy): File
     if (last !== undefined) details.unshift(`the last test that started: ${last}\n`)
     tests.push({ name: `the file ${problem}`, status: 'failed', details: details.join('') })
   }
-  return { file, tests, log: extrasOf(events).join('') + output.stderr, durationMs: output.durationMs }
+  return {
+    file,
+    tests,
+    log: withSourcePositions(extrasOf(events).join('') + output.stderr),
+    durationMs: output.durationMs,
+  }
 }
 
 function problemOf(events: readonly TapEvent[], points: readonly Point[]): string | undefined {
@@ -99,6 +105,8 @@ function applyPolicy(skip: TestResult, policy: SkipPolicy): TestResult {
   return { ...skip, status: 'failed', details: `skipped, which this run does not allow: ${skip.details}\n` }
 }
 
+const withoutTap = (stack: string): string => stack.replace(/^.*node_modules\/tap\/.*\n?/gm, '')
+
 /** Returns the innermost failures as TAP, each under the names of its subtests. */
 function failuresOf({ result, events = [] }: Point, parents: readonly string[]): string[] {
   if (result.ok) return []
@@ -106,7 +114,11 @@ function failuresOf({ result, events = [] }: Point, parents: readonly string[]):
   const inner = pointsOf(events).flatMap((point) => failuresOf(point, path))
   if (inner.length > 0) return inner
   const name = path.slice(1).join(' > ') || result.name
-  return [Parser.stringify([['assert', { ok: false, name, diag: result.diag }]])]
+  // The stack starts with the same position as `at`.
+  const diag = result.diag?.stack
+    ? { ...result.diag, at: undefined, stack: withSourcePositions(withoutTap(String(result.diag.stack))) }
+    : result.diag
+  return [Parser.stringify([['assert', { ok: false, name, diag }]])]
 }
 
 const textsOf = (events: readonly TapEvent[], kind: 'comment' | 'extra'): string[] =>

@@ -36,7 +36,7 @@ const environment = {
 
 export async function runTestProcess(script: string): Promise<Output> {
   const startMs = performance.now()
-  const child = spawn(process.execPath, ['--enable-source-maps', script], {
+  const child = spawn(process.execPath, [script], {
     cwd: root,
     env: environment,
     stdio: ['ignore', 'pipe', 'pipe'],

@@ -1,3 +1,4 @@
+// @integration waits for real timeouts
 /**
  * What a broker holds for slow clients and fast producers is bounded, and does not slow others down. On real
  * sockets.

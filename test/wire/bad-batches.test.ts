@@ -1,3 +1,4 @@
+// @integration expands compression bombs for ten seconds
 /** Batches that must not get in, or must not do harm from where they lie. */
 import { gzipSync } from 'node:zlib'
 import t from 'tap'

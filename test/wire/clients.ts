@@ -4,6 +4,7 @@ import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
 import { existsSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
+import { notInstalled } from '../tools/cache.ts'
 import { environment } from './broker.ts'
 
 /** Debian's own interpreter is the one that sees python3-kafka and python3-confluent-kafka. */
@@ -13,6 +14,7 @@ const programs = fileURLToPath(new URL('./', import.meta.url))
 
 const packages = {
   kcat: 'kcat',
+  promtool: 'prometheus',
   confluent_kafka: 'python3-confluent-kafka',
   kafka: 'python3-kafka',
   lz4: 'python3-lz4',
@@ -21,13 +23,18 @@ const packages = {
 }
 export type Client = keyof typeof packages
 
+/** The others are modules of Python. */
+const versionCommands: Partial<Record<Client, string[]>> = {
+  kcat: ['kcat', '-V'],
+  promtool: ['promtool', '--version'],
+}
+
 const found = new Map<Client, boolean>()
 function has(client: Client): boolean {
   let here = found.get(client)
   if (here === undefined) {
-    const probe =
-      client === 'kcat' ? spawnSync('kcat', ['-V']) : spawnSync(PYTHON, ['-c', `import ${client}`])
-    here = probe.status === 0
+    const [program = PYTHON, ...args] = versionCommands[client] ?? [PYTHON, '-c', `import ${client}`]
+    here = spawnSync(program, args).status === 0
     found.set(client, here)
   }
   return here
@@ -36,7 +43,7 @@ function has(client: Client): boolean {
 /** For `t.test(name, { skip: missing('kcat') }, ...)`: false, or the reason to skip. */
 export function missing(...clients: Client[]): string | false {
   const absent = clients.filter((client) => !has(client)).map((client) => packages[client])
-  return absent.length > 0 && `not installed: ${absent.join(', ')} (apt-get install ${absent.join(' ')})`
+  return absent.length > 0 && notInstalled(absent.join(', '))
 }
 
 /** A topic or group name that no other run of the suite has used: the broker may be a standing one. */

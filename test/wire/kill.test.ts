@@ -149,7 +149,9 @@ async function commitsHold(
   }
 }
 
-t.test(`${KILLS} kills of the broker under idempotent producers and a reading group`, async (t) => {
+const skip = missing('confluent_kafka')
+
+t.test(`${KILLS} kills of the broker under idempotent producers and a reading group`, { skip }, async (t) => {
   const broker = await startBroker(t)
   const topic = 'killed'
   const admin = kafkajs(broker.bootstrap).admin()
@@ -157,7 +159,6 @@ t.test(`${KILLS} kills of the broker under idempotent producers and a reading gr
   await admin.createTopics({ topics: [{ topic, numPartitions: PARTITIONS, replicationFactor: 1 }] })
   await admin.disconnect()
 
-  const absent = missing('confluent_kafka')
   const group = 'reading'
   const args = {
     library: 'confluent_kafka',
@@ -166,13 +167,11 @@ t.test(`${KILLS} kills of the broker under idempotent producers and a reading gr
     group,
     strategy: 'range',
   } as const
-  const member = absent === false ? new Member(args) : undefined
-  t.teardown(() => member?.peer.end('SIGKILL'))
-  await member?.until('the reader has all partitions', () => member.owned.length === PARTITIONS)
+  const member = new Member(args)
+  t.teardown(() => member.peer.end('SIGKILL'))
+  await member.until('the reader has all partitions', () => member.owned.length === PARTITIONS)
 
-  const producers = [await withKafkajs(t, broker.bootstrap, topic)]
-  if (absent === false) producers.push(librdkafka(t, broker.bootstrap, topic))
-  else t.comment(`librdkafka takes no part, neither writing nor reading: ${absent}`)
+  const producers = [await withKafkajs(t, broker.bootstrap, topic), librdkafka(t, broker.bootstrap, topic)]
 
   const progress = async (): Promise<void> => {
     const goals = producers.map((producer) => producer.acked() + BETWEEN_KILLS)
@@ -189,12 +188,12 @@ t.test(`${KILLS} kills of the broker under idempotent producers and a reading gr
   const startsMs: number[] = []
   for (let kill = 0; kill < KILLS; kill++) {
     await progress()
-    const committed = new Map(member?.look().committed)
+    const committed = new Map(member.look().committed)
     await broker.kill()
     const from = performance.now()
     await broker.start()
     startsMs.push(Math.round(performance.now() - from))
-    if (member !== undefined) await commitsHold(t, broker, topic, group, committed)
+    await commitsHold(t, broker, topic, group, committed)
   }
   await progress()
   t.comment(`starts after the kills took ${Math.min(...startsMs)} to ${Math.max(...startsMs)} ms`)
@@ -202,11 +201,9 @@ t.test(`${KILLS} kills of the broker under idempotent producers and a reading gr
   for (const producer of producers) sent.set(producer.name, await producer.finish())
   t.comment(`sent: ${[...sent].map(([name, count]) => `${name} ${count}`).join(', ')}`)
   await check(t, broker, topic, sent)
-  if (member !== undefined) {
-    const total = [...sent.values()].reduce((sum, count) => sum + count, 0)
-    await member.until('the reader has seen every record', () => member.values.size === total)
-    t.same(member.disorders, [], 'the reader: in order, nothing skipped')
-  }
+  const total = [...sent.values()].reduce((sum, count) => sum + count, 0)
+  await member.until('the reader has seen every record', () => member.values.size === total)
+  t.same(member.disorders, [], 'the reader: in order, nothing skipped')
 
   await broker.stop()
   await broker.start()

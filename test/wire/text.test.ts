@@ -63,7 +63,9 @@ t.test(
         await reads(read, 'python3-kafka', readers.kafkaPythonDigest, missing('kafka', ...moduleFor(codec)))
         await reads(read, 'kafkajs', readers.kafkajsDigest)
         const noZstd =
-          codec === 'zstd' && !('zstd' in process.versions) && 'this Node has no zstd for @platformatic/kafka'
+          codec === 'zstd' &&
+          !('zstd' in process.versions) &&
+          'platform: this Node has no zstd for @platformatic/kafka'
         await reads(read, '@platformatic/kafka', readers.platformaticDigest, noZstd)
       })
     }

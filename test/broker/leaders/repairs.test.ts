@@ -1,3 +1,4 @@
+// @integration waits for real elections
 /**
  * Replicas with a damaged log are found, serve no damaged records, do not vote, and are restored from the
  * others (R-18).

@@ -1,3 +1,4 @@
+// @integration measures real time
 /** `lograft cluster status` when two of three brokers are gone. */
 import t from 'tap'
 import { Client } from '../../../client/client.ts'

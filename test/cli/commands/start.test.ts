@@ -1,3 +1,4 @@
+// @integration needs Linux
 /** `lograft start`: the ready line, signals, and errors at the start. */
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -94,16 +95,20 @@ t.test('start prints one line of JSON, and SIGTERM stops it within ten seconds',
 const hasIpv6 = Object.values(networkInterfaces()).some((found) =>
   found?.some(({ address }) => address === '::1'),
 )
-t.test('an IPv6 address is printed as other programs take it', { skip: !hasIpv6 }, async (t) => {
-  const words = ['--data-dir', await folderFor(t), '--host', '[::1]', '--http-port', '0']
-  const { child, outcome, ready } = await startBroker(t, words)
-  t.match(ready, { bootstrap: /^\[::1\]:\d+$/, http: /^http:\/\/\[::1\]:\d+$/ })
-  t.equal((await fetch(`${ready.http}/health/ready`)).status, 200)
-  const status = await lograft(['cluster', 'status', '--bootstrap', String(ready.bootstrap)])
-  t.match(status.stdout, ` ${ready.bootstrap} `)
-  child.kill('SIGTERM')
-  await outcome
-})
+t.test(
+  'an IPv6 address is printed as other programs take it',
+  { skip: !hasIpv6 && 'platform: no IPv6' },
+  async (t) => {
+    const words = ['--data-dir', await folderFor(t), '--host', '[::1]', '--http-port', '0']
+    const { child, outcome, ready } = await startBroker(t, words)
+    t.match(ready, { bootstrap: /^\[::1\]:\d+$/, http: /^http:\/\/\[::1\]:\d+$/ })
+    t.equal((await fetch(`${ready.http}/health/ready`)).status, 200)
+    const status = await lograft(['cluster', 'status', '--bootstrap', String(ready.bootstrap)])
+    t.match(status.stdout, ` ${ready.bootstrap} `)
+    child.kill('SIGTERM')
+    await outcome
+  },
+)
 
 t.test('SIGUSR2 prints metrics', async (t) => {
   const folder = await folderFor(t)
@@ -130,7 +135,7 @@ t.test('a closed terminal stops the broker in order', async (t) => {
 
 t.test(
   'a broker whose log lines find a full disk serves on',
-  { skip: !existsSync('/dev/full') && 'Linux only' },
+  { skip: !existsSync('/dev/full') && 'platform: no /dev/full' },
   async (t) => {
     const full = openSync('/dev/full', 'w')
     t.teardown(() => closeSync(full))
@@ -152,11 +157,15 @@ t.test('a data folder on a disk that is not mounted is named as such', async (t)
   t.match(stderr, /is a symbolic link to .*disk\/data, which does not exist: is its disk mounted\?/)
 })
 
-t.test('a folder that cannot be created is an error at once', { skip: !existsSync('/proc/1') }, async (t) => {
-  const { code, stderr } = await lograft(['start', '--port', '0', '--data-dir', '/proc/none/data'])
-  t.equal(code, 1)
-  t.match(stderr, /ENOENT.*\/proc\/none/)
-})
+t.test(
+  'a folder that cannot be created is an error at once',
+  { skip: !existsSync('/proc/1') && 'platform: no /proc' },
+  async (t) => {
+    const { code, stderr } = await lograft(['start', '--port', '0', '--data-dir', '/proc/none/data'])
+    t.equal(code, 1)
+    t.match(stderr, /ENOENT.*\/proc\/none/)
+  },
+)
 
 t.test('a current folder that was deleted is named as such', async (t) => {
   const script = 'rmdir "$PWD" && exec "$0" "$@"'

@@ -1,3 +1,4 @@
+// @integration waits for real elections
 /** Records of a topic while the only replica of one of its partitions is down. */
 import { setTimeout } from 'node:timers/promises'
 import t from 'tap'

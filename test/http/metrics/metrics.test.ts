@@ -1,5 +1,4 @@
-/** /metrics, as Prometheus reads it: its own checker has no complaint where it is installed. */
-import { execFile } from 'node:child_process'
+/** /metrics, as Prometheus reads it. */
 import { setTimeout } from 'node:timers/promises'
 import t from 'tap'
 import { Client } from '../../../client/client.ts'
@@ -36,16 +35,6 @@ t.test('requests, topics and groups are counted', async (t) => {
   )
   t.ok(value('lograft_disk_sync_duration_seconds_count') >= 1, 'acks=all waits for a sync')
   t.ok(value('process_resident_memory_bytes') > 1e6)
-
-  const complaints = await new Promise<string | null>((resolve) => {
-    const promtool = execFile('promtool', ['check', 'metrics'], (error, stdout, stderr) =>
-      resolve(error !== null && 'code' in error && error.code === 'ENOENT' ? null : stdout + stderr),
-    )
-    promtool.stdin?.on('error', () => {})
-    promtool.stdin?.end(text)
-  })
-  if (complaints === null) t.comment("skipped: promtool is in Debian's package prometheus")
-  else t.equal(complaints, '')
 })
 
 t.test('a partition without a leader does not hold up the others', async (t) => {

@@ -1,18 +1,20 @@
 // @integration needs Confluent's serializers for Python
 /**
- * confluent-kafka's serializers for Python, unmodified. LOGRAFT_PYTHON names an interpreter that has them.
+ * confluent-kafka's serializers for Python, unmodified. LOGRAFT_PYTHON names a different interpreter that has them.
  */
 import { spawnSync } from 'node:child_process'
+import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import t from 'tap'
+import { notInstalled, toolsFolder } from '../../tools/cache.ts'
 import { run } from '../../wire/clients.ts'
 import { startHttp } from '../fixture.ts'
 
-const { LOGRAFT_PYTHON: python = 'python3' } = process.env
+const { LOGRAFT_PYTHON: python = join(toolsFolder, 'python/bin/python') } = process.env
 const script = fileURLToPath(new URL('../../../../test/http/registry/serializers.py', import.meta.url))
 const modules = ['avro', 'json_schema', 'protobuf'].map((name) => `confluent_kafka.schema_registry.${name}`)
 const isHere = spawnSync(python, ['-c', `import ${modules.join(', ')}`]).status === 0
-const skip = !isHere && "not installed: pip install 'confluent-kafka[avro,json,protobuf,schemaregistry]'"
+const skip = !isHere && notInstalled("Confluent's serializers")
 
 t.test('each registers, writes, reads, evolves and is refused', { skip }, async (t) => {
   const { url } = await startHttp(t)

@@ -17,7 +17,7 @@ const files = new FilePool({ disk: world.disk, openMax: 128 })
 const batchesEach = Number(segmentCount)
 let descriptorsMax = 0
 const look = (): void => {
-  descriptorsMax = Math.max(descriptorsMax, readdirSync('/proc/self/fd').length)
+  descriptorsMax = Math.max(descriptorsMax, readdirSync('/dev/fd').length)
 }
 
 function open(index: number): Promise<Log> {
