@@ -22,11 +22,13 @@ import type { FeatureLevels } from './features/feature-levels.ts'
 import { Finalization } from './features/finalization.ts'
 import { LeadershipBroadcast } from './leaders/leadership-broadcast.ts'
 import { LeadershipTransfers } from './leaders/leadership-transfers.ts'
+import { LeftoverReplicas } from './leaders/leftover-replicas.ts'
 import { Reassignments } from './leaders/reassignments.ts'
 import { Repairs } from './leaders/repairs.ts'
 import type { HostedPartitions, PartitionListener } from './partitions/hosted-partitions.ts'
 import type { Partition } from './partitions/partition.ts'
 import { Scrubber } from './partitions/scrubber.ts'
+import { UpgradeCheck } from './partitions/upgrade-check.ts'
 import { Registration } from './registration.ts'
 import type { DataFolder } from './storage/data-folder.ts'
 import type { Voter } from './storage/identity.ts'
@@ -65,6 +67,7 @@ export class ClusterMembership implements PartitionListener {
   readonly #reassignments: Reassignments
   readonly #repairs: Repairs
   readonly #scrubber: Scrubber
+  readonly #upgradeCheck: UpgradeCheck
 
   constructor(options: ClusterMembershipOptions) {
     this.#options = options
@@ -81,9 +84,15 @@ export class ClusterMembership implements PartitionListener {
     this.finalization = new Finalization({ ...options, commands, registration: this.#registration })
     this.#quorum = new ClusterQuorum({ ...options, clock, replica, peers })
     this.#broadcast = new LeadershipBroadcast({ ...options, clock, peers })
-    this.#reassignments = new Reassignments({ ...options, clock, commands })
+    this.#reassignments = new Reassignments({
+      ...options,
+      clock,
+      commands,
+      leftovers: new LeftoverReplicas(options),
+    })
     this.leadership = new LeadershipTransfers({ ...options, clock, peers })
     this.#repairs = new Repairs({ ...options, clock, lostReplicas })
+    this.#upgradeCheck = new UpgradeCheck({ ...options, clock })
     this.#scrubber = new Scrubber({ ...options, clock })
     serveControllerCalls(calls, { image, clusterLog, quorum: this.#quorum, membership: this })
     replica.onChange(() => this.#quorum.reconcileObservers())
@@ -106,6 +115,7 @@ export class ClusterMembership implements PartitionListener {
   start(): void {
     this.leadership.start()
     this.#scrubber.start()
+    this.#upgradeCheck.start()
   }
 
   /** This broker and another one are connected in both directions. */
@@ -198,6 +208,7 @@ export class ClusterMembership implements PartitionListener {
   }
 
   async close(): Promise<void> {
-    await this.peers.close()
+    // A call to a broker that does not respond ends when the network closes.
+    await Promise.all([this.#upgradeCheck.stop(), this.peers.close()])
   }
 }

@@ -188,6 +188,8 @@ export interface Log {
    * @throws Faulted
    */
   readonly cleanOffset: number
+  /** Below it an older release may have removed tombstones that other replicas lacked. @throws Faulted */
+  readonly uncoordinatedOffset: number
   /** What `compact` could clean now. The most urgent log is chosen by it. */
   compactionBacklog(limits: CompactionLimits): CompactionBacklog
   /** The offsets that `compact` could clean now, exclusive of `end`. Everything below `from` is clean. */

@@ -226,6 +226,10 @@ class SegmentedLog extends LogWriter implements face.Log {
     return this.#compaction.cleanOffset
   }
 
+  get uncoordinatedOffset(): number {
+    return this.#compaction.uncoordinatedOffset
+  }
+
   compactionBacklog(limits: CompactionLimits): CompactionBacklog {
     return this.#compaction.backlog(limits)
   }

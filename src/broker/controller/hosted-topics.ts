@@ -134,6 +134,18 @@ export class HostedTopics {
     this.open(topic)
   }
 
+  /** Replaces a replica that does not vote by an empty one. */
+  discard(partition: Partition): Promise<void> {
+    const { topic, index } = partition
+    return this.#enqueue(topic.name, async () => {
+      // An earlier operation may have deleted the topic, or replaced the replica.
+      if (partition.isClosed) return
+      this.#closeMachine(topic, index)
+      await this.#options.partitions.remove(topic, [index])
+      await this.#open(topic)
+    })
+  }
+
   /** Opens all partitions again that went offline because the disk was full. */
   diskHasRoom(): void {
     const { partitions } = this.#options

@@ -12,11 +12,13 @@ import type { Topic } from '../../machines/cluster/state.ts'
 import type { Commands } from '../controller/commands.ts'
 import type { HostedPartitions } from '../partitions/hosted-partitions.ts'
 import { keyOf } from '../partitions/partition-table.ts'
+import type { LeftoverReplicas } from './leftover-replicas.ts'
 
 export interface ReassignmentsOptions {
   readonly clock: Clock
   readonly settings: Settings
   readonly partitions: Pick<HostedPartitions, 'get'>
+  readonly leftovers: Pick<LeftoverReplicas, 'discardOn'>
   readonly commands: Pick<Commands, 'execute'>
   readonly onEvent: (event: BrokerEvent) => void
 }
@@ -87,15 +89,22 @@ export class Reassignments {
 
   /** Ends when the partition has no reassignment any more, or when this broker does not lead it. */
   async #carryOut(task: Task): Promise<void> {
-    const { partitions, commands, onEvent } = this.#options
+    const { partitions, leftovers, commands, onEvent } = this.#options
     const { topic, index } = task
     const partition = `${topic.name}-${index}`
     for (;;) {
       const reassignment = topic.reassignments.get(index)
-      const replica = partitions.get(topic.id, index)?.replica
-      if (this.#isClosed || reassignment === undefined || replica?.isReady !== true) return
+      const led = partitions.get(topic.id, index)
+      if (this.#isClosed || reassignment === undefined || led?.isReady !== true) return
+      const { replica } = led
+      const { epoch } = replica
       task.reassignmentId = reassignment.id
       try {
+        await leftovers.discardOn(
+          led,
+          reassignment.to.filter((id) => !reassignment.from.includes(id)),
+        )
+        if (replica.epoch !== epoch || topic.reassignments.get(index)?.id !== reassignment.id) continue
         await replica.changeVoters(reassignment.to)
         await commands.execute({
           type: 'finishReassignment',

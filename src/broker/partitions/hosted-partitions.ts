@@ -246,10 +246,10 @@ export class HostedPartitions {
   }
 
   /**
-   * Closes the partitions of a deleted topic. Their files are removed in the background, which may take long.
+   * Closes partitions, by default all of a topic. Their files are removed in the background, which may take long.
    */
-  async remove(topic: Topic): Promise<void> {
-    await this.#remove(topic, [...topic.placements.keys()])
+  async remove(topic: Topic, indexes = [...topic.placements.keys()]): Promise<void> {
+    await this.#remove(topic, indexes)
   }
 
   async #remove(topic: Topic, indexes: readonly number[]): Promise<void> {

@@ -53,6 +53,8 @@ export class Partition {
   readonly replica: Replica
   /** '<topic name>-<index>', for messages. */
   readonly name: string
+  /** The log end offset that the replica found on disk; 0 for a new one. */
+  readonly endOffsetAtOpen: number
   readonly refusedSequences = new RefusedSequences()
   /**
    * The epoch in which leadership-broadcast.ts has published this leader, kept here because it is read after
@@ -71,6 +73,7 @@ export class Partition {
     this.topic = options.topic
     this.index = options.index
     this.replica = options.replica
+    this.endOffsetAtOpen = options.replica.log.end
     this.name = `${options.topic.name}-${options.index}`
     this.#settings = options.settings
     this.#appender = new Appender(this, options)

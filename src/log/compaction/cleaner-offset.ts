@@ -15,8 +15,8 @@ type Context = Pick<LogContext, 'disk' | 'files' | 'folder'>
 const size = 12
 
 /** 0 when the file is missing or damaged. @throws Faulted */
-export function readCleanerOffset(context: Context): number {
-  const bytes = readWholeFile(context, `${context.folder}/${cleanerOffsetName}`)
+export function readCleanerOffset(context: Context, name = cleanerOffsetName): number {
+  const bytes = readWholeFile(context, `${context.folder}/${name}`)
   return bytes.length === size && bytes.readUInt32BE(0) === crc32c(bytes.subarray(4)) ? int64At(bytes, 4) : 0
 }
 

@@ -14,6 +14,7 @@
  */
 import { Chaskey, chaskeyKeySize } from '../../base/chaskey.ts'
 import type { Random } from '../../io/world.ts'
+import { uncoordinatedOffsetName } from '../files/names.ts'
 import type { LogContext } from '../log-context.ts'
 import type { PageCache } from '../read/page-cache.ts'
 import { backlogOf, type DirtyRange, dirtyRange } from './backlog.ts'
@@ -92,6 +93,11 @@ export class LogCompaction {
   /** See Log.compactionRange. @throws Faulted */
   dirtyRange(limits: CompactionLimits): DirtyRange {
     return dirtyRange(this.#log.closedSegments, this.cleanOffset, limits, this.#options.clock.now())
+  }
+
+  /** See Log.uncoordinatedOffset. @throws Faulted */
+  get uncoordinatedOffset(): number {
+    return readCleanerOffset(this.#options, uncoordinatedOffsetName)
   }
 
   /** See Log.cleanOffset. @throws Faulted */

@@ -17,11 +17,12 @@ export const setAsideSuffix = '.cut'
 export const journalName = 'journal'
 export const barrierName = 'barrier'
 export const cleanName = 'clean'
-/**
- * Not `cleaner-offset-checkpoint`: releases that write that file leave committed batches transactional, so their
- * offset promises less than other replicas rely on.
- */
 export const cleanerOffsetName = 'compacted-offset'
+/**
+ * The same, of releases without coordinated compaction. They leave committed batches transactional, so their offset
+ * promises less than other replicas rely on.
+ */
+export const uncoordinatedOffsetName = 'cleaner-offset-checkpoint'
 /** An empty file: a sync has failed, and the page cache may show what never reached the disk. */
 export const syncFailedName = 'sync-failed'
 

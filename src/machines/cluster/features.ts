@@ -15,6 +15,8 @@ import type { ClusterState } from './state.ts'
 /** The lowest level at which each feature may be used. A level that has been released never changes. */
 export const featureLevels = {
   finalizedLevels: 3,
+  /** Every broker serves the call `discardLeftover`, so a reassignment waits for its response. */
+  discardLeftovers: 3,
   markerConfirmation: 3,
 } as const
 

@@ -136,4 +136,22 @@ export const peerCalls = {
     request: { partitions: array(struct(partition)) },
     response: { reports: array({ cleanOffset: int64, replicas: array(int32) }) },
   }),
+
+  /**
+   * From the leader of a compacted partition to a broker that it is about to add: remove the files of an earlier
+   * replica. Succeeds when there are none.
+   */
+  discardLeftover: peerCall({
+    kind: 41,
+    timeoutMs: 5000,
+    request: { ...partition, epoch: int32, highWatermark: int64 },
+  }),
+
+  /** To the other replicas of compacted partitions: `Log.uncoordinatedOffset` of each; -1 when it is not open. */
+  uncoordinatedOffsets: peerCall({
+    kind: 42,
+    timeoutMs: 5000,
+    request: { partitions: array(struct(partition)) },
+    response: { offsets: array(int64) },
+  }),
 } as const

@@ -76,7 +76,7 @@ t.test('a replica that has the tombstone but has not compacted holds it back', a
 })
 
 t.test(
-  'a replica that a reassignment is still copying holds back removal until it is cancelled',
+  'a broker that a reassignment adds holds back removal until the reassignment is cancelled',
   async (t) => {
     const cluster = await CompactedCluster.start(t, { replicas: [1] })
     await cluster.send('gone', '1')

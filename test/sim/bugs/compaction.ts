@@ -1,6 +1,15 @@
 /** Bugs of compaction: records that go too early, or replicas that cannot follow. */
 import { type Bug, edit } from './bug.ts'
-import { attackNewLeaders, clusterWith, compacting, threeBrokers } from './scenarios.ts'
+import {
+  attackNewLeaders,
+  clusterWith,
+  compacting,
+  missedMarkers,
+  missedTombstones,
+  threeBrokers,
+} from './scenarios.ts'
+
+const ignoreOfflineReplicas = edit('broker/partitions/removal-offset', 'hold(nodeId, report);', 'continue;')
 
 export const compactionBugs: readonly Bug[] = [
   {
@@ -16,5 +25,19 @@ export const compactionBugs: readonly Bug[] = [
     seed: 1,
     scenario: compacting(threeBrokers(...attackNewLeaders('kill', 300))),
     edits: [edit('replica/log-entries', 'restOf(batch.value, log.end)', 'batch.value')],
+  },
+  {
+    name: 'compaction removes tombstones that an offline replica lacks',
+    caughtBy: /^table-resurrected:/,
+    seed: 0,
+    scenario: missedTombstones,
+    edits: [ignoreOfflineReplicas],
+  },
+  {
+    name: 'compaction removes transaction markers that an offline replica lacks',
+    caughtBy: /^table-(aborted|lost):|is stable up to/,
+    seed: 0,
+    scenario: missedMarkers,
+    edits: [ignoreOfflineReplicas],
   },
 ]
