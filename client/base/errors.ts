@@ -193,8 +193,8 @@ export class BufferExhausted extends KafkaError {
  */
 export class NoOffset extends KafkaError {
   override name = 'NoOffset'
-  constructor(what: string) {
-    super('NO_OFFSET', what, { advice: "call seek(), or set offsetReset to 'earliest' or 'latest'" })
+  constructor(what: string, advice = "call seek(), or set offsetReset to 'earliest' or 'latest'") {
+    super('NO_OFFSET', what, { advice })
   }
 }
 

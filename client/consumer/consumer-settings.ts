@@ -8,6 +8,7 @@ import { checkOptions, checkTypes } from '../base/options.ts'
 import { checkPartition, checkTopic, distinctPartitions, type TopicPartition } from '../base/partition.ts'
 import { checkMinimum, withoutUndefined } from '../base/settings.ts'
 import { type AssignorName, assignorNamed } from './assignors.ts'
+import type { RestoredState } from './restored-state.ts'
 
 /**
  * Called when a rebalance changes the assignment of a group member, like Java's ConsumerRebalanceListener.
@@ -108,6 +109,8 @@ export interface ConsumerSettings
   readonly assignments: ConsumerOptions['assignments'] | null
   /** False when `offsetReset` is derived from `from`. */
   readonly hasOffsetReset: boolean
+  /** By partition name, for the consumers of `client.snapshots`. */
+  readonly restored?: ReadonlyMap<string, RestoredState>
 }
 
 /** @throws InvalidArgument naming the setting */

@@ -22,6 +22,7 @@ import type { GroupMembership } from './group-offsets.ts'
 import type { OffsetCommitter, UncommittedOffsets } from './offset-committer.ts'
 import type { ConsumerRecord, PartitionReader } from './partition-reader.ts'
 import { RecordDelivery } from './record-delivery.ts'
+import type { RestoredState } from './restored-state.ts'
 
 /** Records of one partition, in order. */
 export interface ConsumerBatch extends TopicPartition {
@@ -55,9 +56,9 @@ export class Consumer implements AsyncIterable<ConsumerRecord> {
   #closing: Promise<void> | null = null
 
   /** Use `client.consumer()`. */
-  constructor(cluster: Cluster, options: ConsumerOptions) {
+  constructor(cluster: Cluster, options: ConsumerOptions, restored?: ReadonlyMap<string, RestoredState>) {
     this.#cluster = cluster
-    this.#settings = consumerSettingsOf(options)
+    this.#settings = { ...consumerSettingsOf(options), ...(restored && { restored }) }
     this.#scope = new CancellationScope(cluster.clock)
     const { groupId, groupInstanceId, assignments, signal } = this.#settings
     const id = cluster.nextId()
@@ -155,6 +156,11 @@ export class Consumer implements AsyncIterable<ConsumerRecord> {
     const committed =
       offsets === undefined ? this.#committer.commitDelivered() : this.#committer.commit(offsets)
     await abortable(committed, 'commit', options.signal)
+  }
+
+  /** @internal Neither closed nor at the end of `stopAtEnd`. */
+  get isReading(): boolean {
+    return !this.#scope.isCancelled && !this.#isFinished()
   }
 
   /** @internal For `Transaction.commitOffsets`. */

@@ -219,8 +219,8 @@ export class Fetcher {
         aborted: response.abortedTransactions ?? [],
       })
     } catch (cause) {
-      const why = messageOf(cause)
-      this.#fail(new KafkaError('CORRUPT_MESSAGE', `partition ${reader.name}: ${why}`, { cause }))
+      const why = `partition ${reader.name}: ${messageOf(cause)}`
+      this.#fail(cause instanceof NoOffset ? cause : new KafkaError('CORRUPT_MESSAGE', why, { cause }))
       return
     }
     if (channels.fetched.hasSubscribers && bytes !== undefined && bytes.length > 0) {

@@ -15,6 +15,7 @@ import type { Position } from '../base/offsets.ts'
 import { partitionName, type TopicPartition } from '../base/partition.ts'
 import type { Metadata } from '../connection/metadata.ts'
 import { type AbortedTransaction, AbortedTransactions } from './aborted-transactions.ts'
+import { checkNotCompacted, type RestoredState } from './restored-state.ts'
 
 export interface ConsumerRecord extends RecordView {
   readonly topic: string
@@ -83,6 +84,8 @@ export class PartitionReader {
   processedEpoch = -1
   /** Incremented by every change of the position. Responses to earlier requests are then dropped. */
   version = 0
+  /** The state that the application continues with these records, if it has restored one. */
+  readonly restored: RestoredState | undefined
   readonly #isReadCommitted: boolean
   readonly #expandedBytesMax: number
   #chunks: Chunk[] = []
@@ -93,13 +96,15 @@ export class PartitionReader {
   constructor(
     partition: TopicPartition,
     start: Position | 'committed',
-    options: { isReadCommitted: boolean; expandedBytesMax: number },
+    options: { isReadCommitted: boolean; expandedBytesMax: number; restored?: RestoredState | undefined },
   ) {
     this.topic = partition.topic
     this.partition = partition.partition
     this.name = partitionName(partition)
     this.firstStart = start
     this.start = start
+    this.restored = options.restored
+    this.topicId = options.restored?.topicId ?? null
     this.#isReadCommitted = options.isReadCommitted
     this.#expandedBytesMax = options.expandedBytesMax
   }
@@ -170,6 +175,8 @@ export class PartitionReader {
     const batches = [...batchPositions(fetched.bytes)]
     const last = batches[batches.length - 1]
     if (last === undefined) return
+    if (this.restored?.needsEveryRecord === true)
+      checkNotCompacted(this.name, this.position, fetched.bytes, batches)
     this.position = Math.max(this.position, batch.nextOffset(fetched.bytes, last))
     this.lastEpoch = batch.leaderEpoch(fetched.bytes, last)
     this.#chunks.push({

@@ -136,7 +136,7 @@ export class RecordDelivery implements FetcherListener, MemberListener {
   async partitionsAssigned(
     partitions: readonly (TopicPartition & { readonly from?: Position })[],
   ): Promise<void> {
-    const { isolation, expandedBytesMax, groupId, rebalance } = this.#settings
+    const { isolation, expandedBytesMax, groupId, rebalance, restored } = this.#settings
     const start = groupId === null ? this.#settings.from : 'committed'
     const options = { isReadCommitted: isolation === 'read_committed', expandedBytesMax }
     const before = new Map(this.readers.map((reader) => [reader.name, reader]))
@@ -146,7 +146,10 @@ export class RecordDelivery implements FetcherListener, MemberListener {
       partitions.map(
         (partition) =>
           before.get(partitionName(partition)) ??
-          new PartitionReader(partition, partition.from ?? start, options),
+          new PartitionReader(partition, partition.from ?? start, {
+            ...options,
+            restored: restored?.get(partitionName(partition)),
+          }),
       ),
     )
     if (groupId !== null && channels.assigned.hasSubscribers) {

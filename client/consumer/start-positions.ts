@@ -1,11 +1,13 @@
 /** Looks up where to start in each partition: at the committed offset, else at `from`. */
+
+import { NoOffset } from '../base/errors.ts'
 import type { Isolation, Position } from '../base/offsets.ts'
 import { partitionName, type TopicPartition } from '../base/partition.ts'
 import type { Cluster } from '../connection/cluster.ts'
 import type { ConsumerSettings } from './consumer-settings.ts'
 import { committedOffsets } from './group-offsets.ts'
 import { listOffsets } from './list-offsets.ts'
-import type { PartitionReader } from './partition-reader.ts'
+import { isOfDeletedTopic, type PartitionReader } from './partition-reader.ts'
 
 interface ReaderOffset {
   readonly reader: PartitionReader
@@ -45,6 +47,7 @@ export async function findStartPositions(
     isolation,
   )
   const earlierEnds = await findEarlierEnds(cluster, [...committed, ...others])
+  if (stopAtEnd) await checkRestored(cluster, readers, earlierEnds)
   for (const { reader, offset } of others) {
     const end = earlierEnds.get(reader)
     if (end === undefined) continue
@@ -68,6 +71,29 @@ export async function findStartPositions(
       isBeyondEnd: false,
     })),
   ]
+}
+
+/**
+ * With `stopAtEnd` a restored state may count as complete without any fetch, so the end must be that of its own
+ * topic, and not before it. ListOffsets only knows the names of topics.
+ * @throws NoOffset
+ */
+async function checkRestored(
+  cluster: Cluster,
+  readers: readonly PartitionReader[],
+  earlierEnds: ReadonlyMap<PartitionReader, number>,
+): Promise<void> {
+  const restored = readers.filter((reader) => reader.restored !== undefined && reader.topicId !== null)
+  if (restored.length === 0) return
+  await cluster.retry('topics', () => cluster.metadata.refresh(restored.map(({ topic }) => topic)))
+  for (const reader of restored) {
+    if (isOfDeletedTopic(reader, cluster.metadata)) {
+      throw new NoOffset(`topic ${reader.topic} was deleted and created again`, 'restore the state again')
+    }
+    const end = earlierEnds.get(reader)
+    if (end === undefined) continue
+    throw new NoOffset(`${reader.name} ends at offset ${end}, before its snapshot: it has lost records`, '')
+  }
 }
 
 /**

@@ -4,18 +4,21 @@
  * internal topic, in the format of src/protocol/snapshot-format.ts.
  */
 import { crc32c } from '../../src/base/crc32c.ts'
-import { chunkBytesMax, encodeDescription, snapshotsTopicOf } from '../../src/protocol/snapshot-format.ts'
+import { encodeDescription, snapshotsTopicOf } from '../../src/protocol/snapshot-format.ts'
 import type { CallOptions } from '../base/abort.ts'
+import { describeValue } from '../base/describe-value.ts'
 import { BrokerRefused, InvalidArgument, type KafkaError, NoOffset, SnapshotRefused } from '../base/errors.ts'
 import { checkOptions } from '../base/options.ts'
-import { checkPartition, checkTopic, partitionName, type TopicPartition } from '../base/partition.ts'
-import { type Bytes, toBuffer } from '../base/record.ts'
+import { partitionName, type TopicPartition } from '../base/partition.ts'
 import type { Cluster } from '../connection/cluster.ts'
 import { Consumer } from '../consumer/consumer.ts'
 import type { ConsumerOptions } from '../consumer/consumer-settings.ts'
 import { listOffsets } from '../consumer/list-offsets.ts'
+import type { RestoredState } from '../consumer/restored-state.ts'
 import { Producer } from '../producer/producer.ts'
-import { findSnapshots, readContent, type StoredSnapshot } from './stored-snapshots.ts'
+import { readChunks, type SnapshotContent } from './content-chunks.ts'
+import { findSnapshottedTopic } from './snapshotted-topic.ts'
+import { findSnapshots, logStartOf, readContent, type StoredSnapshot } from './stored-snapshots.ts'
 
 export interface Snapshot extends TopicPartition {
   /** The state contains the effect of all records below this offset. */
@@ -28,8 +31,16 @@ export interface Snapshot extends TopicPartition {
 export interface NewSnapshot extends TopicPartition {
   /** The offset of the first record that the state does not contain. */
   readonly offset: number
-  /** The state. A stream is read as fast as the brokers store it. */
-  readonly content: Bytes | Iterable<Bytes> | AsyncIterable<Bytes>
+  /**
+   * The state. A stream is read as fast as the brokers store it. Buffers are copied, so they may be reused as soon
+   * as `save` has been called, or an iterable is asked for its next piece.
+   */
+  readonly content: SnapshotContent
+  /**
+   * The id of the topic from whose records the state was built; the save fails if the topic has been created again
+   * since. Defaults to the topic that this client's `snapshots.consumer` is reading, else to the present one.
+   */
+  readonly topicId?: string
 }
 
 export interface RestoredSnapshot extends Snapshot {
@@ -43,6 +54,11 @@ export type SnapshotConsumerOptions = Omit<ConsumerOptions, 'groupId' | 'from' |
    * state of that partition, also when it is called again because a newer snapshot was saved meanwhile.
    */
   readonly restore: (snapshot: RestoredSnapshot) => void | Promise<void>
+  /**
+   * Accept that compaction has removed records after a snapshot, while the topic had that cleanup.policy. By default
+   * the loop throws NoOffset there.
+   */
+  readonly allowCompacted?: boolean
 }
 
 /** Memory for the chunks that are not acknowledged yet. */
@@ -50,6 +66,8 @@ const bufferBytesMax = 8 * 1024 * 1024
 
 export class Snapshots {
   readonly #cluster: Cluster
+  /** By partition name: the newest consumer of each partition, and the id of the topic that it reads. */
+  readonly #consumers = new Map<string, { readonly consumer: Consumer; readonly topicId: string }>()
 
   /** Use `client.snapshots`. */
   constructor(cluster: Cluster) {
@@ -58,33 +76,44 @@ export class Snapshots {
 
   /**
    * Resolves when the snapshot is stored. The brokers then remove the records and snapshots that it replaces.
-   * @throws SnapshotRefused with the code OFFSET_OUT_OF_RANGE above the high watermark, DUPLICATE_RESOURCE when
-   *   a snapshot at this or a later offset exists, INVALID_RECORD when the content did not arrive whole
+   * @throws SnapshotRefused with the code OFFSET_OUT_OF_RANGE below the log start offset or above the last stable
+   *   offset, DUPLICATE_RESOURCE when a snapshot at this or a later offset exists, INVALID_RECORD when the content
+   *   did not arrive whole, UNKNOWN_TOPIC_ID when the topic was deleted and created again
    */
   save(snapshot: NewSnapshot, options: CallOptions = {}): Promise<Snapshot> {
-    checkOptions('save', snapshot, ['topic', 'partition', 'offset', 'content'])
-    const { offset } = snapshot
+    checkOptions('save', snapshot, ['topic', 'partition', 'offset', 'content', 'topicId'])
+    const { topic, partition, offset, content, topicId = this.#topicIdInUse(snapshot) } = snapshot
     if (!Number.isSafeInteger(offset) || offset < 0) {
       throw new InvalidArgument(`offset must be a whole number from 0, not ${offset}`)
     }
-    const chunks = startReading(chunksOf(snapshot.content))
+    if (topicId !== undefined && typeof topicId !== 'string') {
+      throw new InvalidArgument(`topicId must be a string, not ${describeValue(topicId)}`)
+    }
+    const chunks = readChunks(content)
     return this.#cluster.runInScope('save', options, async (cluster) => {
-      await checkSnapshotsTopic(cluster, snapshot)
+      const present = await findSnapshottedTopic(cluster, { topic, partition })
+      const target = { topic, partition, offset, topicId: topicId ?? present.topicId }
+      checkTopicId(target, present.topicId)
       try {
         // An aborted call must not wait for the source of the content.
-        return await cluster.scope.race(upload(cluster, snapshot, chunks))
+        return await cluster.scope.race(upload(cluster, target, chunks))
       } catch (error) {
         if (!(error instanceof BrokerRefused) || error.retriable) throw error
-        throw new SnapshotRefused(`snapshot of ${partitionName(snapshot)} at offset ${offset}`, error)
+        throw new SnapshotRefused(nameOf(target), error)
       }
     })
+  }
+
+  #topicIdInUse(partition: TopicPartition): string | undefined {
+    const used = this.#consumers.get(partitionName(partition))
+    return used?.consumer.isReading === true ? used.topicId : undefined
   }
 
   /** The snapshots of all partitions, each partition's oldest first. */
   list(topic: string, options: CallOptions = {}): Promise<Snapshot[]> {
     return this.#cluster.runInScope('list', options, async (cluster) => {
-      const count = await checkSnapshotsTopic(cluster, { topic, partition: 0 })
-      const found = await findSnapshots(cluster, topic, [...Array(count).keys()])
+      const present = await findSnapshottedTopic(cluster, { topic, partition: 0 })
+      const found = await findSnapshots(cluster, present, [...Array(present.partitions).keys()])
       return found.map(toSnapshot)
     })
   }
@@ -95,8 +124,8 @@ export class Snapshots {
    */
   async restore(from: TopicPartition & { readonly offset?: number }): Promise<RestoredSnapshot | null> {
     checkOptions('restore', from, ['topic', 'partition', 'offset'])
-    await checkSnapshotsTopic(this.#cluster, from)
-    const found = await findSnapshots(this.#cluster, from.topic, [from.partition])
+    const topic = await findSnapshottedTopic(this.#cluster, from)
+    const found = await findSnapshots(this.#cluster, topic, [from.partition])
     const snapshot =
       from.offset === undefined ? found.at(-1) : found.find(({ offset }) => offset === from.offset)
     if (snapshot === undefined) return null
@@ -104,75 +133,127 @@ export class Snapshots {
   }
 
   /**
-   * Restores the newest snapshot of each partition, and returns a consumer that goes on from there. If it falls
-   * behind the oldest snapshot, its loop throws NoOffset: start again from the newest one.
+   * Restores the newest snapshot of each partition, and returns a consumer that continues from there. If it falls
+   * behind the oldest snapshot, or the topic is created again, its loop throws NoOffset: start again.
+   * @throws NoOffset when records are gone that no snapshot contains
    */
   async consumer({
     restore,
+    allowCompacted = false,
     topics = [],
-    assignments,
+    assignments = [],
     ...options
   }: SnapshotConsumerOptions): Promise<Consumer> {
-    const partitions: (TopicPartition & { from?: ConsumerOptions['from'] })[] = [...(assignments ?? [])]
-    for (const topic of topics) {
-      const count = await checkSnapshotsTopic(this.#cluster, { topic, partition: 0 })
-      for (let partition = 0; partition < count; partition++) partitions.push({ topic, partition })
+    if (typeof allowCompacted !== 'boolean') {
+      throw new InvalidArgument(`allowCompacted must be true or false, not ${describeValue(allowCompacted)}`)
     }
-    const starts: NonNullable<ConsumerOptions['assignments']>[number][] = []
-    for (const { topic, partition } of partitions) {
-      starts.push({ topic, partition, from: await this.#restoreNewest({ topic, partition }, restore) })
+    const starts: (TopicPartition & { from: number })[] = []
+    const states = new Map<string, RestoredState>()
+    for (const { topicId, ...partition } of await this.#partitionsOf(assignments, topics)) {
+      const { from, isRestored } = await this.#restoreNewest(partition, restore)
+      starts.push({ ...partition, from })
+      states.set(partitionName(partition), { topicId, needsEveryRecord: isRestored && !allowCompacted })
     }
-    return new Consumer(this.#cluster, { ...options, assignments: starts, offsetReset: 'none' })
+    const settings = { ...options, assignments: starts, offsetReset: 'none' } as const
+    const consumer = new Consumer(this.#cluster, settings, states)
+    for (const [name, used] of this.#consumers) if (!used.consumer.isReading) this.#consumers.delete(name)
+    for (const [name, { topicId }] of states) this.#consumers.set(name, { consumer, topicId })
+    return consumer
   }
 
-  /** Returns the offset of the first record that the restored state does not contain. */
-  async #restoreNewest(from: TopicPartition, restore: SnapshotConsumerOptions['restore']): Promise<number> {
-    let [covered, logStart] = [-1, 0]
+  async #partitionsOf(assignments: readonly TopicPartition[], topics: readonly string[]) {
+    const found: (TopicPartition & { topicId: string })[] = []
+    for (const { topic, partition } of assignments) {
+      const { topicId } = await findSnapshottedTopic(this.#cluster, { topic, partition })
+      found.push({ topic, partition, topicId })
+    }
+    for (const topic of topics) {
+      const { topicId, partitions } = await findSnapshottedTopic(this.#cluster, { topic, partition: 0 })
+      for (let partition = 0; partition < partitions; partition++) found.push({ topic, partition, topicId })
+    }
+    return found
+  }
+
+  /** `from` is the offset of the first record that the restored state does not contain. */
+  async #restoreNewest(
+    partition: TopicPartition,
+    restore: SnapshotConsumerOptions['restore'],
+  ): Promise<{ from: number; isRestored: boolean }> {
+    let [covered, logStart, isRestored] = [-1, 0, false]
     for (;;) {
-      const snapshot = await this.restore(from)
+      const snapshot = await this.restore(partition)
       const offset = snapshot?.offset ?? 0
-      if (offset === covered) {
-        // The records below the log start were deleted, and no snapshot contains them.
-        if (snapshot === null) return logStart
-        throw new NoOffset(`the records of ${partitionName(from)} from offset ${offset} on were deleted`)
+      if (snapshot === null && covered >= 0) {
+        if (isRestored || (await this.#hasLostSnapshots(partition))) throw uncovered(partition, logStart)
+        // No snapshot has ever replaced the first records: they were deleted as in any other topic.
+        this.#cluster.settings.logger.warn(
+          { ...partition, position: logStart },
+          `consumer: ${partitionName(partition)} has never had a snapshot, so the state starts at its log start offset ${logStart}`,
+        )
+        return { from: logStart, isRestored }
       }
-      if (snapshot !== null) await restore(snapshot)
-      const [start] = await listOffsets(this.#cluster, [{ ...from, at: 'beginning' }])
-      logStart = start?.offset ?? 0
-      if (logStart <= offset) return offset
+      if (offset === covered) {
+        throw new NoOffset(
+          `the records of ${partitionName(partition)} from offset ${offset} on were deleted`,
+          repairAdvice(logStart),
+        )
+      }
+      if (snapshot !== null) await restoreOrThrow(snapshot, restore)
+      isRestored = snapshot !== null
+      logStart = await logStartOf(this.#cluster, partition)
+      if (logStart <= offset) return { from: offset, isRestored }
       // A newer snapshot was saved meanwhile.
       covered = offset
     }
   }
-}
 
-/**
- * Returns the number of partitions.
- * @throws BrokerRefused POLICY_VIOLATION when the topic keeps no snapshots
- */
-async function checkSnapshotsTopic(cluster: Cluster, { topic, partition }: TopicPartition): Promise<number> {
-  checkTopic(topic)
-  checkPartition(partition)
-  const { length } = (await cluster.topic(topic)).partitions
-  if (partition >= length) {
-    throw new InvalidArgument(`topic ${topic} has ${length} partitions, and none with number ${partition}`)
+  async #hasLostSnapshots({ topic, partition }: TopicPartition): Promise<boolean> {
+    return (await logStartOf(this.#cluster, { topic: snapshotsTopicOf(topic), partition })) > 0
   }
-  const name = snapshotsTopicOf(topic)
-  if (cluster.metadata.cachedTopic(name) !== undefined) return length
-  const { topics } = await cluster.retry(`topic ${name}`, () => cluster.metadata.fetch([name], false))
-  if (topics.has(name)) return length
-  throw new BrokerRefused(
-    'POLICY_VIOLATION',
-    `topic ${topic}`,
-    'it keeps no snapshots; set its config cleanup.policy=snapshot',
-  )
 }
 
-async function upload(
-  cluster: Cluster,
-  { topic, partition, offset }: NewSnapshot,
-  chunks: AsyncIterable<Buffer>,
-): Promise<Snapshot> {
+/** Fails with an error of the content even when the application has caught it, because its state is incomplete. */
+async function restoreOrThrow(
+  snapshot: RestoredSnapshot,
+  restore: SnapshotConsumerOptions['restore'],
+): Promise<void> {
+  const failures: unknown[] = []
+  async function* content(): AsyncGenerator<Buffer> {
+    try {
+      yield* snapshot.content
+    } catch (error) {
+      failures.push(error)
+      throw error
+    }
+  }
+  await restore({ ...snapshot, content: content() })
+  if (failures.length > 0) throw failures[0]
+}
+
+function uncovered(partition: TopicPartition, logStart: number): NoOffset {
+  const what = `the records of ${partitionName(partition)} below offset ${logStart} were deleted, and no snapshot contains them`
+  return new NoOffset(what, repairAdvice(logStart))
+}
+
+function repairAdvice(logStart: number): string {
+  return `save a snapshot at offset ${logStart} or later, for example from a copy (lograft snapshot save)`
+}
+
+type Target = TopicPartition & { readonly offset: number; readonly topicId: string }
+
+function nameOf(target: Target): string {
+  return `snapshot of ${partitionName(target)} at offset ${target.offset}`
+}
+
+/** @throws SnapshotRefused */
+function checkTopicId(target: Target, presentId: string): void {
+  if (target.topicId === presentId) return
+  const why = `topic ${target.topic} was deleted and created again since the state was read`
+  throw new SnapshotRefused(nameOf(target), new BrokerRefused('UNKNOWN_TOPIC_ID', nameOf(target), why))
+}
+
+async function upload(cluster: Cluster, target: Target, chunks: AsyncIterable<Buffer>): Promise<Snapshot> {
+  const { topic, partition, offset, topicId } = target
   const to = { topic: snapshotsTopicOf(topic), partition }
   const [end] = await listOffsets(cluster, [{ ...to, at: 'end' }])
   const { random, clock } = cluster.settings.transport
@@ -201,45 +282,15 @@ async function upload(
     }
     await producer.flush()
     throwFailure()
-    const description = { offset, sizeBytes, checksum, firstChunk: end?.offset ?? 0, savedAtMs: clock.now() }
+    // Brokers of older releases ignore the id in the description.
+    checkTopicId(target, (await findSnapshottedTopic(cluster, target)).topicId)
+    const firstChunk = end?.offset ?? 0
+    const description = { offset, sizeBytes, checksum, firstChunk, savedAtMs: clock.now(), topicId }
     await producer.send({ ...to, key, value: encodeDescription(description), timestamp: offset })
     return { topic, partition, offset, sizeBytes, savedAtMs: description.savedAtMs }
   } finally {
     await producer.close({ timeoutMs: 0 })
   }
-}
-
-/**
- * Starts to read the content before the first chunk is needed, to listen for errors: Node ends the process when a
- * stream fails and has no listener.
- */
-function startReading(chunks: AsyncGenerator<Buffer>): AsyncGenerator<Buffer> {
-  const first = chunks.next()
-  first.catch(() => {})
-  return (async function* () {
-    const { value, done } = await first
-    if (done !== true) yield value
-    yield* chunks
-  })()
-}
-
-async function* chunksOf(content: NewSnapshot['content']): AsyncGenerator<Buffer> {
-  const isWhole = typeof content === 'string' || content instanceof Uint8Array
-  let parts: Buffer[] = []
-  let bytes = 0
-  for await (const piece of isWhole ? [content] : content) {
-    for (let rest = toBuffer(piece, 'content') ?? Buffer.alloc(0); rest.length > 0; ) {
-      const part = rest.subarray(0, chunkBytesMax - bytes)
-      rest = rest.subarray(part.length)
-      parts.push(part)
-      bytes += part.length
-      if (bytes < chunkBytesMax) continue
-      yield Buffer.concat(parts, bytes)
-      parts = []
-      bytes = 0
-    }
-  }
-  if (bytes > 0) yield Buffer.concat(parts, bytes)
 }
 
 function toSnapshot({ topic, partition, offset, sizeBytes, savedAtMs }: StoredSnapshot): Snapshot {

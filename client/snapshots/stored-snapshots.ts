@@ -11,8 +11,12 @@ import type { Cluster } from '../connection/cluster.ts'
 import { Consumer } from '../consumer/consumer.ts'
 import { listOffsets } from '../consumer/list-offsets.ts'
 import type { ConsumerRecord } from '../consumer/partition-reader.ts'
+import type { SnapshottedTopic } from './snapshotted-topic.ts'
 
-export interface StoredSnapshot extends SnapshotDescription, TopicPartition {
+/** A partition of a topic that keeps snapshots. */
+type Source = TopicPartition & Pick<SnapshottedTopic, 'snapshotsTopicId'>
+
+export interface StoredSnapshot extends SnapshotDescription, Source {
   readonly uploadId: string
   /** The offset of the description. */
   readonly at: number
@@ -21,35 +25,51 @@ export interface StoredSnapshot extends SnapshotDescription, TopicPartition {
 /** Memory for the chunks that were fetched and not read yet. */
 const prefetchBytesMax = 8 * 1024 * 1024
 
+/** How often a partition is searched while its snapshots are trimmed or moved under the search. */
+const searchesMax = 5
+
 /** The snapshots of these partitions, each partition's oldest first. @throws KafkaError */
 export async function findSnapshots(
   cluster: Cluster,
-  topic: string,
+  { name, topicId, snapshotsTopicId }: SnapshottedTopic,
   partitions: readonly number[],
 ): Promise<StoredSnapshot[]> {
-  const name = snapshotsTopicOf(topic)
-  const starts = await listOffsets(
-    cluster,
-    partitions.map((partition) => ({ topic: name, partition, at: 'beginning' })),
-  )
   const found: StoredSnapshot[] = []
-  for (const { partition, offset: start } of starts) {
+  for (const partition of partitions) {
+    found.push(...(await search(cluster, { topic: name, partition, snapshotsTopicId })))
+  }
+  // A broker that lags may still serve a deleted topic of this name.
+  return found.filter((snapshot) => (snapshot.topicId ?? topicId) === topicId)
+}
+
+async function search(cluster: Cluster, source: Source): Promise<StoredSnapshot[]> {
+  const storage = { topic: snapshotsTopicOf(source.topic), partition: source.partition }
+  for (let searches = 1; ; searches++) {
+    const start = await logStartOf(cluster, storage)
+    const found: StoredSnapshot[] = []
+    let isComplete = true
     for (let timestamp = 0; ; ) {
-      const [place] = await listOffsets(cluster, [{ topic: name, partition, at: { timestamp } }])
+      const [place] = await listOffsets(cluster, [{ ...storage, at: { timestamp } }])
       if (place === undefined || place.timestamp < 0) break
-      const snapshot = await readDescription(cluster, { topic, partition }, place.offset)
+      const snapshot = await readDescription(cluster, source, place.offset)
+      if (snapshot === null) isComplete = false
       // The first chunks of an older snapshot may be trimmed, while its description is not.
-      if (snapshot !== null && snapshot.firstChunk >= start) found.push(snapshot)
+      else if (snapshot.firstChunk >= start) found.push(snapshot)
       timestamp = place.timestamp + 1
     }
+    if (isComplete || searches === searchesMax) return found
   }
-  return found
+}
+
+export async function logStartOf(cluster: Cluster, partition: TopicPartition): Promise<number> {
+  const [start] = await listOffsets(cluster, [{ ...partition, at: 'beginning' }])
+  return start?.offset ?? 0
 }
 
 /** Returns null when the snapshot was trimmed meanwhile. */
 async function readDescription(
   cluster: Cluster,
-  partition: TopicPartition,
+  partition: Source,
   at: number,
 ): Promise<StoredSnapshot | null> {
   try {
@@ -64,7 +84,7 @@ async function readDescription(
   return null
 }
 
-/** @throws KafkaError CORRUPT_MESSAGE after the last chunk, SNAPSHOT_NOT_FOUND when a newer one replaces it */
+/** @throws KafkaError CORRUPT_MESSAGE after the last chunk, SNAPSHOT_NOT_FOUND when it is trimmed meanwhile */
 export async function* readContent(
   cluster: Cluster,
   snapshot: StoredSnapshot,
@@ -79,16 +99,18 @@ export async function* readContent(
       firstChunk,
       prefetchBytesMax,
     )) {
-      if (record.offset >= at) break
+      if (record.offset >= at || snapshot.sizeBytes === 0) break
       // Another upload may have been under way at the same time.
       if (value === null || String(key) !== uploadId) continue
       sizeBytes += value.length
       checksum = crc32c(value, checksum)
       yield value
+      // The broker has verified the chunks up to here. Any that arrived later are no part of the snapshot.
+      if (sizeBytes >= snapshot.sizeBytes) break
     }
   } catch (error) {
     if (!(error instanceof NoOffset)) throw error
-    const replaced = `${what} was replaced by a newer one while it was read`
+    const replaced = `${what} was replaced, moved or deleted while it was read`
     throw new KafkaError('SNAPSHOT_NOT_FOUND', replaced, {
       retriable: true,
       advice: 'restore the newest one',
@@ -101,16 +123,21 @@ export async function* readContent(
 
 async function* recordsFrom(
   cluster: Cluster,
-  { topic, partition }: TopicPartition,
+  { topic, partition, snapshotsTopicId }: Source,
   from: number,
   bytesMax: number,
 ): AsyncGenerator<ConsumerRecord, void, void> {
-  const consumer = new Consumer(cluster, {
-    assignments: [{ topic: snapshotsTopicOf(topic), partition, from }],
-    offsetReset: 'none',
-    prefetchBytesMax: bytesMax,
-    partitionBytesMax: Math.min(bytesMax, 1024 * 1024),
-  })
+  const storage = { topic: snapshotsTopicOf(topic), partition }
+  const consumer = new Consumer(
+    cluster,
+    {
+      assignments: [{ ...storage, from }],
+      offsetReset: 'none',
+      prefetchBytesMax: bytesMax,
+      partitionBytesMax: Math.min(bytesMax, 1024 * 1024),
+    },
+    new Map([[partitionName(storage), { topicId: snapshotsTopicId, needsEveryRecord: false }]]),
+  )
   try {
     yield* consumer
     // The loop of a consumer ends by itself only when it is closed.

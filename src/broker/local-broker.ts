@@ -223,7 +223,7 @@ export class LocalBroker implements Broker {
     this.coordinators = new Coordinators({ groups, controller, image, commands, partitions })
     this.producerIds = new ProducerIds(controller)
     const offsets = new PeerOffsets({ image, partitions, calls, coordinators: this.coordinators })
-    this.snapshots = new Snapshots({ ...options, clock, image, partitions, offsets })
+    this.snapshots = new Snapshots({ ...options, clock, image, partitions, offsets, space: opened.space })
     const { coordinators, producerIds } = this
     const markers = new Markers({
       nodeId,

@@ -40,6 +40,12 @@ export const table = {
     'How often the broker looks for segments to remove, in ms.',
     { min: 1 },
   ),
+  'lograft.snapshot.upload.timeout.ms': long(
+    3_600_000,
+    'How long the upload of a snapshot may make no progress, in ms, before its chunks are removed. Raise it for applications that pause ' +
+      'for longer while they save.',
+    { min: 1000 },
+  ),
   'log.cleaner.enable': boolean(true, 'Whether this broker compacts the topics with cleanup.policy=compact.'),
   'log.cleaner.backoff.ms': long(
     15_000,

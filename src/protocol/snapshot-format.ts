@@ -41,6 +41,8 @@ export interface SnapshotDescription {
   readonly firstChunk: number
   /** In ms since 1970, by the clock of the application. */
   readonly savedAtMs: number
+  /** The id of the topic from whose records the state was built. Absent: whichever topic has the name. */
+  readonly topicId?: string
 }
 
 export function encodeDescription(description: SnapshotDescription): Buffer {
@@ -53,7 +55,10 @@ export function decodeDescription(value: Buffer | null): SnapshotDescription | n
     const given = JSON.parse(String(value)) as Partial<SnapshotDescription> | null
     const { offset = -1, sizeBytes = -1, checksum = -1, firstChunk = -1, savedAtMs = -1 } = given ?? {}
     const description = { offset, sizeBytes, checksum, firstChunk, savedAtMs }
-    return Object.values(description).every((n) => Number.isSafeInteger(n) && n >= 0) ? description : null
+    if (!Object.values(description).every((n) => Number.isSafeInteger(n) && n >= 0)) return null
+    const topicId: unknown = given?.topicId
+    if (topicId === undefined) return description
+    return typeof topicId === 'string' ? { ...description, topicId } : null
   } catch {
     return null
   }

@@ -2,6 +2,7 @@ import t from 'tap'
 import { Refused } from '../../src/base/errors.ts'
 import type { Connection } from '../../src/io/world.ts'
 import { emptyFrame } from '../../src/peers/frames.ts'
+import { UnsupportedCall } from '../../src/peers/unsupported-call.ts'
 import { frameKinds } from '../../src/protocol/peer/frame.ts'
 import { append, connectAll, heartbeat, SimulatedPeers } from './fixture.ts'
 
@@ -39,7 +40,8 @@ t.test('an unknown broker may ask to join, and nothing else', async (t) => {
   three.network.send(1, [heartbeat(1)])
   await cluster.clock.advance(100)
   t.equal(String(await asked), 'welcome')
-  t.match(await refused, { code: 'UNSUPPORTED_VERSION' })
+  t.match(await refused, { code: 'UNSUPPORTED_VERSION', detail: 'requests of kind 2 are not served' })
+  t.type(await refused, UnsupportedCall)
   t.same(one.received, [], 'messages of an unknown broker are not delivered')
   one.network.setPeers([three.peer])
   await cluster.clock.advance(1000)

@@ -15,7 +15,7 @@ export interface PeerCallsOptions {
   readonly leaders: Pick<Leaders, 'leaderOf'>
 }
 
-/** A handler that keeps a `bytes` field past its first await copies it: the network reuses the buffer. */
+/** A `bytes` field is a view of the received frame, so a handler that stores it copies it. */
 type CallHandler<Request, Response> = (request: Request, from: number) => Response | Promise<Response>
 
 export interface PartitionId {

@@ -4,6 +4,7 @@ import { Refused } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'
 import type { TopicSettings } from '../../config/topic-settings.ts'
 import type { Topic } from '../../machines/cluster/state.ts'
+import { isSnapshotsTopic } from '../../protocol/snapshot-format.ts'
 import * as batch from '../../records/batch.ts'
 import { validateHeader } from '../../records/validate.ts'
 import { type ValidBatch, type Verdict, validateRecords } from '../../records/validate-records.ts'
@@ -106,6 +107,10 @@ export class Appender {
     const partition = this.#partition
     const { replica, settings, refusedSequences } = partition
     const { records } = valid
+    // A transaction ends with a marker, whose timestamp would hide later snapshots.
+    if (batch.isTransactional(records, 0) && isSnapshotsTopic(partition.topic.name)) {
+      throw new Refused('INVALID_RECORD', 'snapshots cannot be saved in a transaction')
+    }
     const isStampedHere = settings.messageTimestampType === 'LogAppendTime'
     const sequence = producerSequence(records)
     if (sequence !== null) {

@@ -4,11 +4,13 @@
  */
 import { Refused } from '../../base/errors.ts'
 import type { ClusterState } from '../../machines/cluster/state.ts'
+import { UnsupportedCall } from '../../peers/unsupported-call.ts'
 import { peerCalls } from '../../protocol/peer/call-kinds.ts'
-import type { PeerCalls } from '../cluster/peer-calls.ts'
+import type { PartitionId, PeerCalls } from '../cluster/peer-calls.ts'
 import type { Coordinators } from '../groups/coordinators.ts'
 import type { HostedPartitions } from '../partitions/hosted-partitions.ts'
 import { groupsTopicName } from '../partitions/internal-topics.ts'
+import type { Partition } from '../partitions/partition.ts'
 
 export interface PeerOffsetsOptions {
   readonly image: Readonly<ClusterState>
@@ -17,8 +19,9 @@ export interface PeerOffsetsOptions {
   readonly calls: Pick<PeerCalls, 'serve' | 'callLeader'>
 }
 
-export interface LogBounds {
+export interface PartitionOffsets {
   readonly logStart: number
+  readonly lastStableOffset: number
   readonly highWatermark: number
 }
 
@@ -28,19 +31,29 @@ export class PeerOffsets {
   constructor(options: PeerOffsetsOptions) {
     this.#options = options
     const { calls } = options
-    calls.serve(peerCalls.logStart, ({ topicId, index, offset }) => this.#advanceHere(topicId, index, offset))
+    calls.serve(peerCalls.partitionOffsets, async (id) => offsetsOf(await this.#confirmed(id)))
+    calls.serve(peerCalls.logStart, ({ offset, ...id }) => this.#advanceHere(id, offset))
     calls.serve(peerCalls.committedOffset, async ({ groupId, topic, index }) => ({
       offset: await this.#committedHere(groupId, topic, index),
     }))
   }
 
-  /**
-   * Advances the log start of a partition to `offset`, at most to the high watermark; 0 changes nothing.
-   * @throws Refused NOT_LEADER_OR_FOLLOWER and others while the leader is not known or not reached
-   */
-  async advanceLogStart(topicId: string, index: number, offset: number): Promise<LogBounds> {
-    const request = { topicId, index, offset }
-    return await this.#options.calls.callLeader(request, peerCalls.logStart, request)
+  /** @throws Refused NOT_LEADER_OR_FOLLOWER and others while the leader is not known or not reached */
+  async of(id: PartitionId): Promise<PartitionOffsets> {
+    const { calls } = this.#options
+    try {
+      return await calls.callLeader(id, peerCalls.partitionOffsets, id)
+    } catch (error) {
+      if (!(error instanceof UnsupportedCall)) throw error
+      // An older release reports no last stable offset, and the rest only for an advance that changes nothing.
+      const known = await calls.callLeader(id, peerCalls.logStart, { ...id, offset: 0 })
+      return { ...known, lastStableOffset: known.highWatermark }
+    }
+  }
+
+  /** Advances the log start of a partition to `offset`, at most to the last stable offset. @throws Refused as above */
+  async advanceLogStart(id: PartitionId, offset: number): Promise<void> {
+    await this.#options.calls.callLeader(id, peerCalls.logStart, { ...id, offset })
   }
 
   /** The offset that a group has committed for a partition; -1 for none. @throws Refused as above */
@@ -52,13 +65,23 @@ export class PeerOffsets {
     return (await calls.callLeader(coordinator, peerCalls.committedOffset, { groupId, topic, index })).offset
   }
 
-  async #advanceHere(topicId: string, index: number, offset: number): Promise<LogBounds> {
+  async #confirmed({ topicId, index }: PartitionId): Promise<Partition> {
     const partition = this.#options.partitions.get(topicId, index)
     if (partition === undefined) throw new Refused('NOT_LEADER_OR_FOLLOWER')
     // A leader that was replaced without knowing it has an old high watermark.
     await partition.replica.confirmLeadership()
-    const start = await partition.deleteRecords(Math.min(offset, partition.highWatermark))
-    return { logStart: start, highWatermark: partition.highWatermark }
+    return partition
+  }
+
+  async #advanceHere(id: PartitionId, offset: number): Promise<PartitionOffsets> {
+    const partition = await this.#confirmed(id)
+    const { cleanupPolicy } = partition.settings
+    // The caller may not have applied a change of the policy yet.
+    if (offset > partition.start && cleanupPolicy !== 'snapshot') {
+      throw new Refused('POLICY_VIOLATION', `cleanup.policy of ${partition.name} is ${cleanupPolicy}`)
+    }
+    await partition.deleteRecords(Math.min(offset, partition.lastStableOffset))
+    return offsetsOf(partition)
   }
 
   async #committedHere(groupId: string, topic: string, index: number): Promise<number> {
@@ -69,4 +92,8 @@ export class PeerOffsets {
     })
     return topics[0]?.partitions[0]?.offset ?? -1
   }
+}
+
+function offsetsOf({ start, lastStableOffset, highWatermark }: Partition): PartitionOffsets {
+  return { logStart: start, lastStableOffset, highWatermark }
 }

@@ -2,36 +2,26 @@
  * Snapshots of applications (decision 20). The leader of a partition that holds snapshots checks each
  * new one before it exists, and lets the log start of the application's partition follow the oldest one kept.
  */
+
+import type { ErrorName } from '../../base/error-codes.ts'
 import { Faulted, Refused } from '../../base/errors.ts'
-import type { BrokerEvent } from '../../base/event.ts'
-import type { Settings } from '../../config/settings.ts'
 import { type TopicSettings, topicSettings } from '../../config/topic-settings.ts'
-import type { LoopBudget } from '../../io/loop-budget.ts'
 import { BackgroundLoop, Semaphore } from '../../io/waiting.ts'
-import type { Clock } from '../../io/world.ts'
 import type { ClusterState, Topic } from '../../machines/cluster/state.ts'
-import {
-  decodeDescription,
-  isSnapshotsTopic,
-  type SnapshotDescription,
-  topicOfSnapshots,
-} from '../../protocol/snapshot-format.ts'
+import { decodeDescription, isSnapshotsTopic, topicOfSnapshots } from '../../protocol/snapshot-format.ts'
 import * as batch from '../../records/batch.ts'
 import { readRecords } from '../../records/records.ts'
-import { whenCommitted } from '../../replica/when-committed.ts'
 import type { HostedPartitions } from '../partitions/hosted-partitions.ts'
 import type { AppendOptions, Partition } from '../partitions/partition.ts'
+import { AbandonedUploads, type AbandonedUploadsOptions } from './abandoned-uploads.ts'
 import type { PeerOffsets } from './peer-offsets.ts'
-import { checkChunks, newestSnapshot, storedSnapshots } from './stored-snapshots.ts'
+import { SettledLog } from './settled-log.ts'
+import { checkedChunks, storedSnapshots, type Upload } from './stored-snapshots.ts'
 
-export interface SnapshotsOptions {
-  readonly clock: Clock
-  readonly loopBudget: LoopBudget
-  readonly settings: Settings
+export interface SnapshotsOptions extends AbandonedUploadsOptions {
   readonly image: Readonly<ClusterState>
   readonly partitions: Pick<HostedPartitions, 'all'>
-  readonly offsets: Pick<PeerOffsets, 'advanceLogStart' | 'committed'>
-  readonly onEvent: (event: BrokerEvent) => void
+  readonly offsets: Pick<PeerOffsets, 'of' | 'advanceLogStart' | 'committed'>
 }
 
 const descriptionBytesMax = 65_536
@@ -44,12 +34,14 @@ export function describesSnapshot(records: Buffer): boolean {
 export class Snapshots {
   readonly #options: SnapshotsOptions
   readonly #loop: BackgroundLoop
+  readonly #abandoned: AbandonedUploads
   /** One snapshot of a partition is published or trimmed at a time. */
   readonly #turns = new WeakMap<Partition, Semaphore>()
 
   constructor(options: SnapshotsOptions) {
     this.#options = options
     this.#loop = new BackgroundLoop(options.clock)
+    this.#abandoned = new AbandonedUploads(options, this.#loop)
   }
 
   /** Lets log starts follow what happens without a publication: commits of groups, changed settings. */
@@ -65,8 +57,9 @@ export class Snapshots {
    * Checks a snapshot and appends its description, with which it exists. Resolves with the offset of the
    * description when that is committed and the log start has advanced, if it can.
    * @param records the produced batch with the description, which the log keeps
-   * @throws Refused OFFSET_OUT_OF_RANGE above the high watermark, DUPLICATE_RESOURCE unless newer than the
-   *   last, INVALID_RECORD for wrong chunks, POLICY_VIOLATION for another cleanup.policy, KAFKA_STORAGE_ERROR
+   * @throws Refused OFFSET_OUT_OF_RANGE below the log start offset or above the last stable offset,
+   *   DUPLICATE_RESOURCE unless newer than the last, INVALID_RECORD for wrong chunks or a different topic id,
+   *   POLICY_VIOLATION for a different cleanup.policy, KAFKA_STORAGE_ERROR
    */
   async publish(partition: Partition, records: Buffer, options: AppendOptions): Promise<number> {
     try {
@@ -81,33 +74,62 @@ export class Snapshots {
   }
 
   async #publish(partition: Partition, records: Buffer, options: AppendOptions): Promise<number> {
-    const { replica } = partition
-    await replica.confirmLeadership()
-    const { epoch } = replica
-    const { uploadId, ...description } = readDescription(records)
-    const newest = await newestSnapshot(partition)
-    // The description is sent again, because the first answer was lost.
-    if (newest?.uploadId === uploadId && newest.offset === description.offset) return newest.at
-    if (newest !== null && description.offset <= newest.offset) {
+    await partition.replica.confirmLeadership()
+    const log = await SettledLog.of(partition, this.#options.clock)
+    const upload = readDescription(records)
+    const stored = await storedSnapshots(log)
+    // The description is sent again, because the first response was lost.
+    const same = stored.find(
+      ({ uploadId, offset }) => uploadId === upload.uploadId && offset === upload.offset,
+    )
+    if (same !== undefined) return same.at
+    const { topic } = this.#snapshotted(partition)
+    if (upload.topicId !== undefined && upload.topicId !== topic.id) {
+      throw new Refused(
+        'INVALID_RECORD',
+        `topic '${topic.name}' was deleted and created again since the state was read`,
+      )
+    }
+    // A look-up by time would find this record instead of the new description.
+    const hiding = await partition.offsetForTime(upload.offset)
+    if (hiding !== null && stored.length > 0) {
+      const newest = Math.max(hiding.timestamp, stored.at(-1)?.offset ?? 0)
       throw new Refused(
         'DUPLICATE_RESOURCE',
-        `a snapshot at offset ${newest.offset} exists, and one at ${description.offset} is not newer`,
+        `a snapshot at offset ${newest} exists, and one at ${upload.offset} is not newer`,
       )
     }
-    const { topic } = this.#snapshotted(partition)
-    const { highWatermark } = await this.#options.offsets.advanceLogStart(topic.id, partition.index, 0)
-    if (description.offset > highWatermark) {
-      throw new Refused(
-        'OFFSET_OUT_OF_RANGE',
-        `offset ${description.offset} is above the high watermark ${highWatermark} of ${topic.name}-${partition.index}`,
-      )
-    }
-    await checkChunks(partition, uploadId, description, replica.log.end, this.#options.loopBudget)
-    // Another leader may have published a snapshot since the first check.
-    if (replica.epoch !== epoch) throw new Refused('NOT_LEADER_OR_FOLLOWER')
+    await this.#checkOffset(topic, partition.index, upload.offset)
+    if (hiding !== null) await dropDescriptions(log, upload.offset)
+    checkUntrimmed(log, upload)
+    const { loopBudget } = this.#options
+    for await (const _ of checkedChunks(partition, upload, partition.highWatermark, loopBudget))
+      log.checkLeads()
+    checkUntrimmed(log, upload)
+    log.checkLeads()
     const appended = partition.append(records, options)
-    await whenCommitted(replica, appended)
+    await log.whenCommitted(appended)
     return appended.baseOffset
+  }
+
+  /** The records from `offset` on must all exist, and those below must all be committed or aborted. */
+  async #checkOffset(topic: Topic, index: number, offset: number): Promise<void> {
+    const offsets = await this.#options.offsets.of({ topicId: topic.id, index })
+    const { logStart, lastStableOffset, highWatermark } = offsets
+    const outOfRange = (where: string, why = '') =>
+      new Refused('OFFSET_OUT_OF_RANGE', `offset ${offset} is ${where} of ${topic.name}-${index}${why}`)
+    if (offset > highWatermark) throw outOfRange(`above the high watermark ${highWatermark}`)
+    if (offset > lastStableOffset) {
+      const why =
+        ', so the state may contain records of a transaction that is aborted later; read with read_committed'
+      throw outOfRange(`above the last stable offset ${lastStableOffset}`, why)
+    }
+    if (offset < logStart) {
+      throw outOfRange(
+        `below the log start offset ${logStart}`,
+        ', so the records between them would be missing',
+      )
+    }
   }
 
   async #run(): Promise<void> {
@@ -116,6 +138,7 @@ export class Snapshots {
       if (this.#loop.isStopped) return
       if (!isSnapshotsTopic(partition.topic.name) || !partition.isReady) continue
       await this.#inTurn(partition, () => this.#maybeTrim(partition))
+      await this.#inTurn(partition, () => this.#maybeRemoveAbandoned(partition))
       await this.#options.loopBudget.yieldIfSpent()
     }
   }
@@ -133,30 +156,40 @@ export class Snapshots {
 
   /** Trims what the snapshots make superfluous. A failure only delays it until the next time. */
   async #maybeTrim(partition: Partition): Promise<void> {
-    try {
-      await this.#trim(partition)
-    } catch (error) {
-      if (!(error instanceof Refused || error instanceof Faulted)) throw error
-      // Another broker leads the partition of the snapshots now, or the policy has changed.
-      if (error instanceof Refused && ['NOT_LEADER_OR_FOLLOWER', 'POLICY_VIOLATION'].includes(error.code))
-        return
-      this.#options.onEvent({
-        level: 'warn',
-        event: 'snapshot.trim.failed',
-        message: `records that the snapshots in ${partition.name} cover still take up room: ${error.message}`,
-        partition: partition.name,
-      })
-    }
+    const failure = await failureOf(this.#trim(partition))
+    if (failure === null) return
+    this.#options.onEvent({
+      level: 'warn',
+      event: 'snapshot.trim.failed',
+      message: `records that the snapshots in ${partition.name} cover still take up disk space: ${failure}`,
+      partition: partition.name,
+    })
+  }
+
+  async #maybeRemoveAbandoned(partition: Partition): Promise<void> {
+    const failure = await failureOf(this.#abandoned.remove(partition))
+    if (failure === null) return
+    this.#options.onEvent({
+      level: 'warn',
+      event: 'snapshot.upload.kept',
+      message:
+        `abandoned uploads in ${partition.name} still take up disk space, and their removal is tried again: ${failure}; ` +
+        'on a full disk, free some space or see "Snapshots" in docs/operations.md',
+      partition: partition.name,
+    })
   }
 
   async #trim(partition: Partition): Promise<void> {
     const { topic, settings } = this.#snapshotted(partition)
-    const kept = (await storedSnapshots(partition)).slice(-settings.snapshotsKept)
+    const { index } = partition
+    const log = await SettledLog.of(partition, this.#options.clock)
+    const kept = (await storedSnapshots(log)).slice(-settings.snapshotsKept)
     const [oldest] = kept
     if (oldest === undefined) return
-    const start = Math.min(oldest.offset, await this.#pinned(topic, partition.index, settings))
-    await this.#options.offsets.advanceLogStart(topic.id, partition.index, start)
-    await partition.deleteRecords(Math.min(...kept.map(({ firstChunk }) => firstChunk)))
+    const start = Math.min(oldest.offset, await this.#pinned(topic, index, settings))
+    log.checkLeads()
+    await this.#options.offsets.advanceLogStart({ topicId: topic.id, index }, start)
+    await log.trim(Math.min(...kept.map(({ firstChunk }) => firstChunk)))
   }
 
   /** The smallest offset that a group of `lograft.snapshot.pin.groups` still needs; Infinity without one. */
@@ -182,7 +215,9 @@ export class Snapshots {
   /** The topic whose snapshots a partition holds. @throws Refused POLICY_VIOLATION if it keeps none now */
   #snapshotted(partition: Partition): { topic: Topic; settings: TopicSettings } {
     const name = topicOfSnapshots(partition.topic.name)
-    const topic = this.#options.image.topics.byName(name)
+    const { topics } = this.#options.image
+    // The partition of a deleted topic stays open for a moment, in which a new topic may take the name.
+    const topic = topics.byId(partition.topic.id) === undefined ? undefined : topics.byName(name)
     if (topic === undefined) throw new Refused('UNKNOWN_TOPIC_OR_PARTITION', `there is no topic '${name}'`)
     const settings = topicSettings(this.#options.settings, topic.configs)
     if (settings.cleanupPolicy !== 'snapshot') {
@@ -192,8 +227,45 @@ export class Snapshots {
   }
 }
 
+/** A different broker leads the partition now, the policy has changed, or the topic is deleted. */
+const notFailures: readonly ErrorName[] = [
+  'NOT_LEADER_OR_FOLLOWER',
+  'POLICY_VIOLATION',
+  'UNKNOWN_TOPIC_OR_PARTITION',
+]
+
+/** Why background work has failed; null when it has not, or is no longer needed here. */
+async function failureOf(work: Promise<void>): Promise<string | null> {
+  try {
+    await work
+    return null
+  } catch (error) {
+    if (!(error instanceof Refused || error instanceof Faulted)) throw error
+    return error instanceof Refused && notFailures.includes(error.code) ? null : error.message
+  }
+}
+
+/** Trims a log without a whole snapshot up to its last description at `offset` or later. */
+async function dropDescriptions(log: SettledLog, offset: number): Promise<void> {
+  for (;;) {
+    const place = await log.partition.offsetForTime(offset)
+    if (place === null) return
+    await log.trim(place.offset + 1)
+  }
+}
+
+/** @throws Refused INVALID_RECORD */
+function checkUntrimmed(log: SettledLog, { firstChunk }: Upload): void {
+  if (firstChunk >= log.start) return
+  throw new Refused(
+    'INVALID_RECORD',
+    'the first chunks of the snapshot were trimmed, because a different one was saved meanwhile or the upload ' +
+      'stalled for lograft.snapshot.upload.timeout.ms; save it again',
+  )
+}
+
 /** @throws Refused INVALID_RECORD, CORRUPT_MESSAGE */
-function readDescription(records: Buffer): SnapshotDescription & { readonly uploadId: string } {
+function readDescription(records: Buffer): Upload {
   if (batch.batchSize(records, 0) !== records.length || !batch.verifyCrc(records, 0)) {
     throw new Refused('CORRUPT_MESSAGE', 'the batch with the description of a snapshot fails its checksum')
   }

@@ -1,16 +1,21 @@
 /** Reads the snapshots of an application from the partition that holds them (protocol/snapshot-format.ts). */
-import { release } from '../../base/buffer-pool.ts'
+import { releaseAll } from '../../base/buffer-pool.ts'
 import { crc32c } from '../../base/crc32c.ts'
 import { Refused } from '../../base/errors.ts'
 import type { LoopBudget } from '../../io/loop-budget.ts'
 import { decodeDescription, type SnapshotDescription } from '../../protocol/snapshot-format.ts'
 import type { RecordView } from '../../records/record.ts'
-import { forEachRecord } from '../../records/records.ts'
+import { readRecords } from '../../records/records.ts'
 import { batchPositions } from '../../records/scan.ts'
 import type { Partition } from '../partitions/partition.ts'
+import type { SettledLog } from './settled-log.ts'
 
-export interface StoredSnapshot extends SnapshotDescription {
+/** A description, and the key that it shares with its chunks. */
+export interface Upload extends SnapshotDescription {
   readonly uploadId: string
+}
+
+export interface StoredSnapshot extends Upload {
   /** The offset of the description. */
   readonly at: number
 }
@@ -20,70 +25,56 @@ const readBytes = 1
 /** Chunks and descriptions are far smaller, and usually not compressed. */
 const recordLimits = { maxExpandedBytes: 16 * 1024 * 1024 }
 
-/** The newest snapshot that is committed; null when there is none. @throws Faulted */
-export async function newestSnapshot(partition: Partition): Promise<StoredSnapshot | null> {
-  const place = await partition.offsetOfMaxTimestamp()
-  return place === null || place.timestamp < 0 ? null : await snapshotAt(partition, place.offset)
-}
-
 /** All snapshots that are committed and whole, the oldest first. @throws Faulted */
-export async function storedSnapshots(partition: Partition): Promise<StoredSnapshot[]> {
+export async function storedSnapshots(log: SettledLog): Promise<StoredSnapshot[]> {
   const found: StoredSnapshot[] = []
   for (let from = 0; ; ) {
-    const place = await partition.offsetForTime(from)
-    if (place === null) return found
-    const snapshot = await snapshotAt(partition, place.offset)
-    // The first chunks of an older snapshot may be trimmed, while its description is not.
-    if (snapshot !== null && snapshot.firstChunk >= partition.start) found.push(snapshot)
+    const place = await log.partition.offsetForTime(from)
+    if (place === null) break
+    const snapshot = await snapshotAt(log.partition, place.offset)
+    if (snapshot !== null) found.push(snapshot)
     from = place.timestamp + 1
   }
+  // The first chunks of an older snapshot may be trimmed, while its description is not.
+  const { start } = log
+  return found.filter(({ firstChunk }) => firstChunk >= start)
 }
 
-async function snapshotAt(partition: Partition, offset: number): Promise<StoredSnapshot | null> {
-  let found: StoredSnapshot | null = null
-  await forEachBatch(partition, offset, Number.POSITIVE_INFINITY, ({ key, value, ...record }) => {
-    const description = decodeDescription(value)
-    if (record.offset === offset && description !== null) {
-      found = { ...description, uploadId: String(key), at: offset }
-    }
-  })
-  return found
+async function snapshotAt(partition: Partition, at: number): Promise<StoredSnapshot | null> {
+  for await (const { offset, key, value } of committedRecords(partition, at, partition.highWatermark)) {
+    const description = offset === at ? decodeDescription(value) : null
+    return description && { ...description, uploadId: String(key), at }
+  }
+  return null
 }
 
 /**
- * Reads the chunks of an upload that ends at `boundOffset`.
- * @throws Refused INVALID_RECORD unless they are what `description` says; Faulted
+ * Yields the chunks of an upload that lie below `boundOffset`. Each is valid until the next is asked for.
+ * @throws Refused INVALID_RECORD after the last, unless they are what the description says; Faulted
  */
-export async function checkChunks(
+export async function* checkedChunks(
   partition: Partition,
-  uploadId: string,
-  description: SnapshotDescription,
+  upload: Upload | StoredSnapshot,
   boundOffset: number,
   loopBudget: Pick<LoopBudget, 'yieldIfSpent'>,
-): Promise<void> {
-  if (description.firstChunk < partition.start) {
-    throw new Refused(
-      'INVALID_RECORD',
-      'the first chunks of the snapshot were trimmed, because another one was published meanwhile',
-    )
-  }
+): AsyncGenerator<Buffer> {
   let [sizeBytes, checksum] = [0, 0]
-  const add = ({ key, value }: RecordView): void => {
-    if (value === null || String(key) !== uploadId) return
+  for await (const { key, value } of committedRecords(partition, upload.firstChunk, boundOffset)) {
+    // Chunks that arrived while a snapshot was being checked are no part of it.
+    if ('at' in upload && sizeBytes === upload.sizeBytes) break
+    await loopBudget.yieldIfSpent()
+    if (value === null || String(key) !== upload.uploadId) continue
     sizeBytes += value.length
     checksum = crc32c(value, checksum)
+    yield value
   }
-  for (let next = description.firstChunk; next < boundOffset; ) {
-    next = await forEachBatch(partition, next, boundOffset, add)
-    await loopBudget.yieldIfSpent()
-  }
-  if (sizeBytes !== description.sizeBytes) {
+  if (sizeBytes !== upload.sizeBytes) {
     throw new Refused(
       'INVALID_RECORD',
-      `the chunks of the snapshot have ${sizeBytes} bytes where ${description.sizeBytes} are described`,
+      `the chunks of the snapshot have ${sizeBytes} bytes where ${upload.sizeBytes} are described`,
     )
   }
-  if (checksum !== description.checksum) {
+  if (checksum !== upload.checksum) {
     throw new Refused(
       'INVALID_RECORD',
       'the chunks of the snapshot do not have the checksum that is described',
@@ -91,29 +82,24 @@ export async function checkChunks(
   }
 }
 
-/** Visits the records of the batch that holds `offset`. Returns the offset after it. */
-async function forEachBatch(
+/** Yields committed records from `from` to `boundOffset`. Each is valid until the next is asked for. */
+export async function* committedRecords(
   partition: Partition,
-  offset: number,
+  from: number,
   boundOffset: number,
-  visit: (record: RecordView) => void,
-): Promise<number> {
-  const { batches, nextOffset } = await partition.read(offset, {
-    maxBytes: readBytes,
-    minOne: true,
-    boundOffset,
-  })
-  try {
-    for (const run of batches) {
-      for (const at of batchPositions(run)) {
-        forEachRecord(run, at, recordLimits, (record) => {
-          visit(record)
-          return true
-        })
+): AsyncGenerator<RecordView> {
+  const limits = { maxBytes: readBytes, minOne: true, boundOffset }
+  for (let next = from; next < boundOffset; ) {
+    const { batches, nextOffset } = await partition.read(next, limits)
+    try {
+      for (const run of batches) {
+        for (const at of batchPositions(run)) {
+          yield* readRecords(run, at, recordLimits).filter(({ offset }) => offset >= from)
+        }
       }
+    } finally {
+      releaseAll(batches)
     }
-  } finally {
-    for (const run of batches) release(run)
+    next = Math.max(nextOffset, next + 1)
   }
-  return Math.max(nextOffset, offset + 1)
 }

@@ -79,6 +79,11 @@ export class DiskSpace implements SharedRoom {
     }
   }
 
+  /** Whether `bytes` may be written in order to free more. They may use half of the reserve. */
+  hasSpaceToReclaim(bytes: number): boolean {
+    return this.#freeBytes - bytes >= this.#freeBytesMin / 2
+  }
+
   /** The refusal for new records; null while there is room. */
   refusal(): Refused | null {
     if (this.#freeBytes >= this.#freeBytesMin) return null

@@ -15,6 +15,7 @@ import { isEnabled } from '../../machines/cluster/features.ts'
 import type { ClusterState } from '../../machines/cluster/state.ts'
 import { epochBumpSince } from '../../machines/transactions/transitions.ts'
 import { peerCalls } from '../../protocol/peer/call-kinds.ts'
+import { isSnapshotsTopic } from '../../protocol/snapshot-format.ts'
 import type { EndTransactionMarker } from '../../records/end-transaction-marker.ts'
 import { whenCommitted } from '../../replica/when-committed.ts'
 import type { PeerCalls } from '../cluster/peer-calls.ts'
@@ -111,6 +112,8 @@ export class Markers {
       await coordinator.execute<'endTransaction'>({ type: 'endTransaction', ...command })
       return
     }
+    // It accepts no transactional records, and the timestamp of a marker would hide later snapshots.
+    if (isSnapshotsTopic(name)) return
     const topic = image.topics.byName(name)
     if (topic?.placements[index] === undefined) throw new Refused('UNKNOWN_TOPIC_OR_PARTITION')
     const partition = partitions.get(topic.id, index)

@@ -18,8 +18,9 @@ const configs = new Map([
   ['message.timestamp.type', 'CreateTime'],
   ['retention.bytes', '-1'],
   ['retention.ms', '-1'],
-  // Only whole segments can be removed.
+  // Only whole segments can be removed, so an upload after a pause starts a new one.
   ['segment.bytes', '67108864'],
+  ['segment.ms', '1000'],
 ])
 
 interface Accompanied {

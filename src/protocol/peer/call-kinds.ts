@@ -154,4 +154,12 @@ export const peerCalls = {
     request: { partitions: array(struct(partition)) },
     response: { offsets: array(int64) },
   }),
+
+  /** To the leader of a partition: its offsets, after a majority has confirmed that it leads. */
+  partitionOffsets: peerCall({
+    kind: 55,
+    timeoutMs: 10_000,
+    request: partition,
+    response: { logStart: int64, lastStableOffset: int64, highWatermark: int64 },
+  }),
 } as const

@@ -1,6 +1,7 @@
 /** An application with a log of carts, whose snapshots are tested. */
+import { text } from 'node:stream/consumers'
 import type { Test } from 'tap'
-import type { Client, ClientOptions } from '../../../client/client.ts'
+import type { Client, ClientOptions, Consumer } from '../../../client/client.ts'
 import { type ClusterOptions, startCluster } from '../../../src/embedded/embedded.ts'
 import { createClient } from '../create-client.ts'
 
@@ -52,4 +53,46 @@ export async function contentOf(client: Client, offset?: number): Promise<string
 export async function logStart(client: Client, topic = 'carts'): Promise<number> {
   const [start] = await client.admin().listOffsets([{ topic, partition: 0, at: 'beginning' }])
   return start?.offset ?? -1
+}
+
+export const storage = { topic: '__snapshots.carts', partition: 0 }
+
+/** Deletes topic 'carts' and creates it again, with `records` records. */
+export async function recreate(client: Client, records = 10): Promise<void> {
+  await client.admin().deleteTopics(['carts'])
+  await client.admin().createTopics([{ name: 'carts', partitions: 1, configs: snapshot }])
+  await append(client, records)
+}
+
+/** A consumer that restores the newest snapshot into `state`, and ends with the topic. */
+export function startLoading(client: Client, state: string[] = []): Promise<Consumer> {
+  return client.snapshots.consumer({
+    topics: ['carts'],
+    stopAtEnd: true,
+    isolation: 'read_committed',
+    restore: async ({ content }) => void state.splice(0, Infinity, await text(content)),
+  })
+}
+
+export async function valuesOf(consumer: Consumer): Promise<string[]> {
+  const values: string[] = []
+  for await (const { value } of consumer) values.push(String(value))
+  return values
+}
+
+/** The content of the newest snapshot, followed by the values of the committed records after it. */
+export async function load(client: Client): Promise<string[]> {
+  const state: string[] = []
+  const tail = await valuesOf(await startLoading(client, state))
+  return [...state, ...tail]
+}
+
+/** Uploads `bytes` bytes of a snapshot and fails before its description. */
+export async function abandonUpload(client: Client, bytes: number): Promise<void> {
+  const producer = client.producer()
+  for (let left = bytes; left > 0; left -= 500_000) {
+    const value = Buffer.alloc(Math.min(left, 500_000), 'abandoned')
+    await producer.send({ ...storage, key: `abandoned ${bytes}`, value, timestamp: -1 })
+  }
+  await producer.close()
 }

@@ -28,9 +28,9 @@ export const snapshotBugs: readonly Bug[] = [
     edits: [
       edit(
         'broker/snapshots/snapshots',
-        'const appended = partition.append(records, options);',
-        'await this.#options.offsets.advanceLogStart(topic.id, partition.index, description.offset);' +
-          'const appended = partition.append(records, options);',
+        'const { loopBudget } = this.#options;',
+        'await this.#options.offsets.advanceLogStart({ topicId: topic.id, index: partition.index }, upload.offset);' +
+          'const { loopBudget } = this.#options;',
       ),
     ],
   },

@@ -1,0 +1,154 @@
+/**
+ * Removes the chunks of uploads that never got a description. A log can only be trimmed at its start, and these
+ * chunks usually follow the newest snapshot, so the snapshots are copied to the end first:
+ *
+ *     before    snapshot | abandoned chunks |
+ *     after                                 | snapshot
+ *
+ * A look-up by time finds the first description with an offset, so readers see the originals until the log start
+ * advances and the copies from then on. A copy that is interrupted is one more abandoned upload.
+ */
+import { Refused } from '../../base/errors.ts'
+import type { BrokerEvent } from '../../base/event.ts'
+import type { Settings } from '../../config/settings.ts'
+import type { LoopBudget } from '../../io/loop-budget.ts'
+import type { BackgroundLoop } from '../../io/waiting.ts'
+import type { Clock } from '../../io/world.ts'
+import { chunkBytesMax, encodeDescription } from '../../protocol/snapshot-format.ts'
+import { BatchBuilder } from '../../records/records.ts'
+import type { Partition } from '../partitions/partition.ts'
+import type { DiskSpace } from '../storage/disk-space.ts'
+import { SettledLog } from './settled-log.ts'
+import { checkedChunks, committedRecords, type StoredSnapshot, storedSnapshots } from './stored-snapshots.ts'
+
+export interface AbandonedUploadsOptions {
+  readonly clock: Clock
+  readonly loopBudget: LoopBudget
+  readonly settings: Settings
+  readonly space: Pick<DiskSpace, 'refusal' | 'hasSpaceToReclaim'>
+  readonly onEvent: (event: BrokerEvent) => void
+}
+
+/** The high watermark of a partition at a monotonic time. */
+interface Observation {
+  readonly offset: number
+  readonly atMs: number
+}
+
+/** No upload makes progress on a full disk, and producers are waiting for the space. */
+const fullDiskTimeoutMs = 5000
+/** Snapshots are not copied to free less than this share of their size. */
+const freedShareMin = 0.1
+/** Bounds the memory for the ids of active uploads. With more, nothing is removed for now. */
+const activeUploadsMax = 1000
+
+export class AbandonedUploads {
+  readonly #options: AbandonedUploadsOptions
+  readonly #loop: Pick<BackgroundLoop, 'isStopped'>
+  readonly #observed = new WeakMap<Partition, Observation>()
+
+  constructor(options: AbandonedUploadsOptions, loop: Pick<BackgroundLoop, 'isStopped'>) {
+    this.#options = options
+    this.#loop = loop
+  }
+
+  /**
+   * To be called regularly for a partition that this broker leads, while nothing is published in it.
+   * @throws Refused, Faulted
+   */
+  async remove(partition: Partition): Promise<void> {
+    const { clock, settings, space } = this.#options
+    const configuredMs = settings.get('lograft.snapshot.upload.timeout.ms')
+    const timeoutMs = space.refusal() === null ? configuredMs : Math.min(configuredMs, fullDiskTimeoutMs)
+    const observed = this.#observed.get(partition)
+    const nowMs = clock.monotonic()
+    if (observed !== undefined && nowMs - observed.atMs < timeoutMs) return
+    this.#observed.set(partition, { offset: partition.highWatermark, atMs: nowMs })
+    if (observed === undefined || observed.offset <= partition.start) return
+    await this.#removeBelow(await SettledLog.of(partition, clock), observed.offset)
+  }
+
+  /** @param horizon all records below it are older than the timeout */
+  async #removeBelow(log: SettledLog, horizon: number): Promise<void> {
+    const { space, onEvent } = this.#options
+    const { partition } = log
+    const snapshots = await storedSnapshots(log)
+    // A snapshot that stays in place would hide the copies of older ones.
+    if (snapshots.some(({ at }) => at >= horizon)) return
+    log.checkLeads()
+    const bytes = bytesOutside(log, snapshots, horizon)
+    const copiedBytes = snapshots.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0)
+    if (bytes === 0 || bytes < copiedBytes * freedShareMin) return
+    if (await this.#hasActiveUploadBelow(log, horizon)) return
+    if (copiedBytes > 0 && !space.hasSpaceToReclaim(copiedBytes)) {
+      throw new Refused(
+        'KAFKA_STORAGE_ERROR',
+        `a copy of the snapshots needs ${copiedBytes} bytes of disk space`,
+      )
+    }
+    for (const snapshot of snapshots) await this.#copy(log, snapshot)
+    await log.trim(horizon)
+    onEvent({
+      level: 'info',
+      event: 'snapshot.upload.removed',
+      message: `about ${bytes} bytes of abandoned uploads were removed from ${partition.name}; its snapshots are unchanged`,
+      partition: partition.name,
+      bytes,
+    })
+  }
+
+  /** Whether an upload has chunks on both sides of `horizon`. */
+  async #hasActiveUploadBelow(log: SettledLog, horizon: number): Promise<boolean> {
+    const { partition } = log
+    const active = new Set<string>()
+    for await (const { key } of committedRecords(partition, horizon, partition.highWatermark)) {
+      if (active.add(String(key)).size > activeUploadsMax) return true
+      await this.#pause()
+    }
+    if (active.size === 0) return false
+    for await (const { key } of committedRecords(partition, log.start, horizon)) {
+      if (active.has(String(key))) return true
+      await this.#pause()
+    }
+    return false
+  }
+
+  async #copy(log: SettledLog, snapshot: StoredSnapshot): Promise<void> {
+    const { partition } = log
+    const { uploadId, at, ...description } = snapshot
+    const firstChunk = partition.replica.log.end
+    for await (const chunk of checkedChunks(partition, snapshot, at, this.#options.loopBudget)) {
+      // Other clients may have compressed a larger chunk.
+      for (let from = 0; from < chunk.length; from += chunkBytesMax) {
+        await this.#append(log, uploadId, chunk.subarray(from, from + chunkBytesMax), -1)
+      }
+    }
+    await this.#append(log, uploadId, encodeDescription({ ...description, firstChunk }), description.offset)
+  }
+
+  /** Proposes directly, because `Partition.append` keeps clients out of the disk's reserve. */
+  async #append(log: SettledLog, uploadId: string, value: Buffer, timestamp: number): Promise<void> {
+    await this.#pause()
+    const builder = new BatchBuilder({ codec: 'none' })
+    builder.append({ key: Buffer.from(uploadId), value, timestamp })
+    log.checkLeads()
+    await log.whenCommitted(log.partition.replica.propose(builder.build()))
+  }
+
+  /** @throws Refused NOT_LEADER_OR_FOLLOWER when the broker is stopping */
+  async #pause(): Promise<void> {
+    await this.#options.loopBudget.yieldIfSpent()
+    if (this.#loop.isStopped) throw new Refused('NOT_LEADER_OR_FOLLOWER', 'this broker is stopping')
+  }
+}
+
+/** About how many bytes below `end` lie outside the offset ranges of the snapshots; 0 only when none do. */
+function bytesOutside(log: SettledLog, snapshots: readonly StoredSnapshot[], end: number): number {
+  const ranges = snapshots.toSorted((one, other) => one.firstChunk - other.firstChunk)
+  let [from, bytes] = [log.start, 0]
+  for (const { firstChunk, at } of [...ranges, { firstChunk: end, at: end }]) {
+    if (from < firstChunk) bytes += Math.max(1, log.partition.replica.log.bytesBetween(from, firstChunk))
+    from = Math.max(from, at + 1)
+  }
+  return bytes
+}

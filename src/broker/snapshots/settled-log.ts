@@ -1,0 +1,62 @@
+import { Refused } from '../../base/errors.ts'
+import { withTimeout } from '../../io/waiting.ts'
+import type { Clock } from '../../io/world.ts'
+import type { Proposed } from '../../replica/replica.ts'
+import { whenCommitted } from '../../replica/when-committed.ts'
+import type { Partition } from '../partitions/partition.ts'
+
+const commitTimeoutMs = 10_000
+
+/**
+ * A partition of snapshots during one leadership of this broker, with all earlier descriptions committed. What
+ * was read from it is valid only as long as that leadership lasts, because another leader may publish and trim.
+ */
+export class SettledLog {
+  readonly partition: Partition
+  readonly #clock: Clock
+  readonly #epoch: number
+
+  /** @throws Refused NOT_LEADER_OR_FOLLOWER, REQUEST_TIMED_OUT */
+  static async of(partition: Partition, clock: Clock): Promise<SettledLog> {
+    const settled = new SettledLog(partition, clock)
+    settled.checkLeads()
+    const { log, epoch, highWatermark } = partition.replica
+    if (highWatermark < log.end) await settled.whenCommitted({ endOffset: log.end, epoch })
+    return settled
+  }
+
+  private constructor(partition: Partition, clock: Clock) {
+    this.partition = partition
+    this.#clock = clock
+    this.#epoch = partition.replica.epoch
+  }
+
+  /** The log start offset, including advances that are in the log and not carried out yet. */
+  get start(): number {
+    const { log } = this.partition.replica
+    let { start } = log
+    for (const { mark } of log.marksBetween(log.base.position, log.endPosition)) {
+      if (mark.kind === 'logStart') start = Math.max(start, mark.offset)
+    }
+    return start
+  }
+
+  /** To be called after the last await before each change. @throws Refused NOT_LEADER_OR_FOLLOWER */
+  checkLeads(): void {
+    const { isClosed, isReady, replica } = this.partition
+    if (isClosed || !isReady || replica.epoch !== this.#epoch) throw new Refused('NOT_LEADER_OR_FOLLOWER')
+  }
+
+  /** @throws Refused */
+  async whenCommitted(proposed: Pick<Proposed, 'endOffset' | 'epoch'>): Promise<void> {
+    await withTimeout(this.#clock, whenCommitted(this.partition.replica, proposed), commitTimeoutMs, () => {
+      throw new Refused('REQUEST_TIMED_OUT', `records of ${this.partition.name} are not committed yet`)
+    })
+  }
+
+  /** Removes the records below `offset`. @throws Refused */
+  async trim(offset: number): Promise<void> {
+    this.checkLeads()
+    await this.partition.deleteRecords(offset)
+  }
+}

@@ -1,0 +1,46 @@
+import t from 'tap'
+import { Refused } from '../../../src/base/errors.ts'
+import { commandCall } from '../../../src/broker/controller/controller-calls.ts'
+import { peerCalls } from '../../../src/protocol/peer/call-kinds.ts'
+import { linkedCalls } from './linked-calls.ts'
+
+const topicId = '11111111-1111-4111-8111-111111111111'
+
+t.test('callLeader reaches the leader, or this broker while no leader is known', async (t) => {
+  const leaders = [2, 1, undefined]
+  const callsOf = linkedCalls({ leaderOf: (_, index) => leaders[index] })
+  const [here, there] = [callsOf(1), callsOf(2)]
+  for (const [id, calls] of [here, there].entries()) {
+    calls.serve(peerCalls.logStart, ({ offset }, from) => {
+      if (offset < 0) throw new Refused('OFFSET_OUT_OF_RANGE')
+      return { logStart: id + 1, highWatermark: from }
+    })
+  }
+  const call = (index: number, offset = 0) =>
+    here.callLeader({ topicId, index }, peerCalls.logStart, { topicId, index, offset })
+  for (const [index, handledBy] of [2, 1, 1].entries()) {
+    t.same(await call(index), { logStart: handledBy, highWatermark: 1 })
+    await t.rejects(call(index, -1), { code: 'OFFSET_OUT_OF_RANGE' })
+  }
+})
+
+t.test('each call has a kind of its own', async (t) => {
+  const kinds = [commandCall, ...Object.values(peerCalls)].map(({ kind }) => kind)
+  t.equal(new Set(kinds).size, kinds.length)
+})
+
+t.test('payloads have the layout that released brokers read', async (t) => {
+  const request = { topicId, index: 2, offset: 3 }
+  const hex = (payload: Buffer) => payload.toString('hex')
+  t.equal(
+    hex(peerCalls.logStart.encodeRequest(request)),
+    `${topicId.replaceAll('-', '')}000000020000000000000003`,
+  )
+  t.equal(hex(peerCalls.stopping.encodeRequest({})), '')
+  t.equal(hex(peerCalls.stopping.encodeResponse(undefined, {})), '')
+  const response = { offset: 7, reply: { first: 1, count: 2 } }
+  const command = { type: 'allocateProducerIds', count: 2 } as const
+  const payload = commandCall.encodeResponse(response, command)
+  t.equal(hex(payload), '000000000000000700000000000000010000000200')
+  t.same(commandCall.decodeResponse(payload, command), response)
+})
