@@ -32,9 +32,6 @@ const destinationTooSmall = -70
  */
 const keepBytesMax = 64 * 1024 * 1024
 
-// See native.ts.
-const require = createRequire(import.meta.url ?? __filename)
-
 let loaded: ZstdModule | null = null
 
 /** @param level -7 to 22; by default the library's 3 */
@@ -95,6 +92,8 @@ function withMemory(
 
 function load(): ZstdModule {
   if (loaded !== null) return loaded
+  // A new one each time, because a `require` keeps every module that it has loaded. See also native.ts.
+  const require = createRequire(import.meta.url ?? __filename)
   const entry = require.resolve('@bokuweb/zstd-wasm')
   const glue = entry.replace(/index\.node\.js$/, 'zstd.js')
   // This reads code, as `require` does. It is the only file that this folder opens.
@@ -102,6 +101,7 @@ function load(): ZstdModule {
   const code = readFileSync(entry.replace(/index\.node\.js$/, 'zstd.wasm'))
   delete require.cache[glue]
   const zstd = (require(glue) as { Module: ZstdModule }).Module
+  delete require.cache[glue]
   zstd.instantiateWasm = (imports, receive) => receive(instantiate(code, imports))
   zstd.init(code)
   loaded = zstd
