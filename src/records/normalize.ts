@@ -3,7 +3,7 @@ import { RecordCursor, writeVarint } from './varints.ts'
 const varintBytesMax = 5
 
 /**
- * A copy of `count` records with the offset deltas 0, 1, 2 and so on, and with -1 for every negative length.
+ * A copy of `count` records with the offset deltas 0, 1, 2 and so on, -1 for every negative length, and no padding.
  * `scanRecords` must have accepted them.
  */
 export function normalizeRecords(records: Buffer, count: number): Buffer {

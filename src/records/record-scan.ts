@@ -36,11 +36,14 @@ export function scanRecords(header: Buffer, records: Buffer): RecordSummary {
   let minValueLength = 0
   let lastOffsetDelta = -1
   let isAscending = true
+  let hasPaddedLength = false
   let index = 0
   try {
     for (; index < count; index++) {
+      const from = cursor.at
       const length = cursor.varint()
       const start = cursor.at
+      if (records[start - 1] === 0 && start - from > 1) hasPaddedLength = true
       cursor.skip(1) // attributes, which are unused
       const timestamp = baseTimestamp + cursor.varlong()
       if (timestamp > maxTimestamp) maxTimestamp = timestamp
@@ -66,6 +69,8 @@ export function scanRecords(header: Buffer, records: Buffer): RecordSummary {
     irregularity = 'the offsets of its records repeat, descend or lie outside the batch'
   } else if (Math.min(minKeyLength, minValueLength) < nullLength) {
     irregularity = 'a key or value has a length below -1'
+  } else if (hasPaddedLength) {
+    irregularity = 'the length of a record is padded with zeros, which sarama cannot read'
   }
   return { minTimestamp, maxTimestamp, hasNullKey: minKeyLength < 0, irregularity }
 }

@@ -71,7 +71,7 @@ t.test("unusual batches get Kafka's response, and those that are stored are well
 
 t.test('a repair restores the batch that the producer should have sent', async (t) => {
   const repaired =
-    /: (offset deltas|max timestamp|LogAppendTime bit$|delete horizon|payload: (follow|after|in two|version|little))/
+    /: (length padded|offset deltas|max timestamp|LogAppendTime bit$|delete horizon|payload: (follow|after|in two|version|little))/
   const wrong: string[] = []
   let count = 0
   for (const { name, ...sent } of unusualBatches()) {
