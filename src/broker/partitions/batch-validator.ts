@@ -10,7 +10,7 @@ import { messageOf } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'
 import type { Knobs } from '../../config/knobs.ts'
 import type { LoopBudget } from '../../io/loop-budget.ts'
-import { WaitList, withTimeout } from '../../io/waiting.ts'
+import { Semaphore, withTimeout } from '../../io/waiting.ts'
 import type { Clock } from '../../io/world.ts'
 import { codecOf } from '../../records/batch.ts'
 import { type ProduceRules, validateHeader } from '../../records/validate.ts'
@@ -29,23 +29,30 @@ export interface BatchValidatorOptions {
 }
 
 interface QueuedBatch {
+  readonly partition: Partition
   readonly records: Buffer
   readonly rules: ProduceRules
-  readonly onVerdict: (verdict: Verdict) => void
-  /** It arrived while its partition had a queue, so it may well be small. */
-  readonly hasWaited: boolean
-  verdict: Verdict | null
-  next: QueuedBatch | null
+  /** Known at its arrival; null otherwise. */
+  readonly verdict: Verdict | null
+  /** Known to be too large for the event loop. */
+  readonly isLarge: boolean
 }
 
-/** The batches of one partition that wait for their verdict or for an earlier one, as a linked list. */
+interface StartedBatch {
+  readonly verdict: Verdict | Promise<Verdict>
+  readonly holdsSlot: boolean
+}
+
+/** The batches of one partition that wait for their verdict or for an earlier one. */
 interface PartitionQueue {
-  readonly partition: Partition
-  first: QueuedBatch | null
-  firstUnstarted: QueuedBatch | null
-  last: QueuedBatch
+  /** Resolve when the last batch has started, and when its verdict is delivered. */
+  started: Promise<unknown>
+  delivered: Promise<void>
+  readonly window: Semaphore
 }
 
+/** Batches of one partition that have started and are not delivered. */
+const windowSize = 16
 /** Enough for a thread not to run dry while the event loop is busy. */
 const batchesPerThread = 4
 /** How long a broker that stops still validates. Producers with acks=0 do not learn of what is dropped. */
@@ -55,15 +62,13 @@ const notLeader: Verdict = { code: 'NOT_LEADER_OR_FOLLOWER', detail: '' }
 export class BatchValidator {
   readonly #options: BatchValidatorOptions
   readonly #queues = new Map<Partition, PartitionQueue>()
-  /** The queues with a batch that has not started, in the order of their turns. */
-  readonly #ready = new Set<PartitionQueue>()
-  readonly #drained = new WaitList()
-  /** Started, and not delivered yet. */
-  #inProgress = 0
+  /** For large batches, from their start to their delivery. A partition waits for one at a time. */
+  readonly #slots: Semaphore
   #isClosed = false
 
   constructor(options: BatchValidatorOptions) {
     this.#options = options
+    this.#slots = new Semaphore(Math.max(1, options.threads.length) * batchesPerThread)
   }
 
   /**
@@ -77,17 +82,19 @@ export class BatchValidator {
     onVerdict: (verdict: Verdict) => void,
   ): void {
     const rules = produceRules(partition, request)
-    const hasWaited = this.#queues.has(partition)
+    const isFirst = !this.#queues.has(partition)
     let verdict = this.#serves(partition) ? validateHeader(records, rules) : notLeader
-    if (!hasWaited) verdict ??= this.#validateInline(records, rules)
-    if (!hasWaited && verdict !== null) onVerdict(verdict)
-    else this.#enqueue(partition, { records, rules, onVerdict, hasWaited, verdict, next: null })
+    const isTried = isFirst && verdict === null && !this.#mustYield(records, rules)
+    if (isTried) verdict = this.#validateIfSmall(records, rules)
+    if (isFirst && verdict !== null) onVerdict(verdict)
+    else this.#enqueue({ partition, records, rules, verdict, isLarge: isTried }, onVerdict)
   }
 
   /** Completes the waiting batches, refuses those that take too long, and ends the threads. */
   async close(): Promise<void> {
     const { clock, threads } = this.#options
-    if (this.#queues.size > 0) await withTimeout(clock, this.#drained.wait(), drainMs, () => {})
+    const waiting = [...this.#queues.values()].map(({ delivered }) => delivered)
+    if (waiting.length > 0) await withTimeout(clock, Promise.all(waiting), drainMs, () => {})
     this.#isClosed = true
     for (const thread of threads) thread.close()
   }
@@ -96,71 +103,71 @@ export class BatchValidator {
     return !this.#isClosed && partition.refusal(-1) === null
   }
 
-  /** Returns null for a large batch, and for any that needs a codec when the turn has no time left. */
-  #validateInline(records: Buffer, rules: ProduceRules): Verdict | null {
-    const { loopBudget, knobs } = this.#options
+  /** A request may have batches for thousands of partitions. Scanning without a codec costs about as much as the checksum. */
+  #mustYield(records: Buffer, rules: ProduceRules): boolean {
     const needsCodec =
       rules.compression !== null || (rules.validatesCompressed && codecOf(records, 0) !== 'none')
-    if (needsCodec && loopBudget.isSpent) return null
-    return validateRecordsIfSmall(records, rules, knobs.inlineValidationBytesMax)
+    return needsCodec && this.#options.loopBudget.isSpent
   }
 
-  #enqueue(partition: Partition, queued: QueuedBatch): void {
-    let queue = this.#queues.get(partition)
-    if (queue === undefined) {
-      queue = { partition, first: queued, firstUnstarted: null, last: queued }
-      this.#queues.set(partition, queue)
-    } else {
-      queue.last.next = queued
-      queue.last = queued
+  #validateIfSmall(records: Buffer, rules: ProduceRules): Verdict | null {
+    return validateRecordsIfSmall(records, rules, this.#options.knobs.inlineValidationBytesMax)
+  }
+
+  /** The batches of a partition start in order, so one that holds a slot never waits for one that needs a slot. */
+  #enqueue(queued: QueuedBatch, onVerdict: (verdict: Verdict) => void): void {
+    const { partition } = queued
+    const queue = this.#queues.get(partition) ?? emptyQueue()
+    this.#queues.set(partition, queue)
+    const started = queue.started.then(() => queue.window.acquire()).then(() => this.#start(queued))
+    const delivered = queue.delivered.then(async () => {
+      const { verdict, holdsSlot } = await started
+      const found = await verdict
+      if (queue.delivered === delivered) this.#queues.delete(partition)
+      if (holdsSlot) this.#slots.release()
+      queue.window.release()
+      onVerdict(found)
+    })
+    queue.started = started
+    queue.delivered = delivered
+  }
+
+  async #start(queued: QueuedBatch): Promise<StartedBatch> {
+    const { records, rules, isLarge } = queued
+    let { verdict } = queued
+    if (verdict === null && !isLarge) {
+      const { loopBudget } = this.#options
+      while (loopBudget.isSpent) await loopBudget.nextTurn()
+      verdict = this.#onEventLoop(queued, () => this.#validateIfSmall(records, rules))
     }
-    queue.firstUnstarted ??= queued
-    this.#ready.add(queue)
-    this.#startBatches()
+    if (verdict !== null) return { verdict, holdsSlot: false }
+    await this.#slots.acquire()
+    return { verdict: this.#validateLarge(queued), holdsSlot: true }
   }
 
-  /** The batches of a partition start in order, so those in progress never wait for one that has not started. */
-  #startBatches(): void {
-    const inProgressMax = Math.max(1, this.#options.threads.length) * batchesPerThread
-    for (const queue of this.#ready) {
-      if (this.#inProgress >= inProgressMax) return
-      const queued = queue.firstUnstarted
-      queue.firstUnstarted = queued?.next ?? null
-      // An entry that is added again is visited again, after all others.
-      this.#ready.delete(queue)
-      if (queue.firstUnstarted !== null) this.#ready.add(queue)
-      if (queued !== null) void this.#run(queue, queued)
-    }
-  }
-
-  async #run(queue: PartitionQueue, queued: QueuedBatch): Promise<void> {
-    this.#inProgress++
-    queued.verdict = await this.#verdictOf(queue.partition, queued)
-    this.#deliver(queue)
-    this.#startBatches()
-  }
-
-  async #verdictOf(partition: Partition, queued: QueuedBatch): Promise<Verdict> {
-    const { records, rules, verdict, hasWaited } = queued
-    const { loopBudget, onEvent } = this.#options
+  async #validateLarge(queued: QueuedBatch): Promise<Verdict> {
+    const { partition, records, rules } = queued
+    const { loopBudget } = this.#options
+    const verdict = this.#serves(partition) ? await this.#validateOnThread(records, rules) : notLeader
     if (verdict !== null) return verdict
-    if (!this.#serves(partition)) return notLeader
+    do await loopBudget.nextTurn()
+    while (loopBudget.isSpent)
+    return this.#onEventLoop(queued, () => validateRecords(records, rules))
+  }
+
+  /** A failure, such as a lack of memory, refuses this batch and must not block those behind it. */
+  #onEventLoop<Result>({ partition }: QueuedBatch, validate: () => Result): Result | Verdict {
     try {
-      const inline = hasWaited ? this.#validateInline(records, rules) : null
-      const found = inline ?? (await this.#validateOnThread(records, rules))
-      if (found !== null) return found
-      do await loopBudget.nextTurn()
-      while (loopBudget.isSpent)
-      return this.#serves(partition) ? validateRecords(records, rules) : notLeader
+      return this.#serves(partition) ? validate() : notLeader
     } catch (error) {
-      const detail = `a batch for ${partition.name} could not be validated and was refused: ${messageOf(error)}`
-      onEvent({
+      const message = `a batch for ${partition.name} could not be validated and was refused: ${messageOf(error)}`
+      this.#options.onEvent({
         level: 'error',
         event: 'produce.validation.failed',
-        message: detail,
+        message,
         partition: partition.name,
       })
-      return { code: 'UNKNOWN_SERVER_ERROR', detail }
+      return { code: 'UNKNOWN_SERVER_ERROR', detail: message }
     }
   }
 
@@ -176,15 +183,8 @@ export class BatchValidator {
     const { changed, schemaIds } = outcome
     return { records: changed === null ? records : Buffer.from(changed.buffer), schemaIds }
   }
+}
 
-  #deliver(queue: PartitionQueue): void {
-    for (let queued = queue.first; queued?.verdict != null; queued = queue.first) {
-      if (queued === queue.firstUnstarted) return
-      queue.first = queued.next
-      if (queue.first === null) this.#queues.delete(queue.partition)
-      this.#inProgress--
-      queued.onVerdict(queued.verdict)
-    }
-    if (this.#queues.size === 0) this.#drained.resolveAll()
-  }
+function emptyQueue(): PartitionQueue {
+  return { started: Promise.resolve(), delivered: Promise.resolve(), window: new Semaphore(windowSize) }
 }

@@ -27,6 +27,7 @@ class ManualThread implements ValidationThread {
   }
 
   async completeOne(): Promise<void> {
+    await turns()
     for (const { task, resolve } of this.tasks.splice(0, 1)) {
       const verdict = validateRecords(Buffer.from(task.records), task.rules)
       resolve('code' in verdict ? verdict : { changed: null, schemaIds: null })
@@ -94,19 +95,32 @@ t.test('a thread has four batches at most, and partitions take turns', async (t)
   const { thread, send, stored } = start()
   const bytes = Array.from({ length: 12 }, (_, sequence) => large(sequence))
   const responses = [...bytes.map((one) => send(one)), send(large(0), { index: 1 })]
+  await turns()
   t.equal(thread.load, 4)
-  await thread.completeOne()
-  await thread.completeOne()
-  t.equal(thread.tasks.at(-1)?.task.rules.partition, 'events-1')
+  t.ok(thread.tasks.some(({ task }) => task.rules.partition === 'events-1'))
   while (thread.load > 0) await thread.completeOne()
   t.same(new Set(await Promise.all(responses)), new Set(['NONE']))
   t.same(stored(), [...bytes.keys()])
+})
+
+t.test('a small batch that waits for the next turn does not wait for a thread', async (t) => {
+  const { thread, send, broker, replicas } = start()
+  for (let sequence = 0; sequence < 8; sequence++) void send(large(sequence))
+  await turns()
+  Object.defineProperty(broker.loopBudget, 'isSpent', { value: true, configurable: true })
+  void send(small(0, { codec: 'gzip' }), { index: 1 })
+  await turns()
+  t.equal(replicas[1].end, 0)
+  Reflect.deleteProperty(broker.loopBudget, 'isSpent')
+  await turns()
+  t.same([replicas[1].end, thread.load], [1, 4])
 })
 
 t.test('batches are refused when the leader changes or the topic is deleted meanwhile', async (t) => {
   for (const change of ['leader', 'deletion']) {
     const { thread, send, stored, replica, partitions } = start()
     const responses = [0, 1, 2, 3, 4, 5].map((sequence) => send(large(sequence)))
+    await turns()
     if (change === 'leader') replica.resign(2, replica.epoch + 1)
     else partitions[0].close()
     for (let i = 0; i < 4; i++) await thread.completeOne()
