@@ -3,8 +3,7 @@
  * down, read, and reduced. The injector carries them out.
  */
 import type { SeededRandom } from '../../src/sim/seeded-random.ts'
-import { pick } from './context.ts'
-import { type RemovedFiles, removedFiles } from './file-removal.ts'
+import type { RemovedFiles } from './file-removal.ts'
 
 /** The path from one broker to another, in this direction only. */
 export type Link = readonly [from: number, to: number]
@@ -93,6 +92,14 @@ export type Fault = { readonly atMs: number } & (
       readonly files: RemovedFiles
       readonly downMs: number
     }
+  /** The broker restarts with this release. */
+  | {
+      readonly kind: 'install'
+      readonly node: number
+      readonly release: 'previous' | 'newest'
+      readonly shutdown: Shutdown
+    }
+  | { readonly kind: 'finalizeLevel' }
   | { readonly kind: 'reassign'; readonly partition: PartitionRef; readonly replicas: readonly number[] }
   /** The preferred leader of the partition is elected. */
   | { readonly kind: 'transferLeadership'; readonly partition: PartitionRef }
@@ -116,12 +123,10 @@ export type Attack =
   | 'isolateNewVoters'
   | 'delayReplies'
 
-interface FaultOptions {
+export interface FaultOptions {
   readonly brokers: readonly number[]
   /** How many partitions there are. */
   readonly partitions: number
-  /** The topics besides the planned ones. */
-  readonly topics: readonly string[]
   readonly durationMs: number
   readonly random: SeededRandom
 }
@@ -140,74 +145,7 @@ export function faultsOf(options: FaultOptions): Fault[] {
     const generate = generators[random.below(generators.length)]
     if (generate !== undefined) faults.push(generate(atMs))
   }
-  const others = [shortagesOf, outagesOf, removalsOf, movesOf].flatMap((draw) => draw(options))
-  return [...faults, ...others].sort((a, b) => a.atMs - b.atMs)
-}
-
-const shutdowns: readonly Shutdown[] = ['kill', 'losePower', 'stop']
-
-/** Up to `countMax` faults at random times, in the given share of the runs. */
-function sometimes(
-  { durationMs }: FaultOptions,
-  random: SeededRandom,
-  { share, countMax }: { share: number; countMax: number },
-  generate: (atMs: number) => Fault[],
-): Fault[] {
-  const length = random.chance(share) ? 1 + random.below(countMax) : 0
-  return Array.from({ length }, () => generate(400 + random.below(durationMs - 600))).flat()
-}
-
-/** A broker is down or isolated for longer than anything is retained or remembered. */
-function outagesOf(options: FaultOptions): Fault[] {
-  const { brokers } = options
-  const random = options.random.fork('outages')
-  return sometimes(options, random, { share: 0.5, countMax: 2 }, (atMs) => {
-    const [node, forMs] = [pick(brokers, random), 700 + random.below(1500)]
-    if (random.chance(0.7)) return [{ kind: pick(shutdowns, random), atMs, node, downMs: forMs }]
-    return [{ kind: 'cut', atMs, links: linksOf(brokers).filter((link) => link.includes(node)), forMs }]
-  })
-}
-
-function removalsOf(options: FaultOptions): Fault[] {
-  if (options.brokers.length < 3) return []
-  const random = options.random.fork('removals')
-  const node = pick(options.brokers, random)
-  const targets = [
-    'oneReplica',
-    'allReplicas',
-    'allReplicas',
-    'allReplicas',
-    'clusterLog',
-    'dataFolder',
-  ] as const
-  return sometimes(options, random, { share: 0.4, countMax: 3 }, (atMs) => {
-    const what = { of: pick(targets, random), files: pick([...removedFiles, 'folder'] as const, random) }
-    return [
-      {
-        kind: 'removeFiles',
-        atMs,
-        node,
-        shutdown: pick(shutdowns, random),
-        ...what,
-        downMs: random.below(400),
-      },
-    ]
-  })
-}
-
-/** The topics of the features are reassigned, and led by their new preferred replica. */
-function movesOf(options: FaultOptions): Fault[] {
-  const { brokers, topics } = options
-  if (brokers.length < 2) return []
-  const random = options.random.fork('moves')
-  return sometimes(options, random, { share: 0.4, countMax: 4 }, (atMs) => {
-    const partition = pick(topics, random)
-    const replicas = shuffled(brokers, random).slice(0, pick([1, 2, 3, 3, 3, 4], random))
-    return [
-      { kind: 'reassign', atMs, partition, replicas },
-      { kind: 'transferLeadership', atMs: atMs + 200, partition },
-    ]
-  })
+  return [...faults, ...shortagesOf(options)]
 }
 
 /** A quarter of the runs each have a disk that others fill slowly, and too few descriptors. */
@@ -319,7 +257,7 @@ function swizzleClog(atMs: number, brokers: readonly number[], random: SeededRan
   return { kind: 'swizzleClog', atMs, links, healed: shuffled(links, random), everyMs: 10 + random.below(80) }
 }
 
-function linksOf(brokers: readonly number[]): Link[] {
+export function linksOf(brokers: readonly number[]): Link[] {
   return brokers.flatMap((from) => brokers.filter((to) => to !== from).map((to): Link => [from, to]))
 }
 

@@ -49,6 +49,8 @@ export interface Features {
   readonly compaction: CompactionPlan | null
   readonly recreation: RecreationPlan | null
   readonly expiry: ExpiryPlan
+  /** The brokers begin as the previous release; see upgrades.ts. */
+  readonly startsAtPreviousLevel: boolean
 }
 
 export const noFeatures: Features = {
@@ -57,6 +59,7 @@ export const noFeatures: Features = {
   compaction: null,
   recreation: null,
   expiry: { producerMs: null, transactionalIdMs: null, offsetsMs: null },
+  startsAtPreviousLevel: false,
 }
 
 export function featuresOf(brokers: number, random: SeededRandom): Features {
@@ -67,6 +70,7 @@ export function featuresOf(brokers: number, random: SeededRandom): Features {
     compaction: compactionOf(replicas, random.fork('compaction')),
     recreation: recreationOf(replicas, random.fork('recreation')),
     expiry: expiryOf(random.fork('expiry')),
+    startsAtPreviousLevel: random.fork('level').chance(0.3),
   }
 }
 

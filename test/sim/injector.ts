@@ -5,32 +5,33 @@
 import { partitionName } from '../../client/base/partition.ts'
 import { Faulted } from '../../src/base/errors.ts'
 import { DataFolderRefused } from '../../src/main.ts'
-import type { DiskFault, DiskOperation } from '../../src/sim/sim-disk.ts'
 import { type AttackTarget, faultsOfAttack } from './attack.ts'
 import type { Cluster } from './cluster.ts'
 import { type Context, sleep } from './context.ts'
+import { DiskFaults } from './disk-faults.ts'
 import { Elections } from './elections.ts'
 import type { Fault, Shutdown } from './faults.ts'
 import { FileRemover } from './file-removal.ts'
 import type { Machine } from './machine.ts'
 import { Operator } from './operator.ts'
 import type { QuorumEvent } from './state-checker.ts'
+import { Upgrades } from './upgrades.ts'
 
 type PendingAttack = Extract<Fault, { kind: 'attackAfterEvent' }>
-type FaultOfNode = Extract<Fault, { node: number }>
+type FaultOfNode = Exclude<Extract<Fault, { node: number }>, { kind: 'install' }>
 
 /** A start may fail while the disk has a fault, or while other brokers are down. */
 const retryMs = 300
 /** An isolated leader must have stepped down after this many election time-outs. */
 const timeoutsUntilStepDown = 3
-/** How long a fault waits for the disk operation that it replaces. */
-const operationTimeoutMs = 500
 
 export class Injector {
   readonly #context: Context
   readonly #cluster: Cluster
   readonly #operator: Operator
+  readonly #disks: DiskFaults
   readonly remover: FileRemover
+  readonly upgrades: Upgrades
   /** The brokers that suffer a fault. */
   readonly #busy = new Set<number>()
   /** How often each broker was started or stopped: a start that is not the last one gives up. */
@@ -46,7 +47,11 @@ export class Injector {
     this.#context = context
     this.#cluster = cluster
     this.#operator = new Operator(context)
+    this.#disks = new DiskFaults(context, this.#operator)
     this.remover = new FileRemover(context, cluster.stateChecker)
+    this.upgrades = new Upgrades(context)
+    if (context.plan.startsAtPreviousLevel)
+      for (const machine of cluster.machines) this.upgrades.install(machine, 'previous')
     cluster.stateChecker.onEvent = (event) => this.#onQuorumEvent(event)
   }
 
@@ -164,6 +169,12 @@ export class Injector {
       case 'transferLeadership':
         await this.#operator.transferLeadership(fault.partition)
         return
+      case 'install':
+        await this.#install(fault)
+        return
+      case 'finalizeLevel':
+        await this.upgrades.finalize()
+        return
       case 'attackAfterEvent':
         return
       case 'attackLeader': {
@@ -175,6 +186,14 @@ export class Injector {
       default:
         await this.#executeOn(this.#cluster.machine(fault.node), fault)
     }
+  }
+
+  /** Unlike other faults it waits its turn, because the level can be finalized only after every restart. */
+  async #install({ atMs, node, release, shutdown }: Extract<Fault, { kind: 'install' }>): Promise<void> {
+    const machine = this.#cluster.machine(node)
+    this.upgrades.install(machine, release)
+    while (this.#busy.has(node)) await sleep(this.#context, 20)
+    await this.#executeOn(machine, { kind: shutdown, atMs, node, downMs: 20 })
   }
 
   async #executeOn(machine: Machine, fault: FaultOfNode): Promise<void> {
@@ -195,16 +214,21 @@ export class Injector {
         await this.#restart(machine, fault.kind, fault.downMs)
         return
       case 'losePowerAt':
-        await this.#replaceOperation(machine, fault.operations, ({ kind }) => kind !== 'read', 'powerOff')
+        await this.#disks.replaceOperation(
+          machine,
+          fault.operations,
+          ({ kind }) => kind !== 'read',
+          'powerOff',
+        )
         await this.#restart(machine, 'losePower', fault.downMs)
         return
       case 'failSync':
-        await this.#replaceOperation(machine, 1, ({ kind }) => kind === 'sync', { code: 'EIO' })
+        await this.#disks.replaceOperation(machine, 1, ({ kind }) => kind === 'sync', { code: 'EIO' })
         await sleep(this.#context, fault.restartMs)
         await this.#restart(machine, 'losePower', 10)
         return
       case 'fillDisk': // the broker must go on without a restart
-        await this.#fillDisk(machine, fault)
+        await this.#disks.fill(machine, fault)
         return
       case 'takeDescriptors':
         machine.takeDescriptors(fault.left)
@@ -245,36 +269,6 @@ export class Injector {
     for (const { nodeId } of machines) this.#busy.add(nodeId)
     await Promise.all(machines.map((machine) => this.#restart(machine, 'losePower', downMs)))
     for (const { nodeId } of machines) this.#busy.delete(nodeId)
-  }
-
-  async #fillDisk(machine: Machine, { atMs, forMs, leftBytes }: Extract<Fault, { kind: 'fillDisk' }>) {
-    if (leftBytes === undefined) {
-      machine.onDisk = diskFull
-      await sleep(this.#context, forMs)
-      machine.onDisk = null
-      return
-    }
-    const topic = `obsolete-${atMs}`
-    const isAlone = this.#context.plan.brokers.length === 1
-    const hasTopic = isAlone && (await this.#operator.createTopic(topic))
-    machine.fillDisk(leftBytes)
-    const untilMs = this.#context.clock.monotonic() + forMs
-    if (hasTopic) await this.#makeRoom(topic, untilMs)
-    await sleep(this.#context, untilMs - this.#context.clock.monotonic())
-    machine.fillDisk(null)
-  }
-
-  /** Deletes a topic while the disk is full. */
-  async #makeRoom(topic: string, untilMs: number): Promise<void> {
-    const { clock, recorder } = this.#context
-    for (let error: string | null = null; error === null; ) {
-      error = await this.#operator.deleteTopic(topic)
-      const isDeleted = error === 'NONE' || error === 'UNKNOWN_TOPIC_OR_PARTITION'
-      recorder.count(`topic deleted on a full disk: ${isDeleted}`)
-      if (!isDeleted && clock.monotonic() >= untilMs)
-        recorder.violate(`a topic cannot be deleted to make room on a full disk: ${error}`)
-      if (clock.monotonic() >= untilMs) return
-    }
   }
 
   async #pause(machine: Machine, forMs: number): Promise<void> {
@@ -343,34 +337,4 @@ export class Injector {
     this.#cluster.stateChecker.setWiped(machine.nodeId, false)
     void this.bringUp(machine)
   }
-
-  /**
-   * Replaces the `count`-th matching operation of the disk by a fault. Gives up when there are too few of
-   * them.
-   */
-  async #replaceOperation(
-    machine: Machine,
-    count: number,
-    isMatch: (operation: DiskOperation) => boolean,
-    fault: DiskFault,
-  ): Promise<void> {
-    let left = count
-    await new Promise<void>((resolve) => {
-      const timer = this.#context.clock.setTimer(operationTimeoutMs, resolve)
-      machine.onDisk = (operation) => {
-        if (!isMatch(operation) || --left > 0) return undefined
-        machine.onDisk = null
-        timer.cancel()
-        // The broker finishes its turn before the injector continues.
-        this.#context.clock.soon(resolve)
-        return fault
-      }
-    })
-    machine.onDisk = null
-  }
-}
-
-function diskFull({ kind, bytes, growth = 0 }: DiskOperation): DiskFault | undefined {
-  const needsSpace = growth > 0 || kind === 'create' || kind === 'mkdir'
-  return needsSpace ? { code: 'ENOSPC', written: Math.floor(bytes / 2) } : undefined
 }

@@ -41,6 +41,8 @@ export class Machine {
   readonly dataDir: string
   /** The longest time that the device takes for a sync or a write. */
   syncMaxMs = 4
+  /** The newest feature level that the next process supports. */
+  featureLevelMax = Infinity
   /** When the process went on after its last pause, whose time does not count for elections. */
   resumedMs = -Infinity
   /** Replaces operations of the disk by faults while it is set. */
@@ -99,7 +101,7 @@ export class Machine {
       host: this.host,
       port,
       advertised: null,
-      settings: settingsOf(this.#options.settings),
+      settings: settingsOf({ ...this.#options.settings, featureLevelMax: this.featureLevelMax }),
       onEvent: (event: BrokerEvent) => {
         if (isAlive()) this.#options.onEvent(event)
       },

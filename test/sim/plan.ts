@@ -2,14 +2,12 @@
  * What a seed stands for, as data: the cluster, its settings, the workloads and the faults of a run. It is
  * drawn before the run begins. Each feature is switched on or off, not only varied.
  */
-import { snapshotsTopicOf } from '../../src/protocol/snapshot-format.ts'
 import type { SeededRandom } from '../../src/sim/seeded-random.ts'
 import type { PathShape } from '../../src/sim/sim-path.ts'
 import type { SettingValues } from '../settings.ts'
 import { type Fault, faultsOf, shuffled } from './faults.ts'
+import { featureFaultsOf } from './feature-faults.ts'
 import { type Features, featuresOf } from './features.ts'
-import { compactedTopic } from './workloads/compaction.ts'
-import { recreatedTopic } from './workloads/recreation.ts'
 
 export type { SnapshotsPlan, TransactionsPlan } from './features.ts'
 
@@ -68,6 +66,7 @@ export function planOf(seed: number, random: SeededRandom): Plan {
   const topics = topicsOf(brokers.length, random, on, oneOf)
   const features = featuresOf(brokers.length, random)
   const partitions = topics.reduce((sum, { partitions }) => sum + partitions, 0)
+  const faultOptions = { brokers, partitions, durationMs, random }
   return {
     seed,
     durationMs,
@@ -102,22 +101,13 @@ export function planOf(seed: number, random: SeededRandom): Plan {
       codecs: on() ? ['none'] : ['none', 'gzip', 'snappy', 'lz4'],
     },
     ...features,
-    faults: faultsOf({ brokers, partitions, topics: topicsOfFeatures(features), durationMs, random }),
+    faults: [...faultsOf(faultOptions), ...featureFaultsOf(faultOptions, features)].sort(
+      (a, b) => a.atMs - b.atMs,
+    ),
     core: coreOf(brokers, voters, random),
     others: oneOf('dead', 'isolated'),
     finalShutdown: oneOf('kill', 'losePower', 'losePower', 'stop'),
   }
-}
-
-/** The topics that the workloads of the features use, those of the brokers included. */
-function topicsOfFeatures({ transactions, snapshots, compaction, recreation }: Features): string[] {
-  return [
-    '__consumer_offsets',
-    ...(transactions === null ? [] : ['transactional', '__transaction_state']),
-    ...(snapshots === null ? [] : ['events', snapshotsTopicOf('events')]),
-    ...(compaction === null ? [] : [compactedTopic, compactedTopic]),
-    ...(recreation === null ? [] : [recreatedTopic]),
-  ]
 }
 
 /** Every other seed serves small batches from memory, and half of those have very little memory for it. */

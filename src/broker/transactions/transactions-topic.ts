@@ -108,15 +108,22 @@ export class TransactionsTopic extends MachineTopic<
   }
 }
 
+const expiryIntervalMsMin = 100
+
 function transactionSettings(
   { settings, memoryBytes }: TransactionsTopicOptions,
   partitions: number,
 ): TransactionSettings {
   const idsMax = settings.getWithin('lograft.transactional.ids.max', memoryBytes / memoryBytesPerId)
+  const expirationMs = settings.get('transactional.id.expiration.ms')
   return {
-    ...transactionSettingDefaults,
+    // A short expiration is checked as often, or an id would outlive it many times over.
+    expiryIntervalMs: Math.min(
+      transactionSettingDefaults.expiryIntervalMs,
+      Math.max(expirationMs, expiryIntervalMsMin),
+    ),
     transactionsMax: Math.min(Math.ceil(idsMax / partitions), idsPerMachineMax),
     timeoutMaxMs: settings.get('transaction.max.timeout.ms'),
-    expirationMs: settings.get('transactional.id.expiration.ms'),
+    expirationMs,
   }
 }

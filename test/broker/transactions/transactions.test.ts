@@ -232,3 +232,15 @@ t.test('a request that is delayed into the next transaction does not touch it', 
     await node.inTime(untilComplete(node))
   }
 })
+
+t.test('an idle transactional id with a short expiration is gone within twice that time', async (t) => {
+  const node = await Node.start(t, { settings: { 'transactional.id.expiration.ms': 2000 } })
+  const producer = new TransactionalProducer(node, 2)
+  await producer.findCoordinator()
+  t.equal(await producer.init(), 'NONE')
+  const listed = async () =>
+    (await node.ask(ListTransactions, { stateFilters: [], producerIdFilters: [] })).transactionStates.length
+  t.equal(await listed(), 1)
+  await node.clock.advance(4000)
+  t.equal(await listed(), 0)
+})

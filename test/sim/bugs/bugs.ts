@@ -1,4 +1,5 @@
 /** All planted bugs, and the plans that catch them within a few seeds. */
+import type { Fault } from '../faults.ts'
 import { noFeatures } from '../features.ts'
 import type { Plan } from '../plan.ts'
 import { asyncWriteBugs } from './async-writes.ts'
@@ -27,13 +28,15 @@ export function planAgainst({ faults, scenario }: Bug, plan: Plan): Plan {
   // Reads from memory would hide what is wrong on disk.
   const settings = { ...plan.settings, 'lograft.tail.bytes.max': 0 }
   // A scenario has only the features that it asks for.
-  const ofTopics = plan.faults.filter(
-    (one) => one.kind !== 'removeFiles' && !('partition' in one && typeof one.partition === 'string'),
-  )
-  const fromDisk = { ...plan, ...noFeatures, settings, faults: ofTopics }
+  const faultsOfSeed = plan.faults.filter((fault) => !needsFeatures(fault))
+  const fromDisk = { ...plan, ...noFeatures, settings, faults: faultsOfSeed }
   const withFaults = faults === undefined ? fromDisk : { ...underLoad(fromDisk), faults }
   return scenario === undefined ? withFaults : scenario(withFaults)
 }
+
+const needsFeatures = (fault: Fault): boolean =>
+  ['removeFiles', 'install', 'finalizeLevel'].includes(fault.kind) ||
+  ('partition' in fault && typeof fault.partition === 'string')
 
 /** A single broker has to hold all replicas. */
 function onSingleBroker(bug: Bug): Bug {

@@ -25,7 +25,7 @@ export const clusterBugs: readonly Bug[] = [
     caughtBy: violations.twoLeaders,
     seed: 0,
     scenario: threeBrokers(...votersCrash),
-    edits: [edit('replica/ballot-file', 'await this.#slots.store(value)', 'void value')],
+    edits: [edit('replica/ballot-file', 'writeInt32BE(ballot.votedFor, 5)', 'writeInt32BE(-1, 5)')],
   },
   {
     name: 'a vote is sent before it is durable',

@@ -61,8 +61,13 @@ export const singleBrokerBugs: readonly Bug[] = [
   {
     name: 'acknowledgements come a few records too early',
     caughtBy: violations.lostWrite,
-    seed: 2,
-    faults: powerFailures,
+    seed: 0,
+    faults: Array.from({ length: 15 }, (_, i) => ({
+      kind: 'losePower',
+      atMs: 500 + 200 * i,
+      node,
+      downMs: 20,
+    })),
     plant: method(
       Waiters.prototype,
       'release',
@@ -137,7 +142,7 @@ export const singleBrokerBugs: readonly Bug[] = [
   },
   {
     name: 'a producer id is assigned twice',
-    caughtBy: /^inconsistent-offsets |^unseen /,
+    caughtBy: /lacks batches that a producer has sent|^inconsistent-offsets /,
     seed: 6,
     plant: method(ProducerIds.prototype, 'next', () => async () => 7),
   },
@@ -174,14 +179,14 @@ export const singleBrokerBugs: readonly Bug[] = [
   },
   {
     name: 'folders are not synced',
-    caughtBy: violations.lostAtRestart,
+    caughtBy: /does not start: .* is missing, although/,
     seed: 0,
     faults: powerFailures,
     plant: method(Durability.prototype, 'syncFolder', () => async () => {}),
   },
   {
     name: 'the journal is not synced',
-    caughtBy: violations.lostAtRestart,
+    caughtBy: /does not start: .* where the journal has|were durable, and after a restart/,
     seed: 0,
     faults: powerFailures,
     plant: method(Journal.prototype, 'sync', () => async () => {}),
