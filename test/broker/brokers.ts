@@ -6,6 +6,7 @@ import type { Test } from 'tap'
 import { Client } from '../../client/client.ts'
 import type { BrokerEvent } from '../../src/base/event.ts'
 import { nodeWorld } from '../../src/io/node-world.ts'
+import { keepAlive } from '../../src/io/test-runner.ts'
 import { type RunningBroker, type StartOptions, startBroker } from '../../src/main.ts'
 import { SeededRandom } from '../../src/sim/seeded-random.ts'
 import { SimDisk } from '../../src/sim/sim-disk.ts'
@@ -94,7 +95,8 @@ export class Brokers {
   async stopOne(id: number): Promise<void> {
     const broker = this.running.get(id)
     this.running.delete(id)
-    await broker?.stop()
+    // Once its listener is closed, nothing else keeps the process alive while a broker waits for a timer.
+    await broker?.stop().finally(keepAlive())
   }
 
   async stop(): Promise<void> {

@@ -2,11 +2,11 @@
 /** docs/testing.md: each section's example runs with the section's command, in a package that has lograft installed. */
 import { execFile } from 'node:child_process'
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { createServer } from 'node:net'
 import { delimiter, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import t from 'tap'
+import { freePort } from '../ports.ts'
 import { environment } from '../wire/broker.ts'
 
 // Each test runner takes seconds to start.
@@ -15,15 +15,6 @@ const run = promisify(execFile)
 const root = fileURLToPath(new URL('../../../', import.meta.url))
 const page = readFileSync(join(root, 'docs/testing.md'), 'utf8')
 const recipes = page.split(/^## /m).slice(1)
-
-async function freePort(): Promise<number> {
-  const server = createServer()
-  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))
-  const address = server.address()
-  await new Promise((resolve) => server.close(resolve))
-  if (address === null || typeof address === 'string') throw new Error('a TCP server has a port')
-  return address.port
-}
 
 // Below the checkout, so that the dependencies are found; a copy, because test runners treat files outside
 // of node_modules, where a link would lead, as files under test.

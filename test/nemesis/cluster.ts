@@ -4,11 +4,11 @@
  */
 import { execFileSync } from 'node:child_process'
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
-import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { settingsOf } from '../../client/base/settings.ts'
 import { Cluster as KnownCluster } from '../../client/connection/cluster.ts'
+import { freePorts } from '../ports.ts'
 import { isInNamespaces } from './namespaces.ts'
 import { Network } from './network.ts'
 import { BrokerNode } from './node.ts'
@@ -143,20 +143,6 @@ async function addressesOf(ids: readonly number[], network: Network | null): Pro
 }
 
 /** Finds the ports before any broker starts, because --voters contains them. */
-async function freePorts(count: number): Promise<number[]> {
-  const servers = Array.from({ length: count }, () => createServer())
-  const ports = await Promise.all(
-    servers.map(
-      (server) =>
-        new Promise<number>((resolve, reject) => {
-          server.once('error', reject)
-          server.listen(0, '127.0.0.1', () => resolve((server.address() as { port: number }).port))
-        }),
-    ),
-  )
-  await Promise.all(servers.map((server) => new Promise((resolve) => server.close(resolve))))
-  return ports
-}
 
 function mountSmall(path: string, mebibytes: number): string {
   mkdirSync(path)

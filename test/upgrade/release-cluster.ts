@@ -4,10 +4,11 @@ import { join } from 'node:path'
 import type { Test } from 'tap'
 import { Client } from '../../client/client.ts'
 import { BrokerNode } from '../nemesis/node.ts'
+import { freePorts } from '../ports.ts'
 import { notInstalled, toolsFolder } from '../tools/cache.ts'
 import { until } from '../until.ts'
 import { executable } from '../wire/broker.ts'
-import { freePort, newFolder } from '../wire/java.ts'
+import { newFolder } from '../wire/java.ts'
 
 export const releaseFolder = (commit: string): string => join(toolsFolder, 'releases', commit)
 const executableOf = (commit: string) => join(releaseFolder(commit), 'build/bundle/cli/lograft.js')
@@ -27,9 +28,8 @@ export class ReleaseCluster {
 
   static async start(t: Test, build: string, settings: Record<string, string>): Promise<ReleaseCluster> {
     const folder = newFolder(t)
-    const ports = new Set<number>()
-    while (ports.size < 6) ports.add(await freePort())
-    const port = (n: number) => [...ports][n - 1]!
+    const ports = await freePorts(6)
+    const port = (n: number) => ports[n - 1]!
     const ids = [1, 2, 3]
     const voters = ids.map((id) => `${id}@127.0.0.1:${port(id + 3)}`).join(',')
     const nodes = ids.map((id) => {

@@ -2,10 +2,10 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { Test } from 'tap'
+import { freePort } from '../ports.ts'
 import { notInstalled, toolsFolder } from '../tools/cache.ts'
 import { until } from '../until.ts'
 import { attempt, type Finished } from './clients.ts'
@@ -114,12 +114,4 @@ export async function connectWorker(t: Test, properties: Properties): Promise<Co
       t.equal((await fetch(url, { method: 'POST', headers, body })).status, 201)
     },
   }
-}
-
-export async function freePort(): Promise<number> {
-  const server = createServer().listen(0, '127.0.0.1')
-  await once(server, 'listening')
-  const { port } = server.address() as { port: number }
-  server.close()
-  return port
 }
