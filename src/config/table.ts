@@ -54,7 +54,7 @@ export const table = {
   ),
   'log.cleaner.dedupe.buffer.size': long(
     134_217_728,
-    'Memory for the keys of the log that is being compacted, in bytes, 24 for each key. A log with more keys takes several rounds. The ' +
+    'Memory for the keys of the log that is being compacted, in bytes, 32 for each key. A log with more keys takes several rounds. The ' +
       'default is lowered to a sixteenth of the memory that the process may use.',
     { min: 1_048_576, scope: 'dynamic' },
   ),
