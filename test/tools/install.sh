@@ -44,7 +44,7 @@ install_debian() {
   [ "$(id -u)" = 0 ] || as_root=(sudo)
   "${as_root[@]}" apt-get -qq update
   "${as_root[@]}" env DEBIAN_FRONTEND=noninteractive \
-    apt-get -qq -y -o DPkg::Lock::Timeout=300 --no-install-recommends install "${packages[@]}" >/dev/null
+    apt-get -qq -y -o DPkg::Lock::Timeout=300 install "${packages[@]}" >/dev/null
 }
 
 install_jars() {
