@@ -1,3 +1,4 @@
+// @integration simulates every combination of lost links for eight seconds
 /**
  * Over real connections, a link that is cut in one direction stalls both, until the connection is given up.
  * Without connections: test/replica/network-partitions.test.ts.

@@ -1,3 +1,4 @@
+// @integration explores schedules for seven seconds
 /**
  * R-31: all short histories of a quorum whose voters change. LOGRAFT_STEPS=3 tries longer ones; 4 takes an
  * hour of one core.

@@ -1,3 +1,4 @@
+// @integration simulates an outage for eight seconds
 /** A leader accepts a bounded number of uncommitted bytes. */
 import t from 'tap'
 import { Refused } from '../../src/base/errors.ts'

@@ -1,3 +1,4 @@
+// @integration mutates histories for eight seconds
 /** The checker must find every anomaly, and nothing else. */
 import t from 'tap'
 import { SeededRandom } from '../../../src/sim/seeded-random.ts'
