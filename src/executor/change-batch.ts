@@ -2,6 +2,7 @@
  * The changes that several decisions have made, as one record batch, and the replies
  * that wait for its commit.
  */
+import type { EncodedChange } from '../machines/encoded-decision.ts'
 import type { ReplyTo } from '../machines/machine.ts'
 import { BatchBuilder } from '../records/records.ts'
 
@@ -15,10 +16,10 @@ export class ChangeBatch<Change, Reply> {
     return this.#builder?.sizeBytes ?? 0
   }
 
-  add(change: Change, record: { key: Buffer; value: Buffer }, wallMs: number): void {
+  add({ change, key, value }: EncodedChange<Change>, wallMs: number): void {
     this.changes.push(change)
     this.#builder ??= new BatchBuilder({ codec: 'none' })
-    this.#builder.append({ key: record.key, value: record.value, timestamp: wallMs })
+    this.#builder.append({ key, value, timestamp: wallMs })
   }
 
   /** Returns null when there are no changes. */

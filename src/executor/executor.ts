@@ -17,6 +17,7 @@
  */
 import { messageOf, OutOfResources, Refused } from '../base/errors.ts'
 import { WaitList } from '../io/waiting.ts'
+import { type EncodedChange, encodeDecision } from '../machines/encoded-decision.ts'
 import type { Machine, Now, Token } from '../machines/machine.ts'
 import type { Replica } from '../replica/replica.ts'
 import type { ReplicaEvent } from '../replica/replica-event.ts'
@@ -189,30 +190,29 @@ export class Executor<
     const now = this.#now()
     const machine = this.#machine
     let decision: ReturnType<typeof machine.decide>
+    let encoded: EncodedChange<Change>[]
     try {
       decision = machine.decide(this.#state.value, command, now, token)
+      encoded = encodeDecision(machine, decision)
     } catch (error) {
       // `decide` only reads, so the state is unharmed and only this caller is concerned.
       if (token === noCaller) this.#fail(error)
       else this.#callers.reject(token, error)
       return
     }
-    const { changes, replies } = decision
     this.#batch ??= new ChangeBatch()
     const batch = this.#batch
     try {
-      for (const change of changes) {
-        batch.add(change, machine.changes.encode(change), now.wallMs)
-        machine.apply(this.#state.value, change)
-      }
+      for (const record of encoded) batch.add(record, now.wallMs)
+      for (const change of decision.changes) machine.apply(this.#state.value, change)
       for (const change of decision.volatile) machine.applyVolatile(this.#state.value, change, now)
     } catch (error) {
       this.#fail(error)
       return
     }
     if (batch.bytes === 0 && this.#proposedEnd <= this.#replica.highWatermark) {
-      for (const reply of replies) this.#callers.answer(reply)
-    } else batch.replies.push(...replies)
+      for (const reply of decision.replies) this.#callers.answer(reply)
+    } else batch.replies.push(...decision.replies)
     if (batch.bytes >= batchBytesTarget) this.#propose()
     if (this.#isEndOfTurnScheduled) return
     this.#isEndOfTurnScheduled = true

@@ -7,10 +7,12 @@
  *     value  the layout's bytes
  */
 
+import { AssertionFailed } from '../base/assert.ts'
 import { Reader } from '../base/bytes.ts'
-import { Faulted, UpgradeRequired } from '../base/errors.ts'
+import { Faulted, Refused, UpgradeRequired } from '../base/errors.ts'
 import { Writer } from '../base/writer.ts'
 import type { Layout, Shape } from '../protocol/notation.ts'
+import { LosslessWriter } from './lossless-writer.ts'
 
 const keyBytes = 4
 
@@ -23,6 +25,17 @@ export interface ChangeKind {
 export function toBytes(layout: Layout<Shape>, value: unknown, version = layout.max): Buffer {
   const writer = new Writer()
   layout.encode(writer, value as never, version)
+  return Buffer.concat(writer.finish())
+}
+
+function losslessBytes(layout: Layout<Shape>, value: unknown, type: string): Buffer {
+  const writer = new LosslessWriter()
+  try {
+    layout.encode(writer, value as never, layout.max)
+  } catch (error) {
+    if (!(error instanceof AssertionFailed)) throw error
+    throw new Refused('INVALID_REQUEST', `a value of ${type} cannot be stored (${error.message})`)
+  }
   return Buffer.concat(writer.finish())
 }
 
@@ -43,12 +56,13 @@ export function changeCodec<Change extends { readonly type: string }>(
     (Object.entries(kinds) as [string, Kind][]).map(([type, kind]) => [kind.kind, [type, kind]]),
   )
   return {
+    /** @throws Refused INVALID_REQUEST for a value that would not be decoded as it is */
     encode(change: Change): { key: Buffer; value: Buffer } {
       const kind = kinds[change.type as Change['type']]
       const key = Buffer.allocUnsafe(keyBytes)
       key.writeInt16BE(kind.kind, 0)
       key.writeInt16BE(kind.layout.max, 2)
-      return { key, value: toBytes(kind.layout, kind.toWire(change as never)) }
+      return { key, value: losslessBytes(kind.layout, kind.toWire(change as never), change.type) }
     },
     /** @throws UpgradeRequired for an unknown kind or version; Faulted for a record that is no change */
     decode(key: Buffer, value: Buffer): Change {

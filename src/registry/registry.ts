@@ -113,7 +113,7 @@ export function register(
     if (state.versions(subject).some((stored) => stored.version === version)) {
       throw notPermitted(`Subject ${subject} has another schema as version ${version}`)
     }
-    return { records: [schemaRecord({ ...entry, version, id: imported.id })], reply: { id: imported.id } }
+    return { records: [newSchemaRecord({ ...entry, version, id: imported.id })], reply: { id: imported.id } }
   }
   const problems = compatibilityProblems(state, type, subject, request, state.versions(subject))
   if (problems.length > 0) {
@@ -123,7 +123,17 @@ export function register(
     )
   }
   const id = state.all().find((stored) => isSameText(stored, request, parsed))?.id ?? state.nextId
-  return { records: [schemaRecord({ ...entry, version: next, id })], reply: { id } }
+  return { records: [newSchemaRecord({ ...entry, version: next, id })], reply: { id } }
+}
+
+/** Serializers write the id into each record as an int32, and clients parse versions as such. */
+function newSchemaRecord(schema: StoredSchema): RegistryRecord {
+  for (const field of ['id', 'version'] as const) {
+    const value = schema[field]
+    if ((value | 0) !== value || value < 0)
+      throw notPermitted(`The ${field} ${value} is not between 0 and 2^31-1`)
+  }
+  return schemaRecord(schema)
 }
 
 /** @throws RegistryError 42205 */

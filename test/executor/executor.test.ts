@@ -439,3 +439,22 @@ t.test('what has no image yet is kept, also between a start and the loading of t
   await Promise.all([reopened.whenReady(), cluster.clock.advance(1000)])
   t.equal(reopened.query(total('x')), 12)
 })
+
+t.test(
+  'a decision that cannot be encoded, or is too large, is rejected before anything is applied',
+  async (t) => {
+    const { broker, executor } = await serving()
+    const { encode } = counters.changes
+    t.teardown(() => void Object.assign(counters.changes, { encode }))
+    counters.changes.encode = () => {
+      throw new Refused('INVALID_REQUEST')
+    }
+    await t.rejects(executor.execute({ type: 'add', name: 'x', by: 1 }), { code: 'INVALID_REQUEST' })
+    counters.changes.encode = (change) => ({ ...encode(change), value: Buffer.allocUnsafe(2 ** 27) })
+    await t.rejects(executor.execute({ type: 'add', name: 'x', by: 1 }), { code: 'MESSAGE_TOO_LARGE' })
+    counters.changes.encode = encode
+    const added = executor.execute({ type: 'add', name: 'x', by: 5 })
+    await broker.clock.advance(0)
+    t.equal(await added, 5)
+  },
+)

@@ -44,7 +44,10 @@ export const joinGroupHandler = handler(JoinGroup, async (request, context) => {
 function commandOf(request: Request, context: RequestContext): JoinCommand {
   const { version, broker } = context
   const clientId = context.clientId ?? ''
-  const prefix = (request.groupInstanceId ?? clientId).slice(0, memberIdPrefixMax)
+  // Half of a surrogate pair would reach the client as U+FFFD, and the id would never match.
+  const prefix = (request.groupInstanceId ?? clientId)
+    .slice(0, memberIdPrefixMax)
+    .replace(/\p{Surrogate}$/u, '')
   return {
     type: 'join',
     groupId: request.groupId,

@@ -17,6 +17,7 @@ type Command<T extends ClusterCommand['type']> = Extract<ClusterCommand, { type:
 export function registerBroker(state: Readonly<ClusterState>, command: Command<'registerBroker'>) {
   const { type, freshClusterId, ...broker } = command
   const { id, diskId, maxLevel } = broker
+  if (id < 0) throw new Refused('INVALID_REQUEST', `the node id ${id} is negative`)
   const known = state.brokers.get(id)
   if (known !== undefined && known.diskId !== diskId) {
     throw new Refused(
@@ -106,6 +107,8 @@ export function alterBrokerConfigs(state: Readonly<ClusterState>, command: Comma
  * not matter: there are 2^53.
  */
 export function allocateProducerIds(state: Readonly<ClusterState>, command: Command<'allocateProducerIds'>) {
+  if (!(command.count >= 1))
+    throw new Refused('INVALID_REQUEST', `a block cannot have ${command.count} producer ids`)
   const first = state.nextProducerId
   const change: ClusterChange = { type: 'producerIdsAllocated', next: first + command.count }
   return { changes: [change], reply: { first, count: command.count } }

@@ -79,6 +79,7 @@ function racksOf(brokers: readonly Placed[]): number {
 
 /** @throws Refused INVALID_REPLICA_ASSIGNMENT */
 export function checkAssignment(state: Readonly<ClusterState>, assignment: ReplicaAssignment): void {
+  if (assignment.length === 0) throw new Refused('INVALID_REPLICA_ASSIGNMENT', 'no partition is named')
   const width = assignment[0]?.length ?? 0
   for (const [index, replicas] of assignment.entries()) {
     checkReplicas(state, replicas, `partition ${index}: `)

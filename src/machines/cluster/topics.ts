@@ -34,6 +34,9 @@ export function createTopic(
   checkTopicConfigs(configs)
   const placements = placementsOf(state, command)
   checkPartitionsMax(state, placements.length * (keepsSnapshots(configs) ? 2 : 1), command.partitionsMax)
+  if (state.topics.byId(command.freshId) !== undefined) {
+    throw new Refused('INVALID_REQUEST', `a different topic has the id ${command.freshId}`)
+  }
   const created = {
     name: command.name,
     id: command.freshId,

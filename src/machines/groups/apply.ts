@@ -5,7 +5,14 @@
 import type { Token } from '../machine.ts'
 import type { GroupChange } from './changes.ts'
 import { deadlineOf, type Group } from './group.ts'
-import { child, commitPending, deletePending, endPending, outdatePending } from './pending-offsets.ts'
+import {
+  child,
+  commitPending,
+  deletePending,
+  endPending,
+  outdatePending,
+  removingPending,
+} from './pending-offsets.ts'
 import {
   type GroupMembership,
   type GroupRecord,
@@ -21,14 +28,14 @@ export function applyGroupChange(state: GroupsState, change: GroupChange): void 
       recordOf(state, change.groupId).membership = change.membership
       return
     case 'groupDeleted':
-      state.groups.delete(change.groupId)
+      removingPending(state, change.groupId, () => state.groups.delete(change.groupId))
       return
     case 'offsetsCommitted':
       commitOffsets(recordOf(state, change.groupId), change)
       return
     case 'offsetsDeleted': {
       const record = state.groups.get(change.groupId)
-      if (record !== undefined) deleteOffsets(record, change)
+      if (record !== undefined) removingPending(state, change.groupId, () => deleteOffsets(record, change))
       return
     }
     case 'topicsForgotten':

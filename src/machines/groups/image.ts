@@ -2,7 +2,7 @@
 import { array, bool, int16, int32, int64, layout, nearest64, string } from '../../protocol/notation.ts'
 import { decodeImage, encodeImage } from '../image-codec.ts'
 import { coordinatorEpochField, membershipShape, ownMembership, topicIdField } from './changes.ts'
-import { addPartition, child } from './pending-offsets.ts'
+import { addPartition, child, listPending } from './pending-offsets.ts'
 import { emptyGroupsState, type GroupRecord, type GroupsState } from './state.ts'
 
 /** Version 1 adds transactions. */
@@ -88,12 +88,4 @@ export const groupsImage = {
     }
     return state
   },
-}
-
-function listPending(pending: GroupRecord['pending']) {
-  return [...pending].flatMap(([topic, partitions]) =>
-    [...partitions].flatMap(([index, byProducer]) =>
-      [...byProducer].map(([producerId, offset]) => ({ topic, index, producerId, ...offset })),
-    ),
-  )
 }

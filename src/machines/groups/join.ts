@@ -26,9 +26,7 @@ export function join(
   settings: GroupSettings,
 ): GroupDecision {
   checkSession(command, settings)
-  checkStorable(command.groupId, command.clientId, command.clientHost, command.protocolType)
-  if (command.instanceId !== null) checkStorable(command.instanceId)
-  for (const { name } of command.protocols) checkStorable(name)
+  checkStorableMember(command)
   const draft = new Draft(group, now, settings)
   if (!hasRoom(group, command, settings)) {
     refuseFullGroup(draft, command.memberId, token)
@@ -45,6 +43,17 @@ export function join(
     joinAgain(draft, command, memberOf(group, command.memberId, command.instanceId), token)
   }
   return draft.decision
+}
+
+/** A member is stored later, by a decision that a different member or a timeout triggers, and must not spoil that. */
+function checkStorableMember(command: JoinCommand): void {
+  const { groupId, clientId, clientHost, protocolType, freshMemberId, instanceId } = command
+  checkStorable(groupId, clientId, clientHost, protocolType, freshMemberId, instanceId ?? '')
+  for (const { name } of command.protocols) checkStorable(name)
+  for (const timeoutMs of [command.sessionTimeoutMs, command.rebalanceTimeoutMs]) {
+    if ((timeoutMs | 0) !== timeoutMs)
+      throw new Refused('INVALID_REQUEST', `a timeout of ${timeoutMs} ms is not an int32`)
+  }
 }
 
 function checkSession({ sessionTimeoutMs }: JoinCommand, settings: GroupSettings): void {

@@ -47,6 +47,25 @@ export function addPartition(
   else partitions.add(index)
 }
 
+/** Runs `remove`, which deletes pending offsets of a group, and updates where their producers have any. */
+export function removingPending(state: GroupsState, groupId: string, remove: () => void): void {
+  const pendingOf = () => listPending(state.groups.get(groupId)?.pending ?? new Map())
+  for (const { producerId } of pendingOf()) state.producers.get(producerId)?.pending.delete(groupId)
+  remove()
+  for (const { producerId, topic, index } of pendingOf()) {
+    const producer = state.producers.get(producerId)
+    if (producer !== undefined) addPartition(producer, groupId, topic, index)
+  }
+}
+
+export function listPending(pending: PendingOffsets) {
+  return [...pending].flatMap(([topic, partitions]) =>
+    [...partitions].flatMap(([index, byProducer]) =>
+      [...byProducer].map(([producerId, offset]) => ({ topic, index, producerId, ...offset })),
+    ),
+  )
+}
+
 export function endPending(state: GroupsState, change: Ended): void {
   const { producerId, isCommit } = change
   const known = state.producers.get(producerId)
@@ -62,7 +81,7 @@ export function endPending(state: GroupsState, change: Ended): void {
     epoch: change.producerEpoch,
     coordinatorEpoch: change.coordinatorEpoch,
     changedMs: change.endedMs,
-    endedCount: (known?.endedCount ?? 0) + 1,
+    endedCount: ((known?.endedCount ?? 0) + 1) | 0,
   })
 }
 

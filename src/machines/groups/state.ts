@@ -68,11 +68,11 @@ export interface TransactionalProducer {
   readonly epoch: number
   /** The epoch of the transaction coordinator that wrote its last marker; -1 if that is unknown. */
   readonly coordinatorEpoch: number
-  /** How many of its transactions have ended here. */
+  /** How many of its transactions have ended here. It wraps around as an int32, and is only compared for equality. */
   readonly endedCount: number
   /** The coordinator's time of its last commit or marker. */
   readonly changedMs: number
-  /** Where its open transaction may have pending offsets: partitions by group id and topic name. */
+  /** Where its open transaction has pending offsets: partitions by group id and topic name. */
   readonly pending: Map<string, Map<string, Set<number>>>
 }
 

@@ -5,8 +5,10 @@
  */
 import { stringSizeMax } from '../../base/bytes.ts'
 import { Refused } from '../../base/errors.ts'
+import { isWellFormed } from '../lossless-writer.ts'
 
 export function isStorable(text: string): boolean {
+  if (!isWellFormed(text)) return false
   // A UTF-16 unit takes three bytes at most, so the bytes of a short text need no counting.
   return text.length * 3 <= stringSizeMax || Buffer.byteLength(text) <= stringSizeMax
 }
@@ -14,5 +16,8 @@ export function isStorable(text: string): boolean {
 /** @throws Refused INVALID_REQUEST */
 export function checkStorable(...texts: readonly string[]): void {
   if (!texts.every(isStorable))
-    throw new Refused('INVALID_REQUEST', 'a name in this request is longer than 32767 bytes')
+    throw new Refused(
+      'INVALID_REQUEST',
+      'a name in this request is longer than 32767 bytes, or is not valid Unicode',
+    )
 }

@@ -5,7 +5,7 @@
  */
 import type { GroupChange } from './changes.ts'
 import type { TopicIdentity } from './commands.ts'
-import { deletePending } from './pending-offsets.ts'
+import { deletePending, removingPending } from './pending-offsets.ts'
 import type { CommittedOffset, GroupRecord, GroupsState } from './state.ts'
 
 /** The topics that have offsets in any group, pending ones included. */
@@ -34,11 +34,13 @@ export function hasOffsets({ groups }: Readonly<GroupsState>, { name, topicId }:
 }
 
 export function removeTopics(
-  { groups }: GroupsState,
+  state: GroupsState,
   { names, topicIds }: Extract<GroupChange, { type: 'topicsForgotten' }>,
 ): void {
-  for (const record of groups.values()) {
-    for (const [at, name] of names.entries()) removeTopic(record, name, topicIds[at])
+  for (const [groupId, record] of state.groups) {
+    removingPending(state, groupId, () => {
+      for (const [at, name] of names.entries()) removeTopic(record, name, topicIds[at])
+    })
   }
 }
 

@@ -87,3 +87,12 @@ t.test('a member id fits into a string of the protocol, however long the client 
   groups.advance(3000)
   t.equal((await joining).errorCode, 0)
 })
+
+t.test('a member id that is shortened inside a surrogate pair still identifies its member', async (t) => {
+  const groups = startGroups()
+  await groups.ensure()
+  const joining = groups.ask(JoinGroup, 9, join(9, '', { groupInstanceId: '😀'.repeat(200) }))
+  groups.advance(3000)
+  const { memberId } = await joining
+  t.ok(groups.stages[0]?.state.live.get('g')?.members.has(memberId))
+})

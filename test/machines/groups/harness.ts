@@ -142,14 +142,9 @@ export class GroupsHarness {
     assert.deepEqual(this.replica.groups, this.state.groups)
     const image = this.machine.image.decode(this.machine.image.encode(this.state))
     assert.deepEqual(image.groups, this.state.groups)
-    assert.deepEqual(producersOf(this.replica), producersOf(this.state))
-    assert.deepEqual(producersOf(image), producersOf(this.state))
+    assert.deepEqual(this.replica.producers, this.state.producers)
+    assert.deepEqual(image.producers, this.state.producers)
   }
-}
-
-/** Without `pending`, which may still name offsets that were deleted. */
-function producersOf({ producers }: GroupsState) {
-  return [...producers].map(([id, { pending: _, ...producer }]) => ({ id, ...producer }))
 }
 
 /** The invariants of a group. */

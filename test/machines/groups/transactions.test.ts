@@ -212,3 +212,13 @@ t.test('the last commit wins, not the last marker', async () => {
   })
   fc.assert(property, { numRuns: 300 })
 })
+
+t.test('an image can be written after the 2^31st transaction of a producer', async (t) => {
+  const harness = new GroupsHarness()
+  end(harness, { id: 1, epoch: 0 }, true)
+  for (const { producers } of [harness.state, harness.replica]) {
+    Object.assign(producers.get(1) ?? {}, { endedCount: 2 ** 31 - 1 })
+  }
+  end(harness, { id: 1, epoch: 0 }, true)
+  t.doesNotThrow(() => harness.checkReplica())
+})

@@ -1,0 +1,230 @@
+import assert from 'node:assert/strict'
+import fc from 'fast-check'
+import t from 'tap'
+import { applyBrokerConfigs } from '../../../src/broker/controller/broker-configs.ts'
+import { logSettings, replicaSettings } from '../../../src/broker/partitions/component-settings.ts'
+import { retiredSettings } from '../../../src/config/retired-settings.ts'
+import { Settings } from '../../../src/config/settings.ts'
+import { table, topicSettingDefaults } from '../../../src/config/table.ts'
+import { topicSettings, unusableConfigs } from '../../../src/config/topic-settings.ts'
+import { cluster } from '../../../src/machines/cluster/cluster.ts'
+import {
+  decodeCommand,
+  encodeCommand,
+  type ForwardedCommand,
+} from '../../../src/machines/cluster/command-codec.ts'
+import { newestLevel } from '../../../src/machines/cluster/features.ts'
+import type { ClusterState } from '../../../src/machines/cluster/state.ts'
+import { assertAlwaysApplies, unlessRefused } from './always-applies.ts'
+import {
+  command,
+  hostileNumber,
+  hostileText,
+  listOf,
+  mostly,
+  numberOf,
+  rarely,
+  runs,
+  textOf,
+} from './hostile.ts'
+
+const uuidOf = (n: number) => `00000000-0000-4000-8000-0000000000${n}0`
+const topicId = fc.constantFrom(uuidOf(1), uuidOf(2), uuidOf(3))
+const topic = textOf('a', 'b', 'a.b', 'a_b', '__snapshots.a')
+const brokerId = numberOf(1, 2, 3)
+const index = numberOf(0, 0, 1)
+const replicas = listOf(brokerId)
+const assignment = fc.option(listOf(replicas), { freq: 2 })
+const placing = {
+  validateOnly: rarely,
+  partitionsMax: fc.constant(100),
+  unreachable: fc.array(brokerId, { maxLength: 2 }),
+}
+
+const value = fc.oneof(
+  fc.constantFrom(
+    '1',
+    '100000',
+    '2000000',
+    '0.5',
+    'true',
+    ' TRUE ',
+    'compact',
+    'snapshot',
+    'delete,compact',
+    '*',
+    '0:1',
+  ),
+  fc.constantFrom('0.0000001', '1e-400', '1E3', '+5', '-0', '0x10', '1.', '.5d', '007', ',', 'a, ,a'),
+  fc.constantFrom('9223372036854775807', '9223372036854775808', '9007199254740993', 'a,'.repeat(16_383)),
+  hostileNumber.map(String),
+  fc.double().map(String),
+  hostileText,
+)
+const configsOf = (names: readonly string[]) =>
+  fc.array(fc.tuple(textOf(...names), value), { maxLength: 2 }).map((pairs) => new Map(pairs))
+const topicConfigNames = [...topicSettingDefaults.keys()]
+const brokerConfigNames = [
+  ...Object.entries(table).flatMap(([name, { scope }]) => (scope === 'dynamic' ? name : [])),
+  ...[...retiredSettings].slice(0, 2),
+]
+const topicConfigs = fc.oneof(
+  configsOf(topicConfigNames),
+  fc.constantFrom(new Map<string, string>(), new Map([['cleanup.policy', 'snapshot']])),
+)
+const altering = (names: readonly string[]) => ({
+  remove: fc.array(textOf(...names), { maxLength: 1 }),
+  replace: rarely,
+  validateOnly: rarely,
+})
+
+const commands: fc.Arbitrary<ForwardedCommand> = fc.oneof(
+  command('registerBroker', {
+    id: numberOf(1, 2, 3, 4),
+    diskId: mostly(fc.constant(uuidOf(9)), topicId),
+    host: textOf('host'),
+    port: numberOf(9092),
+    rack: fc.option(textOf('r1', 'r2')),
+    peerHost: fc.option(textOf('peer')),
+    peerPort: numberOf(9093),
+    maxLevel: numberOf(0, newestLevel, newestLevel),
+    freshClusterId: textOf('cluster'),
+  }),
+  command('createTopic', {
+    name: topic,
+    freshId: topicId,
+    partitions: fc.option(numberOf(1, 2), { freq: 20 }),
+    replicationFactor: fc.option(numberOf(1, 2), { freq: 20 }),
+    assignment,
+    configs: topicConfigs,
+    ...placing,
+  }),
+  command('createPartitions', { topic, count: numberOf(2, 3, 4), assignment, ...placing }),
+  command('alterTopicConfigs', { topic, set: topicConfigs, ...altering(topicConfigNames) }),
+  command('alterBrokerConfigs', {
+    broker: textOf('', '1'),
+    set: configsOf(brokerConfigNames),
+    ...altering(brokerConfigNames),
+  }),
+  command('reassignPartition', { topicId, index, replicas: fc.option(replicas) }),
+  command('finishReassignment', { topicId, index, reassignmentId: numberOf(1, 2) }),
+  fc.oneof(
+    command('deleteTopic', { id: topicId }),
+    command('allocateProducerIds', { count: numberOf(1000) }),
+    command('retireBroker', { id: numberOf(3, 4) }),
+    command('finalizeLevel', { level: numberOf(newestLevel), validateOnly: rarely }),
+  ),
+)
+
+function registration(id: number, maxLevel: number): ForwardedCommand {
+  const address = { host: 'host', port: 9092, rack: null, peerHost: 'peer', peerPort: 9093 }
+  return { type: 'registerBroker', id, diskId: uuidOf(9), ...address, maxLevel, freshClusterId: 'cluster' }
+}
+
+/** What every broker does with its image, and relies on. */
+function checkUsable(state: Readonly<ClusterState>): void {
+  const settings = new Settings()
+  applyBrokerConfigs(settings, state, 1, ({ message, name }) => assert.equal(name, undefined, message))
+  assert.ok(Number.isSafeInteger(state.nextProducerId) && state.nextProducerId >= 0, 'producer ids are valid')
+  for (const topic of state.topics.all()) {
+    assert.equal(state.topics.byId(topic.id), topic, 'a topic id names one topic')
+    assert.deepEqual(unusableConfigs(topic.configs), new Map(), 'stored settings parse')
+    const effective = topicSettings(settings, topic.configs)
+    const derived = {
+      ...effective,
+      ...logSettings(effective, settings),
+      ...replicaSettings(effective, settings),
+    }
+    assert.ok(!Object.values(derived).some(Number.isNaN), 'no setting is NaN')
+    assert.ok(topic.placements.length > 0, 'a topic has partitions')
+    for (const replicas of topic.placements) {
+      assert.ok(replicas.length > 0 && new Set(replicas).size === replicas.length, 'replicas are distinct')
+      assert.ok(
+        replicas.every((id) => id >= 0 && state.brokers.has(id)),
+        'replicas are on registered brokers',
+      )
+    }
+  }
+}
+
+const subject = {
+  machine: cluster,
+  replicated: (state: Readonly<ClusterState>) => ({ ...state, topics: [...state.topics.all()] }),
+  check: checkUsable,
+}
+
+/** A command reaches the controller as the codec delivers it, unless the sender rejects it. */
+function forwarded(command: ForwardedCommand) {
+  return unlessRefused(() => decodeCommand(encodeCommand(command))) ?? ({ type: 'idle' } as const)
+}
+
+for (const [title, maxLevel, sent] of [
+  ['its own broker', newestLevel, commands],
+  ['another broker, before a level is finalized', 0, commands.map(forwarded)],
+] as const) {
+  t.test(
+    `whatever the controller accepts from ${title} applies on every broker and survives an image`,
+    async (t) => {
+      assertAlwaysApplies(t, {
+        ...subject,
+        setup: [registration(1, maxLevel), registration(2, newestLevel)],
+        commands: sent,
+        changeTypes: [
+          'clusterFormed',
+          'levelFinalized',
+          'brokerRegistered',
+          'brokerRetired',
+          'topicCreated',
+          'topicDeleted',
+          'partitionsAdded',
+          'topicConfigsChanged',
+          'brokerConfigsChanged',
+          'producerIdsAllocated',
+          'reassignmentStarted',
+          'reassignmentFinished',
+        ],
+        runs: 200,
+      })
+    },
+  )
+}
+
+t.test('every value that the controller accepts for a setting can be applied', async (t) => {
+  const alter = { remove: [], replace: false, validateOnly: false }
+  const names = [...topicConfigNames, ...brokerConfigNames]
+  assertAlwaysApplies(t, {
+    ...subject,
+    setup: [
+      registration(1, 0),
+      {
+        ...{ type: 'createTopic', name: 'a', freshId: uuidOf(1), partitions: 1, replicationFactor: 1 },
+        ...{ assignment: null, configs: new Map(), validateOnly: false, partitionsMax: 100, unreachable: [] },
+      } as const,
+    ],
+    commands: fc.tuple(fc.nat(names.length - 1), value).map(([at, text]): ForwardedCommand => {
+      const change = { ...alter, set: new Map([[names[at] ?? '', text]]) }
+      return at < topicConfigNames.length
+        ? { type: 'alterTopicConfigs', topic: 'a', ...change }
+        : { type: 'alterBrokerConfigs', broker: '', ...change }
+    }),
+    changeTypes: [
+      'clusterFormed',
+      'brokerRegistered',
+      'topicCreated',
+      'topicConfigsChanged',
+      'brokerConfigsChanged',
+    ],
+    runs: 150,
+  })
+})
+
+t.test('forwarding changes no command', async (t) => {
+  const property = fc.property(commands, (command) => {
+    const arrived = forwarded(command)
+    // The codec writes null as -1, and neither is a valid count.
+    const isAmbiguous =
+      command.type === 'createTopic' && [command.partitions, command.replicationFactor].includes(-1)
+    if (arrived.type !== 'idle' && !isAmbiguous) assert.deepEqual(arrived, command)
+  })
+  t.doesNotThrow(() => fc.assert(property, runs(2000)))
+})
