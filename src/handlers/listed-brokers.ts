@@ -26,11 +26,15 @@ export function brokersOf(broker: Broker, scope: MetadataScope) {
 function isListed(broker: Broker, nodeId: number, scope: MetadataScope): boolean {
   if (broker.isAlive(nodeId)) return true
   if (scope === 'no topics') return false
-  const { durationMs, isAnnounced } = broker.absence(nodeId)
-  const isRecent = durationMs < broker.settings.get('broker.session.timeout.ms')
-  if (isAnnounced) return isRecent && scope === 'named topics'
+  const isRecent = isRecentlyLost(broker, nodeId)
+  if (broker.absence(nodeId).isAnnounced) return isRecent && scope === 'named topics'
   // Without a controller this broker may be the one that is cut off, and its clients need the others.
   return isRecent || controllerOf(broker) < 0
+}
+
+export function isRecentlyLost(broker: Broker, nodeId: number): boolean {
+  if (broker.isAlive(nodeId)) return false
+  return broker.absence(nodeId).durationMs < broker.settings.get('broker.session.timeout.ms')
 }
 
 /** -1 unless the controller can be reached: clients look for it among the brokers. */

@@ -133,6 +133,7 @@ export function startGroups(settings: Partial<GroupSettings> = {}, options: { pa
     },
     leaders: { of: () => leader },
     partition: () => ({ replica: { fault: null, epoch: 7, leaderId: leader.leaderId } }),
+    absence: () => ({ durationMs: Number.POSITIVE_INFINITY, isAnnounced: false }),
     isAlive: (id: number) => id === 1 || id === 2,
     endpoint: (id: number) => ({ host: id === 1 ? 'one.example' : 'two.example', port: 9092 }),
     event: (event: BrokerEvent) => void events.push(event),

@@ -18,10 +18,10 @@ export interface PartitionLeader {
   readonly isr: readonly number[]
 }
 
-/** Callers of `whenLed`. */
+/** Callers of `whenLed` and `whenElected`. */
 interface Waiter {
   readonly topicId: string
-  readonly partitions: number
+  readonly isLed: () => boolean
   readonly led: WaitList
 }
 
@@ -56,7 +56,7 @@ export class Leaders {
     if (leader.epoch < (partitions[index]?.epoch ?? -1)) return
     partitions[index] = leader
     for (const waiter of this.#waiters) {
-      if (waiter.topicId === topicId && this.#haveLeaders(topicId, waiter.partitions)) waiter.led.resolveAll()
+      if (waiter.topicId === topicId && waiter.isLed()) waiter.led.resolveAll()
     }
   }
 
@@ -71,8 +71,19 @@ export class Leaders {
    * `timeoutMs`.
    */
   async whenLed(topicId: string, partitions: number, timeoutMs: number): Promise<void> {
-    if (this.#isClosed || this.#haveLeaders(topicId, partitions)) return
-    const waiter = { topicId, partitions, led: new WaitList() }
+    await this.#when(topicId, () => this.#haveLeaders(topicId, partitions), timeoutMs)
+  }
+
+  /** As `whenLed`, until a leader of one partition publishes itself anew. */
+  async whenElected(topicId: string, index: number, timeoutMs: number): Promise<void> {
+    const before = this.of(topicId, index)
+    const isLed = () => this.of(topicId, index) !== before && this.leaderOf(topicId, index) !== undefined
+    await this.#when(topicId, isLed, timeoutMs)
+  }
+
+  async #when(topicId: string, isLed: () => boolean, timeoutMs: number): Promise<void> {
+    if (this.#isClosed || isLed()) return
+    const waiter = { topicId, isLed, led: new WaitList() }
     this.#waiters.add(waiter)
     await withTimeout(this.#clock, waiter.led.wait(), timeoutMs, () => {})
     this.#waiters.delete(waiter)

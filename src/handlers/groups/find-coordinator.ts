@@ -6,8 +6,10 @@ import { errorCode } from '../../base/error-codes.ts'
 import { Refused } from '../../base/errors.ts'
 import type { Broker } from '../../broker/broker.ts'
 import { groupsTopicName, transactionsTopicName } from '../../broker/partitions/internal-topics.ts'
+import type { Topic } from '../../machines/cluster/state.ts'
 import { FindCoordinator } from '../../protocol/apis/find-coordinator.ts'
 import { handler, type RequestContext } from '../handler.ts'
+import { isRecentlyLost } from '../listed-brokers.ts'
 import { leaderOf } from '../partition-state.ts'
 import { coordinatorError } from './group-coordinator.ts'
 
@@ -56,14 +58,14 @@ async function coordinatorOf(keyType: number, key: string, broker: Broker): Prom
   const { coordinators, transactions } = broker
   if (keyType === groupKey) {
     await coordinators.ensure()
-    const node = leaderOfPartition(groupsTopicName, coordinators.partitionOf(key), broker)
+    const node = await leaderOfPartition(groupsTopicName, coordinators.partitionOf(key), broker)
     // This broker may lead the partition without coordinating, when the state could not be read.
     if (node.nodeId === broker.nodeId) coordinators.forGroup(key)
     return node
   }
   if (keyType === transactionKey) {
     await transactions.ensure()
-    const node = leaderOfPartition(transactionsTopicName, transactions.partitionOf(key), broker)
+    const node = await leaderOfPartition(transactionsTopicName, transactions.partitionOf(key), broker)
     if (node.nodeId === broker.nodeId) transactions.coordinatorOf(key)
     return node
   }
@@ -71,10 +73,20 @@ async function coordinatorOf(keyType: number, key: string, broker: Broker): Prom
 }
 
 /** @throws Refused COORDINATOR_NOT_AVAILABLE while the partition has no leader */
-function leaderOfPartition(name: string, index: number, broker: Broker): Node {
+async function leaderOfPartition(name: string, index: number, broker: Broker): Promise<Node> {
   const topic = broker.image.topics.byName(name)
+  // librdkafka retries COORDINATOR_NOT_AVAILABLE twice within half a second, and then hangs (decision 26).
+  if (topic !== undefined && isFailingOver(broker, topic, index)) {
+    await broker.leaders.whenElected(topic.id, index, broker.settings.get('lograft.election.timeout.ms'))
+  }
   const leaderId = topic === undefined ? -1 : leaderOf(broker, topic.id, index).leaderId
   const address = leaderId < 0 ? undefined : broker.endpoint(leaderId)
   if (address !== undefined) return { nodeId: leaderId, ...address }
   throw new Refused('COORDINATOR_NOT_AVAILABLE', `partition ${index} of ${name} has no leader at present`)
+}
+
+/** A longer outage does not count, because a wait also delays the later responses on the connection. */
+function isFailingOver(broker: Broker, topic: Topic, index: number): boolean {
+  if (leaderOf(broker, topic.id, index).leaderId >= 0) return false
+  return topic.placements[index]?.some((nodeId) => isRecentlyLost(broker, nodeId)) === true
 }
