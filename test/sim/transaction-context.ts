@@ -2,6 +2,7 @@ import { ListOffsets } from '../../src/protocol/apis/list-offsets.ts'
 import { ClusterClient } from './cluster-client.ts'
 import { type Context, sleep } from './context.ts'
 import { clientOf } from './workloads/producers.ts'
+import { sendStaleMarkers } from './workloads/stale-markers.ts'
 import type { TransactionContext } from './workloads/transactions.ts'
 
 /** What transactional clients need of a simulation. */
@@ -23,6 +24,7 @@ export function transactionContext(context: Context): TransactionContext {
       client.close()
       return row?.errorCode === 0 ? row.offset : `error ${row?.errorCode}`
     },
+    sendStaleMarkers: (stale) => sendStaleMarkers(context, stale),
     count: (event) => recorder.count(event),
     trace: (line) => recorder.trace(line),
     violate: (what) => recorder.violate(what),

@@ -137,4 +137,25 @@ export const transactionBugs: readonly Bug[] = [
       edit('machines/groups/pending-offsets', 'if (isCommit && !ended.isOutdated)', 'if (!ended.isOutdated)'),
     ],
   },
+  {
+    name: 'the marker of a deposed coordinator commits offsets',
+    caughtBy: /^offset:/,
+    seed: 1,
+    scenario: calm,
+    edits: [edit('machines/groups/transactions', 'coordinatorEpoch < producer.coordinatorEpoch', 'false')],
+  },
+  {
+    name: 'a delayed marker commits the offsets of the next transaction',
+    caughtBy: /^offset:/,
+    seed: 0,
+    scenario: calm,
+    edits: [edit('machines/groups/transactions', 'transactionVersion < epochBumpSince', 'true')],
+  },
+  {
+    name: 'the marker of a deposed coordinator commits records',
+    caughtBy: /^(aborted|early)-read:/,
+    seed: 1,
+    scenario: calm,
+    edits: [edit('log/state/producers', 'coordinatorEpoch < entry.coordinatorEpoch', 'false')],
+  },
 ]

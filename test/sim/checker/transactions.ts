@@ -9,7 +9,8 @@
  * - repeated: a record counts twice
  * - read-order: a consumer has skipped records, or read them in another order than they have in the end
  * - write-order: transactions of one producer count in another order than they were sent in
- * - offset: the offset that a group has committed is not that of its last committed transaction
+ * - offset: the offset that a group has committed is not that of its last committed transaction, or it
+ *   was at some time that of an aborted one
  */
 import type { Outcome } from './history.ts'
 
@@ -37,6 +38,11 @@ export interface CommittedRead {
   readonly records: readonly { readonly offset: number; readonly value: string; readonly ended: number }[]
 }
 
+export interface OffsetRead {
+  readonly group: string
+  readonly offset: number
+}
+
 export interface TransactionHistory {
   /** In the order in which each process has sent them. */
   readonly transactions: readonly TransactionOperation[]
@@ -45,6 +51,8 @@ export interface TransactionHistory {
   readonly final: ReadonlyMap<string, CommittedRead['records']>
   /** The committed offsets in the end, by group; -1 when there is none. */
   readonly offsets: ReadonlyMap<string, number>
+  /** Committed offsets that were read during the run. */
+  readonly offsetReads?: readonly OffsetRead[]
 }
 
 export function transactionAnomalies(history: TransactionHistory): string[] {
@@ -109,7 +117,13 @@ function* writeOrder({ transactions, final }: TransactionHistory): Generator<str
   }
 }
 
-function* groupOffsets({ transactions, offsets }: TransactionHistory): Generator<string> {
+function* groupOffsets({ transactions, offsets, offsetReads = [] }: TransactionHistory): Generator<string> {
+  for (const { group, offset } of offsetReads) {
+    const isAborted = transactions.some(
+      (one) => one.group === group && one.offset === offset && one.outcome === 'fail',
+    )
+    if (isAborted) yield `offset: ${group} was at ${offset}, which an aborted transaction has sent`
+  }
   for (const [group, found] of offsets) {
     const own = transactions.filter((one) => one.group === group && one.offset !== null)
     const committed = own.filter(({ outcome }) => outcome === 'ok').map(({ offset }) => offset ?? -1)

@@ -11,6 +11,7 @@ import type { SeededRandom } from '../../../src/sim/seeded-random.ts'
 import type { Outcome } from '../checker/history.ts'
 import {
   type CommittedRead,
+  type OffsetRead,
   type TransactionOperation,
   type TransactionWrite,
   transactionAnomalies,
@@ -23,6 +24,26 @@ const topic = 'transactional'
 const transactionTimeoutMs = 3000
 const commitsMax = 5
 
+/** An open transaction, and where its producer has committed one before. */
+export interface StaleMarkers {
+  readonly producerId: number
+  readonly producerEpoch: number
+  readonly topic: string
+  readonly partition: number
+  readonly group: string
+  /** Otherwise they are delayed duplicates from the current coordinator. */
+  readonly isFromDeposed: boolean
+}
+
+/** One start of a producer. */
+interface Session {
+  readonly process: string
+  readonly transactionalId: string
+  readonly client: Client
+  /** Set once it has committed records in this partition together with an offset. */
+  marked?: { readonly producerId: number; readonly partition: number }
+}
+
 export interface TransactionContext {
   /** Set when the workload is to end. */
   readonly isStopping: boolean
@@ -31,6 +52,7 @@ export interface TransactionContext {
   sleep(ms: number): Promise<void>
   /** Resolves with the end offset for consumers of an isolation level, or with the name of the error. */
   endOffset(topic: string, partition: number, isolationLevel: 0 | 1): Promise<number | string>
+  sendStaleMarkers?(stale: StaleMarkers): Promise<void>
   count(event: string): void
   trace(line: string): void
   violate(what: string): void
@@ -41,6 +63,7 @@ export class TransactionWorkload {
   readonly #plan: TransactionsPlan
   readonly #transactions: TransactionOperation[] = []
   readonly #reads: CommittedRead[] = []
+  readonly #offsetReads: OffsetRead[] = []
   /** Orders what producers and consumers do. */
   #sequence = 0
   #number = 0
@@ -91,9 +114,10 @@ export class TransactionWorkload {
       })
       try {
         await producer.initTransactions()
+        const session = { process, transactionalId, client }
         let mayContinue = true
         while (mayContinue && !context.isStopping) {
-          mayContinue = await this.#transact(process, transactionalId, producer.transaction(), random)
+          mayContinue = await this.#transact(session, producer.transaction(), random)
           await context.sleep(random.below(50))
         }
       } catch (error) {
@@ -107,25 +131,30 @@ export class TransactionWorkload {
 
   /** Resolves with whether the producer can begin another transaction. */
   async #transact(
-    process: string,
-    group: string,
+    session: Session,
     transaction: Transaction,
     random: Pick<SeededRandom, 'below' | 'chance'>,
   ): Promise<boolean> {
     const context = this.#context
+    const { process, transactionalId: group, client } = session
     const number = ++this.#number
+    let partition = 0
     const writes: TransactionWrite[] = []
     for (let left = 1 + random.below(4); left > 0; left--) {
-      const partition = random.below(this.#plan.partitions)
+      partition = random.below(this.#plan.partitions)
       const value = `x${number}/${left}`
       writes.push({ key: partitionName({ topic, partition }), value })
       void transaction.send({ topic, partition, value: value.padEnd(value.length + random.below(100), '.') })
       if (random.chance(0.3)) await context.sleep(random.below(60))
     }
     const hasOffset = random.chance(0.4)
+    let producerId: number | null = null
     if (hasOffset) {
       const offsets = [{ topic, partition: 0, offset: number }]
-      await transaction.commitOffsets({ groupId: group, offsets }).catch(() => {})
+      producerId = await transaction
+        .commitOffsets({ groupId: group, offsets })
+        .then(() => this.#disturb(session, random.chance(0.5)))
+        .catch(() => null)
     }
     const decision = random.below(10)
     const commitBegan = decision < 7 ? ++this.#sequence : Infinity
@@ -137,7 +166,32 @@ export class TransactionWorkload {
     context.trace(`${process} transaction ${number} ${outcome}`)
     const offset = hasOffset ? number : null
     this.#transactions.push({ process, outcome, writes, commitBegan, group, offset })
+    if (end === 'ok' && producerId !== null) session.marked = { producerId, partition }
+    if (outcome === 'fail' && hasOffset) {
+      // The next commit would hide an offset that counts by mistake.
+      const [read] = await client
+        .admin()
+        .committedOffsets(group)
+        .catch(() => [])
+      if (read !== undefined) this.#offsetReads.push({ group, offset: read.offset })
+    }
     return (end === 'ok' || end === 'fail') && decision < 9
+  }
+
+  /** Sends stale markers into the open transaction, which has a pending offset. Resolves with its producer id. */
+  async #disturb(
+    { client, transactionalId: group, marked }: Session,
+    isFromDeposed: boolean,
+  ): Promise<number | null> {
+    const context = this.#context
+    if (context.sendStaleMarkers === undefined) return null
+    const { state, producerId, producerEpoch } = await client.admin().describeTransaction(group)
+    // In any other state the epoch may be that of the real marker, which is not stale.
+    if (state !== 'Ongoing') return null
+    if (marked?.producerId === producerId) {
+      await context.sendStaleMarkers({ ...marked, producerEpoch, topic, group, isFromDeposed })
+    }
+    return producerId
   }
 
   async #commit(transaction: Transaction): Promise<Outcome | 'fenced'> {
@@ -220,7 +274,13 @@ export class TransactionWorkload {
         const [committed] = await client.admin().committedOffsets(`id-${i}`)
         offsets.set(`id-${i}`, committed?.offset ?? -1)
       }
-      const history = { transactions: this.#transactions, reads: this.#reads, final, offsets }
+      const history = {
+        transactions: this.#transactions,
+        reads: this.#reads,
+        final,
+        offsets,
+        offsetReads: this.#offsetReads,
+      }
       for (const anomaly of transactionAnomalies(history)) context.violate(anomaly)
       return null
     } catch (error) {
