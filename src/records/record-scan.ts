@@ -20,6 +20,8 @@ export interface RecordSummary {
 
 /** The length of a null key or value. Java reads every negative length as null, and librdkafka only this one. */
 const nullLength = -1
+/** That length as a varint. */
+const nullField = 0x01
 
 /**
  * @param header begins with the header of the batch
@@ -27,6 +29,82 @@ const nullLength = -1
  * @throws MalformedRecords
  */
 export function scanRecords(header: Buffer, records: Buffer): RecordSummary {
+  return scanUsualRecords(header, records) ?? scanAnyRecords(header, records)
+}
+
+/**
+ * The fast path, for valid records with consecutive offsets and short varints. Returns null for all others. The
+ * position is a local variable and there are no bounds checks: beyond the end `shortVarint` returns -1.
+ */
+export function scanUsualRecords(header: Buffer, records: Buffer): RecordSummary | null {
+  const count = batch.recordCount(header, 0)
+  let minDelta = 2 ** 30
+  let maxDelta = -minDelta
+  let hasNullKey = false
+  let at = 0
+  for (let index = 0; index < count; index++) {
+    const length = shortVarint(records, at)
+    at += widthOf(length)
+    if (length < 0 || records[at - 1] === 0) return null
+    const end = at + numberOf(length)
+    const timestamp = shortVarint(records, at + 1)
+    at += 1 + widthOf(timestamp)
+    const offset = shortVarint(records, at)
+    at += widthOf(offset)
+    if ((timestamp | offset) < 0 || numberOf(offset) !== index) return null
+    const delta = numberOf(timestamp)
+    if (delta < minDelta) minDelta = delta
+    if (delta > maxDelta) maxDelta = delta
+    if (records[at] === nullField) hasNullKey = true
+    at = afterField(records, afterField(records, at))
+    at = records[at] === 0 ? at + 1 : afterHeaders(records, at)
+    if (at !== end) return null
+  }
+  const base = batch.baseTimestamp(header, 0)
+  const isWhole = at === records.length && count > 0 && count <= batch.lastOffsetDelta(header, 0) + 1
+  if (!isWhole || base + minDelta < 0) return null
+  return { minTimestamp: base + minDelta, maxTimestamp: base + maxDelta, hasNullKey, irregularity: null }
+}
+
+/** The zig-zag bits of a varint of four bytes at most, and its size less one in the two lowest bits; else -1. */
+function shortVarint(bytes: Buffer, at: number): number {
+  const first = bytes[at]!
+  return first < 0x80 ? first << 2 : longerVarint(bytes, at)
+}
+
+function longerVarint(bytes: Buffer, at: number): number {
+  let bits = bytes[at]! & 0x7f
+  for (let i = 1; i < 4; i++) {
+    const byte = bytes[at + i]!
+    bits |= (byte & 0x7f) << (7 * i)
+    if (byte < 0x80) return (bits << 2) | i
+  }
+  return -1
+}
+
+const widthOf = (varint: number): number => (varint & 3) + 1
+const numberOf = (varint: number): number => (varint >> 3) ^ -((varint >> 2) & 1)
+
+/** The position after the key or value at `at`; beyond the end if its length is unusual. */
+function afterField(bytes: Buffer, at: number): number {
+  if (bytes[at] === nullField) return at + 1
+  const length = shortVarint(bytes, at)
+  // The third bit is the sign.
+  return (length & 4) === 0 ? at + widthOf(length) + (length >> 3) : bytes.length + 1
+}
+
+function afterHeaders(bytes: Buffer, from: number): number {
+  const count = shortVarint(bytes, from)
+  if ((count & 4) !== 0) return bytes.length + 1
+  let at = from + widthOf(count)
+  for (let left = count >> 3; left > 0 && at <= bytes.length; left--) {
+    at = bytes[at] === nullField ? bytes.length + 1 : afterField(bytes, afterField(bytes, at))
+  }
+  return at
+}
+
+/** The general path, which also says what is wrong. */
+export function scanAnyRecords(header: Buffer, records: Buffer): RecordSummary {
   const count = batch.recordCount(header, 0)
   const baseTimestamp = batch.baseTimestamp(header, 0)
   const cursor = new RecordCursor(records, 0, records.length)
