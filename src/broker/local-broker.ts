@@ -19,6 +19,7 @@ import { peerSettingsOf } from '../peers/settings.ts'
 import { ReplicaHost } from '../replica/replica-host.ts'
 import type { Broker } from './broker.ts'
 import type { Absence, Address } from './cluster/cluster-peers.ts'
+import { Founding } from './cluster/founding.ts'
 import { Leaders } from './cluster/leaders.ts'
 import { PeerCalls } from './cluster/peer-calls.ts'
 import { peerInbox, peerOutbox } from './cluster/peer-inbox.ts'
@@ -124,6 +125,8 @@ export class LocalBroker implements Broker {
     })
     const isAlone = peer.port === null && folder.identity.voters.length === 0
     if (!isAlone) {
+      const electionTimeoutMs = settings.get('lograft.election.timeout.ms')
+      const founding = new Founding({ clock, disk, folder, electionTimeoutMs, onEvent })
       network = new PeerNetwork({
         world: { ...world, net: peer.net },
         nodeId,
@@ -132,9 +135,10 @@ export class LocalBroker implements Broker {
         levels: features,
         secret: peer.secret,
         settings: peerSettingsOf(settings),
-        inbox: peerInbox(host, folder, features, onEvent),
+        inbox: peerInbox(host, folder, founding, features, onEvent),
         onEvent,
         onConnected: (id) => broker?.membership.peerConnected(id),
+        onDialed: (id, outcome) => founding.dialed(id, outcome),
       })
     }
     try {

@@ -52,6 +52,8 @@ export interface ClosedConnection {
   readonly fault: Faulted | null
   /** The machine answered that no process listens at the address. */
   readonly isRefused: boolean
+  /** The connection was established, but the peer did not complete the handshake in time. */
+  readonly isSilent: boolean
 }
 
 export interface OutboundConnectionOptions {
@@ -63,6 +65,8 @@ export interface OutboundConnectionOptions {
   readonly settings: PeerSettings
   readonly queueBytesMax: number
 }
+
+const handshakeTimedOut = 'the handshake was not completed in time'
 
 interface Open {
   readonly result: HandshakeResult
@@ -165,7 +169,7 @@ export class OutboundConnection implements ChannelOwner {
     const { settings, kind } = this.#options
     if (this.#open === null) {
       if (nowMs - this.#attemptSinceMs > settings.connectTimeoutMs) {
-        channel.destroy('the handshake was not completed in time')
+        channel.destroy(handshakeTimedOut)
       }
       return false
     }
@@ -220,7 +224,7 @@ export class OutboundConnection implements ChannelOwner {
     if (openMs >= settings.backoffMaxMs) this.#backoff.reset()
     this.#channel = this.#dialer = this.#open = null
     this.#calls.rejectAll()
-    this.#closed({ wasOpen, remote, reason, fault, isRefused: false })
+    this.#closed({ wasOpen, remote, reason, fault, isRefused: false, isSilent: reason === handshakeTimedOut })
   }
 
   queueDrained(): void {
@@ -254,7 +258,14 @@ export class OutboundConnection implements ChannelOwner {
         if (attempt !== this.#attempt) return
         const reason = error.cause instanceof Error ? error.cause.message : error.operation
         const isRefused = isConnectionRefused(error)
-        this.#closed({ wasOpen: false, remote: `${host}:${port}`, reason, fault: null, isRefused })
+        this.#closed({
+          wasOpen: false,
+          remote: `${host}:${port}`,
+          reason,
+          fault: null,
+          isRefused,
+          isSilent: false,
+        })
       },
     )
   }

@@ -12,6 +12,7 @@ import type { EventLimiter } from '../io/event-limiter.ts'
 import type { World } from '../io/world.ts'
 import type { BrokerHeartbeat } from '../replica/broker-heartbeats.ts'
 import type { PeerMessage } from '../replica/outbox.ts'
+import type { DialOutcome } from './dial-outcome.ts'
 import { type ConnectionKind, HandshakeRefused, type HandshakeResult, type PeerAddress } from './handshake.ts'
 import type { KnownPeers, Peer } from './known-peers.ts'
 import type { LocalPeer } from './local-peer.ts'
@@ -27,6 +28,7 @@ import type { PeerSettings } from './settings.ts'
 export interface PeerConnectionsOwner {
   /** Both connections to the peer are open. */
   peerConnected(peer: number): void
+  dialed(peer: number, outcome: DialOutcome): void
   /** No process listens at the peer's address. */
   connectionRefused(peer: number): void
   /** Messages to the peer may be lost, and sending them again makes sense now. */
@@ -149,6 +151,7 @@ export class PeerConnections implements OutboundConnectionOwner {
   connectionOpened({ identity }: HandshakeResult): void {
     const { knownPeers, events, owner } = this.#options
     knownPeers.identified(identity)
+    owner.dialed(this.#peer.id, identity.clusterId === '' ? 'accepted' : 'acceptedByMember')
     if (!this.#control.isOpen || !this.#data.isOpen) return
     this.#isConnected = true
     const { id } = this.#peer
@@ -169,7 +172,10 @@ export class PeerConnections implements OutboundConnectionOwner {
       return
     }
     this.#report(kind, closed, wasConnected)
-    if (!closed.wasOpen) return
+    if (!closed.wasOpen) {
+      owner.dialed(id, outcomeOf(closed))
+      return
+    }
     this.#hasDropped = false
     owner.connectionLost(id)
   }
@@ -249,6 +255,11 @@ export class PeerConnections implements OutboundConnectionOwner {
       peer: id,
     })
   }
+}
+
+function outcomeOf({ fault, isSilent }: ClosedConnection): DialOutcome {
+  if (fault instanceof HandshakeRefused && fault.isByPeer && fault.reason === 'disk') return 'diskRefused'
+  return isSilent ? 'silent' : 'unreachable'
 }
 
 function isData({ message }: PeerMessage): boolean {

@@ -35,6 +35,7 @@ import { EventLimiter } from '../io/event-limiter.ts'
 import type { Connection, Timer, World } from '../io/world.ts'
 import type { BrokerHeartbeat } from '../replica/broker-heartbeats.ts'
 import type { Outbox, PeerMessage } from '../replica/outbox.ts'
+import type { DialOutcome } from './dial-outcome.ts'
 import { dialForwarded, type Forwarding, type ForwardingTarget } from './forwarding.ts'
 import type { PeerAddress } from './handshake.ts'
 import type { PeerRequestHandler } from './inbound-connection.ts'
@@ -61,6 +62,8 @@ export interface PeerNetworkOptions {
   readonly onEvent: (event: PeerEvent) => void
   /** Both connections to a peer have opened. */
   readonly onConnected?: (peer: number) => void
+  /** An attempt to open one of them has ended. */
+  readonly onDialed?: (peer: number, outcome: DialOutcome) => void
 }
 
 /** What the metrics show of a peer. */
@@ -233,6 +236,10 @@ export class PeerNetwork implements Outbox, Forwarding, PeerConnectionsOwner, Pe
 
   peerConnected(peer: number): void {
     this.#options.onConnected?.(peer)
+  }
+
+  dialed(peer: number, outcome: DialOutcome): void {
+    this.#options.onDialed?.(peer, outcome)
   }
 
   connectionRefused(peer: number): void {

@@ -6,11 +6,13 @@ import type { PeerNetwork } from '../../peers/peer-network.ts'
 import type { Outbox } from '../../replica/outbox.ts'
 import type { ReplicaHost } from '../../replica/replica-host.ts'
 import type { DataFolder } from '../storage/data-folder.ts'
+import type { Founding } from './founding.ts'
 
 /** Delivers to the replicas what peers send, and remembers the disks and the feature level of the peers. */
 export function peerInbox(
   host: ReplicaHost,
   folder: DataFolder,
+  founding: Pick<Founding, 'mayVote'>,
   features: { inherit(level: number): Promise<void> },
   onEvent: (event: BrokerEvent) => void,
 ): PeerInbox {
@@ -30,7 +32,11 @@ export function peerInbox(
     }
   }
   return {
-    receive: (from, replica, message) => host.receive(from, replica, message),
+    receive: (from, replica, message) => {
+      // Before a broker has joined its cluster, the cluster's log is the only replica that it has.
+      const isVote = message.type === 'voteRequest' || message.type === 'voteReply'
+      return (isVote && !founding.mayVote) || host.receive(from, replica, message)
+    },
     receiveBrokerHeartbeat: (from, heartbeat) => host.receiveBrokerHeartbeat(from, heartbeat),
     connectionLost: (id) => host.connectionLost(id),
     connectionRefused: (id) => host.connectionRefused(id),

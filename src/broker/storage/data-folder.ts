@@ -9,6 +9,7 @@
  *     orphans/                         folders of no known topic, kept in case the image is wrong (R-33)
  *     damaged/                         folders of damaged replicas: moved aside for an operator to examine
  *     forgotten/                       one file for each replica that has lost its log (lost-replicas.ts)
+ *     refused-by-<node id>             that controller knows this broker with a different disk (cluster/founding.ts)
  *     accept-loss-<topic id>-<index>   created by an operator (accepted-losses.ts)
  */
 import type { Disk, World } from '../../io/world.ts'

@@ -1,0 +1,117 @@
+/**
+ * Decides whether a controller that has never joined a cluster may take part in elections of the cluster's quorum.
+ * Two of three empty disks are a majority, and only the third controller can tell them that the cluster exists
+ * already (R-51). So such a controller first asks every other one:
+ *
+ *     accepts it, and has a cluster     it votes: it is joining, not founding
+ *     accepts it                        no objection
+ *     knows it with a different disk    it does not vote, even after a restart, until that controller accepts it
+ *     is connected, but silent          it waits for the response
+ *     cannot be reached                 no objection after a grace period
+ */
+import { Faulted } from '../../base/errors.ts'
+import type { BrokerEvent } from '../../base/event.ts'
+import type { Clock, Disk } from '../../io/world.ts'
+import type { DialOutcome } from '../../peers/dial-outcome.ts'
+import type { DataFolder } from '../storage/data-folder.ts'
+
+export interface FoundingOptions {
+  readonly clock: Pick<Clock, 'monotonic'>
+  readonly disk: Disk
+  readonly folder: Pick<DataFolder, 'identity' | 'path'>
+  readonly electionTimeoutMs: number
+  readonly onEvent: (event: BrokerEvent) => void
+}
+
+/** In election timeouts. Brokers that are started together do not open their ports at the same moment. */
+const graceTimeouts = 4
+
+export class Founding {
+  readonly #options: FoundingOptions
+  readonly #graceEndMs: number
+  /** The last outcome for each of the other controllers; null before the first. Empty unless this one founds. */
+  readonly #outcomes = new Map<number, DialOutcome | null>()
+
+  /** @throws Faulted */
+  constructor(options: FoundingOptions) {
+    const { clock, disk, folder, electionTimeoutMs } = options
+    const { nodeId, clusterId, voters } = folder.identity
+    this.#options = options
+    this.#graceEndMs = clock.monotonic() + graceTimeouts * electionTimeoutMs
+    if (clusterId !== '' || !voters.some(({ id }) => id === nodeId)) return
+    for (const { id } of voters.filter((voter) => voter.id !== nodeId)) {
+      const wasRefused = disk.stat(this.#refusalPath(id)) !== null
+      this.#outcomes.set(id, wasRefused ? 'diskRefused' : null)
+      if (wasRefused) this.#reportRefusal(id)
+    }
+  }
+
+  get mayVote(): boolean {
+    const { clock, folder } = this.#options
+    if (folder.identity.clusterId !== '') return true
+    const outcomes = [...this.#outcomes.values()]
+    if (outcomes.includes('diskRefused')) return false
+    if (outcomes.includes('acceptedByMember')) return true
+    const isGraceOver = clock.monotonic() >= this.#graceEndMs
+    return outcomes.every((outcome) => outcome === 'accepted' || (outcome === 'unreachable' && isGraceOver))
+  }
+
+  /** An attempt to connect to another broker has ended. */
+  dialed(peer: number, outcome: DialOutcome): void {
+    const before = this.#outcomes.get(peer)
+    if (before === undefined || before === outcome) return
+    const isAccepted = outcome === 'accepted' || outcome === 'acceptedByMember'
+    if (before === 'diskRefused' && !isAccepted) return
+    this.#outcomes.set(peer, outcome)
+    if (before === 'diskRefused' || outcome === 'diskRefused') void this.#storeRefusal(peer, !isAccepted)
+    if (this.#options.folder.identity.clusterId !== '') return
+    if (outcome === 'diskRefused') this.#reportRefusal(peer)
+    if (outcome === 'silent') this.#reportSilence(peer)
+  }
+
+  async #storeRefusal(peer: number, isRefused: boolean): Promise<void> {
+    const { disk, folder, onEvent } = this.#options
+    const path = this.#refusalPath(peer)
+    try {
+      if (isRefused) disk.open(path, 'create').close()
+      else disk.remove(path)
+      await disk.syncFolder(folder.path)
+    } catch (error) {
+      if (!(error instanceof Faulted)) throw error
+      onEvent({
+        level: 'error',
+        event: 'identity.unwritten',
+        message: `the response of broker ${peer} could not be saved, so a restart forgets it; check the disk: ${error.message}`,
+        peer,
+      })
+    }
+  }
+
+  #reportRefusal(peer: number): void {
+    const { folder, onEvent } = this.#options
+    onEvent({
+      level: 'error',
+      event: 'cluster.founding.refused',
+      message:
+        `controller ${peer} knows this broker with another disk, so the cluster exists and ${folder.path} has lost ` +
+        'its content. This broker does not found a new cluster: give it its data folder back, or replace it by a ' +
+        'broker with a new id. To start over instead, empty the data folders of all controllers',
+      peer,
+    })
+  }
+
+  #reportSilence(peer: number): void {
+    this.#options.onEvent({
+      level: 'warn',
+      event: 'cluster.founding.waits',
+      message:
+        `controller ${peer} accepts connections but does not respond. It may hold an existing cluster, so this ` +
+        'broker founds none without it: resume that controller, or stop it',
+      peer,
+    })
+  }
+
+  #refusalPath(peer: number): string {
+    return `${this.#options.folder.path}/refused-by-${peer}`
+  }
+}

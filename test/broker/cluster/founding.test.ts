@@ -1,0 +1,138 @@
+/** Which controllers with empty disks found a cluster. */
+import t from 'tap'
+import { SimulatedCluster } from '../storage/simulated-cluster.ts'
+
+const longMs = 15_000
+
+const run = (scenario: (cluster: SimulatedCluster) => Promise<void>) =>
+  SimulatedCluster.run({ brokers: 3 }, scenario)
+
+const serving = (cluster: SimulatedCluster) => cluster.ids.filter((id) => cluster.machine(id).isUp)
+
+/** Brokers 1 and 2 lose their disks. Returns a function that gives them back. */
+async function loseTwoDisks(cluster: SimulatedCluster): Promise<() => void> {
+  await cluster.start()
+  await cluster.createTopic('orders', 3)
+  await cluster.produce('orders', ['old'])
+  await cluster.stop(1, 2)
+  const undo = [1, 2].map((id) => cluster.machine(id).wipeDisk())
+  return () => {
+    for (const id of [1, 2]) cluster.machine(id).kill()
+    for (const giveBack of undo) giveBack()
+  }
+}
+
+t.test('three new controllers found a cluster without a grace period', (t) =>
+  run(async (cluster) => {
+    await cluster.start()
+    t.ok(cluster.clock.monotonic() < 1000)
+  }),
+)
+
+t.test('two new controllers found a cluster while the third is down, which joins later', async (t) => {
+  for (const isPoweredOff of [false, true]) {
+    await run(async (cluster) => {
+      if (isPoweredOff) cluster.net.powerOff('n3')
+      await cluster.start(1, 2)
+      await cluster.start(3)
+      await cluster.createTopic('orders', 3)
+      t.equal(await cluster.produce('orders', ['a']), 0)
+    })
+  }
+})
+
+t.test('a controller that joins late votes although another one is stalled', (t) =>
+  run(async (cluster) => {
+    await cluster.start(1, 2)
+    cluster.machine(2).pause()
+    await cluster.pass(3000)
+    await cluster.start(3)
+    t.ok(cluster.machine(3).isUp, 'brokers 1 and 3 have elected a controller, which has registered broker 3')
+  }),
+)
+
+t.test('two empty disks found no cluster when the third controller refuses them', (t) =>
+  run(async (cluster) => {
+    const giveDisksBack = await loseTwoDisks(cluster)
+    void cluster.start(1, 2)
+    await cluster.pass(longMs)
+    t.strictSame(serving(cluster), [3])
+    t.match(cluster.eventsOf(1, 'cluster.founding.refused'), [{ level: 'error', message: /another disk/ }])
+
+    await cluster.stop(3)
+    await cluster.pass(longMs)
+    t.strictSame(serving(cluster), [], 'nor when that controller has stopped since')
+    for (const id of [1, 2]) cluster.machine(id).losePower()
+    void cluster.start(1, 2)
+    await cluster.pass(longMs)
+    t.strictSame(serving(cluster), [], 'nor after a restart')
+
+    giveDisksBack()
+    await cluster.start()
+    t.strictSame(await cluster.consume('orders'), ['0 old'], 'the old disks continue the cluster')
+  }),
+)
+
+t.test('a refusal of one empty disk is enough', (t) =>
+  run(async (cluster) => {
+    await loseTwoDisks(cluster)
+    void cluster.start(1)
+    await cluster.until(() => cluster.eventsOf(1, 'cluster.founding.refused').length > 0)
+    await cluster.stop(3)
+    void cluster.start(2)
+    await cluster.pass(longMs)
+    t.strictSame(serving(cluster), [])
+  }),
+)
+
+t.test('two empty disks wait for a third controller that is stalled', (t) =>
+  run(async (cluster) => {
+    await loseTwoDisks(cluster)
+    cluster.machine(3).pause()
+    void cluster.start(1, 2)
+    await cluster.pass(longMs)
+    t.equal(cluster.eventsOf(2, 'cluster.founding.waits').length, 1)
+    cluster.machine(3).resume()
+    await cluster.pass(longMs)
+    t.strictSame(serving(cluster), [3])
+  }),
+)
+
+t.test('two empty disks wait for a third controller that starts a little later', (t) =>
+  run(async (cluster) => {
+    await loseTwoDisks(cluster)
+    await cluster.stop(3)
+    void cluster.start(1, 2)
+    await cluster.pass(500)
+    void cluster.start(3)
+    await cluster.pass(longMs)
+    t.strictSame(serving(cluster), [])
+  }),
+)
+
+t.test('refused controllers found a new cluster once the third has an empty disk, too', (t) =>
+  run(async (cluster) => {
+    await loseTwoDisks(cluster)
+    const started = cluster.start(1, 2)
+    await cluster.pass(2000)
+    await cluster.stop(3)
+    cluster.machine(3).wipeDisk()
+    await Promise.all([started, cluster.start(3)])
+    t.strictSame(await cluster.withClient((client) => client.admin().listTopics()), [])
+    t.notOk(cluster.files(1).has('refused-by-3'))
+  }),
+)
+
+t.test('the limit: while the third is down they found a new cluster, which leaves its data alone', (t) =>
+  run(async (cluster) => {
+    const giveDisksBack = await loseTwoDisks(cluster)
+    await cluster.stop(3)
+    await cluster.start(1, 2)
+    const third = cluster.start(3)
+    await cluster.pass(longMs)
+    t.strictSame(serving(cluster), [1, 2])
+    giveDisksBack()
+    await Promise.all([third, cluster.start(1)])
+    t.strictSame(await cluster.consume('orders'), ['0 old'])
+  }),
+)
