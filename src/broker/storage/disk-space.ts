@@ -28,12 +28,17 @@ export interface RoomListener {
 /** What is appended between two checks is subtracted from the last result. */
 const checkMs = 1000
 const largestShare = 1 / 16
+/** Of the reserve. */
+const hoveringShare = 1 / 16
 
 export class DiskSpace implements SharedRoom {
   readonly #options: DiskSpaceOptions
   readonly #freeBytesMin: number
   #freeBytes: number
+  /** `disk.low` is the last of the two events that was reported. */
   #isLow = false
+  /** Since the last check. */
+  #hasRefused = false
   #isUnknown = false
   #timer: Timer | null = null
 
@@ -52,9 +57,9 @@ export class DiskSpace implements SharedRoom {
     this.#timer?.cancel()
   }
 
-  /** What is free above the reserve, in bytes. */
+  /** What is free above twice the reserve, in bytes: preallocation must not be the reason for a refusal. */
   get spareBytes(): number {
-    return this.#freeBytesMin === 0 ? Infinity : Math.max(0, this.#freeBytes - this.#freeBytesMin)
+    return this.#freeBytesMin === 0 ? Infinity : Math.max(0, this.#freeBytes - 2 * this.#freeBytesMin)
   }
 
   /** Counts appended bytes, and zeros ahead of them, until the next check. */
@@ -84,9 +89,11 @@ export class DiskSpace implements SharedRoom {
     return this.#freeBytes - bytes >= this.#freeBytesMin / 2
   }
 
-  /** The refusal for new records; null while there is room. */
+  /** The refusal for new records; null while there is room. No refusal goes without a `disk.low` event. */
   refusal(): Refused | null {
     if (this.#freeBytes >= this.#freeBytesMin) return null
+    this.#hasRefused = true
+    this.#reportLow()
     return new Refused(
       'KAFKA_STORAGE_ERROR',
       `the disk of this broker is full: less than ${this.#freeBytesMin} bytes are free; ` +
@@ -97,27 +104,36 @@ export class DiskSpace implements SharedRoom {
   #check(listener: RoomListener): void {
     const { clock, path, onEvent } = this.#options
     this.#measure(listener)
-    const isLow = this.#freeBytes < this.#freeBytesMin
-    if (isLow && !this.#isLow) {
-      onEvent({
-        level: 'error',
-        event: 'disk.low',
-        message:
-          `producers are refused, because only ${this.#freeBytes} bytes are free below ${path} and ` +
-          `${this.#freeBytesMin} must be (lograft.disk.free.bytes.min): make room, or shorten the ` +
-          'retention of topics',
-        freeBytes: this.#freeBytes,
-      })
-    } else if (!isLow && this.#isLow) {
+    const aboveReserve = this.#freeBytes - this.#freeBytesMin
+    // A disk that hovers at the reserve refuses records between two checks, and is reported only once.
+    const isHovering = this.#hasRefused && aboveReserve < this.#freeBytesMin * hoveringShare
+    this.#hasRefused = false
+    if (aboveReserve < 0) this.#reportLow()
+    else if (this.#isLow && !isHovering) {
+      this.#isLow = false
       onEvent({
         level: 'info',
         event: 'disk.room',
         message: `there is room below ${path} again: producers are served`,
       })
     }
-    this.#isLow = isLow
-    if (!isLow) listener.diskHasRoom()
+    if (aboveReserve >= 0) listener.diskHasRoom()
     this.#timer = clock.setTimer(checkMs, () => this.#check(listener))
+  }
+
+  #reportLow(): void {
+    if (this.#isLow) return
+    this.#isLow = true
+    const { path, onEvent } = this.#options
+    onEvent({
+      level: 'error',
+      event: 'disk.low',
+      message:
+        `producers are refused, because only ${this.#freeBytes} bytes are free below ${path} and ` +
+        `${this.#freeBytesMin} must be (lograft.disk.free.bytes.min): make room, or shorten the ` +
+        'retention of topics',
+      freeBytes: this.#freeBytes,
+    })
   }
 
   /**

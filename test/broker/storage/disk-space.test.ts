@@ -60,3 +60,28 @@ t.test('records leave half of the reserve to journals, which deletions need', as
   free = 1000
   t.ok(space.isForRecords(351), 'there is room again')
 })
+
+t.test('a refusal between two checks is reported, once while the disk hovers at the reserve', async (t) => {
+  const clock = new VirtualClock()
+  const events: string[] = []
+  let free = 1600
+  const space = new DiskSpace({
+    clock,
+    disk: { totalBytes: () => 160_000, freeBytes: () => free },
+    path: '/data',
+    freeBytesMin: 1600,
+    onEvent: ({ event }) => events.push(event),
+  })
+  space.start({ diskHasRoom: () => {}, unwrittenBytes: () => 0 })
+  for (let second = 0; second < 3; second++) {
+    t.equal(space.refusal(), null)
+    space.take(70)
+    t.equal(space.refusal()?.code, 'KAFKA_STORAGE_ERROR')
+    t.same(events, ['disk.low'])
+    await clock.advance(1000)
+  }
+  free = 5000
+  await clock.advance(1000)
+  t.same(events, ['disk.low', 'disk.room'])
+  space.stop()
+})

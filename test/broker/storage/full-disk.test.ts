@@ -26,6 +26,20 @@ t.test('small records to many partitions do not use up the reserve', async (t) =
   t.ok(free > reservedBytes * 0.9, `${free} bytes are free, and ${reservedBytes} are reserved`)
 })
 
+t.test('preallocation does not take the space that records need', async (t) => {
+  const node = await Node.start(t, { capacityBytes })
+  await node.createTopic('orders', 40)
+  for (let partition = 0; partition < 40; partition++) {
+    await node.produce('orders', ['x'.repeat(140_000)], { partition })
+  }
+  fill(node, reservedBytes + 200_000)
+  await node.clock.advance(1000)
+  for (let partition = 0; partition < 40; partition++) {
+    t.equal(await node.produce('orders', ['x'], { partition }), 1)
+  }
+  t.strictSame(node.eventNames('error'), [])
+})
+
 t.test('a topic can be created and deleted on a disk without any room', async (t) => {
   const node = await Node.start(t, { capacityBytes })
   await node.createTopic('large', 1)
