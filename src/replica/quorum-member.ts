@@ -9,7 +9,7 @@
 import { assert } from '../base/assert.ts'
 import { Faulted, OutOfResources, type Refused } from '../base/errors.ts'
 import type { Log } from '../log/log.ts'
-import { members } from '../raft/membership.ts'
+import { isJoint, members } from '../raft/membership.ts'
 import type { Message } from '../raft/message.ts'
 import type { Raft } from '../raft/raft.ts'
 import { batchSize, stamp } from '../records/batch.ts'
@@ -97,6 +97,9 @@ export class QuorumMember implements Replica, HostedMember {
   }
   get isSingleVoter(): boolean {
     return this.#raft.isSingleVoter
+  }
+  get areVotersFinal(): boolean {
+    return this.#raft.isMembershipCommitted && !isJoint(this.#raft.membership)
   }
   get isReady(): boolean {
     return this.isOpen && this.#highWatermark.isReady

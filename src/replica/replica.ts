@@ -23,6 +23,8 @@ export interface Replica {
   readonly voters: readonly number[]
   /** This member leads and commits without any other. That is never so in a joint configuration. */
   readonly isSingleVoter: boolean
+  /** `voters` are committed, and no former voter counts any more. */
+  readonly areVotersFinal: boolean
   /** On the ready leader, the voters that keep up with it, itself included; [] otherwise. */
   readonly inSync: readonly number[]
   /** On the leader, the brokers that receive the log without being voters; [] otherwise. */

@@ -36,6 +36,8 @@ export class FakeReplica implements Replica {
   readonly #waiters = new Set<Waiter>()
   readonly #listeners = new Set<(replica: Replica) => void>()
 
+  readonly areVotersFinal = true
+
   get isSingleVoter(): boolean {
     return this.voters.length === 1
   }

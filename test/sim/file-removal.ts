@@ -26,7 +26,7 @@ const choices = {
   firstSegment: (names) => segments(names).slice(0, 1),
   lastSegment: (names) => segments(names).slice(-1),
   images: matching(/\.image$/),
-  caches: matching(/\.(index|producers)$|^(watermark|clean|cleaner-offset-checkpoint)$/),
+  caches: matching(/\.(index|producers)$|^(watermark|clean|compacted-offset)$/),
 } satisfies Record<string, Choice>
 
 export type RemovedFiles = keyof typeof choices

@@ -106,7 +106,8 @@ export class Repairs {
     const replica = this.#options.partitions.get(topicId, index)?.replica
     const placement = topic.placements[index] ?? []
     if (replica?.isReady !== true) throw new Refused('NOT_LEADER_OR_FOLLOWER')
-    if (topic.reassignments.has(index))
+    const isLostObserver = isLost && !replica.voters.includes(from)
+    if (topic.reassignments.has(index) && !isLostObserver)
       throw new Refused('REASSIGNMENT_IN_PROGRESS', 'a reassignment says who votes')
     if (!placement.includes(from)) {
       throw new Refused(
@@ -116,15 +117,28 @@ export class Repairs {
     }
     const others = placement.filter((id) => id !== from)
     const { voters } = replica
-    if (isLost && voters.includes(from)) {
+    if (isLostObserver) await this.#releaseObserver(replica, from)
+    else if (isLost) {
       this.#adding.get(keyOf(topicId, index))?.cancelVoterChange()
       await replica.changeVoters(voters.filter((id) => id !== from))
-    } else if (!isLost && !voters.includes(from)) {
+    } else if (!voters.includes(from)) {
       // Either another replica is missing too, or the image is older than the quorum.
       if (!haveSameMembers(others, voters))
         throw new Refused('REASSIGNMENT_IN_PROGRESS', 'the voters are others than planned')
       this.#add(topic, index, replica, placement)
     }
+  }
+
+  /**
+   * A lost replica that is no voter may start over: its removal is complete, or a reassignment was still copying
+   * the log to it and would otherwise wait for it for ever. @throws Refused unless that is certain
+   */
+  async #releaseObserver(replica: Replica, id: number): Promise<void> {
+    await replica.confirmLeadership()
+    if (replica.voters.includes(id) || !replica.areVotersFinal)
+      throw new Refused('REASSIGNMENT_IN_PROGRESS', 'the voters are being changed')
+    // A change that waits may count on what the replica had. It is started again by whoever asked for it.
+    replica.cancelVoterChange()
   }
 
   close(): void {
@@ -170,7 +184,8 @@ export class Repairs {
       event: 'partition.quarantined',
       message:
         `${partition} is damaged or incomplete here, and does not vote until it is restored from a majority of ` +
-        `its other replicas; any remaining files are kept in ${path}: ${fault.message}`,
+        `its other replicas; any remaining files are kept in ${path}: ${fault.message}. ` +
+        'If there is no such majority, see "Missing files" in docs/operations.md',
       partition,
       path,
     })

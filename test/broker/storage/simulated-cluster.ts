@@ -14,7 +14,7 @@ export type Files = ReadonlyMap<string, Buffer | null>
 
 export const clusterLog = 'partitions/00000000-0000-0000-0000-000000000001-0'
 
-const simulatedMsMax = 600_000
+const simulatedMsMax = 200_000
 
 export class SimulatedCluster {
   readonly clock = new VirtualClock()
@@ -120,11 +120,15 @@ export class SimulatedCluster {
     })
   }
 
+  async startReassignment(topic: string, replicas: readonly number[]): Promise<void> {
+    await this.withClient((client) =>
+      client.admin().alterPartitionReassignments([{ topic, partition: 0, replicas }]),
+    )
+  }
+
   async reassign(topic: string, replicas: readonly number[]): Promise<void> {
-    await this.withClient(async (client) => {
-      await client.admin().alterPartitionReassignments([{ topic, partition: 0, replicas }])
-      await client.admin().awaitReassignments([{ topic, partition: 0 }])
-    })
+    await this.startReassignment(topic, replicas)
+    await this.withClient((client) => client.admin().awaitReassignments([{ topic, partition: 0 }]))
   }
 
   /** Sends each value in a batch of its own, and resolves with the offset of the last. */

@@ -8,6 +8,7 @@ import type { Bug } from './bug.ts'
 import { clusterBugs } from './cluster.ts'
 import { compactionBugs } from './compaction.ts'
 import { fullDiskBugs } from './full-disk.ts'
+import { lostStateBugs } from './lost-state.ts'
 import { singleBrokerBugs } from './single-broker.ts'
 import { snapshotBugs } from './snapshots.ts'
 import { transactionBugs } from './transactions.ts'
@@ -21,6 +22,7 @@ export const bugs: readonly Bug[] = [
   ...transactionBugs,
   ...snapshotBugs,
   ...compactionBugs,
+  ...lostStateBugs,
 ]
 
 /** Returns the plan of a seed with the faults and the scenario of a bug. */

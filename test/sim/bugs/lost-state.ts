@@ -1,0 +1,33 @@
+/** Bugs that let a replica take lost files for a fresh start. */
+import type { Plan } from '../plan.ts'
+import { type Bug, edit } from './bug.ts'
+import { lostFiles } from './scenarios.ts'
+import * as violations from './violations.ts'
+
+function lastSegmentAfterPowerLoss(seeded: Plan): Plan {
+  const plan = lostFiles('lastSegment')(seeded)
+  const faults = plan.faults.map((fault) =>
+    fault.kind === 'removeFiles' ? { ...fault, shutdown: 'losePower' as const } : fault,
+  )
+  return { ...plan, faults }
+}
+
+export const lostStateBugs: readonly Bug[] = [
+  {
+    name: 'a replica whose folder is missing opens as a founding voter',
+    caughtBy: violations.lostAtRestart,
+    seed: 0,
+    scenario: lostFiles('folder'),
+    edits: [
+      edit('broker/partitions/local-replicas', 'inventory.check(name)', 'void 0'),
+      edit('log/recovery/recovery', 'wasSynced && clean === null', 'false'),
+    ],
+  },
+  {
+    name: 'the barrier is never synced, so a missing last segment passes for a torn tail',
+    caughtBy: violations.lostAtRestart,
+    seed: 0,
+    scenario: lastSegmentAfterPowerLoss,
+    edits: [edit('log/durability', 'this.#barrier.needsSyncFor(', 'false && this.#barrier.needsSyncFor(')],
+  },
+]
