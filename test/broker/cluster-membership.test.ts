@@ -160,6 +160,7 @@ t.test('a controller with a wiped disk is refused even by one that has lost the 
   // The third keeps its own identity and the disks of the others, but not the log of the cluster.
   const disk = brokers.diskOf(3).mount()
   await disk.removeFolder(`/data/partitions/${disk.list('/data/partitions')[0]}`)
+  disk.remove('/data/inventory')
   const identity = JSON.parse(String(brokers.diskOf(3).bytesOf('/data/identity.json')))
   t.match(identity.voters, [{ id: 1, diskId: String }, { id: 2, diskId: String }, { id: 3 }])
   disk.remove('/data/identity.json')

@@ -8,6 +8,7 @@ import { bufferReuseBugs } from './bugs/buffer-reuse.ts'
 import { clusterBugs } from './bugs/cluster.ts'
 import { compactionBugs } from './bugs/compaction.ts'
 import { fullDiskBugs } from './bugs/full-disk.ts'
+import { lostStateBugs } from './bugs/lost-state.ts'
 import { snapshotBugs } from './bugs/snapshots.ts'
 import { transactionBugs } from './bugs/transactions.ts'
 import type { Result, Task } from './pool.ts'
@@ -21,6 +22,7 @@ const edits = [
   ...transactionBugs,
   ...snapshotBugs,
   ...compactionBugs,
+  ...lostStateBugs,
 ].find((bug) => bug.name === name)?.edits
 if (edits !== undefined) register(new URL('./bugs/loader.js', import.meta.url), { data: edits })
 // Imported only now, because the edits must be registered before the code is loaded.

@@ -2,7 +2,7 @@
 import t from 'tap'
 import { SimulatedCluster } from '../storage/simulated-cluster.ts'
 
-const longMs = 15_000
+const longMs = 8000
 
 const run = (scenario: (cluster: SimulatedCluster) => Promise<void>) =>
   SimulatedCluster.run({ brokers: 3 }, scenario)

@@ -26,7 +26,7 @@ export const lostStateBugs: readonly Bug[] = [
   {
     name: 'the barrier is never synced, so a missing last segment passes for a torn tail',
     caughtBy: violations.lostAtRestart,
-    seed: 0,
+    seed: 4,
     scenario: lastSegmentAfterPowerLoss,
     edits: [edit('log/durability', 'this.#barrier.needsSyncFor(', 'false && this.#barrier.needsSyncFor(')],
   },
