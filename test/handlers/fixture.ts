@@ -99,7 +99,7 @@ export function startHandlers(
     nodeId: 1,
     clusterId: 'cluster',
     dataDir: '/data',
-    world: { clock, disk: { freeBytes: () => 5_000_000 } },
+    world: { clock, disk: { freeBytes: () => 5_000_000, totalBytes: () => 8_000_000 } },
     settings,
     image,
     features: { level: newestLevel, maxLevel: newestLevel, checkTransactions: () => {} },

@@ -9,6 +9,7 @@ import { LoopBudget } from '../../src/io/loop-budget.ts'
 import type { Clock, Connection, Net } from '../../src/io/world.ts'
 import { decodeResponseHeader, encodeRequestHeader } from '../../src/protocol/header.ts'
 import type { AnyApi, RequestInput, ResponseOf } from '../../src/protocol/notation.ts'
+import { newestLevel } from '../../src/machines/cluster/features.ts'
 import { Server } from '../../src/server/server.ts'
 import { PoisonedBuffers } from '../poisoned-buffers.ts'
 import { type SettingValues, settingsOf } from '../settings.ts'
@@ -41,6 +42,7 @@ export async function startServer(
     settings: held,
     world: { ...world, buffers: new PoisonedBuffers() },
     loopBudget,
+    features: { level: newestLevel, maxLevel: newestLevel },
     purgatory: new Purgatory(world.clock, loopBudget, held.knobs),
     event: (event: BrokerEvent) => void events.push(event),
   } as unknown as Broker

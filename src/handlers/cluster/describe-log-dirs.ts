@@ -42,7 +42,8 @@ function describe(broker: Broker, held: readonly (readonly [string, readonly Par
         isFutureKey: false,
       })),
     })),
-    totalBytes: -1, // unknown
+    totalBytes: broker.world.disk.totalBytes(broker.dataDir),
     usableBytes: broker.world.disk.freeBytes(broker.dataDir),
+    isCordoned: false,
   }
 }

@@ -19,7 +19,7 @@ const transactionKey = 1
 
 interface Found {
   readonly errorCode: number
-  readonly errorMessage: string
+  readonly errorMessage: string | null
   readonly nodeId: number
   readonly host: string
   readonly port: number
@@ -37,7 +37,7 @@ export const findCoordinatorHandler = handler(FindCoordinator, async (request, c
 async function find(keyType: number, key: string, { broker }: RequestContext): Promise<Found> {
   try {
     const { nodeId, ...address } = await coordinatorOf(keyType, key, broker)
-    return { errorCode: 0, errorMessage: '', nodeId, ...address }
+    return { errorCode: 0, errorMessage: null, nodeId, ...address }
   } catch (error) {
     // A client that gets NOT_COORDINATOR sends FindCoordinator, and would do so at once.
     const name =

@@ -3,13 +3,13 @@ import { api, array, bool, int16, int32, int64, string } from '../notation.ts'
 /**
  * The size of partitions on disk. null for `topics` stands for all.
  *
- * Versions: 3 an error of the request; 4 the size of the volume.
- * @source KIP-113, KIP-827
+ * Versions: 3 an error of the request; 4 the size of the volume; 5 whether a directory is cordoned.
+ * @source KIP-113, KIP-827, KIP-1066
  */
 export const DescribeLogDirs = api({
   key: 35,
   name: 'DescribeLogDirs',
-  versions: [1, 4],
+  versions: [1, 5],
   flexible: 2,
   request: {
     topics: array({
@@ -34,6 +34,7 @@ export const DescribeLogDirs = api({
       }),
       totalBytes: int64.since(4).or(-1).ignorable,
       usableBytes: int64.since(4).or(-1).ignorable,
+      isCordoned: bool.since(5).ignorable,
     }),
   },
 })

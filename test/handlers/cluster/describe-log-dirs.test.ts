@@ -7,7 +7,7 @@ t.test('DescribeLogDirs', async (t) => {
   const { ask, replicas } = startHandlers()
   const bytes = batchOf(['a'])
   replicas[1].propose(bytes)
-  const all = await ask(DescribeLogDirs, 4, { topics: null })
+  const all = await ask(DescribeLogDirs, 5, { topics: null })
   t.match(all?.results, [
     {
       errorCode: 0,
@@ -21,7 +21,8 @@ t.test('DescribeLogDirs', async (t) => {
           ],
         },
       ],
-      totalBytes: -1,
+      totalBytes: 8_000_000,
+      isCordoned: false,
       usableBytes: 5_000_000,
     },
   ])

@@ -21,6 +21,7 @@ t.test(
         return version < 4 ? response : response.coordinators[0]
       }
       t.match(await found(), { errorCode: 0, nodeId: 1, host: 'one.example', port: 9092 })
+      t.equal((await found())?.errorMessage, null)
       t.equal(groups.led.length, 1)
       groups.leader.leaderId = 2
       t.match(
