@@ -23,7 +23,8 @@ A setting has Kafka's name, or one that begins with \`lograft.\`. It can be give
 4. while the broker runs, by AlterConfigs (\`lograft topic alter\`, \`kafka-configs\`), where the table says so.
 
 \`log.retention.ms\` overrides \`log.retention.minutes\`, which overrides \`log.retention.hours\`, wherever they are set. Settings of Kafka's that
-mean nothing to lograft are accepted and listed in one warning at the start.
+mean nothing to lograft are accepted and listed in one warning at the start. Numbers may have any of Java's formats; the few values that
+only one of the two brokers accepts are listed in [decision 7](decisions/007-where-kafka-is-not-followed.md#values-of-settings).
 
 ## Topics
 

@@ -107,6 +107,33 @@ const names: ReadonlySet<string> = new Set([
   'zookeeper.set.acl',
 ])
 
+/** Those that Kafka can change at run time, and that only tune its threads, buffers or a feature that is off here. */
+const dynamicTuning: ReadonlySet<string> = new Set([
+  'background.threads',
+  'follower.fetch.last.tiered.offset.enable',
+  'group.consumer.assignment.interval.ms',
+  'group.coordinator.cached.buffer.max.bytes',
+  'group.share.assignment.interval.ms',
+  'group.streams.assignment.interval.ms',
+  'log.cleaner.io.buffer.load.factor',
+  'log.cleaner.io.buffer.size',
+  'log.cleaner.threads',
+  'num.io.threads',
+  'num.network.threads',
+  'num.recovery.threads.per.data.dir',
+  'num.replica.fetchers',
+  'remote.fetch.max.wait.ms',
+  'remote.list.offsets.request.timeout.ms',
+  'remote.log.index.file.cache.total.size.bytes',
+  'remote.log.manager.copier.thread.pool.size',
+  'remote.log.manager.copy.max.bytes.per.second',
+  'remote.log.manager.expiration.thread.pool.size',
+  'remote.log.manager.fetch.max.bytes.per.second',
+  'remote.log.manager.follower.thread.pool.size',
+  'remote.log.reader.threads',
+  'share.coordinator.cached.buffer.max.bytes',
+])
+
 interface Guarantee {
   /** The values that promise nothing. */
   readonly harmless: RegExp
@@ -129,6 +156,11 @@ const guarantees: { readonly [name: string]: Guarantee } = {
 /** Whether Kafka has the setting and it means nothing here. */
 export function isKafkaOnly(name: string): boolean {
   return names.has(name) || name in guarantees || prefixes.some((prefix) => name.startsWith(prefix))
+}
+
+/** Whether AlterConfigs accepts the setting, although it means nothing here. */
+export function isKafkaTuning(name: string): boolean {
+  return dynamicTuning.has(name)
 }
 
 /** Why a value must not be ignored; null where it may be. */

@@ -7,6 +7,14 @@ export interface Row<T> {
   /** Inclusive, as is `max`. */
   readonly min?: number
   readonly max?: number
+  /** Every negative number is accepted, whatever `min` is, and stands for this value. */
+  readonly negative?: number
+  /** A single topic has this lower bound, also for negative numbers. */
+  readonly topicMin?: number
+  /**
+   * The format of a value that is being set. It is not asked of stored values, since earlier releases accepted any.
+   */
+  readonly format?: { readonly pattern: RegExp; readonly description: string }
   /** The values that a string or list may have. */
   readonly oneOf?: readonly string[]
   /**
@@ -15,6 +23,8 @@ export interface Row<T> {
   readonly refused?: { readonly [value: string]: string }
   /** Values that only a topic may have, each with the rest of the sentence that refuses it for the broker. */
   readonly refusedByBroker?: { readonly [value: string]: string }
+  /** Values that AlterConfigs refuses for a broker, each with the rest of the sentence. */
+  readonly refusedAtRunTime?: { readonly [value: string]: string }
   /**
    * A 'broker' setting is read once, at start; a 'dynamic' one may be changed by AlterConfigs while the
    * broker runs.

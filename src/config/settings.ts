@@ -5,9 +5,9 @@
 import { isKafkaOnly, kafkaOnlyFault } from './kafka-settings.ts'
 import { defaultKnobs, type Knobs } from './knobs.ts'
 import { retiredSettings } from './retired-settings.ts'
-import type { Row } from './row.ts'
+import { type Row, unlimited } from './row.ts'
 import { type SettingName, type SettingValue, table, topicSettingDefaults } from './table.ts'
-import { invalidSetting, type ParsedValue, parse, textOf } from './values.ts'
+import { canonicalText, invalidSetting, type ParsedValue, parse, textOf } from './values.ts'
 
 /** Where a value came from; a later one overrides the ones before it. */
 export type SettingSource = 'default' | 'file' | 'environment' | 'flag' | 'dynamic-default' | 'dynamic'
@@ -92,9 +92,15 @@ export class Settings {
     const { coarseness, factor } = alias ?? { coarseness: 0, factor: 1 }
     const row: Row<unknown> = table[setting]
     const given = parse(name, alias === undefined ? row : { ...row, type: 'long' }, text)
-    const value = typeof given === 'number' && given > 0 && factor > 1 ? given * factor : given
+    const value =
+      typeof given === 'number' && given > 0 && factor > 1 ? Math.min(given * factor, unlimited) : given
     checkForBroker(name, row, value)
-    const held = { value, text: textOf(value), source, coarseness }
+    const held = {
+      value,
+      text: alias === undefined ? canonicalText(name, row, text) : textOf(value),
+      source,
+      coarseness,
+    }
     const others = this.#held.get(setting) ?? []
     this.#held.set(setting, [
       ...others.filter((other) => other.source !== source || other.coarseness !== coarseness),

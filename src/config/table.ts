@@ -12,6 +12,12 @@ import { topicTable } from './topic-table.ts'
 
 const throttledRate = 'Bytes per second for the replication to throttled replicas that are not in sync.'
 
+const connectionLimit = {
+  min: 0,
+  scope: 'dynamic',
+  refusedAtRunTime: { 0: 'must not be 0: no client could connect to change it again' },
+} as const
+
 export const table = {
   ...topicTable,
 
@@ -25,7 +31,6 @@ export const table = {
     3,
     'How many replicas a partition gets when the creation of its topic does not say. Unless it is set, a cluster with fewer brokers ' +
       'gets one on each.',
-    { min: 1, max: 32767 },
   ),
   'delete.topic.enable': boolean(true, 'Whether topics can be deleted.'),
   'lograft.partitions.max': int(
@@ -50,7 +55,7 @@ export const table = {
   'log.cleaner.backoff.ms': long(
     15_000,
     'How long the broker waits when it has found no log to compact, in ms.',
-    { min: 1, scope: 'dynamic' },
+    { min: 0, scope: 'dynamic' },
   ),
   'log.cleaner.dedupe.buffer.size': long(
     134_217_728,
@@ -61,15 +66,13 @@ export const table = {
   'log.cleaner.io.max.bytes.per.second': row(
     'double',
     unlimited,
-    'How fast logs are compacted: the bytes that are read and written, per second. Lower it when compaction slows clients down.',
-    { min: 1, scope: 'dynamic' },
+    'How fast logs are compacted: the bytes that are read and written, per second. Lower it when compaction slows clients down; -1 for no limit.',
+    { min: 1, negative: unlimited, scope: 'dynamic' },
   ),
   'producer.id.expiration.ms': int(
     86_400_000,
     'How long the broker remembers an idempotent producer that is idle, in ms.',
-    {
-      min: 1,
-    },
+    { min: 1, scope: 'dynamic' },
   ),
   'lograft.partition.producers.max': int(
     100_000,
@@ -117,26 +120,20 @@ export const table = {
   'offsets.topic.num.partitions': int(
     4,
     'How many partitions the internal topic of consumer groups has. It is fixed when the topic is created.',
-    { min: 1, max: 1000 },
+    { min: 1 },
   ),
   'group.initial.rebalance.delay.ms': int(
     3000,
     'How long an empty group waits for more members before it assigns partitions, in ms.',
-    {
-      min: 0,
-    },
+    { negative: 0 },
   ),
   'group.min.session.timeout.ms': int(
     6000,
     'The shortest session time-out that a group member may ask for, in ms.',
-    { min: 1 },
   ),
   'group.max.session.timeout.ms': int(
     1_800_000,
     'The longest session time-out that a group member may ask for, in ms.',
-    {
-      min: 1,
-    },
   ),
   'group.max.size': int(2_147_483_647, 'How many members a group may have.', { min: 1 }),
   'lograft.groups.max': int(
@@ -172,19 +169,17 @@ export const table = {
   'transaction.state.log.num.partitions': int(
     4,
     'How many partitions the internal topic of transactions has. It is fixed when the topic is created.',
-    { min: 1, max: 1000 },
+    { min: 1 },
   ),
   'offset.metadata.max.bytes': int(4096, 'The longest text that may be committed with an offset, in bytes.', {
-    min: 0,
+    negative: 0,
   }),
 
   // -- the listener -----------------------------------------------------------------------------------------
   'socket.request.max.bytes': int(
     104_857_600,
     'The largest request that is accepted, in bytes. The default is lowered to an eighth of the memory that the process may use.',
-    {
-      min: 1024,
-    },
+    { min: 1 },
   ),
   'queued.max.requests': int(
     500,
@@ -208,13 +203,20 @@ export const table = {
     'How long a client may leave a response unread before it is disconnected, in ms. Raise it when consumers stop reading for longer.',
     { min: 100 },
   ),
-  'max.connections': int(2_147_483_647, 'How many connections clients may have open.', { min: 0 }),
-  'max.connections.per.ip': int(2_147_483_647, 'How many connections clients at one address may have open.', {
-    min: 0,
-  }),
-  'connections.max.idle.ms': long(600_000, 'How long a connection may be idle before it is closed, in ms.', {
-    min: 1,
-  }),
+  'max.connections': int(2_147_483_647, 'How many connections clients may have open.', connectionLimit),
+  'max.connections.per.ip': int(
+    2_147_483_647,
+    'How many connections clients at one address may have open.',
+    connectionLimit,
+  ),
+  'connections.max.idle.ms': long(
+    600_000,
+    'How long a connection may be idle before it is closed, in ms; -1 for no limit.',
+    {
+      min: 1,
+      negative: unlimited,
+    },
+  ),
   'fetch.max.bytes': int(57_671_680, 'The largest response to a fetch, in bytes.', { min: 1024 }),
   'leader.replication.throttled.rate': long(unlimited, throttledRate, { min: 0, scope: 'dynamic' }),
   'follower.replication.throttled.rate': long(unlimited, throttledRate, { min: 0, scope: 'dynamic' }),
@@ -262,7 +264,7 @@ export const table = {
     true,
     'Whether leaders hand over to the preferred leader, the first replica, when it is in sync.',
   ),
-  'leader.imbalance.check.interval.seconds': int(
+  'leader.imbalance.check.interval.seconds': long(
     300,
     'How often the broker looks for partitions to hand over, in seconds.',
     {

@@ -4,7 +4,7 @@ import { Refused } from '../base/errors.ts'
 import { type Row, unlimited } from './row.ts'
 import type { Settings } from './settings.ts'
 import { type SettingName, type SettingValue, table, topicSettingDefaults } from './table.ts'
-import { canonicalText, listItems, parse } from './values.ts'
+import { canonicalText, invalidSetting, listItems, parse } from './values.ts'
 
 /** The settings in force for one topic. Sizes are in bytes, times in ms; Infinity is Kafka's "no limit". */
 export interface TopicSettings {
@@ -49,7 +49,11 @@ export function topicConfigOf(name: string, value: string | null): string {
   if (broker === undefined)
     throw new Refused('INVALID_CONFIG', `setting '${name}' is not a setting of topics here`)
   if (value === null) throw new Refused('INVALID_CONFIG', `setting '${name}' needs a value`)
-  return canonicalText(name, table[broker], value)
+  const row: Row<unknown> = table[broker]
+  const text = canonicalText(name, row, value)
+  if (row.topicMin !== undefined && Number(text) < row.topicMin)
+    throw invalidSetting(name, `must be at least ${row.topicMin}, not ${text}`)
+  return text
 }
 
 /**

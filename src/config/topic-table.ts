@@ -2,7 +2,17 @@
 import { boolean, int, long, type Row, row, text, topic, unlimited } from './row.ts'
 
 const tiered = 'Concerns tiered storage, which lograft does not have.'
-const throttled = 'Replicas whose replication a reassignment throttles: PARTITION:BROKER, or * for all.'
+const throttledReplicas = row<string>(
+  'list',
+  '',
+  'Replicas whose replication a reassignment throttles: PARTITION:BROKER, or * for all.',
+  {
+    format: {
+      pattern: /^(\*|\d+:\d+(,\d+:\d+)*)?$/,
+      description: 'a list of PARTITION:BROKER, or * for all',
+    },
+  },
+)
 const topicOnly = <T>(name: string, { ...of }: Row<T>): Row<T> => ({ ...topic(name, of), isTopicOnly: true })
 
 export const topicTable = {
@@ -12,9 +22,9 @@ export const topicTable = {
       'list',
       'delete',
       'How old records are removed: delete, by age and size; compact, all but the latest of each key; both; or snapshot, below the oldest ' +
-        'snapshot that is kept.',
+        'snapshot that is kept. An empty list removes nothing.',
       {
-        oneOf: ['delete', 'compact', 'compact,delete', 'delete,compact', 'snapshot'],
+        oneOf: ['delete', 'compact', 'compact,delete', 'delete,compact', '', 'snapshot'],
         refusedByBroker: { snapshot: 'is for single topics, whose applications save snapshots' },
       },
     ),
@@ -92,13 +102,14 @@ export const topicTable = {
     long(
       -1,
       'The size of a partition, in bytes, above which its oldest segments are removed; -1 for no limit.',
-      { min: -1 },
+      { negative: -1 },
     ),
   ),
   'log.retention.ms': topic(
     'retention.ms',
     long(604_800_000, 'The age of records, in ms, above which their segment is removed; -1 for no limit.', {
-      min: -1,
+      negative: -1,
+      topicMin: -1,
       refusedByBroker: {
         0: 'must not be 0, which would remove the records of every topic; -1 stands for no limit',
       },
@@ -184,8 +195,8 @@ export const topicTable = {
       min: 0,
     }),
   ),
-  'log.local.retention.bytes': topic('local.retention.bytes', long(-2, tiered, { min: -2, max: -2 })),
-  'log.local.retention.ms': topic('local.retention.ms', long(-2, tiered, { min: -2, max: -2 })),
+  'log.local.retention.bytes': topic('local.retention.bytes', long(-2, tiered, { min: -2 })),
+  'log.local.retention.ms': topic('local.retention.ms', long(-2, tiered, { min: -2 })),
   'log.preallocate': topic(
     'preallocate',
     boolean(
@@ -222,10 +233,10 @@ export const topicTable = {
   'remote.log.delete.on.disable': topicOnly('remote.log.delete.on.disable', boolean(false, tiered)),
   'leader.replication.throttled.replicas': topicOnly(
     'leader.replication.throttled.replicas',
-    row<string>('list', '', throttled),
+    throttledReplicas,
   ),
   'follower.replication.throttled.replicas': topicOnly(
     'follower.replication.throttled.replicas',
-    row<string>('list', '', throttled),
+    throttledReplicas,
   ),
 }

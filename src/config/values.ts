@@ -15,6 +15,8 @@ const wholeNumber = /^[+-]?\d+$/
 /** The decimal formats of Java's Double.parseDouble, which may end with the letter of a type. */
 const decimalNumber = /^([+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:e[+-]?\d+)?)[df]?$/i
 
+const hexadecimalNumber = /^([+-]?)0x(?=\.?[\da-f])([\da-f]*)(?:\.([\da-f]*))?p([+-]?\d+)[df]?$/i
+
 /** Numbers get no exponent, which earlier releases cannot parse. */
 export function textOf(value: ParsedValue): string {
   if (typeof value !== 'number') return String(value)
@@ -32,8 +34,10 @@ export function textOf(value: ParsedValue): string {
  */
 export function canonicalText(name: string, row: Row<unknown>, text: string): string {
   const value = parse(name, row, text)
-  if (row.type !== 'long') return textOf(value)
-  // A tool that compares what it has set with what is described must see all 64 bits.
+  if (row.format?.pattern.test(String(value)) === false)
+    throw invalidSetting(name, `must be ${row.format.description}, not '${text}'`)
+  if (row.type !== 'long' && row.type !== 'int') return textOf(value)
+  // A tool that compares what it has set with what is described must see the same number, with all 64 bits.
   const exact = BigInt(text.trim())
   return String(exact > longMax ? longMax : exact)
 }
@@ -58,13 +62,15 @@ export function parse(name: string, row: Row<unknown>, text: string): ParsedValu
       return parseNumber(name, row, trimmed)
     case 'string':
     case 'list': {
-      const value = row.type === 'list' ? listItems(trimmed).join(',') : trimmed
+      const value = row.type === 'list' ? [...new Set(listItems(trimmed))].join(',') : trimmed
+      // Only an empty text is an empty list: a stray comma must not turn a topic's cleanup off.
+      const isMalformed = value === '' && trimmed !== ''
       const why = row.refused?.[value]
       if (why !== undefined) throw invalidSetting(name, `'${value}' ${why}`)
-      if (row.oneOf !== undefined && !row.oneOf.includes(value)) {
+      if (row.oneOf !== undefined && (isMalformed || !row.oneOf.includes(value))) {
         throw invalidSetting(
           name,
-          `must be one of ${row.oneOf.join(row.type === 'list' ? ' | ' : ', ')}, not '${text}'`,
+          `must be one of ${row.oneOf.map((one) => one || '(empty)').join(row.type === 'list' ? ' | ' : ', ')}, not '${text}'`,
         )
       }
       return value
@@ -73,20 +79,31 @@ export function parse(name: string, row: Row<unknown>, text: string): ParsedValu
 }
 
 function parseNumber(name: string, row: Row<unknown>, text: string): number {
-  const digits = row.type === 'double' ? decimalNumber.exec(text)?.[1] : wholeNumber.exec(text)?.[0]
-  if (digits === undefined)
+  const exact = row.type === 'double' ? parseDouble(text) : Number(wholeNumber.exec(text)?.[0])
+  if (Number.isNaN(exact))
     throw invalidSetting(
       name,
       `must be a ${row.type === 'double' ? 'number' : 'whole number'}, not '${text}'`,
     )
   // Adding 0 turns -0 into 0.
-  const value = Math.max(-unlimited, Math.min(Number(digits), unlimited)) + 0
+  const value = Math.min(exact, unlimited) + 0
   if (row.type === 'int' && (value | 0) !== value) throw invalidSetting(name, `does not fit 32 bits: ${text}`)
+  if (row.type === 'long' && BigInt(text) < -longMax - 1n)
+    throw invalidSetting(name, `does not fit 64 bits: ${text}`)
+  if (value < 0 && row.negative !== undefined) return row.negative
   if (row.min !== undefined && value < row.min)
     throw invalidSetting(name, `must be at least ${row.min}, not ${text}`)
   if (row.max !== undefined && value > row.max)
     throw invalidSetting(name, `must be at most ${row.max}, not ${text}`)
   return value
+}
+
+/** Java's Double.parseDouble; NaN where that fails. */
+function parseDouble(text: string): number {
+  if (/^[+-]?Infinity$/.test(text)) return Number(text)
+  const [, sign, whole, fraction = '', exponent] = hexadecimalNumber.exec(text) ?? []
+  if (exponent === undefined) return Number(decimalNumber.exec(text)?.[1])
+  return Number.parseInt(`${sign}${whole}${fraction}`, 16) * 2 ** (Number(exponent) - 4 * fraction.length)
 }
 
 export function invalidSetting(name: string, what: string): Refused {

@@ -22,15 +22,18 @@ export interface PeerSettings {
  */
 const frameBytesMin = 134_217_728
 const frameHeadroomBytes = 4_194_304
+/** The size of a frame is an int32. */
+const frameSizeMax = 2 ** 31 - 1
 
 export function peerSettingsOf(settings: Settings): PeerSettings {
   const { knobs } = settings
+  const appendBytesMax = settings.get('socket.request.max.bytes') + frameHeadroomBytes
   return {
     connectTimeoutMs: knobs.peerConnectTimeoutMs,
     idleTimeoutMs: knobs.peerIdleTimeoutMs,
     backoffMs: knobs.peerBackoffMs,
     backoffMaxMs: knobs.peerBackoffMaxMs,
-    frameBytesMax: Math.max(frameBytesMin, settings.get('socket.request.max.bytes') + frameHeadroomBytes),
+    frameBytesMax: Math.min(Math.max(frameBytesMin, appendBytesMax), frameSizeMax),
     dataQueueBytesMax: 33_554_432,
     controlQueueBytesMax: 4_194_304,
     callsMax: 1000,

@@ -1,4 +1,4 @@
-/** The bounds of the listener (see server.ts), read once, at the start. Sizes in bytes, times in ms. */
+/** The bounds of the listener (see server.ts), of which only the numbers of connections change at run time. Sizes in bytes, times in ms. */
 import type { Settings } from '../config/settings.ts'
 
 export interface Limits {
@@ -49,8 +49,12 @@ export function limitsOf(settings: Settings, { memoryBytes, connectionsMax }: Pr
     responseBytesMax: settings.getWithin('lograft.responses.bytes.max', memoryBytes * memoryShare),
     stalledMs: settings.get('lograft.connection.stalled.ms'),
     idleMs: settings.get('connections.max.idle.ms'),
-    connectionsMax: Math.min(settings.get('max.connections'), connectionsMax),
-    connectionsPerAddressMax: settings.get('max.connections.per.ip'),
+    get connectionsMax() {
+      return Math.min(settings.get('max.connections'), connectionsMax)
+    },
+    get connectionsPerAddressMax() {
+      return settings.get('max.connections.per.ip')
+    },
     descriptorsMax: connectionsMax,
   }
 }

@@ -243,8 +243,15 @@ export class Server {
     const left = (this.#byAddress.get(address) ?? 1) - 1
     if (left === 0) this.#byAddress.delete(address)
     else this.#byAddress.set(address, left)
-    const next = !this.#isClosing && this.#hasRoom ? this.#waiting.next() : undefined
-    if (next !== undefined) this.#serveClient(next)
+    this.#serveWaiting()
+  }
+
+  #serveWaiting(): void {
+    while (!this.#isClosing && this.#hasRoom) {
+      const next = this.#waiting.next()
+      if (next === undefined) return
+      this.#serveClient(next)
+    }
   }
 
   /** One timer checks all connections, while there are any. */
@@ -253,6 +260,8 @@ export class Server {
       const nowMs = this.#context.clock.monotonic()
       for (const connection of this.#connections.keys()) connection.check(nowMs)
       this.#waiting.check(nowMs)
+      // max.connections may have been raised.
+      this.#serveWaiting()
       this.#timer = this.#connections.size + this.#waiting.size > 0 ? this.#arm() : null
     })
   }

@@ -43,7 +43,8 @@ t.test('an invalid setting is refused by name', async (t) => {
     ['log.retention.hours', '0', /'log\.retention\.hours' must not be 0/],
     ['log.retention.minutes', '0', /'log\.retention\.minutes' must not be 0/],
     ['log.retention.ms', '0', /'log\.retention\.ms' must not be 0/],
-    ['log.retention.minutes', '-2', /must be at least -1/],
+    ['log.retention.bytes', '-9223372036854775809', /does not fit 64 bits/],
+    ['cleanup.policy', ',', /must be one of/],
     ['log.roll.hours', '0', /must be at least 1/],
     ['preallocate', 'TRUE', /segments grow with their data/],
     [

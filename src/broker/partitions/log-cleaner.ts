@@ -98,7 +98,7 @@ export class LogCleaner {
       const isDue = !this.#loop.isStopped && !partition.isClosed && partition.settings.isCompacted
       if (isDue && (await this.#clean(partition))) hasCleaned = true
     }
-    if (!hasCleaned) await this.#loop.pause(this.#options.settings.get('log.cleaner.backoff.ms'))
+    if (!hasCleaned) await this.#loop.pause(Math.max(1, this.#options.settings.get('log.cleaner.backoff.ms')))
   }
 
   /** The partitions that need compaction, the dirtiest first. */

@@ -68,7 +68,7 @@ export class RemovalOffsets {
     const compacted = [...partitions.all()].filter((partition) => partition.settings.isCompacted)
     for (let at = 0; at < compacted.length && !this.#loop.isStopped; at += partitionsPerCall)
       await this.#update(compacted.slice(at, at + partitionsPerCall))
-    await this.#loop.pause(settings.get('log.cleaner.backoff.ms'))
+    await this.#loop.pause(Math.max(1, settings.get('log.cleaner.backoff.ms')))
   }
 
   /**

@@ -1,6 +1,7 @@
 /** Settings as DescribeConfigs returns them. @source KIP-133, KIP-226, KIP-569 */
 
 import type { Broker } from '../../broker/broker.ts'
+import { isKafkaTuning } from '../../config/kafka-settings.ts'
 import { type Row, type SettingType, text } from '../../config/row.ts'
 import { isSettingName, type SettingSource, type Settings } from '../../config/settings.ts'
 import { type SettingName, table, topicSettingDefaults } from '../../config/table.ts'
@@ -98,6 +99,18 @@ export function describeBrokerDefaults(
           : [],
       )
   )
+}
+
+/** Settings of Kafka's that were set and have no effect. Tools that compare them with what they want would set them forever. */
+export function describeTuning(
+  configs: ReadonlyMap<string, string>,
+  from: SettingSource,
+  keys: readonly string[] | null,
+): ConfigEntry[] {
+  const row = text('', 'Tunes Apache Kafka, and has no effect on lograft.')
+  return [...configs]
+    .filter(([name]) => isKafkaTuning(name) && (keys === null || keys.includes(name)))
+    .map(([name, value]) => entry(name, row, [{ name, value, source: source[from] }], false))
 }
 
 function synonymsOf(settings: Settings, name: SettingName) {

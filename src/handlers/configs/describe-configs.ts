@@ -11,6 +11,7 @@ import {
   describeBrokerDefaults,
   describeListeners,
   describeTopic,
+  describeTuning,
 } from './config-entries.ts'
 import { brokerNameOf, isWithoutSettings, resourceType } from './config-resource.ts'
 
@@ -51,7 +52,12 @@ function entriesOf(requested: RequestedResource, { broker }: RequestContext): Co
   }
   if (isWithoutSettings(requested, broker)) return []
   const which = brokerNameOf(requested, broker)
+  const configs = broker.image.brokerConfigs.get(which) ?? new Map<string, string>()
   return which === ''
-    ? describeBrokerDefaults(broker.image.brokerConfigs.get('') ?? new Map(), keys)
-    : [...describeListeners(broker, keys), ...describeBroker(broker.settings, keys)]
+    ? [...describeBrokerDefaults(configs, keys), ...describeTuning(configs, 'dynamic-default', keys)]
+    : [
+        ...describeListeners(broker, keys),
+        ...describeBroker(broker.settings, keys),
+        ...describeTuning(configs, 'dynamic', keys),
+      ]
 }

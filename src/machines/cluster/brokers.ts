@@ -3,14 +3,12 @@
  * producer ids that they allocate.
  */
 import { Refused } from '../../base/errors.ts'
-import { retiredSettings } from '../../config/retired-settings.ts'
-import { checkForBroker, isSettingName } from '../../config/settings.ts'
-import { table } from '../../config/table.ts'
-import { canonicalText, parse } from '../../config/values.ts'
+import { isSettingName } from '../../config/settings.ts'
 import type { ClusterChange } from './changes.ts'
 import type { ClusterCommand } from './commands.ts'
 import { featureLevels } from './features.ts'
 import type { ClusterState, RegisteredBroker } from './state.ts'
+import { checkDynamic, storedBrokerConfig } from './stored-configs.ts'
 
 type Command<T extends ClusterCommand['type']> = Extract<ClusterCommand, { type: T }>
 
@@ -76,28 +74,13 @@ export function retireBroker(state: Readonly<ClusterState>, command: Command<'re
 }
 
 export function alterBrokerConfigs(state: Readonly<ClusterState>, command: Command<'alterBrokerConfigs'>) {
-  for (const name of [...command.set.keys(), ...command.remove]) {
-    // Kafka's tools remove the throttles of every broker when a reassignment is done, set or not.
-    if (!isSettingName(name) && !command.set.has(name)) continue
-    // Kept like the others, so that every broker it is meant for reports that it has no effect.
-    if (retiredSettings.has(name)) continue
-    if (!isSettingName(name))
-      throw new Refused('INVALID_CONFIG', `setting '${name}' is not a setting of brokers`)
-    if (table[name].scope !== 'dynamic') {
-      throw new Refused(
-        'INVALID_REQUEST',
-        `setting '${name}' is read at start only: set it in the broker's own configuration`,
-      )
-    }
-  }
-  for (const [name, value] of command.set) {
-    if (isSettingName(name)) checkForBroker(name, table[name], parse(name, table[name], value))
-  }
   const configs = new Map(command.replace ? [] : state.brokerConfigs.get(command.broker))
-  for (const name of command.remove) configs.delete(name)
-  for (const [name, value] of command.set) {
-    configs.set(name, isSettingName(name) ? canonicalText(name, table[name], value) : value)
+  for (const name of command.remove) {
+    // Kafka's tools remove the throttles of every broker when a reassignment is done, set or not.
+    if (isSettingName(name)) checkDynamic(name)
+    configs.delete(name)
   }
+  for (const [name, value] of command.set) configs.set(name, storedBrokerConfig(state, name, value))
   const change: ClusterChange = { type: 'brokerConfigsChanged', broker: command.broker, configs }
   return { changes: command.validateOnly ? [] : [change], reply: null }
 }

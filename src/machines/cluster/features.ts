@@ -17,6 +17,8 @@ export const featureLevels = {
   finalizedLevels: 3,
   /** Every broker serves the call `discardLeftover`, so a reassignment waits for its response. */
   discardLeftovers: 3,
+  /** Settings have the ranges that Kafka gives them (config/earlier-values.ts). */
+  kafkaSettingValues: 3,
   markerConfirmation: 3,
 } as const
 

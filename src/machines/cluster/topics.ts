@@ -1,12 +1,13 @@
 /** Decisions about topics. */
 import { Refused } from '../../base/errors.ts'
-import { checkTopicConfigs, topicConfigOf } from '../../config/topic-settings.ts'
+import { checkTopicConfigs } from '../../config/topic-settings.ts'
 import { snapshotsTopicOf } from '../../protocol/snapshot-format.ts'
 import type { ClusterChange } from './changes.ts'
 import type { ClusterCommand, CreatedTopic } from './commands.ts'
 import { checkAssignment, place } from './placement.ts'
 import { keepsSnapshots, snapshotsTopicCreated } from './snapshots-topics.ts'
 import type { ClusterState, Topic } from './state.ts'
+import { storedTopicConfig } from './stored-configs.ts'
 import { checkNewTopicName, topicNameFault } from './topic-name.ts'
 
 type Command<T extends ClusterCommand['type']> = Extract<ClusterCommand, { type: T }>
@@ -30,7 +31,9 @@ export function createTopic(
     throw new Refused('TOPIC_ALREADY_EXISTS', `topic '${command.name}' exists`)
   }
   checkNewTopicName(state, command.name)
-  const configs = new Map([...command.configs].map(([name, value]) => [name, topicConfigOf(name, value)]))
+  const configs = new Map(
+    [...command.configs].map(([name, value]) => [name, storedTopicConfig(state, name, value)]),
+  )
   checkTopicConfigs(configs)
   const placements = placementsOf(state, command)
   checkPartitionsMax(state, placements.length * (keepsSnapshots(configs) ? 2 : 1), command.partitionsMax)
@@ -131,7 +134,7 @@ export function alterTopicConfigs(
   const topic = topicNamed(state, command.topic)
   const configs = new Map(command.replace ? [] : topic.configs)
   for (const name of command.remove) configs.delete(name)
-  for (const [name, value] of command.set) configs.set(name, topicConfigOf(name, value))
+  for (const [name, value] of command.set) configs.set(name, storedTopicConfig(state, name, value))
   checkTopicConfigs(configs)
   const changes: ClusterChange[] = [{ type: 'topicConfigsChanged', id: topic.id, configs }]
   if (keepsSnapshots(configs) && withSnapshots(state, topic).length === 1) {

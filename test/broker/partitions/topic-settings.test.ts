@@ -2,6 +2,7 @@
 import t from 'tap'
 import { AlterConfigs } from '../../../src/protocol/apis/alter-configs.ts'
 import { CreateTopics } from '../../../src/protocol/apis/create-topics.ts'
+import { DescribeConfigs } from '../../../src/protocol/apis/describe-configs.ts'
 import { IncrementalAlterConfigs } from '../../../src/protocol/apis/incremental-alter-configs.ts'
 import { Node } from '../node.ts'
 
@@ -228,4 +229,57 @@ t.test('a topic with a stored value that cannot be applied is served, and keeps 
   t.match(await node.alter({ topic: 'orders' }, { 'retention.ms': '1000' }), { error: 'NONE' })
   await node.clock.advance(5000)
   t.equal(await node.consume('orders'), 'OFFSET_OUT_OF_RANGE', 'the corrected value applies')
+})
+
+t.test('an empty cleanup.policy keeps all records, and a negative retention.bytes is no limit', async (t) => {
+  const node = await Node.start(t, {
+    settings: { 'log.retention.check.interval.ms': 1000, 'log.roll.ms': 1000 },
+  })
+  const topics = {
+    none: { 'cleanup.policy': '', 'retention.ms': '1000' },
+    negative: { 'retention.bytes': '-5' },
+    expiring: { 'retention.ms': '1000' },
+  }
+  for (const [name, configs] of Object.entries(topics)) {
+    await node.createTopic(name, 1, configs)
+    await node.produce(name, ['x'])
+  }
+  await node.restart()
+  await node.clock.advance(5000)
+  const consumed = await Promise.all(Object.keys(topics).map((name) => node.consume(name)))
+  t.strictSame(consumed, [['x'], ['x'], 'OFFSET_OUT_OF_RANGE'])
+})
+
+t.test('the limits of connections change at run time, and -1 turns the idle timeout off', async (t) => {
+  const node = await Node.start(t, { settings: { 'connections.max.idle.ms': -1 } })
+  t.match(await node.alter({ broker: '' }, { 'max.connections.per.ip': '1' }), { error: 'NONE' })
+  await (await node.connect()).frames.closed
+  await node.alter({ broker: '' }, { 'max.connections.per.ip': '9', 'max.connections': '1' })
+  const waiting = await node.connect()
+  const metadata = waiting.metadata([])
+  await node.clock.advance(1000)
+  t.equal(node.broker.figures().connections, 1)
+  await node.alter({ broker: '1' }, { 'max.connections': '2' })
+  await node.clock.advance(1000)
+  t.match(await metadata, { controllerId: 1 })
+  await node.clock.advance(700_000)
+  t.equal(node.broker.figures().connections, 2)
+})
+
+t.test("a setting that tunes Kafka's threads is accepted at run time, described, and reported", async (t) => {
+  const node = await Node.start(t)
+  for (const [broker, name] of [
+    ['', 'num.io.threads'],
+    ['1', 'log.cleaner.threads'],
+  ] as const) {
+    t.match(await node.alter({ broker }, { [name]: '16' }), { error: 'NONE' })
+    const { results } = await node.ask(DescribeConfigs, {
+      resources: [{ resourceType: 4, resourceName: broker, configurationKeys: [name] }],
+    })
+    t.match(results[0]?.configs, [{ name, value: '16' }])
+    t.match(
+      node.events.findLast(({ event }) => event === 'config.ignored'),
+      { names: [name] },
+    )
+  }
 })

@@ -44,7 +44,8 @@ t.test('AlterConfigs and IncrementalAlterConfigs', async (t) => {
     [topicType, 'base', [op(2, 'retention.ms', '5')], 'INVALID_CONFIG'],
     [topicType, 'base', [op(2, 'cleanup.policy', 'delete')], 'NONE'],
     // Kafka accepts an empty policy, and then keeps records forever. That is not supported here.
-    [topicType, 'base', [op(3, 'cleanup.policy', 'delete')], 'INVALID_CONFIG'],
+    [topicType, 'base', [op(3, 'cleanup.policy', 'delete')], 'NONE'],
+    [topicType, 'base', [op(2, 'cleanup.policy', 'archive')], 'INVALID_CONFIG'],
     [topicType, 'base', [op(1, 'segment.ms', null)], 'NONE'],
     [topicType, 'base', [op(1, 'no.such', null)], 'NONE'],
     [brokerType, '1', [op(1, 'leader.replication.throttled.rate', null)], 'NONE'],

@@ -1,0 +1,53 @@
+/** Configs as the cluster stores them: checked, and in a form that every broker at its feature level can apply. */
+import { Refused } from '../../base/errors.ts'
+import { earlierText } from '../../config/earlier-values.ts'
+import { isKafkaTuning } from '../../config/kafka-settings.ts'
+import { retiredSettings } from '../../config/retired-settings.ts'
+import type { Row } from '../../config/row.ts'
+import { checkForBroker, isSettingName } from '../../config/settings.ts'
+import { type SettingName, table, topicSettingDefaults } from '../../config/table.ts'
+import { topicConfigOf } from '../../config/topic-settings.ts'
+import { canonicalText, invalidSetting, parse } from '../../config/values.ts'
+import { featureLevels, isEnabled } from './features.ts'
+import type { ClusterState } from './state.ts'
+
+/** @throws Refused INVALID_CONFIG */
+export function storedTopicConfig(state: Readonly<ClusterState>, name: string, value: string): string {
+  return atLevel(state, name, topicConfigOf(name, value))
+}
+
+/** @throws Refused INVALID_CONFIG; INVALID_REQUEST for a setting that cannot be changed at run time */
+export function storedBrokerConfig(state: Readonly<ClusterState>, name: string, value: string): string {
+  // Kept like the others, so that every broker it is meant for reports that it has no effect.
+  if (retiredSettings.has(name) || isKafkaTuning(name)) return value
+  if (!isSettingName(name)) throw invalidSetting(name, 'is not a setting of brokers')
+  checkDynamic(name)
+  const row: Row<unknown> = table[name]
+  checkForBroker(name, row, parse(name, row, value))
+  const text = canonicalText(name, row, value)
+  const refusal = row.refusedAtRunTime?.[text]
+  if (refusal !== undefined) throw invalidSetting(name, refusal)
+  return atLevel(state, name, text)
+}
+
+/** @throws Refused INVALID_REQUEST */
+export function checkDynamic(name: SettingName): void {
+  if (table[name].scope === 'dynamic') return
+  throw new Refused(
+    'INVALID_REQUEST',
+    `setting '${name}' is read at start only: set it in the broker's own configuration`,
+  )
+}
+
+/** @param name of a topic's setting or a broker's */
+function atLevel(state: Readonly<ClusterState>, name: string, text: string): string {
+  const setting = isSettingName(name) ? name : topicSettingDefaults.get(name)
+  if (setting === undefined || isEnabled(state, 'kafkaSettingValues')) return text
+  const earlier = earlierText(setting, text)
+  if (earlier !== null) return earlier
+  throw invalidSetting(
+    name,
+    `cannot be set to '${text}' below feature level ${featureLevels.kafkaSettingValues}, because an earlier release ` +
+      'could not apply it: upgrade all brokers, then run `lograft cluster upgrade`',
+  )
+}
