@@ -13,6 +13,8 @@ export interface NodeOptions {
   readonly host: string
   readonly port: number
   readonly peerPort: number
+  /** Absent: no HTTP. */
+  readonly httpPort?: number
   /** The value of --voters; null for a single broker. */
   readonly voters: string | null
   readonly settings: Readonly<Record<string, string>>
@@ -60,6 +62,10 @@ export class BrokerNode {
     return `${this.#options.host}:${this.#options.port}`
   }
 
+  get http(): string {
+    return `http://${this.#options.host}:${this.#options.httpPort}`
+  }
+
   get #clockFile(): string {
     return `${this.dataDir}.clock`
   }
@@ -86,7 +92,7 @@ export class BrokerNode {
    * before, or takes too long and is killed
    */
   async start(withinMs = readyWithinMs): Promise<number> {
-    const { id, host, port, peerPort, voters, settings, prefix } = this.#options
+    const { id, host, port, peerPort, httpPort, voters, settings, prefix } = this.#options
     const sets = Object.entries(settings).flatMap(([name, value]) => ['--set', `${name}=${value}`])
     const tp = ['--node-id', `${id}`, '--data-dir', this.dataDir, '--host', host, '--port', `${port}`]
     const peers = voters === null ? [] : ['--peer-port', `${peerPort}`, '--voters', voters]
@@ -96,7 +102,7 @@ export class BrokerNode {
       this.executable,
       'start',
       '--json',
-      '--no-http',
+      ...(httpPort === undefined ? ['--no-http'] : ['--http-port', `${httpPort}`]),
       ...tp,
       ...peers,
       ...sets,

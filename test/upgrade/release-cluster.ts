@@ -28,12 +28,12 @@ export class ReleaseCluster {
 
   static async start(t: Test, build: string, settings: Record<string, string>): Promise<ReleaseCluster> {
     const folder = newFolder(t)
-    const ports = await freePorts(6)
+    const ports = await freePorts(9)
     const port = (n: number) => ports[n - 1]!
     const ids = [1, 2, 3]
     const voters = ids.map((id) => `${id}@127.0.0.1:${port(id + 3)}`).join(',')
     const nodes = ids.map((id) => {
-      const address = { host: '127.0.0.1', port: port(id), peerPort: port(id + 3) }
+      const address = { host: '127.0.0.1', port: port(id), peerPort: port(id + 3), httpPort: port(id + 6) }
       const node = new BrokerNode({
         id,
         dataDir: join(folder, `${id}`),

@@ -1,0 +1,70 @@
+// @integration needs builds of the earlier releases
+import t from 'tap'
+import type { BrokerNode } from '../nemesis/node.ts'
+import { builds, missingReleases, ReleaseCluster } from './release-cluster.ts'
+
+const skip = missingReleases
+const partitions = [0, 1, 2]
+
+async function request(node: BrokerNode, path: string, body?: unknown, headers = {}) {
+  const post = {
+    method: 'POST',
+    headers: { 'content-type': 'application/json', ...headers },
+    body: JSON.stringify(body),
+  }
+  const response = await fetch(`${node.http}${path}`, body === undefined ? {} : post)
+  return { status: response.status, body: (await response.json()) as unknown }
+}
+
+t.test(
+  'HTTP, the registry and settings work in both directions between 68264e8 and this build',
+  { skip },
+  async (t) => {
+    const cluster = await ReleaseCluster.start(t, builds.level2, { 'lograft.election.timeout.ms': '3000' })
+    const [one, two, old] = cluster.nodes as [BrokerNode, BrokerNode, BrokerNode]
+    for (const node of [one, two]) await cluster.restart(node, builds.current)
+    const admin = cluster.client.admin()
+    await admin.createTopics([{ name: 'orders', partitions: 3, replicationFactor: 3 }])
+    const [orders] = await admin.describeTopics(['orders'])
+    t.strictSame(
+      orders?.partitions.map(({ leader }) => leader).sort(),
+      [1, 2, 3],
+      'each broker leads a partition',
+    )
+
+    const records = '/api/topics/orders/records'
+    for (const node of cluster.nodes) {
+      for (const partition of partitions) {
+        const append = async (headers = {}) =>
+          (await request(node, records, { value: 'x', partition }, headers)).status
+        const ifMatch = { 'if-match': `"${2 * node.id - 1}"` }
+        const statuses = [await append(), await append(ifMatch), await append(ifMatch)]
+        t.strictSame(statuses, [200, 200, 412], `through broker ${node.id} to partition ${partition}`)
+      }
+      t.match((await request(node, records)).body, { length: 6 * node.id })
+      const schema = JSON.stringify({ type: 'fixed', name: 'Id', size: node.id })
+      t.match(await request(node, `/subjects/s${node.id}/versions`, { schema }), {
+        status: 200,
+        body: { id: node.id },
+      })
+    }
+
+    // The controller decides how a value is stored, and the earlier release has to apply it.
+    await cluster.restart(old, builds.level2)
+    t.not((await admin.describeCluster()).controllerId, old.id)
+    const topic = { type: 'topic', name: 'orders' } as const
+    await admin.alterConfigs(topic, {
+      'min.cleanable.dirty.ratio': '1.0E-7',
+      'retention.bytes': '-5',
+      'local.retention.ms': '1000',
+    })
+    await t.rejects(admin.alterConfigs(topic, { 'cleanup.policy': '' }), /lograft cluster upgrade/)
+    await cluster.restart(old, builds.level2)
+    t.match((await request(old, records)).body, { length: 18 })
+    t.strictSame(cluster.errors, [])
+    t.strictSame(
+      cluster.nodes.filter(({ counts }) => counts.has('peer.frame')).map(({ id }) => id),
+      [],
+    )
+  },
+)
