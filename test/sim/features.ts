@@ -17,6 +17,8 @@ export interface SnapshotsPlan {
   readonly applications: number
   readonly kept: number
   readonly replicas: number
+  /** The topic that is created again has no other hazard. */
+  readonly hazards: readonly ('recreation' | 'transactions' | 'deletion' | 'abandonment')[]
 }
 
 export interface CompactionPlan {
@@ -75,10 +77,11 @@ export function featuresOf(brokers: number, random: SeededRandom): Features {
 }
 
 /** The settings of the brokers that follow from the features. */
-export function settingsFor({ compaction, expiry }: Features): SettingValues {
+export function settingsFor({ compaction, snapshots, expiry }: Features): SettingValues {
   const { producerMs, transactionalIdMs, offsetsMs } = expiry
   return {
     ...(compaction !== null && { 'log.cleaner.backoff.ms': 20 }),
+    ...(snapshots !== null && { 'lograft.snapshot.upload.timeout.ms': 1000 }),
     ...(producerMs !== null && { 'producer.id.expiration.ms': producerMs }),
     ...(transactionalIdMs !== null && { 'transactional.id.expiration.ms': transactionalIdMs }),
     // The shortest `offsets.retention.minutes` is longer than a run, so each commit names its own retention.
@@ -100,7 +103,9 @@ function transactionsOf(replicas: number, random: SeededRandom): TransactionsPla
 
 function snapshotsOf(replicas: number, random: SeededRandom): SnapshotsPlan | null {
   if (!random.chance(0.3)) return null
-  return { applications: 1 + random.below(3), kept: 1 + random.below(2), replicas }
+  const [applications, kept] = [1 + random.below(3), 1 + random.below(2)]
+  const others = (['transactions', 'deletion', 'abandonment'] as const).filter(() => random.chance(0.4))
+  return { applications, kept, replicas, hazards: random.chance(0.25) ? ['recreation'] : others }
 }
 
 function compactionOf(replicas: number, random: SeededRandom): CompactionPlan | null {

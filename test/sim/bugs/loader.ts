@@ -1,6 +1,8 @@
 /**
  * A loader hook of Node that changes the source of the code under test. Node runs it in a thread of its own.
  */
+
+import { posix } from 'node:path'
 import type { Edit } from './bug.ts'
 
 interface Loaded {
@@ -19,7 +21,7 @@ export async function load<C>(
   nextLoad: (url: string, context: C) => Promise<Loaded>,
 ): Promise<Loaded> {
   const loaded = await nextLoad(url, context)
-  const file = edits.find((edit) => url.endsWith(`/src/${edit.file}`))?.file
+  const file = edits.find((edit) => url.endsWith(posix.join('/src', edit.file)))?.file
   if (file === undefined) return loaded
   const source = Buffer.from((loaded.source ?? '') as Uint8Array).toString()
   return { ...loaded, source: edited(source, file, edits) }

@@ -1,14 +1,14 @@
-/** Bugs of snapshots: records or snapshots that are removed too early. */
-import type { Plan } from '../plan.ts'
+/** Bugs of snapshots: records or snapshots that are removed too early, and states that are not whole. */
+import type { Plan, SnapshotsPlan } from '../plan.ts'
 import { type Bug, edit } from './bug.ts'
 import { attackNewLeaders, clusterWith, every, threeBrokers } from './scenarios.ts'
 
 /** Several applications that save snapshots. */
 const saving =
-  (scenario: (plan: Plan) => Plan) =>
+  (scenario: (plan: Plan) => Plan, ...hazards: SnapshotsPlan['hazards']) =>
   (plan: Plan): Plan => {
     const changed = scenario(plan)
-    const snapshots = { applications: 3, kept: 1, replicas: changed.brokers.length }
+    const snapshots = { applications: 3, kept: 1, replicas: changed.brokers.length, hazards }
     return { ...changed, clients: { ...changed.clients, rawProducers: 1, readers: 1 }, snapshots }
   }
 
@@ -53,5 +53,36 @@ export const snapshotBugs: readonly Bug[] = [
         'partition.highWatermark',
       ),
     ],
+  },
+  {
+    name: 'a consumer without its snapshot returns the tail alone',
+    caughtBy: /follows a state at offset 0$/,
+    seed: 0,
+    scenario: saving(clusterWith(1, []), 'deletion'),
+    edits: [edit('../client/snapshots/snapshots', 'await this.#hasLostSnapshots(partition)', 'false')],
+  },
+  {
+    name: 'a snapshot shares the buffer of its application',
+    caughtBy: /the state at offset \d+ was/,
+    seed: 0,
+    scenario: saving(clusterWith(1, [])),
+    edits: [edit('../client/snapshots/content-chunks', 'Buffer.from(piece)', 'piece')],
+  },
+  {
+    name: 'a save lands in a topic that was created again',
+    caughtBy: /the state mixes two topics/,
+    seed: 0,
+    scenario: saving(clusterWith(1, []), 'recreation'),
+    edits: [
+      edit('../client/snapshots/snapshots', 'target.topicId === presentId', 'true'),
+      edit('broker/snapshots/snapshots', 'upload.topicId !== topic.id', 'false'),
+    ],
+  },
+  {
+    name: 'snapshots are removed with an abandoned upload',
+    caughtBy: /^snapshots: .*no snapshot contains them/,
+    seed: 0,
+    scenario: saving(clusterWith(1, []), 'abandonment'),
+    edits: [edit('broker/snapshots/abandoned-uploads', 'await this.#copy(log, snapshot);', ';')],
   },
 ]

@@ -1,8 +1,9 @@
 /**
  * Event-sourced applications with a topic of their own. Each restores the newest snapshot, applies the events that
- * follow, saves its state now and then, and dies at any moment.
+ * follow, saves its state now and then, and dies at any moment. Saves overlap and reuse their buffer. Whatever
+ * else happens (snapshot-hazards.ts), an application has the whole state or gets an error.
  */
-import type { Client } from '../../../client/client.ts'
+import type { Client, Producer } from '../../../client/client.ts'
 import type { RestoredSnapshot } from '../../../client/snapshots/snapshots.ts'
 import type { SeededRandom } from '../../../src/sim/seeded-random.ts'
 import { ClusterClient } from '../cluster-client.ts'
@@ -10,26 +11,32 @@ import { type Context, sleep } from '../context.ts'
 import type { SnapshotsPlan } from '../plan.ts'
 import { createTopic } from './probes.ts'
 import { clientOf } from './producers.ts'
+import {
+  abandonUpload,
+  deleteSnapshots,
+  eventLog,
+  produceByTopicId,
+  recreateEventLog,
+  repeat,
+  saveNewestState,
+  snapshotLog,
+  writeEventTransactions,
+} from './snapshot-hazards.ts'
+import { SnapshotStates, type State } from './snapshot-states.ts'
 
-const topic = 'events'
-const events = { topic, partition: 0 }
-
-/** All events below an offset, in order. */
-interface State {
-  offset: number
-  events: string[]
-}
+const { topic } = eventLog
 
 export class SnapshotWorkload {
   readonly #context: Context
   readonly #plan: SnapshotsPlan
-  readonly #acknowledged = new Set<string>()
-  /** What the first application has found as the state at an offset. It must be the same for all others. */
-  readonly #states = new Map<number, string>()
+  readonly #states: SnapshotStates
+  /** The offset of a chunk that was abandoned after the workloads had ended. */
+  #abandoned: number | null = null
 
   constructor(context: Context, plan: SnapshotsPlan) {
     this.#context = context
     this.#plan = plan
+    this.#states = new SnapshotStates(context)
   }
 
   /** Resolves with the error, or null. */
@@ -50,23 +57,31 @@ export class SnapshotWorkload {
     const applications = Array.from({ length: this.#plan.applications }, (_, i) =>
       this.#run(`application-${i}`),
     )
-    return [this.#produce('events'), ...applications]
+    const [context, states, { hazards }] = [this.#context, this.#states, this.#plan]
+    if (hazards.includes('recreation')) {
+      return [
+        ...applications,
+        produceByTopicId(context, states),
+        recreateEventLog(context, () => this.createTopic()),
+      ]
+    }
+    const running = [...applications, this.#produce()]
+    if (hazards.includes('transactions')) running.push(writeEventTransactions(context, states))
+    if (hazards.includes('deletion')) running.push(deleteSnapshots(context, states))
+    if (hazards.includes('abandonment'))
+      running.push(repeat(context, 'abandoned upload', 600, (client) => abandonUpload(context, client)))
+    return running
   }
 
-  async #produce(name: string): Promise<void> {
-    const context = this.#context
-    const random = context.random.fork(name)
-    const client = clientOf(context, name)
-    const producer = client.producer()
-    for (let number = 0; !context.isStopping; number++) {
-      const value = `e${number}`
-      await producer.send({ ...events, value }).then(
-        () => this.#acknowledged.add(value),
-        (error: { code?: string }) => context.recorder.count(`event ${error.code ?? String(error)}`),
-      )
-      await sleep(context, random.below(30))
-    }
-    await client.close({ timeoutMs: 500 }).catch(() => {})
+  #produce(): Promise<void> {
+    let producer: Producer | null = null
+    let number = 0
+    return repeat(this.#context, 'events', 30, async (client) => {
+      const value = `e${number++}`
+      producer ??= client.producer()
+      await producer.send({ ...eventLog, value })
+      this.#states.outcomes.set(value, 'ok')
+    })
   }
 
   async #run(name: string): Promise<void> {
@@ -75,7 +90,9 @@ export class SnapshotWorkload {
     for (let start = 1; !context.isStopping; start++) {
       const process = `${name}.${start}`
       const client = clientOf(context, process)
-      const endsMs = context.clock.monotonic() + 200 + random.below(3000)
+      // A deleted snapshot only concerns applications that start.
+      const lifeMsMax = this.#plan.hazards.includes('deletion') ? 600 : 3000
+      const endsMs = context.clock.monotonic() + 200 + random.below(lifeMsMax)
       const timer = context.clock.setTimer(100, function check() {
         if (!context.isStopping && context.clock.monotonic() < endsMs) context.clock.setTimer(100, check)
         else void client.close({ timeoutMs: 0 }).catch(() => {})
@@ -96,11 +113,16 @@ export class SnapshotWorkload {
     const consumer = await client.snapshots.consumer({
       topics: [topic],
       fetchWaitMs: 100,
+      isolation: 'read_committed',
       restore: (snapshot) => this.#restore(process, snapshot, state),
     })
+    // Frequent snapshots would remove abandoned uploads before the timeout does.
+    const saveChance = this.#plan.hazards.includes('abandonment') ? 0.01 : 0.1
     for await (const { offset, value } of consumer) {
       this.#applyEvent(process, state, offset, String(value))
-      if (random.chance(0.1)) await this.#save(process, client, state)
+      if (!random.chance(saveChance)) continue
+      const saved = this.#save(process, client, state, random.chance(0.3) ? random.below(400) : 0)
+      if (random.chance(0.7)) await saved
     }
   }
 
@@ -111,64 +133,83 @@ export class SnapshotWorkload {
     state.events = Buffer.concat(chunks).toString().split(' ').filter(Boolean)
     this.#context.recorder.count('snapshot restored')
     this.#context.recorder.trace(`${process} restored ${offset}`)
-    this.#check(process, state)
+    this.#states.check(process, state)
   }
 
   #applyEvent(process: string, state: State, offset: number, event: string): void {
-    if (offset !== state.offset)
+    // Markers and aborted records take offsets, too.
+    if (this.#plan.hazards.includes('transactions') ? offset < state.offset : offset !== state.offset)
       this.#context.recorder.violate(`${process}: event ${offset} follows a state at offset ${state.offset}`)
     state.events.push(event)
     state.offset = offset + 1
-    this.#check(process, state)
+    this.#states.check(process, state)
   }
 
-  #check(process: string, { offset, events }: State): void {
-    const found = events.join(' ')
-    const before = this.#states.get(offset) ?? found
-    this.#states.set(offset, before)
-    if (before !== found)
-      this.#context.recorder.violate(
-        `${process}: the state at offset ${offset} was [${before}] and is [${found}]`,
-      )
-  }
-
-  async #save(process: string, client: Client, { offset, events }: State): Promise<void> {
-    const { recorder } = this.#context
+  /** Streams the state through one small buffer, and pauses before its end. */
+  async #save(process: string, client: Client, { offset, events }: State, pauseMs: number): Promise<void> {
+    const context = this.#context
+    const { recorder } = context
+    const bytes = Buffer.from(events.join(' '))
+    async function* content() {
+      const buffer = Buffer.alloc(256)
+      for (let at = 0; at < bytes.length; at += buffer.length)
+        yield buffer.subarray(0, bytes.copy(buffer, 0, at))
+      if (pauseMs > 0) await sleep(context, pauseMs)
+    }
     try {
-      await client.snapshots.save({ topic, partition: 0, offset, content: events.join(' ') })
+      await client.snapshots.save({ ...eventLog, offset, content: content() })
       recorder.count('snapshot saved')
       recorder.trace(`${process} saved ${offset}`)
     } catch (error) {
       const { code = String(error), message } = error as { code?: string; message?: string }
       recorder.count(`snapshot ${code}`)
       recorder.trace(`${process} did not save ${offset}: ${message}`)
-      // The application has read up to this offset, so it is committed.
-      if (code === 'OFFSET_OUT_OF_RANGE') recorder.violate(`${process}: ${message}`)
+      // The application has read up to this offset, so it is stable.
+      if (code === 'OFFSET_OUT_OF_RANGE' && message?.includes('is above') === true)
+        recorder.violate(`${process}: ${message}`)
     }
   }
 
   /** Restores the state a last time, which must contain every acknowledged event once. */
   async check(): Promise<string | null> {
     const client = clientOf(this.#context, 'final application')
-    const state: State = { offset: 0, events: [] }
     try {
-      const consumer = await client.snapshots.consumer({
-        topics: [topic],
-        stopAtEnd: true,
-        restore: (snapshot) => this.#restore('final', snapshot, state),
-      })
-      for await (const { offset, value } of consumer) this.#applyEvent('final', state, offset, String(value))
+      return (await this.#settle(client)) ?? (await this.#checkState(client))
     } catch (error) {
       return String(error)
     } finally {
       await client.close({ timeoutMs: 500 }).catch(() => {})
     }
-    const found = new Set(state.events)
-    const missing = [...this.#acknowledged].filter((event) => !found.has(event))
-    if (missing.length > 0) this.#context.recorder.violate(`the state lacks ${missing.join(' ')}`)
-    const remembersProducers = this.#context.plan.expiry.producerMs === null
-    if (remembersProducers && found.size < state.events.length)
-      this.#context.recorder.violate('the state contains an event twice')
+  }
+
+  /** Undoes what the hazards have left. Resolves with what is still to happen, or null. */
+  async #settle(client: Client): Promise<string | null> {
+    const { hazards } = this.#plan
+    const admin = client.admin()
+    // A deletion that timed out may have taken effect after the last creation.
+    if (hazards.includes('recreation')) return await this.createTopic()
+    if (hazards.includes('deletion')) await saveNewestState(client, this.#states).catch(() => {})
+    if (hazards.includes('abandonment')) {
+      this.#abandoned ??= await abandonUpload(this.#context, client)
+      const [start] = await admin.listOffsets([{ ...snapshotLog, at: 'beginning' }])
+      if ((start?.offset ?? 0) <= this.#abandoned) return 'an abandoned upload is not removed'
+    }
+    return null
+  }
+
+  async #checkState(client: Client): Promise<string | null> {
+    const state: State = { offset: 0, events: [] }
+    const [end] = await client.admin().listOffsets([{ ...eventLog, at: 'end' }])
+    const [described] = await client.admin().describeTopics([topic])
+    const consumer = await client.snapshots.consumer({
+      topics: [topic],
+      stopAtEnd: true,
+      isolation: 'read_committed',
+      restore: (snapshot) => this.#restore('final', snapshot, state),
+    })
+    for await (const { offset, value } of consumer) this.#applyEvent('final', state, offset, String(value))
+    if ((consumer.positions[0]?.position ?? 0) < (end?.offset ?? 0)) return 'a transaction is open'
+    this.#states.checkFinal(state, described?.topicId ?? '')
     return null
   }
 }
