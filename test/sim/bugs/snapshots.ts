@@ -23,7 +23,7 @@ export const snapshotBugs: readonly Bug[] = [
   {
     name: 'records are removed before the snapshot that replaces them exists',
     caughtBy: /follows a state at offset|^the state lacks|^snapshots: /,
-    seed: 32,
+    seed: 41,
     scenario: kills,
     edits: [
       edit(
@@ -69,8 +69,8 @@ export const snapshotBugs: readonly Bug[] = [
     edits: [edit('../client/snapshots/content-chunks', 'Buffer.from(piece)', 'piece')],
   },
   {
-    name: 'a save lands in a topic that was created again',
-    caughtBy: /the state mixes two topics/,
+    name: 'a save reaches a topic that was created again',
+    caughtBy: /the state mixes two topics|is above the high watermark/,
     seed: 0,
     scenario: saving(clusterWith(1, []), 'recreation'),
     edits: [

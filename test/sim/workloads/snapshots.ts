@@ -32,6 +32,7 @@ export class SnapshotWorkload {
   readonly #states: SnapshotStates
   /** The offset of a chunk that was abandoned after the workloads had ended. */
   #abandoned: number | null = null
+  #checks = 0
 
   constructor(context: Context, plan: SnapshotsPlan) {
     this.#context = context
@@ -116,8 +117,9 @@ export class SnapshotWorkload {
       isolation: 'read_committed',
       restore: (snapshot) => this.#restore(process, snapshot, state),
     })
-    // Frequent snapshots would remove abandoned uploads before the timeout does.
-    const saveChance = this.#plan.hazards.includes('abandonment') ? 0.01 : 0.1
+    // Frequent snapshots would remove abandoned uploads before the timeout does, and replace deleted ones at once.
+    const isRare = this.#plan.hazards.some((hazard) => hazard === 'abandonment' || hazard === 'deletion')
+    const saveChance = isRare ? 0.01 : 0.1
     for await (const { offset, value } of consumer) {
       this.#applyEvent(process, state, offset, String(value))
       if (!random.chance(saveChance)) continue
@@ -172,7 +174,8 @@ export class SnapshotWorkload {
 
   /** Restores the state a last time, which must contain every acknowledged event once. */
   async check(): Promise<string | null> {
-    const client = clientOf(this.#context, 'final application')
+    // The name seeds the ids of the client's uploads, which must not repeat.
+    const client = clientOf(this.#context, `final application.${++this.#checks}`)
     try {
       return (await this.#settle(client)) ?? (await this.#checkState(client))
     } catch (error) {
