@@ -1,5 +1,6 @@
 /** Every replica of a compacted partition serves the same state, however long it was offline. */
 import t from 'tap'
+import { until } from '../../until.ts'
 import { CompactedCluster, compacted, partition, topic } from './compacted-cluster.ts'
 
 for (const policy of ['compact', 'compact,delete']) {
@@ -70,6 +71,10 @@ t.test('a replica that has the tombstone but has not compacted holds it back', a
   await cluster.untilStored(3, 'gone=null')
   await cluster.churn([1, 2])
   t.strictSame(cluster.storedOn(1), ['gone=null'])
+  await until('the leader has learned that broker 2 has compacted', async () => {
+    const [described] = await cluster.admin.describeRetention([partition])
+    return !described?.tombstones?.heldBy.some(({ nodeId }) => nodeId === 2)
+  })
   t.match(await cluster.admin.describeRetention([partition]), [
     { tombstones: { heldBy: [{ nodeId: 3, reason: 'compaction' }] } },
   ])
