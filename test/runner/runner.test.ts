@@ -109,9 +109,9 @@ t.test('a comment with a reason selects the integration tier', async (t) => {
   t.throws(() => findTests(['test/absent']), /there is no test file or folder test\/absent/)
 })
 
-t.test('files of the fast tier use no external tool and have no skip option', async (t) => {
+t.test('files of the fast tier depend on no external tool and no platform', async (t) => {
   const others = findTests(['test'], 'fast').filter((file) => !file.startsWith('test/runner/'))
-  const needsTool = /\b(missing\('|notInstalled\(|kafkaJars|flinkJars)|[{,]\s+skip[:,]|\{ skip \}/
+  const needsTool = /\b(missing\('|notInstalled\(|kafkaJars|flinkJars)|['`]platform: /
   const wrong = others.filter((file) => needsTool.test(readFileSync(join(root, file), 'utf8')))
   t.strictSame(wrong, [], 'these need a line "// @integration REASON"')
 })
