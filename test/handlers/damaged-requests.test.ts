@@ -8,6 +8,7 @@ import { Refused } from '../../src/base/errors.ts'
 import { zeroUuid } from '../../src/base/uuid.ts'
 import { apiHandlers } from '../../src/handlers/table.ts'
 import { ApiVersions } from '../../src/protocol/apis/api-versions.ts'
+import { ConditionalProduce } from '../../src/protocol/apis/conditional-produce.ts'
 import { DeleteRecords } from '../../src/protocol/apis/delete-records.ts'
 import { DescribeLogDirs } from '../../src/protocol/apis/describe-log-dirs.ts'
 import { DescribeProducers } from '../../src/protocol/apis/describe-producers.ts'
@@ -55,6 +56,7 @@ const requests: readonly (readonly [AnyApi, object])[] = [
     DeleteRecords,
     { topics: [{ name: 'events', partitions: [{ partitionIndex: 1, offset: 0 }] }], timeoutMs: 5 },
   ],
+  [ConditionalProduce, { topicId, index: 1, expectedEnd: 0, timeoutMs: 5, records: batchOf(['a']) }],
   [InitProducerId, { transactionalId: null, transactionTimeoutMs: 5 }],
   [DescribeProducers, { topics: [{ name: 'events', partitionIndexes: [0, 1] }] }],
   [DescribeLogDirs, { topics: [{ topic: 'events', partitions: [0] }] }],
