@@ -7,8 +7,7 @@ import { messageOf } from '../../src/base/errors.ts'
 import { Fetch } from '../../src/protocol/apis/fetch.ts'
 import type { CancellationScope } from '../base/cancellation-scope.ts'
 import { channels } from '../base/diagnostics.ts'
-import { asKafkaError, KafkaError, LogTruncated, NoOffset, refused, type Truncation } from '../base/errors.ts'
-import type { Position } from '../base/offsets.ts'
+import { asKafkaError, KafkaError, NoOffset, refused } from '../base/errors.ts'
 import { addTo } from '../base/partition.ts'
 import { ScheduledTask } from '../base/scheduled-task.ts'
 import type { ConnectionPurpose } from '../connection/broker-pool.ts'
@@ -23,6 +22,7 @@ import {
   type PartitionFetchResponse,
 } from './fetch-request.ts'
 import { isOfDeletedTopic, makeRoom, type PartitionReader } from './partition-reader.ts'
+import { PositionResets } from './position-resets.ts'
 import { findStartPositions } from './start-positions.ts'
 import { findTruncations } from './truncation.ts'
 
@@ -33,17 +33,6 @@ export interface FetcherListener {
   failed(error: KafkaError): void
 }
 
-type OffsetReset = Exclude<ConsumerSettings['offsetReset'], 'none'>
-
-function toPosition(offsetReset: OffsetReset): Position {
-  return typeof offsetReset !== 'string' ? offsetReset : offsetReset === 'earliest' ? 'beginning' : 'end'
-}
-
-function describePosition(position: Position): string {
-  if (typeof position === 'string') return `the ${position}`
-  return typeof position === 'number' ? `offset ${position}` : `timestamp ${position.timestamp}`
-}
-
 export class Fetcher {
   readonly #cluster: Cluster
   readonly #settings: ConsumerSettings
@@ -51,6 +40,7 @@ export class Fetcher {
   readonly #scope: CancellationScope
   readonly #listener: FetcherListener
   readonly #task: ScheduledTask
+  readonly #resets: PositionResets
   #readers: readonly PartitionReader[] = []
   readonly #fetchingFrom = new Set<number>()
   #isFindingPositions = false
@@ -75,6 +65,7 @@ export class Fetcher {
     this.#settings = settings
     this.#scope = scope
     this.#listener = listener
+    this.#resets = new PositionResets(cluster, settings, (error) => this.#fail(error))
     this.#task = new ScheduledTask(cluster.clock, scope, () => this.#run())
   }
 
@@ -106,7 +97,7 @@ export class Fetcher {
   }
 
   #run(): void {
-    if (this.#isHalted || !this.#checkTopicIds()) return
+    if (this.#isHalted || !this.#resets.checkTopicIds(this.#readers)) return
     if (this.#readers.some((reader) => !reader.hasPosition)) void this.#findPositions()
     const now = this.#cluster.clock.monotonic()
     const { prefetchBytesMax, partitionBytesMax } = this.#settings
@@ -197,7 +188,7 @@ export class Fetcher {
       const truncation = found.get(reader)
       if (truncation === undefined) reader.checkedEpoch = epochs[i] ?? -1
       else if (truncation instanceof KafkaError) this.#retryOrFail(reader, truncation)
-      else this.#handleTruncation(reader, truncation)
+      else this.#resets.truncated(reader, truncation)
       return truncation === undefined
     })
   }
@@ -251,81 +242,14 @@ export class Fetcher {
       if (reader.version !== version || this.#scope.isCancelled) return
       const truncation = found?.get(reader)
       if (truncation instanceof KafkaError) this.#retryOrFail(reader, truncation)
-      else if (truncation !== undefined) this.#handleTruncation(reader, truncation)
-      else if (found !== null) this.#resetPosition(reader, reader.position, error.code)
+      else if (truncation !== undefined) this.#resets.truncated(reader, truncation)
+      else if (found !== null) this.#resets.outOfRange(reader, reader.position, error.code)
       this.wake()
     } catch (cause) {
       reader.retryAt = 0
       if (reader.version === version) this.#retryOrFail(reader, asKafkaError(cause))
       this.wake()
     }
-  }
-
-  /** Continues from the position that `offsetReset` names, because `offset` is outside the log. */
-  #resetPosition(reader: PartitionReader, offset: number, code: string): void {
-    const { offsetReset } = this.#settings
-    const what = `offset ${offset} of ${reader.name} is out of range`
-    if (offsetReset === 'none') {
-      this.#fail(new NoOffset(`${what}: retention has deleted it, or it was never written`))
-      return
-    }
-    const position = toPosition(offsetReset)
-    this.#cluster.settings.logger.warn(
-      { code, topic: reader.topic, partition: reader.partition, position: offset },
-      `consumer: ${what}, so it continues from ${describePosition(position)} (offsetReset)`,
-    )
-    reader.seek(position)
-  }
-
-  /**
-   * Starts again with partitions whose topic was deleted and created again, which is another log (KIP-516).
-   * Returns false after a failure.
-   */
-  #checkTopicIds(): boolean {
-    const { metadata, settings } = this.#cluster
-    const { offsetReset, hasOffsetReset, from } = this.#settings
-    for (const reader of this.#readers) {
-      reader.topicId ??= metadata.cachedTopic(reader.topic)?.topicId ?? null
-      if (!isOfDeletedTopic(reader, metadata)) continue
-      const what = `topic ${reader.topic} was deleted and created again`
-      if (hasOffsetReset && offsetReset === 'none') {
-        this.#fail(new NoOffset(`${what}, so the position in ${reader.name} belongs to a log that is gone`))
-        return false
-      }
-      const first = reader.firstStart === 'committed' ? from : reader.firstStart
-      // An offset of the deleted log means nothing in the new one.
-      const start = typeof first === 'number' ? 'beginning' : first
-      const position = hasOffsetReset && offsetReset !== 'none' ? toPosition(offsetReset) : start
-      settings.logger.warn(
-        { topic: reader.topic, partition: reader.partition, position: reader.position },
-        `consumer: ${what}, so it reads ${reader.name} from ${describePosition(position)}`,
-      )
-      reader.seek(position)
-      reader.committed = -1
-    }
-    return true
-  }
-
-  /** Reports records that were read and then lost in an unclean leader election. This is never silent. */
-  #handleTruncation(reader: PartitionReader, truncation: Truncation): void {
-    const { offsetReset, onTruncated } = this.#settings
-    if (channels.truncated.hasSubscribers) channels.truncated.publish(truncation)
-    const error = new LogTruncated(truncation)
-    try {
-      onTruncated?.(truncation)
-    } catch (cause) {
-      this.#fail(asKafkaError(cause))
-      return
-    }
-    if (offsetReset === 'none') {
-      this.#fail(error)
-      return
-    }
-    this.#cluster.settings.logger.warn(
-      { code: error.code, ...truncation },
-      `consumer: ${error.message}; it continues from offset ${truncation.divergedAt} (offsetReset)`,
-    )
-    reader.startAt(truncation.divergedAt)
   }
 
   #retryOrFail(reader: PartitionReader, error: KafkaError): void {
@@ -374,7 +298,7 @@ export class Fetcher {
         const { reader, offset, leaderEpoch, isCommitted, isBeyondEnd } = found
         if (reader.version !== versions.get(reader)) continue
         if (isCommitted) reader.committed = offset
-        if (isBeyondEnd) this.#resetPosition(reader, offset, 'OFFSET_OUT_OF_RANGE')
+        if (isBeyondEnd) this.#resets.outOfRange(reader, offset, 'OFFSET_OUT_OF_RANGE')
         else reader.startAt(offset, leaderEpoch)
       }
       this.#listener.recordsFetched()

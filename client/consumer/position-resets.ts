@@ -1,0 +1,97 @@
+/** Decides where a consumer continues when its position is no longer valid, or that it fails (`offsetReset`). */
+import { channels } from '../base/diagnostics.ts'
+import { asKafkaError, type KafkaError, LogTruncated, NoOffset, type Truncation } from '../base/errors.ts'
+import type { Position } from '../base/offsets.ts'
+import type { Cluster } from '../connection/cluster.ts'
+import type { ConsumerSettings } from './consumer-settings.ts'
+import { isOfDeletedTopic, type PartitionReader } from './partition-reader.ts'
+
+type OffsetReset = Exclude<ConsumerSettings['offsetReset'], 'none'>
+
+function toPosition(offsetReset: OffsetReset): Position {
+  return typeof offsetReset !== 'string' ? offsetReset : offsetReset === 'earliest' ? 'beginning' : 'end'
+}
+
+function describePosition(position: Position): string {
+  if (typeof position === 'string') return `the ${position}`
+  return typeof position === 'number' ? `offset ${position}` : `timestamp ${position.timestamp}`
+}
+
+export class PositionResets {
+  readonly #cluster: Cluster
+  readonly #settings: ConsumerSettings
+  readonly #fail: (error: KafkaError) => void
+
+  constructor(cluster: Cluster, settings: ConsumerSettings, fail: (error: KafkaError) => void) {
+    this.#cluster = cluster
+    this.#settings = settings
+    this.#fail = fail
+  }
+
+  /** Continues from the position that `offsetReset` names, because `offset` is outside the log. */
+  outOfRange(reader: PartitionReader, offset: number, code: string): void {
+    const { offsetReset } = this.#settings
+    const what = `offset ${offset} of ${reader.name} is out of range`
+    if (offsetReset === 'none') {
+      this.#fail(new NoOffset(`${what}: retention has deleted it, or it was never written`))
+      return
+    }
+    const position = toPosition(offsetReset)
+    this.#cluster.settings.logger.warn(
+      { code, topic: reader.topic, partition: reader.partition, position: offset },
+      `consumer: ${what}, so it continues from ${describePosition(position)} (offsetReset)`,
+    )
+    reader.seek(position)
+  }
+
+  /**
+   * Starts again with partitions whose topic was deleted and created again, which is another log (KIP-516).
+   * Returns false after a failure.
+   */
+  checkTopicIds(readers: readonly PartitionReader[]): boolean {
+    const { metadata, settings } = this.#cluster
+    const { offsetReset, hasOffsetReset, from } = this.#settings
+    for (const reader of readers) {
+      reader.topicId ??= metadata.cachedTopic(reader.topic)?.topicId ?? null
+      if (!isOfDeletedTopic(reader, metadata)) continue
+      const what = `topic ${reader.topic} was deleted and created again`
+      if (hasOffsetReset && offsetReset === 'none') {
+        this.#fail(new NoOffset(`${what}, so the position in ${reader.name} belongs to a log that is gone`))
+        return false
+      }
+      const first = reader.firstStart === 'committed' ? from : reader.firstStart
+      // An offset of the deleted log means nothing in the new one.
+      const start = typeof first === 'number' ? 'beginning' : first
+      const position = hasOffsetReset && offsetReset !== 'none' ? toPosition(offsetReset) : start
+      settings.logger.warn(
+        { topic: reader.topic, partition: reader.partition, position: reader.position },
+        `consumer: ${what}, so it reads ${reader.name} from ${describePosition(position)}`,
+      )
+      reader.seek(position)
+      reader.committed = -1
+    }
+    return true
+  }
+
+  /** Reports records that were read and then lost in an unclean leader election. This is never silent. */
+  truncated(reader: PartitionReader, truncation: Truncation): void {
+    const { offsetReset, onTruncated } = this.#settings
+    if (channels.truncated.hasSubscribers) channels.truncated.publish(truncation)
+    const error = new LogTruncated(truncation)
+    try {
+      onTruncated?.(truncation)
+    } catch (cause) {
+      this.#fail(asKafkaError(cause))
+      return
+    }
+    if (offsetReset === 'none') {
+      this.#fail(error)
+      return
+    }
+    this.#cluster.settings.logger.warn(
+      { code: error.code, ...truncation },
+      `consumer: ${error.message}; it continues from offset ${truncation.divergedAt} (offsetReset)`,
+    )
+    reader.startAt(truncation.divergedAt)
+  }
+}
