@@ -94,7 +94,7 @@ export class DataFolder {
       if (found === null && (disk.list(`${path}/partitions`).length > 0 || !inventory.isEmpty)) {
         throw new DataFolderRefused(
           `the data folder ${path} holds partitions but no identity.json: restore that file from any backup of ` +
-            'this folder. Otherwise move the folder away and start with an empty one, in a cluster under a new node id',
+            'this folder, or write it again (see "Missing files" in docs/operations.md)',
         )
       }
       const identity = found ?? {

@@ -72,6 +72,27 @@ t.test('replicas that were assigned to an offline broker are new there', (t) =>
   }),
 )
 
+t.test('the inventory takes less than a fifth of the syncs that create many partitions', async (t) => {
+  for (const options of [one, three]) {
+    await SimulatedCluster.run(
+      { ...options, settings: { 'lograft.election.timeout.ms': 3000 } },
+      async (cluster) => {
+        await cluster.start()
+        const syncs = { all: 0, inventory: 0 }
+        cluster.machine(1).onDisk = ({ kind, path }) => {
+          if (kind.startsWith('sync')) syncs.all++
+          if (kind === 'sync' && path.endsWith('/inventory')) syncs.inventory++
+          return undefined
+        }
+        const topic = { name: 'wide', partitions: 200, replicationFactor: options.brokers }
+        await cluster.withClient((client) => client.admin().createTopics([topic]))
+        await cluster.untilInSync()
+        t.ok(syncs.inventory <= syncs.all / 5, `${syncs.inventory} of ${syncs.all}`)
+      },
+    )
+  }
+})
+
 t.test('the folder is missed from the first acknowledgement on, also after a power loss', async (t) => {
   for (let seed = 1; seed <= 4; seed++) {
     await SimulatedCluster.run({ ...one, seed }, async (cluster) => {
