@@ -169,13 +169,23 @@ t.test('identity.json can be written again from what a refusal says', async (t) 
       const startWith = async (diskId: string) => {
         cluster.machine(1).kill()
         await cluster.remove(1, 'identity.json')
-        cluster.write(1, 'identity.json', JSON.stringify({ version: 1, nodeId: 1, diskId, clusterId: '', voters }))
+        cluster.write(
+          1,
+          'identity.json',
+          JSON.stringify({ version: 1, nodeId: 1, diskId, clusterId: '', voters }),
+        )
         return await cluster.machine(1).start()
       }
       if (options === three) await cluster.start(2, 3)
-      const refusal = await Promise.race([startWith('00000000-0000-0000-0000-000000000000'), cluster.pass(1000)])
+      const refusal = await Promise.race([
+        startWith('00000000-0000-0000-0000-000000000000'),
+        cluster.pass(1000),
+      ])
       const told = [refusal, ...cluster.eventsOf(2, 'peer.refused')].map((one) => one?.message).join()
-      t.equal(await startWith(/(?:another disk \(|known with disk )([\da-f-]{36})/.exec(told)?.[1] ?? ''), null)
+      t.equal(
+        await startWith(/(?:another disk \(|known with disk )([\da-f-]{36})/.exec(told)?.[1] ?? ''),
+        null,
+      )
       t.strictSame(await cluster.consume('orders'), records)
     })
   }

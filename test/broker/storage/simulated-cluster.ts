@@ -59,6 +59,7 @@ export class SimulatedCluster {
         onStateChange: () => {},
         onProcessEnd: () => {},
       })
+      machine.featureLevelMax = Number(settings.featureLevelMax ?? Infinity)
       this.#machines.set(nodeId, machine)
     }
   }
