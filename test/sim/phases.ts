@@ -232,13 +232,11 @@ export class Phases {
   }
 
   async #startAll(): Promise<void> {
-    await this.eventually('all brokers', async () => {
-      await Promise.race([
-        Promise.all(this.#cluster.machines.map((machine) => this.#injector.bringUp(machine))),
-        sleep(this.#context, recoveryTimeoutMs),
-      ])
-      return this.#cluster.machines.every(({ isUp }) => isUp) ? null : 'some do not serve'
-    })
+    const { machines } = this.#cluster
+    const started = Promise.all(machines.map((machine) => this.#injector.bringUp(machine)))
+    await Promise.race([started, sleep(this.#context, recoveryTimeoutMs)])
+    const missing = machines.filter(({ isUp }) => !isUp).map(({ host }) => host)
+    if (missing.length > 0) this.#context.recorder.violate(`all brokers: ${missing.join(' ')} did not start`)
   }
 
   /**

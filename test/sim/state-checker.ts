@@ -13,6 +13,7 @@ import { haveSameMembers, isJoint, isVoter, type Membership, members } from '../
 import { Raft } from '../../src/raft/raft.ts'
 import type { LogEntries } from '../../src/replica/log-entries.ts'
 import { QuorumMember } from '../../src/replica/quorum-member.ts'
+import { isPoisoned } from '../poisoned-buffers.ts'
 import type { QuorumEventType } from './faults.ts'
 import {
   electableWithout,
@@ -65,6 +66,7 @@ export class StateChecker {
     const { processReady } = QuorumMember.prototype
     const { ready } = Raft.prototype
     const { open } = Executor
+    const recorder = this.#recorder
     const rafts = new WeakMap<QuorumMember, Raft<LogEntries>>()
     let current: QuorumMember | null = null
     const after = (member: QuorumMember): void => {
@@ -82,7 +84,10 @@ export class StateChecker {
     }
     Raft.prototype.ready = function checked(this: Raft<LogEntries>) {
       if (current !== null) rafts.set(current, this)
-      return ready.call(this) as ReturnType<Raft<LogEntries>['ready']>
+      const result = ready.call(this) as ReturnType<Raft<LogEntries>['ready']>
+      if (result.operations.some((one) => one.type === 'append' && one.entries.batches.some(isPoisoned)))
+        recorder.violate(`${current?.name} appends a released buffer`)
+      return result
     } as typeof ready
     Executor.open = (options) => {
       this.#machines.set(options.replica, options.machine)

@@ -3,27 +3,11 @@
  * planted while the process runs.
  */
 import { register } from 'node:module'
-import { asyncWriteBugs } from './bugs/async-writes.ts'
-import { bufferReuseBugs } from './bugs/buffer-reuse.ts'
-import { clusterBugs } from './bugs/cluster.ts'
-import { compactionBugs } from './bugs/compaction.ts'
-import { fullDiskBugs } from './bugs/full-disk.ts'
-import { lostStateBugs } from './bugs/lost-state.ts'
-import { snapshotBugs } from './bugs/snapshots.ts'
-import { transactionBugs } from './bugs/transactions.ts'
+import { editedBugs } from './bugs/edited-bugs.ts'
 import type { Result, Task } from './pool.ts'
 
 const name = process.argv[2] ?? ''
-const edits = [
-  ...clusterBugs,
-  ...bufferReuseBugs,
-  ...asyncWriteBugs,
-  ...fullDiskBugs,
-  ...transactionBugs,
-  ...snapshotBugs,
-  ...compactionBugs,
-  ...lostStateBugs,
-].find((bug) => bug.name === name)?.edits
+const edits = editedBugs.find((bug) => bug.name === name)?.edits
 if (edits !== undefined) register(new URL('./bugs/loader.js', import.meta.url), { data: edits })
 // Imported only now, because the edits must be registered before the code is loaded.
 const { planAgainst, bugs } = await import('./bugs/bugs.ts')

@@ -2,28 +2,11 @@
 import type { Fault } from '../faults.ts'
 import { noFeatures } from '../features.ts'
 import type { Plan } from '../plan.ts'
-import { asyncWriteBugs } from './async-writes.ts'
-import { bufferReuseBugs } from './buffer-reuse.ts'
 import type { Bug } from './bug.ts'
-import { clusterBugs } from './cluster.ts'
-import { compactionBugs } from './compaction.ts'
-import { fullDiskBugs } from './full-disk.ts'
-import { lostStateBugs } from './lost-state.ts'
+import { editedBugs } from './edited-bugs.ts'
 import { singleBrokerBugs } from './single-broker.ts'
-import { snapshotBugs } from './snapshots.ts'
-import { transactionBugs } from './transactions.ts'
 
-export const bugs: readonly Bug[] = [
-  ...singleBrokerBugs.map(onSingleBroker),
-  ...clusterBugs,
-  ...bufferReuseBugs,
-  ...asyncWriteBugs,
-  ...fullDiskBugs,
-  ...transactionBugs,
-  ...snapshotBugs,
-  ...compactionBugs,
-  ...lostStateBugs,
-]
+export const bugs: readonly Bug[] = [...singleBrokerBugs.map(onSingleBroker), ...editedBugs]
 
 /** Returns the plan of a seed with the faults and the scenario of a bug. */
 export function planAgainst({ faults, scenario }: Bug, plan: Plan): Plan {

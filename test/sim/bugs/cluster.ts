@@ -25,7 +25,13 @@ export const clusterBugs: readonly Bug[] = [
     caughtBy: violations.twoLeaders,
     seed: 0,
     scenario: threeBrokers(...votersCrash),
-    edits: [edit('replica/ballot-file', 'writeInt32BE(ballot.votedFor, 5)', 'writeInt32BE(-1, 5)')],
+    edits: [
+      edit(
+        'replica/ballot-file',
+        'await this.#slots.store(value)',
+        'if (this.#slots.value === null) await this.#slots.store(value)',
+      ),
+    ],
   },
   {
     name: 'a vote is sent before it is durable',

@@ -9,4 +9,4 @@ export const incompleteLeader = /leads epoch \d+ with \d+, where \d+ were commit
 export const minorityCommit = /is committed, and durable on .* only/
 export const overestimatedVoter = /: counts on \d+ of/
 export const committedTwice = /was committed in epoch \d+, and is again/
-export const releasedBuffer = /writes a released buffer|must hold: each reference is released once/
+export const releasedBuffer = /(writes|appends) a released buffer|must hold: each reference is released once/

@@ -37,3 +37,13 @@ t.test('every mutation of a clean history is caught', async (t) => {
     t.same(missed, [], `${name}: caught in every one`)
   }
 })
+
+t.test('a committed offset may be gone once its retention is over, and not before', async (t) => {
+  const history = historyOf('g commit 5\ng committed -1')
+  const kindsAt = (endedMs: number) => {
+    const operations = history.operations.map((one) => ({ ...one, expiresMs: 1000, endedMs }))
+    return check({ ...history, operations }).map(({ kind }) => kind)
+  }
+  t.same(kindsAt(999), ['commit-regress'])
+  t.same(kindsAt(1000), [])
+})

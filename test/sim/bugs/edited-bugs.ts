@@ -1,0 +1,23 @@
+/** The bugs that edit the source. Nothing here may import the product, which is loaded only after the edits. */
+import { asyncWriteBugs } from './async-writes.ts'
+import { bufferReuseBugs } from './buffer-reuse.ts'
+import type { Bug } from './bug.ts'
+import { clusterBugs } from './cluster.ts'
+import { compactionBugs } from './compaction.ts'
+import { fullDiskBugs } from './full-disk.ts'
+import { lostStateBugs } from './lost-state.ts'
+import { recreationBugs } from './recreation.ts'
+import { snapshotBugs } from './snapshots.ts'
+import { transactionBugs } from './transactions.ts'
+
+export const editedBugs: readonly Bug[] = [
+  ...clusterBugs,
+  ...bufferReuseBugs,
+  ...asyncWriteBugs,
+  ...fullDiskBugs,
+  ...transactionBugs,
+  ...snapshotBugs,
+  ...compactionBugs,
+  ...lostStateBugs,
+  ...recreationBugs,
+]
