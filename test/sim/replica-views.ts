@@ -8,6 +8,7 @@ import { releaseAll } from '../../src/base/buffer-pool.ts'
 import { Faulted, Refused } from '../../src/base/errors.ts'
 import { MachineState } from '../../src/executor/machine-state.ts'
 import type { Log } from '../../src/log/log.ts'
+import { runSteps } from '../../src/machines/image-codec.ts'
 import { isControl } from '../../src/records/batch.ts'
 import { readRecords } from '../../src/records/records.ts'
 import { batchPositions } from '../../src/records/scan.ts'
@@ -93,8 +94,12 @@ async function committedRecords(log: Log, boundOffset: number): Promise<ViewedRe
 
 async function replay(machine: NonNullable<OpenReplica['machine']>, log: Log, end: number): Promise<unknown> {
   const state = new MachineState(machine, log, undefined)
-  state.load()
-  while (state.applied < end && !state.isBehindLog) await state.replay(end)
+  runSteps(state.load())
+  while (state.applied < end) {
+    if (state.isBehindLog)
+      throw new Faulted('bytes', `the log starts above offset ${state.applied} of its state`)
+    await state.replay(end)
+  }
   // The image leaves out what only a leader keeps.
   return machine.image.decode(machine.image.encode(state.value as object))
 }

@@ -28,7 +28,7 @@ export const bufferReuseBugs: readonly Bug[] = [
     caughtBy: violations.releasedBuffer,
     seed: 0,
     edits: [
-      edit('replica/replica-host', 'retainAll(message.entries.batches);', ''),
+      edit('replica/replica-host', 'retainAll(message.entries.batches);', 'void 0;'),
       edit('replica/raft-driver', 'releaseAll(operation.entries.batches);', ''),
     ],
   },
