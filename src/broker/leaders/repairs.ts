@@ -15,7 +15,7 @@
  * it, so a partition of fewer than three replicas cannot be repaired this way, and its damaged replica stays
  * offline.
  */
-import { Faulted, Refused } from '../../base/errors.ts'
+import { Faulted, OutOfResources, Refused } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'
 import { Pauses } from '../../io/waiting.ts'
 import type { Clock } from '../../io/world.ts'
@@ -178,7 +178,8 @@ export class Repairs {
     const { topics, onEvent } = this.#options
     const partition = `${topic.name}-${index}`
     await this.#transferLeadership(topic, index)
-    const path = await topics.quarantine(topic, index)
+    const path = await this.#retryOnShortage(topic, index, () => topics.quarantine(topic, index))
+    if (path === undefined) return
     onEvent({
       level: 'error',
       event: 'partition.quarantined',
@@ -194,7 +195,27 @@ export class Repairs {
       if (await this.#request(topic, index, true)) break
       await this.#pauses.wait(retryMs)
     }
-    await topics.recreate(topic, index)
+    await this.#retryOnShortage(topic, index, () => topics.recreate(topic, index))
+  }
+
+  /**
+   * Repeats a step while the disk is full or no descriptor is free. Resolves with undefined when the replica is no
+   * longer wanted here.
+   */
+  async #retryOnShortage<T>(topic: Topic, index: number, step: () => Promise<T>): Promise<T | undefined> {
+    const partition = `${topic.name}-${index}`
+    for (let isFirst = true; ; isFirst = false) {
+      try {
+        return await step()
+      } catch (error) {
+        if (!(error instanceof OutOfResources)) throw error
+        const message = `${partition} is offline here; its repair continues when disk space and file descriptors are free: ${error.message}`
+        if (isFirst)
+          this.#options.onEvent({ level: 'warn', event: 'partition.repair.waiting', message, partition })
+      }
+      await this.#pauses.wait(retryMs)
+      if (this.#isClosed || !this.#isPlaced(topic, index)) return undefined
+    }
   }
 
   /** Ends when the log itself says that this replica votes. */

@@ -218,10 +218,12 @@ export class DataFolder {
   /** Moves the folder of a replica to `damaged/`, durably. Resolves with its new path. @throws Faulted */
   async setAside(name: string, nowMs: number): Promise<string> {
     const to = `${this.path}/damaged/${name}.${nowMs}`
-    if (!this.hasPartition(name)) return to
-    await makeFolder(this.#disk, `${this.path}/damaged`)
-    this.#disk.rename(this.partitionFolder(name), to)
-    await this.#disk.syncFolder(`${this.path}/damaged`)
+    if (this.hasPartition(name)) {
+      await makeFolder(this.#disk, `${this.path}/damaged`)
+      this.#disk.rename(this.partitionFolder(name), to)
+      await this.#disk.syncFolder(`${this.path}/damaged`)
+    }
+    // An earlier attempt may have moved the folder and failed before this sync.
     await this.#disk.syncFolder(`${this.path}/partitions`)
     return to
   }

@@ -37,10 +37,9 @@ export class LostReplicas {
   /** Durable when it resolves. @throws Faulted */
   async set(name: string, state: LostReplicaState): Promise<void> {
     const path = `${this.#folder}/${name}`
-    if (this.#disk.stat(this.#folder) === null) {
-      this.#disk.mkdir(this.#folder)
-      await this.#disk.syncFolder(this.#folder.slice(0, this.#folder.lastIndexOf('/')))
-    }
+    if (this.#disk.stat(this.#folder) === null) this.#disk.mkdir(this.#folder)
+    // An earlier attempt may have created the folder and failed before this sync.
+    await this.#disk.syncFolder(this.#folder.slice(0, this.#folder.lastIndexOf('/')))
     this.#disk.remove(path + temporary)
     const file = this.#disk.open(path + temporary, 'create')
     try {

@@ -1,0 +1,37 @@
+/** A repair that finds the disk full or no free descriptor continues without a restart. */
+import t from 'tap'
+import { SimulatedCluster } from '../storage/simulated-cluster.ts'
+
+const steps = [
+  { name: 'the replica is marked as damaged', path: /\/forgotten\//, after: null, code: 'ENOSPC' },
+  { name: 'its files are set aside', path: /\/damaged$/, after: null, code: 'EMFILE' },
+  {
+    name: 'an empty replica replaces it',
+    path: /\/forgotten\//,
+    after: 'partition.quarantined',
+    code: 'ENOSPC',
+  },
+]
+
+for (const { name, path, after, code } of steps) {
+  t.test(`a repair completes after ${code} while ${name}`, (t) =>
+    SimulatedCluster.run({ brokers: 3 }, async (cluster) => {
+      await cluster.start()
+      const folder = await cluster.createTopic('events', 3)
+      await cluster.produce('events', ['a', 'b'])
+      await cluster.untilInSync()
+      await cluster.stop(2)
+      await cluster.remove(2, `${folder}/journal`)
+      let failuresLeft = 2
+      cluster.machine(2).onDisk = (operation) => {
+        const isDue = path.test(operation.path) && (after === null || cluster.eventsOf(2, after).length > 0)
+        return isDue && failuresLeft-- > 0 ? { code } : undefined
+      }
+      await cluster.start(2)
+      await cluster.until(() => cluster.eventsOf(2, 'partition.repaired').length === 1)
+      t.equal(cluster.eventsOf(2, 'partition.repair.waiting').length, 1, 'the wait is reported once')
+      await cluster.stop(1)
+      t.strictSame(await cluster.consume('events'), ['0 a', '1 b'])
+    }),
+  )
+}
