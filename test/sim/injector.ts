@@ -55,10 +55,10 @@ export class Injector {
     cluster.stateChecker.onEvent = (event) => this.#onQuorumEvent(event)
   }
 
-  /** Resolves when the last fault is over. */
-  async run(faults: readonly Fault[]): Promise<void> {
+  /** Resolves when the last fault is over. @param delayMs by how much every fault is later than planned */
+  async run(faults: readonly Fault[], delayMs: number): Promise<void> {
     for (const fault of faults) {
-      const waitMs = fault.atMs - this.#context.clock.monotonic()
+      const waitMs = fault.atMs + delayMs - this.#context.clock.monotonic()
       if (waitMs > 0) await sleep(this.#context, waitMs)
       if (this.#context.isStopping) break
       this.#begin(fault)

@@ -50,6 +50,8 @@ export interface Verdict {
 
 /** A run that takes longer has hung. */
 const simulatedMsMax = 300_000
+/** The time that plans allow for starting the brokers and creating the topics. */
+const setupMs = 500
 
 export function planFor(seed: number): Plan {
   return planOf(seed, new SeededRandom(seed).fork('plan'))
@@ -151,8 +153,10 @@ class Simulation {
     this.#enter('safety')
     const topics: TopicStates = new Map()
     const workloads = this.#startWorkloads(topics)
-    await this.#injector.run(this.#plan.faults)
-    const leftMs = this.#plan.durationMs - context.clock.monotonic()
+    // After a slow start the overdue faults would come at once, and most would be skipped.
+    const delayMs = Math.max(0, context.clock.monotonic() - setupMs)
+    await this.#injector.run(this.#plan.faults, delayMs)
+    const leftMs = this.#plan.durationMs + delayMs - context.clock.monotonic()
     if (leftMs > 0) await sleep(context, leftMs)
     this.#enter('liveness')
     // The workloads end here, because producers that do not wait for answers can write more than a slow disk
