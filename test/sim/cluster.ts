@@ -31,6 +31,7 @@ export class Cluster {
   ) {
     const { brokers, voters } = plan
     const settings = { ...plan.settings, ...settingsFor(plan) }
+    const removesFiles = plan.faults.some(({ kind }) => kind === 'removeFiles')
     this.stateChecker = stateChecker
     this.#clock = clock
     this.net = new SimNet({ clock, random: random.fork('net'), shape: plan.net })
@@ -46,6 +47,9 @@ export class Cluster {
           recorder.trace(`n${nodeId} ${event.level} ${event.event} ${event.message}`)
           // The broker has survived an exception, which is a bug all the same.
           if (typeof event.stack === 'string') recorder.violate(`uncaught: ${event.stack}`)
+          // A repair would hide that the broker itself has left a log without its image.
+          if (!removesFiles && event.event === 'machine.failed' && event.message.includes('bytes: load '))
+            recorder.violate(`n${nodeId} ${event.message}`)
           if (event.code === 'INVALID_TIMESTAMP') recorder.refusedForGood.add(String(event.partition))
           // A broker that has forgotten a producer accepts its retries in any order.
           const isInOrder = clock.monotonic() < deliveryTimeoutMs && plan.expiry.producerMs === null

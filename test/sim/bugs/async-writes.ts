@@ -33,7 +33,7 @@ export const asyncWriteBugs: readonly Bug[] = [
   {
     name: 'a write in progress counts as written',
     caughtBy: violations.lostAtRestart,
-    seed: 0,
+    seed: 1,
     scenario: (plan) => asyncWrites(threeBrokers(...attackNewLeaders('losePower'))(plan)),
     edits: [
       edit(

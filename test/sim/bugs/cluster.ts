@@ -133,7 +133,7 @@ export const clusterBugs: readonly Bug[] = [
   {
     name: 'a follower acknowledges entries that its leader does not have',
     caughtBy: violations.overestimatedVoter,
-    seed: 1,
+    seed: 2,
     scenario: threeBrokers(...attackNewLeaders('isolate', 500, 60)),
     edits: [
       edit(
@@ -146,7 +146,7 @@ export const clusterBugs: readonly Bug[] = [
   {
     name: 'a follower commits entries that its leader does not have',
     caughtBy: violations.committedTwice,
-    seed: 1,
+    seed: 2,
     scenario: threeBrokers(...attackNewLeaders('isolate', 500, 60)),
     edits: [
       edit(
@@ -188,7 +188,7 @@ export const clusterBugs: readonly Bug[] = [
   {
     name: 'a joint configuration needs only one majority',
     caughtBy: violations.minorityCommit,
-    seed: 1,
+    seed: 2,
     scenario: reassignments,
     edits: [
       edit(
@@ -243,7 +243,7 @@ export const clusterBugs: readonly Bug[] = [
   },
   {
     name: 'an installed log lacks its image',
-    caughtBy: /^__consumer_offsets-\d+ at \d+: .* holds/,
+    caughtBy: /stopped serving: .*(there is no image|the newest image ends at)/,
     seed: 1,
     scenario: frequentImages,
     edits: [edit('log/segmented-log', 'if (image !== undefined)', 'if (false)')],

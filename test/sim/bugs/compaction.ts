@@ -1,13 +1,6 @@
 /** Bugs of compaction: records that go too early, or replicas that cannot follow. */
 import { type Bug, edit } from './bug.ts'
-import {
-  attackNewLeaders,
-  clusterWith,
-  compacting,
-  missedMarkers,
-  missedTombstones,
-  threeBrokers,
-} from './scenarios.ts'
+import { clusterWith, compacting, missedMarkers, missedTombstones } from './scenarios.ts'
 
 const ignoreOfflineReplicas = edit('broker/partitions/removal-offset', 'hold(nodeId, report);', 'continue;')
 
@@ -22,8 +15,8 @@ export const compactionBugs: readonly Bug[] = [
   {
     name: 'a follower whose log ends inside an empty batch takes all of it',
     caughtBy: /must hold: a batch begins at the end of the log/,
-    seed: 1,
-    scenario: compacting(threeBrokers(...attackNewLeaders('kill', 300))),
+    seed: 0,
+    scenario: missedTombstones,
     edits: [edit('replica/log-entries', 'restOf(batch.value, log.end)', 'batch.value')],
   },
   {

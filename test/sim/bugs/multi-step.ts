@@ -113,7 +113,7 @@ export const multiStepBugs: readonly Bug[] = [
   {
     name: 'a sync that began before a truncation counts',
     caughtBy: /\d+ durable and \d+ written|count as durable/,
-    seed: 3,
+    seed: 4,
     scenario: (plan) => onePartition(threeBrokers(...attackLeaders('isolateWithSlowDisk', 700, 350))(plan)),
     edits: [
       edit('raft/log-state', 'truncations !== this.#truncations ||', ''),
@@ -125,7 +125,7 @@ export const multiStepBugs: readonly Bug[] = [
   {
     name: 'entries of earlier epochs are committed by counting replicas',
     caughtBy: /which lacks it, can still be elected/,
-    seed: 1,
+    seed: 3,
     scenario: figure8,
     edits: [edit('raft/leader', 'if (position > this.#epochStart)', 'if (true)')],
   },

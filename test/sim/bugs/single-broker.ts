@@ -187,14 +187,14 @@ export const singleBrokerBugs: readonly Bug[] = [
   {
     name: 'the journal is not synced',
     caughtBy: /does not start: .* where the journal has|were durable, and after a restart/,
-    seed: 0,
+    seed: 1,
     faults: powerFailures,
     plant: method(Journal.prototype, 'sync', () => async () => {}),
   },
   {
     name: 'records are removed before the decision is durable',
     caughtBy: /^final reading: .* no leader/,
-    seed: 6,
+    seed: 7,
     faults: powerFailures,
     scenario: withConfigs({ 'retention.bytes': '3000' }),
     plant: () => {

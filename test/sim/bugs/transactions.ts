@@ -62,7 +62,7 @@ export const transactionBugs: readonly Bug[] = [
   {
     name: 'the search for aborted transactions ends with the segment',
     caughtBy: /^aborted-read:/,
-    seed: 0,
+    seed: 1,
     scenario: calm,
     edits: [edit('log/state/aborted-index', 'part.firstOpen >= to', 'true')],
   },
@@ -124,7 +124,7 @@ export const transactionBugs: readonly Bug[] = [
   {
     name: 'a transaction has no time-out',
     caughtBy: /is decided up to|is in state Ongoing/,
-    seed: 1,
+    seed: 2,
     scenario: calm,
     edits: [edit('machines/transactions/expiry', "transaction?.phase !== 'Ongoing'", 'true')],
   },
