@@ -33,6 +33,7 @@ t.test('the help texts', async (t) => {
     ['cluster', 'reassign'],
     ['cluster', 'transfer-leadership'],
     ['cluster', 'decommission'],
+    ['cluster', 'upgrade'],
     ['log'],
   ]
   const texts: string[] = []

@@ -1,5 +1,6 @@
 // @integration needs builds of the earlier releases
 import { join } from 'node:path'
+import { text } from 'node:stream/consumers'
 import { pathToFileURL } from 'node:url'
 import t from 'tap'
 import { type Client, KafkaError, TransactionAborted } from '../../client/client.ts'
@@ -86,12 +87,23 @@ t.test(
         configs: { 'segment.bytes': '4096', ...compacted },
       },
     ])
+    await client.admin().createTopics([
+      { name: 'stock', replicationFactor: 3, configs: { 'cleanup.policy': 'snapshot' } },
+    ])
+    const stock = { topic: 'stock', partition: 0 }
+    const saveSnapshot = async () => {
+      await using producer = client.producer()
+      const offset = (await producer.send({ ...stock, value: 'event' })).offset + 1
+      await client.snapshots.save({ ...stock, offset, content: `state at ${offset}` })
+      t.equal(await text((await client.snapshots.restore(stock))!.content), `state at ${offset}`)
+    }
     const load = new Load(client)
     await load.progress()
     for (const build of [builds.current, builds.level2, builds.current]) {
       for (const node of nodes) {
         await cluster.restart(node, build)
         await load.progress()
+        await saveSnapshot()
         if (node.id !== 1) continue
         t.match(await upgrade(cluster), { code: 1, stderr: /upgrade (it|all brokers) first/ }, 'mixed builds')
       }
