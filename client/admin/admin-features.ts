@@ -49,7 +49,7 @@ export function updateFeatures(
   levels: Readonly<Record<string, number>>,
   { validateOnly = false }: UpdateFeaturesOptions,
 ): Promise<void> {
-  const what = 'the update of feature levels'
+  const what = 'feature levels'
   const featureUpdates = Object.entries(levels).map(([feature, maxVersionLevel]) => ({
     feature,
     maxVersionLevel,

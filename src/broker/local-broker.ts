@@ -25,14 +25,13 @@ import { PeerCalls } from './cluster/peer-calls.ts'
 import { peerInbox, peerOutbox } from './cluster/peer-inbox.ts'
 import { ClusterMembership } from './cluster-membership.ts'
 import { ClusterController } from './controller/cluster-controller.ts'
-import { type ClusterLog, clusterLogName, openClusterLog } from './controller/cluster-log.ts'
+import { type ClusterLog, openClusterLog } from './controller/cluster-log.ts'
 import type { ClusterQuorumDescription } from './controller/cluster-quorum.ts'
 import { HostedTopics } from './controller/hosted-topics.ts'
 import { ImageFollower } from './controller/image-follower.ts'
 import { ProducerIds } from './controller/producer-ids.ts'
 import { FeatureLevels } from './features/feature-levels.ts'
 import type { Finalization } from './features/finalization.ts'
-import { wasWrittenAtLevel1 } from './features/unfinalized-level.ts'
 import { Coordinators } from './groups/coordinators.ts'
 import { GroupsTopic } from './groups/groups-topic.ts'
 import { ImageEffects } from './image-effects.ts'
@@ -148,8 +147,7 @@ export class LocalBroker implements Broker {
       const replicas = new LocalReplicas({ ...options, folder, host, files, space })
       const partitions = new HostedPartitions({ ...options, clock, image, folder, replicas, space })
       const follower = new ImageFollower(image)
-      if (wasWrittenAtLevel1({ disk, files, folder: folder.partitionFolder(clusterLogName) }))
-        await features.inherit(1)
+      await features.inheritFromLogs(disk, files)
       const clusterLog = await openClusterLog({ ...options, clock, folder, replicas, follower })
       broker = new LocalBroker(options, {
         folder,
@@ -294,6 +292,7 @@ export class LocalBroker implements Broker {
     this.#address = address
     await membership.join(address, this.#options.peer)
     const effects = new ImageEffects({ ...this.#options, image, features, partitions, topics, membership })
+    features.checkDefaults()
     // No partition may be written at a level that the data folder does not record.
     await features.levelChanged()
     follower.listen(effects)

@@ -3,11 +3,13 @@ import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { pathToFileURL } from 'node:url'
 import t from 'tap'
-import { type Client, KafkaError, TransactionAborted } from '../../client/client.ts'
+import { Client, KafkaError, TransactionAborted } from '../../client/client.ts'
 import { cluster as controller } from '../../src/machines/cluster/cluster.ts'
 import { lograft } from '../cli/executable.ts'
+import { BrokerNode } from '../nemesis/node.ts'
+import { freePort } from '../ports.ts'
 import { until } from '../until.ts'
-import { kafkaJars } from '../wire/java.ts'
+import { kafkaJars, newFolder } from '../wire/java.ts'
 import { builds, missingReleases, ReleaseCluster, releaseFolder } from './release-cluster.ts'
 
 const skip = missingReleases
@@ -87,9 +89,9 @@ t.test(
         configs: { 'segment.bytes': '4096', ...compacted },
       },
     ])
-    await client.admin().createTopics([
-      { name: 'stock', replicationFactor: 3, configs: { 'cleanup.policy': 'snapshot' } },
-    ])
+    await client
+      .admin()
+      .createTopics([{ name: 'stock', replicationFactor: 3, configs: { 'cleanup.policy': 'snapshot' } }])
     const stock = { topic: 'stock', partition: 0 }
     const saveSnapshot = async () => {
       await using producer = client.producer()
@@ -222,3 +224,30 @@ for (const commit of ['718c09a', '68264e8']) {
     },
   )
 }
+
+t.test(
+  'a broker of 718c09a that has only stored records under 68264e8 is at level 2',
+  { skip },
+  async (t) => {
+    const address = { host: '127.0.0.1', port: await freePort(), peerPort: 0 }
+    const dataDir = join(newFolder(t), 'data')
+    const node = new BrokerNode({ id: 1, dataDir, ...address, voters: null, settings: {}, prefix: [] })
+    t.teardown(() => node.kill())
+    for (const build of [builds.level1, builds.level2]) {
+      node.executable = build
+      await node.start()
+      const client = new Client({ bootstrap: node.bootstrap })
+      // A producer id would be allocated in the cluster's log.
+      await client.producer({ idempotent: false }).send({ topic: 'events', value: 'x' })
+      await client.close()
+      await node.stop()
+    }
+    node.executable = builds.current
+    await node.start()
+    await using client = new Client({ bootstrap: node.bootstrap })
+    t.match(
+      (await client.admin().describeFeatures()).find(({ name }) => name === 'lograft.version'),
+      { level: 2 },
+    )
+  },
+)

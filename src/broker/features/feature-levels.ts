@@ -5,16 +5,25 @@
 import { Faulted, Refused } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'
 import type { Settings } from '../../config/settings.ts'
+import type { Disk } from '../../io/world.ts'
+import type { FilePool } from '../../log/files/file-pool.ts'
 import { levelTooLow, newestLevel } from '../../machines/cluster/features.ts'
 import type { ClusterState } from '../../machines/cluster/state.ts'
 import type { LocalLevels } from '../../peers/local-peer.ts'
 import type { DataFolder } from '../storage/data-folder.ts'
-import { findLevel2Config, transactionsLevel, usesLevel2 } from './unfinalized-level.ts'
+import { DataFolderRefused } from '../storage/identity.ts'
+import {
+  findLevel2Config,
+  findLevel2Default,
+  transactionsLevel,
+  usesLevel2,
+  wasWrittenAtLevel1,
+} from './unfinalized-level.ts'
 
 export interface FeatureLevelsOptions {
   readonly image: Readonly<ClusterState>
   readonly settings: Settings
-  readonly folder: Pick<DataFolder, 'identity' | 'setFeatureLevel'>
+  readonly folder: Pick<DataFolder, 'path' | 'identity' | 'setFeatureLevel'>
   readonly onEvent: (event: BrokerEvent) => void
 }
 
@@ -38,9 +47,21 @@ export class FeatureLevels implements LocalLevels {
   }
 
   get requiredLevel(): number {
-    const { image, settings } = this.#options
+    const { image, settings, folder } = this.#options
     if (image.finalizedLevel > 0) return image.finalizedLevel
-    return usesLevel2(image, settings) ? transactionsLevel : 1
+    const { clusterId, featureLevel } = folder.identity
+    const hasServedLevel2 = clusterId !== '' && featureLevel >= transactionsLevel
+    const isInUse = usesLevel2(image) || (hasServedLevel2 && findLevel2Default(settings) !== undefined)
+    return isInUse ? transactionsLevel : 1
+  }
+
+  /** @throws DataFolderRefused when a setting of this broker requires a higher level than its cluster has */
+  checkDefaults(): void {
+    const setting = findLevel2Default(this.#options.settings)
+    if (setting === undefined || this.level >= transactionsLevel) return
+    throw new DataFolderRefused(
+      `${levelTooLow(setting, transactionsLevel, this.level)}. Until then, start this broker without that setting`,
+    )
   }
 
   /** @throws Refused UNSUPPORTED_VERSION while the cluster's level has no transactions */
@@ -54,9 +75,16 @@ export class FeatureLevels implements LocalLevels {
     if (config !== undefined && this.level < transactionsLevel) throw this.#refusal('INVALID_CONFIG', config)
   }
 
+  /** Adopts the level of the release that last used the data folder. To be called before a log is opened. */
+  async inheritFromLogs(disk: Disk, files: FilePool): Promise<void> {
+    const { identity, path } = this.#options.folder
+    if (identity.featureLevel === transactionsLevel && wasWrittenAtLevel1(disk, files, path))
+      await this.inherit(1)
+  }
+
   /**
-   * Adopts a lower level from a peer, or from the release that last used the data folder. The folder keeps it, so
-   * that the cluster stays at that level, and can be rolled back, after its last broker has been upgraded.
+   * Adopts a lower level, of a peer for example. The data folder keeps it, so that the cluster stays at that level,
+   * and can be rolled back, after its last broker has been upgraded.
    */
   async inherit(level: number): Promise<void> {
     const { image, folder } = this.#options

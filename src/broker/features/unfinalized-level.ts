@@ -5,6 +5,8 @@
  */
 import { Faulted } from '../../base/errors.ts'
 import type { Settings } from '../../config/settings.ts'
+import type { Disk } from '../../io/world.ts'
+import type { FilePool } from '../../log/files/file-pool.ts'
 import { Barrier, type BarrierOptions } from '../../log/state/barrier.ts'
 import type { ClusterState } from '../../machines/cluster/state.ts'
 import { transactionsTopicName } from '../partitions/internal-topics.ts'
@@ -28,24 +30,41 @@ export function findLevel2Config(configs: Iterable<readonly [string, string]>): 
   return undefined
 }
 
-/** Whether the last sync of a log was at level 1. @throws Faulted when the disk fails */
-export function wasWrittenAtLevel1(log: BarrierOptions): boolean {
+/** Returns the first default of this broker for topics that requires level 2, as name=value. */
+export function findLevel2Default(settings: Settings): string | undefined {
+  const names = ['log.cleanup.policy', 'compression.type'] as const
+  return findLevel2Config(names.map((name) => [name, settings.get(name)]))
+}
+
+export function usesLevel2(image: Readonly<ClusterState>): boolean {
+  if (image.topics.byName(transactionsTopicName) !== undefined) return true
+  const configs = [...image.brokerConfigs.values(), ...[...image.topics.all()].map((topic) => topic.configs)]
+  return configs.some((some) => findLevel2Config(some) !== undefined)
+}
+
+/**
+ * Whether the logs in a data folder were all written at level 1. To be called before they are opened.
+ * @throws Faulted when the disk fails
+ */
+export function wasWrittenAtLevel1(disk: Disk, files: FilePool, dataDir: string): boolean {
+  let hasLevel1 = false
+  for (const name of disk.list(`${dataDir}/partitions`)) {
+    const level = barrierLevel({ disk, files, folder: `${dataDir}/partitions/${name}` })
+    if (level === transactionsLevel) return false
+    hasLevel1 ||= level === 1
+  }
+  return hasLevel1
+}
+
+/** null when the barrier is missing or damaged, which recovery reports. */
+function barrierLevel(log: BarrierOptions): number | null {
   try {
     const barrier = new Barrier(log)
     barrier.close()
-    return barrier.exists && barrier.storedAppendMs === null
+    if (!barrier.exists) return null
+    return barrier.storedAppendMs === null ? 1 : transactionsLevel
   } catch (error) {
-    // Recovery reports the damage.
-    if (error instanceof Faulted && error.door === 'bytes') return false
+    if (error instanceof Faulted) return null
     throw error
   }
-}
-
-export function usesLevel2(image: Readonly<ClusterState>, settings: Settings): boolean {
-  if (image.topics.byName(transactionsTopicName) !== undefined) return true
-  const defaults = (['log.cleanup.policy', 'compression.type'] as const).map(
-    (name) => [name, settings.get(name)] as const,
-  )
-  const configs = [defaults, ...[...image.topics.all()].map((topic) => topic.configs)]
-  return configs.some((some) => findLevel2Config(some) !== undefined)
 }

@@ -48,6 +48,8 @@ export interface LogCleanerFigures {
 
 /** A partition whose compaction has failed is left alone for so long. */
 const retryMs = 300_000
+/** After a shortage of disk space or descriptors it is left alone for so many pauses of the cleaner. */
+const shortageBackoffs = 4
 const memoryShare = 1 / 16
 /** Shorter pauses would cost more than they slow down. */
 const pauseMsMin = 10
@@ -216,14 +218,17 @@ export class LogCleaner {
   }
 
   #compactionFailed(partition: Partition, fault: Faulted): void {
-    const { clock, onEvent } = this.#options
-    this.#failed.set(partition, clock.monotonic() + retryMs)
+    const { clock, settings, onEvent } = this.#options
+    // Compaction frees disk space itself, so it resumes soon after a shortage.
+    const shortageMs = Math.min(retryMs, shortageBackoffs * settings.get('log.cleaner.backoff.ms'))
+    const delayMs = fault instanceof OutOfResources ? Math.max(1000, shortageMs) : retryMs
+    this.#failed.set(partition, clock.monotonic() + delayMs)
     onEvent({
       level: fault instanceof OutOfResources ? 'warn' : 'error',
       event: 'log.compaction.failed',
       message:
         `${partition.name} could not be compacted and keeps old records, which take up room; ` +
-        `the broker tries again in ${retryMs / 60_000} minutes: ${fault.message}`,
+        `the broker tries again in ${Math.round(delayMs / 1000)} s: ${fault.message}`,
       partition: partition.name,
     })
     if (fault.door === 'bytes') partition.damaged(fault)

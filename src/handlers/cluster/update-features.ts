@@ -20,11 +20,7 @@ export const updateFeaturesHandler = handler(UpdateFeatures, ({ featureUpdates, 
       if (level !== undefined) await broker.finalization.finalize(level, validateOnly)
       return { ...noError, results: featureUpdates.map(({ feature }) => ({ feature, ...noError })) }
     },
-    ({ errorCode, errorMessage }) => ({
-      errorCode,
-      errorMessage: `The update failed for all features since the following feature had an error: ${errorMessage}`,
-      results: [],
-    }),
+    (error) => ({ ...error, results: [] }),
   ),
 )
 

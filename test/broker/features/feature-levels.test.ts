@@ -136,3 +136,15 @@ for (const [level, max] of [
     t.equal(await levelOf(brokers.client()), level)
   })
 }
+
+t.test('a broker of a level 1 cluster does not start with a default that requires level 2', async (t) => {
+  const brokers = await startAt(t, 1)
+  await brokers.stopOne(1)
+  const set = { featureLevelMax: String(newestLevel), 'log.cleanup.policy': 'compact' }
+  await t.rejects(brokers.start(1, { set }), {
+    name: 'DataFolderRefused',
+    message: /log.cleanup.policy=compact requires feature level 2.*without that setting/,
+  })
+  await restart(brokers, 1)
+  t.strictSame(storedLevels(brokers), [1, 1, 1])
+})

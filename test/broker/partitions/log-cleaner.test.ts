@@ -129,7 +129,7 @@ t.test('a failure is reported, does not stop the others, and is tried again', as
   await clock.advance(5000)
   t.strictSame(compacted(), ['p0.7'])
   t.match(events, [
-    { level: 'warn', event: 'log.compaction.failed', partition: 'p0.9', message: /tries again in 5 minutes/ },
+    { level: 'warn', event: 'log.compaction.failed', partition: 'p0.9', message: /tries again in \d+ s/ },
     { level: 'error', event: 'log.compaction.failed', partition: 'p0.8' },
     { event: 'log.compacted' },
   ])

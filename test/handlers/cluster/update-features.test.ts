@@ -78,7 +78,7 @@ t.test('one invalid update refuses all', async (t) => {
       ]),
       {
         errorCode: errorCode('INVALID_UPDATE_VERSION'),
-        errorMessage: new RegExp(`all features.*version ${level} for feature ${feature}`),
+        errorMessage: new RegExp(`version ${level} for feature ${feature}`),
       },
     )
   }
