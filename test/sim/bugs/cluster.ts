@@ -8,6 +8,7 @@ import {
   clusterWith,
   every,
   frequentImages,
+  onePartition,
   powerFailures,
   reassignments,
   successorsDie,
@@ -69,7 +70,7 @@ export const clusterBugs: readonly Bug[] = [
   {
     name: 'a vote compares only the length of the logs',
     caughtBy: /which does not hold it|was committed in epoch/,
-    seed: 2,
+    seed: 3,
     scenario: threeBrokers(...successorsDie),
     edits: [
       edit('raft/raft', 'request.lastEpoch > state.log.lastEpoch ||', ''),
@@ -86,8 +87,13 @@ export const clusterBugs: readonly Bug[] = [
   {
     name: 'a leader serves before an entry of its epoch is committed',
     caughtBy: /^(unseen|stale-hw|hw-regress) /,
-    seed: 10,
-    scenario: threeBrokers(...successorsDie),
+    seed: 0,
+    // After a power loss a leader knows an old high watermark, and with slow disks many readers ask meanwhile.
+    scenario: (plan) => {
+      const cluster = onePartition(threeBrokers(...powerFailures.filter((_, i) => i % 2 === 1))(plan))
+      const clients = { ...cluster.clients, rawProducers: 3, readers: 8, offsetListers: 4 }
+      return { ...cluster, clients, syncMaxMs: 50 }
+    },
     edits: [
       edit('raft/leader', 'return this.#isCommittedFromStart || this.#isEpochStartCommitted', 'return true'),
     ],
@@ -102,7 +108,7 @@ export const clusterBugs: readonly Bug[] = [
   {
     name: 'observers count as voters',
     caughtBy: violations.minorityCommit,
-    seed: 7,
+    seed: 9,
     scenario: (plan) => ({ ...withBrokers(5)(plan), voters: [1, 2, 3] }),
     edits: [
       edit(
@@ -159,7 +165,7 @@ export const clusterBugs: readonly Bug[] = [
   {
     name: 'a follower does not compare epochs before an append',
     caughtBy: violations.committedTwice,
-    seed: 2,
+    seed: 3,
     scenario: threeBrokers(...successorsDie),
     edits: [
       edit(
