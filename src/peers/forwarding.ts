@@ -10,7 +10,7 @@ import { envelope } from '../protocol/peer/envelope.ts'
 import { frameKinds } from '../protocol/peer/frame.ts'
 import { Channel, type ChannelOwner } from './channel.ts'
 import { beginFrame, endFrame, type ReceivedFrame } from './frames.ts'
-import { Dialer, type PeerAddress } from './handshake.ts'
+import { Dialer } from './handshake.ts'
 import type { LocalPeer } from './local-peer.ts'
 
 /** Serves the Kafka requests of a connection that a peer has opened. */
@@ -29,20 +29,19 @@ export interface Forwarding {
 }
 
 export interface ForwardingDialerOptions {
-  readonly world: Pick<World, 'clock' | 'net'>
+  readonly world: Pick<World, 'clock'>
   readonly local: LocalPeer
   readonly peer: number
   readonly origin: RequestOrigin
-  /** For connecting, and again for the handshake. */
+  /** For the handshake. */
   readonly timeoutMs: number
 }
 
-/** @throws Faulted('net') */
-export async function dialForwarded(
-  address: PeerAddress,
+/** Sends the handshake and the envelope. @throws Faulted('net') */
+export async function beginForwarded(
+  connection: Connection,
   options: ForwardingDialerOptions,
 ): Promise<Connection> {
-  const connection = await options.world.net.connect({ ...address, timeoutMs: options.timeoutMs })
   return await new Promise(
     (resolve, reject) => new ForwardingDialer(connection, options, { resolve, reject }),
   )

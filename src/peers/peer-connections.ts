@@ -13,6 +13,7 @@ import type { World } from '../io/world.ts'
 import type { BrokerHeartbeat } from '../replica/broker-heartbeats.ts'
 import type { PeerMessage } from '../replica/outbox.ts'
 import type { DialOutcome } from './dial-outcome.ts'
+import { ForwardedConnections } from './forwarded-connections.ts'
 import { type ConnectionKind, HandshakeRefused, type HandshakeResult, type PeerAddress } from './handshake.ts'
 import type { KnownPeers, Peer } from './known-peers.ts'
 import type { LocalPeer } from './local-peer.ts'
@@ -49,6 +50,7 @@ export interface PeerConnectionsOptions {
 const smallBytesMax = 4096
 
 export class PeerConnections implements OutboundConnectionOwner {
+  readonly forwarded = new ForwardedConnections()
   readonly #options: PeerConnectionsOptions
   readonly #control: OutboundConnection
   readonly #data: OutboundConnection
@@ -163,6 +165,7 @@ export class PeerConnections implements OutboundConnectionOwner {
   connectionClosed(kind: ConnectionKind, closed: ClosedConnection): void {
     const { owner } = this.#options
     const { id } = this.#peer
+    if (kind === 'control' && closed.wasOpen) this.forwarded.closeAll(closed.reason)
     if (closed.isRefused) owner.connectionRefused(id)
     const wasConnected = this.#isConnected
     this.#isConnected = false

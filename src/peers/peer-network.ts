@@ -8,6 +8,7 @@
  *   message-codec.ts, message-sections.ts                  Raft messages as frames
  *   handshake.ts, proof.ts, local-peer.ts, known-peers.ts  who may connect
  *   forwarding.ts        further connections, which carry Kafka requests
+ *   forwarded-connections.ts  closes those when the peer is lost
  *
  * A connection carries the messages and requests of the broker that has opened it, and the responses to them.
  * So a broker can always repair by itself what it needs to send. One pair of connections for both directions
@@ -36,7 +37,7 @@ import type { Connection, Timer, World } from '../io/world.ts'
 import type { BrokerHeartbeat } from '../replica/broker-heartbeats.ts'
 import type { Outbox, PeerMessage } from '../replica/outbox.ts'
 import type { DialOutcome } from './dial-outcome.ts'
-import { dialForwarded, type Forwarding, type ForwardingTarget } from './forwarding.ts'
+import { beginForwarded, type Forwarding, type ForwardingTarget } from './forwarding.ts'
 import type { PeerAddress } from './handshake.ts'
 import type { PeerRequestHandler } from './inbound-connection.ts'
 import { KnownPeers, type Peer } from './known-peers.ts'
@@ -182,11 +183,13 @@ export class PeerNetwork implements Outbox, Forwarding, PeerConnectionsOwner, Pe
 
   async forward(peer: number, origin: RequestOrigin): Promise<Connection> {
     const { world, settings } = this.#options
-    const reached = this.#connections.get(peer)?.reached
-    if (reached?.handshake.acceptsForwarded !== true)
+    const connections = this.#connections.get(peer)
+    const reached = connections?.reached
+    if (connections === undefined || reached?.handshake.acceptsForwarded !== true)
       throw new Faulted('net', `node ${peer} is not connected`)
-    const options = { world, local: this.#local, peer, origin, timeoutMs: settings.connectTimeoutMs }
-    return await dialForwarded(reached.address, options)
+    const timeoutMs = settings.connectTimeoutMs
+    const connection = connections.forwarded.track(await world.net.connect({ ...reached.address, timeoutMs }))
+    return await beginForwarded(connection, { world, local: this.#local, peer, origin, timeoutMs })
   }
 
   serveForwarded(target: ForwardingTarget): void {

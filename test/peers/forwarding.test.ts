@@ -76,3 +76,17 @@ t.test('only a broker of the cluster may forward, and only to one that serves re
   t.strictSame(accepted, [])
   await cluster.close(one, two, unregistered, stranger)
 })
+
+t.test('forwarded connections close when the peer is lost', async (t) => {
+  const cluster = new SimulatedPeers()
+  const [one, two] = await cluster.pair()
+  serve(two)
+  const near = (await forward(cluster, one, 2)) as Connection
+  const faults: unknown[] = []
+  near.onClose = (fault) => void faults.push(fault)
+  cluster.net.isolate(two.peer.host)
+  await cluster.clock.advance(5000)
+  t.match(faults, [{ door: 'net', message: /no answer for/ }])
+  t.equal(faults.length, 1)
+  await cluster.close(one, two)
+})
