@@ -8,7 +8,7 @@
 import { randomInt } from 'node:crypto'
 import { connect as connectSocket, type Socket } from 'node:net'
 import timers from 'node:timers'
-import { formatAddress } from './address.ts'
+import { type Address, formatAddress } from './address.ts'
 import { ConnectFailed, ConnectionLost } from './errors.ts'
 import { nodeWorkerThreads, type WorkerThreads } from './worker-threads.ts'
 
@@ -19,6 +19,15 @@ export interface Transport {
   readonly random: { float(): number }
   /** Absent in simulations. */
   readonly threads?: WorkerThreads
+  /** A broker in the same process. It gets all requests that any broker can serve. */
+  readonly localBroker?: Address
+  /** What messages call a broker, for a transport that does not connect to the advertised address. */
+  nameOf?(address: Address): string
+}
+
+/** What follows the word 'broker' in a message. */
+export function brokerName(transport: Transport, address: Address): string {
+  return transport.nameOf?.(address) ?? formatAddress(address)
 }
 
 export interface ConnectOptions {

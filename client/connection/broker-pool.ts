@@ -12,6 +12,7 @@ import { DelayWarnings } from '../base/delay-warnings.ts'
 import { channels } from '../base/diagnostics.ts'
 import { ConnectionLost, KafkaError } from '../base/errors.ts'
 import type { ClientSettings } from '../base/settings.ts'
+import { brokerName } from '../base/transport.ts'
 import type { Connection } from './connection.ts'
 import { openConnection } from './handshake.ts'
 
@@ -20,7 +21,7 @@ import { openConnection } from './handshake.ts'
  * waits for new records, and a JoinGroup waits for the other members, which may be consumers of the same
  * client.
  */
-export type ConnectionPurpose = 'main' | `fetch-${number}` | `group-${number}`
+export type ConnectionPurpose = 'main' | `fetch-${number}` | `group-${number}` | 'metadata'
 
 /** A connection that takes longer is reported. */
 const connectMs = 1_500
@@ -76,7 +77,9 @@ export class BrokerPool {
       const address = key.slice(key.indexOf(' ') + 1)
       if (current.has(address)) continue
       this.#pool.delete(key)
-      pooled.connection?.close(new ConnectionLost(address, 'the broker has left the cluster'))
+      pooled.connection?.close(
+        new ConnectionLost(pooled.connection.address, 'the broker has left the cluster'),
+      )
     }
   }
 
@@ -93,7 +96,9 @@ export class BrokerPool {
       for (const [key, pooled] of this.#pool) {
         if (!key.endsWith(` ${address}`)) continue
         this.#pool.delete(key)
-        pooled.connection?.close(new ConnectionLost(address, 'the broker is reported offline'))
+        pooled.connection?.close(
+          new ConnectionLost(pooled.connection.address, 'the broker is reported offline'),
+        )
       }
     }
   }
@@ -114,11 +119,20 @@ export class BrokerPool {
     return this.#connect(address, purpose)
   }
 
+  /** With a local broker, Metadata has its own connection to it, and so never waits for other brokers. */
+  metadataConnection(): Promise<Connection> {
+    const { localBroker } = this.#settings.transport
+    return localBroker === undefined ? this.anyConnection() : this.#connect(localBroker, 'metadata')
+  }
+
   /**
-   * Returns a connection to any broker. Prefers an open one, then tries the known brokers in random order,
-   * offline ones last, then the bootstrap addresses, because all known brokers may have moved.
+   * Returns a connection to any broker: the local one if there is one. Otherwise prefers an open connection,
+   * then tries the known brokers in random order, offline ones last, then the bootstrap addresses, because all known
+   * brokers may have moved.
    */
   async anyConnection(): Promise<Connection> {
+    const { localBroker } = this.#settings.transport
+    if (localBroker !== undefined) return this.#connect(localBroker, 'main')
     const open = [...this.#pool]
       .filter(([key, { connection }]) => key.startsWith('main ') && connection?.isOpen === true)
       .map(([, { connection }]) => connection as Connection)
@@ -183,7 +197,7 @@ export class BrokerPool {
     const delay = pooled.retryAt - clock.monotonic()
     if (delay > 0) await this.#scope.sleep(delay)
     const slow = this.#scope.setTimer(connectMs, () => {
-      const name = formatAddress(address)
+      const name = brokerName(this.#settings.transport, address)
       const message = `broker ${name} does not answer; waiting for up to ${this.#settings.connectTimeoutMs / 1000} s`
       this.delays.warn({ address: name }, message)
     })

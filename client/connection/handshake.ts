@@ -6,10 +6,11 @@
 import type { Reader } from '../../src/base/bytes.ts'
 import { errorCode } from '../../src/base/error-codes.ts'
 import { ApiVersions } from '../../src/protocol/apis/api-versions.ts'
-import { type Address, formatAddress } from '../base/address.ts'
+import type { Address } from '../base/address.ts'
 import type { CancellationScope } from '../base/cancellation-scope.ts'
 import { ConnectionLost, NotKafka, refused } from '../base/errors.ts'
 import type { ClientSettings } from '../base/settings.ts'
+import { brokerName } from '../base/transport.ts'
 import { Connection, type VersionRange } from './connection.ts'
 
 const unsupportedVersion = errorCode('UNSUPPORTED_VERSION')
@@ -65,7 +66,11 @@ export async function openConnection(
     return await connectWithVersion(0, address, settings, scope)
   } catch (cause) {
     if (!(cause instanceof ClosedWithoutResponse) || hasConnected) throw cause
-    throw new NotKafka(formatAddress(address), 'it closes the connection at the first request', { cause })
+    throw new NotKafka(
+      brokerName(settings.transport, address),
+      'it closes the connection at the first request',
+      { cause },
+    )
   }
 }
 
@@ -93,7 +98,7 @@ async function connectWithVersion(
     connection = new Connection(stream, {
       ...settings,
       clock: transport.clock,
-      address: formatAddress(address),
+      address: brokerName(settings.transport, address),
     })
     await negotiateVersions(connection, settings, version)
     scope.throwIfCancelled()
@@ -103,7 +108,7 @@ async function connectWithVersion(
     connection?.close(new ConnectionLost(connection.address, 'the handshake failed'))
     if (cause instanceof ConnectionLost && connection?.hasResponded === false) {
       throw new ClosedWithoutResponse(
-        formatAddress(address),
+        brokerName(settings.transport, address),
         'the broker closed it without answering the first request',
         { cause },
       )

@@ -196,7 +196,7 @@ export class Metadata {
 
   /** Asks a broker without caching the topics. `null` asks for all topics. */
   async fetch(names: readonly string[] | null, create: boolean): Promise<ClusterMetadata> {
-    const connection = await this.#brokers.anyConnection()
+    const connection = await this.#brokers.metadataConnection()
     const response = await connection.request(
       MetadataApi,
       // Version 0 asks for all topics with an empty list, later versions with null.

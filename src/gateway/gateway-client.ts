@@ -53,12 +53,17 @@ function transportOf(gateway: Gateway, origin: RequestOrigin): Transport {
       return streamOf(await gateway.connect({ host, port }, origin, timeoutMs))
     } catch (cause) {
       if (!(cause instanceof Faulted)) throw cause
-      throw new ConnectFailed(formatAddress({ host, port }), `cannot be reached: ${messageOf(cause)}`, {
+      throw new ConnectFailed(gateway.nameOf({ host, port }), `cannot be reached: ${messageOf(cause)}`, {
         cause,
       })
     }
   }
-  return { ...nodeTransport, net: { connect } }
+  return {
+    ...nodeTransport,
+    net: { connect },
+    localBroker: localAddress,
+    nameOf: (address) => gateway.nameOf(address),
+  }
 }
 
 function streamOf(connection: Connection): Stream {

@@ -3,6 +3,7 @@
  * broker's own, and a forwarded connection over the peer port to the others. Advertised addresses are meant for
  * clients and may be unreachable from here, so they only identify a broker.
  */
+import { formatAddress } from '../../client/base/address.ts'
 import { Faulted } from '../base/errors.ts'
 import type { RequestOrigin } from '../base/request-origin.ts'
 import { pipe } from '../io/pipe.ts'
@@ -64,6 +65,14 @@ export class Gateway {
   /** Whether the broker runs a release without forwarding, so that only its advertised address leads to its handlers. */
   lacksForwarding(nodeId: number): boolean {
     return this.#broker.forwarding?.isUnsupportedBy(nodeId) === true
+  }
+
+  /** Names the broker that advertises `address` by the way in which it is reached. */
+  nameOf(address: BrokerAddress): string {
+    const target = this.#brokerAt(address)
+    if (target === this.nodeId) return `${target} (this one)`
+    if (target === undefined || this.lacksForwarding(target)) return formatAddress(address)
+    return `${target} (via its peer port)`
   }
 
   /** Opens a connection to the broker that advertises `address`. @throws Faulted('net') */
