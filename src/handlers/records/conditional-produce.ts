@@ -66,7 +66,13 @@ async function append(request: Request, context: RequestContext): Promise<number
   const leader = broker.leaders.leaderOf(topic.id, request.index)
   if (leader !== undefined && broker.forwarding?.isUnsupportedBy(leader) === true) {
     // Such a leader does not know this API. It checks the batch, but not whether the topic is internal.
-    await broker.calls.call(leader, peerCalls.appendIf, request)
+    await broker.calls.call(leader, peerCalls.appendIf, request).catch((error: unknown) => {
+      if (!(error instanceof Refused) || error.code !== 'UNSUPPORTED_VERSION') throw error
+      throw new Refused(
+        'UNSUPPORTED_VERSION',
+        `broker ${leader}, the leader of ${topic.name}-${request.index}, must be upgraded: its release has no conditional appends`,
+      )
+    })
     return -1
   }
   try {

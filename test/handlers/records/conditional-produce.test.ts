@@ -2,6 +2,7 @@ import t from 'tap'
 import { errorName } from '../../../src/base/error-codes.ts'
 import { PeerCalls } from '../../../src/broker/cluster/peer-calls.ts'
 import { serveAppendIf } from '../../../src/handlers/records/conditional-produce.ts'
+import { UnsupportedCall } from '../../../src/peers/unsupported-call.ts'
 import { ConditionalProduce } from '../../../src/protocol/apis/conditional-produce.ts'
 import { peerCalls } from '../../../src/protocol/peer/call-kinds.ts'
 import { batchOf, startHandlers, topicId } from '../fixture.ts'
@@ -53,4 +54,14 @@ t.test('a leader of an earlier release gets the peer call, but never for an inte
   t.match(await ask(ConditionalProduce, 0, append(4, { index: 2 })), { errorCode: 0 })
   t.match(sent, [{ to: 2, kind: peerCalls.appendIf.kind, topicId, index: 2, expectedEnd: 4 }])
   t.equal(sent.length, 1)
+})
+
+t.test('a leader whose release has no conditional appends must be upgraded', async (t) => {
+  const { broker, ask } = startHandlers()
+  const call = () => Promise.reject(new UnsupportedCall(peerCalls.appendIf.kind))
+  Object.assign(broker, { calls: { call }, forwarding: { isUnsupportedBy: () => true } })
+  broker.leaders.update(topicId, 2, { leaderId: 2, epoch: 1, isr: [2] })
+  const response = await ask(ConditionalProduce, 0, append(0, { index: 2 }))
+  t.equal(errorName(response?.errorCode ?? 0), 'UNSUPPORTED_VERSION')
+  t.match(response?.errorMessage, /broker 2, the leader of events-2, must be upgraded/)
 })
