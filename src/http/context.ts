@@ -12,7 +12,7 @@ import type { ApiMetrics } from '../server/request-metrics.ts'
 export interface HttpContext {
   /** Routes read and change the cluster only through it, so every request passes the handlers of a broker. */
   readonly client: GatewayClient
-  readonly schemas: Pick<SharedSchemaStore, 'read' | 'write'>
+  readonly schemas: Pick<SharedSchemaStore, 'read' | 'readForId' | 'write'>
   /** For metrics and probes. */
   readonly status: BrokerStatus
   readonly clock: Clock

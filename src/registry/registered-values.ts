@@ -10,11 +10,11 @@ const headerBytes = 5
 const decodersMax = 200
 
 export class RegisteredValues {
-  readonly #store: Pick<SchemaStore, 'read'>
+  readonly #store: Pick<SchemaStore, 'readForId'>
   /** By schema id; null where a schema is unknown or cannot be used. */
   readonly #decoders = new Map<number, Promise<Decoder | null>>()
 
-  constructor(store: Pick<SchemaStore, 'read'>) {
+  constructor(store: Pick<SchemaStore, 'readForId'>) {
     this.#store = store
   }
 
@@ -44,7 +44,7 @@ export class RegisteredValues {
   }
 
   async #load(id: number): Promise<Decoder | null> {
-    const state = await this.#store.read()
+    const state = await this.#store.readForId(id)
     const stored = state.byId(id)
     if (stored === undefined) return null
     const type = await loadSchemaType(stored.schemaType)

@@ -27,6 +27,11 @@ export class SharedSchemaStore {
     return await (this.#store ?? (await this.#load())).read()
   }
 
+  /** See `SchemaStore.readForId`. */
+  async readForId(id: number): Promise<RegistryState> {
+    return await (this.#store ?? (await this.#load())).readForId(id)
+  }
+
   /** See `SchemaStore.write`. */
   async write<Reply>(decide: (state: RegistryState) => RegistryDecision<Reply>): Promise<Reply> {
     return await (this.#store ?? (await this.#load())).write(decide)

@@ -5,7 +5,7 @@
 import { type Static, type TSchema, Type } from '@sinclair/typebox'
 import type { FastifyInstance, FastifyRequest, RouteHandlerMethod } from 'fastify'
 import { KafkaError } from '../../../client/client.ts'
-import { RegistryError, schemaNotFound, subjectNotFound } from '../../registry/errors.ts'
+import { RegistryError, schemaNotFound, storeFailed, subjectNotFound } from '../../registry/errors.ts'
 import * as registry from '../../registry/registry.ts'
 import { loadSchemaType, schemaTypes } from '../../registry/schema-type.ts'
 import type { RegistryState, StoredSchema } from '../../registry/state.ts'
@@ -58,14 +58,16 @@ interface Asked {
 
 const schemaTags = ['schema registry']
 
-export function registryRoutes(root: FastifyInstance, store: Pick<SchemaStore, 'read' | 'write'>): void {
+export function registryRoutes(
+  root: FastifyInstance,
+  store: Pick<SchemaStore, 'read' | 'readForId' | 'write'>,
+): void {
   // A scope of its own: errors have the registry's form here.
   void root.register(async (app) => {
     app.setErrorHandler((error, _, reply) => {
       if (error instanceof RegistryError) return sendRegistryError(reply, error)
       // Clients take 409 for an incompatible schema, and other codes below 500 for their own mistake.
-      if (error instanceof KafkaError)
-        return sendRegistryError(reply, new RegistryError(50001, error.message))
+      if (error instanceof KafkaError) return sendRegistryError(reply, storeFailed(error, error.message))
       const { statusCode = 500, message } = error as { statusCode?: number; message: string }
       if (error instanceof HttpProblem || statusCode >= 500) throw error
       return sendRegistryError(reply, new RegistryError(statusCode === 400 ? 42201 : statusCode, message))
@@ -151,7 +153,7 @@ export function registryRoutes(root: FastifyInstance, store: Pick<SchemaStore, '
     })
     route('GET', '/schemas/types', null, () => schemaTypes)
     route('GET', '/schemas/ids/:id', null, async ({ id, flags }) => {
-      const state = await store.read()
+      const state = await store.readForId(id)
       const { schema, schemaType, references } = await inFormat(state, byId(state, id), flags.format)
       return { schema, ...optional({ schemaType, references }) }
     })
@@ -159,7 +161,7 @@ export function registryRoutes(root: FastifyInstance, store: Pick<SchemaStore, '
       'GET',
       '/schemas/ids/:id/schema',
       null,
-      async ({ id }) => byId(await store.read(), id).schema,
+      async ({ id }) => byId(await store.readForId(id), id).schema,
       String,
     )
     route('GET', '/schemas/ids/:id/subjects', null, async ({ id, flags }) =>

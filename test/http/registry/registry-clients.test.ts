@@ -106,7 +106,7 @@ t.test('a first schema is compatible, and a mistake of the broker is none of the
 
   const app = fastify()
   const fail = () => Promise.reject(new KafkaError('NOT_LEADER_OR_FOLLOWER', 'the partition has no leader'))
-  registryRoutes(app, { read: fail, write: fail })
+  registryRoutes(app, { read: fail, readForId: fail, write: fail })
   const answer = await app.inject({ method: 'POST', url: '/subjects/a/versions', payload: body })
   t.equal(answer.statusCode, 500)
   t.match(answer.json(), { error_code: 50001, message: /no leader/ })
