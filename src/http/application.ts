@@ -19,11 +19,13 @@ import { metricsText } from './metrics/metrics.ts'
 import { answerWithProblems } from './problem.ts'
 import { registryRoutes } from './registry/routes.ts'
 import { routeCompilers } from './route-compilers.ts'
+import { HttpShutdown } from './shutdown.ts'
 
 const bodyBytesMax = 16 * 1024 * 1024
 
 export interface HttpApplication {
   readonly listener: RequestListener
+  readonly shutdown: HttpShutdown
   close(): Promise<void>
 }
 
@@ -51,6 +53,7 @@ export async function httpApplication(context: HttpContext, token: string | null
   }
   answerWithProblems(app, context.onEvent)
   guard(app, token)
+  const shutdown = new HttpShutdown(app, clock)
   app.get('/api/openapi.json', { schema: { hide: true } }, async () => app.swagger())
   healthRoutes(app, context)
   app.get('/metrics', { schema: { hide: true } }, async (_, reply) =>
@@ -59,12 +62,16 @@ export async function httpApplication(context: HttpContext, token: string | null
   clusterRoutes(app, context)
   topicRoutes(app, context)
   retentionRoutes(app, context)
-  recordRoutes(app, context, new RegisteredValues(schemas))
+  recordRoutes(app, context, new RegisteredValues(schemas), shutdown.scope)
   groupRoutes(app, context)
   registryRoutes(app, schemas)
   await nextTurn(clock)
   await consoleRoutes(app)
   await nextTurn(clock)
   await app.ready()
-  return { listener: (request, response) => app.routing(request, response), close: () => app.close() }
+  return {
+    listener: (request, response) => app.routing(request, response),
+    shutdown,
+    close: () => app.close(),
+  }
 }

@@ -29,6 +29,8 @@ export interface HttpPortOptions {
 /** Bounds what clients can make the broker hold before a route sees their requests. */
 const headersTimeoutMs = 10_000
 const connectionsMax = 1000
+/** The part of a shutdown's grace period in which requests may complete. The rest is for sending errors. */
+const completionShare = 0.75
 
 /** All callers share one client, since nobody is authenticated as a user. */
 const origin = { listener: 'HTTP', principal: anonymous, address: '127.0.0.1' }
@@ -81,19 +83,30 @@ export class HttpPort {
     return new HttpPort(server, options, token)
   }
 
-  /** Answers that are under way may take `graceMs`. */
+  /** Takes at most `graceMs`. Live tails end at once, and other requests get most of that time to complete. */
   async close(graceMs: number): Promise<void> {
     const closed = new Promise<void>((resolve) => this.#server.close(() => resolve()))
     this.#server.closeIdleConnections()
+    // `#serve` reports a failure to load.
+    const application = await this.#application?.catch(() => null)
+    application?.shutdown.begin()
     const { clock } = this.#options.context
-    const timer = clock.setTimer(graceMs, () => this.#server.closeAllConnections())
+    const timers = [
+      clock.setTimer(graceMs * completionShare, () => application?.shutdown.failPending()),
+      clock.setTimer(graceMs, () => this.#server.closeAllConnections()),
+    ]
     await closed
-    timer.cancel()
+    for (const timer of timers) timer.cancel()
     await (await this.#application)?.close()
-    await this.#client?.close()
+    // No caller waits for the records that are still unsent.
+    await this.#client?.close({ timeoutMs: 0 })
   }
 
   async #serve(request: IncomingMessage, response: ServerResponse): Promise<void> {
+    response.once('close', () => {
+      // A kept-alive connection would delay the shutdown.
+      if (!this.#server.listening) this.#server.closeIdleConnections()
+    })
     try {
       this.#application ??= this.#load()
       const application = await this.#application

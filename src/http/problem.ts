@@ -43,6 +43,7 @@ const statusOfCode: Readonly<Record<string, number>> = {
   MESSAGE_TOO_LARGE: 413,
   RECORD_LIST_TOO_LARGE: 413,
   REQUEST_TIMED_OUT: 504,
+  BROKER_NOT_AVAILABLE: 503,
   NOT_CONTROLLER: 503,
   COORDINATOR_NOT_AVAILABLE: 503,
   LEADER_NOT_AVAILABLE: 503,
@@ -58,7 +59,7 @@ export function problemOf(error: unknown): Problem {
     const status = statusOfCode[error.code] ?? (error.code === 'INVALID_ARGUMENT' ? 400 : 409)
     return {
       type: 'about:blank',
-      title: 'Refused by the broker',
+      title: status === 504 ? 'Timed out, outcome unknown' : 'Refused by the broker',
       status,
       detail: error.message,
       code: error.code,

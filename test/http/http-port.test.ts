@@ -89,3 +89,13 @@ t.test('off loopback HTTP needs a token', async (t) => {
   t.equal(await status('/api/openapi.json', 'open sesame'), 200)
   t.equal(await status('/health/live'), 200, 'probes need no token')
 })
+
+t.test('a shutdown ends a live tail with a problem event', async (t) => {
+  const { broker, url } = await start(t)
+  const headers = { 'content-type': 'application/json' }
+  await fetch(`${url}/api/topics`, { method: 'POST', headers, body: '{"name":"orders"}' })
+  const tail = await fetch(`${url}/api/topics/orders/records`, { headers: { accept: 'text/event-stream' } })
+  const [text] = await Promise.all([tail.text(), broker.stop()])
+  const [, data = ''] = /^event: problem\ndata: (.*)$/m.exec(text) ?? []
+  t.match(JSON.parse(data), { status: 503, detail: /shutting down/ })
+})

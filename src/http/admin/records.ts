@@ -3,6 +3,7 @@
  */
 import { type Static, Type } from '@sinclair/typebox'
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
+import type { CancellationScope } from '../../../client/base/cancellation-scope.ts'
 import type { TopicPartition } from '../../../client/client.ts'
 import { markNumbers } from '../../registry/json-text.ts'
 import type { RegisteredValues } from '../../registry/registered-values.ts'
@@ -54,6 +55,7 @@ export function recordRoutes(
   app: FastifyInstance,
   { client, onEvent }: HttpContext,
   registered: RegisteredValues,
+  shutdown: CancellationScope,
 ): void {
   const producer = client.producer()
   let tails = 0
@@ -206,18 +208,23 @@ export function recordRoutes(
     reply.raw.write(':\n\n')
     const keepAlive = setInterval(() => reply.raw.write(':\n\n'), keepAliveMs)
     reply.raw.once('close', () => void consumer.close())
-    try {
+    const sendRecords = async (): Promise<void> => {
       await expectLeaders(params.topic, assignments)
       for await (const record of consumer) {
         positions.set(record.partition, record.offset + 1)
         const id = [...positions].map(([partition, offset]) => `${partition}:${offset}`).join(',')
         const data = await recordText(record, query.encoding, registered)
+        if (reply.raw.writableEnded) return
         // A slow reader holds its consumer up, which then fetches no more.
         if (!reply.raw.write(`id: ${id}\ndata: ${data}\n\n`)) await drained(reply)
       }
+    }
+    try {
+      shutdown.throwIfCancelled()
+      await shutdown.race(sendRecords())
     } catch (error) {
       onEvent({
-        level: 'warn',
+        level: shutdown.isCancelled ? 'info' : 'warn',
         event: 'http.tail.ended',
         message: `a live tail of '${params.topic}' ended: ${(error as Error).message}`,
       })
