@@ -118,10 +118,10 @@ function tailSettings(seed: number): Plan['settings'] {
   return { ...pooled, tailBatchBytesMin: 1, ...bytesMax }
 }
 
-/** All, some or no writes go to the thread pool. */
+/** All, some or no writes go to the thread pool, and every fourth seed validates batches in a later turn. */
 function threadPoolSettings(seed: number): Plan['settings'] {
   const bytesMin = [1, 400, 524_288][seed % 3] ?? 1
-  return { threadPoolWriteBytesMin: bytesMin }
+  return { threadPoolWriteBytesMin: bytesMin, ...(seed % 4 === 3 && { inlineValidationBytesMax: 1200 }) }
 }
 
 function settingsOf(electionTimeoutMs: number, oneOf: OneOf): Plan['settings'] {
