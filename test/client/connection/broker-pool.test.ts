@@ -1,5 +1,6 @@
 /** Connections to brokers that move or are no longer needed. */
 import t from 'tap'
+import { parseBootstrap } from '../../../client/base/address.ts'
 import { ClientClosed } from '../../../client/base/errors.ts'
 import { settingsOf } from '../../../client/base/settings.ts'
 import { nodeTransport, type Stream, type Transport } from '../../../client/base/transport.ts'
@@ -62,4 +63,19 @@ t.test('a consumer in a single call has connections of its own', async (t) => {
   const first = cluster.nextId()
   const second = await cluster.runInScope('list', { timeoutMs: 1_000 }, async (call) => call.nextId())
   t.not(second, first, 'or the end of the call would close the connections of another consumer')
+})
+
+t.test('a local broker gets all Metadata requests, even while another connection is idle', async (t) => {
+  const local = await ScriptedBroker.listen(t, { orders: 1 })
+  const remote = await ScriptedBroker.listen(t, { orders: 1 })
+  const [localBroker] = parseBootstrap(local.bootstrap)
+  const [remoteBroker] = parseBootstrap(remote.bootstrap)
+  if (localBroker === undefined || remoteBroker === undefined) throw new Error('a broker has no address')
+  const transport = { ...nodeTransport, localBroker }
+  const cluster = new Cluster(settingsOf({ bootstrap: remote.bootstrap, transport }))
+  t.teardown(() => cluster.close())
+  cluster.brokers.add({ nodeId: 2, ...remoteBroker })
+  await cluster.brokers.connection(2, 'main')
+  const responses = await Promise.all([cluster.metadata.fetch([], false), cluster.metadata.fetch([], false)])
+  for (const { brokers } of responses) t.match(brokers, [localBroker])
 })
