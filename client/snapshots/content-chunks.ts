@@ -1,5 +1,7 @@
 /** Cuts the content of a snapshot into chunks, which share no memory with the application. */
 import { chunkBytesMax } from '../../src/protocol/snapshot-format.ts'
+import { describeValue } from '../base/describe-value.ts'
+import { InvalidArgument } from '../base/errors.ts'
 import { type Bytes, toBuffer } from '../base/record.ts'
 
 export type SnapshotContent = Bytes | Iterable<Bytes> | AsyncIterable<Bytes>
@@ -9,6 +11,15 @@ export type SnapshotContent = Bytes | Iterable<Bytes> | AsyncIterable<Bytes>
  * Reading starts at once, because Node ends the process when a stream fails and has no listener.
  */
 export function readChunks(content: SnapshotContent): AsyncGenerator<Buffer> {
+  const isIterable =
+    typeof content === 'object' &&
+    content !== null &&
+    (Symbol.iterator in content || Symbol.asyncIterator in content)
+  if (typeof content !== 'string' && !isIterable) {
+    throw new InvalidArgument(
+      `content must be a string, a Buffer, or a stream of them, not ${describeValue(content)}`,
+    )
+  }
   const chunks = chunksOf(piecesOf(content))
   const first = chunks.next()
   first.catch(() => {})

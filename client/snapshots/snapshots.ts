@@ -144,6 +144,12 @@ export class Snapshots {
     assignments = [],
     ...options
   }: SnapshotConsumerOptions): Promise<Consumer> {
+    const fixed = ['groupId', 'from', 'offsetReset'].find((name) => Reflect.get(options, name) !== undefined)
+    if (fixed !== undefined) {
+      throw new InvalidArgument(
+        `a snapshot consumer has no option '${fixed}': it always continues from the snapshot`,
+      )
+    }
     if (typeof allowCompacted !== 'boolean') {
       throw new InvalidArgument(`allowCompacted must be true or false, not ${describeValue(allowCompacted)}`)
     }
@@ -154,7 +160,9 @@ export class Snapshots {
       starts.push({ ...partition, from })
       states.set(partitionName(partition), { topicId, needsEveryRecord: isRestored && !allowCompacted })
     }
-    const settings = { ...options, assignments: starts, offsetReset: 'none' } as const
+    // Aborted records are no part of the state.
+    const isolation = options.isolation ?? 'read_committed'
+    const settings = { ...options, isolation, assignments: starts, offsetReset: 'none' } as const
     const consumer = new Consumer(this.#cluster, settings, states)
     for (const [name, used] of this.#consumers) if (!used.consumer.isReading) this.#consumers.delete(name)
     for (const [name, { topicId }] of states) this.#consumers.set(name, { consumer, topicId })

@@ -58,6 +58,8 @@ export class Pauses {
   }
 }
 
+const settingCheckMs = 5000
+
 /** Work that its owner repeats in the background until it stops. */
 export class BackgroundLoop {
   readonly #pauses: Pauses
@@ -81,6 +83,14 @@ export class BackgroundLoop {
   /** Ends early when the loop is stopped. */
   pause(ms: number): Promise<void> {
     return this.#pauses.wait(ms)
+  }
+
+  /** Pauses for `ms`, or until `setting` returns a different value, so that a change of it takes effect soon. */
+  async pauseUntilChanged(ms: number, setting: () => number): Promise<void> {
+    const before = setting()
+    for (let left = ms; left > 0 && !this.#isStopped && setting() === before; left -= settingCheckMs) {
+      await this.pause(Math.min(left, settingCheckMs))
+    }
   }
 
   /** Resolves when the work in progress has ended. */

@@ -100,7 +100,8 @@ export class LogCleaner {
       const isDue = !this.#loop.isStopped && !partition.isClosed && partition.settings.isCompacted
       if (isDue && (await this.#clean(partition))) hasCleaned = true
     }
-    if (!hasCleaned) await this.#loop.pause(Math.max(1, this.#options.settings.get('log.cleaner.backoff.ms')))
+    const backoffMs = () => Math.max(1, this.#options.settings.get('log.cleaner.backoff.ms'))
+    if (!hasCleaned) await this.#loop.pauseUntilChanged(backoffMs(), backoffMs)
   }
 
   /** The partitions that need compaction, the dirtiest first. */
@@ -237,9 +238,12 @@ export class LogCleaner {
   async #throttle(bytes: number): Promise<void> {
     const { clock, settings } = this.#options
     const nowMs = clock.monotonic()
-    const ms = (bytes * 1000) / settings.get('log.cleaner.io.max.bytes.per.second')
+    const rate = () => settings.get('log.cleaner.io.max.bytes.per.second')
+    const ms = (bytes * 1000) / rate()
     this.#busyUntilMs = Math.max(this.#busyUntilMs, nowMs) + ms
-    if (this.#busyUntilMs - nowMs >= pauseMsMin) await this.#loop.pause(this.#busyUntilMs - nowMs)
+    if (this.#busyUntilMs - nowMs < pauseMsMin) return
+    await this.#loop.pauseUntilChanged(this.#busyUntilMs - nowMs, rate)
+    this.#busyUntilMs = Math.min(this.#busyUntilMs, clock.monotonic())
   }
 }
 

@@ -68,7 +68,8 @@ export class RemovalOffsets {
     const compacted = [...partitions.all()].filter((partition) => partition.settings.isCompacted)
     for (let at = 0; at < compacted.length && !this.#loop.isStopped; at += partitionsPerCall)
       await this.#update(compacted.slice(at, at + partitionsPerCall))
-    await this.#loop.pause(Math.max(1, settings.get('log.cleaner.backoff.ms')))
+    const backoffMs = () => Math.max(1, settings.get('log.cleaner.backoff.ms'))
+    await this.#loop.pauseUntilChanged(backoffMs(), backoffMs)
   }
 
   /**

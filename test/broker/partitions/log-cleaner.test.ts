@@ -73,10 +73,11 @@ class DirtyPartition {
 function startCleaner(t: Test, partitions: readonly DirtyPartition[], settings: SettingValues = {}) {
   const clock = new ManualClock()
   const events: BrokerEvent[] = []
+  const held = settingsOf({ 'log.cleaner.backoff.ms': 1000, ...settings })
   const cleaner = new LogCleaner({
     clock,
     loopBudget: { yieldIfSpent: async () => {} } as never,
-    settings: settingsOf({ 'log.cleaner.backoff.ms': 1000, ...settings }),
+    settings: held,
     memoryBytes: 64 * 2 ** 20,
     partitions: { all: () => partitions as unknown as Iterable<Partition> },
     removalOffsets: { of: (partition) => (partition as unknown as DirtyPartition).removal },
@@ -86,7 +87,7 @@ function startCleaner(t: Test, partitions: readonly DirtyPartition[], settings: 
   cleaner.start()
   const compacted = () =>
     events.filter(({ event }) => event === 'log.compacted').map(({ partition }) => partition)
-  return { clock, events, cleaner, compacted }
+  return { clock, events, cleaner, compacted, settings: held }
 }
 
 t.test('the dirtiest log comes first, and only those above their ratio or lag', async (t) => {
@@ -199,3 +200,18 @@ t.test('malformed batches are reported once, and not in every round', async (t) 
     { length: 1, 0: { level: 'warn', partition: 'accounts-0', offset: 12, message: /record 0 of 3/ } },
   )
 })
+
+for (const [name, stalling, corrected] of [
+  ['log.cleaner.io.max.bytes.per.second', 1, '1000000000'],
+  ['log.cleaner.backoff.ms', 3_600_000, '100'],
+] as const) {
+  t.test(`a corrected ${name} ends the pause that the old value began`, async (t) => {
+    const partitions = name === 'log.cleaner.backoff.ms' ? [] : [new DirtyPartition('a', 0.9)]
+    const { clock, compacted, settings } = startCleaner(t, partitions, { [name]: stalling })
+    await clock.advance(1000)
+    partitions.push(new DirtyPartition('b', 0.8))
+    settings.set(name, corrected, 'dynamic')
+    await clock.advance(6000)
+    t.ok(compacted().includes('b'))
+  })
+}

@@ -135,3 +135,20 @@ t.test('a consumer fails when compaction has removed records after the snapshot'
   const options = { topics: ['carts'], stopAtEnd: true, restore: () => {}, allowCompacted: true }
   t.equal((await valuesOf(await client.snapshots.consumer(options)))[0], '+2', 'unless it allows that')
 })
+
+t.test('a snapshot consumer skips aborted records by default', async (t) => {
+  const client = await withCarts(t, { records: 1 })
+  const transaction = client.producer({ transactionalId: 'id' }).transaction()
+  await transaction.send({ ...carts, value: 'aborted' })
+  await transaction.abort()
+  const consumer = await client.snapshots.consumer({ topics: ['carts'], stopAtEnd: true, restore: () => {} })
+  t.strictSame(await valuesOf(consumer), ['0'])
+})
+
+t.test('options and content that cannot be honoured are rejected', async (t) => {
+  const client = await withCarts(t)
+  const options = { topics: ['carts'], restore: () => {}, groupId: 'group' }
+  await t.rejects(client.snapshots.consumer(options), { code: 'INVALID_ARGUMENT', message: /groupId/ })
+  const save = async () => client.snapshots.save({ ...carts, offset: 1, content: { a: 1 } as never })
+  await t.rejects(save, { code: 'INVALID_ARGUMENT', message: /content must be/ })
+})
