@@ -4,16 +4,20 @@
  */
 import { type ErrorName, errorCode } from '../../base/error-codes.ts'
 import type { GroupExecutor } from '../../broker/groups/group-executor.ts'
+import { groupsTopicName } from '../../broker/partitions/internal-topics.ts'
 import type { GroupListing } from '../../machines/groups/commands.ts'
 import { ListGroups } from '../../protocol/apis/list-groups.ts'
+import { areCoordinatorsAvailable } from '../coordinator-availability.ts'
 import { handler } from '../handler.ts'
 import { coordinatorError } from './group-coordinator.ts'
 
 /** The only type. Groups of KIP-848 and share groups are not supported. */
 const groupType = 'classic'
 
-export const listGroupsHandler = handler(ListGroups, async (request, context) => {
-  const found = await Promise.all(context.broker.coordinators.all().map(groupsOf))
+export const listGroupsHandler = handler(ListGroups, async (request, { broker }) => {
+  if (!(await areCoordinatorsAvailable(broker, groupsTopicName, broker.coordinators)))
+    return { errorCode: errorCode('COORDINATOR_NOT_AVAILABLE'), groups: [] }
+  const found = await Promise.all(broker.coordinators.all().map(groupsOf))
   const failed = found.find((part): part is ErrorName => typeof part === 'string')
   if (failed !== undefined) return { errorCode: errorCode(failed), groups: [] }
   const matches = (value: string, filter: readonly string[]) =>

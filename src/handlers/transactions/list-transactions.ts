@@ -1,10 +1,12 @@
 /** ListTransactions: the transactional ids that this broker coordinates and that pass all filters. */
 import { errorCode } from '../../base/error-codes.ts'
+import { transactionsTopicName } from '../../broker/partitions/internal-topics.ts'
 import type { TransactionExecutor } from '../../broker/transactions/transaction-executor.ts'
 import type { TransactionListing } from '../../machines/transactions/commands.ts'
 import { transactionPhases } from '../../machines/transactions/state.ts'
 import { ListTransactions } from '../../protocol/apis/list-transactions.ts'
 import type { RequestOf, ResponseInput } from '../../protocol/notation.ts'
+import { areCoordinatorsAvailable } from '../coordinator-availability.ts'
 import { coordinatorError } from '../groups/group-coordinator.ts'
 import { handler } from '../handler.ts'
 import { compileIdPattern } from './id-pattern.ts'
@@ -15,6 +17,8 @@ const knownStates: readonly string[] = [...transactionPhases, ...otherStates]
 
 export const listTransactionsHandler = handler(ListTransactions, async (request, { broker }) => {
   const unknownStateFilters = request.stateFilters.filter((state) => !knownStates.includes(state))
+  if (!(await areCoordinatorsAvailable(broker, transactionsTopicName, broker.transactions)))
+    return { errorCode: errorCode('COORDINATOR_NOT_AVAILABLE'), unknownStateFilters, transactionStates: [] }
   try {
     const isWanted = await filterOf(request, broker.world.clock.now())
     const transactionStates: ResponseInput<typeof ListTransactions>['transactionStates'][number][] = []
