@@ -17,6 +17,11 @@ import type { PeerEvent } from './peer-event.ts'
 import type { PeerInbox } from './peer-inbox.ts'
 import type { PeerSettings } from './settings.ts'
 
+/** The handshake checks the node id before the cluster id, so the other cluster has a member with this id. */
+const lostDataAdvice =
+  ". That cluster expects this broker's node id at this address. If this broker has lost its data folder and was " +
+  'started without --voters, it serves a new, empty cluster: stop it, and see "Founding" in docs/operations.md'
+
 /** `PeerNetwork` implements it. */
 export interface PeerListenerOwner {
   /**
@@ -181,8 +186,10 @@ export class PeerListener implements InboundConnectionOwner {
       events.reportLimited(subject, { level: 'warn', event: 'peer.frame', message, ...details })
     } else if (!fault.isByPeer) {
       // A refusal by the peer is in its own log, and in this one when this broker connects to it.
-      const message = `this broker refuses a broker at ${host}: ${reason}`
-      events.reportLimited(subject, { level: 'warn', event: 'peer.refused', message, remote })
+      const isExpectedElsewhere = fault.reason === 'cluster'
+      const message = `this broker refuses a broker at ${host}: ${reason}${isExpectedElsewhere ? lostDataAdvice : ''}`
+      const level = isExpectedElsewhere ? 'error' : 'warn'
+      events.reportLimited(subject, { level, event: 'peer.refused', message, remote })
     }
   }
 

@@ -4,6 +4,20 @@ import { frameKinds, peerVersions, prefixBytes } from '../../src/protocol/peer/f
 import { hello, refusalReasons } from '../../src/protocol/peer/handshake.ts'
 import { clusterId, diskIdOf, heartbeat, SimulatedPeers } from './fixture.ts'
 
+t.test(
+  'a broker that another cluster dials by its node id reports that it may have lost its data',
+  async (t) => {
+    const cluster = new SimulatedPeers()
+    const one = await cluster.node({ id: 1 })
+    const two = await cluster.node({ id: 2, clusterId: 'c2' })
+    one.network.setPeers([two.peer])
+    await cluster.clock.advance(1000)
+    t.match(two.events, [
+      { level: 'error', event: 'peer.refused', message: /started without --voters.*stop it/ },
+    ])
+  },
+)
+
 t.test('a broker with another cluster, disk or secret is refused, and both sides report it', async (t) => {
   const cases: [string, Partial<Parameters<SimulatedPeers['node']>[0]>, RegExp, RegExp][] = [
     [
