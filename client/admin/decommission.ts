@@ -139,7 +139,9 @@ class LeaderlessCheck {
       `${this.#what}: the partitions that are left have no leader (${partitionNames(held)})`,
       {
         retriable: true,
-        advice: 'start the other brokers that have replicas of these partitions, or delete their topics',
+        advice:
+          'start the other brokers that have replicas of these partitions, or delete their topics. A partition ' +
+          'that has lost a majority of its brokers for good cannot be moved',
       },
     )
   }

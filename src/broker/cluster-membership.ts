@@ -74,7 +74,7 @@ export class ClusterMembership implements PartitionListener {
     const { world, folder, calls, clusterLog, image, partitions } = options
     const { clock } = world
     const { replica } = clusterLog
-    const { lostReplicas } = folder
+    const { lostReplicas, acceptedLosses } = folder
     // Each part takes from `options` what its own options name.
     const peers = new ClusterPeers({ ...options, replica })
     const commands = new Commands({ ...options, clock, peers })
@@ -91,7 +91,7 @@ export class ClusterMembership implements PartitionListener {
       leftovers: new LeftoverReplicas(options),
     })
     this.leadership = new LeadershipTransfers({ ...options, clock, peers })
-    this.#repairs = new Repairs({ ...options, clock, lostReplicas })
+    this.#repairs = new Repairs({ ...options, clock, lostReplicas, acceptedLosses })
     this.#upgradeCheck = new UpgradeCheck({ ...options, clock })
     this.#scrubber = new Scrubber({ ...options, clock })
     serveControllerCalls(calls, { image, clusterLog, quorum: this.#quorum, membership: this })

@@ -23,6 +23,8 @@ export interface RaftOptions<Entries> {
    * never.
    */
   readonly mayLoseCommitted?: () => boolean
+  /** This member has lost its log. It votes, but does not campaign while its log is empty. */
+  readonly hasLostLog?: boolean
   /**
    * Whether ballots wait long for the disk, as when very many quorums elect leaders at once. Absent: they never do.
    */

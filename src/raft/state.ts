@@ -34,6 +34,7 @@ export class State<Entries> {
    * not campaign.
    */
   isInstalling = false
+  readonly #hasLostLog: boolean
   readonly #areBallotsDelayed: () => boolean
   readonly #membershipsIn: (entries: Entries) => readonly PlacedMembership[]
   readonly #diskMismatches = new Set<number>()
@@ -63,6 +64,7 @@ export class State<Entries> {
     this.random = options.random
     this.liveness = options.liveness ?? noLiveness
     this.mayLoseCommitted = options.mayLoseCommitted ?? (() => false)
+    this.#hasLostLog = options.hasLostLog ?? false
     this.#areBallotsDelayed = options.areBallotsDelayed ?? (() => false)
     // The log has a newer epoch than the ballot when this member was a single voter, which writes no ballot
     // (see raft.ts), or received entries of a new leader just before a crash. That epoch has its leader, so
@@ -102,6 +104,7 @@ export class State<Entries> {
     return isVoter(this.membership, this.id)
   }
   get mayCampaign(): boolean {
+    if (this.#hasLostLog && this.log.end === 0) return false
     return !this.isInstalling && this.memberships.mayCampaign(this.id, this.#highWatermark)
   }
   get isSingleVoter(): boolean {

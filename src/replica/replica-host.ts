@@ -90,6 +90,8 @@ export interface OpenOptions {
   readonly hasMachine?: boolean
   /** Absent: a replica that has lost its folder is taken for a new one. */
   readonly requiredFiles?: RequiredFiles
+  /** See `RaftOptions.hasLostLog`. */
+  readonly hasLostLog?: boolean
   readonly settings: ReplicaSettings
 }
 
@@ -187,6 +189,7 @@ export class ReplicaHost implements MemberHost {
       settings: this.#raftSettings,
       random: () => world.random.float(),
       mayLoseCommitted: () => opened?.isWrittenDurable ?? settings.flushMessages > 1,
+      hasLostLog: options.hasLostLog ?? false,
       areBallotsDelayed: () => this.syncs.delayMs >= this.#raftSettings.electionTimeoutMs / 4,
       liveness: this.#brokerHeartbeats,
       nowMs: this.nowMs(),

@@ -94,8 +94,9 @@ export class Founding {
       event: 'cluster.founding.refused',
       message:
         `controller ${peer} knows this broker with another disk, so the cluster exists and ${folder.path} has lost ` +
-        'its content. This broker does not found a new cluster: give it its data folder back, or replace it by a ' +
-        'broker with a new id. To start over instead, empty the data folders of all controllers',
+        'its content. This broker does not found a new cluster: give it its data folder back. A broker with a new id ' +
+        'can replace it only while a majority of the controllers have their data (see "No recovery yet" in ' +
+        'docs/operations.md). To start over instead, empty the data folders of all controllers',
       peer,
     })
   }

@@ -29,6 +29,7 @@ import type { HostedTopics } from '../controller/hosted-topics.ts'
 import type { HostedPartitions } from '../partitions/hosted-partitions.ts'
 import type { Partition } from '../partitions/partition.ts'
 import { keyOf } from '../partitions/partition-table.ts'
+import type { AcceptedLosses } from '../storage/accepted-losses.ts'
 import type { LostReplicas } from '../storage/lost-replicas.ts'
 
 export interface RepairsOptions {
@@ -38,6 +39,7 @@ export interface RepairsOptions {
   readonly partitions: Pick<HostedPartitions, 'get'>
   readonly topics: Pick<HostedTopics, 'quarantine' | 'recreate'>
   readonly lostReplicas: Pick<LostReplicas, 'clear'>
+  readonly acceptedLosses: Pick<AcceptedLosses, 'advice'>
   readonly leaders: Pick<Leaders, 'leaderOf'>
   readonly calls: Pick<PeerCalls, 'serve' | 'call'>
   readonly onEvent: (event: BrokerEvent) => void
@@ -175,7 +177,7 @@ export class Repairs {
   }
 
   async #repair(topic: Topic, index: number, fault: Faulted): Promise<void> {
-    const { topics, onEvent } = this.#options
+    const { topics, acceptedLosses, onEvent } = this.#options
     const partition = `${topic.name}-${index}`
     await this.#transferLeadership(topic, index)
     const path = await this.#retryOnShortage(topic, index, () => topics.quarantine(topic, index))
@@ -186,7 +188,8 @@ export class Repairs {
       message:
         `${partition} is damaged or incomplete here, and does not vote until it is restored from a majority of ` +
         `its other replicas; any remaining files are kept in ${path}: ${fault.message}. ` +
-        'If there is no such majority, see "Missing files" in docs/operations.md',
+        `Without such a majority the partition has no leader. ${acceptedLosses.advice(keyOf(topic.id, index))}, ` +
+        'but only if that majority cannot return',
       partition,
       path,
     })

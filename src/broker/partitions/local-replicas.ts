@@ -67,8 +67,9 @@ export class LocalReplicas {
     const { acceptedLosses } = this.#options.folder
     const endOffsetMin = acceptedLosses.endOffsetMin(options.name)
     if (endOffsetMin === undefined) return await this.#open(options)
-    const replica =
-      (await this.#openUnlessDamaged(options)) ?? (await this.#openAfterLoss(options, endOffsetMin))
+    acceptedLosses.check(options.name, options.isOnlyReplica)
+    const intact = acceptedLosses.isDiscarded(options.name) ? null : await this.#openUnlessDamaged(options)
+    const replica = intact ?? (await this.#openAfterLoss(options, endOffsetMin))
     await acceptedLosses.remove(options.name).catch(async (error: unknown) => {
       await this.close(options.name, replica)
       throw error
@@ -108,12 +109,36 @@ export class LocalReplicas {
         `the next offset is ${endOffset}, and ${ranges === '' ? 'no offset below it is missing' : `offsets ${ranges} are lost`}`,
       )
     }
+    if (!isOnlyReplica) return await this.#rejoinAfterLoss(options, report)
     await dataFolder.forgetPromises(name)
-    if (isOnlyReplica) return await this.#open(options)
-    report('it votes again, although it may have forgotten votes and records')
-    const replica = await this.#openUnlessDamaged(options)
-    if (replica !== null) return replica
-    await dataFolder.setAside(name, world.clock.now())
+    return await this.#open(options)
+  }
+
+  /**
+   * An empty replica votes, but is no candidate until a leader has sent it the log. Otherwise empty replicas would
+   * elect each other and reuse offsets, which takes the operator's `discard`.
+   */
+  async #rejoinAfterLoss(options: ReplicaOptions, report: (outcome: string) => void): Promise<Replica> {
+    const { world, folder } = this.#options
+    const { name } = options
+    const isDiscarded = folder.acceptedLosses.isDiscarded(name)
+    if (!isDiscarded) {
+      await folder.inventory.acceptLoss(name)
+      folder.lostReplicas.clear(name)
+      const replica = folder.hasFiles(name) ? await this.#openUnlessDamaged(options) : null
+      if (replica !== null) {
+        report('it votes again, although it may have forgotten votes and records')
+        return replica
+      }
+    }
+    const hasFiles = folder.hasFiles(name)
+    const path = await folder.setAside(name, world.clock.now())
+    if (isDiscarded) await folder.forgetPromises(name)
+    const outcome = isDiscarded
+      ? 'it starts empty, and if it is elected, the partition starts over at offset 0'
+      : 'it starts empty and votes again, but the partition has no leader until a replica with an intact log is ' +
+        'elected (if there is none, see "Missing files" in docs/operations.md)'
+    report(hasFiles ? `${outcome}; its files are kept in ${path}` : outcome)
     return await this.#open(options)
   }
 
@@ -138,6 +163,7 @@ export class LocalReplicas {
         disks: isFounder ? options.disks : new Map(),
         hasMachine,
         requiredFiles: inventory.requiredFiles(name),
+        hasLostLog: inventory.hasLostLog(name),
         settings: replicaSettings(settings, this.#options.settings),
       })
     } catch (error) {

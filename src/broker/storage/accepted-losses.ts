@@ -1,37 +1,60 @@
 /**
  * An operator lets a replica continue without what it has lost by creating the file `accept-loss-<its folder's
  * name>` in the data folder. The next start acts on the file and removes it, so it cannot cover a later loss.
- * The file may hold the lowest offset at which the partition is to continue.
+ * For the only replica, the file may hold the lowest offset at which the partition is to continue. For one of
+ * several it may hold `discard`, which lets the partition start over from an empty log.
  */
+import { Faulted } from '../../base/errors.ts'
 import type { Disk } from '../../io/world.ts'
 import { DataFolderRefused } from './identity.ts'
 
 const prefix = 'accept-loss-'
+const discard = 'discard'
 
 export class AcceptedLosses {
   readonly #disk: Disk
   readonly #dataFolder: string
-  /** The lowest next offset, by replica. */
-  readonly #offsets = new Map<string, number>()
+  /** What the files hold, by replica. */
+  readonly #contents = new Map<string, number | typeof discard>()
 
-  /** @throws DataFolderRefused when such a file holds something other than an offset; Faulted */
+  /** @throws DataFolderRefused when such a file holds something other than an offset or `discard`; Faulted */
   constructor(disk: Disk, dataFolder: string) {
     this.#disk = disk
     this.#dataFolder = dataFolder
     for (const file of disk.list(dataFolder).filter((name) => name.startsWith(prefix))) {
       const name = file.slice(prefix.length)
-      this.#offsets.set(name, this.#read(name))
+      this.#contents.set(name, this.#read(name))
     }
   }
 
   /** undefined unless the operator has accepted a loss of this replica. */
   endOffsetMin(name: string): number | undefined {
-    return this.#offsets.get(name)
+    const content = this.#contents.get(name)
+    return content === discard ? 0 : content
+  }
+
+  isDiscarded(name: string): boolean {
+    return this.#contents.get(name) === discard
+  }
+
+  /** @throws Faulted when the file asks for something that this replica cannot do */
+  check(name: string, isOnlyReplica: boolean): void {
+    const content = this.#contents.get(name) ?? 0
+    if (content === 0 || isOnlyReplica !== (content === discard)) return
+    const problem = isOnlyReplica
+      ? `holds "${discard}", which is for one of several replicas`
+      : 'holds an offset, at which only a partition with a single replica can continue'
+    // Not 'bytes', which would start a repair and move the replica's folder.
+    throw new Faulted(
+      'disk',
+      `${this.#pathOf(name)} ${problem}. Nothing was changed: empty or remove the file ` +
+        '(see "Missing files" in docs/operations.md)',
+    )
   }
 
   /** @throws Faulted */
   async remove(name: string): Promise<void> {
-    this.#offsets.delete(name)
+    this.#contents.delete(name)
     this.#disk.remove(this.#pathOf(name))
     await this.#disk.syncFolder(this.#dataFolder)
   }
@@ -48,14 +71,15 @@ export class AcceptedLosses {
     return `${this.#dataFolder}/${prefix}${name}`
   }
 
-  #read(name: string): number {
+  #read(name: string): number | typeof discard {
     const file = this.#disk.open(this.#pathOf(name), 'read')
     const bytes = Buffer.alloc(64)
     const text = bytes.toString('latin1', 0, file.read(bytes, 0)).trim()
     file.close()
+    if (text === discard) return discard
     if (/^\d{0,13}$/.test(text)) return Number(text)
     throw new DataFolderRefused(
-      `${this.#pathOf(name)} must be empty or hold the offset at which the partition continues (at most 13 digits)`,
+      `${this.#pathOf(name)} must be empty or hold the offset at which the partition continues (at most 13 digits), or "${discard}"`,
     )
   }
 }

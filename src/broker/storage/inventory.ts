@@ -5,6 +5,7 @@
  *     <topic id>-<index> barrier   its log has been synced
  *     <topic id>-<index> vote      it has stored a ballot
  *     <topic id>-<index> rejoin    it replaces a lost replica, and is no founding voter
+ *     <topic id>-<index> lost      an operator has accepted its loss: it is no candidate while its log is empty
  *     complete                     no line above is missing
  *
  * A line is added after its file is durable, and deleted before the file is. So no crash leaves a line without
@@ -69,6 +70,10 @@ export class Inventory {
     return this.#lines.has(`${name} rejoin`)
   }
 
+  hasLostLog(name: string): boolean {
+    return this.#lines.has(`${name} lost`)
+  }
+
   /**
    * Recovery checks the barrier, because it can sometimes do without.
    * @throws Faulted 'bytes' when the folder or the ballot of a replica is missing
@@ -103,6 +108,14 @@ export class Inventory {
     this.#lines.add(`${name} rejoin`)
     await this.#lines.flush()
     for (const file of requirableFiles) this.#lines.delete(`${name} ${file}`)
+    await this.#lines.flush()
+  }
+
+  /** The replica continues as a voter, with whatever files it has left. @throws Faulted */
+  async acceptLoss(name: string): Promise<void> {
+    this.#lines.add(`${name} lost`)
+    await this.#lines.flush()
+    for (const word of [...requirableFiles, 'rejoin']) this.#lines.delete(`${name} ${word}`)
     await this.#lines.flush()
   }
 
@@ -158,7 +171,10 @@ export class Inventory {
 
   /** Returns whether the replica had any line. */
   #delete(name: string): boolean {
-    return [...requirableFiles, 'rejoin'].filter((word) => this.#lines.delete(`${name} ${word}`)).length > 0
+    return (
+      [...requirableFiles, 'rejoin', 'lost'].filter((word) => this.#lines.delete(`${name} ${word}`)).length >
+      0
+    )
   }
 
   #names(): Set<string> {

@@ -58,9 +58,16 @@ async function planTransfer(admin: Admin, topic: string, index: number, to: numb
         `Choose one of ${replicas.join(', ')}, or first move the partition with lograft cluster reassign`,
     )
   }
+  if (from < 0 && !inSync.includes(to)) {
+    throw new CommandError(
+      `${name} has no leader, and electing one takes a majority of its replicas (${replicas.join(', ')}). ` +
+        'Start those that are down, and look for partition.offline and partition.quarantined in the events of the others',
+    )
+  }
   if (!inSync.includes(to)) {
     throw new CommandError(
-      `broker ${to} is not in sync for ${name}: start it, or wait until it has caught up`,
+      `broker ${to} is not in sync for ${name}: start it if it is down. If it runs and does not catch up, ` +
+        'look for partition.offline and partition.quarantined in its events',
     )
   }
   return { topic, partition: index, from, to, replicas }
