@@ -38,6 +38,11 @@ export class Faulted extends Error {
       options,
     )
   }
+
+  /** The message for an operator, to whom the prefix `bytes:` means nothing. */
+  get description(): string {
+    return this.message.replace(/^bytes: /, '')
+  }
 }
 
 /**

@@ -68,10 +68,20 @@ export async function openClusterLog(options: ClusterLogOptions): Promise<Cluste
     if (!(error instanceof Faulted) || error.door !== 'bytes') throw error
     throw new DataFolderRefused(
       `the cluster's own log cannot be read, and only it knows which topics there are: ${error.operation}. ` +
-        `Nothing was removed; restore ${options.folder.partitionFolder(clusterLogName)} from a backup. ` +
-        options.folder.acceptedLosses.advice(clusterLogName),
+        `Nothing was removed; ${remedyFor(options.folder)}`,
     )
   }
+}
+
+function remedyFor(folder: DataFolder): string {
+  const path = folder.partitionFolder(clusterLogName)
+  const advice = folder.acceptedLosses.advice(clusterLogName)
+  if (!isOnlyController(folder)) return `restore ${path} from a backup. ${advice}`
+  const remedy =
+    `put the original files of ${path} back, restore the whole data folder from a backup, or move it away and ` +
+    'start with a new one'
+  if (folder.acceptedLosses.endOffsetMin(clusterLogName) !== undefined) return remedy
+  return `${remedy}. A lost journal, vote or barrier can be accepted, but no lost segment or image. ${advice}`
 }
 
 async function open(options: ClusterLogOptions): Promise<ClusterLog> {

@@ -187,7 +187,7 @@ export class Repairs {
       event: 'partition.quarantined',
       message:
         `${partition} is damaged or incomplete here, and does not vote until it is restored from a majority of ` +
-        `its other replicas; any remaining files are kept in ${path}: ${fault.message}. ` +
+        `its other replicas; any remaining files are kept in ${path}: ${fault.description}. ` +
         `Without such a majority the partition has no leader. ${acceptedLosses.advice(keyOf(topic.id, index))}, ` +
         'but only if that majority cannot return',
       partition,

@@ -210,7 +210,7 @@ export class HostedPartitions {
     this.#options.onEvent({
       level: 'error',
       event: 'partition.offline',
-      message: `${partition} is offline${remedyFor(error, folder)}: ${error.message}${alternative}`,
+      message: `${partition} is offline${remedyFor(error, folder)}: ${error.description}${alternative}`,
       partition,
       folder,
     })

@@ -11,13 +11,14 @@ import type { FilePool } from '../../log/files/file-pool.ts'
 import type { Log } from '../../log/log.ts'
 import type { SharedRoom } from '../../log/log-context.ts'
 import { requireImage } from '../../log/recovery/missing-files.ts'
-import { salvageLog } from '../../log/recovery/salvage.ts'
+import { hasHiddenDamage, type SalvageOptions, salvageLog } from '../../log/recovery/salvage.ts'
 import { type LogMemory, openLog } from '../../log/segmented-log.ts'
 import { WriteOffload } from '../../log/write-offload.ts'
 import type { Replica } from '../../replica/replica.ts'
 import type { ReplicaHost } from '../../replica/replica-host.ts'
 import type { DataFolder } from '../storage/data-folder.ts'
 import { logSettings, replicaSettings } from './component-settings.ts'
+import { checkAcceptable, describeLoss } from './only-replica-loss.ts'
 
 export interface LocalReplicasOptions {
   readonly world: World
@@ -68,13 +69,48 @@ export class LocalReplicas {
     const endOffsetMin = acceptedLosses.endOffsetMin(options.name)
     if (endOffsetMin === undefined) return await this.#open(options)
     acceptedLosses.check(options.name, options.isOnlyReplica)
-    const intact = acceptedLosses.isDiscarded(options.name) ? null : await this.#openUnlessDamaged(options)
+    const intact = acceptedLosses.isDiscarded(options.name)
+      ? null
+      : await this.#openIfIntact(options, endOffsetMin)
     const replica = intact ?? (await this.#openAfterLoss(options, endOffsetMin))
     await acceptedLosses.remove(options.name).catch(async (error: unknown) => {
       await this.close(options.name, replica)
       throw error
     })
     return replica
+  }
+
+  async #openIfIntact(options: ReplicaOptions, endOffsetMin: number): Promise<Replica | null> {
+    const salvage = this.#salvageOptions(options, endOffsetMin)
+    if (options.isOnlyReplica && (await hasHiddenDamage(salvage))) return null
+    const replica = await this.#openUnlessDamaged(options)
+    if (replica === null) return null
+    const found = options.isOnlyReplica
+      ? 'is intact'
+      : 'lacks no file (if it has corrupt batches, see "Corrupt bytes" in docs/operations.md)'
+    this.#options.onEvent({
+      level: 'warn',
+      event: 'partition.loss.none',
+      message: `${salvage.folder} ${found}, so nothing was given up, and its accept-loss file is removed`,
+      partition: options.name,
+    })
+    return replica
+  }
+
+  #salvageOptions({ name, hasMachine }: ReplicaOptions, endOffsetMin: number): SalvageOptions {
+    const { world, files, folder: dataFolder, onEvent } = this.#options
+    const { disk, clock } = world
+    const { nodeId } = dataFolder.identity
+    return {
+      disk,
+      clock,
+      files,
+      folder: dataFolder.partitionFolder(name),
+      onEvent,
+      nodeId,
+      hasMachine,
+      endOffsetMin,
+    }
   }
 
   async #openUnlessDamaged(options: ReplicaOptions): Promise<Replica | null> {
@@ -88,8 +124,8 @@ export class LocalReplicas {
 
   /** The only replica keeps what is intact. Any other keeps its log if that is whole, and else starts empty. */
   async #openAfterLoss(options: ReplicaOptions, endOffsetMin: number): Promise<Replica> {
-    const { world, files, folder: dataFolder, onEvent } = this.#options
-    const { name, hasMachine, isOnlyReplica } = options
+    const { world, folder: dataFolder, onEvent } = this.#options
+    const { name, isOnlyReplica } = options
     const folder = dataFolder.partitionFolder(name)
     const report = (outcome: string): void =>
       onEvent({
@@ -99,15 +135,11 @@ export class LocalReplicas {
         partition: name,
       })
     if (isOnlyReplica) {
-      const { nodeId } = dataFolder.identity
-      const { disk, clock } = world
-      const salvage = { disk, clock, files, folder, onEvent, nodeId, hasMachine, endOffsetMin }
-      const { lost, endOffset } = await salvageLog(salvage)
-      disk.remove(`${folder}/vote`)
-      const ranges = lost.map(({ from, to }) => `${from} to ${to - 1}`).join(', ')
-      report(
-        `the next offset is ${endOffset}, and ${ranges === '' ? 'no offset below it is missing' : `offsets ${ranges} are lost`}`,
+      const loss = await salvageLog(this.#salvageOptions(options, endOffsetMin), (planned) =>
+        checkAcceptable(planned, options, endOffsetMin),
       )
+      world.disk.remove(`${folder}/vote`)
+      report(describeLoss(loss))
     }
     if (!isOnlyReplica) return await this.#rejoinAfterLoss(options, report)
     await dataFolder.forgetPromises(name)
@@ -147,7 +179,11 @@ export class LocalReplicas {
     const { inventory, lostReplicas } = this.#options.folder
     const folder = this.#options.folder.partitionFolder(name)
     const lost = lostReplicas.of(name)
-    if (lost === 'damaged') throw new Faulted('bytes', `open ${folder}: it was damaged`)
+    if (lost === 'damaged')
+      throw new Faulted(
+        'bytes',
+        `an earlier start found ${folder} damaged or incomplete, and it is not restored yet`,
+      )
     inventory.check(name)
     const log = await this.#openLog(options, folder)
     // The replacement of a lost replica votes only when its quorum has added it.

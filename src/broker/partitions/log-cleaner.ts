@@ -229,7 +229,7 @@ export class LogCleaner {
       event: 'log.compaction.failed',
       message:
         `${partition.name} could not be compacted and keeps old records, which take up room; ` +
-        `the broker tries again in ${Math.round(delayMs / 1000)} s: ${fault.message}`,
+        `the broker tries again in ${Math.round(delayMs / 1000)} s: ${fault.description}`,
       partition: partition.name,
     })
     if (fault.door === 'bytes') partition.damaged(fault)

@@ -1,9 +1,13 @@
 import { Faulted } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'
+import { acceptLossName } from '../storage/accepted-losses.ts'
+import { keyOf } from './partition-table.ts'
 
 /** The partition whose records are read. */
 interface ReadSource {
   readonly name: string
+  readonly topic: { readonly id: string }
+  readonly index: number
   readonly isClosed: boolean
   damaged(fault: Faulted): void
 }
@@ -30,14 +34,20 @@ export class ReadFaults {
   }
 
   #readFailed(fault: Faulted): void {
-    const { message, door } = fault
-    const { name, isClosed } = this.#partition
+    const { description: message, door } = fault
+    const { name, topic, index, isClosed } = this.#partition
     if (isClosed || message === this.#reported) return
     this.#reported = message
+    const remedy =
+      door === 'bytes'
+        ? '. With three or more replicas it is restored automatically. The only replica gives up the corrupt ' +
+          `batches if you create the empty file ${acceptLossName(keyOf(topic.id, index))} in the data folder and ` +
+          'restart the broker (see "Corrupt bytes" in docs/operations.md)'
+        : '. Check the disk'
     this.#onEvent({
       level: 'error',
       event: 'partition.read.failed',
-      message: `records of ${name} cannot be read, and consumers get an error: ${message}`,
+      message: `records of ${name} cannot be read, and consumers get an error: ${message}${remedy}`,
       partition: name,
     })
     if (door === 'bytes') this.#partition.damaged(fault)

@@ -11,6 +11,11 @@ import { DataFolderRefused } from './identity.ts'
 const prefix = 'accept-loss-'
 const discard = 'discard'
 
+/** The name of the file for the replica in the folder `name`. */
+export function acceptLossName(name: string): string {
+  return `${prefix}${name}`
+}
+
 export class AcceptedLosses {
   readonly #disk: Disk
   readonly #dataFolder: string
@@ -61,6 +66,7 @@ export class AcceptedLosses {
 
   /** The last resort, as a sentence for the operator. */
   advice(name: string): string {
+    if (this.#contents.has(name)) return `${this.#pathOf(name)} is kept for the next start`
     return (
       `To continue without what is lost, create the empty file ${this.#pathOf(name)} and restart the broker ` +
       '(see "Missing files" in docs/operations.md)'
@@ -68,7 +74,7 @@ export class AcceptedLosses {
   }
 
   #pathOf(name: string): string {
-    return `${this.#dataFolder}/${prefix}${name}`
+    return `${this.#dataFolder}/${acceptLossName(name)}`
   }
 
   #read(name: string): number | typeof discard {

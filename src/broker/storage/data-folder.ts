@@ -91,7 +91,14 @@ export class DataFolder {
         )
       }
       const inventory = new Inventory(disk, path)
-      if (found === null && (disk.list(`${path}/partitions`).length > 0 || !inventory.isEmpty)) {
+      const hasPartitions = disk.list(`${path}/partitions`).length > 0
+      if (found === null && !hasPartitions && !inventory.isEmpty) {
+        throw new DataFolderRefused(
+          `the data folder ${path} has lost identity.json and all of partitions/, which its inventory lists: ` +
+            'restore the whole folder from a backup, or move it away and start with a new one',
+        )
+      }
+      if (found === null && hasPartitions) {
         throw new DataFolderRefused(
           `the data folder ${path} holds partitions but no identity.json: restore that file from any backup of ` +
             'this folder, or write it again (see "Missing files" in docs/operations.md)',

@@ -25,6 +25,8 @@ export const cleanerOffsetName = 'compacted-offset'
 export const uncoordinatedOffsetName = 'cleaner-offset-checkpoint'
 /** An empty file: a sync has failed, and the page cache may show what never reached the disk. */
 export const syncFailedName = 'sync-failed'
+/** Exists while a salvage changes the log, so that an interrupted one is repeated. */
+export const salvagingName = 'salvaging'
 
 export function offsetName(offset: number, suffix: string): string {
   return `${String(offset).padStart(20, '0')}${suffix}`

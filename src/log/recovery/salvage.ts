@@ -4,24 +4,25 @@
  *
  *     missing at the start     the log starts at the first segment that is left
  *     missing further on       empty batches take the place of the records, as after compaction
+ *     missing marker           written again in the gap (lost-markers.ts)
  *     missing journal          rebuilt from the epochs of the batches
  *
  * A state machine cannot skip changes, so its log ends at the first gap after its image. Nothing is deleted:
  * bytes that are left out go to `*.cut` files. After a crash the salvage can be repeated.
  */
 import { Faulted } from '../../base/errors.ts'
-import * as batch from '../../records/batch.ts'
 import { emptyBatch } from '../../records/empty-batch.ts'
 import { completeSwaps } from '../compaction/segment-swap.ts'
 import * as names from '../files/names.ts'
-import { replaceWholeFile } from '../files/whole-file.ts'
+import { readWholeFile, replaceWholeFile } from '../files/whole-file.ts'
 import type { Mark } from '../log.ts'
 import type { LogContext } from '../log-context.ts'
-import { isZeros } from '../segment/preallocation.ts'
-import { scanFile } from '../segment/scan.ts'
 import { Barrier } from '../state/barrier.ts'
+import { type CleanState, decodeCleanMarker } from '../state/clean-marker.ts'
 import { ImageFiles } from '../state/images.ts'
 import { Journal } from '../state/journal.ts'
+import { LostMarkers, type ReplacedMarker } from './lost-markers.ts'
+import { gapsIn, type IntactRun, type OffsetRange, Survey, type SurveyedSegment } from './survey.ts'
 
 export interface SalvageOptions extends Pick<LogContext, 'disk' | 'clock' | 'files' | 'folder' | 'onEvent'> {
   /** The id of this broker, which becomes the only voter. */
@@ -31,30 +32,54 @@ export interface SalvageOptions extends Pick<LogContext, 'disk' | 'clock' | 'fil
   readonly endOffsetMin: number
 }
 
-/** The offsets in [from, to). */
-export interface OffsetRange {
-  readonly from: number
-  readonly to: number
-}
-
-export interface Salvaged {
+export interface Loss {
   /** The records that are known to be lost. */
   readonly lost: readonly OffsetRange[]
   readonly endOffset: number
+  /** If not, records from `endOffset` on may be lost as well. */
+  readonly isEndKnown: boolean
+  readonly markers: readonly ReplacedMarker[]
+}
+
+interface Plan extends Loss {
+  readonly segments: readonly SurveyedSegment[]
+  readonly kept: readonly IntactRun[]
+  /** The only producer snapshot that is kept, because no batch can replace it; -1 for none. */
+  readonly snapshotOffset: number
 }
 
 const batchOffsetsMax = 2 ** 31 - 1
 const copyBytes = 1_048_576
 
-/** The log must not be open. @throws Faulted */
-export async function salvageLog(options: SalvageOptions): Promise<Salvaged> {
+/**
+ * Finds what recovery does not look for: corrupt batches in closed segments, and an interrupted salvage. The log
+ * must not be open. @throws Faulted
+ */
+export async function hasHiddenDamage(options: SalvageOptions): Promise<boolean> {
+  if (options.disk.stat(options.folder) === null) return false
+  return await withSalvage(options, (salvage) => salvage.hasHiddenDamage())
+}
+
+/**
+ * The log must not be open.
+ * @param check is called before anything is given up, and throws to prevent that
+ * @throws Faulted; 'bytes' when the log cannot be salvaged
+ */
+export async function salvageLog(options: SalvageOptions, check: (loss: Loss) => void): Promise<Loss> {
+  return await withSalvage(options, async (salvage) => {
+    const plan = await salvage.plan()
+    check(plan)
+    await salvage.apply(plan)
+    return plan
+  })
+}
+
+async function withSalvage<T>(options: SalvageOptions, work: (salvage: Salvage) => Promise<T>): Promise<T> {
   const { disk, folder } = options
-  disk.mkdir(folder)
-  disk.remove(`${folder}/${names.cleanName}`)
-  const fileNames = await completeSwaps(options, disk.list(folder))
+  const fileNames = disk.stat(folder) === null ? [] : await completeSwaps(options, disk.list(folder))
   const salvage = new Salvage(options, fileNames)
   try {
-    return await salvage.run()
+    return await work(salvage)
   } finally {
     salvage.close()
   }
@@ -63,87 +88,111 @@ export async function salvageLog(options: SalvageOptions): Promise<Salvaged> {
 class Salvage {
   readonly #options: SalvageOptions
   readonly #fileNames: readonly string[]
-  readonly #barrier: Barrier
+  /** null if it is damaged. */
+  #barrier: Barrier | null
+  readonly #clean: CleanState | null
   #journal: Journal
 
   constructor(options: SalvageOptions, fileNames: readonly string[]) {
     this.#options = options
     this.#fileNames = fileNames
     this.#barrier = openBarrier(options)
+    this.#clean = decodeCleanMarker(readWholeFile(options, `${options.folder}/${names.cleanName}`))
     this.#journal = Journal.load(options)
   }
 
-  async run(): Promise<Salvaged> {
-    const { base } = this.#journal.marks
-    const intact = await this.#scanSegments()
+  async hasHiddenDamage(): Promise<boolean> {
+    if (this.#fileNames.includes(names.salvagingName)) return true
+    const segments = await this.#survey()
+    const runs = segments.flatMap((segment) => segment.runs)
+    const whole = { from: runs[0]?.from ?? 0, to: runs.at(-1)?.to ?? 0 }
+    return segments.some(({ isCorrupt }) => isCorrupt) || gapsIn(runs, whole).length > 0
+  }
+
+  async plan(): Promise<Plan> {
+    const { hasMachine, endOffsetMin } = this.#options
+    const { marks } = this.#journal
+    const segments = await this.#survey()
+    const intact = segments.flatMap(({ runs }) => runs)
     const knownEnd = this.#knownEnd(intact)
-    const { kept, end } = this.#options.hasMachine
-      ? this.#keepForMachine(intact)
-      : { kept: intact, end: Math.max(knownEnd, this.#options.endOffsetMin) }
+    const { kept, end } = hasMachine
+      ? this.#keptForMachine(intact)
+      : { kept: intact, end: Math.max(knownEnd, endOffsetMin) }
+    const first = kept[0]?.from ?? Infinity
+    const snapshotOffsets = names.offsetsIn(this.#fileNames, names.snapshotSuffix)
+    const snapshotOffset =
+      snapshotOffsets.findLast((offset) => offset >= first && offset <= Math.max(first, marks.base.offset)) ??
+      -1
+    const lostMarkers = new LostMarkers({ ...this.#options, marks, snapshotOffsets, clean: this.#clean })
+    const markers = await lostMarkers.plan(kept, snapshotOffset, end)
+    return {
+      segments,
+      kept,
+      snapshotOffset,
+      markers,
+      lost: gapsIn(kept, { from: marks.start, to: Math.max(knownEnd, end) }),
+      endOffset: Math.max(end, (markers.at(-1)?.offset ?? -1) + 1),
+      isEndKnown: this.#barrier?.exists === true || this.#clean !== null,
+    }
+  }
+
+  async apply({ segments, kept, snapshotOffset, markers, endOffset: end }: Plan): Promise<void> {
+    const { disk, folder, hasMachine } = this.#options
+    // The log would open as soon as its gaps are filled, but with the producer states from before the loss.
+    const salvaging = `${folder}/${names.salvagingName}`
+    disk.mkdir(folder)
+    await replaceWholeFile(this.#options, salvaging, [Buffer.from('\n')])
+    await disk.syncFolder(folder)
+    const keptRuns = new Set(kept)
+    for (const segment of segments)
+      await this.#reduce({ ...segment, runs: segment.runs.filter((run) => keptRuns.has(run)) })
+    if (hasMachine) this.#truncateJournal(end)
     const first = kept[0]?.from ?? end
     if (first > this.#journal.marks.base.offset) this.#journal.advanceLogStart(first, first)
-    for (const gap of gapsIn(kept, { from: first, to: end })) await this.#fill(gap)
+    const markerAt = new Map(markers.map(({ offset, bytes }) => [offset, bytes]))
+    for (const gap of gapsIn(kept, { from: first, to: end })) await this.#fill(gap, markerAt)
     await this.#commit(end)
-    return { lost: gapsIn(kept, { from: base.start, to: Math.max(knownEnd, end) }), endOffset: end }
+    disk.remove(`${folder}/${names.cleanName}`)
+    for (const offset of names.offsetsIn(this.#fileNames, names.snapshotSuffix))
+      if (offset !== snapshotOffset) disk.remove(this.#path(offset, names.snapshotSuffix))
+    await disk.syncFolder(folder)
+    disk.remove(salvaging)
+    await disk.syncFolder(folder)
   }
 
   close(): void {
     this.#journal.close()
-    this.#barrier.close()
+    this.#barrier?.close()
   }
 
-  /** Truncates each segment to its intact batches. Returns the offsets of those that reach above the base. */
-  async #scanSegments(): Promise<OffsetRange[]> {
-    const intact: OffsetRange[] = []
-    for (const from of names.offsetsIn(this.#fileNames, names.segmentSuffixes.batches)) {
-      const to = from < (intact.at(-1)?.to ?? 0) ? from : await this.#scanSegment(from)
-      if (to > Math.max(from, this.#journal.marks.base.offset)) intact.push({ from, to })
-      else this.#setAside(from)
+  #survey(): Promise<SurveyedSegment[]> {
+    const durable = this.#clean ?? this.#barrier?.durable ?? { offset: 0, position: 0 }
+    const survey = new Survey({ ...this.#options, journal: this.#journal, durable })
+    return survey.segments(names.offsetsIn(this.#fileNames, names.segmentSuffixes.batches))
+  }
+
+  /** Leaves each run in a segment of its own. */
+  async #reduce({ baseOffset, runs, isCorrupt }: SurveyedSegment): Promise<void> {
+    const { disk, files, folder } = this.#options
+    const path = this.#path(baseOffset)
+    // The last comes first, because a repeated survey reads a segment only up to the next one.
+    for (const { from, position, endPosition } of runs.filter((run) => run.position > 0).toReversed()) {
+      await this.#copy(path, position, endPosition, this.#path(from))
+      await disk.syncFolder(folder)
     }
-    return intact
-  }
-
-  /** Returns the offset after the last intact batch. */
-  async #scanSegment(baseOffset: number): Promise<number> {
-    const { files } = this.#options
-    const file = files.open(this.#path(baseOffset), 'write')
+    const [first] = runs
+    if (first?.position !== 0) return this.#setAside(baseOffset)
+    const file = files.open(path, 'write')
     try {
-      const fileSize = file.size()
-      const { position, nextOffset } = await scanFile(file, {
-        position: 0,
-        offset: baseOffset,
-        fileSize,
-        misplaced: (buffer, at) => (this.#fitsJournal(buffer, at) ? null : 'it contradicts the journal'),
-        onBatch: (buffer, at) =>
-          this.#startEpoch(batch.baseOffset(buffer, at), batch.leaderEpoch(buffer, at)),
-      })
-      if (position > 0 && position < fileSize) {
-        if (!(await isZeros(file, position, fileSize))) await this.#copyTail(baseOffset, position)
+      if (first.endPosition < file.size()) {
+        if (isCorrupt) await this.#copy(path, first.endPosition, file.size(), this.#asidePath(baseOffset))
         this.#removeIndex(baseOffset)
-        file.truncate(position)
+        file.truncate(first.endPosition)
       }
       await file.sync()
-      return nextOffset
     } finally {
       file.close()
     }
-  }
-
-  /** A batch after the last mark may have a newer epoch: the journal has lost the mark that starts it. */
-  #fitsJournal(buffer: Buffer, at: number): boolean {
-    const { marks } = this.#journal
-    const [offset, next] = [batch.baseOffset(buffer, at), batch.nextOffset(buffer, at)]
-    if (offset < marks.base.offset) return next <= marks.base.offset
-    const [epoch, nextMark] = [batch.leaderEpoch(buffer, at), marks.nextMarkOffset(offset)]
-    return nextMark === Infinity
-      ? epoch >= marks.lastEpoch
-      : epoch === marks.epochAt(offset) && next <= nextMark
-  }
-
-  #startEpoch(offset: number, epoch: number): void {
-    const { marks } = this.#journal
-    if (offset < marks.base.offset || epoch <= marks.lastEpoch) return
-    this.#appendMark({ kind: 'epochStart', leaderId: this.#options.nodeId }, offset, epoch)
   }
 
   #appendMark(mark: Mark, offset: number, epoch: number): void {
@@ -157,35 +206,39 @@ class Salvage {
     return Math.max(
       marks.start,
       marks.list.at(-1)?.offset ?? 0,
-      this.#barrier.durable.offset,
+      this.#barrier?.durable.offset ?? 0,
+      this.#clean?.offset ?? 0,
       intact.at(-1)?.to ?? 0,
       ...suffixes.map((suffix) => names.offsetsIn(this.#fileNames, suffix).at(-1) ?? 0),
     )
   }
 
-  /** Keeps the changes that follow the image without a gap, and sets the others aside. */
-  #keepForMachine(intact: readonly OffsetRange[]): { kept: OffsetRange[]; end: number } {
-    const { disk, folder } = this.#options
+  /** The changes that follow the image without a gap. */
+  #keptForMachine(intact: readonly IntactRun[]): { kept: IntactRun[]; end: number } {
+    if (this.#fileNames.length === 0) return { kept: [], end: 0 }
     let end = new ImageFiles(this.#options).newest()?.offset ?? 0
-    const followsImage = this.#journal.marks.start <= end
-    const kept: OffsetRange[] = []
-    for (const segment of intact) {
-      if (followsImage && segment.from <= end) {
-        kept.push(segment)
-        end = Math.max(end, segment.to)
-      } else this.#setAside(segment.from)
-    }
-    if (followsImage) this.#journal.truncate(this.#journal.marks.positionOf(end))
-    else {
-      this.#journal.close()
-      disk.remove(`${folder}/${names.journalName}`)
-      this.#journal = Journal.load(this.#options)
+    const kept: IntactRun[] = []
+    for (const run of this.#journal.marks.start <= end ? intact : []) {
+      if (run.from > end) break
+      kept.push(run)
+      end = Math.max(end, run.to)
     }
     return { kept, end }
   }
 
-  /** Writes a segment of empty batches. A batch has one epoch, and never spans a mark. */
-  async #fill({ from, to }: OffsetRange): Promise<void> {
+  #truncateJournal(end: number): void {
+    const { disk, folder } = this.#options
+    if (this.#journal.marks.start <= end) {
+      this.#journal.truncate(this.#journal.marks.positionOf(end))
+      return
+    }
+    this.#journal.close()
+    disk.remove(`${folder}/${names.journalName}`)
+    this.#journal = Journal.load(this.#options)
+  }
+
+  /** Writes a segment of markers, followed by empty batches. A batch has one epoch, and never spans a mark. */
+  async #fill({ from, to }: OffsetRange, markerAt: ReadonlyMap<number, Buffer>): Promise<void> {
     const { marks } = this.#journal
     const batches: Buffer[] = []
     for (let offset = from; offset < to; ) {
@@ -193,8 +246,9 @@ class Salvage {
       const segmentBase = offset
       const segmentEnd = Math.min(to, offset + batchOffsetsMax)
       while (offset < segmentEnd) {
-        const next = Math.min(segmentEnd, marks.nextMarkOffset(offset))
-        batches.push(emptyBatch(offset, next, marks.epochAt(offset)))
+        const marker = markerAt.get(offset)
+        const next = marker === undefined ? Math.min(segmentEnd, marks.nextMarkOffset(offset)) : offset + 1
+        batches.push(marker ?? emptyBatch(offset, next, marks.epochAt(offset)))
         offset = next
       }
       this.#removeIndex(segmentBase)
@@ -209,32 +263,38 @@ class Salvage {
     // Clients ignore an epoch below one that they know, and the newest may be among what was lost. No partition
     // has had an election for every minute since 1970.
     const epoch = Math.max(journal.marks.lastEpoch + 1, Math.floor(clock.now() / 60_000))
-    this.#startEpoch(end, epoch)
+    this.#appendMark({ kind: 'epochStart', leaderId: nodeId }, end, epoch)
     this.#appendMark({ kind: 'voters', voters: [nodeId], outgoing: [], disks: [''] }, end, epoch)
     await disk.syncFolder(folder)
     journal.removeTornTail()
     journal.write()
     await journal.sync()
+    if (this.#barrier === null) disk.remove(`${folder}/${names.barrierName}`)
+    this.#barrier ??= new Barrier(this.#options)
     await this.#barrier.create({ offset: end, position: journal.marks.positionOf(end) }, clock.now())
     await disk.syncFolder(folder)
     await disk.syncFolder(folder.slice(0, folder.lastIndexOf('/')))
   }
 
-  async #copyTail(baseOffset: number, position: number): Promise<void> {
-    const { files } = this.#options
-    const source = files.open(this.#path(baseOffset), 'read')
-    const copy = files.open(this.#asidePath(baseOffset), 'create')
+  /** Creates the file `target` atomically, from the bytes [from, to) of `path`. */
+  async #copy(path: string, from: number, to: number, target: string): Promise<void> {
+    const { disk, files } = this.#options
+    const temporary = `${target}${names.temporarySuffix}`
+    disk.remove(temporary)
+    const source = files.open(path, 'read')
+    const copy = files.open(temporary, 'create')
     const chunk = Buffer.allocUnsafe(copyBytes)
     try {
-      for (let at = 0, got = 1; got > 0; at += got) {
-        got = await source.readAsync(chunk, position + at)
-        copy.write([chunk.subarray(0, got)], at)
+      for (let at = from, got = 1; at < to && got > 0; at += got) {
+        got = await source.readAsync(chunk.subarray(0, Math.min(copyBytes, to - at)), at)
+        copy.write([chunk.subarray(0, got)], at - from)
       }
       await copy.sync()
     } finally {
       source.close()
       copy.close()
     }
+    disk.rename(temporary, target)
   }
 
   #setAside(baseOffset: number): void {
@@ -255,20 +315,11 @@ class Salvage {
   }
 }
 
-/** The parts of `whole` that the ascending `ranges` do not cover. */
-function gapsIn(ranges: readonly OffsetRange[], whole: OffsetRange): OffsetRange[] {
-  const starts = [whole.from, ...ranges.map(({ to }) => Math.max(to, whole.from))]
-  const gaps = starts.map((from, at) => ({ from, to: ranges[at]?.from ?? whole.to }))
-  return gaps.filter(({ from, to }) => from < to)
-}
-
-/** A damaged barrier says nothing, and is removed. */
-function openBarrier(options: SalvageOptions): Barrier {
+function openBarrier(options: SalvageOptions): Barrier | null {
   try {
     return new Barrier(options)
   } catch (error) {
-    if (!(error instanceof Faulted) || error.door !== 'bytes') throw error
-    options.disk.remove(`${options.folder}/${names.barrierName}`)
-    return new Barrier(options)
+    if (error instanceof Faulted && error.door === 'bytes') return null
+    throw error
   }
 }

@@ -75,6 +75,7 @@ t.test('the file changes nothing in an intact replica, and is removed', (t) =>
     await cluster.start()
     t.equal(await cluster.produce('orders', ['b']), 9)
     t.notOk([...cluster.files(1).keys()].some((path) => path.startsWith('accept-loss')))
+    t.match(cluster.eventsOf(1, 'partition.loss.none'), [{ message: /nothing was given up/ }])
   }),
 )
 

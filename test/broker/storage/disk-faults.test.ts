@@ -49,7 +49,7 @@ t.test('a damaged partition is offline and reported once, and the others are ser
   }
   t.match(
     node.events.filter(({ level }) => level === 'error'),
-    [{ event: 'partition.offline', message: /^orders-1 is offline until .*restarted: bytes: open log/ }],
+    [{ event: 'partition.offline', message: /^orders-1 is offline until .*restarted: open log/ }],
   )
   t.equal(node.eventNames('error').length, 1)
 

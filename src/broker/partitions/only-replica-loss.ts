@@ -1,0 +1,47 @@
+/** Which losses of a log's only replica an operator can accept, and how they are reported. */
+import { Faulted } from '../../base/errors.ts'
+import type { TopicSettings } from '../../config/topic-settings.ts'
+import type { Loss } from '../../log/recovery/salvage.ts'
+import { clusterPartition, clusterTopicId } from './internal-topics.ts'
+import { keyOf } from './partition-table.ts'
+
+/** @throws Faulted 'bytes' when continuing would lose records that are acknowledged later */
+export function checkAcceptable(
+  { lost, endOffset, isEndKnown }: Loss,
+  { name, settings }: { readonly name: string; readonly settings: TopicSettings },
+  endOffsetMin: number,
+): void {
+  const hasLostChanges = endOffset === 0 || lost.some(({ to }) => to > endOffset)
+  if (name === keyOf(clusterTopicId, clusterPartition) && hasLostChanges) {
+    throw new Faulted(
+      'bytes',
+      `the loss of its records from offset ${endOffset} on cannot be accepted, because producer ids would be ` +
+        'issued twice and new records dropped as duplicates',
+    )
+  }
+  if (settings.cleanupPolicy === 'snapshot' && !isEndKnown && endOffsetMin === 0) {
+    throw new Faulted(
+      'bytes',
+      'the end of the log is unknown, and new records below the offset of a snapshot would be deleted. Write the ' +
+        "next offset into the accept-loss file: at least 1, and at least the newest snapshot's (lograft snapshot list)",
+    )
+  }
+}
+
+const outcomes = {
+  committed: 'committed, as it was before the loss',
+  aborted: 'aborted, as it was before the loss',
+  unknown: 'aborted, because its outcome is unknown',
+}
+
+export function describeLoss({ lost, endOffset, isEndKnown, markers }: Loss): string {
+  const ranges = lost.map(({ from, to }) => `${from} to ${to - 1}`).join(', ')
+  const parts = [`the next offset is ${endOffset}`]
+  if (ranges !== '') parts.push(`offsets ${ranges} are lost`)
+  else if (isEndKnown) parts.push('no offset below it is missing')
+  if (!isEndKnown)
+    parts.push(`no file says where the log ended, so any records from offset ${endOffset} on are lost`)
+  for (const { producerId, firstOffset, outcome } of markers)
+    parts.push(`the transaction at offset ${firstOffset} of producer ${producerId} is ${outcomes[outcome]}`)
+  return parts.join('; ')
+}

@@ -1,0 +1,142 @@
+/** The first step of a salvage: reads every batch of a log and finds the intact ones. It changes no file. */
+import type { File } from '../../io/world.ts'
+import * as batch from '../../records/batch.ts'
+import * as names from '../files/names.ts'
+import type { LogContext } from '../log-context.ts'
+import { isZeros } from '../segment/preallocation.ts'
+import { scanFile } from '../segment/scan.ts'
+import type { DurableEnd } from '../state/barrier.ts'
+import type { Journal } from '../state/journal.ts'
+
+/** The offsets in [from, to). */
+export interface OffsetRange {
+  readonly from: number
+  readonly to: number
+}
+
+/** Consecutive intact batches, at the bytes [position, endPosition) of the file `path`. */
+export interface IntactRun extends OffsetRange {
+  readonly path: string
+  readonly position: number
+  readonly endPosition: number
+}
+
+export interface SurveyedSegment {
+  readonly baseOffset: number
+  /** Only those that reach above the base of the log. */
+  readonly runs: readonly IntactRun[]
+  /** Whether it has bytes other than intact batches and preallocated zeros. */
+  readonly isCorrupt: boolean
+}
+
+export interface SurveyOptions extends Pick<LogContext, 'files' | 'folder'> {
+  readonly nodeId: number
+  /** The epoch starts that it has lost are added, in memory. */
+  readonly journal: Journal
+  readonly durable: DurableEnd
+}
+
+export class Survey {
+  readonly #options: SurveyOptions
+  /** Below this offset the journal has lost no mark. */
+  readonly #journalEnd: number
+
+  constructor(options: SurveyOptions) {
+    const { journal, durable } = options
+    this.#options = options
+    this.#journalEnd = journal.marks.positionOf(durable.offset) >= durable.position ? durable.offset : 0
+  }
+
+  /** @throws Faulted */
+  async segments(baseOffsets: readonly number[]): Promise<SurveyedSegment[]> {
+    const segments: SurveyedSegment[] = []
+    let end = 0
+    for (const [index, baseOffset] of baseOffsets.entries()) {
+      const segment =
+        baseOffset < end
+          ? { baseOffset, runs: [], isCorrupt: true }
+          : await this.#segment(baseOffset, baseOffsets[index + 1] ?? Infinity)
+      end = segment.runs.at(-1)?.to ?? end
+      segments.push(segment)
+    }
+    return segments
+  }
+
+  async #segment(baseOffset: number, nextBase: number): Promise<SurveyedSegment> {
+    const { files, folder, journal } = this.#options
+    const path = `${folder}/${names.offsetName(baseOffset, names.segmentSuffixes.batches)}`
+    const file = files.open(path, 'read')
+    try {
+      const fileSize = file.size()
+      const runs: IntactRun[] = []
+      let isCorrupt = false
+      let start: Place | null = { position: 0, offset: baseOffset }
+      while (start !== null && start.offset < nextBase) {
+        const { position, nextOffset } = await scanFile(file, {
+          ...start,
+          fileSize,
+          misplaced: (buffer, at) => (this.#fitsJournal(buffer, at) ? null : 'it contradicts the journal'),
+          onBatch: (buffer, at) => this.#startEpoch(buffer, at),
+        })
+        if (nextOffset > Math.max(start.offset, journal.marks.base.offset))
+          runs.push({
+            from: start.offset,
+            to: nextOffset,
+            path,
+            position: start.position,
+            endPosition: position,
+          })
+        if (position === fileSize || (await isZeros(file, position, fileSize))) break
+        isCorrupt = true
+        start = placeAfter(file, { position, offset: nextOffset })
+      }
+      return { baseOffset, runs, isCorrupt }
+    } finally {
+      file.close()
+    }
+  }
+
+  /** A batch after the last mark may have a newer epoch if the journal has lost the mark that starts it. */
+  #fitsJournal(buffer: Buffer, at: number): boolean {
+    const { marks } = this.#options.journal
+    const [offset, next] = [batch.baseOffset(buffer, at), batch.nextOffset(buffer, at)]
+    if (offset < marks.base.offset) return next <= marks.base.offset
+    const [epoch, nextMark] = [batch.leaderEpoch(buffer, at), marks.nextMarkOffset(offset)]
+    return nextMark === Infinity && offset >= this.#journalEnd
+      ? epoch >= marks.lastEpoch
+      : epoch === marks.epochAt(offset) && next <= nextMark
+  }
+
+  #startEpoch(buffer: Buffer, at: number): void {
+    const { journal, nodeId } = this.#options
+    const { marks } = journal
+    const [offset, epoch] = [batch.baseOffset(buffer, at), batch.leaderEpoch(buffer, at)]
+    if (offset < marks.base.offset || epoch <= marks.lastEpoch) return
+    const mark = { kind: 'epochStart', leaderId: nodeId } as const
+    journal.append({ mark, offset, position: marks.positionOf(offset), epoch })
+  }
+}
+
+interface Place {
+  readonly position: number
+  readonly offset: number
+}
+
+/**
+ * Where the header of a corrupt batch says that the next one is. That one counts only if it is intact and has this
+ * offset, so a corrupt header leads to no wrong batch.
+ */
+function placeAfter(file: File, { position, offset }: Place): Place | null {
+  const header = Buffer.alloc(batch.batchHeaderSize)
+  if (file.read(header, position) < header.length) return null
+  const [size, delta] = [batch.batchSize(header, 0), batch.lastOffsetDelta(header, 0)]
+  if (size < header.length || delta < 0 || position + size >= file.size()) return null
+  return { position: position + size, offset: offset + delta + 1 }
+}
+
+/** The parts of `whole` that the ascending `ranges` do not cover. */
+export function gapsIn(ranges: readonly OffsetRange[], whole: OffsetRange): OffsetRange[] {
+  const starts = [whole.from, ...ranges.map(({ to }) => Math.max(to, whole.from))]
+  const gaps = starts.map((from, at) => ({ from, to: ranges[at]?.from ?? whole.to }))
+  return gaps.filter(({ from, to }) => from < to)
+}
