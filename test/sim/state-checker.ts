@@ -134,7 +134,9 @@ export class StateChecker {
       .filter(({ members }) => {
         const state = members.get(node)
         const voters = state?.member.voters ?? []
-        return state?.role === 'leader' && (voters.length > 1 || !voters.includes(node))
+        // The replica of a deleted topic is closed without a further turn, in the role that it had.
+        if (state?.member.isOpen !== true) return false
+        return state.role === 'leader' && (voters.length > 1 || !voters.includes(node))
       })
       .map(({ name }) => name)
   }
