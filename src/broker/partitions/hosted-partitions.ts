@@ -13,6 +13,7 @@ import type { LoopBudget } from '../../io/loop-budget.ts'
 import { Pauses, Semaphore } from '../../io/waiting.ts'
 import type { Clock } from '../../io/world.ts'
 import { type ClusterState, type Topic, votersAtOpen } from '../../machines/cluster/state.ts'
+import { haveSameMembers } from '../../raft/membership.ts'
 import type { Replica } from '../../replica/replica.ts'
 import type { DataFolder } from '../storage/data-folder.ts'
 import type { DiskSpace } from '../storage/disk-space.ts'
@@ -187,6 +188,7 @@ export class HostedPartitions {
       voters,
       disks: new Map(disks.filter(([, disk]) => disk !== '')),
       isOnlyReplica: topic.placements[index].length === 1,
+      wasReassigned: !haveSameMembers(voters, topic.placements[index]),
       settings,
       hasMachine: hasMachine(topic.name),
     })

@@ -40,6 +40,8 @@ export interface ReplicaOptions {
   readonly disks: ReadonlyMap<number, string>
   /** No other broker has a replica of this log. */
   readonly isOnlyReplica: boolean
+  /** `voters` are not the brokers that have the replicas now. */
+  readonly wasReassigned?: boolean
   readonly settings: TopicSettings
   /**
    * Whether a replicated machine grows from the log, which is then trimmed only below an image of the
@@ -68,7 +70,7 @@ export class LocalReplicas {
     const { acceptedLosses } = this.#options.folder
     const endOffsetMin = acceptedLosses.endOffsetMin(options.name)
     if (endOffsetMin === undefined) return await this.#open(options)
-    acceptedLosses.check(options.name, options.isOnlyReplica)
+    acceptedLosses.check(options.name, options)
     const intact = acceptedLosses.isDiscarded(options.name)
       ? null
       : await this.#openIfIntact(options, endOffsetMin)
@@ -187,7 +189,9 @@ export class LocalReplicas {
     inventory.check(name)
     const log = await this.#openLog(options, folder)
     // The replacement of a lost replica votes only when its quorum has added it.
-    const isFounder = lost !== 'new' && !inventory.isRejoining(name)
+    const isReplacement = lost === 'new' || inventory.isRejoining(name)
+    // With a lost log, outdated first voters could be a quorum of their own.
+    const isFounder = !isReplacement && !(options.wasReassigned === true && inventory.hasLostLog(name))
     try {
       if (hasMachine) requireImage({ disk: this.#options.world.disk, folder }, log.start)
       await inventory.adopt(name)

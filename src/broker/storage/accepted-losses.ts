@@ -16,6 +16,11 @@ export function acceptLossName(name: string): string {
   return `${prefix}${name}`
 }
 
+interface AcceptingReplica {
+  readonly isOnlyReplica: boolean
+  readonly wasReassigned?: boolean
+}
+
 export class AcceptedLosses {
   readonly #disk: Disk
   readonly #dataFolder: string
@@ -43,12 +48,9 @@ export class AcceptedLosses {
   }
 
   /** @throws Faulted when the file asks for something that this replica cannot do */
-  check(name: string, isOnlyReplica: boolean): void {
-    const content = this.#contents.get(name) ?? 0
-    if (content === 0 || isOnlyReplica !== (content === discard)) return
-    const problem = isOnlyReplica
-      ? `holds "${discard}", which is for one of several replicas`
-      : 'holds an offset, at which only a partition with a single replica can continue'
+  check(name: string, replica: AcceptingReplica): void {
+    const problem = problemWith(this.#contents.get(name) ?? 0, replica)
+    if (problem === null) return
     // Not 'bytes', which would start a repair and move the replica's folder.
     throw new Faulted(
       'disk',
@@ -88,4 +90,14 @@ export class AcceptedLosses {
       `${this.#pathOf(name)} must be empty or hold the offset at which the partition continues (at most 13 digits), or "${discard}"`,
     )
   }
+}
+
+function problemWith(content: number | typeof discard, replica: AcceptingReplica): string | null {
+  if (content !== discard) {
+    if (content === 0 || replica.isOnlyReplica) return null
+    return 'holds an offset, at which only a partition with a single replica can continue'
+  }
+  if (replica.isOnlyReplica) return `holds "${discard}", which is for one of several replicas`
+  if (replica.wasReassigned !== true) return null
+  return `holds "${discard}", but a partition that was reassigned cannot start over from an empty log`
 }
