@@ -136,7 +136,7 @@ export class QuorumMember implements Replica, HostedMember {
   }
 
   cancelVoterChange(): void {
-    this.#driver.step({ type: 'cancelVoterChange' })
+    this.#voterChanges.cancel()
   }
 
   observe(observers: readonly number[]): void {

@@ -16,6 +16,8 @@ interface PendingChange {
 
 type VoterDriver = Pick<RaftDriver, 'host' | 'isWrittenDurable' | 'log' | 'member' | 'raft' | 'step'>
 
+const cancelled = () => new Refused('NO_REASSIGNMENT_IN_PROGRESS', 'the change of voters was cancelled')
+
 export class VoterChanges {
   readonly #driver: VoterDriver
   readonly #disks: VoterDisks
@@ -49,6 +51,13 @@ export class VoterChanges {
     })
   }
 
+  /** Cancels a change that is not in the log yet. Another one may begin in the same turn. */
+  cancel(): void {
+    const wasWaiting = this.#driver.raft.voterChange === 'waiting'
+    this.#driver.step({ type: 'cancelVoterChange' })
+    if (wasWaiting) this.rejectAll(cancelled())
+  }
+
   /** At the end of a turn an append, a truncation or a commit may have changed the configuration. */
   endTurn(isReady: boolean): void {
     const { log, member, raft } = this.#driver
@@ -68,7 +77,7 @@ export class VoterChanges {
     this.#pending = null
     if (isDone) pending.resolve()
     else if (!isReady) pending.reject(leadershipLost())
-    else pending.reject(new Refused('NO_REASSIGNMENT_IN_PROGRESS', 'the change of voters was cancelled'))
+    else pending.reject(cancelled())
   }
 
   rejectAll(refused: Refused): void {

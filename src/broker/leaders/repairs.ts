@@ -14,6 +14,9 @@
  * acknowledgements, and must neither repeat nor contradict them. The other voters must be a majority without
  * it, so a partition of fewer than three replicas cannot be repaired this way, and its damaged replica stays
  * offline.
+ *
+ * The removal takes precedence over a reassignment, which may be waiting for this very replica. The reassignment
+ * then copies the log to it as to any new replica.
  */
 import { Faulted, OutOfResources, Refused } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'
@@ -38,7 +41,7 @@ export interface RepairsOptions {
   readonly image: Readonly<ClusterState>
   readonly partitions: Pick<HostedPartitions, 'get'>
   readonly topics: Pick<HostedTopics, 'quarantine' | 'recreate'>
-  readonly lostReplicas: Pick<LostReplicas, 'clear'>
+  readonly lostReplicas: Pick<LostReplicas, 'of' | 'clear'>
   readonly acceptedLosses: Pick<AcceptedLosses, 'advice'>
   readonly leaders: Pick<Leaders, 'leaderOf'>
   readonly calls: Pick<PeerCalls, 'serve' | 'call'>
@@ -88,12 +91,18 @@ export class Repairs {
    */
   reconcile(partition: Partition): void {
     const { topic, index, replica } = partition
-    if (this.#isMissing(topic, index, replica)) this.#begin(topic, index, () => this.#rejoin(topic, index))
+    if (this.#isMissing(topic, index, replica) || this.#wasAddedBack(topic, index, replica))
+      this.#begin(topic, index, () => this.#rejoin(topic, index, replica))
   }
 
-  /** A reassignment takes precedence over adding a repaired replica: it says which replicas vote. */
+  /**
+   * A reassignment takes precedence over adding a repaired replica: it says which replicas vote. When it has
+   * finished the repair continues, also on a replica that receives nothing from its leader.
+   */
   replicasMoved(topic: Topic, index: number): void {
     if (topic.reassignments.has(index)) this.#adding.get(keyOf(topic.id, index))?.cancelVoterChange()
+    const partition = this.#options.partitions.get(topic.id, index)
+    if (partition !== undefined) this.reconcile(partition)
   }
 
   /**
@@ -108,8 +117,7 @@ export class Repairs {
     const replica = this.#options.partitions.get(topicId, index)?.replica
     const placement = topic.placements[index] ?? []
     if (replica?.isReady !== true) throw new Refused('NOT_LEADER_OR_FOLLOWER')
-    const isLostObserver = isLost && !replica.voters.includes(from)
-    if (topic.reassignments.has(index) && !isLostObserver)
+    if (topic.reassignments.has(index) && !isLost)
       throw new Refused('REASSIGNMENT_IN_PROGRESS', 'a reassignment says who votes')
     if (!placement.includes(from)) {
       throw new Refused(
@@ -119,9 +127,10 @@ export class Repairs {
     }
     const others = placement.filter((id) => id !== from)
     const { voters } = replica
-    if (isLostObserver) await this.#releaseObserver(replica, from)
+    if (isLost && !voters.includes(from)) await this.#releaseObserver(replica, from)
     else if (isLost) {
-      this.#adding.get(keyOf(topicId, index))?.cancelVoterChange()
+      // A change that waits is started again by whoever asked for it.
+      replica.cancelVoterChange()
       await replica.changeVoters(voters.filter((id) => id !== from))
     } else if (!voters.includes(from)) {
       // Either another replica is missing too, or the image is older than the quorum.
@@ -222,9 +231,9 @@ export class Repairs {
   }
 
   /** Ends when the log itself says that this replica votes. */
-  async #rejoin(topic: Topic, index: number): Promise<void> {
+  async #rejoin(topic: Topic, index: number, opened: Replica): Promise<void> {
     const { partitions, lostReplicas, onEvent } = this.#options
-    let wasRequested = false
+    let isRepair = this.#wasAddedBack(topic, index, opened)
     for (;;) {
       await this.#pauses.wait(retryMs)
       const replica = partitions.get(topic.id, index)?.replica
@@ -232,10 +241,10 @@ export class Repairs {
       // The new log contains the voters, so that the replica needs no other sign of its loss after a restart.
       if (replica.voters.length > 0) lostReplicas.clear(keyOf(topic.id, index))
       if (!this.#isMissing(topic, index, replica)) break
-      wasRequested = (await this.#request(topic, index, false)) || wasRequested
+      isRepair = (await this.#request(topic, index, false)) || isRepair
     }
-    // Without a request this was a new replica of a reassignment, which the leader had added already.
-    if (!wasRequested) return
+    // Otherwise this was a new replica of a reassignment, which the leader had added already.
+    if (!isRepair) return
     const partition = `${topic.name}-${index}`
     onEvent({
       level: 'info',
@@ -269,6 +278,16 @@ export class Repairs {
     return (
       !voters.includes(this.#options.nodeId) &&
       this.#isPlaced(topic, index) &&
+      !topic.reassignments.has(index)
+    )
+  }
+
+  /** Whether a reassignment has made the replacement of a lost replica a voter, so that no request is needed. */
+  #wasAddedBack(topic: Topic, index: number, { voters }: Replica): boolean {
+    const { nodeId, lostReplicas } = this.#options
+    return (
+      lostReplicas.of(keyOf(topic.id, index)) === 'new' &&
+      voters.includes(nodeId) &&
       !topic.reassignments.has(index)
     )
   }

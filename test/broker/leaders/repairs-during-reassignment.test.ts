@@ -1,0 +1,92 @@
+/** A voter loses its files while its partition is reassigned (R-18, R-31). */
+// @integration Its clusters of four brokers take several seconds of CPU time.
+import t, { type Test } from 'tap'
+import { SimulatedCluster } from '../storage/simulated-cluster.ts'
+
+/** Creates a topic on brokers 1 to 3 with one record. Resolves with its folder. */
+async function createOrders(cluster: SimulatedCluster): Promise<string> {
+  await cluster.start()
+  const folder = await cluster.createTopic('orders', 3)
+  await cluster.reassign('orders', [1, 2, 3])
+  await cluster.produce('orders', ['a'])
+  await cluster.untilInSync()
+  return folder
+}
+
+/** Leaves broker 3 stopped and without its folder, and a reassignment that waits for it. */
+async function loseDuringReassignment(cluster: SimulatedCluster, target: readonly number[]): Promise<void> {
+  const folder = await createOrders(cluster)
+  await cluster.stop(3)
+  await cluster.remove(3, folder)
+  await cluster.pass(1000)
+  await cluster.startReassignment('orders', target)
+  await cluster.pass(500)
+}
+
+async function assertMoved(t: Test, cluster: SimulatedCluster, target: readonly number[]): Promise<void> {
+  await cluster.withClient((client) =>
+    cluster.until(async () => {
+      const topics = await client.admin().listTopics()
+      const { replicas = [], inSync = [] } = topics.find(({ name }) => name === 'orders')?.partitions[0] ?? {}
+      return replicas.join() === target.join() && inSync.length === target.length
+    }),
+  )
+  await cluster.produce('orders', ['b'])
+  t.strictSame(await cluster.consume('orders'), ['0 a', '1 b'])
+}
+
+for (const target of [[3], [1, 3], [3, 4], [1, 3, 4]]) {
+  t.test(`a reassignment to [${target}] finishes after voter 3 has lost its folder`, (t) =>
+    SimulatedCluster.run({ brokers: 4 }, async (cluster) => {
+      await loseDuringReassignment(cluster, target)
+      await cluster.start(3)
+      // Before any further write, which would wake the replica.
+      await cluster.until(() => cluster.eventsOf(3, 'partition.repaired').length === 1)
+      await assertMoved(t, cluster, target)
+      t.notOk([...cluster.files(3).keys()].some((path) => path.startsWith('forgotten/')))
+    }),
+  )
+}
+
+t.test(
+  'a lost voter is restored while the reassignment waits for another broker, and after a cancellation',
+  (t) =>
+    SimulatedCluster.run({ brokers: 4 }, async (cluster) => {
+      const folder = await createOrders(cluster)
+      await cluster.stop(3, 4)
+      await cluster.remove(3, folder)
+      await cluster.pass(1000)
+      await cluster.startReassignment('orders', [3, 4])
+      await cluster.start(3)
+      await cluster.until(() => cluster.files(3).has(`${folder}/vote`))
+      await cluster.withClient((client) =>
+        client.admin().alterPartitionReassignments([{ topic: 'orders', partition: 0, replicas: null }]),
+      )
+      await assertMoved(t, cluster, [1, 2, 3])
+    }),
+)
+
+for (const target of [[3], [1, 3], [1, 3, 4]]) {
+  t.test(`voter 3 is lost in the joint configuration that leads to [${target}]`, (t) =>
+    SimulatedCluster.run({ brokers: 4 }, async (cluster) => {
+      const folder = await createOrders(cluster)
+      const isJoint = () => cluster.events.slice(seen).some(({ event }) => event === 'replica.voters')
+      const seen = cluster.events.length
+      const started = cluster.startReassignment('orders', target)
+      while (!isJoint()) await cluster.pass(0.1)
+      cluster.machine(3).losePower()
+      await started
+      await cluster.remove(3, folder)
+      await cluster.start(3)
+      if (target.length < 3) {
+        // The others cannot know what the new voters have committed, so only the operator may decide.
+        await cluster.pass(3000)
+        t.notOk(cluster.files(3).has(folder), 'without a majority of the new voters it does not start over')
+        await cluster.stop(3)
+        cluster.acceptLoss(3, folder)
+        await cluster.start(3)
+      }
+      await assertMoved(t, cluster, target)
+    }),
+  )
+}
