@@ -106,14 +106,24 @@ export class Durability {
       }
       if (syncedEnd.position >= this.#position) {
         this.#barrier.write({ ...syncedEnd }, this.#lastAppendMs)
-        const last = this.#segments.list.findLast(({ baseOffset }) => baseOffset < syncedEnd.offset)
-        if (this.#barrier.needsSyncFor(last?.baseOffset ?? Infinity)) await this.#barrier.sync()
+        if (this.#needsBarrierSync) await this.#barrier.sync()
       }
       this.#position = Math.max(this.#position, syncedEnd.position)
     } finally {
       this.#syncedEnds.delete(syncedEnd)
     }
     return this.#position
+  }
+
+  /** To be awaited when the log start has advanced: a barrier below it requires no segment. @throws Faulted */
+  async syncBarrierForLogStart(): Promise<void> {
+    if (this.#needsBarrierSync) await this.#barrier.sync()
+  }
+
+  get #needsBarrierSync(): boolean {
+    const { offset } = this.#barrier.durable
+    const last = this.#segments.list.findLast(({ baseOffset }) => baseOffset < offset)
+    return this.#barrier.needsSyncFor(Math.max(last?.baseOffset ?? Infinity, this.#journal.marks.base.offset))
   }
 
   /**

@@ -123,6 +123,27 @@ t.test('the last segment is missed after a power loss, which sets the barrier ba
   }
 })
 
+t.test('the only segment is missed after a power loss, when the log starts inside it', async (t) => {
+  for (const before of [2, 3]) {
+    for (let seed = 1; seed <= 6; seed++) {
+      await SimulatedCluster.run({ brokers: 1, seed }, async (cluster) => {
+        await cluster.start()
+        const folder = await cluster.createTopic('orders', 1)
+        await cluster.produce('orders', ['a', 'b', 'c'])
+        await cluster.withClient((client) =>
+          client.admin().deleteRecords([{ topic: 'orders', partition: 0, before }]),
+        )
+        if (before === 3) await cluster.produce('orders', ['d'])
+        cluster.machine(1).losePower()
+        const paths = [...cluster.files(1).keys()]
+        await cluster.remove(1, ...paths.filter((path) => path.startsWith(folder) && path.endsWith('.log')))
+        await cluster.start()
+        t.equal(cluster.eventsOf(1, 'partition.offline').length, 1, `start ${before}, seed ${seed}`)
+      })
+    }
+  }
+})
+
 t.test('a folder whose files are all truncated is not an empty topic', (t) =>
   SimulatedCluster.run(one, async (cluster) => {
     await cluster.start()
