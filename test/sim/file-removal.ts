@@ -79,7 +79,8 @@ export class FileRemover {
     const namesIn = (folder: string): string[] =>
       mount.stat(folder) === null ? [] : mount.list(folder).sort()
     if (of === 'dataFolder') {
-      const names = namesIn(dataDir).filter((name) => name !== 'partitions')
+      // Without the inventory, a new replica that has no peers to restore it waits for an operator (decision 24).
+      const names = namesIn(dataDir).filter((name) => name !== 'partitions' && name !== 'inventory')
       return oneOf(names, random).map((name) => `${dataDir}/${name}`)
     }
     const redundant = this.#stateChecker.redundantOn(nodeId)
