@@ -42,6 +42,8 @@ export class FileRemover {
   readonly #random: SeededRandom
   /** Undoes the removals since the victim last served. */
   #undo: (() => void)[] = []
+  /** The victim has lost files and has not served since, so leaders may still take its replicas for intact. */
+  #isLossUnnoticed = false
 
   constructor(context: Context, stateChecker: StateChecker) {
     this.#context = context
@@ -53,6 +55,7 @@ export class FileRemover {
     const paths = (this.victim ?? machine.nodeId) === machine.nodeId ? this.#pathsOf(machine, removal) : []
     if (paths.length === 0) return
     this.victim = machine.nodeId
+    this.#isLossUnnoticed = true
     this.#context.recorder.count(
       `removed ${removal.of === 'dataFolder' ? 'a file' : removal.files} of ${removal.of}`,
     )
@@ -64,7 +67,14 @@ export class FileRemover {
   }
 
   started({ nodeId }: Machine): void {
-    if (nodeId === this.victim) this.#undo = []
+    if (nodeId !== this.victim) return
+    this.#undo = []
+    this.#isLossUnnoticed = false
+  }
+
+  /** Whether the lost files would be those of a majority of these voters, which only an operator can resolve. */
+  breaksMajorityOf(voters: readonly number[]): boolean {
+    return this.#isLossUnnoticed && voters.length < 3 && voters.some((id) => id === this.victim)
   }
 
   /** The broker has refused to start. Returns whether there were files to give back. */

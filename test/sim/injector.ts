@@ -164,6 +164,7 @@ export class Injector {
         this.#cluster.net.resetSome(fault.probability)
         return
       case 'reassign':
+        if (this.remover.breaksMajorityOf(fault.replicas ?? [])) return
         await this.#operator.reassign(fault.partition, fault.replicas)
         return
       case 'transferLeadership':

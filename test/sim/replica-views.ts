@@ -100,6 +100,8 @@ async function replay(machine: NonNullable<OpenReplica['machine']>, log: Log, en
       throw new Faulted('bytes', `the log starts above offset ${state.applied} of its state`)
     await state.replay(end)
   }
+  // After a restart the high watermark is low until there is a leader.
+  if (state.applied > end) throw new Faulted('bytes', `its image lies above the high watermark ${end}`)
   // The image leaves out what only a leader keeps.
   return machine.image.decode(machine.image.encode(state.value as object))
 }
