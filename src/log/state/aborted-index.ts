@@ -52,7 +52,9 @@ export class AbortedIndex {
     const found: EndedTransaction[] = []
     let next = from
     while (next < transactions.aborted.from) {
+      // Retention may have deleted the segments since the caller chose the range, even all of them.
       next = Math.max(next, marks().base.offset)
+      if (next >= transactions.aborted.from) break
       let part = snapshots.transactionsAbove(next, marks())
       if (part === null || part.aborted.from > next) part = await this.#rebuild(next)
       if (part === null) continue

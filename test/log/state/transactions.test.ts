@@ -356,3 +356,15 @@ t.test(
     t.same(await log.abortedTransactions(start, log.end), [found, { producerId: 8, firstOffset: end }])
   },
 )
+
+t.test('a search that begins below the log start finds nothing once all records are deleted', async (t) => {
+  const log = await new Bench({ settings: { segmentBytesMax: 400 } }).open()
+  startEpoch(log)
+  for (let producerId = 0; producerId < 10; producerId++) {
+    append(log, { producerId, producerEpoch: 0, baseSequence: 0, isTransactional: true })
+    appendMarker(log, producerId, false)
+    await flush(log)
+  }
+  await log.advanceLogStart(log.end)
+  t.same(await log.abortedTransactions(0, log.end), [])
+})
