@@ -91,7 +91,13 @@ export class ClusterMembership implements PartitionListener {
       leftovers: new LeftoverReplicas(options),
     })
     this.leadership = new LeadershipTransfers({ ...options, clock, peers })
-    this.#repairs = new Repairs({ ...options, clock, lostReplicas, acceptedLosses })
+    this.#repairs = new Repairs({
+      ...options,
+      inventory: folder.inventory,
+      clock,
+      lostReplicas,
+      acceptedLosses,
+    })
     this.#upgradeCheck = new UpgradeCheck({ ...options, clock })
     this.#scrubber = new Scrubber({ ...options, clock })
     serveControllerCalls(calls, { image, clusterLog, quorum: this.#quorum, membership: this })

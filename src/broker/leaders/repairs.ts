@@ -33,6 +33,7 @@ import type { HostedPartitions } from '../partitions/hosted-partitions.ts'
 import type { Partition } from '../partitions/partition.ts'
 import { keyOf } from '../partitions/partition-table.ts'
 import type { AcceptedLosses } from '../storage/accepted-losses.ts'
+import type { Inventory } from '../storage/inventory.ts'
 import type { LostReplicas } from '../storage/lost-replicas.ts'
 
 export interface RepairsOptions {
@@ -42,6 +43,7 @@ export interface RepairsOptions {
   readonly partitions: Pick<HostedPartitions, 'get'>
   readonly topics: Pick<HostedTopics, 'quarantine' | 'recreate'>
   readonly lostReplicas: Pick<LostReplicas, 'of' | 'clear'>
+  readonly inventory: Pick<Inventory, 'isRejoining'>
   readonly acceptedLosses: Pick<AcceptedLosses, 'advice'>
   readonly leaders: Pick<Leaders, 'leaderOf'>
   readonly calls: Pick<PeerCalls, 'serve' | 'call'>
@@ -65,6 +67,8 @@ export class Repairs {
   /** As the leader: partitions that are adding the replica of another broker to their voters. */
   readonly #adding = new Map<string, Replica>()
   readonly #pauses: Pauses
+  /** The replacement replicas that hear from no leader. */
+  readonly #leaderless = new Set<Replica>()
   #isClosed = false
 
   constructor(options: RepairsOptions) {
@@ -93,6 +97,24 @@ export class Repairs {
     const { topic, index, replica } = partition
     if (this.#isMissing(topic, index, replica) || this.#wasAddedBack(topic, index, replica))
       this.#begin(topic, index, () => this.#rejoin(topic, index, replica))
+    else if (replica.leaderId < 0 && this.#options.inventory.isRejoining(keyOf(topic.id, index)))
+      void this.#seekLeader(partition)
+  }
+
+  /**
+   * A replacement that has copied only the beginning of the log finds itself among the voters of that time. If
+   * the leader changes then, the new one does not know of it. The request changes nothing for a real voter.
+   */
+  async #seekLeader(partition: Partition): Promise<void> {
+    const { topic, index, replica } = partition
+    if (this.#leaderless.has(replica)) return
+    this.#leaderless.add(replica)
+    for (;;) {
+      await this.#pauses.wait(retryMs)
+      if (this.#isClosed || partition.isClosed || replica.fault !== null || replica.leaderId >= 0) break
+      await this.#request(topic, index, false)
+    }
+    this.#leaderless.delete(replica)
   }
 
   /**

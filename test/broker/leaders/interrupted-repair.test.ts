@@ -1,0 +1,37 @@
+import t from 'tap'
+import { SimulatedCluster, values } from '../storage/simulated-cluster.ts'
+
+t.test('a replacement that has copied only the beginning of the log is added by the next leader', (t) =>
+  SimulatedCluster.run(
+    {
+      brokers: 3,
+      settings: { appendBytesMax: 200, 'lograft.preallocate.bytes.max': 0, appendsInFlightMax: 1 },
+    },
+    async (cluster) => {
+      await cluster.start()
+      const folder = await cluster.createTopic('orders', 3)
+      await cluster.produce('orders', values('order', 40))
+      // A copy of a trimmed log begins with the voters at its log start.
+      const trimmed = { topic: 'orders', partition: 0, before: 2 }
+      await cluster.withClient((client) => client.admin().deleteRecords([trimmed]))
+      await cluster.stop(3)
+      await cluster.remove(3, folder)
+      await cluster.start(3)
+      const { mount, dataDir } = cluster.machine(3)
+      const segment = `${dataDir}/${folder}/${'2'.padStart(20, '0')}.log`
+      while ((mount.stat(segment)?.size ?? 0) < 500) await cluster.pass(0.1)
+      for (const id of [1, 2]) cluster.machine(id).losePower()
+      await cluster.pass(2000)
+      await cluster.start(1, 2)
+
+      t.equal(await cluster.produce('orders', ['last']), 40)
+      await cluster.until(
+        () =>
+          cluster
+            .files(3)
+            .get(segment.slice(dataDir.length + 1))
+            ?.includes('last') === true,
+      )
+    },
+  ),
+)
