@@ -127,11 +127,13 @@ export class HostedTopics {
 
   /** Opens an empty replica in place of one that is in quarantine. @throws Faulted */
   async recreate(topic: Topic, index: number): Promise<void> {
-    const { partitions, folder } = this.#options
+    const { image, partitions, folder } = this.#options
     await folder.inventory.replace(keyOf(topic.id, index))
     await folder.lostReplicas.set(keyOf(topic.id, index), 'new')
     await partitions.reset(topic, index)
-    this.open(topic)
+    // The topic may have been deleted meanwhile, and nothing would remove this replica again.
+    if (image.topics.byId(topic.id) === undefined) await partitions.remove(topic, [index])
+    else this.open(topic)
   }
 
   /** Replaces a replica that does not vote by an empty one. */

@@ -35,3 +35,24 @@ t.test('a replacement that has copied only the beginning of the log is added by 
     },
   ),
 )
+
+t.test('a topic that is deleted during a repair leaves no replica behind', async (t) => {
+  for (let delayMs = 0; delayMs < 24; delayMs += 3) {
+    await SimulatedCluster.run({ brokers: 3 }, async (cluster) => {
+      await cluster.start()
+      const folder = await cluster.createTopic('orders', 3)
+      await cluster.produce('orders', ['a'])
+      await cluster.stop(3)
+      await cluster.remove(3, folder)
+      await cluster.withClient(async (client) => {
+        await client.admin().listTopics()
+        const started = cluster.start(3)
+        while (cluster.eventsOf(3, 'partition.quarantined').length === 0) await cluster.pass(0.1)
+        await cluster.pass(delayMs)
+        await Promise.all([client.admin().deleteTopics(['orders']), started])
+      })
+      await cluster.pass(1500)
+      t.notOk(cluster.files(3).has(folder), `deleted ${delayMs} ms after the quarantine`)
+    })
+  }
+})
