@@ -1,4 +1,4 @@
-/** How an attempt to connect to a peer has ended. */
+/** The outcome of an attempt to connect to a peer. */
 export type DialOutcome =
   /** The handshake is complete, and the peer has not joined a cluster yet. */
   | 'accepted'

@@ -20,7 +20,7 @@ const attemptsMax = 20
 const leaderWaitMs = 5000
 const createTimeoutMs = 10_000
 
-/** What a request changes, and what it is answered. */
+/** The changes that a request causes, and its response. */
 export interface RegistryDecision<Reply> {
   readonly records: readonly RegistryRecord[]
   readonly reply: Reply

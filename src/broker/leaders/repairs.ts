@@ -164,7 +164,7 @@ export class Repairs {
 
   /**
    * A lost replica that is no voter may start over: its removal is complete, or a reassignment was still copying
-   * the log to it and would otherwise wait for it for ever. @throws Refused unless that is certain
+   * the log to it and would otherwise wait indefinitely. @throws Refused unless that is certain
    */
   async #releaseObserver(replica: Replica, id: number): Promise<void> {
     await replica.confirmLeadership()
