@@ -64,6 +64,8 @@ export class Repairs {
   readonly #options: RepairsOptions
   /** Partitions whose replica here is being repaired. */
   readonly #underWay = new Set<string>()
+  /** Those of them whose replica is rejoining its quorum, with the damage that it has reported meanwhile. */
+  readonly #rejoining = new Map<string, Faulted | null>()
   /** As the leader: partitions that are adding the replica of another broker to their voters. */
   readonly #adding = new Map<string, Replica>()
   readonly #pauses: Pauses
@@ -85,7 +87,9 @@ export class Repairs {
    */
   repair(topic: Topic, index: number, fault: Faulted): boolean {
     if ((topic.placements[index]?.length ?? 0) < repairableReplicasMin) return false
-    this.#begin(topic, index, () => this.#repair(topic, index, fault))
+    const key = keyOf(topic.id, index)
+    if (this.#rejoining.has(key)) this.#rejoining.set(key, fault)
+    else this.#begin(topic, index, () => this.#repair(topic, index, fault))
     return true
   }
 
@@ -252,16 +256,32 @@ export class Repairs {
     }
   }
 
-  /** Ends when the log itself says that this replica votes. */
   async #rejoin(topic: Topic, index: number, opened: Replica): Promise<void> {
+    const key = keyOf(topic.id, index)
+    this.#rejoining.set(key, null)
+    let fault: Faulted | null
+    try {
+      await this.#untilVoter(topic, index, opened)
+    } finally {
+      fault = this.#rejoining.get(key) ?? null
+      this.#rejoining.delete(key)
+    }
+    if (fault !== null && !this.#isClosed && this.#isPlaced(topic, index))
+      await this.#repair(topic, index, fault)
+  }
+
+  /** Ends when the log itself says that this replica votes, or when the replica is damaged. */
+  async #untilVoter(topic: Topic, index: number, opened: Replica): Promise<void> {
     const { partitions, lostReplicas, onEvent } = this.#options
+    const key = keyOf(topic.id, index)
     let isRepair = this.#wasAddedBack(topic, index, opened)
     for (;;) {
       await this.#pauses.wait(retryMs)
+      if (this.#rejoining.get(key) !== null) return
       const replica = partitions.get(topic.id, index)?.replica
       if (this.#isClosed || replica === undefined || replica.fault !== null) return
       // The new log contains the voters, so that the replica needs no other sign of its loss after a restart.
-      if (replica.voters.length > 0) lostReplicas.clear(keyOf(topic.id, index))
+      if (replica.voters.length > 0) lostReplicas.clear(key)
       if (!this.#isMissing(topic, index, replica)) break
       isRepair = (await this.#request(topic, index, false)) || isRepair
     }

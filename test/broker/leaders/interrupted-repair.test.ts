@@ -56,3 +56,32 @@ t.test('a topic that is deleted during a repair leaves no replica behind', async
     })
   }
 })
+
+t.test('a replacement that is damaged before it has rejoined is replaced again', (t) =>
+  SimulatedCluster.run(
+    { brokers: 3, settings: { appendBytesMax: 200, appendsInFlightMax: 1, 'log.segment.bytes': 1024 } },
+    async (cluster) => {
+      await cluster.start()
+      const folder = await cluster.createTopic('orders', 3)
+      await cluster.produce('orders', values('order', 60))
+      await cluster.stop(3)
+      await cluster.remove(3, folder)
+      await cluster.start(3)
+      const segments = () =>
+        [...cluster.files(3)].filter(([path]) => path.startsWith(folder) && /\.log$/.test(path))
+      while (segments().length < 5) await cluster.pass(0.5)
+      for (const id of [1, 2]) cluster.machine(id).losePower()
+      await cluster.stop(3)
+      const [path, bytes] = segments()[0] as [string, Buffer]
+      bytes.writeUInt8(bytes.readUInt8(100) ^ 1, 100)
+      await cluster.setFiles(3, new Map([...cluster.files(3), [path, bytes]]))
+      await cluster.start(1, 2)
+      await cluster.start(3)
+
+      await cluster.until(() => cluster.eventsOf(3, 'partition.quarantined').length === 2)
+      await cluster.until(() => cluster.eventsOf(3, 'partition.repaired').length === 1)
+      await cluster.stop(1)
+      t.equal((await cluster.consume('orders')).length, 60)
+    },
+  ),
+)
