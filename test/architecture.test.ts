@@ -19,6 +19,8 @@ const mayImport: { readonly [folder: string]: readonly string[] } = {
   'src/raft': ['src/base'],
   'src/log': ['src/base', 'src/io', 'src/config', 'src/records'],
   'src/machines': ['src/base', 'src/config', 'src/protocol', 'src/records'],
+  // The broker's side of SASL, and the verification of passwords and tokens for HTTP.
+  'src/authentication': ['src/base', 'src/io', 'src/config', 'src/protocol', 'src/machines'],
   'src/replica': ['src/base', 'src/io', 'src/config', 'src/records', 'src/raft', 'src/log'],
   // Runs a machine on the replica that leads.
   'src/executor': [
@@ -70,6 +72,7 @@ const mayImport: { readonly [folder: string]: readonly string[] } = {
   'src/gateway': ['src/base', 'src/io', 'src/protocol', 'src/records', 'client'],
   // The HTTP API is an ordinary user of the client. Of the broker and the server it sees `readOnlyViews` only.
   'src/http': [
+    'src/authentication',
     'src/base',
     'src/config',
     'src/io',
@@ -98,6 +101,7 @@ const pure = ['src/base', 'src/config', 'src/protocol', 'src/records', 'src/raft
 const nativeAllowed: { readonly [file: string]: readonly string[] } = {
   'src/base/native.ts': ['node:module'],
   'src/peers/proof.ts': ['node:crypto'],
+  'src/protocol/scram.ts': ['node:crypto'],
   'src/records/gzip.ts': ['node:zlib'],
   'src/records/recompression-thread.ts': ['node:worker_threads'],
   'src/records/validation-thread.ts': ['node:worker_threads'],
@@ -227,7 +231,12 @@ t.test('the files of src/broker have no import cycle', async (t) => {
 })
 
 /** Types of plain values for metrics and probes. */
-const readOnlyViews = ['src/broker/figures.ts', 'src/broker/status.ts', 'src/server/request-metrics.ts']
+const readOnlyViews = [
+  'src/authentication/authenticator.ts',
+  'src/broker/figures.ts',
+  'src/broker/status.ts',
+  'src/server/request-metrics.ts',
+]
 
 t.test('HTTP and the registry reach a partition only through the handlers', async (t) => {
   const entrances = ['src/http', 'src/registry', 'src/gateway']

@@ -17,7 +17,8 @@ export function parseProperties(text: string): Map<string, string> {
       line = line.slice(0, -1) + (lines[at] ?? '').trimStart()
     }
     const split = /^((?:\\.|[^\\=:\s])+)\s*[=:\s]\s*(.*)$/s.exec(line)
-    if (split === null) throw new Refused('INVALID_CONFIG', `line ${first}: '${line}' is not name=value`)
+    // The line is not quoted: it may be a password whose previous line lacks the backslash.
+    if (split === null) throw new Refused('INVALID_CONFIG', `line ${first} is not name=value`)
     values.set(unescaped(split[1] ?? ''), unescaped(split[2] ?? '').trimEnd())
   }
   return values

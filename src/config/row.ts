@@ -34,6 +34,8 @@ export interface Row<T> {
   readonly topic?: string
   /** Kafka has the setting for topics only, so a broker does not list it. */
   readonly isTopicOnly?: boolean
+  /** The value is a password, or contains one. It is never described, logged or quoted in an error. */
+  readonly secret?: boolean
   readonly doc: string
 }
 
@@ -55,6 +57,8 @@ export const boolean = (value: boolean, doc: string, options: Options<boolean> =
 /** Not called `string`, which is a type of the protocol's notation. */
 export const text = (value: string, doc: string, options: Options<string> = {}) =>
   row('string', value, doc, options)
+/** Text that only `Settings.get` returns. It has no format, because a refusal would quote it. */
+export const secretText = (doc: string) => row('string', '', doc, { secret: true })
 /** A row that is also the default of a topic setting. */
 export const topic = <T>(name: string, { ...of }: Row<T>): Row<T> => ({
   ...of,

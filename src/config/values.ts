@@ -11,6 +11,9 @@ export type ParsedValue = boolean | number | string
 /** Kafka writes "no limit" as Long.MAX_VALUE, and DescribeConfigs has to return the same. */
 const longMax = 2n ** 63n - 1n
 
+/** Stands for the value of a secret setting, as in Kafka's logs. */
+const hiddenText = '[hidden]'
+
 const wholeNumber = /^[+-]?\d+$/
 /** The decimal formats of Java's Double.parseDouble, which may end with the letter of a type. */
 const decimalNumber = /^([+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:e[+-]?\d+)?)[df]?$/i
@@ -33,6 +36,7 @@ export function textOf(value: ParsedValue): string {
  * @throws Refused INVALID_CONFIG
  */
 export function canonicalText(name: string, row: Row<unknown>, text: string): string {
+  if (row.secret === true) return hiddenText
   const value = parse(name, row, text)
   if (row.format?.pattern.test(String(value)) === false)
     throw invalidSetting(name, `must be ${row.format.description}, not '${text}'`)

@@ -28,15 +28,22 @@ const types: { readonly [T in SettingType]: number } = {
   list: 7,
 }
 
+const passwordType = 9
+
 export interface ConfigEntry {
   readonly name: string
-  readonly value: string
+  /** null for a secret. */
+  readonly value: string | null
   readonly readOnly: boolean
   readonly configSource: number
   /** Version 0 has this field in place of the source. */
   readonly isDefault: boolean
   readonly isSensitive: boolean
-  readonly synonyms: readonly { readonly name: string; readonly value: string; readonly source: number }[]
+  readonly synonyms: readonly {
+    readonly name: string
+    readonly value: string | null
+    readonly source: number
+  }[]
   readonly configType: number
   readonly documentation: string
 }
@@ -124,7 +131,7 @@ function entry(
   readOnly: boolean,
 ): ConfigEntry {
   const strongest = synonyms[0]
-  return {
+  const described = {
     name,
     value: strongest?.value ?? textOf(row.default as string),
     readOnly,
@@ -135,4 +142,7 @@ function entry(
     configType: types[row.type],
     documentation: row.doc,
   }
+  if (row.secret !== true) return described
+  const hidden = synonyms.map((synonym) => ({ ...synonym, value: null }))
+  return { ...described, value: null, isSensitive: true, synonyms: hidden, configType: passwordType }
 }

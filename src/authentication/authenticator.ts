@@ -1,0 +1,23 @@
+/** Verifies credentials that arrive outside a SASL exchange, as with HTTP Basic and Bearer. This file imports nothing. */
+
+export interface Authenticated {
+  /** In Kafka's notation: 'User:alice'. */
+  readonly principal: string
+  /** Wall clock, in ms; null for a credential that does not expire. */
+  readonly expiresAtMs: number | null
+}
+
+/**
+ * Both methods are cheap enough to call for every request. They reject with Refused SASL_AUTHENTICATION_FAILED, whose
+ * detail may be shown to the client, after `connection.failed.authentication.delay.ms`; the failure has been counted
+ * and logged by then. Refused THROTTLING_QUOTA_EXCEEDED means that too many verifications are waiting.
+ */
+export interface Authenticator {
+  /** Whether a listener has PLAIN or SCRAM enabled. */
+  readonly acceptsPasswords: boolean
+  /** Whether a listener has OAUTHBEARER enabled. */
+  readonly acceptsTokens: boolean
+  /** @param address of the client, for the log */
+  verifyPassword(user: string, password: string, address?: string): Promise<Authenticated>
+  verifyToken(token: string, address?: string): Promise<Authenticated>
+}
