@@ -22,7 +22,7 @@ import { LoopDelay } from './io/loop-delay.ts'
 import { cpuClock } from './io/node-cpu.ts'
 import { memoryLimit, openFilesLimit } from './io/node-limits.ts'
 import { nodeWorld } from './io/node-world.ts'
-import { readSecret } from './io/secret-file.ts'
+import { readPeerSecret } from './io/secret-file.ts'
 import { TimedDisk } from './io/timed-disk.ts'
 import { WorkerThread } from './io/worker-thread.ts'
 import type { Net, World } from './io/world.ts'
@@ -267,7 +267,7 @@ function measureLoop({ clock }: World, { settings, onEvent }: StartOptions): Loo
 function peerPort(options: StartOptions, world: World): PeerPort {
   const { peerPort: port = null, peerNet: net = world.net, peerHost: host = options.host, settings } = options
   const path = settings.get('lograft.peer.secret.file')
-  const secret = path === '' ? null : readSecret(world.disk, path, 'lograft.peer.secret.file')
+  const secret = path === '' ? null : readPeerSecret(world.disk, path, 'lograft.peer.secret.file')
   return { host, port, advertised: isWildcard(host) ? hostname() : host, net, secret }
 }
 

@@ -7,8 +7,8 @@ import { readFile } from 'node:fs/promises'
 import type { Reassignment } from '../../client/admin/admin-reassignments.ts'
 import { partitionName } from '../../client/base/partition.ts'
 import { messageOf } from '../base/errors.ts'
+import { decodeText } from '../io/text-encoding.ts'
 import { UsageError } from './errors.ts'
-import { decodeText } from './text-encoding.ts'
 
 /** @throws UsageError naming the invalid part of the file */
 export async function readReassignments(path: string): Promise<Reassignment[]> {

@@ -8,10 +8,10 @@ import { resolve } from 'node:path'
 import { messageOf, Refused } from '../base/errors.ts'
 import { fromEnvironment, parseProperties, variableOf } from '../config/properties.ts'
 import { mostSimilar, Settings, settingNames } from '../config/settings.ts'
+import { decodeText } from '../io/text-encoding.ts'
 import { UsageError } from './errors.ts'
 import { type ClientListener, clientListener } from './listener-settings.ts'
 import { type HostPort, parseVoters, type VoterAddress } from './option-values.ts'
-import { decodeText } from './text-encoding.ts'
 
 export interface StartFlags {
   readonly config?: string

@@ -141,7 +141,7 @@ export class HttpPort {
 /** null where no token is needed. */
 function tokenFor({ host, settings, disk }: HttpPortOptions): string | null {
   const path = settings.get('lograft.http.token.file')
-  if (path !== '') return readSecret(disk, path, 'lograft.http.token.file').toString()
+  if (path !== '') return readSecret(disk, path, 'lograft.http.token.file')
   if (isLoopback(host) || settings.get('lograft.http.allow.anonymous')) return null
   throw new Refused(
     'INVALID_CONFIG',

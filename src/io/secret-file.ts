@@ -1,28 +1,78 @@
-/** Secrets are read from files, because settings are shown and logged. */
+/** Reads the files that settings name, as editors save them. No error quotes their content. */
 import { messageOf, Refused } from '../base/errors.ts'
+import { decodeText } from './text-encoding.ts'
 import type { Disk } from './world.ts'
 
-/**
- * `setting`: the name of the setting that names the file.
- * @throws Refused INVALID_CONFIG when the file cannot be read or is empty
- */
-export function readSecret(disk: Disk, path: string, setting: string): Buffer {
-  let text: string
-  try {
-    text = readText(disk, path)
-  } catch (error) {
-    throw new Refused('INVALID_CONFIG', `setting '${setting}': ${messageOf(error)}`)
-  }
-  if (text === '') throw new Refused('INVALID_CONFIG', `setting '${setting}': ${path} is empty`)
-  return Buffer.from(text)
+/** Enough for a bundle of all public certificate authorities. */
+const fileBytesMax = 1024 * 1024
+
+/** The secret that the brokers of a cluster share. */
+export interface PeerSecret {
+  readonly key: Buffer
+  /** Releases below feature level 3 read every file as UTF-8 and keep its line endings. */
+  readonly undecodedKey: Buffer
 }
 
-function readText(disk: Disk, path: string): string {
-  const file = disk.open(path, 'read')
-  try {
-    const room = Buffer.alloc(disk.stat(path)?.size ?? 0)
-    return room.toString('utf8', 0, file.read(room, 0)).trim()
-  } finally {
-    file.close()
+/**
+ * Returns a token or password: one line of text, without the blanks around it.
+ * @param setting the name of the setting that names the file
+ * @throws Refused INVALID_CONFIG when the file cannot be read or holds anything else
+ */
+export function readSecret(disk: Disk, path: string, setting: string): string {
+  const text = readTextFile(disk, path, setting)
+  const refuse = (problem: string) => invalid(setting, `${path} ${problem}`)
+  if (text.includes('\ufffd')) throw refuse('is not UTF-8 or UTF-16 text: save it as UTF-8')
+  const lines = text.split('\n').length
+  if (lines > 1) throw refuse(`has ${lines} lines: it must hold the secret and nothing else`)
+  const invisible = /(?!\t)[\p{Cc}\p{Cf}]/u.exec(text)?.[0].codePointAt(0)
+  if (invisible === undefined) return text
+  const name = `U+${invisible.toString(16).toUpperCase().padStart(4, '0')}`
+  throw refuse(`contains the invisible character ${name}: remove it, and save the file as UTF-8`)
+}
+
+/** Nobody has to type this secret, so it may have several lines or be random bytes. @throws as `readTextFile` */
+export function readPeerSecret(disk: Disk, path: string, setting: string): PeerSecret {
+  const bytes = readFileBytes(disk, path, setting)
+  return {
+    key: Buffer.from(textOf(bytes, path, setting)),
+    undecodedKey: Buffer.from(bytes.toString().trim()),
   }
 }
+
+/**
+ * Returns the text with LF line endings, and without blanks around it or at the ends of its lines.
+ * @throws Refused INVALID_CONFIG when the file cannot be read or is empty
+ */
+export function readTextFile(disk: Disk, path: string, setting: string): string {
+  return textOf(readFileBytes(disk, path, setting), path, setting)
+}
+
+/** @throws Refused INVALID_CONFIG when the file cannot be read */
+export function readFileBytes(disk: Disk, path: string, setting: string): Buffer {
+  try {
+    const file = disk.open(path, 'read')
+    try {
+      const size = disk.stat(path)?.size ?? 0
+      if (size > fileBytesMax) throw new Error(`${path} is larger than ${fileBytesMax} bytes`)
+      const bytes = Buffer.alloc(size)
+      return bytes.subarray(0, file.read(bytes, 0))
+    } finally {
+      file.close()
+    }
+  } catch (error) {
+    throw invalid(setting, messageOf(error))
+  }
+}
+
+function textOf(bytes: Buffer, path: string, setting: string): string {
+  const lines = decodeText(bytes).split(/\r\n?|\n/)
+  const text = lines
+    .map((line) => line.trimEnd())
+    .join('\n')
+    .trim()
+  if (text === '') throw invalid(setting, `${path} is empty`)
+  return text
+}
+
+const invalid = (setting: string, problem: string) =>
+  new Refused('INVALID_CONFIG', `setting '${setting}': ${problem}`)

@@ -117,7 +117,7 @@ export class Dialer {
       return waitForMore
     }
     if (kind !== frameKinds.proof) throw new Malformed(`frame ${kind} where a proof was due`)
-    const { secret } = this.#local
+    const secret = this.#local.keyFor(welcome.result.identity)
     checkProof(reader, proofOf(secret, 'acceptor', this.#hello, welcome.head))
     const proof = proofFrame(proofOf(secret, 'dialer', this.#hello, welcome.head))
     return { send: [proof], result: welcome.result }
@@ -160,7 +160,8 @@ export class Acceptor {
       return this.#greet(reader, head)
     }
     if (kind !== frameKinds.proof) throw new Malformed(`frame ${kind} where a proof was due`)
-    checkProof(reader, proofOf(this.#local.secret, 'dialer', greeted.hello, greeted.welcome))
+    const secret = this.#local.keyFor(greeted.result.identity)
+    checkProof(reader, proofOf(secret, 'dialer', greeted.hello, greeted.welcome))
     return { send: [], result: greeted.result }
   }
 
@@ -202,7 +203,7 @@ export class Acceptor {
     const result = { identity: peer, kind, version, frameBytesMax, address, acceptsForwarded: true }
     this.#greeted = { result, hello: helloHead, welcome }
     return {
-      send: [frame, proofFrame(proofOf(local.secret, 'acceptor', helloHead, welcome))],
+      send: [frame, proofFrame(proofOf(local.keyFor(peer), 'acceptor', helloHead, welcome))],
       result: null,
     }
   }

@@ -1,3 +1,4 @@
+import type { PeerSecret } from '../io/secret-file.ts'
 import type { Random } from '../io/world.ts'
 import { type BrokerIdentity, HandshakeRefused, type PeerAddress } from './handshake.ts'
 import type { KnownPeers } from './known-peers.ts'
@@ -20,23 +21,24 @@ export interface LocalPeerOptions {
   readonly clusterId: () => string
   readonly levels: LocalLevels
   /** The secret that all brokers of the cluster share; null for none. */
-  readonly secret: Buffer | null
+  readonly secret: PeerSecret | null
   readonly frameBytesMax: number
   readonly random: Random
   readonly knownPeers: KnownPeers
 }
 
+/** Releases that support this level decode the secret file as text. */
+const decodedSecretLevel = 3
+
 /** What this broker contributes to a handshake: its identity, its secret, and its check of the other side. */
 export class LocalPeer {
   readonly #options: LocalPeerOptions
-  readonly secret: Buffer | null
   readonly frameBytesMax: number
   /** Where other brokers reach this one; null before it listens, or when the address is not known. */
   address: PeerAddress | null = null
 
   constructor(options: LocalPeerOptions) {
     this.#options = options
-    this.secret = options.secret
     this.frameBytesMax = options.frameBytesMax
   }
 
@@ -54,6 +56,13 @@ export class LocalPeer {
       'version',
       `it supports feature levels up to ${peer.maxLevel}, and this cluster requires level ${requiredLevel}: upgrade that broker`,
     )
+  }
+
+  /** The key for the proofs of a handshake with this broker; null without a secret. */
+  keyFor(peer: BrokerIdentity): Buffer | null {
+    const { secret, levels } = this.#options
+    if (secret === null) return null
+    return Math.min(peer.maxLevel, levels.maxLevel) < decodedSecretLevel ? secret.undecodedKey : secret.key
   }
 
   nonce(): Buffer {

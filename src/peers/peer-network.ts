@@ -29,10 +29,12 @@
  * Frames have checksums, and no signatures. Where others may write into the connections, the `Net` has to add
  * TLS.
  */
+
 import { assert } from '../base/assert.ts'
 import { Faulted, Refused } from '../base/errors.ts'
 import type { RequestOrigin } from '../base/request-origin.ts'
 import { EventLimiter } from '../io/event-limiter.ts'
+import type { PeerSecret } from '../io/secret-file.ts'
 import type { Connection, Timer, World } from '../io/world.ts'
 import type { BrokerHeartbeat } from '../replica/broker-heartbeats.ts'
 import type { Outbox, PeerMessage } from '../replica/outbox.ts'
@@ -57,7 +59,7 @@ export interface PeerNetworkOptions {
   readonly clusterId: () => string
   readonly levels: LocalLevels
   /** The secret that all brokers of the cluster share; null for none. */
-  readonly secret: Buffer | null
+  readonly secret: PeerSecret | null
   readonly settings: PeerSettings
   readonly inbox: PeerInbox
   readonly onEvent: (event: PeerEvent) => void

@@ -1,7 +1,7 @@
 /** Lines of text as editors and shells save it. */
 import t from 'tap'
 import { readLines } from '../../src/cli/line-reader.ts'
-import { toUtf8 } from '../../src/cli/text-encoding.ts'
+import { toUtf8 } from '../../src/io/text-encoding.ts'
 
 /** Reads the input in chunks of this size. */
 async function linesOf(input: string | Buffer, chunkBytes: number, keepCr = false): Promise<string[]> {

@@ -69,6 +69,9 @@ export interface NodeOptions {
   readonly diskId?: string
   readonly clusterId?: string
   readonly secret?: string
+  /** What an earlier release makes of the secret's file; `secret` by default. */
+  readonly undecodedSecret?: string
+  readonly maxLevel?: number
   readonly settings?: Partial<PeerSettings>
   readonly inbox?: PeerInbox
 }
@@ -88,7 +91,7 @@ export class Node {
   port = 0
 
   constructor(options: NodeOptions) {
-    const { id, clock, net } = options
+    const { id, clock, net, secret, undecodedSecret = secret ?? '', maxLevel = 3 } = options
     this.id = id
     this.address = options.address ?? `n${id}`
     this.diskId = options.diskId ?? diskIdOf(id)
@@ -96,9 +99,12 @@ export class Node {
       world: { clock, net, random: new SeededRandom(id), buffers: new PoisonedBuffers() },
       nodeId: id,
       diskId: this.diskId,
-      levels: { level: 3, maxLevel: 3, requiredLevel: 1 },
+      levels: { level: maxLevel, maxLevel, requiredLevel: 1 },
       clusterId: () => options.clusterId ?? clusterId,
-      secret: options.secret === undefined ? null : Buffer.from(options.secret),
+      secret:
+        secret === undefined
+          ? null
+          : { key: Buffer.from(secret), undecodedKey: Buffer.from(undecodedSecret) },
       settings: { ...peerSettings, ...options.settings },
       inbox: options.inbox ?? {
         receive: (from, replica, message) => {

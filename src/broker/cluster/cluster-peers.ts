@@ -2,7 +2,9 @@
  * The other brokers of the cluster as this one reaches them. The cluster's image names them, and before there
  * is an image the controllers with which this broker was started.
  */
+
 import { Refused } from '../../base/errors.ts'
+import type { PeerSecret } from '../../io/secret-file.ts'
 import type { Net } from '../../io/world.ts'
 import type { ClusterState } from '../../machines/cluster/state.ts'
 import type { PeerNetwork } from '../../peers/peer-network.ts'
@@ -28,7 +30,7 @@ export interface PeerPort {
   readonly advertised: string
   readonly net: Net
   /** The secret that all brokers of the cluster share; null for none. */
-  readonly secret: Buffer | null
+  readonly secret: PeerSecret | null
 }
 
 /** What this broker knows about a broker that it is not connected to. */

@@ -6,12 +6,12 @@ import type { RecordMetadata } from '../../../client/base/record.ts'
 import type { Producer } from '../../../client/producer/producer.ts'
 import type { ProducerOptions } from '../../../client/producer/producer-settings.ts'
 import { messageOf } from '../../base/errors.ts'
+import { toUtf8 } from '../../io/text-encoding.ts'
 import { CommandError, UsageError } from '../errors.ts'
 import { decodeEscapes } from '../escapes.ts'
 import { count } from '../format.ts'
 import { lineBytesMax, readLines } from '../line-reader.ts'
 import { interruptSignal, isInteractive, printJson, printMessage, startProgressBar } from '../terminal.ts'
-import { toUtf8 } from '../text-encoding.ts'
 import { type ClientFlags, toCommandError, withClient } from '../with-client.ts'
 
 export interface ProduceFlags extends ClientFlags {

@@ -32,7 +32,14 @@ export async function* toUtf8(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buf
 
 /** Decodes a whole file. */
 export function decodeText(bytes: Buffer): string {
-  return new TextDecoder(markOf(bytes)?.encoding).decode(bytes)
+  return new TextDecoder(markOf(bytes)?.encoding ?? unmarkedEncoding(bytes)).decode(bytes)
+}
+
+/** In UTF-16 every other byte of Latin text is zero, which no text in UTF-8 has. */
+function unmarkedEncoding(bytes: Buffer): string {
+  const isZeroAt = (parity: number) => bytes.every((byte, at) => (byte === 0) === (at % 2 === parity))
+  if (bytes.length % 2 === 1) return 'utf-8'
+  return isZeroAt(1) ? 'utf-16le' : isZeroAt(0) ? 'utf-16be' : 'utf-8'
 }
 
 function markOf(bytes: Buffer) {
