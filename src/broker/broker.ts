@@ -1,4 +1,5 @@
 /** A broker as the request handlers see it. */
+import type { Authorizer } from '../base/authorizer.ts'
 import type { Faulted } from '../base/errors.ts'
 import type { BrokerEvent } from '../base/event.ts'
 import type { Settings } from '../config/settings.ts'
@@ -36,6 +37,8 @@ export interface Broker {
   /** The state of the cluster, as far as this broker has applied the controller's decisions. */
   readonly image: Readonly<ClusterState>
   readonly controller: Controller
+  /** null unless authorizer.class.name is set. */
+  readonly authorizer: Authorizer | null
   readonly features: Pick<FeatureLevels, 'level' | 'maxLevel' | 'checkTransactions'>
   readonly finalization: Pick<Finalization, 'finalize'>
   readonly coordinators: Coordinators

@@ -79,6 +79,7 @@ export class LocalBroker implements Broker {
   readonly settings: Settings
   readonly dataDir: string
   readonly image: ClusterState
+  readonly authorizer = null
   readonly purgatory: Purgatory
   readonly validator: BatchValidator
   readonly producerIds: ProducerIds

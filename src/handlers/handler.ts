@@ -2,38 +2,13 @@
  * The handler of an API: it gets the decoded request and returns the response. There is a file for each API,
  * and table.ts lists them all.
  */
-import type { Broker } from '../broker/broker.ts'
-import type { AnyApi, RequestOf, ResponseInput } from '../protocol/notation.ts'
+import { Refused } from '../base/errors.ts'
+import type { AnyApi, RequestOf } from '../protocol/notation.ts'
+import { type Access, type GuardContext, type Handled, type unrestricted, whenHandled } from './access.ts'
+import { auditChange } from './audit.ts'
+import type { RequestContext } from './request-context.ts'
 
-/** The client that sent a request, and what its handler may use. */
-export interface RequestContext {
-  readonly broker: Broker
-  readonly version: number
-  /** See `RequestOrigin`. */
-  readonly listener: string
-  readonly principal: string
-  readonly clientId: string | null
-  /** The client's address in the form of Kafka's group descriptions: '/127.0.0.1'. */
-  readonly clientHost: string
-  /** The id of the connection, for fetches that wait and for the log. */
-  readonly connection: string
-  readonly arrivedMs: number
-  /**
-   * Reserves memory for a large response until it has been sent, and returns how many bytes were granted.
-   * This bounds the memory of all responses that wait for slow clients. A fetch returns at least one batch,
-   * whatever it was granted.
-   */
-  readonly reserve: (bytes: number) => number
-  /**
-   * Transfers the caller's references to these buffers to the response, which contains them. They are
-   * released when it has been sent (base/buffer-pool.ts).
-   */
-  readonly transfer: (buffers: readonly Buffer[]) => void
-}
-
-/** The result of a request that gets no response (acks=0). */
-export const noResponse: unique symbol = Symbol('no response')
-export type NoResponse = typeof noResponse
+export { type NoResponse, noResponse, type RequestContext } from './request-context.ts'
 
 export interface ApiHandler {
   readonly api: AnyApi
@@ -52,21 +27,35 @@ export interface ApiHandler {
 }
 
 /**
- * Declares the handler of an API. `handle` returns the response, a promise of it, or `noResponse`. An error
- * that it throws closes the connection, so that refusals have to become error codes of the response.
+ * Declares the handler of an API. `handle` gets what `access` allows, and returns the response, a promise of it,
+ * or `noResponse`. An error that it throws closes the connection, so that refusals have to become error codes of
+ * the response.
  */
 export function handler<A extends AnyApi>(
   api: A,
-  handle: (
-    request: RequestOf<A>,
-    context: RequestContext,
-  ) => ResponseInput<A> | NoResponse | Promise<ResponseInput<A> | NoResponse>,
+  { guard }: NoInfer<Access<A>> | typeof unrestricted,
+  handle: (request: RequestOf<A>, context: RequestContext) => Handled<A>,
   options: { isPipelined?: boolean; releasesFrame?: boolean } = {},
 ): ApiHandler {
   return {
     api,
     isPipelined: options.isPipelined ?? false,
     releasesFrame: options.releasesFrame ?? false,
-    handle,
+    handle(request: RequestOf<A>, context) {
+      if (guard === null || !hasPermissions(context)) return handle(request, context)
+      // Clients give up after an authorization error, while they retry after a closed connection.
+      if (context.broker.authorizer?.isLoaded !== true)
+        throw new Refused('BROKER_NOT_AVAILABLE', 'this broker is starting and has not loaded the ACLs yet')
+      return guard(request, context, (allowed) =>
+        whenHandled<A>(handle(allowed, context), (response) => {
+          if (context.permissions.isAdministrative) auditChange(allowed, response, context.permissions)
+          return response
+        }),
+      )
+    },
   }
+}
+
+function hasPermissions(context: RequestContext): context is GuardContext {
+  return context.permissions !== null
 }

@@ -84,6 +84,7 @@ export class Dispatch {
       version,
       listener: origin.listener,
       principal: origin.principal,
+      permissions: broker.authorizer?.permissionsOf(origin, api.name) ?? null,
       clientId: header.clientId,
       clientHost: `/${origin.address}`,
       connection: caller.id,

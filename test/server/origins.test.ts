@@ -1,4 +1,5 @@
 import t from 'tap'
+import { unrestricted } from '../../src/handlers/access.ts'
 import { handler, type RequestContext } from '../../src/handlers/handler.ts'
 import { pipe } from '../../src/io/pipe.ts'
 import { Heartbeat } from '../../src/protocol/apis/heartbeat.ts'
@@ -8,7 +9,7 @@ t.test(
   'handlers see the origin of each connection, and only Kafka clients count as max.connections',
   async (t) => {
     const contexts: RequestContext[] = []
-    const beat = handler(Heartbeat, (_, context) => {
+    const beat = handler(Heartbeat, unrestricted, (_, context) => {
       contexts.push(context)
       return { errorCode: 0 }
     })

@@ -1,4 +1,5 @@
 import t from 'tap'
+import { unrestricted } from '../../src/handlers/access.ts'
 import { handler, noResponse } from '../../src/handlers/handler.ts'
 import { Produce } from '../../src/protocol/apis/produce.ts'
 import { RequestMemory } from '../../src/server/request-memory.ts'
@@ -78,7 +79,7 @@ t.test('a produce request counts until it is complete, even if its client has di
   const waiting: (() => void)[] = []
   const wait = () => new Promise<typeof noResponse>((resolve) => waiting.push(() => resolve(noResponse)))
   const { server, client } = await startServer([
-    handler(Produce, wait, { isPipelined: true, releasesFrame: true }),
+    handler(Produce, unrestricted, wait, { isPipelined: true, releasesFrame: true }),
   ])
   const one = await client()
   const partitionData = [{ index: 0, records: [Buffer.alloc(10_000)] }]

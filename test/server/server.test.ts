@@ -1,5 +1,6 @@
 import t from 'tap'
 import { Refused } from '../../src/base/errors.ts'
+import { unrestricted } from '../../src/handlers/access.ts'
 import { apiVersionsHandler } from '../../src/handlers/cluster/api-versions.ts'
 import { handler, type NoResponse, noResponse } from '../../src/handlers/handler.ts'
 import { NodeClock } from '../../src/io/node-clock.ts'
@@ -21,10 +22,10 @@ function later<T>() {
 
 const versions = apiVersionsHandler(() => [versions])
 const heartbeat = { groupId: 'g', generationId: 1, memberId: 'm' }
-const beat = handler(Heartbeat, () => ({ errorCode: 0 }))
+const beat = handler(Heartbeat, unrestricted, () => ({ errorCode: 0 }))
 const produceRequest = { acks: -1, timeoutMs: 1000, topicData: [] }
 /** Responds with as many bytes as the request asks for, in the group's name. */
-const bytesAsked = handler(SyncGroup, ({ generationId }) => ({
+const bytesAsked = handler(SyncGroup, unrestricted, ({ generationId }) => ({
   errorCode: 0,
   assignment: Buffer.alloc(generationId, generationId & 0xff),
 }))
@@ -62,7 +63,7 @@ t.test('requests get their responses wherever the stream is split', async (t) =>
 t.test('responses leave in the order of the requests', async (t) => {
   t.test('produce requests are in progress together, whichever completes first', async (t) => {
     const { calls, wait } = later<{ responses: [] }>()
-    const { client } = await startServer([handler(Produce, wait, { isPipelined: true }), beat])
+    const { client } = await startServer([handler(Produce, unrestricted, wait, { isPipelined: true }), beat])
     const one = await client()
     for (const id of [1, 2, 3]) one.ask(Produce, 9, produceRequest, id)
     one.ask(Heartbeat, 4, heartbeat, 4)
@@ -86,9 +87,9 @@ t.test('responses leave in the order of the requests', async (t) => {
     const produces = later<{ responses: [] }>()
     let beats = 0
     const { client } = await startServer([
-      handler(ListGroups, lists.wait),
-      handler(Produce, produces.wait, { isPipelined: true }),
-      handler(Heartbeat, () => ({ errorCode: ++beats })),
+      handler(ListGroups, unrestricted, lists.wait),
+      handler(Produce, unrestricted, produces.wait, { isPipelined: true }),
+      handler(Heartbeat, unrestricted, () => ({ errorCode: ++beats })),
     ])
     const one = await client()
     one.ask(ListGroups, 4, {}, 1)
@@ -110,7 +111,7 @@ t.test('responses leave in the order of the requests', async (t) => {
     t.match(await one.answer(Heartbeat, 4), { correlationId: 4, response: { errorCode: 2 } })
   })
   t.test('a request without a response leaves no gap', async (t) => {
-    const quiet = handler(Produce, () => noResponse, { isPipelined: true })
+    const quiet = handler(Produce, unrestricted, () => noResponse, { isPipelined: true })
     const { client } = await startServer([quiet, beat])
     const one = await client()
     one.ask(Heartbeat, 4, heartbeat, 1)
@@ -139,8 +140,8 @@ t.test(
 )
 
 t.test('an invalid request closes only its own connection, and one event says why', async (t) => {
-  const failing = handler(ListGroups, () => Promise.reject(new TypeError('a bug')))
-  const refusing = handler(Produce, () => {
+  const failing = handler(ListGroups, unrestricted, () => Promise.reject(new TypeError('a bug')))
+  const refusing = handler(Produce, unrestricted, () => {
     throw new Refused('NOT_LEADER_OR_FOLLOWER', 'partition 3')
   })
   const { client, events, server } = await startServer([versions, beat, failing, refusing])
@@ -191,7 +192,7 @@ t.test('an invalid request closes only its own connection, and one event says wh
 
 t.test('a failed request drops those after it, and not those before it', async (t) => {
   const { calls, wait } = later<{ responses: [] }>()
-  const { client, server } = await startServer([handler(Produce, wait, { isPipelined: true })])
+  const { client, server } = await startServer([handler(Produce, unrestricted, wait, { isPipelined: true })])
   const one = await client()
   for (const id of [1, 2, 3]) one.ask(Produce, 9, produceRequest, id)
   await turns()
@@ -225,7 +226,7 @@ t.test('a flood of bad connections does not flood the log', async (t) => {
 t.test('pipelined requests are bounded, for one connection and for all together', async (t) => {
   const { calls, wait } = later<{ responses: [] }>()
   const limits = { connectionRequestsMax: '4', 'queued.max.requests': '5' }
-  const { client } = await startServer([handler(Produce, wait, { isPipelined: true })], limits)
+  const { client } = await startServer([handler(Produce, unrestricted, wait, { isPipelined: true })], limits)
   const [one, two] = [await client(), await client()]
   for (let id = 1; id <= 10; id++) one.ask(Produce, 9, produceRequest, id)
   await turns()
@@ -249,7 +250,7 @@ t.test('pipelined requests are bounded, for one connection and for all together'
 t.test('a slow client has to wait, loses nothing, and is disconnected in the end', async (t) => {
   const mebibyte = 1024 * 1024
   let asked = 0
-  const big = handler(SyncGroup, ({ generationId }) => {
+  const big = handler(SyncGroup, unrestricted, ({ generationId }) => {
     asked++
     return { errorCode: 0, assignment: Buffer.alloc(mebibyte, generationId) }
   })
@@ -287,7 +288,7 @@ t.test('responses in progress and those that wait leave less room for others', a
   const limits = { 'lograft.responses.bytes.max': '1048576' }
   t.test('while they wait for a slow client', async (t) => {
     const granted: number[] = []
-    const big = handler(SyncGroup, (_, { reserve }) => {
+    const big = handler(SyncGroup, unrestricted, (_, { reserve }) => {
       granted.push(reserve(2_000_000))
       return { errorCode: 0, assignment: Buffer.alloc(800_000) }
     })
@@ -304,7 +305,7 @@ t.test('responses in progress and those that wait leave less room for others', a
   t.test('while they are being read, until they are complete, failed or abandoned', async (t) => {
     const granted: number[] = []
     const { calls, wait } = later<{ errorCode: number; groups: [] }>()
-    const slow = handler(ListGroups, (_, { reserve }) => {
+    const slow = handler(ListGroups, unrestricted, (_, { reserve }) => {
       granted.push(reserve(800_000))
       return wait()
     })
@@ -328,7 +329,7 @@ t.test('responses in progress and those that wait leave less room for others', a
 
 t.test('fetches that wait are abandoned when their connection closes', async (t) => {
   const parked: string[] = []
-  const waits = handler(ListGroups, async (_, { broker, connection }): Promise<NoResponse> => {
+  const waits = handler(ListGroups, unrestricted, async (_, { broker, connection }): Promise<NoResponse> => {
     const maxWaitMs = 60_000
     parked.push(await broker.purgatory.park({ connection, maxWaitMs, partitions: [], isDue: () => false }))
     return noResponse
@@ -390,7 +391,7 @@ t.test('connections beyond max.connections wait until others close', async (t) =
 t.test('a connection is closed after a time-out', async (t) => {
   t.test('when it is idle, but not while a request is in progress', async (t) => {
     const { calls, wait } = later<{ errorCode: number; groups: [] }>()
-    const { client, clock, events } = await startServer([versions, handler(ListGroups, wait)])
+    const { client, clock, events } = await startServer([versions, handler(ListGroups, unrestricted, wait)])
     const [idle, waits] = [await client(), await client()]
     idle.ask(ApiVersions, 0, {})
     await idle.frame()
@@ -446,7 +447,10 @@ t.test(
   'closing completes the requests in progress, and destroys connections that do not end in time',
   async (t) => {
     const { calls, wait } = later<{ errorCode: number; groups: [] }>()
-    const { client, server, clock, events } = await startServer([versions, handler(ListGroups, wait)])
+    const { client, server, clock, events } = await startServer([
+      versions,
+      handler(ListGroups, unrestricted, wait),
+    ])
     const [idle, busy, hung] = [await client(), await client(), await client()]
     busy.ask(ListGroups, 4, {}, 1)
     hung.ask(ListGroups, 4, {}, 2)
@@ -511,12 +515,13 @@ t.test('over real sockets no client has a turn of the event loop to itself', asy
     bytesInRound += bytes
     mostBytes = Math.max(mostBytes, bytesInRound)
   }
-  const who = handler(Heartbeat, ({ memberId }) => {
+  const who = handler(Heartbeat, unrestricted, ({ memberId }) => {
     serve(memberId, 0)
     return { errorCode: 0 }
   })
   const large = handler(
     Produce,
+    unrestricted,
     ({ topicData }) => {
       serve('greedy', topicData[0]?.partitionData[0]?.records?.[0]?.length ?? 0)
       return { responses: [] }
@@ -568,7 +573,7 @@ t.test('a thousand clients that take nothing do not block one that does', async 
     'lograft.connection.stalled.ms': '60000',
   }
   // Like a fetch, responds with the bytes granted, or with one batch if that is more.
-  const fetches = handler(SyncGroup, (_, { reserve }) => ({
+  const fetches = handler(SyncGroup, unrestricted, (_, { reserve }) => ({
     errorCode: 0,
     assignment: Buffer.alloc(Math.max(batch, reserve(wanted))),
   }))

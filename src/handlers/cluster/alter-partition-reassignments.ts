@@ -12,6 +12,7 @@ import {
   noError,
   refuseRepeated,
 } from '../request-parts.ts'
+import { alterPartitionReassignmentsAccess } from './access.ts'
 
 type Request = RequestOf<typeof AlterPartitionReassignments>
 
@@ -24,6 +25,7 @@ interface Reassignment {
 
 export const alterPartitionReassignmentsHandler = handler(
   AlterPartitionReassignments,
+  alterPartitionReassignmentsAccess,
   async (request, context) => {
     const reassignments = request.topics.flatMap(({ name: topic, partitions }) =>
       partitions.map(({ partitionIndex: index, replicas }): Reassignment => ({ topic, index, replicas })),

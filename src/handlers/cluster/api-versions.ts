@@ -5,6 +5,7 @@
 import { errorCode } from '../../base/error-codes.ts'
 import { ApiVersions } from '../../protocol/apis/api-versions.ts'
 import type { ResponseInput } from '../../protocol/notation.ts'
+import { unrestricted } from '../access.ts'
 import { type ApiHandler, handler } from '../handler.ts'
 import { featuresOf } from './features.ts'
 
@@ -16,7 +17,7 @@ const levelZeroSince = 4
 
 /** @param served returns all handlers, this one included */
 export function apiVersionsHandler(served: () => readonly ApiHandler[]): ApiHandler {
-  return handler(ApiVersions, (request, { broker, version }) => {
+  return handler(ApiVersions, unrestricted, (request, { broker, version }) => {
     const isNamed =
       version < softwareNameSince ||
       (softwareName.test(request.clientSoftwareName) && softwareName.test(request.clientSoftwareVersion))

@@ -1,13 +1,15 @@
 /** DescribeCluster: the brokers and the controller. @source KIP-700 */
 import { errorCode } from '../../base/error-codes.ts'
 import { DescribeCluster } from '../../protocol/apis/describe-cluster.ts'
+import { unrestricted } from '../access.ts'
 import { handler } from '../handler.ts'
 import { brokersOf, controllerOf } from '../listed-brokers.ts'
 import { clusterOperations, operationsOmitted } from '../security/authorized-operations.ts'
 
 const endpointType = { brokers: 1, controllers: 2 } as const
 
-export const describeClusterHandler = handler(DescribeCluster, (request, { broker }) => {
+export const describeClusterHandler = handler(DescribeCluster, unrestricted, (request, context) => {
+  const { broker } = context
   const requested = request.endpointType
   if (requested !== endpointType.brokers) {
     // Controllers have no endpoints of their own: any broker handles requests for them.
@@ -31,7 +33,7 @@ export const describeClusterHandler = handler(DescribeCluster, (request, { broke
       rack,
     })),
     clusterAuthorizedOperations: request.includeClusterAuthorizedOperations
-      ? clusterOperations
+      ? clusterOperations(context)
       : operationsOmitted,
   }
 })

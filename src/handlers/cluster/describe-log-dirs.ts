@@ -6,22 +6,27 @@ import type { Broker } from '../../broker/broker.ts'
 import type { Partition } from '../../broker/partitions/partition.ts'
 import { DescribeLogDirs } from '../../protocol/apis/describe-log-dirs.ts'
 import { handler } from '../handler.ts'
+import { describeLogDirsAccess } from './access.ts'
 
-export const describeLogDirsHandler = handler(DescribeLogDirs, (request, { broker }) => {
-  const topics = new Map<string, Partition[]>()
-  if (request.topics === null) {
-    for (const { name, placements } of broker.image.topics.all()) {
-      topics.set(name, here(broker, name, placements.keys()))
+export const describeLogDirsHandler = handler(
+  DescribeLogDirs,
+  describeLogDirsAccess,
+  (request, { broker }) => {
+    const topics = new Map<string, Partition[]>()
+    if (request.topics === null) {
+      for (const { name, placements } of broker.image.topics.all()) {
+        topics.set(name, here(broker, name, placements.keys()))
+      }
+    } else {
+      for (const [name, asked] of groupBy(request.topics, ({ topic }) => topic)) {
+        const indexes = asked.flatMap(({ partitions }) => partitions)
+        topics.set(name, here(broker, name, indexes))
+      }
     }
-  } else {
-    for (const [name, asked] of groupBy(request.topics, ({ topic }) => topic)) {
-      const indexes = asked.flatMap(({ partitions }) => partitions)
-      topics.set(name, here(broker, name, indexes))
-    }
-  }
-  const held = [...topics].filter(([, partitions]) => partitions.length > 0)
-  return { errorCode: 0, results: [describe(broker, held)] }
-})
+    const held = [...topics].filter(([, partitions]) => partitions.length > 0)
+    return { errorCode: 0, results: [describe(broker, held)] }
+  },
+)
 
 function here(broker: Broker, topic: string, indexes: Iterable<number>): Partition[] {
   const id = broker.image.topics.byName(topic)?.id

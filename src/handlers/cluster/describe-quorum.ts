@@ -16,6 +16,7 @@ import type { ResponseInput } from '../../protocol/notation.ts'
 import { findPartition } from '../find-partition.ts'
 import { handler } from '../handler.ts'
 import { errorFields, noError } from '../request-parts.ts'
+import { describeQuorumAccess } from './access.ts'
 
 /** Kafka's name for the cluster's log. */
 const clusterLog = '__cluster_metadata'
@@ -25,32 +26,36 @@ type Row = ResponseInput<typeof DescribeQuorum>['topics'][number]['partitions'][
 /** The first version with the addresses of the nodes. */
 const nodesSince = 2
 
-export const describeQuorumHandler = handler(DescribeQuorum, async (request, { broker, version }) => {
-  const isRequested = request.topics.some(
-    ({ topicName, partitions }) =>
-      topicName === clusterLog && partitions.some(({ partitionIndex }) => partitionIndex === 0),
-  )
-  const quorum = isRequested ? await quorumOf(broker) : null
-  return {
-    ...noError,
-    topics: request.topics.map(({ topicName, partitions }) => ({
-      topicName,
-      partitions: partitions.map(({ partitionIndex }) =>
-        quorumRow(
-          broker,
-          partitionIndex,
-          topicName === clusterLog
-            ? partitionIndex === 0
-              ? quorum
-              : null
-            : partitionQuorum(broker, topicName, partitionIndex),
-          version,
+export const describeQuorumHandler = handler(
+  DescribeQuorum,
+  describeQuorumAccess,
+  async (request, { broker, version }) => {
+    const isRequested = request.topics.some(
+      ({ topicName, partitions }) =>
+        topicName === clusterLog && partitions.some(({ partitionIndex }) => partitionIndex === 0),
+    )
+    const quorum = isRequested ? await quorumOf(broker) : null
+    return {
+      ...noError,
+      topics: request.topics.map(({ topicName, partitions }) => ({
+        topicName,
+        partitions: partitions.map(({ partitionIndex }) =>
+          quorumRow(
+            broker,
+            partitionIndex,
+            topicName === clusterLog
+              ? partitionIndex === 0
+                ? quorum
+                : null
+              : partitionQuorum(broker, topicName, partitionIndex),
+            version,
+          ),
         ),
-      ),
-    })),
-    ...(version >= nodesSince && { nodes: nodesOf(broker, quorum) }),
-  }
-})
+      })),
+      ...(version >= nodesSince && { nodes: nodesOf(broker, quorum) }),
+    }
+  },
+)
 
 async function quorumOf(broker: Broker): Promise<ClusterQuorumDescription | Refused> {
   try {

@@ -17,6 +17,7 @@ import {
   mapBounded,
   noError,
 } from '../request-parts.ts'
+import { electLeadersAccess } from './access.ts'
 
 const preferred = 0
 const unclean = 1
@@ -33,7 +34,7 @@ interface RequestedPartition {
   readonly index: number
 }
 
-export const electLeadersHandler = handler(ElectLeaders, async (request, context) => {
+export const electLeadersHandler = handler(ElectLeaders, electLeadersAccess, async (request, context) => {
   const { electionType: type, timeoutMs, topicPartitions } = request
   const { clock } = context.broker.world
   const endMs = clock.monotonic() + timeoutMs * timeShare

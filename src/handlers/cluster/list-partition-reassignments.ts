@@ -3,9 +3,11 @@ import type { Topic } from '../../machines/cluster/state.ts'
 import { ListPartitionReassignments } from '../../protocol/apis/list-partition-reassignments.ts'
 import { handler } from '../handler.ts'
 import { noError } from '../request-parts.ts'
+import { listPartitionReassignmentsAccess } from './access.ts'
 
 export const listPartitionReassignmentsHandler = handler(
   ListPartitionReassignments,
+  listPartitionReassignmentsAccess,
   (request, { broker }) => {
     const { topics } = broker.image
     const requested =

@@ -6,22 +6,26 @@ import { Refused } from '../../base/errors.ts'
 import { levelFeatureName, UpdateFeatures } from '../../protocol/apis/update-features.ts'
 import { handler } from '../handler.ts'
 import { catchRefused, distinct, noError, refuseRepeated } from '../request-parts.ts'
+import { updateFeaturesAccess } from './access.ts'
 import { type FeatureRange, featuresOf } from './features.ts'
 
-export const updateFeaturesHandler = handler(UpdateFeatures, ({ featureUpdates, validateOnly }, { broker }) =>
-  catchRefused(
-    async () => {
-      const features = featuresOf(broker.features)
-      const level = featureUpdates.find(({ feature }) => feature === levelFeatureName)?.maxVersionLevel
-      for (const { part, isRepeated } of distinct(featureUpdates, ({ feature }) => feature)) {
-        refuseRepeated(isRepeated, `feature ${part.feature}`)
-        checkUpdate(part.feature, part.maxVersionLevel, features)
-      }
-      if (level !== undefined) await broker.finalization.finalize(level, validateOnly)
-      return { ...noError, results: featureUpdates.map(({ feature }) => ({ feature, ...noError })) }
-    },
-    (error) => ({ ...error, results: [] }),
-  ),
+export const updateFeaturesHandler = handler(
+  UpdateFeatures,
+  updateFeaturesAccess,
+  ({ featureUpdates, validateOnly }, { broker }) =>
+    catchRefused(
+      async () => {
+        const features = featuresOf(broker.features)
+        const level = featureUpdates.find(({ feature }) => feature === levelFeatureName)?.maxVersionLevel
+        for (const { part, isRepeated } of distinct(featureUpdates, ({ feature }) => feature)) {
+          refuseRepeated(isRepeated, `feature ${part.feature}`)
+          checkUpdate(part.feature, part.maxVersionLevel, features)
+        }
+        if (level !== undefined) await broker.finalization.finalize(level, validateOnly)
+        return { ...noError, results: featureUpdates.map(({ feature }) => ({ feature, ...noError })) }
+      },
+      (error) => ({ ...error, results: [] }),
+    ),
 )
 
 /** @throws Refused INVALID_UPDATE_VERSION */

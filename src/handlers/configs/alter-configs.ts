@@ -7,6 +7,7 @@ import { AlterConfigs } from '../../protocol/apis/alter-configs.ts'
 import { IncrementalAlterConfigs } from '../../protocol/apis/incremental-alter-configs.ts'
 import { handler, type RequestContext } from '../handler.ts'
 import { catchRefused, noError, refuseRepeated } from '../request-parts.ts'
+import { alterConfigsAccess, incrementalAlterConfigsAccess } from './access.ts'
 import { brokerNameOf, resourceType } from './config-resource.ts'
 
 interface Resource {
@@ -20,7 +21,7 @@ interface Alteration {
   readonly validateOnly: boolean
 }
 
-export const alterConfigsHandler = handler(AlterConfigs, async (request, context) => {
+export const alterConfigsHandler = handler(AlterConfigs, alterConfigsAccess, async (request, context) => {
   const responses = await Promise.all(
     request.resources.map((resource) =>
       alter(resource, request.resources, context, () => ({
@@ -36,18 +37,22 @@ export const alterConfigsHandler = handler(AlterConfigs, async (request, context
   return { responses }
 })
 
-export const incrementalAlterConfigsHandler = handler(IncrementalAlterConfigs, async (request, context) => {
-  const responses = await Promise.all(
-    request.resources.map((resource) =>
-      alter(resource, request.resources, context, () => ({
-        ...operationsOf(resource.configs, (name) => currentOf(resource, name, context)),
-        replace: false,
-        validateOnly: request.validateOnly,
-      })),
-    ),
-  )
-  return { responses }
-})
+export const incrementalAlterConfigsHandler = handler(
+  IncrementalAlterConfigs,
+  incrementalAlterConfigsAccess,
+  async (request, context) => {
+    const responses = await Promise.all(
+      request.resources.map((resource) =>
+        alter(resource, request.resources, context, () => ({
+          ...operationsOf(resource.configs, (name) => currentOf(resource, name, context)),
+          replace: false,
+          validateOnly: request.validateOnly,
+        })),
+      ),
+    )
+    return { responses }
+  },
+)
 
 async function alter(
   resource: Resource,

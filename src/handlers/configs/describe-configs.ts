@@ -5,6 +5,7 @@ import { DescribeConfigs } from '../../protocol/apis/describe-configs.ts'
 import type { RequestOf, ResponseInput } from '../../protocol/notation.ts'
 import { handler, type RequestContext } from '../handler.ts'
 import { catchRefused, noError } from '../request-parts.ts'
+import { describeConfigsAccess } from './access.ts'
 import {
   type ConfigEntry,
   describeBroker,
@@ -18,25 +19,29 @@ import { brokerNameOf, isWithoutSettings, resourceType } from './config-resource
 type RequestedResource = RequestOf<typeof DescribeConfigs>['resources'][number]
 type ResourceResult = ResponseInput<typeof DescribeConfigs>['results'][number]
 
-export const describeConfigsHandler = handler(DescribeConfigs, async (request, context) => {
-  const results = request.resources.map((requested) => {
-    const { resourceType, resourceName } = requested
-    return catchRefused(
-      async (): Promise<ResourceResult> => ({
-        ...noError,
-        resourceType,
-        resourceName,
-        configs: entriesOf(requested, context).map(({ synonyms, documentation, ...rest }) => ({
-          ...rest,
-          synonyms: request.includeSynonyms ? synonyms : [],
-          documentation: request.includeDocumentation ? documentation : null,
-        })),
-      }),
-      (error): ResourceResult => ({ ...error, resourceType, resourceName, configs: [] }),
-    )
-  })
-  return { results: await Promise.all(results) }
-})
+export const describeConfigsHandler = handler(
+  DescribeConfigs,
+  describeConfigsAccess,
+  async (request, context) => {
+    const results = request.resources.map((requested) => {
+      const { resourceType, resourceName } = requested
+      return catchRefused(
+        async (): Promise<ResourceResult> => ({
+          ...noError,
+          resourceType,
+          resourceName,
+          configs: entriesOf(requested, context).map(({ synonyms, documentation, ...rest }) => ({
+            ...rest,
+            synonyms: request.includeSynonyms ? synonyms : [],
+            documentation: request.includeDocumentation ? documentation : null,
+          })),
+        }),
+        (error): ResourceResult => ({ ...error, resourceType, resourceName, configs: [] }),
+      )
+    })
+    return { results: await Promise.all(results) }
+  },
+)
 
 function entriesOf(requested: RequestedResource, { broker }: RequestContext): ConfigEntry[] {
   // As in Kafka, an empty list means all settings, although the documentation says otherwise.

@@ -1,9 +1,10 @@
 /** DeleteGroups: deletes groups without members, and their offsets. */
 import { DeleteGroups } from '../../protocol/apis/delete-groups.ts'
 import { handler, type RequestContext } from '../handler.ts'
+import { deleteGroupsAccess } from './access.ts'
 import { askCoordinator } from './group-coordinator.ts'
 
-export const deleteGroupsHandler = handler(DeleteGroups, async (request, context) => {
+export const deleteGroupsHandler = handler(DeleteGroups, deleteGroupsAccess, async (request, context) => {
   return { results: await Promise.all(request.groupsNames.map((groupId) => deleteGroup(groupId, context))) }
 })
 

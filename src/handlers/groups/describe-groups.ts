@@ -5,6 +5,7 @@ import { DescribeGroups } from '../../protocol/apis/describe-groups.ts'
 import type { ResponseInput } from '../../protocol/notation.ts'
 import { handler, type RequestContext } from '../handler.ts'
 import { groupOperations, operationsOmitted } from '../security/authorized-operations.ts'
+import { describeGroupsAccess } from './access.ts'
 import { askCoordinator } from './group-coordinator.ts'
 
 /** The first version with an error for a group that does not exist (KIP-1043). */
@@ -12,11 +13,16 @@ const notFoundSince = 6
 
 type Described = ResponseInput<typeof DescribeGroups>['groups'][number]
 
-export const describeGroupsHandler = handler(DescribeGroups, async (request, context) => {
-  const authorizedOperations = request.includeAuthorizedOperations ? groupOperations : operationsOmitted
-  const groups = request.groups.map((groupId) => describe(groupId, authorizedOperations, context))
-  return { groups: await Promise.all(groups) }
-})
+export const describeGroupsHandler = handler(
+  DescribeGroups,
+  describeGroupsAccess,
+  async (request, context) => {
+    const operationsOf = (groupId: string) =>
+      request.includeAuthorizedOperations ? groupOperations(context, groupId) : operationsOmitted
+    const groups = request.groups.map((groupId) => describe(groupId, operationsOf(groupId), context))
+    return { groups: await Promise.all(groups) }
+  },
+)
 
 async function describe(
   groupId: string,

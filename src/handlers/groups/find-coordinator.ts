@@ -11,6 +11,7 @@ import { FindCoordinator } from '../../protocol/apis/find-coordinator.ts'
 import { handler, type RequestContext } from '../handler.ts'
 import { isRecentlyLost } from '../listed-brokers.ts'
 import { leaderOf } from '../partition-state.ts'
+import { findCoordinatorAccess } from './access.ts'
 import { coordinatorError } from './group-coordinator.ts'
 
 /** The types of keys: a group, a transactional id. */
@@ -25,14 +26,18 @@ interface Found {
   readonly port: number
 }
 
-export const findCoordinatorHandler = handler(FindCoordinator, async (request, context) => {
-  if (context.version < 4) return await find(request.keyType, request.key, context)
-  const coordinators = request.coordinatorKeys.map(async (key) => ({
-    key,
-    ...(await find(request.keyType, key, context)),
-  }))
-  return { coordinators: await Promise.all(coordinators) }
-})
+export const findCoordinatorHandler = handler(
+  FindCoordinator,
+  findCoordinatorAccess,
+  async (request, context) => {
+    if (context.version < 4) return await find(request.keyType, request.key, context)
+    const coordinators = request.coordinatorKeys.map(async (key) => ({
+      key,
+      ...(await find(request.keyType, key, context)),
+    }))
+    return { coordinators: await Promise.all(coordinators) }
+  },
+)
 
 async function find(keyType: number, key: string, { broker }: RequestContext): Promise<Found> {
   try {

@@ -1,8 +1,9 @@
 import { Heartbeat } from '../../protocol/apis/heartbeat.ts'
 import { handler } from '../handler.ts'
+import { heartbeatAccess } from './access.ts'
 import { askCoordinator, checkGroupId } from './group-coordinator.ts'
 
-export const heartbeatHandler = handler(Heartbeat, async (request, context) => {
+export const heartbeatHandler = handler(Heartbeat, heartbeatAccess, async (request, context) => {
   const { groupId, memberId, groupInstanceId, generationId } = request
   return await askCoordinator(
     context,

@@ -4,6 +4,7 @@ import type { JoinCommand, JoinReply } from '../../machines/groups/commands.ts'
 import { JoinGroup } from '../../protocol/apis/join-group.ts'
 import type { RequestOf, ResponseInput } from '../../protocol/notation.ts'
 import { handler, type RequestContext } from '../handler.ts'
+import { joinGroupAccess } from './access.ts'
 import { askCoordinator, checkGroupId } from './group-coordinator.ts'
 
 type Request = RequestOf<typeof JoinGroup>
@@ -16,7 +17,7 @@ const memberIdRequired = 79
  */
 const memberIdPrefixMax = 255
 
-export const joinGroupHandler = handler(JoinGroup, async (request, context) => {
+export const joinGroupHandler = handler(JoinGroup, joinGroupAccess, async (request, context) => {
   const { groupId, memberId, reason } = request
   context.broker.event({
     level: 'debug',

@@ -3,9 +3,10 @@ import { errorCode } from '../../base/error-codes.ts'
 import { LeaveGroup } from '../../protocol/apis/leave-group.ts'
 import type { ResponseInput } from '../../protocol/notation.ts'
 import { handler } from '../handler.ts'
+import { leaveGroupAccess } from './access.ts'
 import { askCoordinator, checkGroupId } from './group-coordinator.ts'
 
-export const leaveGroupHandler = handler(LeaveGroup, async (request, context) => {
+export const leaveGroupHandler = handler(LeaveGroup, leaveGroupAccess, async (request, context) => {
   const { groupId } = request
   const isList = context.version >= 3
   const leaving = isList

@@ -9,12 +9,13 @@ import type { GroupListing } from '../../machines/groups/commands.ts'
 import { ListGroups } from '../../protocol/apis/list-groups.ts'
 import { areCoordinatorsAvailable } from '../coordinator-availability.ts'
 import { handler } from '../handler.ts'
+import { listGroupsAccess } from './access.ts'
 import { coordinatorError } from './group-coordinator.ts'
 
 /** The only type. Groups of KIP-848 and share groups are not supported. */
 const groupType = 'classic'
 
-export const listGroupsHandler = handler(ListGroups, async (request, { broker }) => {
+export const listGroupsHandler = handler(ListGroups, listGroupsAccess, async (request, { broker }) => {
   if (!(await areCoordinatorsAvailable(broker, groupsTopicName, broker.coordinators)))
     return { errorCode: errorCode('COORDINATOR_NOT_AVAILABLE'), groups: [] }
   const found = await Promise.all(broker.coordinators.all().map(groupsOf))

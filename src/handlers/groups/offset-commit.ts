@@ -8,6 +8,7 @@ import { OffsetCommit } from '../../protocol/apis/offset-commit.ts'
 import type { RequestOf } from '../../protocol/notation.ts'
 import { findTopic } from '../find-partition.ts'
 import { handler, type RequestContext } from '../handler.ts'
+import { offsetCommitAccess } from './access.ts'
 import { offsetsOfExisting, refuseAll } from './committed-offsets.ts'
 import { askCoordinator } from './group-coordinator.ts'
 import { partitionErrors } from './partition-errors.ts'
@@ -16,7 +17,7 @@ type Request = RequestOf<typeof OffsetCommit>
 
 const topicIdsSince = 10
 
-export const offsetCommitHandler = handler(OffsetCommit, async (request, context) => {
+export const offsetCommitHandler = handler(OffsetCommit, offsetCommitAccess, async (request, context) => {
   const requested = request.topics.map((topic) => {
     const found = findTopic(context.broker, topic, context.version >= topicIdsSince)
     return typeof found === 'string' ? { ...topic, unknown: found } : { ...topic, name: found.name }

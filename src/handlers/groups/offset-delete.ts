@@ -2,10 +2,11 @@
 import { OffsetDelete } from '../../protocol/apis/offset-delete.ts'
 import type { ResponseInput } from '../../protocol/notation.ts'
 import { handler } from '../handler.ts'
+import { offsetDeleteAccess } from './access.ts'
 import { askCoordinator, checkGroupId } from './group-coordinator.ts'
 import { partitionErrors } from './partition-errors.ts'
 
-export const offsetDeleteHandler = handler(OffsetDelete, async (request, context) => {
+export const offsetDeleteHandler = handler(OffsetDelete, offsetDeleteAccess, async (request, context) => {
   const { groupId } = request
   const partitionsOf = (topic: string) => context.broker.image.topics.byName(topic)?.placements.length ?? 0
   const known = request.topics.map(({ name, partitions }) => ({

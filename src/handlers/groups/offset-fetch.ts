@@ -8,6 +8,7 @@ import { OffsetFetch } from '../../protocol/apis/offset-fetch.ts'
 import type { RequestOf, ResponseInput } from '../../protocol/notation.ts'
 import { handler, type RequestContext } from '../handler.ts'
 import { askCoordinator } from './group-coordinator.ts'
+import { failedTopic, offsetFetchAccess } from './offset-fetch-access.ts'
 
 type Response = ResponseInput<typeof OffsetFetch>
 type RequestedTopics = RequestOf<typeof OffsetFetch>['topics']
@@ -28,19 +29,23 @@ interface Group {
 
 const topicIdsSince = 10
 
-export const offsetFetchHandler = handler(OffsetFetch, async (request, context): Promise<Response> => {
-  const { requireStable } = request
-  if (context.version >= 8) {
-    const fetchGroup = context.version >= topicIdsSince ? fetchById : fetch
-    const groups = request.groups.map(({ groupId, topics }) =>
-      fetchGroup({ groupId, topics, requireStable }, context),
-    )
-    return { groups: await Promise.all(groups) }
-  }
-  const { topics, errorCode } = await fetch(request, context)
-  if (context.version >= 2 || errorCode === 0) return { topics, errorCode }
-  return { topics: failed(request.topics, errorCode) }
-})
+export const offsetFetchHandler = handler(
+  OffsetFetch,
+  offsetFetchAccess,
+  async (request, context): Promise<Response> => {
+    const { requireStable } = request
+    if (context.version >= 8) {
+      const fetchGroup = context.version >= topicIdsSince ? fetchById : fetch
+      const groups = request.groups.map(({ groupId, topics }) =>
+        fetchGroup({ groupId, topics, requireStable }, context),
+      )
+      return { groups: await Promise.all(groups) }
+    }
+    const { topics, errorCode } = await fetch(request, context)
+    if (context.version >= 2 || errorCode === 0) return { topics, errorCode }
+    return { topics: failed(request.topics, errorCode) }
+  },
+)
 
 /** Fetches the offsets of topics that have ids instead of names. */
 async function fetchById(
@@ -104,20 +109,4 @@ function topicOffsets({ name, partitions }: FetchedOffsets['topics'][number]): G
 /** Before version 2 a response has no error for the group, so that every partition carries it. */
 function failed(topics: RequestedTopics, errorCode: number): Group['topics'] {
   return (topics ?? []).map((topic) => failedTopic(topic, errorCode))
-}
-
-function failedTopic<T extends { partitionIndexes: readonly number[] }>(
-  { partitionIndexes, ...topic }: T,
-  errorCode: number,
-) {
-  return {
-    ...topic,
-    partitions: partitionIndexes.map((partitionIndex) => ({
-      partitionIndex,
-      committedOffset: -1,
-      committedLeaderEpoch: -1,
-      metadata: '',
-      errorCode,
-    })),
-  }
 }

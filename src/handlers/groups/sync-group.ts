@@ -3,11 +3,12 @@ import { Refused } from '../../base/errors.ts'
 import { SyncGroup } from '../../protocol/apis/sync-group.ts'
 import type { ResponseInput } from '../../protocol/notation.ts'
 import { handler } from '../handler.ts'
+import { syncGroupAccess } from './access.ts'
 import { askCoordinator, checkGroupId } from './group-coordinator.ts'
 
 const noAssignment = Buffer.alloc(0)
 
-export const syncGroupHandler = handler(SyncGroup, async (request, context) => {
+export const syncGroupHandler = handler(SyncGroup, syncGroupAccess, async (request, context) => {
   const { groupId, memberId, groupInstanceId, generationId, protocolType, protocolName } = request
   return await askCoordinator(
     context,

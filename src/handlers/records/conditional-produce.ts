@@ -10,6 +10,7 @@ import type { RequestOf } from '../../protocol/notation.ts'
 import { peerCalls } from '../../protocol/peer/call-kinds.ts'
 import { handler, noResponse, type RequestContext } from '../handler.ts'
 import { catchRefused, noError } from '../request-parts.ts'
+import { conditionalProduceAccess } from './access.ts'
 import { produce } from './produce.ts'
 
 type Request = RequestOf<typeof ConditionalProduce>
@@ -19,6 +20,7 @@ const produceVersion = 13
 
 export const conditionalProduceHandler = handler(
   ConditionalProduce,
+  conditionalProduceAccess,
   (request, context) =>
     catchRefused(
       async () => ({ ...noError, logAppendTimeMs: await append(request, context) }),
@@ -43,6 +45,8 @@ export function serveAppendIf(broker: Broker): void {
         version: 0,
         listener: 'HTTP',
         principal: brokerPrincipal(from),
+        // The calling broker has authorized the request.
+        permissions: null,
         clientId: null,
         clientHost: `/${broker.image.brokers.get(from)?.peerHost ?? ''}`,
         connection: `peer-${from}`,

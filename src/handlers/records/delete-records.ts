@@ -8,29 +8,34 @@ import { withTimeout } from '../../io/waiting.ts'
 import { DeleteRecords } from '../../protocol/apis/delete-records.ts'
 import { findPartition } from '../find-partition.ts'
 import { handler } from '../handler.ts'
+import { deleteRecordsAccess } from './access.ts'
 import { commitTimeoutMs } from './commit-timeout.ts'
 import { untilCommitted } from './until-committed.ts'
 
-export const deleteRecordsHandler = handler(DeleteRecords, async (request, { broker }) => {
-  const topics = await Promise.all(
-    request.topics.map(async ({ name, partitions }) => ({
-      name,
-      partitions: await Promise.all(
-        partitions.map(async ({ partitionIndex, offset }) => {
-          const partition = findServing(broker, name, partitionIndex)
-          const outcome =
-            typeof partition === 'string'
-              ? partition
-              : await advance(broker, partition, offset, commitTimeoutMs(partition, request.timeoutMs))
-          return typeof outcome === 'string'
-            ? { partitionIndex, errorCode: errorCode(outcome), lowWatermark: -1 }
-            : { partitionIndex, errorCode: 0, lowWatermark: outcome }
-        }),
-      ),
-    })),
-  )
-  return { topics }
-})
+export const deleteRecordsHandler = handler(
+  DeleteRecords,
+  deleteRecordsAccess,
+  async (request, { broker }) => {
+    const topics = await Promise.all(
+      request.topics.map(async ({ name, partitions }) => ({
+        name,
+        partitions: await Promise.all(
+          partitions.map(async ({ partitionIndex, offset }) => {
+            const partition = findServing(broker, name, partitionIndex)
+            const outcome =
+              typeof partition === 'string'
+                ? partition
+                : await advance(broker, partition, offset, commitTimeoutMs(partition, request.timeoutMs))
+            return typeof outcome === 'string'
+              ? { partitionIndex, errorCode: errorCode(outcome), lowWatermark: -1 }
+              : { partitionIndex, errorCode: 0, lowWatermark: outcome }
+          }),
+        ),
+      })),
+    )
+    return { topics }
+  },
+)
 
 function findServing(broker: Broker, topic: string, index: number): Partition | ErrorName {
   // Snapshots of applications may be deleted, to make room on a full disk.

@@ -10,27 +10,32 @@ import type { RequestOf } from '../../protocol/notation.ts'
 import { findPartition } from '../find-partition.ts'
 import { handler } from '../handler.ts'
 import { catchRefused, noError } from '../request-parts.ts'
+import { describeRetentionAccess } from './access.ts'
 
 type Assumed = RequestOf<typeof DescribeRetention>['settings']
 
-export const describeRetentionHandler = handler(DescribeRetention, async (request, { broker }) => {
-  const topics = request.topics.map(async ({ name, partitions }) => ({
-    name,
-    partitions: await Promise.all(
-      partitions.map((partitionIndex) =>
-        catchRefused(
-          async () => ({
-            ...noError,
-            partitionIndex,
-            ...describe(broker, name, partitionIndex, request.settings),
-          }),
-          (error) => ({ ...error, partitionIndex }),
+export const describeRetentionHandler = handler(
+  DescribeRetention,
+  describeRetentionAccess,
+  async (request, { broker }) => {
+    const topics = request.topics.map(async ({ name, partitions }) => ({
+      name,
+      partitions: await Promise.all(
+        partitions.map((partitionIndex) =>
+          catchRefused(
+            async () => ({
+              ...noError,
+              partitionIndex,
+              ...describe(broker, name, partitionIndex, request.settings),
+            }),
+            (error) => ({ ...error, partitionIndex }),
+          ),
         ),
       ),
-    ),
-  }))
-  return { timeMs: broker.world.clock.now(), topics: await Promise.all(topics) }
-})
+    }))
+    return { timeMs: broker.world.clock.now(), topics: await Promise.all(topics) }
+  },
+)
 
 /** @throws Refused */
 function describe(broker: Broker, topic: string, index: number, assumed: Assumed) {

@@ -11,6 +11,7 @@ import { Fetch } from '../../protocol/apis/fetch.ts'
 import type { RequestOf } from '../../protocol/notation.ts'
 import { findTopic } from '../find-partition.ts'
 import { handler, noResponse, type RequestContext } from '../handler.ts'
+import { fetchAccess } from './access.ts'
 import { FetchPlan, type RequestedTopic } from './fetch-plan.ts'
 import { isolationOf } from './isolation.ts'
 
@@ -18,7 +19,7 @@ const topicIdsSince = 13
 const initialEpoch = 0
 const finalEpoch = -1
 
-export const fetchHandler = handler(Fetch, async (request, context) => {
+export const fetchHandler = handler(Fetch, fetchAccess, async (request, context) => {
   if (request.sessionEpoch !== initialEpoch && request.sessionEpoch !== finalEpoch) {
     return { errorCode: errorCode('FETCH_SESSION_ID_NOT_FOUND'), sessionId: 0, responses: [] }
   }

@@ -12,6 +12,7 @@ import { ListOffsets } from '../../protocol/apis/list-offsets.ts'
 import type { RequestOf } from '../../protocol/notation.ts'
 import { findPartition } from '../find-partition.ts'
 import { handler, type RequestContext } from '../handler.ts'
+import { listOffsetsAccess } from './access.ts'
 import { isolationOf } from './isolation.ts'
 import { untilCommitted } from './until-committed.ts'
 
@@ -48,7 +49,7 @@ interface FoundOffset {
 
 const notFound: FoundOffset = { offset: -1, timestamp: -1, leaderEpoch: -1 }
 
-export const listOffsetsHandler = handler(ListOffsets, async (request, context) => {
+export const listOffsetsHandler = handler(ListOffsets, listOffsetsAccess, async (request, context) => {
   const isolation = isolationOf(request)
   const topics = await Promise.all(
     request.topics.map(async ({ name, partitions }) => {

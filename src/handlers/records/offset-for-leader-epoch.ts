@@ -6,18 +6,23 @@ import { errorCode } from '../../base/error-codes.ts'
 import { OffsetForLeaderEpoch } from '../../protocol/apis/offset-for-leader-epoch.ts'
 import { findPartition } from '../find-partition.ts'
 import { handler } from '../handler.ts'
+import { offsetForLeaderEpochAccess } from './access.ts'
 
-export const offsetForLeaderEpochHandler = handler(OffsetForLeaderEpoch, (request, { broker }) => ({
-  topics: request.topics.map(({ topic, partitions }) => ({
-    topic,
-    partitions: partitions.map(({ partition: index, currentLeaderEpoch, leaderEpoch }) => {
-      const partition = findPartition(broker, topic, index)
-      const refusal = typeof partition === 'string' ? partition : partition.refusal(currentLeaderEpoch)
-      if (refusal !== null || typeof partition === 'string') {
-        return { partition: index, errorCode: errorCode(refusal ?? 'UNKNOWN_SERVER_ERROR') }
-      }
-      const { epoch, endOffset } = partition.epochEnd(leaderEpoch)
-      return { partition: index, errorCode: 0, leaderEpoch: epoch, endOffset }
-    }),
-  })),
-}))
+export const offsetForLeaderEpochHandler = handler(
+  OffsetForLeaderEpoch,
+  offsetForLeaderEpochAccess,
+  (request, { broker }) => ({
+    topics: request.topics.map(({ topic, partitions }) => ({
+      topic,
+      partitions: partitions.map(({ partition: index, currentLeaderEpoch, leaderEpoch }) => {
+        const partition = findPartition(broker, topic, index)
+        const refusal = typeof partition === 'string' ? partition : partition.refusal(currentLeaderEpoch)
+        if (refusal !== null || typeof partition === 'string') {
+          return { partition: index, errorCode: errorCode(refusal ?? 'UNKNOWN_SERVER_ERROR') }
+        }
+        const { epoch, endOffset } = partition.epochEnd(leaderEpoch)
+        return { partition: index, errorCode: 0, leaderEpoch: epoch, endOffset }
+      }),
+    })),
+  }),
+)

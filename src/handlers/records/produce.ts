@@ -31,6 +31,7 @@ import type { ValidBatch, Verdict } from '../../records/validate-records.ts'
 import { findPartitionOf, findTopic } from '../find-partition.ts'
 import { handler, type NoResponse, noResponse, type RequestContext } from '../handler.ts'
 import { joinRefusal } from '../transactions/join-refusal.ts'
+import { produceAccess } from './access.ts'
 import { commitTimeoutMs } from './commit-timeout.ts'
 import { LeaderHints, type NodeEndpoint } from './leader-hints.ts'
 import { checkLogEnd } from './log-end.ts'
@@ -67,7 +68,10 @@ interface Response {
   readonly nodeEndpoints: readonly NodeEndpoint[]
 }
 
-export const produceHandler = handler(Produce, produce, { isPipelined: true, releasesFrame: true })
+export const produceHandler = handler(Produce, produceAccess, produce, {
+  isPipelined: true,
+  releasesFrame: true,
+})
 
 /** @param expectedEnd the log end offset at which alone a batch is appended (conditional-produce.ts) */
 export function produce(request: Request, context: RequestContext, expectedEnd?: number) {

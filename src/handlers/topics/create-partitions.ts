@@ -3,22 +3,27 @@ import { CreatePartitions } from '../../protocol/apis/create-partitions.ts'
 import type { RequestOf, ResponseInput } from '../../protocol/notation.ts'
 import { handler, type RequestContext } from '../handler.ts'
 import { catchRefused, distinct, noError, refuseRepeated } from '../request-parts.ts'
+import { createPartitionsAccess } from './access.ts'
 
 type RequestedTopic = RequestOf<typeof CreatePartitions>['topics'][number]
 type TopicResult = ResponseInput<typeof CreatePartitions>['results'][number]
 
-export const createPartitionsHandler = handler(CreatePartitions, async (request, context) => {
-  const results = distinct(request.topics, ({ name }) => name).map(({ part: topic, isRepeated }) =>
-    catchRefused(
-      () => {
-        refuseRepeated(isRepeated, `topic '${topic.name}'`)
-        return addPartitions(topic, request.validateOnly, context)
-      },
-      (error): TopicResult => ({ name: topic.name, ...error }),
-    ),
-  )
-  return { results: await Promise.all(results) }
-})
+export const createPartitionsHandler = handler(
+  CreatePartitions,
+  createPartitionsAccess,
+  async (request, context) => {
+    const results = distinct(request.topics, ({ name }) => name).map(({ part: topic, isRepeated }) =>
+      catchRefused(
+        () => {
+          refuseRepeated(isRepeated, `topic '${topic.name}'`)
+          return addPartitions(topic, request.validateOnly, context)
+        },
+        (error): TopicResult => ({ name: topic.name, ...error }),
+      ),
+    )
+    return { results: await Promise.all(results) }
+  },
+)
 
 async function addPartitions(
   { name, count, assignments }: RequestedTopic,

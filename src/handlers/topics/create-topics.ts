@@ -8,13 +8,14 @@ import type { RequestOf, ResponseInput } from '../../protocol/notation.ts'
 import { describeTopic } from '../configs/config-entries.ts'
 import { handler, type RequestContext } from '../handler.ts'
 import { catchRefused, distinct, noError, refuseRepeated } from '../request-parts.ts'
+import { createTopicsAccess } from './access.ts'
 import { rememberRefusedTopic } from './refused-topics.ts'
 
 type Request = RequestOf<typeof CreateTopics>
 type RequestedTopic = Request['topics'][number]
 type TopicResult = ResponseInput<typeof CreateTopics>['topics'][number]
 
-export const createTopicsHandler = handler(CreateTopics, async (request, context) => {
+export const createTopicsHandler = handler(CreateTopics, createTopicsAccess, async (request, context) => {
   const topics = distinct(request.topics, ({ name }) => name).map(({ part: topic, isRepeated }) =>
     catchRefused(
       () => {

@@ -5,6 +5,7 @@ import { DeleteTopics } from '../../protocol/apis/delete-topics.ts'
 import type { ResponseInput } from '../../protocol/notation.ts'
 import { handler, type RequestContext } from '../handler.ts'
 import { catchRefused, distinct, noError, refuseRepeated } from '../request-parts.ts'
+import { deleteTopicsAccess } from './access.ts'
 
 type TopicResult = ResponseInput<typeof DeleteTopics>['responses'][number]
 interface RequestedTopic {
@@ -12,7 +13,7 @@ interface RequestedTopic {
   readonly topicId: string
 }
 
-export const deleteTopicsHandler = handler(DeleteTopics, async (request, context) => {
+export const deleteTopicsHandler = handler(DeleteTopics, deleteTopicsAccess, async (request, context) => {
   const { topics } = context.broker.image
   const requested: RequestedTopic[] = [
     ...request.topicNames.map((name) => ({ name, topicId: zeroUuid })),

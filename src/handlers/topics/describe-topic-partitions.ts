@@ -1,15 +1,17 @@
 /** DescribeTopicPartitions: topics in the order of their names, in pages. @source KIP-966 */
+
+import { onTopic } from '../../base/acl.ts'
 import { type ErrorName, errorCode } from '../../base/error-codes.ts'
 import { zeroUuid } from '../../base/uuid.ts'
-import type { Broker } from '../../broker/broker.ts'
 import { isInternalTopic } from '../../broker/partitions/internal-topics.ts'
 import type { Topic } from '../../machines/cluster/state.ts'
 import { topicNameFault } from '../../machines/cluster/topic-name.ts'
 import { DescribeTopicPartitions } from '../../protocol/apis/describe-topic-partitions.ts'
 import type { RequestOf, ResponseInput } from '../../protocol/notation.ts'
-import { handler } from '../handler.ts'
+import { handler, type RequestContext } from '../handler.ts'
 import { partitionState } from '../partition-state.ts'
 import { operationsOmitted, topicOperations } from '../security/authorized-operations.ts'
+import { describeTopicPartitionsAccess } from './access.ts'
 import { whenTopicsReady } from './topic-readiness.ts'
 
 type Request = RequestOf<typeof DescribeTopicPartitions>
@@ -17,23 +19,31 @@ type Row = ResponseInput<typeof DescribeTopicPartitions>['topics'][number]
 
 export const describeTopicPartitionsHandler = handler(
   DescribeTopicPartitions,
-  async (request, { broker }) => {
+  describeTopicPartitionsAccess,
+  async (request, context) => {
+    const { broker } = context
     const { cursor, topics } = request
     if (cursor !== null && topics.length > 0 && topics.every(({ name }) => name !== cursor.topicName)) {
       return { topics: topics.map(({ name }) => missing(name, 'INVALID_REQUEST', operationsOmitted)) }
     }
     await whenTopicsReady(broker, topics.length === 0 ? null : topics.map(({ name }) => name))
-    return page(broker, request, namesFrom(broker, request))
+    return page(context, request, namesFrom(context, request))
   },
 )
 
-function namesFrom(broker: Broker, { cursor, topics }: Request): string[] {
-  const requested = topics.length === 0 ? [...broker.image.topics.all()] : topics
+function namesFrom({ broker, permissions }: RequestContext, { cursor, topics }: Request): string[] {
+  const isVisible = ({ name }: Topic) => permissions?.has(onTopic('Describe', name)) !== false
+  const requested = topics.length === 0 ? [...broker.image.topics.all()].filter(isVisible) : topics
   const names = [...new Set(requested.map(({ name }) => name))].sort()
   return cursor === null ? names : names.filter((name) => name >= cursor.topicName)
 }
 
-function page(broker: Broker, { cursor, responsePartitionLimit }: Request, names: readonly string[]) {
+function page(
+  context: RequestContext,
+  { cursor, responsePartitionLimit }: Request,
+  names: readonly string[],
+) {
+  const { broker } = context
   const partitionsMax = broker.settings.get('max.request.partition.size.limit')
   let left = Math.min(Math.max(responsePartitionLimit, 1), partitionsMax)
   const topics: Row[] = []
@@ -45,27 +55,28 @@ function page(broker: Broker, { cursor, responsePartitionLimit }: Request, names
         missing(
           name,
           topicNameFault(name) === null ? 'UNKNOWN_TOPIC_OR_PARTITION' : 'INVALID_TOPIC_EXCEPTION',
+          topicOperations(context, name),
         ),
       )
       continue
     }
     const first = cursor?.topicName === name ? Math.max(cursor.partitionIndex, 0) : 0
     const end = Math.min(first + left, topic.placements.length)
-    topics.push(describe(broker, topic, first, end))
+    topics.push(describe(context, topic, first, end))
     left -= Math.max(0, end - first)
     if (end < topic.placements.length) return { topics, nextCursor: { topicName: name, partitionIndex: end } }
   }
   return { topics, nextCursor: null }
 }
 
-function describe(broker: Broker, topic: Topic, first: number, end: number): Row {
+function describe(context: RequestContext, topic: Topic, first: number, end: number): Row {
   return {
     errorCode: 0,
     name: topic.name,
     topicId: topic.id,
     isInternal: isInternalTopic(topic.name),
     partitions: Array.from({ length: Math.max(0, end - first) }, (_, at) => {
-      const { leaderId, epoch, replicas, isr, offline } = partitionState(broker, topic, first + at)
+      const { leaderId, epoch, replicas, isr, offline } = partitionState(context.broker, topic, first + at)
       return {
         errorCode: leaderId < 0 ? errorCode('LEADER_NOT_AVAILABLE') : 0,
         partitionIndex: first + at,
@@ -80,11 +91,11 @@ function describe(broker: Broker, topic: Topic, first: number, end: number): Row
         offlineReplicas: offline,
       }
     }),
-    topicAuthorizedOperations: topicOperations,
+    topicAuthorizedOperations: topicOperations(context, topic.name),
   }
 }
 
-function missing(name: string, error: ErrorName, operations = topicOperations): Row {
+function missing(name: string, error: ErrorName, operations: number): Row {
   return {
     errorCode: errorCode(error),
     name,

@@ -16,6 +16,7 @@ import { brokersOf, controllerOf } from '../listed-brokers.ts'
 import { partitionState } from '../partition-state.ts'
 import { distinct } from '../request-parts.ts'
 import { clusterOperations, operationsOmitted, topicOperations } from '../security/authorized-operations.ts'
+import { isRequestedById, metadataAccess, toCreateTopic } from './access.ts'
 import { defaultReplicationFactor } from './create-topics.ts'
 import { isRefusedTopic } from './refused-topics.ts'
 import { whenTopicsReady } from './topic-readiness.ts'
@@ -24,27 +25,33 @@ type Request = RequestOf<typeof Metadata>
 type Response = ResponseInput<typeof Metadata>
 type TopicResponse = Response['topics'][number]
 type RequestedTopic = NonNullable<Request['topics']>[number]
+type OperationsOf = (topic: string) => number
 
-export const metadataHandler = handler(Metadata, async (request, context): Promise<Response> => {
-  const { broker } = context
-  const operations = request.includeTopicAuthorizedOperations ? topicOperations : operationsOmitted
-  const isForAll = isForAllTopics(request, context)
-  const requested = distinct(request.topics ?? [], ({ name, topicId }) => `${topicId} ${name}`)
-  const named = requested.map(({ part }) => part)
-  await whenTopicsReady(broker, isForAll ? null : namesOf(broker, named))
-  const topics = isForAll
-    ? [...broker.image.topics.all()].map((topic) => describe(broker, topic, operations))
-    : await Promise.all(named.map((topic) => findOrCreate(topic, request, context, operations)))
-  return {
-    brokers: brokersOf(broker, isForAll ? 'all topics' : named.length > 0 ? 'named topics' : 'no topics'),
-    clusterId: broker.clusterId,
-    controllerId: controllerOf(broker),
-    topics,
-    clusterAuthorizedOperations: request.includeClusterAuthorizedOperations
-      ? clusterOperations
-      : operationsOmitted,
-  }
-})
+export const metadataHandler = handler(
+  Metadata,
+  metadataAccess,
+  async (request, context): Promise<Response> => {
+    const { broker } = context
+    const operations: OperationsOf = (name) =>
+      request.includeTopicAuthorizedOperations ? topicOperations(context, name) : operationsOmitted
+    const isForAll = isForAllTopics(request, context)
+    const requested = distinct(request.topics ?? [], ({ name, topicId }) => `${topicId} ${name}`)
+    const named = requested.map(({ part }) => part)
+    await whenTopicsReady(broker, isForAll ? null : namesOf(broker, named))
+    const topics = isForAll
+      ? [...broker.image.topics.all()].map((topic) => describe(broker, topic, operations))
+      : await Promise.all(named.map((topic) => findOrCreate(topic, request, context, operations)))
+    return {
+      brokers: brokersOf(broker, isForAll ? 'all topics' : named.length > 0 ? 'named topics' : 'no topics'),
+      clusterId: broker.clusterId,
+      controllerId: controllerOf(broker),
+      topics,
+      clusterAuthorizedOperations: request.includeClusterAuthorizedOperations
+        ? clusterOperations(context)
+        : operationsOmitted,
+    }
+  },
+)
 
 function namesOf(broker: Broker, requested: readonly RequestedTopic[]): string[] {
   return requested.map(({ name, topicId }) => name ?? broker.image.topics.byId(topicId)?.name ?? '')
@@ -59,12 +66,11 @@ async function findOrCreate(
   requested: RequestedTopic,
   request: Request,
   context: RequestContext,
-  operations: number,
+  operations: OperationsOf,
 ): Promise<TopicResponse> {
   const { broker, version } = context
   const { topics } = broker.image
-  // Responses have ids since version 10, but requests only since version 12 (KAFKA-14495).
-  if (version >= 12 && requested.topicId !== zeroUuid) {
+  if (isRequestedById(requested, context)) {
     const topic = topics.byId(requested.topicId)
     if (topic !== undefined) return describe(broker, topic, operations)
     return missing(null, requested.topicId, 'UNKNOWN_TOPIC_ID')
@@ -75,6 +81,8 @@ async function findOrCreate(
   if (topicNameFault(requested.name) !== null)
     return missing(requested.name, zeroUuid, 'INVALID_TOPIC_EXCEPTION')
   const mayCreate = request.allowAutoTopicCreation && broker.settings.get('auto.create.topics.enable')
+  if (mayCreate && context.permissions?.check(toCreateTopic(requested.name)) === false)
+    return missing(requested.name, zeroUuid, 'TOPIC_AUTHORIZATION_FAILED')
   if (!mayCreate || isInternalTopic(requested.name) || isRefusedTopic(context, requested.name))
     return missing(requested.name, zeroUuid, 'UNKNOWN_TOPIC_OR_PARTITION')
   const refused = await create(broker, requested.name)
@@ -110,14 +118,14 @@ function missing(name: string | null, topicId: string, error: ErrorName): TopicR
   return { errorCode: errorCode(error), name, topicId, isInternal, partitions: [] }
 }
 
-function describe(broker: Broker, topic: Topic, operations: number): TopicResponse {
+function describe(broker: Broker, topic: Topic, operations: OperationsOf): TopicResponse {
   return {
     errorCode: 0,
     name: topic.name,
     topicId: topic.id,
     isInternal: isInternalTopic(topic.name),
     partitions: topic.placements.map((_, index) => describePartition(broker, topic, index)),
-    topicAuthorizedOperations: operations,
+    topicAuthorizedOperations: operations(topic.name),
   }
 }
 

@@ -7,6 +7,7 @@ import type { Broker } from '../../broker/broker.ts'
 import { partitionsOf } from '../../machines/transactions/changes.ts'
 import { AddPartitionsToTxn } from '../../protocol/apis/add-partitions-to-txn.ts'
 import { handler, type RequestContext } from '../handler.ts'
+import { addPartitionsToTxnAccess } from './access.ts'
 import { askTransactionCoordinator, producerErrorCode } from './transaction-coordinator.ts'
 
 const fencedSince = 2
@@ -23,23 +24,27 @@ interface Transaction {
 
 type ErrorOf = (topic: string, index: number) => ErrorName
 
-export const addPartitionsToTxnHandler = handler(AddPartitionsToTxn, async (request, context) => {
-  if (context.version < batchedSince) {
-    const transaction = {
-      transactionalId: request.v3AndBelowTransactionalId,
-      producerId: request.v3AndBelowProducerId,
-      producerEpoch: request.v3AndBelowProducerEpoch,
-      verifyOnly: false,
-      topics: request.v3AndBelowTopics,
+export const addPartitionsToTxnHandler = handler(
+  AddPartitionsToTxn,
+  addPartitionsToTxnAccess,
+  async (request, context) => {
+    if (context.version < batchedSince) {
+      const transaction = {
+        transactionalId: request.v3AndBelowTransactionalId,
+        producerId: request.v3AndBelowProducerId,
+        producerEpoch: request.v3AndBelowProducerEpoch,
+        verifyOnly: false,
+        topics: request.v3AndBelowTopics,
+      }
+      return { resultsByTopicV3AndBelow: await resultsOf(transaction, context) }
     }
-    return { resultsByTopicV3AndBelow: await resultsOf(transaction, context) }
-  }
-  const results = request.transactions.map(async (transaction) => ({
-    transactionalId: transaction.transactionalId,
-    topicResults: await resultsOf(transaction, context),
-  }))
-  return { errorCode: 0, resultsByTransaction: await Promise.all(results) }
-})
+    const results = request.transactions.map(async (transaction) => ({
+      transactionalId: transaction.transactionalId,
+      topicResults: await resultsOf(transaction, context),
+    }))
+    return { errorCode: 0, resultsByTransaction: await Promise.all(results) }
+  },
+)
 
 async function resultsOf(transaction: Transaction, context: RequestContext) {
   const { version } = context

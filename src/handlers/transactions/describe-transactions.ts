@@ -3,12 +3,14 @@ import { errorCode } from '../../base/error-codes.ts'
 import { DescribeTransactions } from '../../protocol/apis/describe-transactions.ts'
 import type { ResponseInput } from '../../protocol/notation.ts'
 import { handler, type RequestContext } from '../handler.ts'
+import { describeTransactionsAccess, undescribedTransaction } from './access.ts'
 import { askTransactionCoordinator } from './transaction-coordinator.ts'
 
 type Described = ResponseInput<typeof DescribeTransactions>['transactionStates'][number]
 
 export const describeTransactionsHandler = handler(
   DescribeTransactions,
+  describeTransactionsAccess,
   async ({ transactionalIds }, context) => ({
     transactionStates: await Promise.all(transactionalIds.map((id) => describe(id, context))),
   }),
@@ -30,15 +32,6 @@ async function describe(transactionalId: string, { broker }: RequestContext): Pr
         topics: [...partitions].map(([topic, indexes]) => ({ topic, partitions: [...indexes] })),
       }
     },
-    (error) => ({
-      errorCode: errorCode(error),
-      transactionalId,
-      transactionState: '',
-      transactionTimeoutMs: 0,
-      transactionStartTimeMs: 0,
-      producerId: 0,
-      producerEpoch: 0,
-      topics: [],
-    }),
+    (error) => undescribedTransaction(errorCode(error), transactionalId),
   )
 }

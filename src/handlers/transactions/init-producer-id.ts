@@ -7,33 +7,38 @@ import { Refused } from '../../base/errors.ts'
 import { InitProducerId } from '../../protocol/apis/init-producer-id.ts'
 import type { ResponseInput } from '../../protocol/notation.ts'
 import { handler, type RequestContext } from '../handler.ts'
+import { initProducerIdAccess } from './access.ts'
 import { askTransactionCoordinator, producerErrorCode } from './transaction-coordinator.ts'
 
 const none = { producerId: -1, producerEpoch: -1 }
 const fencedSince = 4
 
-export const initProducerIdHandler = handler(InitProducerId, async (request, context) => {
-  const { transactionalId, transactionTimeoutMs: timeoutMs, producerId, producerEpoch } = request
-  if (transactionalId === null) return await newProducerId(context)
-  const { broker, version } = context
-  return await askTransactionCoordinator(
-    transactionalId,
-    async () => {
-      const isNew = producerId === -1 && producerEpoch === -1
-      if (!isNew && (producerId < 0 || producerEpoch < 0)) {
-        throw new Refused('INVALID_REQUEST', 'a producer id comes with its epoch')
-      }
-      const { producerId: id, producerEpoch: epoch } = await broker.transactions.executeWithProducerId({
-        type: 'initProducerId',
-        transactionalId,
-        timeoutMs,
-        current: isNew ? null : { producerId, producerEpoch },
-      })
-      return { errorCode: 0, producerId: id, producerEpoch: epoch }
-    },
-    (error) => ({ errorCode: producerErrorCode(error, version, fencedSince), ...none }),
-  )
-})
+export const initProducerIdHandler = handler(
+  InitProducerId,
+  initProducerIdAccess,
+  async (request, context) => {
+    const { transactionalId, transactionTimeoutMs: timeoutMs, producerId, producerEpoch } = request
+    if (transactionalId === null) return await newProducerId(context)
+    const { broker, version } = context
+    return await askTransactionCoordinator(
+      transactionalId,
+      async () => {
+        const isNew = producerId === -1 && producerEpoch === -1
+        if (!isNew && (producerId < 0 || producerEpoch < 0)) {
+          throw new Refused('INVALID_REQUEST', 'a producer id comes with its epoch')
+        }
+        const { producerId: id, producerEpoch: epoch } = await broker.transactions.executeWithProducerId({
+          type: 'initProducerId',
+          transactionalId,
+          timeoutMs,
+          current: isNew ? null : { producerId, producerEpoch },
+        })
+        return { errorCode: 0, producerId: id, producerEpoch: epoch }
+      },
+      (error) => ({ errorCode: producerErrorCode(error, version, fencedSince), ...none }),
+    )
+  },
+)
 
 async function newProducerId({ broker }: RequestContext): Promise<ResponseInput<typeof InitProducerId>> {
   try {

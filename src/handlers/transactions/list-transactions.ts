@@ -9,32 +9,37 @@ import type { RequestOf, ResponseInput } from '../../protocol/notation.ts'
 import { areCoordinatorsAvailable } from '../coordinator-availability.ts'
 import { coordinatorError } from '../groups/group-coordinator.ts'
 import { handler } from '../handler.ts'
+import { listTransactionsAccess } from './access.ts'
 import { compileIdPattern } from './id-pattern.ts'
 
 /** Kafka's names of states in which no transaction here ever is. */
 const otherStates = ['Dead', 'PrepareEpochFence']
 const knownStates: readonly string[] = [...transactionPhases, ...otherStates]
 
-export const listTransactionsHandler = handler(ListTransactions, async (request, { broker }) => {
-  const unknownStateFilters = request.stateFilters.filter((state) => !knownStates.includes(state))
-  if (!(await areCoordinatorsAvailable(broker, transactionsTopicName, broker.transactions)))
-    return { errorCode: errorCode('COORDINATOR_NOT_AVAILABLE'), unknownStateFilters, transactionStates: [] }
-  try {
-    const isWanted = await filterOf(request, broker.world.clock.now())
-    const transactionStates: ResponseInput<typeof ListTransactions>['transactionStates'][number][] = []
-    for (const coordinator of broker.transactions.all()) {
-      for (const transaction of await transactionsOf(coordinator, request.stateFilters)) {
-        await broker.loopBudget.yieldIfSpent()
-        if (!isWanted(transaction)) continue
-        const { transactionalId, producerId, phase: transactionState } = transaction
-        transactionStates.push({ transactionalId, producerId, transactionState })
+export const listTransactionsHandler = handler(
+  ListTransactions,
+  listTransactionsAccess,
+  async (request, { broker }) => {
+    const unknownStateFilters = request.stateFilters.filter((state) => !knownStates.includes(state))
+    if (!(await areCoordinatorsAvailable(broker, transactionsTopicName, broker.transactions)))
+      return { errorCode: errorCode('COORDINATOR_NOT_AVAILABLE'), unknownStateFilters, transactionStates: [] }
+    try {
+      const isWanted = await filterOf(request, broker.world.clock.now())
+      const transactionStates: ResponseInput<typeof ListTransactions>['transactionStates'][number][] = []
+      for (const coordinator of broker.transactions.all()) {
+        for (const transaction of await transactionsOf(coordinator, request.stateFilters)) {
+          await broker.loopBudget.yieldIfSpent()
+          if (!isWanted(transaction)) continue
+          const { transactionalId, producerId, phase: transactionState } = transaction
+          transactionStates.push({ transactionalId, producerId, transactionState })
+        }
       }
+      return { errorCode: 0, unknownStateFilters, transactionStates }
+    } catch (error) {
+      return { errorCode: errorCode(coordinatorError(error)), unknownStateFilters, transactionStates: [] }
     }
-    return { errorCode: 0, unknownStateFilters, transactionStates }
-  } catch (error) {
-    return { errorCode: errorCode(coordinatorError(error)), unknownStateFilters, transactionStates: [] }
-  }
-})
+  },
+)
 
 /** @throws Refused INVALID_REGULAR_EXPRESSION */
 async function filterOf(

@@ -13,6 +13,7 @@ import { offsetsOfExisting, refuseAll } from '../groups/committed-offsets.ts'
 import { askCoordinator, checkGroupId } from '../groups/group-coordinator.ts'
 import { partitionErrors } from '../groups/partition-errors.ts'
 import { handler, type RequestContext } from '../handler.ts'
+import { txnOffsetCommitAccess } from './access.ts'
 import { joinRefusal } from './join-refusal.ts'
 
 type Request = RequestOf<typeof TxnOffsetCommit>
@@ -21,29 +22,33 @@ const abortableSince = 4
 /** Clients of earlier versions send AddOffsetsToTxn before. */
 const implicitJoinSince = 5
 
-export const txnOffsetCommitHandler = handler(TxnOffsetCommit, async (request, context) => {
-  const { producerId, producerEpoch, groupId } = request
-  const topics = offsetsOfExisting(request.topics, context.broker)
-  if (topics.length === 0) return { topics: partitionErrors(request.topics, { topics: [] }) }
-  const errors = await askCoordinator<PartitionErrors>(
-    context,
-    groupId,
-    async (coordinator) => {
-      checkGroupId(groupId)
-      const command: CommitTransactionalOffsetsCommand = {
-        type: 'commitTransactionalOffsets',
-        ...{ producerId, producerEpoch, groupId, topics },
-        endedCount: await join(request, coordinator, context),
-        generation: request.generationId,
-        memberId: request.memberId,
-        instanceId: request.groupInstanceId,
-      }
-      return await coordinator.execute(command)
-    },
-    (_errorCode, error) => refuseAll(topics, errorOf(error, context)),
-  )
-  return { topics: partitionErrors(request.topics, errors) }
-})
+export const txnOffsetCommitHandler = handler(
+  TxnOffsetCommit,
+  txnOffsetCommitAccess,
+  async (request, context) => {
+    const { producerId, producerEpoch, groupId } = request
+    const topics = offsetsOfExisting(request.topics, context.broker)
+    if (topics.length === 0) return { topics: partitionErrors(request.topics, { topics: [] }) }
+    const errors = await askCoordinator<PartitionErrors>(
+      context,
+      groupId,
+      async (coordinator) => {
+        checkGroupId(groupId)
+        const command: CommitTransactionalOffsetsCommand = {
+          type: 'commitTransactionalOffsets',
+          ...{ producerId, producerEpoch, groupId, topics },
+          endedCount: await join(request, coordinator, context),
+          generation: request.generationId,
+          memberId: request.memberId,
+          instanceId: request.groupInstanceId,
+        }
+        return await coordinator.execute(command)
+      },
+      (_errorCode, error) => refuseAll(topics, errorOf(error, context)),
+    )
+    return { topics: partitionErrors(request.topics, errors) }
+  },
+)
 
 /** Returns the `endedCount` for the command. @throws Refused */
 async function join(

@@ -1,0 +1,188 @@
+/**
+ * The access that an API requires. A declaration is a chain of guards around the handler, so the handler never
+ * sees a request, or a part of one, that its sender may not make (decision 30).
+ *
+ *     accessTo(OffsetDelete)
+ *       .whole(({ groupId }) => onGroup('Delete', groupId), (error) => ({ ...error, topics: [] }))
+ *       .each('topics', 'topics', ({ name }) => onTopic('Read', name), (error, topic) => ...)
+ *
+ * No guard runs on a broker without an authorizer.
+ */
+import type { AclOperation, AclResourceType, Permission } from '../base/acl.ts'
+import type { Permissions } from '../base/authorizer.ts'
+import { type ErrorName, errorCode, errorName } from '../base/error-codes.ts'
+import { Refused } from '../base/errors.ts'
+import type { AnyApi, RequestOf, ResponseInput } from '../protocol/notation.ts'
+import { type NoResponse, noResponse, type RequestContext } from './request-context.ts'
+import type { ErrorFields } from './request-parts.ts'
+
+export type Handled<A extends AnyApi> = ResponseInput<A> | NoResponse | Promise<ResponseInput<A> | NoResponse>
+
+export interface GuardContext extends RequestContext {
+  readonly permissions: Permissions
+}
+
+/** Responds itself, or calls `next` with what is allowed of the request. */
+export type Guard<A extends AnyApi> = (
+  request: RequestOf<A>,
+  context: GuardContext,
+  next: (allowed: RequestOf<A>) => Handled<A>,
+) => Handled<A>
+
+/** A permission; null when none is needed; an error when the resource cannot be identified. */
+export type Requirement = Permission | ErrorName | null
+
+type ListName<T> = { [K in keyof T]-?: NonNullable<T[K]> extends readonly unknown[] ? K : never }[keyof T]
+type ItemOf<T, K extends keyof T> = NonNullable<T[K]> extends readonly (infer Item)[] ? Item : never
+
+/** The access of an API that reveals and changes nothing that ACLs protect. */
+export const unrestricted = { guard: null } as const
+
+export function accessTo<A extends AnyApi>(_api: A): Omit<Access<A>, 'guard'> {
+  return new Access<A>((request, _context, next) => next(request))
+}
+
+export class Access<A extends AnyApi> {
+  constructor(readonly guard: Guard<A>) {}
+
+  /** The whole request needs a permission. */
+  whole(
+    requirement: (request: RequestOf<A>, context: GuardContext) => Requirement,
+    refuse: (error: ErrorFields, request: RequestOf<A>, context: GuardContext) => ResponseInput<A>,
+  ): Access<A> {
+    return this.guardedBy((request, context, next) => {
+      const error = denialOf(requirement(request, context), context)
+      return error === null ? next(request) : refuse(error, request, context)
+    })
+  }
+
+  /**
+   * Each item of the list `parts` of the request needs a permission. The handler gets the allowed items, and the
+   * others are appended to the list `rows` of its response, as in Kafka.
+   */
+  each<Parts extends ListName<RequestOf<A>>, Rows extends ListName<ResponseInput<A>>>(
+    parts: Parts,
+    rows: Rows,
+    requirement: (
+      part: ItemOf<RequestOf<A>, Parts>,
+      context: GuardContext,
+      request: RequestOf<A>,
+    ) => Requirement,
+    refuse: (
+      error: ErrorFields,
+      part: ItemOf<RequestOf<A>, Parts>,
+      context: GuardContext,
+    ) => ItemOf<ResponseInput<A>, Rows>,
+  ): Access<A> {
+    return this.guardedBy((request, context, next) => {
+      const requested = (request[parts] ?? []) as readonly ItemOf<RequestOf<A>, Parts>[]
+      const { allowed, denied } = splitByAccess(
+        requested,
+        (part) => requirement(part, context, request),
+        context,
+      )
+      const [first] = denied
+      if (first === undefined) return next(request)
+      return whenHandled<A>(
+        next({ ...(request as object), [parts]: allowed } as RequestOf<A>),
+        (response) => {
+          if (response === noResponse) throw refusalOf(first.error)
+          const refused = denied.map(({ error, part }) => refuse(error, part, context))
+          const served = (response[rows] ?? []) as readonly unknown[]
+          return { ...(response as object), [rows]: [...served, ...refused] } as ResponseInput<A>
+        },
+      )
+    })
+  }
+
+  /** The list `rows` of the response has only the items for which the sender has a permission. */
+  visible<Rows extends ListName<ResponseInput<A>>>(
+    rows: Rows,
+    permission: (row: ItemOf<ResponseInput<A>, Rows>) => Permission,
+  ): Access<A> {
+    return this.redact((response, { permissions }) => {
+      const all = (response[rows] ?? []) as readonly ItemOf<ResponseInput<A>, Rows>[]
+      const visible = all.filter((row) => permissions.has(permission(row)))
+      return { ...(response as object), [rows]: visible } as ResponseInput<A>
+    })
+  }
+
+  /** Removes from the response what the sender may not see. */
+  redact(
+    redacted: (response: ResponseInput<A>, context: GuardContext, request: RequestOf<A>) => ResponseInput<A>,
+  ): Access<A> {
+    return this.guardedBy((request, context, next) =>
+      whenHandled<A>(next(request), (response) =>
+        response === noResponse ? response : redacted(response, context, request),
+      ),
+    )
+  }
+
+  /** Adds a guard, which gets what the earlier ones allow. */
+  guardedBy(inner: Guard<A>): Access<A> {
+    const outer = this.guard
+    return new Access<A>((request, context, next) =>
+      outer(request, context, (allowed) => inner(allowed, context, next)),
+    )
+  }
+}
+
+/** Like `then`, but a synchronous response stays synchronous. */
+export function whenHandled<A extends AnyApi>(
+  handled: Handled<A>,
+  change: (response: ResponseInput<A> | NoResponse) => ResponseInput<A> | NoResponse,
+): Handled<A> {
+  return handled instanceof Promise ? handled.then(change) : change(handled)
+}
+
+export function splitByAccess<Part>(
+  parts: readonly Part[],
+  requirement: (part: Part) => Requirement,
+  context: GuardContext,
+): { allowed: Part[]; denied: { part: Part; error: ErrorFields }[] } {
+  const allowed: Part[] = []
+  const denied: { part: Part; error: ErrorFields }[] = []
+  for (const part of parts) {
+    const error = denialOf(requirement(part), context)
+    if (error === null) allowed.push(part)
+    else denied.push({ part, error })
+  }
+  return { allowed, denied }
+}
+
+const denialErrors: { readonly [T in AclResourceType]?: readonly [ErrorName, string] } = {
+  Topic: ['TOPIC_AUTHORIZATION_FAILED', 'this topic'],
+  Group: ['GROUP_AUTHORIZATION_FAILED', 'this group'],
+  TransactionalId: ['TRANSACTIONAL_ID_AUTHORIZATION_FAILED', 'this transactional id'],
+}
+
+/** The error for the client, or null. It never names the resource, since the request may have only its id. */
+export function denialOf(requirement: Requirement, { permissions }: GuardContext): ErrorFields | null {
+  if (requirement === null) return null
+  if (typeof requirement === 'string') return { errorCode: errorCode(requirement), errorMessage: requirement }
+  if (permissions.check(requirement)) return null
+  const [code, resource] = denialErrors[requirement.resourceType] ?? [
+    'CLUSTER_AUTHORIZATION_FAILED',
+    'the cluster',
+  ]
+  return {
+    errorCode: errorCode(code),
+    errorMessage: `authorization failed: the operation ${requirement.operation} on ${resource} is not allowed`,
+  }
+}
+
+/** Throwing this closes the connection, which is the only way to tell a client that expects no response. */
+export function refusalOf(error: ErrorFields): Refused {
+  return new Refused(errorName(error.errorCode), error.errorMessage ?? '')
+}
+
+/** For APIs whose newer versions identify topics by id. As in Kafka, an unknown id is no secret. */
+export function onRequestedTopic(
+  operation: AclOperation,
+  { name, topicId }: { readonly name: string; readonly topicId: string },
+  { broker, version }: RequestContext,
+  topicIdsSince: number,
+): Requirement {
+  const resourceName = version < topicIdsSince ? name : broker.image.topics.byId(topicId)?.name
+  return resourceName === undefined ? 'UNKNOWN_TOPIC_ID' : { operation, resourceType: 'Topic', resourceName }
+}

@@ -1,0 +1,150 @@
+/** The access that the APIs for records require. @source Kafka's KafkaApis */
+import { onCluster, onTopic, onTransactionalId } from '../../base/acl.ts'
+import { ConditionalProduce } from '../../protocol/apis/conditional-produce.ts'
+import { DeleteRecords } from '../../protocol/apis/delete-records.ts'
+import { DescribeProducers } from '../../protocol/apis/describe-producers.ts'
+import { DescribeRetention } from '../../protocol/apis/describe-retention.ts'
+import { Fetch } from '../../protocol/apis/fetch.ts'
+import { ListOffsets } from '../../protocol/apis/list-offsets.ts'
+import { OffsetForLeaderEpoch } from '../../protocol/apis/offset-for-leader-epoch.ts'
+import { Produce } from '../../protocol/apis/produce.ts'
+import type { ResponseInput } from '../../protocol/notation.ts'
+import { batchHeaderSize, isTransactional } from '../../records/batch.ts'
+import { accessTo, denialOf, onRequestedTopic, type Requirement, refusalOf } from '../access.ts'
+import type { RequestContext } from '../handler.ts'
+import type { ErrorFields } from '../request-parts.ts'
+
+/** In both Produce and Fetch. */
+const topicIdsSince = 13
+
+function isTransactionalBatch(records: Buffer | undefined): boolean {
+  return records !== undefined && records.length >= batchHeaderSize && isTransactional(records, 0)
+}
+
+function refusedProduce(
+  error: ErrorFields,
+  topic: { name: string; topicId: string; partitionData: readonly { index: number }[] },
+) {
+  const partitionResponses = topic.partitionData.map(({ index }) => ({ index, ...error, baseOffset: -1 }))
+  return { name: topic.name, topicId: topic.topicId, partitionResponses }
+}
+
+export const produceAccess = accessTo(Produce)
+  .whole(
+    ({ transactionalId, topicData }) => {
+      const isInTransaction = topicData.some(({ partitionData }) =>
+        partitionData.some(({ records }) => isTransactionalBatch(records?.[0])),
+      )
+      if (!isInTransaction) return null
+      return transactionalId === null
+        ? 'TRANSACTIONAL_ID_AUTHORIZATION_FAILED'
+        : onTransactionalId('Write', transactionalId)
+    },
+    (error, { acks, topicData }) => {
+      if (acks === 0) throw refusalOf(error)
+      return { responses: topicData.map((topic) => refusedProduce(error, topic)) }
+    },
+  )
+  .each(
+    'topicData',
+    'responses',
+    (topic, context) => onRequestedTopic('Write', topic, context, topicIdsSince),
+    refusedProduce,
+  )
+
+export const conditionalProduceAccess = accessTo(ConditionalProduce).whole(
+  ({ topicId, records }, context) =>
+    isTransactionalBatch(records)
+      ? 'TRANSACTIONAL_ID_AUTHORIZATION_FAILED'
+      : onRequestedTopic('Write', { name: '', topicId }, context, 0),
+  (error) => ({ ...error, logAppendTimeMs: -1 }),
+)
+
+type FetchedTopic = ResponseInput<typeof Fetch>['responses'][number]
+
+function toRead(
+  { topic = '', topicId = '' }: Omit<FetchedTopic, 'partitions'>,
+  context: RequestContext,
+): Requirement {
+  return onRequestedTopic('Read', { name: topic, topicId }, context, topicIdsSince)
+}
+
+function refusedFetch(
+  { errorCode }: ErrorFields,
+  partitionIndex: number,
+): FetchedTopic['partitions'][number] {
+  return { partitionIndex, errorCode, highWatermark: -1, abortedTransactions: null, records: [] }
+}
+
+export const fetchAccess = accessTo(Fetch)
+  .each('topics', 'responses', toRead, (error, { topic, topicId, partitions }) => ({
+    topic,
+    topicId,
+    partitions: partitions.map(({ partition }) => refusedFetch(error, partition)),
+  }))
+  // The client chooses how long a fetch waits, and must not get records that were written after a revocation.
+  .redact((response, context) => ({
+    ...response,
+    responses: response.responses.map((topic) => {
+      const error = denialOf(toRead(topic, context), context)
+      if (error === null) return topic
+      return {
+        ...topic,
+        partitions: topic.partitions.map(({ partitionIndex }) => refusedFetch(error, partitionIndex)),
+      }
+    }),
+  }))
+
+export const listOffsetsAccess = accessTo(ListOffsets).each(
+  'topics',
+  'topics',
+  ({ name }) => onTopic('Describe', name),
+  ({ errorCode }, { name, partitions }) => ({
+    name,
+    partitions: partitions.map(({ partitionIndex }) => ({
+      partitionIndex,
+      errorCode,
+      timestamp: -1,
+      offset: -1,
+    })),
+  }),
+)
+
+export const offsetForLeaderEpochAccess = accessTo(OffsetForLeaderEpoch).each(
+  'topics',
+  'topics',
+  ({ topic }) => ({ ...onTopic('Describe', topic), or: onCluster('ClusterAction') }),
+  ({ errorCode }, { topic, partitions }) => ({
+    topic,
+    partitions: partitions.map(({ partition }) => ({ partition, errorCode })),
+  }),
+)
+
+export const deleteRecordsAccess = accessTo(DeleteRecords).each(
+  'topics',
+  'topics',
+  ({ name }) => onTopic('Delete', name),
+  ({ errorCode }, { name, partitions }) => ({
+    name,
+    partitions: partitions.map(({ partitionIndex }) => ({ partitionIndex, errorCode, lowWatermark: -1 })),
+  }),
+)
+
+export const describeProducersAccess = accessTo(DescribeProducers).each(
+  'topics',
+  'topics',
+  ({ name }) => onTopic('Read', name),
+  (error, { name, partitionIndexes }) => ({
+    name,
+    partitions: partitionIndexes.map((partitionIndex) => ({ partitionIndex, ...error, activeProducers: [] })),
+  }),
+)
+
+/** The response shows offsets, and follows from the topic's settings. */
+export const describeRetentionAccess = accessTo(DescribeRetention)
+  .each('topics', 'topics', ({ name }) => onTopic('Describe', name), refusedRetention)
+  .each('topics', 'topics', ({ name }) => onTopic('DescribeConfigs', name), refusedRetention)
+
+function refusedRetention(error: ErrorFields, { name, partitions }: { name: string; partitions: number[] }) {
+  return { name, partitions: partitions.map((partitionIndex) => ({ partitionIndex, ...error })) }
+}
