@@ -7,6 +7,7 @@
  *
  *     base/          errors, settings, serdes, the interface to network and clock, diagnostics events
  *     connection/    connections to brokers, cached metadata, retries
+ *     security/      SASL mechanisms and tokens
  *     producer/      producer, record accumulator, sender
  *     transactions/  transactions of a producer, with the offsets of a consumer
  *     consumer/      consumer, fetcher, group membership, assignors
@@ -84,6 +85,7 @@ export {
 export type { CommittedOffset, OffsetToCommit, PartitionOffset, Position } from './base/offsets.ts'
 export type { TopicPartition } from './base/partition.ts'
 export type { ProducerRecord, RecordMetadata } from './base/record.ts'
+export { AuthenticationFailed, TlsFailed, type TlsFailure } from './base/security-errors.ts'
 export {
   bytes,
   json,
@@ -97,6 +99,7 @@ export {
   type ValueOf,
 } from './base/serdes.ts'
 export type { ClientOptions, Logger } from './base/settings.ts'
+export type { TlsOptions } from './base/tls.ts'
 export type { Transport } from './base/transport.ts'
 export type { TopicMetadata } from './connection/metadata.ts'
 export type { AssignorName } from './consumer/assignors.ts'
@@ -108,6 +111,8 @@ export type { Partitioner } from './producer/partitioner.ts'
 export type { Producer } from './producer/producer.ts'
 export type { DeliveryCallback } from './producer/producer-batch.ts'
 export type { ProducerOptions } from './producer/producer-settings.ts'
+export type { OAuthBearerOptions, PasswordOptions, SaslOptions } from './security/sasl-options.ts'
+export type { BearerToken, TokenProvider } from './security/tokens.ts'
 export type {
   NewSnapshot,
   RestoredSnapshot,

@@ -120,6 +120,9 @@ const worldly = [
   'src/cli',
   'src/main.ts',
   'client/base/transport.ts',
+  'client/base/tls.ts',
+  // Nonces must be unpredictable whatever the transport is.
+  'client/security/scram.ts',
   'client/base/worker-threads.ts',
 ]
 

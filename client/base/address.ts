@@ -7,11 +7,20 @@ export interface Address {
   readonly port: number
 }
 
+export type SecurityProtocol = 'PLAINTEXT' | 'SSL' | 'SASL_PLAINTEXT' | 'SASL_SSL'
+
+export function securityProtocol(hasTls: boolean, hasSasl: boolean): SecurityProtocol {
+  return `${hasSasl ? 'SASL_' : ''}${hasTls ? 'SSL' : 'PLAINTEXT'}`
+}
+
 /**
  * Parses 'a:9092,b:9092', or a list of such texts.
  * @throws InvalidArgument
  */
-export function parseBootstrap(bootstrap: string | readonly string[]): readonly Address[] {
+export function parseBootstrap(
+  bootstrap: string | readonly string[],
+  protocol: SecurityProtocol = 'PLAINTEXT',
+): readonly Address[] {
   const parts = typeof bootstrap === 'string' ? [bootstrap] : bootstrap
   if (!Array.isArray(parts) || !parts.every((part) => typeof part === 'string'))
     throw new InvalidArgument(
@@ -21,21 +30,23 @@ export function parseBootstrap(bootstrap: string | readonly string[]): readonly 
     .flatMap((part) => part.split(','))
     .map((part) => part.trim())
     .filter((part) => part !== '')
-    .map(parseAddress)
+    .map((part) => parseAddress(part, protocol))
   if (addresses.length === 0) throw new InvalidArgument('bootstrap must name at least one HOST:PORT')
   return addresses
 }
 
 /**
- * Parses 'host:port', '[v6]:port' or 'v6:port'. The port defaults to 9092. As with Kafka's tools, PLAINTEXT:// may
- * precede the address.
+ * Parses 'host:port', '[v6]:port' or 'v6:port'. The port defaults to 9092. As with Kafka's tools, the security
+ * protocol may precede the address: SASL_SSL://host:port.
  * @throws InvalidArgument
  */
-export function parseAddress(text: string): Address {
+export function parseAddress(text: string, expected: SecurityProtocol = 'PLAINTEXT'): Address {
   const [, protocol, rest = ''] = /^(?:([\w-]+):\/\/)?(.*)$/.exec(text) ?? []
-  if (protocol !== undefined && protocol.toUpperCase() !== 'PLAINTEXT') {
+  if (text.includes('@')) throw new InvalidArgument('bootstrap: an address cannot contain credentials')
+  if (protocol !== undefined && protocol.toUpperCase() !== expected) {
+    const state = expected.endsWith('SSL') ? 'encrypted' : 'not encrypted'
     throw new InvalidArgument(
-      `bootstrap: '${text}' asks for ${protocol}, but connections are not encrypted: only PLAINTEXT is supported`,
+      `bootstrap: '${text}' asks for ${protocol}, but the security settings amount to ${expected}: connections are ${state}`,
     )
   }
   const match =

@@ -16,6 +16,16 @@ export interface ClientEvents {
   connected: { clientId: string; address: string }
   /** A connection that had completed its handshake has closed. */
   disconnected: { clientId: string; address: string; reason: KafkaError }
+  /** A SASL exchange has succeeded. `sessionLifetimeMs` is Infinity when the broker never asks for another. */
+  authenticated: {
+    clientId: string
+    address: string
+    mechanism: string
+    sessionLifetimeMs: number
+    isReauthentication: boolean
+  }
+  /** The client has exceeded a quota, and sends nothing on this connection for `throttleTimeMs`. */
+  throttled: { clientId: string; address: string; api: string; throttleTimeMs: number }
   /** A request has been answered or has failed. */
   request: {
     clientId: string
@@ -44,6 +54,8 @@ type Channels = {
 export const channels: Channels = {
   connected: channel('lograft:client:connected'),
   disconnected: channel('lograft:client:disconnected'),
+  authenticated: channel('lograft:client:authenticated'),
+  throttled: channel('lograft:client:throttled'),
   request: channel('lograft:client:request'),
   retried: channel('lograft:client:retried'),
   produced: channel('lograft:client:produced'),

@@ -101,9 +101,22 @@ export const errorMessages: {
     message: "the session time-out lies outside the broker's bounds",
     advice: 'see group.min.session.timeout.ms and group.max.session.timeout.ms',
   },
-  TOPIC_AUTHORIZATION_FAILED: { message: 'not authorized for this topic', advice: 'ask for access' },
-  GROUP_AUTHORIZATION_FAILED: { message: 'not authorized for this group', advice: 'ask for access' },
-  CLUSTER_AUTHORIZATION_FAILED: { message: 'not authorized for this cluster', advice: 'ask for access' },
+  TOPIC_AUTHORIZATION_FAILED: {
+    message: 'not authorized for this topic',
+    advice: 'producing needs an ACL that allows Write on the topic, and consuming one that allows Read',
+  },
+  GROUP_AUTHORIZATION_FAILED: {
+    message: 'not authorized for this group',
+    advice: 'consuming needs an ACL that allows Read on the group',
+  },
+  CLUSTER_AUTHORIZATION_FAILED: {
+    message: 'not authorized for this cluster',
+    advice: 'ask an operator for an ACL on the cluster',
+  },
+  THROTTLING_QUOTA_EXCEEDED: {
+    message: 'the quota for creating and deleting partitions is used up',
+    advice: 'retry later, or raise controller_mutation_rate',
+  },
   PRODUCER_FENCED: {
     message: 'a newer producer with the same transactional id has taken over',
     advice: 'give each producer that runs at the same time a transactionalId of its own',
@@ -124,7 +137,7 @@ export const errorMessages: {
   },
   TRANSACTIONAL_ID_AUTHORIZATION_FAILED: {
     message: 'not authorized for this transactional id',
-    advice: 'ask for access',
+    advice: 'transactions need an ACL that allows Write on the transactional id',
   },
   UNSUPPORTED_VERSION: { message: 'the broker does not serve this version of the request', advice: '' },
   TOPIC_DELETION_DISABLED: {

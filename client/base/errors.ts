@@ -18,6 +18,7 @@ export type ErrorCode =
   | 'LOG_TRUNCATED'
   | 'SERDE_FAILED'
   | 'REGISTRY_FAILED'
+  | 'TLS_FAILED'
 
 export interface ErrorOptions {
   readonly retriable?: boolean
@@ -112,7 +113,8 @@ export class NotKafka extends KafkaError {
   ) {
     super('INVALID_REQUEST', `${address} does not speak the Kafka protocol: ${why}`, {
       ...options,
-      advice: "check that the port is the broker's plaintext listener",
+      advice:
+        'check that the port is a listener of the broker, and turn TLS on for an SSL or SASL_SSL listener',
     })
   }
 }
@@ -295,6 +297,10 @@ const hopelessInTransactions = new Set<ErrorCode>([
   'MESSAGE_TOO_LARGE',
   'INVALID_RECORD',
   'UNSUPPORTED_VERSION',
+  'TLS_FAILED',
+  'SASL_AUTHENTICATION_FAILED',
+  'UNSUPPORTED_SASL_MECHANISM',
+  'ILLEGAL_SASL_STATE',
   'TOPIC_AUTHORIZATION_FAILED',
   'GROUP_AUTHORIZATION_FAILED',
   'CLUSTER_AUTHORIZATION_FAILED',

@@ -9,6 +9,9 @@ import { InvalidArgument } from './errors.ts'
 const otherNames: { readonly [name: string]: readonly string[] } = {
   brokers: ['bootstrap'],
   bootstrapservers: ['bootstrap'],
+  ssl: ['tls'],
+  user: ['username'],
+  oauthbearerprovider: ['token'],
   frombeginning: ['from'],
   autooffsetreset: ['offsetReset'],
   enableautocommit: ['autoCommit'],
@@ -36,12 +39,11 @@ export function checkOptions(what: string, options: unknown, known: readonly str
     )
   for (const [name, value] of Object.entries(options)) {
     if (value === undefined || known.includes(name)) continue
-    if (encryption.test(name)) {
-      throw new InvalidArgument(
-        `${what}: '${name}' is not supported: connections are not encrypted, and records would be sent in plain text`,
-      )
-    }
     const nearest = nearestName(name, known)
+    if (nearest === undefined && encryption.test(name))
+      throw new InvalidArgument(
+        `${what}: there is no option '${name}'; set tls and sasl in the options of the Client`,
+      )
     const hint = nearest === undefined ? `known are ${known.join(', ')}` : `did you mean '${nearest}'?`
     throw new InvalidArgument(`${what}: there is no option '${name}'; ${hint}`)
   }

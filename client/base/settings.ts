@@ -1,9 +1,12 @@
 /**
  * The settings of a client and their defaults. Comments give Kafka's name of a setting where there is one.
  */
-import { type Address, parseBootstrap } from './address.ts'
+import type { Mechanism } from '../security/mechanism.ts'
+import { mechanismOf, type SaslOptions } from '../security/sasl-options.ts'
+import { type Address, parseBootstrap, securityProtocol } from './address.ts'
 import { InvalidArgument } from './errors.ts'
 import { checkOptions, checkTypes } from './options.ts'
+import { type TlsOptions, type TlsSettings, tlsSettingsOf } from './tls.ts'
 import { nodeTransport, processWarnings, type Transport } from './transport.ts'
 
 /** What the client needs of a logger. pino has it. */
@@ -20,6 +23,9 @@ export interface ClientOptions {
    * brokers from these.
    */
   readonly bootstrap: string | readonly string[]
+  /** `true` trusts the certificate authorities that Node trusts. The host name of each broker is verified. */
+  readonly tls?: boolean | TlsOptions | undefined
+  readonly sasl?: SaslOptions | undefined
   /** client.id */
   readonly clientId?: string
   /** request.timeout.ms: the time that a broker has to answer one request. */
@@ -62,7 +68,9 @@ export interface ClientOptions {
   readonly transport?: Transport
 }
 
-export type ClientSettings = Required<Omit<ClientOptions, 'bootstrap' | 'signal'>> & {
+export type ClientSettings = Required<Omit<ClientOptions, 'bootstrap' | 'signal' | 'tls' | 'sasl'>> & {
+  readonly tls: TlsSettings | null
+  readonly sasl: Mechanism | null
   readonly bootstrap: readonly Address[]
   /** Sent to brokers, which report it in their metrics (KIP-511). */
   readonly softwareVersion: string
@@ -90,12 +98,16 @@ export function settingsOf(options: ClientOptions): ClientSettings {
     logger: options?.transport === undefined ? { ...silent, ...processWarnings } : silent,
     transport: nodeTransport,
   }
-  checkOptions('client', options, [...Object.keys(defaults), 'bootstrap', 'signal'])
+  checkOptions('client', options, [...Object.keys(defaults), 'bootstrap', 'signal', 'tls', 'sasl'])
   checkTypes(defaults, options)
+  const given = { ...defaults, ...withoutUndefined(options) }
+  const tls = tlsSettingsOf(options.tls)
+  const sasl = mechanismOf(options.sasl, given.transport.clock, given.connectTimeoutMs)
   const settings: ClientSettings = {
-    ...defaults,
-    ...withoutUndefined(options),
-    bootstrap: parseBootstrap(options.bootstrap),
+    ...given,
+    tls,
+    sasl,
+    bootstrap: parseBootstrap(options.bootstrap, securityProtocol(tls !== null, sasl !== null)),
     softwareVersion: '0.1.0',
   }
   for (const name of durations) checkMinimum(name, settings[name], 0)

@@ -1,6 +1,6 @@
 /**
  * The client's access to the network, the clock and random numbers. No other file of the client touches them,
- * except for worker-threads.ts.
+ * except for worker-threads.ts and tls.ts.
  *
  * The interfaces are a subset of the broker's `World` (src/io) with the same names, so that a simulation can
  * pass its own world to a client.
@@ -10,6 +10,8 @@ import { connect as connectSocket, type Socket } from 'node:net'
 import timers from 'node:timers'
 import { type Address, formatAddress } from './address.ts'
 import { ConnectFailed, ConnectionLost } from './errors.ts'
+import { TlsFailed } from './security-errors.ts'
+import { describeTlsError, type TlsSettings } from './tls.ts'
 import { nodeWorkerThreads, type WorkerThreads } from './worker-threads.ts'
 
 export interface Transport {
@@ -36,7 +38,12 @@ export interface ConnectOptions {
   readonly timeoutMs: number
   /** Aborting it ends the attempt early. A transport may ignore it and go on until `timeoutMs`. */
   readonly signal?: AbortSignal
+  /** A transport that supports TLS sets `isEncrypted` on the stream. The client sends nothing on any other. */
+  readonly tls?: TlsSettings
 }
+
+/** The peer may be a plaintext listener, or a broker that is shutting down. */
+export class ClosedDuringTlsHandshake extends ConnectFailed {}
 
 export interface Clock {
   /** Wall clock, milliseconds since 1970. Used for the timestamps of records. */
@@ -63,6 +70,7 @@ export interface Timer extends Handle {
  * the stream was received.
  */
 export interface Stream extends Handle {
+  readonly isEncrypted?: boolean
   onData: (chunk: Buffer) => void
   /** Called once when the stream has closed. `fault` is null after a clean end. */
   onClose: (fault: Error | null) => void
@@ -119,15 +127,16 @@ const warn = (_details: object, message: string): void => process.emitWarning(me
 /** Without a logger, what an operator should know still reaches stderr. */
 export const processWarnings = { warn, error: warn }
 
-function connect({ host, port, timeoutMs, signal }: ConnectOptions): Promise<Stream> {
+function connect({ host, port, timeoutMs, signal, tls }: ConnectOptions): Promise<Stream> {
   const address = formatAddress({ host, port })
   return new Promise((resolve, reject) => {
-    const socket = connectSocket({ host, port, noDelay: true, keepAlive: true })
-    const fail = (why: string, cause?: unknown): void => {
+    const socket = tls?.connect(host, port) ?? connectSocket({ host, port, noDelay: true, keepAlive: true })
+    const failWith = (error: Error): void => {
       settle()
       socket.destroy()
-      reject(new ConnectFailed(address, why, { cause }))
+      reject(error)
     }
+    const fail = (why: string, cause?: unknown): void => failWith(new ConnectFailed(address, why, { cause }))
     const expire = (): void => fail(`did not answer within ${timeoutMs} ms`)
     const timer = setTimeout(expire, Math.min(timeoutMs, timerMaxMs))
     const abort = (): void => fail('was not connected to: the client was closed')
@@ -137,19 +146,36 @@ function connect({ host, port, timeoutMs, signal }: ConnectOptions): Promise<Str
       // Without a listener, a late error of an abandoned socket would be an uncaught exception.
       socket.removeAllListeners('error').on('error', () => {})
     }
-    socket.once('error', (cause) => fail(describeConnectError(cause), cause))
+    let isConnected = false
     socket.once('connect', () => {
+      isConnected = true
+    })
+    socket.once('error', (cause) => {
+      if (isConnected) failWith(handshakeError(address, cause))
+      else fail(describeConnectError(cause), cause)
+    })
+    socket.once(tls === undefined ? 'connect' : 'secureConnect', () => {
       settle()
-      resolve(toStream(socket, address))
+      resolve(toStream(socket, address, tls !== undefined))
     })
     signal?.addEventListener('abort', abort)
     if (signal?.aborted === true) abort()
   })
 }
 
-function toStream(socket: Socket, address: string): Stream {
+function handshakeError(address: string, cause: NodeJS.ErrnoException): Error {
+  const failure = describeTlsError(cause)
+  if (failure !== null) return new TlsFailed(address, failure.reason, failure.why, { cause })
+  if (cause.syscall !== undefined || cause.code === 'ECONNRESET')
+    return new ClosedDuringTlsHandshake(address, 'closed the connection during the TLS handshake', { cause })
+  // An error that the application's checkServerIdentity has returned.
+  return new TlsFailed(address, 'wrong-host', cause.message, { cause })
+}
+
+function toStream(socket: Socket, address: string, isEncrypted: boolean): Stream {
   let fault: Error | null = null
   const stream: Stream = {
+    isEncrypted,
     onData: () => {},
     onClose: () => {},
     onDrain: () => {},
@@ -167,7 +193,12 @@ function toStream(socket: Socket, address: string): Stream {
   }
   socket.on('data', (chunk: Buffer) => stream.onData(chunk))
   socket.on('error', (cause) => {
-    fault = new ConnectionLost(address, cause.message, { cause })
+    // In TLS 1.3 the alert about the client's certificate arrives after the handshake, before any data.
+    const failure = isEncrypted && socket.bytesRead === 0 ? describeTlsError(cause) : null
+    fault ??=
+      failure === null
+        ? new ConnectionLost(address, cause.message, { cause })
+        : new TlsFailed(address, failure.reason, failure.why, { cause })
   })
   socket.on('drain', () => stream.onDrain())
   socket.on('close', () => stream.onClose(fault))

@@ -11,10 +11,11 @@ import type { CancellationScope } from '../base/cancellation-scope.ts'
 import { DelayWarnings } from '../base/delay-warnings.ts'
 import { channels } from '../base/diagnostics.ts'
 import { ConnectionLost, KafkaError } from '../base/errors.ts'
+import { isSecurityFailure } from '../base/security-errors.ts'
 import type { ClientSettings } from '../base/settings.ts'
 import { brokerName } from '../base/transport.ts'
 import type { Connection } from './connection.ts'
-import { openConnection } from './handshake.ts'
+import { openConnection } from './open-connection.ts'
 
 /**
  * 'main' is shared by everything in a client. Each consumer also has two connections of its own: a fetch
@@ -47,6 +48,8 @@ export class BrokerPool {
   hasConnected = false
   /** True when the last attempt reached none of the known brokers and none of the bootstrap addresses. */
   isUnreachable = false
+  /** Makes the next attempt to connect find out whether the broker requires SASL. */
+  wasTurnedAway = false
 
   constructor(settings: ClientSettings, scope: CancellationScope) {
     this.#settings = settings
@@ -153,7 +156,8 @@ export class BrokerPool {
         return await this.#connect(address, 'main')
       } catch (cause) {
         this.#scope.throwIfCancelled()
-        if (!(cause instanceof KafkaError)) throw cause
+        // The other brokers would only count more failed logins.
+        if (!(cause instanceof KafkaError) || isSecurityFailure(cause)) throw cause
         failures.push(cause)
       }
     }
@@ -202,7 +206,7 @@ export class BrokerPool {
       this.delays.warn({ address: name }, message)
     })
     try {
-      const connection = await openConnection(address, this.#settings, this.#scope, this.hasConnected)
+      const connection = await openConnection(address, this.#settings, this.#scope, this)
       this.#report(connection)
       if (this.#pool.get(key) !== pooled) {
         // Removed from the pool while it was opening, so nothing else would close it.
@@ -214,6 +218,7 @@ export class BrokerPool {
       pooled.failures = 0
       pooled.retryAt = 0
       this.hasConnected = true
+      this.wasTurnedAway = false
       this.isUnreachable = false
       return connection
     } catch (cause) {
@@ -230,6 +235,7 @@ export class BrokerPool {
     logger.debug({ clientId, address }, `connected to broker ${address}`)
     if (channels.connected.hasSubscribers) channels.connected.publish({ clientId, address })
     connection.onClose = (reason) => {
+      this.wasTurnedAway ||= connection.wasTurnedAway
       logger.debug(
         { clientId, address, code: reason.code },
         `disconnected from broker ${address}: ${reason.message}`,

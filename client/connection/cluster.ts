@@ -21,7 +21,7 @@ import type { ClientSettings } from '../base/settings.ts'
 import type { Clock } from '../base/transport.ts'
 import { BrokerPool, type ConnectionPurpose } from './broker-pool.ts'
 import { Compressor } from './compressor.ts'
-import type { RequestForVersion } from './connection.ts'
+import type { RequestForVersion } from './connection-types.ts'
 import { type BrokerMetadata, Metadata, type TopicMetadata } from './metadata.ts'
 
 export type RequestTarget = number | 'any' | 'controller'
@@ -151,10 +151,13 @@ export class Cluster {
     // With any other purpose the broker waits for records or for other members.
     if (purpose !== 'main') return response
     const slow = this.scope.setTimer(responseMs, () => {
-      const { address } = connection
+      const { address, isThrottled } = connection
+      const why = isThrottled
+        ? 'this client has exceeded its quota'
+        : 'it may be overloaded, or wait for other brokers'
       this.delays.warn(
         { address, api: api.name },
-        `broker ${address} has not answered ${api.name} for ${responseMs / 1000} s: it may be overloaded, or wait for other brokers`,
+        `broker ${address} has not answered ${api.name} for ${responseMs / 1000} s: ${why}`,
       )
     })
     return response.finally(() => slow.cancel())

@@ -9,44 +9,36 @@
 
 import { Reader } from '../../src/base/bytes.ts'
 import { messageOf } from '../../src/base/errors.ts'
-import { Writer } from '../../src/base/writer.ts'
-import { decodeResponseHeader, encodeRequestHeader } from '../../src/protocol/header.ts'
+import { ApiVersions } from '../../src/protocol/apis/api-versions.ts'
+import { SaslAuthenticate } from '../../src/protocol/apis/sasl-authenticate.ts'
+import { SaslHandshake } from '../../src/protocol/apis/sasl-handshake.ts'
+import { decodeResponseHeader } from '../../src/protocol/header.ts'
 import type { AnyApi, RequestInput, ResponseOf } from '../../src/protocol/notation.ts'
 import { responseMs } from '../base/delay-warnings.ts'
 import { channels } from '../base/diagnostics.ts'
-import { ConnectionLost, KafkaError, NotKafka, TimedOut, UnsupportedVersion } from '../base/errors.ts'
-import type { Clock, Stream, Timer } from '../base/transport.ts'
-import { FrameDecoder, FrameTooLarge } from './frame-decoder.ts'
+import {
+  asKafkaError,
+  ConnectionLost,
+  KafkaError,
+  NotKafka,
+  TimedOut,
+  UnsupportedVersion,
+} from '../base/errors.ts'
+import type { Stream, Timer } from '../base/transport.ts'
+import type {
+  ConnectionOptions,
+  PendingRequest,
+  RequestForVersion,
+  SaslSession,
+  VersionRange,
+} from './connection-types.ts'
+import { describeProtocol, FrameDecoder, FrameTooLarge } from './frame-decoder.ts'
+import { requestFrame } from './request-frame.ts'
 
-export interface ConnectionOptions {
-  readonly address: string
-  readonly clientId: string
-  readonly clock: Clock
-  readonly inFlightMax: number
-  readonly queueMax: number
-  readonly responseBytesMax: number
-}
+/** Throttling postpones a timeout by at most this much at a time. */
+const throttleGraceMaxMs = 300_000
 
-/** A request, or a function that creates it for the version that both sides support. */
-export type RequestForVersion<A extends AnyApi> = RequestInput<A> | ((version: number) => RequestInput<A>)
-
-export interface VersionRange {
-  readonly min: number
-  readonly max: number
-}
-
-interface PendingRequest {
-  readonly api: AnyApi
-  readonly version: number
-  readonly request: unknown
-  readonly deadline: number
-  readonly timeoutMs: number
-  readonly resolve: (response: unknown) => void
-  readonly reject: (reason: KafkaError) => void
-  correlationId: number
-  /** Monotonic milliseconds; 0 before it is sent. */
-  sentAt: number
-}
+const isSasl = ({ key }: AnyApi): boolean => key === SaslHandshake.key || key === SaslAuthenticate.key
 
 export class Connection {
   readonly address: string
@@ -54,25 +46,27 @@ export class Connection {
   versions: ReadonlyMap<number, VersionRange> = new Map()
   /** The levels of the cluster's features when the connection was opened (KIP-584). */
   features: ReadonlyMap<string, number> = new Map()
+  /** null without SASL. */
+  session: SaslSession | null = null
+  /** The broker closed it at the first request after ApiVersions, as it does when it requires SASL. */
+  wasTurnedAway = false
   readonly #stream: Stream
   readonly #options: ConnectionOptions
   readonly #frames: FrameDecoder
   /** Sent and not answered, oldest first. */
   #inFlight: PendingRequest[] = []
-  /** Not sent yet, because `inFlightMax` requests are in flight or the broker throttles this client. */
+  /** Not sent yet, because `inFlightMax` requests are in flight, or during throttling or re-authentication. */
   #queue: PendingRequest[] = []
   #correlationId = 0
   #timer: Timer | null = null
   #timerAt = Infinity
   #closed: KafkaError | null = null
-  /**
-   * Monotonic milliseconds. The broker enforces a quota, and the client must not send before this time
-   * (KIP-219).
-   */
+  /** Monotonic milliseconds. The broker enforces a quota: nothing is sent before this time (KIP-219). */
   #throttledUntil = 0
   /** When the last request without a response was sent, monotonic milliseconds. */
   #unconfirmedAt = -Infinity
-  #hasResponded = false
+  #lastResponseKey: number | null = null
+  #isReauthenticating = false
   #needsDrain = false
   #drainCallbacks: (() => void)[] = []
   /** Called once when the connection has closed. */
@@ -94,21 +88,26 @@ export class Connection {
 
   /** False until the first response: before that, the peer may be something other than a broker. */
   get hasResponded(): boolean {
-    return this.#hasResponded
+    return this.#lastResponseKey !== null
+  }
+
+  get isThrottled(): boolean {
+    return this.#options.clock.monotonic() < this.#throttledUntil
   }
 
   /**
-   * True when the socket's buffer is full. This matters for requests without a response; all others are
-   * bounded by `inFlightMax`.
+   * True when the socket's buffer is full or the session must be renewed. This matters for requests without a
+   * response; all others wait in the queue.
    */
   get needsDrain(): boolean {
-    return this.#needsDrain && this.isOpen
+    return (this.#needsDrain || this.#isSessionDue()) && this.isOpen
   }
 
   /** Calls back once the socket accepts more data or the connection has closed. */
   onDrain(callback: () => void): void {
     if (this.needsDrain) this.#drainCallbacks.push(callback)
     else callback()
+    this.#renewSession()
   }
 
   /** The number of requests without a response so far. */
@@ -160,13 +159,14 @@ export class Connection {
     timeoutMs: number,
   ): Promise<ResponseOf<A>> {
     if (this.#closed !== null) return Promise.reject(this.#closed)
-    if (this.#queue.length >= this.#options.queueMax) {
+    if (this.#queue.length >= this.#options.queueMax && !isSasl(api)) {
       const why = `${this.pendingCount} requests are pending on the connection to ${this.address} (inFlightMax, queueMax)`
       return Promise.reject(new KafkaError('BUFFER_EXHAUSTED', why, { retriable: true }))
     }
     return new Promise<unknown>((resolve, reject) => {
-      const deadline = this.#options.clock.monotonic() + timeoutMs
-      this.#queue.push({
+      const now = this.#options.clock.monotonic()
+      const deadline = now + timeoutMs + Math.min(Math.max(this.#throttledUntil - now, 0), throttleGraceMaxMs)
+      const pending = {
         api,
         version,
         request,
@@ -176,7 +176,9 @@ export class Connection {
         reject,
         correlationId: 0,
         sentAt: 0,
-      })
+      }
+      if (isSasl(api)) this.#queue.unshift(pending)
+      else this.#queue.push(pending)
       this.#sendQueued()
     }) as Promise<ResponseOf<A>>
   }
@@ -222,13 +224,10 @@ export class Connection {
 
   #sendQueued(): void {
     const now = this.#options.clock.monotonic()
-    while (
-      this.#closed === null &&
-      now >= this.#throttledUntil &&
-      this.#inFlight.length < this.#options.inFlightMax
-    ) {
-      const pending = this.#queue.shift()
-      if (pending === undefined) break
+    while (this.isOpen && now >= this.#throttledUntil && this.#inFlight.length < this.#options.inFlightMax) {
+      const pending = this.#queue[0]
+      if (pending === undefined || (this.#isSessionDue() && !isSasl(pending.api))) break
+      this.#queue.shift()
       pending.correlationId = this.#nextCorrelationId()
       pending.sentAt = now
       try {
@@ -247,16 +246,30 @@ export class Connection {
     const isAwaited = this.pendingCount > 0
     this.#stream.setAwaited?.(isAwaited)
     this.#timer?.setAwaited?.(isAwaited)
+    if (this.#queue.length > 0 || this.#drainCallbacks.length > 0) this.#renewSession()
+  }
+
+  #isSessionDue(): boolean {
+    return this.session !== null && this.#options.clock.monotonic() >= this.session.renewAt
+  }
+
+  /** Waits for the responses in flight first, so that a failure cannot leave their outcome unknown. */
+  #renewSession(): void {
+    if (this.#isReauthenticating || this.#inFlight.length > 0 || !this.#isSessionDue() || !this.isOpen) return
+    this.#isReauthenticating = true
+    this.session?.authenticate().then(
+      () => {
+        this.#isReauthenticating = false
+        this.#handleDrain()
+        this.#sendQueued()
+      },
+      (cause: unknown) => this.close(asKafkaError(cause)),
+    )
   }
 
   #write(api: AnyApi, request: never, apiVersion: number, correlationId: number): void {
-    const writer = new Writer()
-    writer.int32(0)
-    const header = { apiKey: api.key, apiVersion, correlationId, clientId: this.#options.clientId }
-    encodeRequestHeader(writer, header, api.requestHeaderVersion(apiVersion))
-    api.encodeRequest(writer, request, apiVersion)
-    writer.patchInt32(0, writer.size - 4)
-    if (!this.#stream.write(writer.finish())) this.#needsDrain = true
+    const frame = requestFrame(api, request, { apiVersion, correlationId, clientId: this.#options.clientId })
+    if (!this.#stream.write(frame)) this.#needsDrain = true
   }
 
   #handleData(chunk: Buffer): void {
@@ -265,7 +278,7 @@ export class Connection {
       this.#frames.push(chunk, (frame) => this.#handleResponse(frame))
     } catch (cause) {
       if (!(cause instanceof FrameTooLarge)) throw cause
-      this.close(new NotKafka(this.address, describeProtocol(cause, this.#hasResponded), { cause }))
+      this.close(new NotKafka(this.address, describeProtocol(cause, this.hasResponded), { cause }))
     }
   }
 
@@ -290,8 +303,8 @@ export class Connection {
       return
     }
     this.#inFlight.shift()
-    this.#hasResponded = true
-    this.#applyThrottle(response)
+    this.#lastResponseKey = api.key
+    this.#applyThrottle(api, response)
     if (channels.request.hasSubscribers) this.#publish(pending, null)
     pending.resolve(response)
     this.#sendQueued()
@@ -308,11 +321,16 @@ export class Connection {
     channels.request.publish({ clientId, address, api: api.name, version, durationMs, error })
   }
 
-  #applyThrottle(response: unknown): void {
-    const { throttleTimeMs } = response as { throttleTimeMs?: number }
-    if (throttleTimeMs !== undefined && throttleTimeMs > 0) {
-      this.#throttledUntil = this.#options.clock.monotonic() + throttleTimeMs
-    }
+  /** The broker reads nothing while it throttles, so that time does not count towards timeouts. */
+  #applyThrottle(api: AnyApi, response: unknown): void {
+    const { throttleTimeMs = 0 } = response as { throttleTimeMs?: number }
+    if (throttleTimeMs <= 0) return
+    const { address, clientId, clock } = this.#options
+    this.#throttledUntil = Math.max(this.#throttledUntil, clock.monotonic() + throttleTimeMs)
+    for (const pending of [...this.#inFlight, ...this.#queue])
+      pending.deadline += Math.min(throttleTimeMs, throttleGraceMaxMs)
+    if (channels.throttled.hasSubscribers)
+      channels.throttled.publish({ clientId, address, api: api.name, throttleTimeMs })
   }
 
   /** Makes the timer fire at `at` or earlier. */
@@ -353,18 +371,10 @@ export class Connection {
 
   #handleClose(fault: Error | null): void {
     if (this.#closed !== null) return
+    this.wasTurnedAway = this.#lastResponseKey === ApiVersions.key && this.#inFlight.length > 0
     if (fault instanceof KafkaError) this.close(fault)
     else if (this.#frames.isMidFrame)
       this.close(new ConnectionLost(this.address, 'it ended in the middle of a response'))
     else this.close(new ConnectionLost(this.address, fault?.message ?? 'the broker closed it'))
   }
-}
-
-function describeProtocol(fault: FrameTooLarge, hasResponded: boolean): string {
-  if (hasResponded) return fault.message
-  const head = fault.head.toString('latin1')
-  if (head.startsWith('HTTP')) return 'it is an HTTP server'
-  if (head.startsWith('SSH')) return 'it is an SSH server'
-  if (fault.head[0] === 0x15 || fault.head[0] === 0x16) return 'it speaks TLS'
-  return `it answered ${fault.message}`
 }

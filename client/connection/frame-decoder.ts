@@ -72,3 +72,13 @@ export class FrameDecoder {
     return at === bytes.length ? noBytes : bytes.subarray(at)
   }
 }
+
+/** Says what a peer is that sent an impossible size. */
+export function describeProtocol(fault: FrameTooLarge, hasResponded: boolean): string {
+  if (hasResponded) return fault.message
+  const head = fault.head.toString('latin1')
+  if (head.startsWith('HTTP')) return 'it is an HTTP server'
+  if (head.startsWith('SSH')) return 'it is an SSH server'
+  if (fault.head[0] === 0x15 || fault.head[0] === 0x16) return 'it speaks TLS'
+  return `it answered ${fault.message}`
+}

@@ -1,5 +1,5 @@
 /**
- * Opens a connection and negotiates versions with ApiVersions. A broker that does not know our version of
+ * Connects, negotiates versions with ApiVersions, and authenticates. A broker that does not know our version of
  * ApiVersions answers with its own range in the format of version 0 (KIP-511). Some brokers close the
  * connection instead (Azure Event Hubs), and some send a mixture of both formats.
  */
@@ -8,10 +8,12 @@ import { errorCode } from '../../src/base/error-codes.ts'
 import { ApiVersions } from '../../src/protocol/apis/api-versions.ts'
 import type { Address } from '../base/address.ts'
 import type { CancellationScope } from '../base/cancellation-scope.ts'
-import { ConnectionLost, NotKafka, refused } from '../base/errors.ts'
+import { ConnectionLost, InvalidArgument, refused } from '../base/errors.ts'
 import type { ClientSettings } from '../base/settings.ts'
 import { brokerName } from '../base/transport.ts'
-import { Connection, type VersionRange } from './connection.ts'
+import { Authentication } from './authentication.ts'
+import { Connection } from './connection.ts'
+import type { VersionRange } from './connection-types.ts'
 
 const unsupportedVersion = errorCode('UNSUPPORTED_VERSION')
 const invalidRequest = errorCode('INVALID_REQUEST')
@@ -45,38 +47,10 @@ const emptyResponse: ReturnType<typeof ApiVersions.decodeResponse> = {
   zkMigrationReady: false,
 }
 
-/**
- * @param hasConnected a broker of this cluster has answered before, so one that closes the connection at once
- * is probably shutting down rather than no Kafka broker
- * @throws ConnectFailed, ConnectionLost, NotKafka, TimedOut, or the reason of the scope's cancellation
- */
-export async function openConnection(
-  address: Address,
-  settings: ClientSettings,
-  scope: CancellationScope,
-  hasConnected: boolean,
-): Promise<Connection> {
-  try {
-    return await connectWithVersion(ApiVersions.max, address, settings, scope)
-  } catch (cause) {
-    if (!(cause instanceof ClosedWithoutResponse)) throw cause
-  }
-  // An old broker may only know the first version.
-  try {
-    return await connectWithVersion(0, address, settings, scope)
-  } catch (cause) {
-    if (!(cause instanceof ClosedWithoutResponse) || hasConnected) throw cause
-    throw new NotKafka(
-      brokerName(settings.transport, address),
-      'it closes the connection at the first request',
-      { cause },
-    )
-  }
-}
+export class ClosedWithoutResponse extends ConnectionLost {}
 
-class ClosedWithoutResponse extends ConnectionLost {}
-
-async function connectWithVersion(
+/** @param version of ApiVersions */
+export async function connectWithVersion(
   version: number,
   address: Address,
   settings: ClientSettings,
@@ -89,18 +63,30 @@ async function connectWithVersion(
     connection?.close(reason)
   })
   try {
-    const { transport, connectTimeoutMs } = settings
+    const { transport, connectTimeoutMs, tls, sasl } = settings
     const stream = await transport.net.connect({
       ...address,
       timeoutMs: connectTimeoutMs,
       signal: aborter.signal,
+      ...(tls !== null && { tls }),
     })
+    if (tls !== null && stream.isEncrypted !== true) {
+      stream.destroy()
+      throw new InvalidArgument(
+        'tls: the transport does not support TLS, and would send everything in plain text',
+      )
+    }
     connection = new Connection(stream, {
       ...settings,
       clock: transport.clock,
       address: brokerName(settings.transport, address),
     })
     await negotiateVersions(connection, settings, version)
+    if (sasl !== null) {
+      const session = new Authentication(connection, sasl, settings, scope)
+      await session.authenticate()
+      connection.session = session
+    }
     scope.throwIfCancelled()
     return connection
   } catch (cause) {

@@ -44,14 +44,8 @@ t.test('unknown options are refused, with the nearest known one', async (t) => {
   }
   const topics = ['a']
   const cases: [call: () => unknown, sentence: RegExp][] = [
-    [
-      () => new loose.Client({ bootstrap, ssl: true }),
-      /'ssl' is not supported: connections are not encrypted/,
-    ],
-    [
-      () => new loose.Client({ bootstrap, sasl: {} }),
-      /'sasl' is not supported: connections are not encrypted/,
-    ],
+    [() => new loose.Client({ bootstrap, ssl: true }), /no option 'ssl'; did you mean 'tls'/],
+    [() => new loose.Client({ bootstrap, sasl: {} }), /sasl must be an object with a mechanism/],
     [() => new loose.Client({ brokers: [bootstrap] }), /no option 'brokers'; did you mean 'bootstrap'/],
     [() => new loose.Client({ bootstrap, requestTimeout: 1 }), /did you mean 'requestTimeoutMs'/],
     [() => new loose.Client({ bootstrap, 'client.id': 'x' }), /did you mean 'clientId'/],

@@ -1,0 +1,127 @@
+/** TLS on Node's sockets: the options, and what its errors mean. Node's modules for it are loaded on first use. */
+import { isIP } from 'node:net'
+import type { ConnectionOptions, SecureContextOptions, TLSSocket } from 'node:tls'
+import { messageOf } from '../../src/base/errors.ts'
+import { InvalidArgument } from './errors.ts'
+import { checkOptions, checkTypes } from './options.ts'
+import type { TlsFailure } from './security-errors.ts'
+
+const contextOptions = [
+  'ca',
+  'cert',
+  'key',
+  'pfx',
+  'passphrase',
+  'crl',
+  'ciphers',
+  'ecdhCurve',
+  'sigalgs',
+  'minVersion',
+  'maxVersion',
+  'secureOptions',
+  'secureProtocol',
+  'allowPartialTrustChain',
+] as const
+const socketOptions = ['servername', 'rejectUnauthorized', 'checkServerIdentity', 'secureContext'] as const
+
+/** Options of Node's `tls.connect`. */
+export type TlsOptions = Pick<
+  SecureContextOptions,
+  (typeof contextOptions)[number] & keyof SecureContextOptions
+> &
+  Pick<ConnectionOptions, (typeof socketOptions)[number]>
+
+/** Validated options. Keys and passphrases are inside an OpenSSL context, where `util.inspect` does not reach. */
+export class TlsSettings {
+  readonly #options: ConnectionOptions
+
+  /** @throws InvalidArgument */
+  constructor(options: TlsOptions) {
+    checkOptions('tls', options, [...contextOptions, ...socketOptions])
+    checkTypes({ rejectUnauthorized: true }, options)
+    const { servername, rejectUnauthorized, checkServerIdentity, secureContext, ...context } = options
+    if (secureContext !== undefined && Object.values(context).some((value) => value !== undefined))
+      throw new InvalidArgument('tls: secureContext replaces ca, cert, key and the like: set those in it')
+    this.#options = {
+      secureContext: secureContext ?? createContext(context),
+      ...(servername !== undefined && { servername }),
+      ...(rejectUnauthorized !== undefined && { rejectUnauthorized }),
+      ...(checkServerIdentity !== undefined && { checkServerIdentity }),
+    }
+  }
+
+  /** Hosted clusters route connections by SNI, which Node does not send by itself. An IP address is no valid name. */
+  optionsFor(host: string): ConnectionOptions {
+    return { ...(isIP(host) === 0 && { servername: host.replace(/\.$/, '') }), ...this.#options }
+  }
+
+  connect(host: string, port: number): TLSSocket {
+    const socket = process.getBuiltinModule('node:tls').connect({ ...this.optionsFor(host), host, port })
+    return socket.setNoDelay(true).setKeepAlive(true)
+  }
+}
+
+/** @throws InvalidArgument */
+export function tlsSettingsOf(option: boolean | TlsOptions | undefined): TlsSettings | null {
+  if (option === undefined || option === false) return null
+  // A string here may be a key, so the message does not quote it.
+  if (option !== true && typeof option !== 'object')
+    throw new InvalidArgument(`tls must be true, false or an object, not a ${typeof option}`)
+  return new TlsSettings(option === true ? {} : option)
+}
+
+function createContext(options: SecureContextOptions) {
+  // OpenSSL skips what is no certificate, so a file name would show only as an untrusted broker.
+  for (const name of ['ca', 'cert', 'key'] as const) {
+    const texts = [options[name]].flat().filter((item) => typeof item === 'string' || Buffer.isBuffer(item))
+    if (texts.some((text) => !text.includes('-----BEGIN ')))
+      throw new InvalidArgument(
+        `tls.${name} is not in PEM format: pass the content of the file, not its name`,
+      )
+  }
+  if ((options.cert === undefined) !== (options.key === undefined))
+    throw new InvalidArgument('tls: a client certificate needs both cert and key')
+  if (options.passphrase !== undefined && typeof options.passphrase !== 'string')
+    throw new InvalidArgument('tls.passphrase must be a string')
+  try {
+    return process.getBuiltinModule('node:tls').createSecureContext(options)
+  } catch (cause) {
+    const message = messageOf(cause)
+    if (/bad decrypt|mac verify failure|bad password read|interrupted or cancelled/.test(message))
+      throw new InvalidArgument('tls: the passphrase of the private key is wrong or missing')
+    if (/key values mismatch/.test(message))
+      throw new InvalidArgument('tls: the private key does not belong to the certificate')
+    throw new InvalidArgument(`tls: the options cannot be used: ${message}`)
+  }
+}
+
+const clientCertificateAlerts = /ALERT_(\w*CERTIFICATE\w*|UNKNOWN_CA|ACCESS_DENIED)$/
+const notTls = /WRONG_VERSION_NUMBER|PACKET_LENGTH_TOO_LONG|UNKNOWN_PROTOCOL|RECORD_LAYER_FAILURE/
+/** OpenSSL's names for a failed verification of the certificate chain. */
+const untrusted = /CERT|CRL|^UNABLE_TO_|^INVALID_(CA|PURPOSE)$|^PATH_LENGTH_EXCEEDED$/
+
+/** Returns null for an error of the network, after which another attempt may succeed. */
+export function describeTlsError(
+  error: NodeJS.ErrnoException & { reason?: string },
+): { reason: TlsFailure; why: string } | null {
+  const { code = '', message } = error
+  // OpenSSL's message includes its source position, and `reason` does not.
+  const detail = error.reason ?? message
+  if (code === 'ERR_TLS_CERT_ALTNAME_INVALID')
+    return { reason: 'wrong-host', why: `its certificate is for a different host: ${detail}` }
+  if (code === 'CERT_HAS_EXPIRED' || code === 'CERT_NOT_YET_VALID')
+    return { reason: 'expired-certificate', why: `its ${message} (${code})` }
+  if (code.startsWith('ERR_SSL_') || code === 'EPROTO') {
+    if (clientCertificateAlerts.test(code))
+      return {
+        reason: 'client-certificate',
+        why: `it requires a client certificate that it trusts: ${detail}`,
+      }
+    if (notTls.test(`${code} ${message}`.toUpperCase().replaceAll(' ', '_')))
+      return { reason: 'plaintext-listener', why: 'the port does not speak TLS' }
+    return { reason: 'handshake', why: detail }
+  }
+  if (untrusted.test(code))
+    return { reason: 'untrusted-certificate', why: `its certificate is not trusted: ${message} (${code})` }
+  return null
+}
