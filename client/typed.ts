@@ -237,9 +237,9 @@ export class TypedConsumer<T extends TopicTypes, N extends TopicName<T>>
     const declared = declaredType(this.#topics, topic)
     let key =
       declared.key === undefined ? record.key : declared.key.deserialize(record.key, { topic, part: 'key' })
-    if (key instanceof Promise) key = (await key) as unknown
+    if (isPromise(key)) key = (await key) as unknown
     let value = declared.value.deserialize(record.value, { topic, part: 'value' })
-    if (value instanceof Promise) value = (await value) as unknown
+    if (isPromise(value)) value = (await value) as unknown
     return Object.assign(record, { key, value }) as unknown as TypedRecord<T, N>
   }
 }
@@ -289,12 +289,19 @@ function serialize(
   if (serde === undefined) return (given ?? null) as Bytes | null
   try {
     const encoded = serde.serialize(given ?? null, context)
-    return encoded instanceof Promise
-      ? encoded.catch((cause: unknown) => Promise.reject(toSerializationError(cause, context)))
+    return isPromise(encoded)
+      ? Promise.resolve(encoded).catch((cause: unknown) =>
+          Promise.reject(toSerializationError(cause, context)),
+        )
       : encoded
   } catch (cause) {
     return Promise.reject(toSerializationError(cause, context))
   }
+}
+
+/** A promise of a different realm, such as Node's own under jest, is no instance of `Promise`. */
+function isPromise(value: unknown): value is Promise<unknown> {
+  return typeof (value as Partial<Promise<unknown>> | null | undefined)?.then === 'function'
 }
 
 function toSerializationError(cause: unknown, { topic, part }: SerdeContext): KafkaError {

@@ -297,6 +297,15 @@ t.test('the world comes in through src/io', async (t) => {
   t.strictSame(wrong, [])
 })
 
+t.test("code that may run in jest's sandbox uses isError, not instanceof Error", async (t) => {
+  const exempt = /^src\/(cli\/|console\/|base\/errors\.ts)/
+  const wrong = sources.filter(({ path, code }) => !exempt.test(path) && /instanceof Error\b/.test(code))
+  t.strictSame(
+    wrong.map(({ path }) => path),
+    [],
+  )
+})
+
 t.test('types say what they are', async (t) => {
   // The compiler of the protocol's codecs emits code: the one place where a type cannot be known.
   const wrong = sources

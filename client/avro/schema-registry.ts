@@ -4,6 +4,7 @@
  * cached.
  * @source https://docs.confluent.io/platform/current/schema-registry/develop/api.html
  */
+import { isError } from '../../src/base/errors.ts'
 import { exponentialBackoff } from '../base/backoff.ts'
 import { InvalidArgument, RegistryFailed } from '../base/errors.ts'
 import { checkOptions } from '../base/options.ts'
@@ -232,6 +233,6 @@ function authorization(auth: NonNullable<SchemaRegistryOptions['auth']>): string
 
 /** fetch rejects with a generic message, and its cause has the reason. */
 function reasonOf(thrown: unknown): string {
-  if (!(thrown instanceof Error)) return String(thrown)
-  return thrown.cause instanceof Error && thrown.cause.message !== '' ? thrown.cause.message : thrown.message
+  if (!isError(thrown)) return String(thrown)
+  return isError(thrown.cause) && thrown.cause.message !== '' ? thrown.cause.message : thrown.message
 }

@@ -4,7 +4,8 @@
  * what a person can do about it.
  */
 import { type ErrorName, errorName, isRetriable } from '../../src/base/error-codes.ts'
-import { messageOf } from '../../src/base/errors.ts'
+import { isError, messageOf } from '../../src/base/errors.ts'
+import { recognizeCopies } from './error-copies.ts'
 import { errorMessages } from './error-messages.ts'
 
 /** The names in Kafka's error table, then those of errors that arise in the client. */
@@ -42,6 +43,7 @@ export class KafkaError extends Error {
     this.advice = options.advice ?? ''
   }
 }
+recognizeCopies(KafkaError)
 
 /**
  * A broker answered with an error code. `what` names what the request was about, such as 'topic orders' or
@@ -123,7 +125,7 @@ export class NotKafka extends KafkaError {
 export class TimedOut extends KafkaError {
   override name = 'TimedOut'
   constructor(what: string, timeoutMs: number, options: { cause?: unknown } = {}) {
-    const last = options.cause instanceof Error ? `; the last error was: ${options.cause.message}` : ''
+    const last = isError(options.cause) ? `; the last error was: ${options.cause.message}` : ''
     super('REQUEST_TIMED_OUT', `${what}: no success within ${Math.round(timeoutMs)} ms${last}`, {
       ...options,
       retriable: true,

@@ -7,6 +7,7 @@
  */
 import { randomInt } from 'node:crypto'
 import { connect as connectSocket, type Socket } from 'node:net'
+import { performance } from 'node:perf_hooks'
 import timers from 'node:timers'
 import { type Address, formatAddress } from './address.ts'
 import { ConnectFailed, ConnectionLost } from './errors.ts'

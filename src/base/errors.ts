@@ -33,10 +33,7 @@ export class Faulted extends Error {
     readonly operation: string,
     options?: { cause?: unknown },
   ) {
-    super(
-      `${door}: ${operation}${options?.cause instanceof Error ? `: ${options.cause.message}` : ''}`,
-      options,
-    )
+    super(`${door}: ${operation}${isError(options?.cause) ? `: ${options.cause.message}` : ''}`, options)
   }
 
   /** The message for an operator, to whom the prefix `bytes:` means nothing. */
@@ -69,11 +66,16 @@ const shortageCodes = new Set<unknown>(['ENOSPC', 'EDQUOT', 'EMFILE', 'ENFILE'])
 
 /** The error for an operation of the disk that failed with `cause`, and that may have been anything but a sync. */
 export function diskFault(operation: string, cause: unknown): Faulted {
-  const isShortage = cause instanceof Error && 'code' in cause && shortageCodes.has(cause.code)
+  const isShortage = isError(cause) && 'code' in cause && shortageCodes.has(cause.code)
   return new (isShortage ? OutOfResources : Faulted)('disk', operation, { cause })
+}
+
+/** Replaces `instanceof Error`, which is false in jest's sandbox for the errors of Node's own modules. */
+export function isError(thrown: unknown): thrown is Error {
+  return thrown instanceof Error || Object.prototype.toString.call(thrown) === '[object Error]'
 }
 
 /** The message of anything that was thrown, which need not be an Error. */
 export function messageOf(thrown: unknown): string {
-  return thrown instanceof Error ? thrown.message : String(thrown)
+  return isError(thrown) ? thrown.message : String(thrown)
 }

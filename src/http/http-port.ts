@@ -10,6 +10,7 @@ import type { Settings } from '../config/settings.ts'
 import type { Gateway } from '../gateway/gateway.ts'
 import type { GatewayClient } from '../gateway/gateway-client.ts'
 import { readSecret } from '../io/secret-file.ts'
+import { withFakeTicksRunning } from '../io/test-runner.ts'
 import { nextTurn } from '../io/waiting.ts'
 import type { Disk } from '../io/world.ts'
 import type { HttpApplication } from './application.ts'
@@ -97,7 +98,8 @@ export class HttpPort {
     ]
     await closed
     for (const timer of timers) timer.cancel()
-    await (await this.#application)?.close()
+    const loaded = await this.#application
+    if (loaded !== null) await withFakeTicksRunning(loaded.close())
     // No caller waits for the records that are still unsent.
     await this.#client?.close({ timeoutMs: 0 })
   }
@@ -108,7 +110,7 @@ export class HttpPort {
       if (!this.#server.listening) this.#server.closeIdleConnections()
     })
     try {
-      this.#application ??= this.#load()
+      this.#application ??= withFakeTicksRunning(this.#load())
       const application = await this.#application
       application.listener(request, response)
     } catch (error) {

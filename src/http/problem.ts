@@ -1,6 +1,8 @@
 /** Errors of the HTTP API as problem documents (RFC 9457). */
+
 import type { FastifyInstance, FastifyReply } from 'fastify'
 import { KafkaError } from '../../client/client.ts'
+import { isError } from '../base/errors.ts'
 import type { BrokerEvent } from '../base/event.ts'
 
 interface Problem {
@@ -88,7 +90,7 @@ export function answerWithProblems(app: FastifyInstance, onEvent: (event: Broker
   app.setErrorHandler((error, request, reply) => {
     const problem = problemOf(error)
     if (problem.status === 500) {
-      const stack = error instanceof Error ? error.stack : String(error)
+      const stack = isError(error) ? error.stack : String(error)
       onEvent({
         level: 'error',
         event: 'http.failed',

@@ -1,10 +1,12 @@
+import { performance } from 'node:perf_hooks'
+import timers from 'node:timers'
 import type { Clock, Timer } from './world.ts'
 
 /**
- * Taken when this file is loaded: test runners replace the global functions by fake ones, and an embedded broker must go on
- * nevertheless.
+ * Fake timers must not stop an embedded broker. jest replaces the globals, possibly before this file is loaded, and
+ * node:test also replaces the exports of node:timers.
  */
-const { clearTimeout, setImmediate, setTimeout } = globalThis
+const { clearTimeout, setImmediate, setTimeout } = timers
 const now = Date.now.bind(Date)
 const monotonic = performance.now.bind(performance)
 

@@ -1,9 +1,10 @@
 import * as net from 'node:net'
+import timers from 'node:timers'
 import { Faulted } from '../base/errors.ts'
 import type { Connection, Listener, Net } from './world.ts'
 
 /** As in node-clock.ts: fake timers of a test runner must not stop a broker. */
-const { clearTimeout, setTimeout } = globalThis
+const { clearTimeout, setTimeout } = timers
 
 /**
  * All sockets read into the same memory, one after the other, unless a connection names memory of its own

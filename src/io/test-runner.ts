@@ -1,3 +1,8 @@
+import timers from 'node:timers'
+
+/** As in node-clock.ts: a fake timer would keep nothing alive. */
+const { clearInterval, clearTimeout, setInterval, setTimeout } = timers
+
 /**
  * A test runner waits until nothing keeps its processes alive. So a cluster that a failed test has not stopped must not do
  * that, while elsewhere a program may exist for its cluster alone.
@@ -10,4 +15,21 @@ export const isTestProcess = (): boolean => variables.some((name) => process.env
 export function keepAlive(): () => void {
   const timer = setTimeout(() => {}, 86_400_000)
   return () => clearTimeout(timer)
+}
+
+/**
+ * Lets a library finish work that depends on process.nextTick and queueMicrotask, as the start and the end of fastify
+ * do. The fake timers of jest queue those callbacks until they are told to run them.
+ * @source @sinonjs/fake-timers sets `clock` on each function that it has replaced
+ */
+export async function withFakeTicksRunning<T>(work: Promise<T>): Promise<T> {
+  type Faked = { readonly clock?: { runMicrotasks(): void } }
+  const run = (): void =>
+    ((process.nextTick as Faked).clock ?? (queueMicrotask as Faked).clock)?.runMicrotasks()
+  const timer = setInterval(run, 1)
+  try {
+    return await work
+  } finally {
+    clearInterval(timer)
+  }
 }

@@ -1,5 +1,5 @@
 import { type BufferPool, releaseAll, unpooledBuffers } from '../base/buffer-pool.ts'
-import { Faulted } from '../base/errors.ts'
+import { Faulted, isError } from '../base/errors.ts'
 import { UnsentBuffers } from '../base/unsent-buffers.ts'
 import type { Clock, Connection } from '../io/world.ts'
 import { type Frame, PeerFrameDecoder, type ReceivedFrame } from './frames.ts'
@@ -224,7 +224,7 @@ export class Channel {
     this.#rest = []
     this.#unsent.forget()
     const cause = socketFault?.cause
-    const socketReason = cause instanceof Error ? cause.message : 'the other side closed it'
+    const socketReason = isError(cause) ? cause.message : 'the other side closed it'
     const { reason, fault } = this.#closeReason ?? { reason: socketReason, fault: null }
     this.#options.owner.channelClosed(reason, fault)
   }

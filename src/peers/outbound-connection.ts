@@ -8,7 +8,7 @@
  * connection on which the peer does not answer is closed, even if the socket reports no error.
  */
 import { Reader } from '../base/bytes.ts'
-import { Faulted, Refused } from '../base/errors.ts'
+import { Faulted, isError, Refused } from '../base/errors.ts'
 import type { Connection, Timer, World } from '../io/world.ts'
 import { brokerHeartbeat } from '../protocol/peer/broker-heartbeat.ts'
 import { frameKinds } from '../protocol/peer/frame.ts'
@@ -256,7 +256,7 @@ export class OutboundConnection implements ChannelOwner {
       (error: unknown) => {
         if (!(error instanceof Faulted)) throw error
         if (attempt !== this.#attempt) return
-        const reason = error.cause instanceof Error ? error.cause.message : error.operation
+        const reason = isError(error.cause) ? error.cause.message : error.operation
         const isRefused = isConnectionRefused(error)
         this.#closed({
           wasOpen: false,
@@ -318,5 +318,5 @@ export class OutboundConnection implements ChannelOwner {
 }
 
 function isConnectionRefused({ cause }: Faulted): boolean {
-  return cause instanceof Error && 'code' in cause && cause.code === 'ECONNREFUSED'
+  return isError(cause) && 'code' in cause && cause.code === 'ECONNREFUSED'
 }

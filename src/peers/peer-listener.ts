@@ -1,5 +1,5 @@
 import { assert } from '../base/assert.ts'
-import { type Faulted, messageOf } from '../base/errors.ts'
+import { type Faulted, isError, messageOf } from '../base/errors.ts'
 import type { EventLimiter } from '../io/event-limiter.ts'
 import type { Connection, Listener, World } from '../io/world.ts'
 import type { BrokerHeartbeat } from '../replica/broker-heartbeats.ts'
@@ -168,7 +168,7 @@ export class PeerListener implements InboundConnectionOwner {
         `a request of kind ${kind} from node ${from} has failed by an error in this broker: ` +
         `${messageOf(error)}; please report it with the stack`,
       peer: from,
-      stack: error instanceof Error ? error.stack : undefined,
+      stack: isError(error) ? error.stack : undefined,
     })
   }
 

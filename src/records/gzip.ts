@@ -1,7 +1,7 @@
 /** @source RFC 1952 */
 
 import * as zlib from 'node:zlib'
-import { messageOf } from '../base/errors.ts'
+import { isError, messageOf } from '../base/errors.ts'
 import { CorruptPayload, ExpandedTooLarge } from './errors.ts'
 
 /** The magic number, the method (deflate), and flags for no optional fields. */
@@ -66,5 +66,5 @@ function chunkSize(expectedBytes: number): number {
 }
 
 function isTooLarge(error: unknown): boolean {
-  return error instanceof RangeError && (error as NodeJS.ErrnoException).code === 'ERR_BUFFER_TOO_LARGE'
+  return isError(error) && (error as NodeJS.ErrnoException).code === 'ERR_BUFFER_TOO_LARGE'
 }

@@ -1,7 +1,7 @@
 /** zstd, from Node's zlib since 22.15, and in WebAssembly before. */
 
 import * as zlib from 'node:zlib'
-import { messageOf } from '../base/errors.ts'
+import { isError, messageOf } from '../base/errors.ts'
 import { CorruptPayload, ExpandedTooLarge } from './errors.ts'
 import { zstdFrames } from './zstd-frame.ts'
 import { compressZstdWasm, expandZstdWasm } from './zstd-wasm.ts'
@@ -61,7 +61,7 @@ function expandZlib(zstd: ZlibZstd, frame: Buffer, room: number): Buffer | null 
     const expanded = zstd.zstdDecompressSync(frame, { maxOutputLength: Math.max(1, room) })
     return expanded.length > room ? null : expanded
   } catch (cause) {
-    if (cause instanceof RangeError && 'code' in cause && cause.code === 'ERR_BUFFER_TOO_LARGE') return null
+    if (isError(cause) && 'code' in cause && cause.code === 'ERR_BUFFER_TOO_LARGE') return null
     throw new CorruptPayload('zstd', messageOf(cause))
   }
 }

@@ -2,7 +2,9 @@
  * The errors of a schema registry: clients tell them apart by `error_code`.
  * @source https://docs.confluent.io/platform/current/schema-registry/develop/api.html
  */
+
 import type { KafkaError } from '../../client/client.ts'
+import { isError } from '../base/errors.ts'
 
 export class RegistryError extends Error {
   override name = 'RegistryError'
@@ -21,7 +23,7 @@ export class RegistryError extends Error {
 
 /** The topic of the registry could not be read or written. A timeout has the error of its last attempt as its cause. */
 export function storeFailed({ code, cause }: KafkaError, message: string): RegistryError {
-  const lastCode = cause instanceof Error && 'code' in cause ? cause.code : code
+  const lastCode = isError(cause) && 'code' in cause ? cause.code : code
   if (lastCode === 'LEADER_NOT_AVAILABLE') return new RegistryError(50004, message)
   return new RegistryError(code === 'REQUEST_TIMED_OUT' ? 50002 : 50001, message)
 }

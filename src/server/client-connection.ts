@@ -12,7 +12,7 @@
 import { type BufferPool, release } from '../base/buffer-pool.ts'
 import { sizeOf } from '../base/buffers.ts'
 import { Malformed } from '../base/bytes.ts'
-import { Faulted, messageOf, Refused } from '../base/errors.ts'
+import { Faulted, isError, messageOf, Refused } from '../base/errors.ts'
 import type { BrokerEvent } from '../base/event.ts'
 import type { RequestOrigin } from '../base/request-origin.ts'
 import type { LoopBudget } from '../io/loop-budget.ts'
@@ -257,7 +257,8 @@ export class ClientConnection implements Caller, WaitingReader {
   #complete(request: PendingRequest, response: EncodedResponse): void {
     if (!this.#pipeline.complete(request, response) || this.#isSending) return
     this.#isSending = true
-    if (this.#pipeline.size === 1) queueMicrotask(() => this.#sendCompleted())
+    // Not queueMicrotask, which jest's fake timers replace.
+    if (this.#pipeline.size === 1) void Promise.resolve().then(() => this.#sendCompleted())
     else this.#listener.clock.soon(() => this.#sendCompleted())
   }
 
@@ -302,7 +303,7 @@ export class ClientConnection implements Caller, WaitingReader {
     else if (error instanceof Malformed) this.#report('warn', 'request.malformed', api + message)
     else if (error instanceof Refused) this.#report('warn', 'request.refused', api + message)
     else {
-      const stack = error instanceof Error ? error.stack : undefined
+      const stack = isError(error) ? error.stack : undefined
       this.#report('error', 'request.failed', api + message, { stack })
     }
     this.#closingSinceMs ??= this.#listener.clock.monotonic()
