@@ -6,6 +6,7 @@
 #   flink    Apache Flink's jars; needs JDK 17 and Maven
 #   python   Confluent's serializers in a virtual environment; needs Python 3
 #   go       the Go clients, into Go's own caches; needs Go
+#   node     ts-jest, TypeScript 5, NestJS and the package linters, for the tests of the packed tarball
 #   releases builds of earlier releases, for the upgrade tests; needs the git history
 #
 # Jars, releases and the virtual environment go to $LOGRAFT_TEST_TOOLS, by default ~/.cache/lograft.
@@ -72,6 +73,14 @@ install_go() {
   go -C ../wire/go build -buildvcs=false -o /dev/null .
 }
 
+install_node() {
+  if is_current node node/package-lock.json; then return; fi
+  mkdir -p "$cache/node"
+  cp node/package.json node/package-lock.json "$cache/node"
+  (cd "$cache/node" && npm ci --silent --ignore-scripts)
+  mark_current node node/package-lock.json
+}
+
 install_releases() {
   local commit folder
   for commit in 718c09a 68264e8; do
@@ -85,12 +94,12 @@ install_releases() {
   done
 }
 
-[ $# -gt 0 ] || set -- debian kafka flink python go releases
+[ $# -gt 0 ] || set -- debian kafka flink python go node releases
 for part in "$@"; do
   echo "install: $part"
   case $part in
-    debian | python | go | releases) "install_$part" ;;
+    debian | python | go | node | releases) "install_$part" ;;
     kafka | flink) install_jars "$part" ;;
-    *) fail "there is no part $part: the parts are debian, kafka, flink, python, go and releases" ;;
+    *) fail "there is no part $part: the parts are debian, kafka, flink, python, go, node and releases" ;;
   esac
 done

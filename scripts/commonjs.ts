@@ -1,0 +1,77 @@
+/**
+ * The last step before packing: writes build/commonjs, which has the bundle as CommonJS and the type declarations.
+ * Only loaders that cannot `require` an ES module use that copy of the code, above all jest (decision 35).
+ */
+import { readFileSync, rmSync } from 'node:fs'
+import { mkdir, writeFile } from 'node:fs/promises'
+import { basename, dirname, join, relative } from 'node:path'
+import { fileURLToPath } from 'node:url'
+import { build } from 'esbuild'
+
+interface EntryPoint {
+  readonly types: { readonly import: string; readonly default: string }
+  readonly default: string
+}
+
+const root = fileURLToPath(new URL('../../', import.meta.url))
+const compiled = join(root, 'build')
+const bundle = join(compiled, 'bundle')
+const output = join(compiled, 'commonjs')
+const types = join(output, 'types')
+
+/** Returns the files and all that they import by a relative path, directly or not. */
+function withImports(files: readonly string[]): string[] {
+  // The loop also visits what it adds.
+  const found = new Set(files)
+  for (const file of found) {
+    const imports = readFileSync(file, 'utf8').matchAll(/\b(?:from|import)[ (]["'](\.\.?\/[^"']+)["']/g)
+    for (const [, path = ''] of imports) found.add(join(dirname(file), path.replace(/\.ts$/, '.d.ts')))
+  }
+  return [...found]
+}
+
+async function write(file: string, text: string): Promise<void> {
+  await mkdir(dirname(file), { recursive: true })
+  await writeFile(file, text)
+}
+
+async function convert(file: string): Promise<void> {
+  const outfile = join(output, relative(bundle, file))
+  const original = JSON.stringify(relative(dirname(outfile), file).replaceAll('\\', '/'))
+  // The URL of the original, so that worker threads and the console are found in the bundle.
+  const url = `const importMetaUrl = new URL(${original}, require("node:url").pathToFileURL(__filename)).href;`
+  await build({
+    entryPoints: [file],
+    outfile,
+    format: 'cjs',
+    platform: 'node',
+    target: 'node20',
+    // jest supports import() only with a flag.
+    supported: { 'dynamic-import': false },
+    define: { 'import.meta.url': 'importMetaUrl' },
+    banner: { js: `"use strict";${readFileSync(file, 'utf8').includes('import.meta.url') ? url : ''}` },
+    logLevel: 'warning',
+  })
+}
+
+const manifest = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as {
+  exports: Record<string, EntryPoint | string>
+}
+const entryPoints = Object.values(manifest.exports).filter((entry) => typeof entry !== 'string')
+
+rmSync(output, { recursive: true, force: true })
+await write(join(output, 'package.json'), '{ "type": "commonjs" }\n')
+await Promise.all(withImports(entryPoints.map((entry) => join(root, entry.default))).map(convert))
+
+// Both module systems share the declarations, because two declarations of a class with private fields are
+// incompatible types.
+const declarations = entryPoints.map((entry) =>
+  join(compiled, relative(types, join(root, entry.types.default))),
+)
+for (const file of withImports(declarations)) {
+  await write(join(types, relative(compiled, file)), readFileSync(file, 'utf8'))
+}
+for (const entry of entryPoints) {
+  const name = basename(entry.types.default, '.d.ts')
+  await write(join(root, entry.types.import), `export * from './${name}.js'\n`)
+}

@@ -1,0 +1,51 @@
+/**
+ * Reads the examples of a page of the manual. An example is a section with an `sh` block, its command, and with code
+ * blocks whose first line is a comment that names a file. An example of a bug also has a `text` block with lines that
+ * the failing command prints, and a `diff` block with the fix.
+ */
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { root } from '../runner/tiers.ts'
+import type { Files } from './installed.ts'
+
+export interface Example {
+  readonly title: string
+  readonly command: string
+  readonly files: Files
+  readonly bug: { readonly failure: readonly string[]; readonly fixed: Files } | null
+}
+
+export function examplesOf(page: string): Example[] {
+  const sections = readFileSync(join(root, page), 'utf8').split(/^## /m).slice(1)
+  return sections.flatMap((section) => {
+    const blocks = (language: string): string[] =>
+      [...section.matchAll(new RegExp(`^\`\`\`(?:${language})\n([^]*?)^\`\`\`$`, 'gm'))].map(
+        ([, code = '']) => code,
+      )
+    const files: Files = Object.fromEntries(
+      blocks('js|ts|jsonc').flatMap((code) => {
+        const name = /^\/\/ (\S+\.\w+)\n/.exec(code)?.[1]
+        return name === undefined ? [] : [[name, code]]
+      }),
+    )
+    const [[command], [failure = ''], [diff]] = [blocks('sh'), blocks('text'), blocks('diff')]
+    if (command === undefined || Object.keys(files).length === 0) return []
+    const bug =
+      diff === undefined ? null : { failure: failure.trim().split('\n'), fixed: patched(files, diff) }
+    return [{ title: section.slice(0, section.indexOf('\n')), command, files, bug }]
+  })
+}
+
+/** Applies a diff of one hunk without a header to the one file that has its lines. */
+function patched(files: Files, diff: string): Files {
+  const without = (sign: string): string =>
+    diff
+      .split('\n')
+      .filter((line) => !line.startsWith(sign))
+      .map((line) => line.slice(1))
+      .join('\n')
+  const [before, after] = [without('+'), without('-')]
+  const [match, ...others] = Object.entries(files).filter(([, code]) => code.includes(before))
+  if (match === undefined || others.length > 0) throw new Error(`not exactly one file has:\n${before}`)
+  return { ...files, [match[0]]: match[1].replace(before, () => after) }
+}

@@ -1,0 +1,85 @@
+/** Packs lograft, installs the tarball in an empty directory, and runs commands in projects below it. */
+import { execFile } from 'node:child_process'
+import { existsSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { delimiter, dirname, join } from 'node:path'
+import { promisify } from 'node:util'
+import { root } from '../runner/tiers.ts'
+import { notInstalled, toolsFolder } from '../tools/cache.ts'
+import { environment } from '../wire/broker.ts'
+
+export type Files = Readonly<Record<string, string>>
+
+export interface Result {
+  readonly code: number | string
+  /** stdout, then stderr. */
+  readonly output: string
+}
+
+const exec = promisify(execFile)
+const tools = join(toolsFolder, 'node/node_modules')
+const checkout = join(root, 'node_modules')
+const commandTimeoutMs = 240_000
+
+/** What a user would install besides lograft, and where the tests take it from. */
+const usersPackages = {
+  [tools]: ['@nestjs', '@types', 'jest', 'kafkajs', 'reflect-metadata', 'rxjs', 'ts-jest', 'typescript'],
+  [checkout]: ['tap', 'vitest'],
+}
+
+export const skip = existsSync(join(toolsFolder, 'node/installed-from')) ? false : notInstalled('ts-jest')
+
+export class Installation {
+  readonly #folder = mkdtempSync(join(tmpdir(), 'lograft-package-'))
+  readonly #application = join(this.#folder, 'application')
+  readonly tarball = join(this.#folder, 'lograft.tgz')
+  /** The installed package. */
+  readonly path = join(this.#application, 'node_modules/lograft')
+
+  async install(): Promise<void> {
+    // `prepack` would also rebuild the bundle, which other test files are using.
+    await exec(process.execPath, [join(root, 'build/scripts/commonjs.js')])
+    const pack = ['pack', '--silent', '--ignore-scripts', '--pack-destination', this.#folder]
+    const { stdout } = await exec('npm', pack, { cwd: root })
+    symlinkSync(stdout.trim(), this.tarball)
+    writeFiles(this.#application, { 'package.json': '{}' })
+    const install = ['install', '--ignore-scripts', '--prefer-offline', '--no-audit', this.tarball]
+    await exec('npm', install, { cwd: this.#application })
+    mkdirSync(join(this.#folder, 'node_modules'))
+    for (const [source, names] of Object.entries(usersPackages)) {
+      for (const name of names) symlinkSync(join(source, name), join(this.#folder, 'node_modules', name))
+    }
+  }
+
+  /** Runs a shell command in a new project that has these files. */
+  async run(command: string, files: Files = {}): Promise<Result> {
+    const cwd = mkdtempSync(join(this.#application, 'project-'))
+    writeFiles(cwd, { 'package.json': '{}', ...files })
+    const bins = [dirname(this.path), tools, checkout].map((modules) => join(modules, '.bin'))
+    const inherited = Object.entries(environment()).filter(([name]) => !/^(TAP|NODE_TEST)/.test(name))
+    const env = {
+      ...Object.fromEntries(inherited),
+      PATH: [...bins, process.env.PATH].join(delimiter),
+      NO_COLOR: '1',
+      // The caches of jest and vitest are removed with the installation.
+      TMPDIR: this.#folder,
+    }
+    // npx would search the registry for a command that is only on the PATH.
+    const line = command.replaceAll('npx ', '')
+    return exec('sh', ['-ec', line], { cwd, env, timeout: commandTimeoutMs }).then(
+      ({ stdout, stderr }) => ({ code: 0, output: stdout + stderr }),
+      ({ code, signal, stdout, stderr }) => ({ code: code ?? signal, output: stdout + stderr }),
+    )
+  }
+
+  remove(): void {
+    rmSync(this.#folder, { recursive: true, force: true })
+  }
+}
+
+function writeFiles(folder: string, files: Files): void {
+  for (const [name, text] of Object.entries(files)) {
+    mkdirSync(dirname(join(folder, name)), { recursive: true })
+    writeFileSync(join(folder, name), text)
+  }
+}

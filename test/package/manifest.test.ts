@@ -1,0 +1,21 @@
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import t from 'tap'
+import { root } from '../runner/tiers.ts'
+
+const read = (file: string): string => readFileSync(join(root, file), 'utf8')
+
+t.test('dependencies are caret ranges, so that users get fixes and no duplicates', async (t) => {
+  const manifest = JSON.parse(read('package.json')) as Record<string, Record<string, string>>
+  const ranges = Object.entries({ ...manifest.dependencies, ...manifest.optionalDependencies })
+  t.strictSame(
+    ranges.filter(([, range]) => !range.startsWith('^')),
+    [],
+  )
+})
+
+t.test('lock files name no registry, so that they work with any', async (t) => {
+  for (const file of ['package-lock.json', 'test/tools/node/package-lock.json']) {
+    t.equal(/"resolved": .*/.exec(read(file))?.[0], undefined, file)
+  }
+})

@@ -1,0 +1,77 @@
+// @integration installs the packed tarball and starts other test runners
+import { readdirSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import t, { type Test } from 'tap'
+import { freePort } from '../ports.ts'
+import { root } from '../runner/tiers.ts'
+import { examplesOf } from './examples.ts'
+import { type Files, Installation, type Result, skip } from './installed.ts'
+import { shippedCode } from './shipped-code.ts'
+
+t.setTimeout(900_000)
+t.jobs = 2
+const installation = new Installation()
+t.teardown(() => installation.remove())
+if (!skip) await installation.install()
+
+function passes(t: Test, { code, output }: Result): void {
+  t.equal(code, 0, 'the command succeeds', { output })
+  t.match(output, /\b(pass:? [1-9]|[1-9]\d* passed)/, 'a test has run')
+  t.notMatch(output, /did not exit|open handle|force exited|torn down|ExperimentalWarning: Common/i)
+}
+
+const pages = readdirSync(join(root, 'docs/testing')).map((name) => `docs/testing/${name}`)
+for (const page of pages) {
+  const examples = examplesOf(page)
+  if (examples.length === 0) throw new Error(`${page} has no example`)
+  for (const { title, command, files, bug } of examples) {
+    t.test(`${page}: ${title}`, { skip }, async (t) => {
+      if (bug === null) return passes(t, await installation.run(command, await withFreePort(files)))
+      const { code, output } = await installation.run(command, files)
+      t.equal(code, 1, 'the test fails before the fix', { output })
+      for (const line of bug.failure) t.ok(output.includes(line.trim()), `it prints: ${line}`, { output })
+      passes(t, await installation.run(command, bug.fixed))
+    })
+  }
+}
+
+async function withFreePort(files: Files): Promise<Files> {
+  const port = `${await freePort()}`
+  return Object.fromEntries(
+    Object.entries(files).map(([name, code]) => [name, code.replaceAll('9092', port)]),
+  )
+}
+
+function programs(...names: string[]): Files {
+  const read = (name: string): string => readFileSync(join(root, 'test/package/programs', name), 'utf8')
+  return Object.fromEntries(names.map((name) => [name, read(name)]))
+}
+
+t.test("jest's sandbox: codecs, threads, files, HTTP, errors and fake timers", { skip }, async (t) => {
+  passes(t, await installation.run('jest -i', programs('sandbox.test.js', 'fake-timers.test.js')))
+})
+
+t.test('require and import load one copy in Node', { skip }, async (t) => {
+  passes(t, await installation.run('node one-copy.mjs', programs('one-copy.mjs')))
+})
+
+t.test('errors are instances of the classes of both copies where two are loaded', { skip }, async (t) => {
+  const command = 'node --no-experimental-require-module two-copies.mjs'
+  passes(t, await installation.run(command, programs('two-copies.mjs')))
+})
+
+t.test('publint has no complaint', { skip }, async (t) => {
+  const { code, output } = await installation.run(`publint run --strict '${installation.tarball}'`)
+  t.equal(code, 0, output)
+})
+
+t.test('attw finds the right types for every entry point and module resolution', { skip }, async (t) => {
+  const { code, output } = await installation.run(`attw --no-definitely-typed '${installation.tarball}'`)
+  t.equal(code, 0, output)
+})
+
+t.test('every shipped file of code is loaded, and every dependency', { skip }, async (t) => {
+  const { unreachable, packages, dependencies } = shippedCode(installation.path)
+  t.strictSame(unreachable, [])
+  t.strictSame(packages, dependencies)
+})
