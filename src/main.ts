@@ -11,6 +11,15 @@ import { LocalBroker } from './broker/local-broker.ts'
 import { validationThreads } from './broker/partitions/validation-threads.ts'
 import { statusOf } from './broker/status-of.ts'
 import type { Voter } from './broker/storage/identity.ts'
+import {
+  type ClientListener,
+  clientListeners,
+  formatHostPort,
+  type HostPort,
+  isWildcard,
+  primaryOf,
+  type SecurityProtocol,
+} from './config/listeners.ts'
 import type { Settings } from './config/settings.ts'
 import { Gateway } from './gateway/gateway.ts'
 import { serveAppendIf } from './handlers/records/conditional-produce.ts'
@@ -29,6 +38,7 @@ import type { Net, World } from './io/world.ts'
 import { HotMemory } from './log/read/hot-tail.ts'
 import { PageCache } from './log/read/page-cache.ts'
 import { SharedSchemaStore } from './registry/shared-store.ts'
+import { advertisedOf, openListeners } from './server/open-listeners.ts'
 import { Server } from './server/server.ts'
 
 export type { Figures } from './broker/figures.ts'
@@ -38,11 +48,13 @@ export { DataFolderRefused } from './broker/storage/identity.ts'
 export interface StartOptions {
   readonly nodeId: number
   readonly dataDir: string
-  /** The address to listen on. Port 0 picks a free one. */
+  /** The address to listen on, unless there are `listeners`. Port 0 picks a free one. */
   readonly host: string
   readonly port: number
   /** The address that clients are told; null for the one that the broker listens on. */
   readonly advertised: { readonly host: string; readonly port: number } | null
+  /** The listeners for clients. By default those of the setting `listeners`, or else one at the address above. */
+  readonly listeners?: readonly ClientListener[]
   /**
    * The port for other brokers, on `host`; 0 picks a free one. Without it the broker takes the port that
    * `voters` names for it, else 9093. A broker without voters has no such port.
@@ -71,11 +83,22 @@ export interface StartOptions {
   readonly world?: World
 }
 
+export interface RunningListener {
+  readonly name: string
+  readonly protocol: SecurityProtocol
+  /** Where its clients connect, HOST:PORT. */
+  readonly bootstrap: string
+  /** The address that its clients are told, HOST:PORT. */
+  readonly advertised: string
+}
+
 export interface RunningBroker {
   readonly nodeId: number
   readonly clusterId: string
-  /** Where clients connect, HOST:PORT. */
+  /** Where clients connect, HOST:PORT: the first PLAINTEXT listener, or else the first one. */
   readonly bootstrap: string
+  /** All listeners for clients, in the order of their configuration. */
+  readonly listeners: readonly RunningListener[]
   /** Where other brokers connect, HOST:PORT; null for a broker without such a port. */
   readonly peer: string | null
   /** Where HTTP is served, http://HOST:PORT; null where it is not. */
@@ -114,7 +137,8 @@ const handOverShare = 0.5
 export async function startBroker(given: StartOptions): Promise<RunningBroker> {
   const events = new EventCounter(given.onEvent)
   const options: StartOptions = { ...given, onEvent: events.report }
-  const { nodeId, dataDir, host, port, settings, onEvent } = options
+  const { nodeId, dataDir, host, settings, onEvent } = options
+  const configured = listenersOf(options)
   const { knobs } = settings
   const machine = options.world ?? nodeWorld()
   const syncs = new DurationHistogram()
@@ -162,22 +186,9 @@ export async function startBroker(given: StartOptions): Promise<RunningBroker> {
   const abort = (): void => void broker.close()
   options.signal?.addEventListener('abort', abort)
   try {
-    // Clients may know a fixed port, so the broker joins before it listens. A free port is known only after
-    // listening, and the broker needs it to join.
-    if (port !== 0) await broker.join(addressOf(options, port))
-    const server = await Server.listen(broker, {
-      host,
-      port,
-      resources: { memoryBytes, connectionsMax: connections },
-    })
-    try {
-      if (port === 0) await broker.join(addressOf(options, server.port))
-    } catch (error) {
-      await server.close(0)
-      throw error
-    }
+    const server = new Server(broker, { resources: { memoryBytes, connectionsMax: connections } })
+    const listeners = await openListeners(server, broker, configured, hostname())
     const loop = options.world === undefined ? measureLoop(world, options) : null
-    const bootstrap = `${connectable(host)}:${server.port}`
     const gateway = new Gateway(broker, server)
     schemas.connect(gateway)
     const figures = (): Figures => ({
@@ -215,7 +226,8 @@ export async function startBroker(given: StartOptions): Promise<RunningBroker> {
     return {
       nodeId,
       clusterId: broker.clusterId,
-      bootstrap,
+      bootstrap: bootstrapOf(primaryOf(listeners)),
+      listeners: listeners.map(runningListener),
       peer: peerOf(broker),
       http: http === null ? null : `http://${connectable(host)}:${http.port}`,
       figures,
@@ -283,13 +295,31 @@ function once(callback: () => Promise<void>): () => Promise<void> {
   }
 }
 
-function addressOf(options: StartOptions, port: number): { host: string; port: number } {
-  const { advertised, host } = options
-  if (advertised === null) return { host: isWildcard(host) ? hostname() : host, port }
-  return { host: advertised.host, port: advertised.port === 0 ? port : advertised.port }
+/** @throws Refused INVALID_CONFIG */
+function listenersOf(options: StartOptions): readonly ClientListener[] {
+  const { settings } = options
+  const listeners =
+    options.listeners ?? clientListeners(settings, settings.get('listeners') === '' ? options : {})
+  const secured = listeners.find(({ protocol }) => protocol !== 'PLAINTEXT')
+  if (secured !== undefined)
+    throw new Refused(
+      'INVALID_CONFIG',
+      `the listener ${secured.name} needs TLS or SASL, which is not supported yet`,
+    )
+  return listeners
 }
 
-const isWildcard = (host: string) => host === '0.0.0.0' || host === '::' || host === ''
+function runningListener(listener: ClientListener): RunningListener {
+  const { name, protocol } = listener
+  return {
+    name,
+    protocol,
+    bootstrap: bootstrapOf(listener),
+    advertised: formatHostPort(advertisedOf(listener, hostname())),
+  }
+}
+
+const bootstrapOf = ({ host, port }: HostPort): string => `${connectable(host)}:${port}`
 
 /** The host as it stands before a port. A wildcard address accepts connections and is no address to connect to. */
 const connectable = (host: string) =>

@@ -2,6 +2,7 @@
 import type { Authorizer } from '../base/authorizer.ts'
 import type { Faulted } from '../base/errors.ts'
 import type { BrokerEvent } from '../base/event.ts'
+import type { Listener } from '../config/listeners.ts'
 import type { Settings } from '../config/settings.ts'
 import type { LoopBudget } from '../io/loop-budget.ts'
 import type { World } from '../io/world.ts'
@@ -68,10 +69,12 @@ export interface Broker {
   isAlive(nodeId: number): boolean
   /** For a broker that is not alive. */
   absence(nodeId: number): Absence
-  /** The address of a broker for clients. */
-  endpoint(nodeId: number): { host: string; port: number } | undefined
-  /** Where the broker listens for clients; undefined until it does. */
-  listener?: { readonly host: string; readonly port: number }
+  /** The address of a broker for the clients of a listener; undefined when it lacks that listener. */
+  endpoint(nodeId: number, listener?: string): { host: string; port: number } | undefined
+  /** The listeners of this broker, with the addresses that clients are told. */
+  readonly advertised: readonly Listener[]
+  /** The listeners that are open, with the ports that they have got. */
+  readonly listeners: Listener[]
   /** Reports an event to the log and the metrics. */
   event(event: BrokerEvent): void
 }

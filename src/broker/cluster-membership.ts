@@ -2,15 +2,17 @@
  * This broker as a member of its cluster: composes everything that involves other brokers, and tells these
  * parts what has changed. A single broker has all of it, too, without peers.
  */
+
 import type { Faulted } from '../base/errors.ts'
 import type { BrokerEvent } from '../base/event.ts'
+import type { Listener } from '../config/listeners.ts'
 import type { Settings } from '../config/settings.ts'
 import type { LoopBudget } from '../io/loop-budget.ts'
 import type { World } from '../io/world.ts'
 import { retireBroker } from '../machines/cluster/brokers.ts'
 import type { ClusterState, Topic } from '../machines/cluster/state.ts'
 import type { PeerNetwork } from '../peers/peer-network.ts'
-import { type Address, ClusterPeers, type PeerPort } from './cluster/cluster-peers.ts'
+import { ClusterPeers, type PeerPort } from './cluster/cluster-peers.ts'
 import type { Leaders } from './cluster/leaders.ts'
 import type { PeerCalls } from './cluster/peer-calls.ts'
 import type { ClusterLog } from './controller/cluster-log.ts'
@@ -111,10 +113,10 @@ export class ClusterMembership implements PartitionListener {
    * @throws DataFolderRefused when the folder belongs to another cluster, or when this broker was removed
    *   from it; Faulted
    */
-  async join(address: Address, peerPort: PeerPort): Promise<void> {
+  async join(endpoints: readonly Listener[], peerPort: PeerPort): Promise<void> {
     await this.peers.listen(peerPort)
     this.brokersChanged()
-    await this.#registration.register(address)
+    await this.#registration.register(endpoints)
   }
 
   /** To be called when all partitions that are placed here are open. */

@@ -6,9 +6,11 @@
  * this one, and opens every partition that the image places here. When it resolves, the broker belongs to its
  * cluster, and every partition that has its only replica here, and is not damaged, serves clients.
  */
+
 import type { Faulted } from '../base/errors.ts'
 import type { BrokerEvent } from '../base/event.ts'
 import { uuidOf } from '../base/uuid.ts'
+import type { Listener } from '../config/listeners.ts'
 import type { Settings } from '../config/settings.ts'
 import type { LoopBudget } from '../io/loop-budget.ts'
 import type { World } from '../io/world.ts'
@@ -30,6 +32,7 @@ import type { ClusterQuorumDescription } from './controller/cluster-quorum.ts'
 import { HostedTopics } from './controller/hosted-topics.ts'
 import { ImageFollower } from './controller/image-follower.ts'
 import { ProducerIds } from './controller/producer-ids.ts'
+import { endpointFor, ownEndpoint } from './endpoints.ts'
 import { FeatureLevels } from './features/feature-levels.ts'
 import type { Finalization } from './features/finalization.ts'
 import { Coordinators } from './groups/coordinators.ts'
@@ -101,7 +104,8 @@ export class LocalBroker implements Broker {
   readonly #transactionsTopic: TransactionsTopic
   readonly #completions: Completions
   readonly #retention: Retention
-  #address: Address = { host: '', port: 0 }
+  advertised: readonly Listener[] = []
+  readonly listeners: Listener[] = []
   #closing: Promise<void> | null = null
 
   /** @throws DataFolderRefused, Faulted */
@@ -282,16 +286,16 @@ export class LocalBroker implements Broker {
   }
 
   /**
-   * Joins the cluster under the address that is advertised to clients. Waits for as long as no controller can
+   * Joins the cluster under the addresses that are advertised to clients. Waits for as long as no controller can
    * be reached.
    * @throws DataFolderRefused when the folder belongs to another cluster, or when this broker was removed
    *   from it; Faulted
    */
-  async join(address: Address): Promise<void> {
+  async join(advertised: readonly Listener[]): Promise<void> {
     const { image, features, follower, space, partitions } = this.#opened
     const [topics, membership] = [this.#topics, this.membership]
-    this.#address = address
-    await membership.join(address, this.#options.peer)
+    this.advertised = advertised
+    await membership.join(advertised, this.#options.peer)
     const effects = new ImageEffects({ ...this.#options, image, features, partitions, topics, membership })
     features.checkDefaults()
     // No partition may be written at a level that the data folder does not record.
@@ -325,8 +329,11 @@ export class LocalBroker implements Broker {
     return this.membership.peers.isAlive(nodeId)
   }
 
-  endpoint(nodeId: number): Address | undefined {
-    return nodeId === this.nodeId ? this.#address : this.image.brokers.get(nodeId)
+  endpoint(nodeId: number, listener?: string): Address | undefined {
+    const own = this.advertised
+    if (nodeId === this.nodeId) return ownEndpoint(own, listener)
+    const other = this.image.brokers.get(nodeId)
+    return other === undefined ? undefined : endpointFor(other, own, listener)
   }
 
   async describeQuorum(): Promise<ClusterQuorumDescription> {

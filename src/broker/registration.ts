@@ -2,9 +2,10 @@
 import { Refused } from '../base/errors.ts'
 import type { BrokerEvent } from '../base/event.ts'
 import { uuidOf } from '../base/uuid.ts'
+import { type Listener, primaryOf } from '../config/listeners.ts'
 import type { Settings } from '../config/settings.ts'
 import type { World } from '../io/world.ts'
-import type { Address, ClusterPeers } from './cluster/cluster-peers.ts'
+import type { ClusterPeers } from './cluster/cluster-peers.ts'
 import type { ClusterLog } from './controller/cluster-log.ts'
 import type { Commands } from './controller/commands.ts'
 import type { FeatureLevels } from './features/feature-levels.ts'
@@ -30,8 +31,8 @@ const nextReportMs = 30_000
 
 export class Registration {
   readonly #options: RegistrationOptions
-  /** The address that is advertised to clients; null until the broker is registered. */
-  #registered: Address | null = null
+  /** The listeners as they are advertised to clients; null until the broker is registered. */
+  #registered: readonly Listener[] | null = null
   #isChecking = false
   #isClosed = false
 
@@ -40,17 +41,17 @@ export class Registration {
   }
 
   /**
-   * Registers the broker under the address that is advertised to clients. Waits for as long as no controller
+   * Registers the broker under the addresses that are advertised to clients. Waits for as long as no controller
    * can be reached.
    * @throws DataFolderRefused when the cluster does not accept this broker with its data folder; Faulted;
    *   Refused when it is closed
    */
-  async register(address: Address): Promise<void> {
+  async register(endpoints: readonly Listener[]): Promise<void> {
     const { folder, clusterLog, commands } = this.#options
     const reports = this.#reportWaiting()
     try {
-      const { clusterId } = await commands.execute(this.#command(address), Infinity)
-      this.#registered = address
+      const { clusterId } = await commands.execute(this.#command(endpoints), Infinity)
+      this.#registered = endpoints
       await folder.joinCluster(clusterId)
     } catch (error) {
       const { fault } = clusterLog.replica
@@ -99,14 +100,17 @@ export class Registration {
     this.#isClosed = true
   }
 
-  #command(address: Address) {
+  #command(endpoints: readonly Listener[]) {
+    const { host, port } = primaryOf(endpoints)
     const { folder, features, settings, peers, world } = this.#options
     const { nodeId, diskId } = folder.identity
     return {
       type: 'registerBroker',
       id: nodeId,
       diskId,
-      ...address,
+      host,
+      port,
+      endpoints,
       rack: settings.get('broker.rack') || null,
       peerHost: peers.address?.host ?? null,
       peerPort: peers.address?.port ?? 0,

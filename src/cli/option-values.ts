@@ -5,6 +5,7 @@ import { InvalidArgumentError } from 'commander'
 import { parseBootstrap } from '../../client/base/address.ts'
 import type { Position } from '../../client/base/offsets.ts'
 import { messageOf } from '../base/errors.ts'
+import type { HostPort } from '../config/listeners.ts'
 
 /** Returns a parser for integers within these bounds. `subject` begins the error message. */
 export function integer(
@@ -48,11 +49,6 @@ export function parseHost(text: string): string {
   return notEmpty(text)
     .trim()
     .replace(/^\[(.*)\]$/, '$1')
-}
-
-export interface HostPort {
-  readonly host: string
-  readonly port: number
 }
 
 export function parseHostPort(text: string): HostPort {

@@ -6,12 +6,12 @@
 import { readFileSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { messageOf, Refused } from '../base/errors.ts'
+import { type ClientListener, clientListeners, type HostPort, primaryOf } from '../config/listeners.ts'
 import { fromEnvironment, parseProperties, variableOf } from '../config/properties.ts'
 import { mostSimilar, Settings, settingNames } from '../config/settings.ts'
 import { decodeText } from '../io/text-encoding.ts'
 import { UsageError } from './errors.ts'
-import { type ClientListener, clientListener } from './listener-settings.ts'
-import { type HostPort, parseVoters, type VoterAddress } from './option-values.ts'
+import { parseVoters, type VoterAddress } from './option-values.ts'
 
 export interface StartFlags {
   readonly config?: string
@@ -35,6 +35,8 @@ export interface BrokerOptions {
   readonly host: string
   readonly port: number
   readonly advertised: HostPort | null
+  /** `host`, `port` and `advertised` are those of the primary one. */
+  readonly listeners: readonly ClientListener[]
   readonly peerPort: number | null
   readonly voters: readonly { readonly id: number; readonly host: string; readonly port: number }[]
   readonly http: { readonly port: number; readonly isOptional: boolean } | undefined
@@ -49,10 +51,6 @@ const flagSettings = [
   'broker.id',
   'log.dirs',
   'log.dir',
-  'listeners',
-  'advertised.listeners',
-  'listener.security.protocol.map',
-  'controller.listener.names',
   'controller.quorum.voters',
   'controller.quorum.bootstrap.servers',
   'process.roles',
@@ -99,14 +97,16 @@ export function brokerOptions(flags: StartFlags, environment: Environment): Brok
     warnings.push(`the environment variable ${variable} has no effect: no setting has this name${similar}`)
   }
   for (const [name, text] of Object.entries(flags.set ?? {})) apply(name, text, 'flag', '--set')
-  const { listener, advertised } = listenersOf(values, problems, warnings)
+  const listeners = listenersOf(settings, flags, problems)
+  const { host, port, advertised } = primaryOf(listeners)
   checkRoles(values, problems)
   const options: BrokerOptions = {
     nodeId: flags.nodeId ?? parseNodeId(values, problems),
     dataDir: absolute(flags.dataDir ?? parseDataDir(values, problems)),
-    host: flags.host ?? listener?.host ?? '127.0.0.1',
-    port: flags.port ?? listener?.port ?? 9092,
-    advertised: flags.advertised ?? advertised,
+    host,
+    port,
+    advertised,
+    listeners,
     peerPort: flags.peerPort ?? null,
     voters: votersOf(flags, values, problems),
     http: httpOf(flags),
@@ -154,18 +154,13 @@ function parseDataDir(values: FlagSettings, problems: string[]): string {
   return text
 }
 
-function listenersOf(values: FlagSettings, problems: string[], warnings: string[]): ClientListener {
+function listenersOf(settings: Settings, flags: StartFlags, problems: string[]): ClientListener[] {
   try {
-    const found = clientListener(values)
-    if (found.unused.length > 0) {
-      warnings.push(
-        `lograft has one port for clients: ${values.listeners} also names ${found.unused.join(' and ')}, which is not opened`,
-      )
-    }
-    return found
+    return clientListeners(settings, flags)
   } catch (error) {
-    problems.push(`setting ${messageOf(error)}`)
-    return { listener: null, advertised: null, unused: [] }
+    if (!(error instanceof Refused)) throw error
+    problems.push(error.detail)
+    return clientListeners(new Settings())
   }
 }
 

@@ -87,7 +87,6 @@ const names: ReadonlySet<string> = new Set([
   'replication.quota.window.size.seconds',
   'request.timeout.ms',
   'reserved.broker.max.id',
-  'security.inter.broker.protocol',
   'security.providers',
   'socket.connection.setup.timeout.max.ms',
   'socket.connection.setup.timeout.ms',

@@ -36,6 +36,11 @@ export interface Row<T> {
   readonly isTopicOnly?: boolean
   /** The value is a password, or contains one. It is never described, logged or quoted in an error. */
   readonly secret?: boolean
+  /**
+   * May also be set for one listener, as `listener.name.LISTENER.SETTING`, or in addition for one SASL mechanism
+   * on it. `Settings.ofListener` reads it.
+   */
+  readonly per?: 'listener' | 'mechanism'
   readonly doc: string
 }
 
@@ -58,7 +63,8 @@ export const boolean = (value: boolean, doc: string, options: Options<boolean> =
 export const text = (value: string, doc: string, options: Options<string> = {}) =>
   row('string', value, doc, options)
 /** Text that only `Settings.get` returns. It has no format, because a refusal would quote it. */
-export const secretText = (doc: string) => row('string', '', doc, { secret: true })
+export const secretText = (doc: string, options: Pick<Options<string>, 'per' | 'scope'> = {}) =>
+  row('string', '', doc, { ...options, secret: true })
 /** A row that is also the default of a topic setting. */
 export const topic = <T>(name: string, { ...of }: Row<T>): Row<T> => ({
   ...of,

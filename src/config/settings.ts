@@ -6,6 +6,7 @@ import { isKafkaOnly, kafkaOnlyFault } from './kafka-settings.ts'
 import { defaultKnobs, type Knobs } from './knobs.ts'
 import { retiredSettings } from './retired-settings.ts'
 import { type Row, unlimited } from './row.ts'
+import { parseScopedName, type ScopedName, scopedName } from './scoped-names.ts'
 import { type SettingName, type SettingValue, table, topicSettingDefaults } from './table.ts'
 import { canonicalText, invalidSetting, type ParsedValue, parse, textOf } from './values.ts'
 
@@ -66,9 +67,17 @@ type NumberSettingName = {
   [N in SettingName]: SettingValue<N> extends number ? N : never
 }[SettingName]
 
+/** The settings as they apply to one listener. */
+export interface ListenerSettings {
+  get<N extends SettingName>(name: N): SettingValue<N>
+  /** The name under which the value in force was set, for messages. */
+  nameOf(name: SettingName): string
+}
+
 export class Settings {
   readonly knobs: Knobs
-  readonly #held = new Map<SettingName, readonly Held[]>()
+  /** By the name of the setting, or by its scoped name. */
+  readonly #held = new Map<string, readonly Held[]>()
   /** The settings without effect that were given a value, and whether `takeIgnored` has returned them. */
   readonly #ignored = new Map<string, boolean>()
 
@@ -84,7 +93,9 @@ export class Settings {
    */
   set(name: string, text: string, source: Exclude<SettingSource, 'default'>): void {
     const alias = aliases.get(name)
-    const setting = alias?.setting ?? (isSettingName(name) ? name : topicSettingDefaults.get(name))
+    const scoped = parseScopedName(name)
+    const setting =
+      (alias ?? scoped)?.setting ?? (isSettingName(name) ? name : topicSettingDefaults.get(name))
     if (setting === undefined) {
       this.#ignore(name, text, source)
       return
@@ -101,8 +112,9 @@ export class Settings {
       source,
       coarseness,
     }
-    const others = this.#held.get(setting) ?? []
-    this.#held.set(setting, [
+    const key = scoped?.name ?? setting
+    const others = this.#held.get(key) ?? []
+    this.#held.set(key, [
       ...others.filter((other) => other.source !== source || other.coarseness !== coarseness),
       held,
     ])
@@ -143,6 +155,26 @@ export class Settings {
     return (this.#strongest(name)?.value ?? table[name].default) as SettingValue<N>
   }
 
+  /**
+   * Returns a view in which `listener.name.LISTENER.MECHANISM.SETTING` overrides `listener.name.LISTENER.SETTING`,
+   * which overrides `SETTING`. It follows later changes.
+   */
+  ofListener(listener: string, mechanism?: string): ListenerSettings {
+    const scopes = mechanism === undefined ? [listener] : [`${listener}.${mechanism}`, listener]
+    const nameOf = (name: SettingName): string =>
+      scopes.map((scope) => scopedName(scope, name)).find((key) => this.#strongest(key) !== undefined) ?? name
+    return {
+      nameOf,
+      get: <N extends SettingName>(name: N) =>
+        (this.#strongest(nameOf(name))?.value ?? table[name].default) as SettingValue<N>,
+    }
+  }
+
+  /** The settings that have a value for a single listener. */
+  get scopedNames(): ScopedName[] {
+    return [...this.#held].flatMap(([name, held]) => (held.length > 0 && parseScopedName(name)) || [])
+  }
+
   /** As `get`, but a default is lowered to `most`, for what depends on the machine. */
   getWithin(name: NumberSettingName, most: number): number {
     return this.#strongest(name) === undefined
@@ -158,16 +190,16 @@ export class Settings {
       : { text: held.text, source: held.source }
   }
 
-  /** Returns the values from all sources, the one in force first and the default last. */
-  synonyms(name: SettingName): readonly { text: string; source: SettingSource }[] {
-    const held = [...(this.#held.get(name) ?? [])].sort(strongestFirst)
+  /** Returns the values from all sources under `key`, the one in force first and the default last. */
+  synonyms(name: SettingName, key: string = name): readonly { text: string; source: SettingSource }[] {
+    const held = [...(this.#held.get(key) ?? [])].sort(strongestFirst)
     return [
       ...held.map(({ text, source }) => ({ text, source })),
       { text: textOf(table[name].default), source: 'default' },
     ]
   }
 
-  #strongest(name: SettingName): Held | undefined {
+  #strongest(name: string): Held | undefined {
     const held = this.#held.get(name)
     return held === undefined || held.length < 2 ? held?.[0] : [...held].sort(strongestFirst)[0]
   }

@@ -7,6 +7,7 @@
  * values are constants beside the code that uses them, or knobs (knobs.ts) where tests narrow them. The name
  * of a row that is removed goes to retired-settings.ts.
  */
+import { listenerTable } from './listener-table.ts'
 import { boolean, int, long, type Row, row, text, unlimited } from './row.ts'
 import { topicTable } from './topic-table.ts'
 
@@ -20,6 +21,7 @@ const connectionLimit = {
 
 export const table = {
   ...topicTable,
+  ...listenerTable,
 
   // -- topics: creation -------------------------------------------------------------------------------------
   'auto.create.topics.enable': boolean(

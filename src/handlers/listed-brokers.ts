@@ -10,17 +10,32 @@
  * | no topics    | admin clients          | omitted          | omitted          |
  */
 import type { Broker } from '../broker/broker.ts'
+import type { RequestContext } from './handler.ts'
+
+type Asker = Pick<RequestContext, 'broker' | 'listener'>
 
 export type MetadataScope = 'named topics' | 'all topics' | 'no topics'
 
-export function brokersOf(broker: Broker, scope: MetadataScope) {
+/** Brokers that lack the listener are omitted, as in Kafka. */
+export function brokersOf({ broker, listener }: Asker, scope: MetadataScope) {
   return [...broker.image.brokers.values()]
     .filter(({ id }) => isListed(broker, id, scope))
-    .map(({ id, rack }) => {
-      const { host, port } = broker.endpoint(id) ?? { host: '', port: 0 }
-      return { nodeId: id, host, port, rack }
+    .flatMap(({ id, rack }) => {
+      const address = broker.endpoint(id, listener)
+      return address === undefined ? [] : [{ nodeId: id, host: address.host, port: address.port, rack }]
     })
     .sort((a, b) => a.nodeId - b.nodeId)
+}
+
+/** Whether a broker of the cluster cannot be reached by the clients of this listener. */
+export function lacksListener({ broker, listener }: Asker, nodeId: number): boolean {
+  return broker.image.brokers.has(nodeId) && broker.endpoint(nodeId, listener) === undefined
+}
+
+/** Any broker handles requests for the controller, so this one stands in for one that lacks the listener. */
+export function listedController(asker: Asker): number {
+  const controller = controllerOf(asker.broker)
+  return lacksListener(asker, controller) ? asker.broker.nodeId : controller
 }
 
 function isListed(broker: Broker, nodeId: number, scope: MetadataScope): boolean {

@@ -1,7 +1,7 @@
 import * as net from 'node:net'
 import timers from 'node:timers'
 import { Faulted } from '../base/errors.ts'
-import type { Connection, Listener, Net } from './world.ts'
+import type { Connection, ListeningPort, Net } from './world.ts'
 
 /** As in node-clock.ts: fake timers of a test runner must not stop a broker. */
 const { clearTimeout, setTimeout } = timers
@@ -55,7 +55,7 @@ export class NodeNet implements Net {
     options: { host: string; port: number },
     onConnection: (connection: Connection) => void,
     onFault: (fault: Faulted) => void = () => {},
-  ): Promise<Listener> {
+  ): Promise<ListeningPort> {
     for (let left = options.port === 0 ? freePortTries : 1; ; left--) {
       try {
         return await this.#listenOnce(options, onConnection, onFault)
@@ -69,7 +69,7 @@ export class NodeNet implements Net {
     options: { host: string; port: number },
     onConnection: (connection: Connection) => void,
     onFault: (fault: Faulted) => void,
-  ): Promise<Listener> {
+  ): Promise<ListeningPort> {
     const operation = `listen on ${options.host}:${options.port}`
     return new Promise((resolve, reject) => {
       const sockets = { noDelay: true, keepAlive: true, pauseOnConnect: true }
@@ -118,7 +118,7 @@ function isPortTaken(error: unknown): boolean {
   return error instanceof Faulted && (error.cause as NodeJS.ErrnoException).code === 'EADDRINUSE'
 }
 
-class NodeListener implements Listener {
+class NodeListener implements ListeningPort {
   readonly host: string
   readonly port: number
   readonly #server: net.Server

@@ -119,12 +119,12 @@ export interface Net {
     options: { host: string; port: number },
     onConnection: (connection: Connection) => void,
     onFault?: (fault: Faulted) => void,
-  ): Promise<Listener>
+  ): Promise<ListeningPort>
   /** Rejects with Faulted('net') when there is no connection within `timeoutMs`. */
   connect(options: { host: string; port: number; timeoutMs: number }): Promise<Connection>
 }
 
-export interface Listener {
+export interface ListeningPort {
   readonly host: string
   /** The port that is listened on, also when 0 was asked for. */
   readonly port: number

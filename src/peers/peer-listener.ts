@@ -1,7 +1,7 @@
 import { assert } from '../base/assert.ts'
 import { type Faulted, isError, messageOf } from '../base/errors.ts'
 import type { EventLimiter } from '../io/event-limiter.ts'
-import type { Connection, Listener, World } from '../io/world.ts'
+import type { Connection, ListeningPort, World } from '../io/world.ts'
 import type { BrokerHeartbeat } from '../replica/broker-heartbeats.ts'
 import type { PeerMessage } from '../replica/outbox.ts'
 import type { ForwardingTarget } from './forwarding.ts'
@@ -49,7 +49,7 @@ export class PeerListener implements InboundConnectionOwner {
   readonly #handlers = new Map<number, PeerRequestHandler>()
   /** The kinds of requests that unknown peers may send. */
   readonly #openKinds = new Set<number>()
-  #listener: Listener | null = null
+  #listener: ListeningPort | null = null
   #forwardingTarget: ForwardingTarget | null = null
   #isClosed = false
   #onEmpty: (() => void) | null = null

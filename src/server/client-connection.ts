@@ -15,6 +15,7 @@ import { Malformed } from '../base/bytes.ts'
 import { Faulted, isError, messageOf, Refused } from '../base/errors.ts'
 import type { BrokerEvent } from '../base/event.ts'
 import type { RequestOrigin } from '../base/request-origin.ts'
+import type { Listener } from '../config/listeners.ts'
 import type { LoopBudget } from '../io/loop-budget.ts'
 import type { Clock, Connection } from '../io/world.ts'
 import type { Caller, Dispatch, EncodedResponse, Route } from './dispatch.ts'
@@ -52,6 +53,8 @@ const prefixBytes = 4
 export class ClientConnection implements Caller, WaitingReader {
   readonly id: string
   readonly origin: RequestOrigin
+  /** The listener that has accepted the connection; undefined for a connection of the gateway. */
+  readonly acceptedBy: Listener | undefined
   readonly #connection: Connection
   readonly #listener: ListenerContext
   readonly #decoder: RequestFrameDecoder
@@ -80,11 +83,12 @@ export class ClientConnection implements Caller, WaitingReader {
 
   constructor(
     connection: Connection,
-    client: { id: string; origin: RequestOrigin },
+    client: { id: string; origin: RequestOrigin; listener?: Listener | undefined },
     listener: ListenerContext,
   ) {
     this.id = client.id
     this.origin = client.origin
+    this.acceptedBy = client.listener
     this.#connection = connection
     this.#listener = listener
     this.#decoder = new RequestFrameDecoder(listener.limits.frameBytesMax, listener.buffers)

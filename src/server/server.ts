@@ -1,5 +1,6 @@
 /**
- * The Kafka listener: accepts connections and bounds what they may use. ClientConnection handles one of them.
+ * The Kafka server: accepts connections on all listeners and bounds what they may use together.
+ * ClientConnection handles one of them.
  *
  * | what                      | bound (setting, knob or constant)         | beyond it                      |
  * |---------------------------|-------------------------------------------|--------------------------------|
@@ -30,11 +31,12 @@
  */
 import { anonymous, type RequestOrigin } from '../base/request-origin.ts'
 import type { Broker } from '../broker/broker.ts'
+import type { Listener } from '../config/listeners.ts'
 import type { ApiHandler } from '../handlers/handler.ts'
 import { apiHandlers } from '../handlers/table.ts'
 import { EventLimiter } from '../io/event-limiter.ts'
 import { WaitList } from '../io/waiting.ts'
-import type { Connection, Listener, Timer } from '../io/world.ts'
+import type { Connection, ListeningPort, Timer } from '../io/world.ts'
 import { ClientConnection, type ListenerContext } from './client-connection.ts'
 import { Dispatch } from './dispatch.ts'
 import { limitsOf, type ProcessResources } from './limits.ts'
@@ -44,9 +46,6 @@ import { ResponseMemory } from './response-queue.ts'
 import { WaitingConnections } from './waiting-connections.ts'
 
 export interface ServerOptions {
-  readonly host: string
-  /** 0 picks a free port. */
-  readonly port: number
   /** The APIs that are served; by default all of them. */
   readonly handlers?: readonly ApiHandler[]
   /** By default one without limits. */
@@ -55,7 +54,6 @@ export interface ServerOptions {
 
 type Arrival = 'accepted' | 'local' | 'forwarded'
 
-const listenerName = 'PLAINTEXT'
 const unlimitedResources: ProcessResources = { memoryBytes: Infinity, connectionsMax: Infinity }
 
 /** Events of one name: a client that floods the port must not flood the log, too. */
@@ -73,26 +71,13 @@ export class Server {
   readonly #byAddress = new Map<string, number>()
   readonly #waiting = new WaitingConnections()
   readonly #checkMs: number
-  #listener: Listener | null = null
+  readonly #ports: ListeningPort[] = []
   #timer: Timer | null = null
   #serial = 0
   #isClosing = false
   readonly #whenEmpty = new WaitList()
 
-  /** @throws Faulted('net') when it cannot listen: the port is in use, or the address is another machine's */
-  static async listen(broker: Broker, options: ServerOptions): Promise<Server> {
-    const server = new Server(broker, options)
-    server.#listener = await broker.world.net.listen(
-      options,
-      (connection) => server.#accept(connection),
-      ({ message }) => server.#context.report({ level: 'warn', event: 'connection.refused', message }),
-    )
-    broker.listener = { host: server.host, port: server.port }
-    broker.forwarding?.serveForwarded(server)
-    return server
-  }
-
-  private constructor(broker: Broker, options: ServerOptions) {
+  constructor(broker: Broker, options: ServerOptions = {}) {
     const { handlers = apiHandlers, resources = unlimitedResources } = options
     const { clock } = broker.world
     const limits = limitsOf(broker.settings, resources)
@@ -120,12 +105,24 @@ export class Server {
     }
   }
 
-  get host(): string {
-    return this.#listener?.host ?? ''
+  /**
+   * Opens a listener, and returns it with the port that it has got.
+   * @throws Faulted('net') when it cannot listen: the port is in use, or the address is another machine's
+   */
+  async listen({ name, protocol, host, port }: Listener): Promise<Listener> {
+    const broker = this.#broker
+    const open = await broker.world.net.listen(
+      { host, port },
+      (connection) => this.#accept(connection, { name, protocol, host, port }),
+      ({ message }) => this.#context.report({ level: 'warn', event: 'connection.refused', message }),
+    )
+    const listener = { name, protocol, host, port: open.port }
+    this.#ports.push(open)
+    broker.listeners.push(listener)
+    broker.forwarding?.serveForwarded(this)
+    return listener
   }
-  get port(): number {
-    return this.#listener?.port ?? 0
-  }
+
   /** The number of open connections of Kafka clients. */
   get connections(): number {
     return this.#counts.accepted
@@ -149,7 +146,7 @@ export class Server {
    */
   async close(graceMs: number): Promise<void> {
     this.#isClosing = true
-    await this.#listener?.close()
+    await Promise.all(this.#ports.map((port) => port.close()))
     this.#broker.purgatory.close()
     this.#waiting.closeAll()
     for (const connection of this.#connections.keys()) connection.finish()
@@ -176,25 +173,25 @@ export class Server {
     else this.#refuse(connection, refusal)
   }
 
-  #accept(connection: Connection): void {
+  #accept(connection: Connection, listener: Listener): void {
     const refusal = this.#socketRefusal() ?? this.#addressRefusal(addressOf(connection.remote))
     if (refusal !== null) this.#refuse(connection, refusal)
-    else if (this.#hasRoom) this.#serveClient(connection)
-    else if (this.#waiting.add(connection, this.#context.clock.monotonic())) {
+    else if (this.#hasRoom) this.#serveClient(connection, listener)
+    else if (this.#waiting.add(connection, listener, this.#context.clock.monotonic())) {
       this.#report('connection.waiting', connection, `waits until another one closes: ${this.#bound}`)
     } else this.#refuse(connection, `too many are waiting: ${this.#bound}`)
     this.#timer ??= this.#arm()
   }
 
-  #serveClient(connection: Connection): void {
+  #serveClient(connection: Connection, listener: Listener): void {
     const address = addressOf(connection.remote)
     this.#byAddress.set(address, (this.#byAddress.get(address) ?? 0) + 1)
-    this.#serve(connection, { listener: listenerName, principal: anonymous, address }, 'accepted')
+    this.#serve(connection, { listener: listener.name, principal: anonymous, address }, 'accepted', listener)
   }
 
-  #serve(connection: Connection, origin: RequestOrigin, arrival: Arrival): void {
+  #serve(connection: Connection, origin: RequestOrigin, arrival: Arrival, listener?: Listener): void {
     const id = `${connection.remote}-${++this.#serial}`
-    this.#connections.set(new ClientConnection(connection, { id, origin }, this.#context), arrival)
+    this.#connections.set(new ClientConnection(connection, { id, origin, listener }, this.#context), arrival)
     this.#counts[arrival]++
     this.#timer ??= this.#arm()
   }
@@ -250,7 +247,7 @@ export class Server {
     while (!this.#isClosing && this.#hasRoom) {
       const next = this.#waiting.next()
       if (next === undefined) return
-      this.#serveClient(next)
+      this.#serveClient(next.connection, next.listener)
     }
   }
 

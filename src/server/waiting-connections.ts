@@ -2,6 +2,7 @@
  * Connections beyond `max.connections`. They are open and not read, until others close: in Kafka they wait in the
  * backlog of its port meanwhile.
  */
+import type { Listener } from '../config/listeners.ts'
 import type { Connection } from '../io/world.ts'
 
 /** As many as Kafka's `socket.listen.backlog.size` lets wait. */
@@ -11,33 +12,34 @@ const waitMsMax = 30_000
 
 export class WaitingConnections {
   /** With the monotonic time since when each waits, in the order of arrival. */
-  readonly #waiting = new Map<Connection, number>()
+  readonly #waiting = new Map<Connection, { readonly listener: Listener; readonly sinceMs: number }>()
 
   get size(): number {
     return this.#waiting.size
   }
 
   /** Returns false when too many wait already. */
-  add(connection: Connection, nowMs: number): boolean {
+  add(connection: Connection, listener: Listener, nowMs: number): boolean {
     if (this.#waiting.size >= waitingMax) return false
-    this.#waiting.set(connection, nowMs)
+    this.#waiting.set(connection, { listener, sinceMs: nowMs })
     connection.pause()
     connection.onClose = () => this.#waiting.delete(connection)
     return true
   }
 
   /** Takes the connection that has waited longest. Its next owner sets its handlers, and it is read again. */
-  next(): Connection | undefined {
-    const [connection] = this.#waiting.keys()
-    if (connection === undefined) return undefined
+  next(): { connection: Connection; listener: Listener } | undefined {
+    const [first] = this.#waiting
+    if (first === undefined) return undefined
+    const [connection, { listener }] = first
     this.#waiting.delete(connection)
     connection.resume()
-    return connection
+    return { connection, listener }
   }
 
   /** Closes the connections that have waited for too long. */
   check(nowMs: number): void {
-    for (const [connection, sinceMs] of this.#waiting) {
+    for (const [connection, { sinceMs }] of this.#waiting) {
       if (nowMs - sinceMs >= waitMsMax) this.#close(connection)
     }
   }

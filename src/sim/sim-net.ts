@@ -10,7 +10,7 @@
  *   - a machine loses power, which leaves its connections half-open
  *   - a process is paused, and what arrives for it waits while there is room
  */
-import type { Clock, Connection, Listener, Net } from '../io/world.ts'
+import type { Clock, Connection, ListeningPort, Net } from '../io/world.ts'
 import { PausableQueue } from './pausable-queue.ts'
 import type { SeededRandom } from './seeded-random.ts'
 import { netFault, SimConnection } from './sim-connection.ts'
@@ -202,7 +202,7 @@ export class SimNet {
     { address, listeners }: Machine,
     asked: number,
     onConnection: (connection: Connection) => void,
-  ): Promise<Listener> {
+  ): Promise<ListeningPort> {
     const port = asked === 0 ? this.#nextPort++ : asked
     if (listeners.has(port)) return Promise.reject(netFault(`listen on ${address}:${port}`, 'EADDRINUSE'))
     listeners.set(port, onConnection)

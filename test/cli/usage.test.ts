@@ -142,8 +142,8 @@ t.test('invalid command lines', async (t) => {
     ],
     [['start', '--set', 'num.partitions=0'], /--set: setting 'num.partitions' must be at least 1/],
     [
-      ['start', '--set', 'listeners=SSL://:9093'],
-      /setting 'listeners' has no PLAINTEXT listener: 'SSL:\/\/:9093' needs TLS/,
+      ['start', '--set', 'listeners=OUTSIDE://:9093'],
+      /setting 'listener.security.protocol.map' has no protocol for the listener OUTSIDE/,
     ],
     [['start', '--config', join(folder, 'absent')], /--config: .*absent cannot be read/],
     [

@@ -66,6 +66,12 @@ const differences: readonly Difference[] = [
     value: within(0, 0),
   },
   {
+    documented: '`listener.security.protocol.map`',
+    setting: /protocol\.map$/,
+    way: /startup/,
+    here: 'accepted',
+  },
+  {
     documented: '`log.local.retention.ms`',
     setting: /^log\.local\.retention/,
     here: 'accepted',

@@ -2,7 +2,7 @@
 import t, { type Test } from 'tap'
 import { Faulted } from '../../src/base/errors.ts'
 import { NodeNet } from '../../src/io/node-net.ts'
-import type { Connection, Listener, Net } from '../../src/io/world.ts'
+import type { Connection, ListeningPort, Net } from '../../src/io/world.ts'
 import { SeededRandom } from '../../src/sim/seeded-random.ts'
 import { SimNet, type SimNetOptions } from '../../src/sim/sim-net.ts'
 import { VirtualClock } from '../../src/sim/virtual-clock.ts'
@@ -37,7 +37,7 @@ function watch(connection: Connection): End {
   }
 }
 
-async function pair(t: Test, net: Net): Promise<{ near: End; far: End; listener: Listener }> {
+async function pair(t: Test, net: Net): Promise<{ near: End; far: End; listener: ListeningPort }> {
   let onFar = (_far: End): void => {}
   const accepted = new Promise<End>((resolve) => (onFar = resolve))
   const listener = await net.listen({ host, port: 0 }, (connection) => onFar(watch(connection)))

@@ -121,6 +121,8 @@ export function startHandlers(
     leaders: new Leaders(clock),
     controllerId: 1,
     isAlive: (nodeId: number) => nodeId === 1 || image.brokers.has(nodeId),
+    advertised: [{ name: 'PLAINTEXT', protocol: 'PLAINTEXT', host: 'localhost', port: 9092 }],
+    listeners: [{ name: 'PLAINTEXT', protocol: 'PLAINTEXT', host: '', port: 9092 }],
     endpoint: (nodeId: number) => image.brokers.get(nodeId),
     event: onEvent,
   } as unknown as Broker

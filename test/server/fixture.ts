@@ -40,16 +40,22 @@ export async function startServer(
   // The parts of a broker that the listener uses. Its handlers use the others.
   const broker = {
     settings: held,
+    listeners: [],
     world: { ...world, buffers: new PoisonedBuffers() },
     loopBudget,
     features: { level: newestLevel, maxLevel: newestLevel },
     purgatory: new Purgatory(world.clock, loopBudget, held.knobs),
     event: (event: BrokerEvent) => void events.push(event),
   } as unknown as Broker
-  const server = await Server.listen(broker, { host: '127.0.0.1', port: 0, handlers })
+  const server = new Server(broker, { handlers })
+  const { port } = await server.listen({
+    name: 'PLAINTEXT',
+    protocol: 'PLAINTEXT',
+    host: '127.0.0.1',
+    port: 0,
+  })
   const { net, clock } = world
-  const client = async () =>
-    new Client(await net.connect({ host: '127.0.0.1', port: server.port, timeoutMs: 5000 }))
+  const client = async () => new Client(await net.connect({ host: '127.0.0.1', port, timeoutMs: 5000 }))
   return { server, net, clock, events, client }
 }
 

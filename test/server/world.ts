@@ -3,7 +3,7 @@
  * a later turn.
  */
 import { Faulted } from '../../src/base/errors.ts'
-import type { Connection, Listener, Net } from '../../src/io/world.ts'
+import type { Connection, ListeningPort, Net } from '../../src/io/world.ts'
 import { ReceiveBuffer } from '../../src/sim/receive-buffer.ts'
 import { VirtualClock } from '../../src/sim/virtual-clock.ts'
 
@@ -34,7 +34,7 @@ export class MemoryNet implements Net {
   listen(
     options: { host: string; port: number },
     onConnection: (connection: Connection) => void,
-  ): Promise<Listener> {
+  ): Promise<ListeningPort> {
     const port = options.port === 0 ? this.#nextPort++ : options.port
     this.#listeners.set(port, onConnection)
     return Promise.resolve({

@@ -1,7 +1,8 @@
 /** `lograft start`: runs a broker in this process until it receives a signal. */
 import { existsSync, lstatSync, readlinkSync } from 'node:fs'
 import { messageOf } from '../../base/errors.ts'
-import type { Figures, RunningBroker } from '../../main.ts'
+import { primaryOf } from '../../config/listeners.ts'
+import type { Figures, RunningBroker, RunningListener } from '../../main.ts'
 import { BrokerLog, isLogLevel, type LogLevel } from '../broker-log.ts'
 import { CommandError, exitCodes, systemErrorOf, UsageError } from '../errors.ts'
 import { type BrokerOptions, brokerOptions, type StartFlags } from '../start-options.ts'
@@ -30,12 +31,13 @@ export async function runStart(flags: StartFlags, version: string): Promise<void
   // disk.
   if (broker === undefined) process.exit(exitCodes.done)
   if (flags.json === true) {
-    const { nodeId, clusterId, bootstrap, peer, http } = broker
-    await printJson({ event: 'ready', nodeId, clusterId, bootstrap, peer, http })
+    const { nodeId, clusterId, bootstrap, listeners, peer, http } = broker
+    const ready = { event: 'ready', nodeId, clusterId, bootstrap, peer, http }
+    await printJson(isPlain(listeners) ? ready : { ...ready, listeners })
   } else {
     const http = broker.http === null ? '' : ` HTTP on ${broker.http},`
     printMessage(
-      `lograft ${version} is ready: Kafka on ${broker.bootstrap},${http} data in ${options.dataDir} (Ctrl-C stops it)`,
+      `lograft ${version} is ready: Kafka on ${describeListeners(broker)},${http} data in ${options.dataDir} (Ctrl-C stops it)`,
     )
   }
   await log.open()
@@ -51,6 +53,17 @@ export async function runStart(flags: StartFlags, version: string): Promise<void
   clearTimeout(deadline)
   // Exits even if a handle was left open by mistake.
   process.exit(exitCodes.done)
+}
+
+/** Whether `bootstrap` says all that there is to say. */
+const isPlain = (listeners: readonly RunningListener[]): boolean =>
+  listeners.length === 1 && listeners[0]?.protocol === 'PLAINTEXT'
+
+function describeListeners({ bootstrap, listeners }: RunningBroker): string {
+  if (isPlain(listeners)) return bootstrap
+  const describe = ({ name, protocol, bootstrap }: RunningListener): string =>
+    `${bootstrap} (${name === protocol ? name : `${name}, ${protocol}`})`
+  return listeners.map(describe).join(' and ')
 }
 
 async function reportFigures(figures: Figures, log: BrokerLog, isJson: boolean): Promise<void> {
@@ -70,7 +83,7 @@ async function open(options: BrokerOptions, log: BrokerLog): Promise<RunningBrok
 }
 
 function describeStartError(error: unknown, options: BrokerOptions): string {
-  const { host, dataDir } = options
+  const { dataDir } = options
   const isNet = error instanceof Error && error.message.startsWith('net:')
   const cause = systemErrorOf(error)
   if (isDanglingLink(dataDir)) {
@@ -78,12 +91,14 @@ function describeStartError(error: unknown, options: BrokerOptions): string {
   }
   // The broker opens several ports. The error of `listen` has the one that failed.
   const { port = options.port } = (cause ?? {}) as { readonly port?: number }
+  const other = options.listeners.find((one) => one.port === port && one !== primaryOf(options.listeners))
+  const { host } = other ?? options
   switch (cause?.code) {
     case 'EADDRINUSE':
-      return `port ${port} of ${host} is in use by another program: choose another with ${flagOfPort(port, options)}`
+      return `port ${port} of ${host} is in use by another program: choose another with ${other === undefined ? flagOfPort(port, options) : `the setting 'listeners', for ${other.name}`}`
     case 'EADDRNOTAVAIL':
     case 'ENOTFOUND':
-      return `--host ${host} is not an address of this machine`
+      return `${originOfHost(cause, options)} is not an address of this machine`
     case 'EACCES':
     case 'EPERM':
       return isNet
@@ -95,6 +110,14 @@ function describeStartError(error: unknown, options: BrokerOptions): string {
     default:
       return isBug(error) ? `internal error: ${(error as Error).stack ?? messageOf(error)}` : messageOf(error)
   }
+}
+
+/** Names the host that could not be listened on by the flag or listener that has it. */
+function originOfHost(cause: object, { host, listeners, settings }: BrokerOptions): string {
+  const { address, hostname = address ?? host } = cause as { address?: string; hostname?: string }
+  const listener = listeners.find((one) => one.host === hostname)
+  if (!settings.get('listeners').toLowerCase().includes(hostname)) return `--host ${host}`
+  return `the host ${hostname} in the setting 'listeners'${listener === undefined ? '' : ` (${listener.name})`}`
 }
 
 /** The flag that chooses the port. The other brokers know the port of a controller from --voters. */

@@ -3,7 +3,7 @@ import { errorCode } from '../../base/error-codes.ts'
 import { DescribeCluster } from '../../protocol/apis/describe-cluster.ts'
 import { unrestricted } from '../access.ts'
 import { handler } from '../handler.ts'
-import { brokersOf, controllerOf } from '../listed-brokers.ts'
+import { brokersOf, listedController } from '../listed-brokers.ts'
 import { clusterOperations, operationsOmitted } from '../security/authorized-operations.ts'
 
 const endpointType = { brokers: 1, controllers: 2 } as const
@@ -25,8 +25,8 @@ export const describeClusterHandler = handler(DescribeCluster, unrestricted, (re
   return {
     errorCode: 0,
     clusterId: broker.clusterId,
-    controllerId: controllerOf(broker),
-    brokers: brokersOf(broker, 'no topics').map(({ nodeId, host, port, rack }) => ({
+    controllerId: listedController(context),
+    brokers: brokersOf(context, 'no topics').map(({ nodeId, host, port, rack }) => ({
       brokerId: nodeId,
       host,
       port,

@@ -14,7 +14,7 @@ import {
 import { DescribeQuorum } from '../../protocol/apis/describe-quorum.ts'
 import type { ResponseInput } from '../../protocol/notation.ts'
 import { findPartition } from '../find-partition.ts'
-import { handler } from '../handler.ts'
+import { handler, type RequestContext } from '../handler.ts'
 import { errorFields, noError } from '../request-parts.ts'
 import { describeQuorumAccess } from './access.ts'
 
@@ -29,7 +29,7 @@ const nodesSince = 2
 export const describeQuorumHandler = handler(
   DescribeQuorum,
   describeQuorumAccess,
-  async (request, { broker, version }) => {
+  async (request, { broker, version, listener }) => {
     const isRequested = request.topics.some(
       ({ topicName, partitions }) =>
         topicName === clusterLog && partitions.some(({ partitionIndex }) => partitionIndex === 0),
@@ -52,7 +52,7 @@ export const describeQuorumHandler = handler(
           ),
         ),
       })),
-      ...(version >= nodesSince && { nodes: nodesOf(broker, quorum) }),
+      ...(version >= nodesSince && { nodes: nodesOf({ broker, listener }, quorum) }),
     }
   },
 )
@@ -115,10 +115,13 @@ function unknownRow(partitionIndex: number): Row {
 }
 
 /** The voters' addresses are those for clients: brokers handle requests for controllers on the same port. */
-function nodesOf(broker: Broker, quorum: ClusterQuorumDescription | Refused | null) {
+function nodesOf(
+  { broker, listener }: Pick<RequestContext, 'broker' | 'listener'>,
+  quorum: ClusterQuorumDescription | Refused | null,
+) {
   if (quorum === null || quorum instanceof Refused) return []
   return quorum.voters.map(({ id }) => {
-    const address = broker.endpoint(id)
-    return { nodeId: id, listeners: address === undefined ? [] : [{ name: 'PLAINTEXT', ...address }] }
+    const address = broker.endpoint(id, listener)
+    return { nodeId: id, listeners: address === undefined ? [] : [{ name: listener, ...address }] }
   })
 }

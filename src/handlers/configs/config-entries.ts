@@ -2,6 +2,7 @@
 
 import type { Broker } from '../../broker/broker.ts'
 import { isKafkaTuning } from '../../config/kafka-settings.ts'
+import { formatListener } from '../../config/listeners.ts'
 import { type Row, type SettingType, text } from '../../config/row.ts'
 import { isSettingName, type SettingSource, type Settings } from '../../config/settings.ts'
 import { type SettingName, table, topicSettingDefaults } from '../../config/table.ts'
@@ -70,6 +71,7 @@ export function describeTopic(
 export function describeBroker(settings: Settings, keys: readonly string[] | null): ConfigEntry[] {
   return (Object.keys(table) as SettingName[])
     .filter((name) => (table[name] as Row<unknown>).isTopicOnly !== true)
+    .filter((name) => !addressSettings.some((address) => address === name))
     .filter((name) => keys === null || keys.includes(name))
     .map((name) => {
       const row: Row<unknown> = table[name]
@@ -77,18 +79,23 @@ export function describeBroker(settings: Settings, keys: readonly string[] | nul
     })
 }
 
-/** The addresses of this broker, in the form of Kafka's settings. */
+/** These are described as they are in force, with the flags applied and free ports chosen. */
+const addressSettings = ['advertised.listeners', 'listeners'] as const
+
+/** The addresses of this broker, and the settings of single listeners. */
 export function describeListeners(broker: Broker, keys: readonly string[] | null): ConfigEntry[] {
-  const addresses = [
-    ['advertised.listeners', broker.endpoint(broker.nodeId), 'The address that clients are told.'],
-    ['listeners', broker.listener, 'The address on which the broker listens for clients.'],
-  ] as const
-  return addresses.flatMap(([name, address, doc]) => {
-    if (address === undefined || keys?.includes(name) === false) return []
-    const host = address.host.includes(':') ? `[${address.host}]` : address.host
-    const value = `PLAINTEXT://${host}:${address.port}`
-    return [entry(name, text('', doc), [{ name, value, source: source.flag }], true)]
+  const { settings } = broker
+  const addresses = addressSettings.map((name) => {
+    const value = (name === 'listeners' ? broker.listeners : broker.advertised).map(formatListener).join(',')
+    return entry(name, table[name], [{ name, value, source: source.flag }], true)
   })
+  const scoped = settings.scopedNames.map(({ name, setting }) => {
+    const row: Row<unknown> = table[setting]
+    const own = settings.synonyms(setting, name).filter((one) => one.source !== 'default')
+    const synonyms = own.map((one) => ({ name, value: one.text, source: source[one.source] }))
+    return entry(name, row, [...synonyms, ...synonymsOf(settings, setting)], row.scope !== 'dynamic')
+  })
+  return [...addresses, ...scoped].filter(({ name }) => keys === null || keys.includes(name))
 }
 
 /** The settings that were changed for all brokers. */

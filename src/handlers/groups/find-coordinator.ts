@@ -39,9 +39,9 @@ export const findCoordinatorHandler = handler(
   },
 )
 
-async function find(keyType: number, key: string, { broker }: RequestContext): Promise<Found> {
+async function find(keyType: number, key: string, context: RequestContext): Promise<Found> {
   try {
-    const { nodeId, ...address } = await coordinatorOf(keyType, key, broker)
+    const { nodeId, ...address } = await coordinatorOf(keyType, key, context)
     return { errorCode: 0, errorMessage: null, nodeId, ...address }
   } catch (error) {
     // A client that gets NOT_COORDINATOR sends FindCoordinator, and would do so at once.
@@ -59,18 +59,19 @@ interface Node {
 }
 
 /** @throws Refused INVALID_REQUEST, COORDINATOR_NOT_AVAILABLE */
-async function coordinatorOf(keyType: number, key: string, broker: Broker): Promise<Node> {
+async function coordinatorOf(keyType: number, key: string, context: RequestContext): Promise<Node> {
+  const { broker } = context
   const { coordinators, transactions } = broker
   if (keyType === groupKey) {
     await coordinators.ensure()
-    const node = await leaderOfPartition(groupsTopicName, coordinators.partitionOf(key), broker)
+    const node = await leaderOfPartition(groupsTopicName, coordinators.partitionOf(key), context)
     // This broker may lead the partition without coordinating, when the state could not be read.
     if (node.nodeId === broker.nodeId) coordinators.forGroup(key)
     return node
   }
   if (keyType === transactionKey) {
     await transactions.ensure()
-    const node = await leaderOfPartition(transactionsTopicName, transactions.partitionOf(key), broker)
+    const node = await leaderOfPartition(transactionsTopicName, transactions.partitionOf(key), context)
     if (node.nodeId === broker.nodeId) transactions.coordinatorOf(key)
     return node
   }
@@ -78,15 +79,24 @@ async function coordinatorOf(keyType: number, key: string, broker: Broker): Prom
 }
 
 /** @throws Refused COORDINATOR_NOT_AVAILABLE while the partition has no leader */
-async function leaderOfPartition(name: string, index: number, broker: Broker): Promise<Node> {
+async function leaderOfPartition(
+  name: string,
+  index: number,
+  { broker, listener }: RequestContext,
+): Promise<Node> {
   const topic = broker.image.topics.byName(name)
   // librdkafka retries COORDINATOR_NOT_AVAILABLE twice within half a second, and then hangs (decision 26).
   if (topic !== undefined && isFailingOver(broker, topic, index)) {
     await broker.leaders.whenElected(topic.id, index, broker.settings.get('lograft.election.timeout.ms'))
   }
   const leaderId = topic === undefined ? -1 : leaderOf(broker, topic.id, index).leaderId
-  const address = leaderId < 0 ? undefined : broker.endpoint(leaderId)
+  const address = leaderId < 0 ? undefined : broker.endpoint(leaderId, listener)
   if (address !== undefined) return { nodeId: leaderId, ...address }
+  if (broker.image.brokers.has(leaderId))
+    throw new Refused(
+      'COORDINATOR_NOT_AVAILABLE',
+      `the coordinator, broker ${leaderId}, has no listener ${listener}`,
+    )
   throw new Refused('COORDINATOR_NOT_AVAILABLE', `partition ${index} of ${name} has no leader at present`)
 }
 

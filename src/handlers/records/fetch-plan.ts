@@ -95,7 +95,7 @@ export class FetchPlan {
   constructor(context: RequestContext, topics: readonly RequestedTopic[], isolation: IsolationLevel) {
     this.#context = context
     this.#isolation = isolation
-    this.#hints = new LeaderHints(context.broker)
+    this.#hints = new LeaderHints(context)
     const partitions: FetchedPartition[] = []
     let hasError = false
     this.#topics = topics.map((requested) => ({

@@ -4,6 +4,7 @@
  */
 import type { Broker } from '../../broker/broker.ts'
 import type { Topic } from '../../machines/cluster/state.ts'
+import type { RequestContext } from '../handler.ts'
 import { leaderOf } from '../partition-state.ts'
 
 export interface NodeEndpoint {
@@ -16,16 +17,18 @@ export interface NodeEndpoint {
 /** The hints in one response, whose partitions share a list of addresses. */
 export class LeaderHints {
   readonly #broker: Broker
+  readonly #listener: string
   readonly #endpoints = new Map<number, NodeEndpoint>()
 
-  constructor(broker: Broker) {
+  constructor({ broker, listener }: Pick<RequestContext, 'broker' | 'listener'>) {
+    this.#listener = listener
     this.#broker = broker
   }
 
   /** undefined when the leader or its address is unknown. */
   of(topic: Pick<Topic, 'id'>, index: number): { leaderId: number; leaderEpoch: number } | undefined {
     const { leaderId, epoch } = leaderOf(this.#broker, topic.id, index)
-    const address = leaderId < 0 ? undefined : this.#broker.endpoint(leaderId)
+    const address = leaderId < 0 ? undefined : this.#broker.endpoint(leaderId, this.#listener)
     if (address === undefined) return undefined
     const rack = this.#broker.image.brokers.get(leaderId)?.rack ?? null
     this.#endpoints.set(leaderId, { nodeId: leaderId, host: address.host, port: address.port, rack })

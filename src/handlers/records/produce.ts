@@ -310,7 +310,7 @@ class ProduceRequest {
     response.logAppendTimeMs = -1
     const isElsewhere = code === 'NOT_LEADER_OR_FOLLOWER' && topic !== undefined
     if (isElsewhere && this.#context.version >= leaderHintsSince) {
-      this.#hints ??= new LeaderHints(this.#context.broker)
+      this.#hints ??= new LeaderHints(this.#context)
       response.currentLeader = this.#hints.of(topic, response.index)
     }
   }

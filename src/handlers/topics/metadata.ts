@@ -12,7 +12,7 @@ import { topicNameFault } from '../../machines/cluster/topic-name.ts'
 import { Metadata } from '../../protocol/apis/metadata.ts'
 import type { RequestOf, ResponseInput } from '../../protocol/notation.ts'
 import { handler, type RequestContext } from '../handler.ts'
-import { brokersOf, controllerOf } from '../listed-brokers.ts'
+import { brokersOf, lacksListener, listedController } from '../listed-brokers.ts'
 import { partitionState } from '../partition-state.ts'
 import { distinct } from '../request-parts.ts'
 import { clusterOperations, operationsOmitted, topicOperations } from '../security/authorized-operations.ts'
@@ -39,12 +39,12 @@ export const metadataHandler = handler(
     const named = requested.map(({ part }) => part)
     await whenTopicsReady(broker, isForAll ? null : namesOf(broker, named))
     const topics = isForAll
-      ? [...broker.image.topics.all()].map((topic) => describe(broker, topic, operations))
+      ? [...broker.image.topics.all()].map((topic) => describe(context, topic, operations))
       : await Promise.all(named.map((topic) => findOrCreate(topic, request, context, operations)))
     return {
-      brokers: brokersOf(broker, isForAll ? 'all topics' : named.length > 0 ? 'named topics' : 'no topics'),
+      brokers: brokersOf(context, isForAll ? 'all topics' : named.length > 0 ? 'named topics' : 'no topics'),
       clusterId: broker.clusterId,
-      controllerId: controllerOf(broker),
+      controllerId: listedController(context),
       topics,
       clusterAuthorizedOperations: request.includeClusterAuthorizedOperations
         ? clusterOperations(context)
@@ -72,12 +72,12 @@ async function findOrCreate(
   const { topics } = broker.image
   if (isRequestedById(requested, context)) {
     const topic = topics.byId(requested.topicId)
-    if (topic !== undefined) return describe(broker, topic, operations)
+    if (topic !== undefined) return describe(context, topic, operations)
     return missing(null, requested.topicId, 'UNKNOWN_TOPIC_ID')
   }
   if (requested.name === null) return missing(version >= 12 ? null : '', requested.topicId, 'INVALID_REQUEST')
   const known = topics.byName(requested.name)
-  if (known !== undefined) return describe(broker, known, operations)
+  if (known !== undefined) return describe(context, known, operations)
   if (topicNameFault(requested.name) !== null)
     return missing(requested.name, zeroUuid, 'INVALID_TOPIC_EXCEPTION')
   const mayCreate = request.allowAutoTopicCreation && broker.settings.get('auto.create.topics.enable')
@@ -88,7 +88,7 @@ async function findOrCreate(
   const refused = await create(broker, requested.name)
   // Another request may have created the topic first, and then this one was refused.
   const created = topics.byName(requested.name)
-  if (created !== undefined) return describe(broker, created, operations)
+  if (created !== undefined) return describe(context, created, operations)
   return missing(requested.name, zeroUuid, refused?.code ?? 'UNKNOWN_TOPIC_OR_PARTITION')
 }
 
@@ -118,26 +118,30 @@ function missing(name: string | null, topicId: string, error: ErrorName): TopicR
   return { errorCode: errorCode(error), name, topicId, isInternal, partitions: [] }
 }
 
-function describe(broker: Broker, topic: Topic, operations: OperationsOf): TopicResponse {
+function describe(context: RequestContext, topic: Topic, operations: OperationsOf): TopicResponse {
   return {
     errorCode: 0,
     name: topic.name,
     topicId: topic.id,
     isInternal: isInternalTopic(topic.name),
-    partitions: topic.placements.map((_, index) => describePartition(broker, topic, index)),
+    partitions: topic.placements.map((_, index) => describePartition(context, topic, index)),
     topicAuthorizedOperations: operations(topic.name),
   }
 }
 
-function describePartition(broker: Broker, topic: Topic, index: number) {
-  const { leaderId, epoch, replicas, isr, offline } = partitionState(broker, topic, index)
+function describePartition(context: RequestContext, topic: Topic, index: number) {
+  const { leaderId, epoch, replicas, isr, offline } = partitionState(context.broker, topic, index)
+  const unreachable = replicas.filter((id) => lacksListener(context, id) && !offline.includes(id))
+  const isHidden = lacksListener(context, leaderId)
+  // Clients of earlier versions do not retry LISTENER_NOT_FOUND.
+  const error = isHidden && context.version >= 6 ? 'LISTENER_NOT_FOUND' : 'LEADER_NOT_AVAILABLE'
   return {
-    errorCode: leaderId < 0 ? errorCode('LEADER_NOT_AVAILABLE') : 0,
+    errorCode: leaderId < 0 || isHidden ? errorCode(error) : 0,
     partitionIndex: index,
-    leaderId,
+    leaderId: isHidden ? -1 : leaderId,
     leaderEpoch: epoch,
     replicaNodes: replicas,
     isrNodes: isr,
-    offlineReplicas: offline,
+    offlineReplicas: unreachable.length === 0 ? offline : [...offline, ...unreachable],
   }
 }

@@ -6,7 +6,7 @@ import { Refused } from '../../base/errors.ts'
 import { isSettingName } from '../../config/settings.ts'
 import type { ClusterChange } from './changes.ts'
 import type { ClusterCommand } from './commands.ts'
-import { featureLevels } from './features.ts'
+import { featureLevels, isEnabled } from './features.ts'
 import type { ClusterState, RegisteredBroker } from './state.ts'
 import { checkDynamic, storedBrokerConfig } from './stored-configs.ts'
 
@@ -41,7 +41,8 @@ export function registerBroker(state: Readonly<ClusterState>, command: Command<'
     changes.push({ type: 'clusterFormed', clusterId })
     if (maxLevel >= featureLevels.finalizedLevels) changes.push({ type: 'levelFinalized', level: maxLevel })
   }
-  if (known === undefined || !isSame(known, broker)) changes.push({ type: 'brokerRegistered', ...broker })
+  if (known === undefined || !isSame(known, broker) || mayBeIncomplete(state, broker))
+    changes.push({ type: 'brokerRegistered', ...broker })
   return { changes, reply: { clusterId } }
 }
 
@@ -52,8 +53,21 @@ function isSame(known: RegisteredBroker, broker: RegisteredBroker): boolean {
     known.rack === broker.rack &&
     known.peerHost === broker.peerHost &&
     known.peerPort === broker.peerPort &&
-    known.maxLevel === broker.maxLevel
+    known.maxLevel === broker.maxLevel &&
+    endpointsText(known) === endpointsText(broker)
   )
+}
+
+const endpointsText = ({ endpoints = [] }: RegisteredBroker): string =>
+  endpoints.map(({ name, protocol, host, port }) => `${name} ${protocol} ${host} ${port}`).join()
+
+/**
+ * A broker of a release below level 3 omits the endpoints from its image, and lacks them after its upgrade. Its
+ * return makes the others register again, so the record is repeated where `host` and `port` do not say it all.
+ */
+function mayBeIncomplete(state: Readonly<ClusterState>, { endpoints = [] }: RegisteredBroker): boolean {
+  const isPlain = endpoints.length <= 1 && endpoints.every(({ protocol }) => protocol === 'PLAINTEXT')
+  return !isPlain && !isEnabled(state, 'finalizedLevels')
 }
 
 /** Removes a broker for ever: its id cannot come back. Its replicas must have been reassigned before. */

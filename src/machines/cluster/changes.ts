@@ -2,6 +2,7 @@
 import { array, int16, int32, int64, layout, string, uuid } from '../../protocol/notation.ts'
 import { changeCodec } from '../change-codec.ts'
 import type { ReplicaAssignment } from './placement.ts'
+import type { Endpoint } from './state.ts'
 
 export type ClusterChange =
   | { readonly type: 'clusterFormed'; readonly clusterId: string }
@@ -16,6 +17,7 @@ export type ClusterChange =
       readonly peerHost: string | null
       readonly peerPort: number
       readonly maxLevel: number
+      readonly endpoints?: readonly Endpoint[]
     }
   | { readonly type: 'brokerRetired'; readonly id: number }
   | {
@@ -60,8 +62,9 @@ export const brokerShape = {
   rack: string.nullable,
   peerHost: string.nullable,
   peerPort: int32,
-  /** A tagged field, which releases below level 3 skip. */
+  /** Tagged fields, which releases below level 3 skip. */
   maxLevel: int16.tag(0),
+  endpoints: array({ name: string, protocol: string, host: string, port: int32 }).tag(1),
 } as const
 export const topicShape = {
   name: string,

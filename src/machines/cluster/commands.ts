@@ -1,5 +1,6 @@
 /** The commands of the controller, and its replies. */
 import type { ReplicaAssignment } from './placement.ts'
+import type { Endpoint } from './state.ts'
 
 export type ClusterCommand =
   | {
@@ -13,6 +14,7 @@ export type ClusterCommand =
       readonly peerPort: number
       /** The highest feature level that the broker supports. A new cluster starts at that of its first broker. */
       readonly maxLevel: number
+      readonly endpoints?: readonly Endpoint[]
       /** Becomes the cluster's id when the cluster has none yet. */
       readonly freshClusterId: string
     }

@@ -34,6 +34,15 @@ export interface RegisteredBroker {
   readonly peerPort: number
   /** The highest feature level that the broker supports; 0 for a release that does not register one. */
   readonly maxLevel: number
+  /** The advertised listeners, of which `host` and `port` are the primary one. Releases below level 3 have none. */
+  readonly endpoints?: readonly Endpoint[]
+}
+
+export interface Endpoint {
+  readonly name: string
+  readonly protocol: string
+  readonly host: string
+  readonly port: number
 }
 
 /** A reassignment under way. It is cancelled by one back to `from`. */

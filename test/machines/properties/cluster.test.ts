@@ -88,6 +88,18 @@ const commands: fc.Arbitrary<ForwardedCommand> = fc.oneof(
     peerHost: fc.option(textOf('peer')),
     peerPort: numberOf(9093),
     maxLevel: numberOf(0, newestLevel, newestLevel),
+    endpoints: fc.array(
+      fc.record(
+        {
+          name: textOf('INSIDE', 'OUTSIDE'),
+          protocol: textOf('PLAINTEXT', 'SSL'),
+          host: textOf('host'),
+          port: numberOf(9092),
+        },
+        { noNullPrototype: true },
+      ),
+      { maxLength: 2 },
+    ),
     freshClusterId: textOf('cluster'),
   }),
   command('createTopic', {
@@ -117,7 +129,7 @@ const commands: fc.Arbitrary<ForwardedCommand> = fc.oneof(
 )
 
 function registration(id: number, maxLevel: number): ForwardedCommand {
-  const address = { host: 'host', port: 9092, rack: null, peerHost: 'peer', peerPort: 9093 }
+  const address = { host: 'host', port: 9092, rack: null, peerHost: 'peer', peerPort: 9093, endpoints: [] }
   return { type: 'registerBroker', id, diskId: uuidOf(9), ...address, maxLevel, freshClusterId: 'cluster' }
 }
 
