@@ -37,8 +37,10 @@ import { listOffsetsHandler } from './records/list-offsets.ts'
 import { offsetForLeaderEpochHandler } from './records/offset-for-leader-epoch.ts'
 import { produceHandler } from './records/produce.ts'
 import { createAclsHandler, deleteAclsHandler, describeAclsHandler } from './security/acls.ts'
+import { alterUserScramCredentialsHandler } from './security/alter-user-scram-credentials.ts'
 import { describeClientQuotasHandler } from './security/describe-client-quotas.ts'
 import { describeUserScramCredentialsHandler } from './security/describe-user-scram-credentials.ts'
+import { saslAuthenticateHandler, saslHandshakeHandler } from './security/sasl.ts'
 import { createPartitionsHandler } from './topics/create-partitions.ts'
 import { createTopicsHandler } from './topics/create-topics.ts'
 import { deleteTopicsHandler } from './topics/delete-topics.ts'
@@ -90,6 +92,9 @@ export const apiHandlers: readonly ApiHandler[] = [
   deleteAclsHandler,
   describeClientQuotasHandler,
   describeUserScramCredentialsHandler,
+  alterUserScramCredentialsHandler,
+  saslHandshakeHandler,
+  saslAuthenticateHandler,
   // groups
   findCoordinatorHandler,
   joinGroupHandler,

@@ -2,11 +2,13 @@
  * The controller for the handlers of this broker: sends commands to it, and waits until their effect is in
  * force here.
  */
+
 import { Refused } from '../../base/errors.ts'
 import { uuidOf } from '../../base/uuid.ts'
 import type { Settings } from '../../config/settings.ts'
 import type { Random } from '../../io/world.ts'
 import type { ClusterReplies } from '../../machines/cluster/commands.ts'
+import { checkScramEnabled } from '../../machines/cluster/scram.ts'
 import type { ClusterState } from '../../machines/cluster/state.ts'
 import { snapshotsTopicOf } from '../../protocol/snapshot-format.ts'
 import type { ClusterPeers } from '../cluster/cluster-peers.ts'
@@ -130,6 +132,19 @@ export class ClusterController implements Controller {
 
   underWay(topic: string): Promise<void> | undefined {
     return this.#options.topics.underWay(topic)
+  }
+
+  async setScramCredentials(change: Parameters<Controller['setScramCredentials']>[0]): Promise<boolean> {
+    const { commands, image, random } = this.#options
+    // Below the level, the controller may run a release that does not know the command.
+    checkScramEnabled(image)
+    const freshDecoyKey = random.bytes(32)
+    return (await commands.execute({ type: 'setScramCredentials', ...change, freshDecoyKey })).isApplied
+  }
+
+  async deleteScramCredential(credential: Parameters<Controller['deleteScramCredential']>[0]): Promise<void> {
+    checkScramEnabled(this.#options.image)
+    await this.#options.commands.execute({ type: 'deleteScramCredential', ...credential })
   }
 
   async allocateProducerIds(): Promise<ClusterReplies['allocateProducerIds']> {

@@ -35,7 +35,12 @@ const commandTimeoutMs = 30_000
 const retryMs = 20
 
 /** A second decision on these would refuse what the first one has done, as if it had failed. */
-const notRepeatable: readonly ForwardedCommand['type'][] = ['deleteTopic', 'createPartitions', 'retireBroker']
+const notRepeatable: readonly ForwardedCommand['type'][] = [
+  'deleteScramCredential',
+  'deleteTopic',
+  'createPartitions',
+  'retireBroker',
+]
 
 export class Commands {
   readonly #options: CommandsOptions

@@ -32,6 +32,15 @@ export interface Controller {
    * undefined for a topic that is not new. The topic is given by name.
    */
   beginning(topic: string): Promise<void> | undefined
+  /**
+   * Resolves to false when `isInitial` and the cluster has had a credential before.
+   * @throws Refused UNACCEPTABLE_CREDENTIAL; UNSUPPORTED_VERSION below the feature level
+   */
+  setScramCredentials(
+    change: Without<Asked<'setScramCredentials'>, 'type' | 'freshDecoyKey'>,
+  ): Promise<boolean>
+  /** @throws Refused RESOURCE_NOT_FOUND; UNSUPPORTED_VERSION below the feature level */
+  deleteScramCredential(credential: Without<Asked<'deleteScramCredential'>, 'type'>): Promise<void>
   /** A block of producer ids for this broker alone. */
   allocateProducerIds(): Promise<ClusterReplies['allocateProducerIds']>
   /**

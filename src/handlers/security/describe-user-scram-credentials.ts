@@ -1,8 +1,9 @@
-/** DescribeUserScramCredentials: no user has credentials. @source Kafka's ScramImage.describe */
-
+/** DescribeUserScramCredentials: mechanisms and iterations, never a salt or a key. @source Kafka's ScramImage.describe */
 import { onCluster } from '../../base/acl.ts'
 import { errorCode } from '../../base/error-codes.ts'
+import { allScramCredentials, type ScramState } from '../../machines/security/scram-credentials.ts'
 import { DescribeUserScramCredentials } from '../../protocol/apis/describe-user-scram-credentials.ts'
+import { scramMechanismNames, scramMechanisms } from '../../protocol/scram.ts'
 import { accessTo } from '../access.ts'
 import { handler } from '../handler.ts'
 import { distinct, noError } from '../request-parts.ts'
@@ -18,20 +19,30 @@ const access = accessTo(DescribeUserScramCredentials).whole(
 export const describeUserScramCredentialsHandler = handler(
   DescribeUserScramCredentials,
   access,
-  ({ users }) => ({
-    ...noError,
-    results: distinct(users ?? [], ({ name }) => name).map(({ part: { name: user }, isRepeated }) => ({
-      user,
-      credentialInfos: [],
-      ...(isRepeated
-        ? {
-            errorCode: errorCode('DUPLICATE_RESOURCE'),
-            errorMessage: `Cannot describe SCRAM credentials for the same user twice in a single request: ${user}`,
-          }
-        : {
-            errorCode: errorCode('RESOURCE_NOT_FOUND'),
-            errorMessage: `Attempt to describe a user credential that does not exist: ${user}`,
-          }),
-    })),
-  }),
+  ({ users }, { broker }) => {
+    const { scram } = broker.image
+    const named = distinct(users ?? [], ({ name }) => name)
+    const results =
+      named.length === 0
+        ? [...new Set(allScramCredentials(scram).map(({ user }) => user))].map((user) =>
+            describe(scram, user),
+          )
+        : named.map(({ part: { name }, isRepeated }) => (isRepeated ? repeated(name) : describe(scram, name)))
+    return { ...noError, results }
+  },
 )
+
+function describe({ credentials }: ScramState, user: string) {
+  const credentialInfos = scramMechanismNames.flatMap((name) => {
+    const iterations = credentials[name].get(user)?.iterations
+    return iterations === undefined ? [] : [{ mechanism: scramMechanisms[name].type, iterations }]
+  })
+  if (credentialInfos.length > 0) return { user, ...noError, credentialInfos }
+  const errorMessage = `Attempt to describe a user credential that does not exist: ${user}`
+  return { user, errorCode: errorCode('RESOURCE_NOT_FOUND'), errorMessage, credentialInfos }
+}
+
+function repeated(user: string) {
+  const errorMessage = `Cannot describe SCRAM credentials for the same user twice in a single request: ${user}`
+  return { user, errorCode: errorCode('DUPLICATE_RESOURCE'), errorMessage, credentialInfos: [] }
+}

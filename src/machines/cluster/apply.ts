@@ -1,5 +1,7 @@
 /** Applies changes to the cluster's state. */
+
 import { assert } from '../../base/assert.ts'
+import { applyScramChange } from '../security/scram-credentials.ts'
 import type { ClusterChange } from './changes.ts'
 import type { ClusterState, Topic } from './state.ts'
 
@@ -43,6 +45,10 @@ export function applyClusterChange(state: ClusterState, change: ClusterChange): 
       return
     case 'brokerConfigsChanged':
       state.brokerConfigs.set(change.broker, new Map(change.configs))
+      return
+    case 'scramCredentialSet':
+    case 'scramCredentialDeleted':
+      state.scram = applyScramChange(state.scram, change)
       return
     case 'producerIdsAllocated':
       state.nextProducerId = change.next

@@ -1,7 +1,10 @@
 /** The changes that the controller replicates, and their layouts. */
+
 import { array, int16, int32, int64, layout, string, uuid } from '../../protocol/notation.ts'
 import { changeCodec } from '../change-codec.ts'
+import type { ScramChange } from '../security/scram-credentials.ts'
 import type { ReplicaAssignment } from './placement.ts'
+import { scramCredentialSetLayout, scramDeletionLayout } from './scram-layouts.ts'
 import type { Endpoint } from './state.ts'
 
 export type ClusterChange =
@@ -39,6 +42,7 @@ export type ClusterChange =
       readonly broker: string
       readonly configs: ReadonlyMap<string, string>
     }
+  | ScramChange
   | { readonly type: 'producerIdsAllocated'; readonly next: number }
   | {
       readonly type: 'reassignmentStarted'
@@ -148,4 +152,6 @@ export const clusterChanges = changeCodec<ClusterChange>({
   },
   brokerRetired: { kind: 11, layout: layout({ id: int32 }, v0), toWire: same, fromWire: same },
   levelFinalized: { kind: 12, layout: layout({ level: int16 }, v0), toWire: same, fromWire: same },
+  scramCredentialSet: { kind: 13, ...scramCredentialSetLayout },
+  scramCredentialDeleted: { kind: 14, ...scramDeletionLayout },
 })

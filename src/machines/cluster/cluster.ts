@@ -2,6 +2,7 @@
  * The controller as a replicated machine: brokers, topics, the placement of partitions, dynamic settings.
  * Every command is answered by its own decision, so there is no volatile state.
  */
+
 import { Refused } from '../../base/errors.ts'
 import type { Decision, Machine, Token } from '../machine.ts'
 import { applyClusterChange } from './apply.ts'
@@ -11,6 +12,7 @@ import type { ClusterCommand, ClusterReplies } from './commands.ts'
 import { finalizeLevel } from './features.ts'
 import { clusterImage } from './image.ts'
 import { finishReassignment, reassignPartition } from './reassignments.ts'
+import { deleteScramCredential, setScramCredentials } from './scram.ts'
 import { type ClusterState, emptyClusterState } from './state.ts'
 import { alterTopicConfigs, createPartitions, createTopic, deleteTopic } from './topics.ts'
 
@@ -48,6 +50,10 @@ function outcome(state: Readonly<ClusterState>, command: ClusterCommand): Outcom
       return alterTopicConfigs(state, command)
     case 'alterBrokerConfigs':
       return alterBrokerConfigs(state, command)
+    case 'setScramCredentials':
+      return setScramCredentials(state, command)
+    case 'deleteScramCredential':
+      return deleteScramCredential(state, command)
     case 'allocateProducerIds':
       return allocateProducerIds(state, command)
     case 'reassignPartition':

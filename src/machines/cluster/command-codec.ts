@@ -2,6 +2,7 @@
  * Encodes commands and replies of the controller: a broker forwards the commands of its clients
  * to the leading controller.
  */
+
 import type { Reader } from '../../base/bytes.ts'
 import { array, bool, int16, int32, int64, layout, string, uuid } from '../../protocol/notation.ts'
 import { changeCodec, toBytes } from '../change-codec.ts'
@@ -16,6 +17,7 @@ import {
 } from './changes.ts'
 import type { ClusterCommand, ClusterReplies } from './commands.ts'
 import type { ReplicaAssignment } from './placement.ts'
+import { scramDeletionLayout, setScramCredentialsLayout } from './scram-layouts.ts'
 
 const v0 = { versions: [0, 0], flexible: 0 } as const
 type Fields<T extends ClusterCommand['type']> = Omit<Extract<ClusterCommand, { type: T }>, 'type'>
@@ -142,6 +144,8 @@ const commands = changeCodec<Exclude<ClusterCommand, { type: 'idle' }>>({
     toWire: same,
     fromWire: same,
   },
+  setScramCredentials: { kind: 12, ...setScramCredentialsLayout },
+  deleteScramCredential: { kind: 13, ...scramDeletionLayout },
 })
 
 export type ForwardedCommand = Exclude<ClusterCommand, { type: 'idle' }>
@@ -166,6 +170,8 @@ const replies = {
   createPartitions: layout({ count: int32 }, v0),
   alterTopicConfigs: nothing,
   alterBrokerConfigs: nothing,
+  setScramCredentials: layout({ isApplied: bool }, v0),
+  deleteScramCredential: nothing,
   allocateProducerIds: layout({ first: int64, count: int32 }, v0),
   reassignPartition: nothing,
   finishReassignment: nothing,

@@ -1,5 +1,7 @@
 /** The commands of the controller, and its replies. */
+
 import type { ReplicaAssignment } from './placement.ts'
+import type { DeleteScramCredential, SetScramCredentials } from './scram.ts'
 import type { Endpoint } from './state.ts'
 
 export type ClusterCommand =
@@ -72,6 +74,8 @@ export type ClusterCommand =
       readonly replace: boolean
       readonly validateOnly: boolean
     }
+  | SetScramCredentials
+  | DeleteScramCredential
   | { readonly type: 'allocateProducerIds'; readonly count: number }
   | {
       readonly type: 'reassignPartition'
@@ -105,6 +109,8 @@ export type ClusterReplies = {
   createPartitions: { readonly count: number }
   alterTopicConfigs: null
   alterBrokerConfigs: null
+  setScramCredentials: { readonly isApplied: boolean }
+  deleteScramCredential: null
   allocateProducerIds: { readonly first: number; readonly count: number }
   reassignPartition: null
   finishReassignment: null

@@ -1,6 +1,8 @@
 /** Encodes the whole cluster state at an offset. */
+
 import { array, int16, int32, int64, layout, string, struct } from '../../protocol/notation.ts'
 import { decodeImage, encodeImage } from '../image-codec.ts'
+import { scramImageOf, scramImageShape, scramStateOf } from '../security/scram-credentials.ts'
 import {
   brokerShape,
   configShape,
@@ -12,7 +14,7 @@ import {
 } from './changes.ts'
 import { type ClusterState, emptyClusterState } from './state.ts'
 
-/** Version 1 is written from feature level 3 on. */
+/** Version 2 is written from feature level 3 on. */
 const imageLayout = layout(
   {
     clusterId: string,
@@ -29,8 +31,9 @@ const imageLayout = layout(
     nextReassignmentId: int64,
     retired: array(int32),
     finalizedLevel: int16.since(1),
+    scram: struct(scramImageShape).since(2).ignorable,
   },
-  { versions: [0, 1], flexible: 0, name: 'cluster image' },
+  { versions: [0, 2], flexible: 0, name: 'cluster image' },
 )
 
 export const clusterImage = {
@@ -51,12 +54,13 @@ export const clusterImage = {
           broker,
           configs: pairsOf(configs),
         })),
+        scram: scramImageOf(state.scram),
         nextProducerId: state.nextProducerId,
         nextReassignmentId: state.nextReassignmentId,
         retired: [...state.retired],
         finalizedLevel: state.finalizedLevel,
       },
-      state.finalizedLevel === 0 ? 0 : 1,
+      state.finalizedLevel === 0 ? 0 : 2,
     )
   },
 
@@ -79,6 +83,7 @@ export const clusterImage = {
     }
     for (const { broker, configs } of fields.brokerConfigs)
       state.brokerConfigs.set(broker, configsOf(configs))
+    state.scram = scramStateOf(fields.scram)
     state.nextProducerId = fields.nextProducerId
     state.nextReassignmentId = fields.nextReassignmentId
     for (const id of fields.retired) state.retired.add(id)

@@ -1,3 +1,5 @@
+import { emptyScramState, type ScramState } from '../security/scram-credentials.ts'
+
 /**
  * The state of the cluster as the controller replicates it: brokers, topics and their placements,
  * settings, producer ids. Every broker keeps this state, its image of the cluster, and answers
@@ -11,6 +13,7 @@ export interface ClusterState {
   readonly topics: Topics
   /** Dynamic settings by node id; '' holds the defaults of all brokers. */
   readonly brokerConfigs: Map<string, ReadonlyMap<string, string>>
+  scram: ScramState
   /** The first producer id that is not allocated. */
   nextProducerId: number
   /** The id of the next reassignment. */
@@ -155,6 +158,7 @@ export function emptyClusterState(): ClusterState {
     brokers: new Map(),
     topics: new Topics(),
     brokerConfigs: new Map(),
+    scram: emptyScramState(),
     nextProducerId: 0,
     nextReassignmentId: 1,
     retired: new Set(),
@@ -178,6 +182,7 @@ export function votersAtOpen(topic: Topic, index: number, broker: number): reado
 export function replaceClusterState(target: ClusterState, source: ClusterState): void {
   target.clusterId = source.clusterId
   target.finalizedLevel = source.finalizedLevel
+  target.scram = source.scram
   target.nextProducerId = source.nextProducerId
   target.nextReassignmentId = source.nextReassignmentId
   target.brokers.clear()

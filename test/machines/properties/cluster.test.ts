@@ -78,6 +78,15 @@ const altering = (names: readonly string[]) => ({
   validateOnly: rarely,
 })
 
+const scramName = {
+  user: textOf('ann', 'ann', 'bob'),
+  mechanism: fc.constantFrom('SCRAM-SHA-256' as const, 'SCRAM-SHA-512' as const),
+}
+const key = fc.uint8Array({ minLength: 1, maxLength: 4 }).map((bytes) => Buffer.from(bytes))
+const scramCredential = fc
+  .record({ ...scramName, iterations: numberOf(4096), salt: key, storedKey: key, serverKey: key })
+  .map((credential) => ({ ...credential }))
+
 const commands: fc.Arbitrary<ForwardedCommand> = fc.oneof(
   command('registerBroker', {
     id: numberOf(1, 2, 3, 4),
@@ -118,6 +127,12 @@ const commands: fc.Arbitrary<ForwardedCommand> = fc.oneof(
     set: configsOf(brokerConfigNames),
     ...altering(brokerConfigNames),
   }),
+  command('setScramCredentials', {
+    credentials: listOf(scramCredential),
+    isInitial: rarely,
+    freshDecoyKey: key,
+  }),
+  command('deleteScramCredential', scramName),
   command('reassignPartition', { topicId, index, replicas: fc.option(replicas) }),
   command('finishReassignment', { topicId, index, reassignmentId: numberOf(1, 2) }),
   fc.oneof(
@@ -191,6 +206,8 @@ for (const [title, maxLevel, sent] of [
           'partitionsAdded',
           'topicConfigsChanged',
           'brokerConfigsChanged',
+          'scramCredentialSet',
+          'scramCredentialDeleted',
           'producerIdsAllocated',
           'reassignmentStarted',
           'reassignmentFinished',
