@@ -40,7 +40,16 @@ export function snapshotsTopicCreated(state: Readonly<ClusterState>, topic: Acco
   if (state.topics.byName(name) !== undefined) {
     throw new Refused('TOPIC_ALREADY_EXISTS', `topic '${name}' exists, and would hold the snapshots`)
   }
-  return { type: 'topicCreated', name, id: idOfSnapshots(topic.id), placements: topic.placements, configs }
+  const id = idOfSnapshots(topic.id)
+  // The derivation is its own inverse: for a topic of snapshots it gives the id of the topic that owns it.
+  const owner = state.topics.byId(id)
+  if (owner !== undefined) {
+    throw new Refused(
+      'INVALID_CONFIG',
+      `topic '${topic.name}' holds the snapshots of '${owner.name}', and cannot have cleanup.policy=snapshot itself`,
+    )
+  }
+  return { type: 'topicCreated', name, id, placements: topic.placements, configs }
 }
 
 /**

@@ -59,8 +59,9 @@ function placementsOf(state: Readonly<ClusterState>, command: Command<'createTop
   }
   const count = command.partitions ?? 0
   const replicationFactor = command.replicationFactor ?? 0
-  if (count < 1) throw new Refused('INVALID_PARTITIONS', `a topic has at least one partition, not ${count}`)
-  if (replicationFactor < 1) {
+  if (!(count >= 1))
+    throw new Refused('INVALID_PARTITIONS', `a topic has at least one partition, not ${count}`)
+  if (!(replicationFactor >= 1)) {
     throw new Refused(
       'INVALID_REPLICATION_FACTOR',
       `a topic has at least one replica, not ${replicationFactor}`,
