@@ -199,7 +199,9 @@ export async function startBroker(given: StartOptions): Promise<RunningBroker> {
       aheadBytes: 0,
       loop: loop === null ? null : { recent: loop.recent, sinceStart: loop.sinceStart },
     })
-    const http = await openHttp(options, world, gateway, {
+    const http = await openHttp(options, world, gateway, configured, {
+      authenticator: { acceptsPasswords: false, acceptsTokens: false } as never,
+      authorizer: broker.authorizer,
       schemas,
       status: statusOf(broker),
       clock: world.clock,
@@ -246,15 +248,17 @@ async function openHttp(
   { http, host, settings, onEvent }: StartOptions,
   { disk }: World,
   gateway: Gateway,
+  listeners: readonly ClientListener[],
   context: HttpPortOptions['context'],
 ): Promise<HttpPort | null> {
   if (http === undefined) return null
   const { HttpPort } = await import('./http/http-port.ts')
+  const { port, isOptional = false } = http
   try {
-    return await HttpPort.open({ host, port: http.port, settings, disk, gateway, context })
+    return await HttpPort.open({ host, port, isOptional, settings, disk, listeners, gateway, context })
   } catch (error) {
     const isExpected = error instanceof Faulted || error instanceof Refused
-    if (http.isOptional !== true || !isExpected) throw error
+    if (!isOptional || !isExpected) throw error
     const message = `this broker runs without HTTP: ${error instanceof Refused ? error.detail : error.message}`
     onEvent({ level: 'warn', event: 'http.unavailable', message })
     return null

@@ -7,6 +7,8 @@
  * values are constants beside the code that uses them, or knobs (knobs.ts) where tests narrow them. The name
  * of a row that is removed goes to retired-settings.ts.
  */
+
+import { httpTable } from './http-table.ts'
 import { listenerTable } from './listener-table.ts'
 import { boolean, int, long, type Row, row, text, unlimited } from './row.ts'
 import { topicTable } from './topic-table.ts'
@@ -233,14 +235,7 @@ export const table = {
     'A file with a secret that all brokers of the cluster share. Set it when others can reach the port for brokers: without it anybody ' +
       'there may join.',
   ),
-  'lograft.http.token.file': text(
-    '',
-    "A file with the token that HTTP clients must send as 'Authorization: Bearer TOKEN'. Set it when others can reach the port for HTTP.",
-  ),
-  'lograft.http.allow.anonymous': boolean(
-    false,
-    'Whether everybody who reaches the port for HTTP may read and change all data without a token. Set it only in a trusted network.',
-  ),
+  ...httpTable,
   'lograft.election.timeout.ms': int(
     1500,
     'How long the replicas of a partition do without a leader before they elect another, in ms. Raise it when brokers are far apart or ' +

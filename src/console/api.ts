@@ -3,10 +3,15 @@ import { useEffect, useState } from 'preact/hooks'
 
 const tokenKey = 'lograft.token'
 
+/** Not a cookie: the browser never sends it by itself, so no other site can make use of it. */
 export const token = {
   get: () => sessionStorage.getItem(tokenKey),
   set: (value: string) => sessionStorage.setItem(tokenKey, value),
+  clear: () => sessionStorage.removeItem(tokenKey),
 }
+
+/** Emits 'response' when the broker rejects the stored token, or the lack of one. */
+export const unauthorized = new EventTarget()
 
 export class ApiError extends Error {
   constructor(
@@ -22,14 +27,21 @@ export async function request(
   path: string,
   { headers, ...options }: RequestInit & { headers?: Record<string, string> } = {},
 ): Promise<Response> {
-  const authorization = token.get()
+  const sent = token.get()
   const response = await fetch(path, {
     ...options,
-    headers: { ...headers, ...(authorization === null ? {} : { authorization: `Bearer ${authorization}` }) },
+    headers: {
+      // With this header, the browser's own password dialog is not triggered.
+      'x-requested-with': 'lograft-console',
+      ...(sent === null ? {} : { authorization: `Bearer ${sent}` }),
+      ...headers,
+    },
   })
   if (response.ok) return response
-  const text = await response.text()
-  const problem = text === '' ? null : JSON.parse(text)
+  // A late response to an earlier token says nothing about the current one.
+  if (response.status === 401 && headers?.authorization === undefined && sent === token.get())
+    unauthorized.dispatchEvent(new Event('response'))
+  const problem = await response.json().catch(() => null)
   throw new ApiError(response.status, problem?.detail ?? problem?.message ?? response.statusText)
 }
 
@@ -45,7 +57,7 @@ export interface Loaded<T> {
   readonly error: ApiError | null
 }
 
-/** Loads `path` and loads it again every `everyMs`; 0 loads it once. An error keeps the last value. */
+/** Loads `path` and loads it again every `everyMs`; 0 loads it once. An error keeps the last value, unless access has ended. */
 export function useApi<T>(path: string, everyMs = 0): Loaded<T> {
   const [state, setState] = useState<Loaded<T>>({ value: null, error: null })
   useEffect(() => {
@@ -58,7 +70,7 @@ export function useApi<T>(path: string, everyMs = 0): Loaded<T> {
         if (!isOver) setState({ value, error: null })
       } catch (error) {
         const failed = error instanceof ApiError ? error : new ApiError(0, 'the broker does not answer')
-        if (!isOver) setState(({ value }) => ({ value, error: failed }))
+        if (!isOver) setState(({ value }) => ({ value: failed.status === 403 ? null : value, error: failed }))
       }
       if (!isOver && everyMs > 0) timer = window.setTimeout(() => void load(), everyMs)
     }

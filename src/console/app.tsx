@@ -5,6 +5,7 @@ import { Cluster } from './pages/cluster.tsx'
 import { Group, Groups } from './pages/groups.tsx'
 import { Schemas, Subject } from './pages/schemas.tsx'
 import { Topic, Topics } from './pages/topics.tsx'
+import { Account, SignIn, useSession } from './session.tsx'
 
 const sections = { topics: 'Topics', groups: 'Groups', schemas: 'Schemas', cluster: 'Cluster' } as const
 
@@ -15,20 +16,31 @@ function App() {
     addEventListener('hashchange', change)
     return () => removeEventListener('hashchange', change)
   }, [])
+  const controls = useSession()
+  const { session } = controls
   const [, section = 'topics', name] = /^#\/(\w+)(?:\/(.+))?$/.exec(hash) ?? []
   return (
     <>
       <header>
         <strong>lograft</strong>
-        <nav>
-          {Object.entries(sections).map(([id, title]) => (
-            <a key={id} href={`#/${id}`} {...(id === section ? { 'aria-current': 'page' } : {})}>
-              {title}
-            </a>
-          ))}
-        </nav>
+        {session.state === 'signed in' && (
+          <>
+            <nav>
+              {Object.entries(sections).map(([id, title]) => (
+                <a key={id} href={`#/${id}`} {...(id === section ? { 'aria-current': 'page' } : {})}>
+                  {title}
+                </a>
+              ))}
+            </nav>
+            <Account identity={session.identity} controls={controls} />
+          </>
+        )}
       </header>
-      <main>{pageOf(section, name === undefined ? null : decodeURIComponent(name))}</main>
+      <main>
+        {session.state === 'signed out' && <SignIn notice={session.notice} onSignedIn={controls.refresh} />}
+        {session.state === 'signed in' &&
+          pageOf(section, name === undefined ? null : decodeURIComponent(name))}
+      </main>
     </>
   )
 }

@@ -1,6 +1,6 @@
 /** What several pages share. Text of users reaches the page as text nodes only. */
 import type { ComponentChildren } from 'preact'
-import { type ApiError, type Loaded, token } from './api.ts'
+import type { ApiError, Loaded } from './api.ts'
 
 export const count = (n: number): string => (n < 0 ? '–' : n.toLocaleString('en'))
 
@@ -49,24 +49,11 @@ export function Table({
   )
 }
 
-function Failure({ error }: { error: ApiError | null }) {
-  if (error === null) return null
-  if (error.status !== 401) return <p class="warning">{error.message}</p>
-  const signIn = (event: SubmitEvent): void => {
-    event.preventDefault()
-    token.set(String(new FormData(event.target as HTMLFormElement).get('token')))
-    location.reload()
-  }
-  return (
-    <form onSubmit={signIn}>
-      <label class="wide">
-        This broker wants a token
-        <input name="token" type="password" autocomplete="off" />
-      </label>
-      <button type="submit" class="primary">
-        Use it
-      </button>
-    </form>
+export function Failure({ error }: { error: ApiError | null }) {
+  return error === null ? null : (
+    <p class="warning" role="alert">
+      {error.message}
+    </p>
   )
 }
 

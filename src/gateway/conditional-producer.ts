@@ -103,6 +103,8 @@ export class ConditionalProducer {
     }
     const { topics, brokers } = await local.request(Metadata, request, this.#settings.requestTimeoutMs)
     const [topic] = topics
+    if (topic !== undefined && errorName(topic.errorCode) === 'TOPIC_AUTHORIZATION_FAILED')
+      throw refusal('TOPIC_AUTHORIZATION_FAILED', `not authorized for topic '${name}'`)
     if (topic === undefined || topic.errorCode !== 0 || topic.topicId !== (knownId ?? topic.topicId))
       throw refusal('UNKNOWN_TOPIC_OR_PARTITION', `there is no topic '${name}'`)
     const leaderId = topic.partitions[index]?.leaderId

@@ -2,20 +2,29 @@
 import type { RequestListener } from 'node:http'
 import swagger from '@fastify/swagger'
 import fastify from 'fastify'
+import { brokerPrincipal, type RequestOrigin } from '../base/request-origin.ts'
+import type { Gateway } from '../gateway/gateway.ts'
+import { GatewayClient } from '../gateway/gateway-client.ts'
 import { nextTurn } from '../io/waiting.ts'
 import { markNumbers } from '../registry/json-text.ts'
 import { RegisteredValues } from '../registry/registered-values.ts'
-import { guard } from './access.ts'
+import { HttpAuthentication } from './access/authentication.ts'
+import { guard } from './access/guard.ts'
+import { needsCluster } from './access/route-access.ts'
+import type { HttpSecurity } from './access/security.ts'
+import { sessionRoutes } from './access/session-routes.ts'
 import { clusterRoutes } from './admin/cluster.ts'
 import { groupRoutes } from './admin/groups.ts'
 import { hasJsonValues } from './admin/record-json.ts'
 import { recordRoutes } from './admin/records.ts'
 import { retentionRoutes } from './admin/retention.ts'
 import { topicRoutes } from './admin/topics.ts'
+import { CallerClients } from './caller-clients.ts'
 import { consoleRoutes } from './console.ts'
 import type { HttpContext } from './context.ts'
 import { healthRoutes } from './health.ts'
 import { metricsText } from './metrics/metrics.ts'
+import { openApiOptions } from './openapi.ts'
 import { answerWithProblems } from './problem.ts'
 import { registryRoutes } from './registry/routes.ts'
 import { routeCompilers } from './route-compilers.ts'
@@ -29,8 +38,11 @@ export interface HttpApplication {
   close(): Promise<void>
 }
 
-/** `token`: what clients must send; null where none is needed. */
-export async function httpApplication(context: HttpContext, token: string | null): Promise<HttpApplication> {
+export async function httpApplication(
+  context: HttpContext,
+  security: HttpSecurity,
+  gateway: Gateway,
+): Promise<HttpApplication> {
   const app = fastify({
     bodyLimit: bodyBytesMax,
     routerOptions: { maxParamLength: 1000 },
@@ -38,11 +50,20 @@ export async function httpApplication(context: HttpContext, token: string | null
     ajv: { customOptions: { removeAdditional: false, coerceTypes: true } },
     schemaController: { compilersFactory: routeCompilers },
   })
-  // OpenAPI 3.1, made from the schemas of the routes.
-  await app.register(swagger, {
-    openapi: { openapi: '3.1.0', info: { title: 'lograft', version: '1' } },
+  const { clock, schemas, authorizer, onEvent } = context
+  const { policy } = security
+  const newClient = (origin: RequestOrigin): GatewayClient =>
+    new GatewayClient(gateway, { origin, clientId: 'lograft-http', event: 'http.client', onEvent })
+  const clients = new CallerClients(clock, newClient)
+  // Metrics cover all topics, whichever of them the user who scrapes them may describe.
+  const metricsClient = newClient({
+    listener: 'HTTP',
+    principal: brokerPrincipal(gateway.nodeId),
+    address: '127.0.0.1',
   })
-  const { clock, schemas } = context
+  const authentication = new HttpAuthentication(context, security)
+  guard(app, policy, { clock, authorizer, authentication, clients })
+  await app.register(swagger, openApiOptions(policy))
   await nextTurn(clock)
   // Clients of schema registries have a JSON type of their own. Java's names it even where it sends no body.
   const parse = app.getDefaultJsonParser('error', 'ignore')
@@ -51,17 +72,22 @@ export async function httpApplication(context: HttpContext, token: string | null
       body === '' ? done(null) : parse(request, hasJsonValues(request) ? markNumbers(body) : body, done),
     )
   }
-  answerWithProblems(app, context.onEvent)
-  guard(app, token)
+  answerWithProblems(app, onEvent)
   const shutdown = new HttpShutdown(app, clock)
-  app.get('/api/openapi.json', { schema: { hide: true } }, async () => app.swagger())
+  app.get('/api/openapi.json', { config: { access: 'authenticated' }, schema: { hide: true } }, async () =>
+    app.swagger(),
+  )
   healthRoutes(app, context)
-  app.get('/metrics', { schema: { hide: true } }, async (_, reply) =>
-    reply.type('text/plain; version=0.0.4; charset=utf-8').send(await metricsText(context)),
+  sessionRoutes(app, policy, authentication.sessions)
+  app.get(
+    '/metrics',
+    { config: { access: needsCluster('Describe') }, schema: { hide: true } },
+    async (_, reply) =>
+      reply.type('text/plain; version=0.0.4; charset=utf-8').send(await metricsText(context, metricsClient)),
   )
   clusterRoutes(app, context)
-  topicRoutes(app, context)
-  retentionRoutes(app, context)
+  topicRoutes(app)
+  retentionRoutes(app)
   recordRoutes(app, context, new RegisteredValues(schemas), shutdown.scope)
   groupRoutes(app, context)
   registryRoutes(app, schemas)
@@ -72,6 +98,9 @@ export async function httpApplication(context: HttpContext, token: string | null
   return {
     listener: (request, response) => app.routing(request, response),
     shutdown,
-    close: () => app.close(),
+    close: async () => {
+      await app.close()
+      await Promise.all([clients.close(), metricsClient.close()])
+    },
   }
 }

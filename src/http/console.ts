@@ -4,27 +4,41 @@ import files from '@fastify/static'
 import type { FastifyInstance } from 'fastify'
 
 /**
- * Nothing from elsewhere runs or is loaded, so text of users that reached the page as markup would do
- * nothing.
+ * Only the console's own script and style are loaded, and no string can become markup, so a user's text that
+ * reached the page would do nothing.
  */
-const headers = {
-  'content-security-policy': "default-src 'self'; img-src 'self' data:; frame-ancestors 'none'",
-  'x-content-type-options': 'nosniff',
-  'referrer-policy': 'no-referrer',
-}
+const contentSecurityPolicy = [
+  "default-src 'none'",
+  "script-src 'self'",
+  "style-src 'self'",
+  "connect-src 'self'",
+  'img-src data:',
+  "base-uri 'none'",
+  "form-action 'none'",
+  "frame-ancestors 'none'",
+  "require-trusted-types-for 'script'",
+].join('; ')
+
+/** The files are the same on every broker, and include the sign-in page. */
+const config = { access: 'public' } as const
 
 export async function consoleRoutes(app: FastifyInstance): Promise<void> {
-  await app.register(files, {
-    // The compiled sources and the bundle lie equally deep in build/.
-    root: fileURLToPath(new URL('../../../build/bundle/console/', import.meta.url)),
-    prefix: '/console/',
-    redirect: true,
-    setHeaders: (response) => {
-      for (const [name, value] of Object.entries(headers)) response.setHeader(name, value)
-    },
+  await app.register(async (scope) => {
+    scope.addHook('onRoute', (route) => {
+      route.config = { ...route.config, ...config }
+    })
+    scope.addHook('onRequest', async (_, reply) => {
+      reply.header('content-security-policy', contentSecurityPolicy)
+    })
+    await scope.register(files, {
+      // The compiled sources and the bundle lie equally deep in build/.
+      root: fileURLToPath(new URL('../../../build/bundle/console/', import.meta.url)),
+      prefix: '/console/',
+      redirect: true,
+    })
   })
   // A browser wants the console; clients of schema registries look whether somebody is there.
-  app.get('/', { schema: { hide: true } }, async (request, reply) =>
+  app.get('/', { config, schema: { hide: true } }, async (request, reply) =>
     (request.headers.accept ?? '').includes('text/html') ? reply.redirect('/console/') : {},
   )
 }

@@ -1,8 +1,10 @@
-/** What the routes of the HTTP port work with. */
+/** What the routes of the HTTP port work with. They read and change the cluster through the client of their caller. */
+
+import type { Authenticator } from '../authentication/authenticator.ts'
+import type { Authorizer } from '../base/authorizer.ts'
 import type { BrokerEvent } from '../base/event.ts'
 import type { Figures } from '../broker/figures.ts'
 import type { BrokerStatus } from '../broker/status.ts'
-import type { GatewayClient } from '../gateway/gateway-client.ts'
 import type { DurationHistogram } from '../io/duration-histogram.ts'
 import type { EventCount } from '../io/event-counter.ts'
 import type { Clock } from '../io/world.ts'
@@ -10,8 +12,9 @@ import type { SharedSchemaStore } from '../registry/shared-store.ts'
 import type { ApiMetrics } from '../server/request-metrics.ts'
 
 export interface HttpContext {
-  /** Routes read and change the cluster only through it, so every request passes the handlers of a broker. */
-  readonly client: GatewayClient
+  readonly authenticator: Authenticator
+  /** null where every principal may do everything. */
+  readonly authorizer: Authorizer | null
   readonly schemas: Pick<SharedSchemaStore, 'read' | 'readForId' | 'write'>
   /** For metrics and probes. */
   readonly status: BrokerStatus

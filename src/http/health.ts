@@ -2,9 +2,12 @@
 import type { FastifyInstance } from 'fastify'
 import type { HttpContext } from './context.ts'
 
-export function healthRoutes(app: FastifyInstance, { status }: HttpContext): void {
-  app.get('/health/live', { schema: { tags: ['health'] } }, async () => ({ status: 'live' }))
-  app.get('/health/ready', { schema: { tags: ['health'] } }, async (_, reply) => {
+const options = { config: { access: 'probe' }, schema: { tags: ['health'] } } as const
+
+export function healthRoutes(app: FastifyInstance, { status, authorizer }: HttpContext): void {
+  app.get('/health/live', options, async () => ({ status: 'live' }))
+  app.get('/health/ready', options, async (_, reply) => {
+    if (authorizer?.isLoaded === false) return reply.code(503).send({ status: 'the ACLs are not loaded yet' })
     const isReady = status.controllerId() !== -1
     return reply
       .code(isReady ? 200 : 503)

@@ -3,28 +3,24 @@
  * loaded with the first request: a broker that nobody asks over HTTP pays neither the time nor the memory for
  * it.
  */
+
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
 import { Faulted, messageOf, Refused } from '../base/errors.ts'
-import { anonymous } from '../base/request-origin.ts'
-import type { Settings } from '../config/settings.ts'
 import type { Gateway } from '../gateway/gateway.ts'
-import type { GatewayClient } from '../gateway/gateway-client.ts'
-import { readSecret } from '../io/secret-file.ts'
 import { withFakeTicksRunning } from '../io/test-runner.ts'
 import { nextTurn } from '../io/waiting.ts'
-import type { Disk } from '../io/world.ts'
+import { isLoopback } from './access/host-names.ts'
+import { type HttpSecurity, type HttpSecurityOptions, httpSecurity } from './access/security.ts'
 import type { HttpApplication } from './application.ts'
 import type { HttpContext } from './context.ts'
 
-export interface HttpPortOptions {
-  readonly host: string
+export interface HttpPortOptions extends HttpSecurityOptions {
   /** 0 picks a free one. */
   readonly port: number
-  readonly settings: Settings
-  /** Holds the file with the token. */
-  readonly disk: Disk
+  /** Nobody has asked for this port, so it is not opened off loopback for the health probes alone. */
+  readonly isOptional: boolean
   readonly gateway: Gateway
-  readonly context: Omit<HttpContext, 'client'>
+  readonly context: HttpContext
 }
 
 /** Bounds what clients can make the broker hold before a route sees their requests. */
@@ -32,9 +28,6 @@ const headersTimeoutMs = 10_000
 const connectionsMax = 1000
 /** The part of a shutdown's grace period in which requests may complete. The rest is for sending errors. */
 const completionShare = 0.75
-
-/** All callers share one client, since nobody is authenticated as a user. */
-const origin = { listener: 'HTTP', principal: anonymous, address: '127.0.0.1' }
 
 /**
  * Node evaluates a module and all that it imports without a pause, and clients of the broker wait meanwhile. So
@@ -53,26 +46,25 @@ export class HttpPort {
   readonly port: number
   readonly #server: Server
   readonly #options: HttpPortOptions
-  readonly #token: string | null
-  #client: GatewayClient | null = null
+  readonly #security: HttpSecurity
   #application: Promise<HttpApplication> | null = null
 
-  private constructor(server: Server, options: HttpPortOptions, token: string | null) {
+  private constructor(server: Server, options: HttpPortOptions, security: HttpSecurity) {
     const address = server.address()
     this.port = typeof address === 'object' && address !== null ? address.port : options.port
     this.#server = server
     this.#options = options
-    this.#token = token
+    this.#security = security
     server.on('request', (request, response) => void this.#serve(request, response))
   }
 
-  /**
-   * @throws Refused INVALID_CONFIG for an address that others can reach without a token; Faulted('net') when
-   *   the port is in use
-   */
+  /** @throws Refused INVALID_CONFIG; Faulted('net') when the port is in use */
   static async open(options: HttpPortOptions): Promise<HttpPort> {
-    const { host, port } = options
-    const token = tokenFor(options)
+    const { host, port, isOptional } = options
+    const security = httpSecurity(options)
+    const { closedBecause, warning } = security.policy
+    if (closedBecause !== null && isOptional && !isLoopback(host))
+      throw new Refused('INVALID_CONFIG', closedBecause)
     const server = createServer({ headersTimeout: headersTimeoutMs })
     server.maxConnections = connectionsMax
     await new Promise<void>((resolve, reject) => {
@@ -81,7 +73,12 @@ export class HttpPort {
       )
       server.listen({ host: host === '' ? undefined : host, port }, resolve)
     })
-    return new HttpPort(server, options, token)
+    const warn = (event: string, message: string) =>
+      options.context.onEvent({ level: 'warn', event, message })
+    if (closedBecause !== null)
+      warn('http.restricted', `HTTP serves only the health probes: ${closedBecause}`)
+    if (warning !== null) warn('http.insecure', warning)
+    return new HttpPort(server, options, security)
   }
 
   /** Takes at most `graceMs`. Live tails end at once, and other requests get most of that time to complete. */
@@ -100,8 +97,6 @@ export class HttpPort {
     for (const timer of timers) timer.cancel()
     const loaded = await this.#application
     if (loaded !== null) await withFakeTicksRunning(loaded.close())
-    // No caller waits for the records that are still unsent.
-    await this.#client?.close({ timeoutMs: 0 })
   }
 
   async #serve(request: IncomingMessage, response: ServerResponse): Promise<void> {
@@ -123,34 +118,12 @@ export class HttpPort {
 
   async #load(): Promise<HttpApplication> {
     const { context, gateway } = this.#options
-    const { clock, onEvent } = context
+    const { clock } = context
     for (const load of largePackages) {
       await load()
       await nextTurn(clock)
     }
-    const { GatewayClient } = await import('../gateway/gateway-client.ts')
     const { httpApplication } = await import('./application.ts')
-    this.#client ??= new GatewayClient(gateway, {
-      origin,
-      clientId: 'lograft-http',
-      event: 'http.client',
-      onEvent,
-    })
-    return await httpApplication({ ...this.#options.context, client: this.#client }, this.#token)
+    return await httpApplication(context, this.#security, gateway)
   }
 }
-
-/** null where no token is needed. */
-function tokenFor({ host, settings, disk }: HttpPortOptions): string | null {
-  const path = settings.get('lograft.http.token.file')
-  if (path !== '') return readSecret(disk, path, 'lograft.http.token.file')
-  if (isLoopback(host) || settings.get('lograft.http.allow.anonymous')) return null
-  throw new Refused(
-    'INVALID_CONFIG',
-    `HTTP on ${host === '' ? 'all addresses' : host} would let everybody who reaches the port read and change all data: ` +
-      'set lograft.http.token.file, or lograft.http.allow.anonymous=true where the network is trusted',
-  )
-}
-
-const isLoopback = (host: string): boolean =>
-  host === 'localhost' || host === '::1' || /^127\.[\d.]+$/.test(host)

@@ -44,6 +44,11 @@ const statusOfCode: Readonly<Record<string, number>> = {
   INVALID_TIMESTAMP: 400,
   MESSAGE_TOO_LARGE: 413,
   RECORD_LIST_TOO_LARGE: 413,
+  TOPIC_AUTHORIZATION_FAILED: 403,
+  GROUP_AUTHORIZATION_FAILED: 403,
+  CLUSTER_AUTHORIZATION_FAILED: 403,
+  THROTTLING_QUOTA_EXCEEDED: 429,
+  BUFFER_EXHAUSTED: 429,
   REQUEST_TIMED_OUT: 504,
   BROKER_NOT_AVAILABLE: 503,
   NOT_CONTROLLER: 503,
@@ -97,6 +102,7 @@ export function answerWithProblems(app: FastifyInstance, onEvent: (event: Broker
         message: `${request.method} ${request.routeOptions.url ?? 'an unknown path'} met a bug: ${stack}`,
       })
     }
+    if (problem.status === 429) reply.header('retry-after', '1')
     return sendProblem(reply, problem)
   })
   app.setNotFoundHandler((request, reply) =>

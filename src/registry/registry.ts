@@ -266,13 +266,17 @@ export function referencesTo(state: RegistryState, { subject, version }: StoredS
     )
 }
 
-function checkUnreferenced(state: RegistryState, schema: StoredSchema): void {
-  const [by] = referencesTo(state, schema)
-  if (by === undefined) return
+/** Whether an error may name a subject. */
+type SubjectFilter = (subject: string) => boolean
+
+function checkUnreferenced(state: RegistryState, schema: StoredSchema, isVisible: SubjectFilter): void {
+  const referring = referencesTo(state, schema)
+  if (referring.length === 0) return
+  const by = referring.find(({ subject }) => isVisible(subject))
   const names = `${schema.subject} version ${schema.version}`
   throw new RegistryError(
     42206,
-    `One or more references exist to the schema {${names}}: ${by.subject} version ${by.version}`,
+    `One or more references exist to the schema {${names}}${by === undefined ? '' : `: ${by.subject} version ${by.version}`}`,
   )
 }
 
@@ -281,10 +285,11 @@ export function deleteVersion(
   subject: string,
   version: string,
   isPermanent: boolean,
+  isVisible: SubjectFilter = () => true,
 ): RegistryDecision<number> {
   checkWritable(state, subject)
   const schema = versionOf(state, subject, version, isPermanent)
-  checkUnreferenced(state, schema)
+  checkUnreferenced(state, schema, isVisible)
   if (!isPermanent) {
     const settings = state.versions(subject).length === 1 ? withoutSettings(state, subject) : []
     return { records: [schemaRecord({ ...schema, deleted: true }), ...settings], reply: schema.version }
@@ -302,6 +307,7 @@ export function deleteSubject(
   state: RegistryState,
   subject: string,
   isPermanent: boolean,
+  isVisible: SubjectFilter = () => true,
 ): RegistryDecision<number[]> {
   checkWritable(state, subject)
   const all = state.versions(subject, true)
@@ -320,7 +326,7 @@ export function deleteSubject(
     )
   }
   const versions = isPermanent ? all : present
-  for (const schema of versions) checkUnreferenced(state, schema)
+  for (const schema of versions) checkUnreferenced(state, schema, isVisible)
   const last = versions.at(-1)?.version ?? 0
   const records: RegistryRecord[] = isPermanent
     ? versions.map(tombstone)

@@ -54,6 +54,8 @@ export interface RegistryRecord {
 
 export class RegistryState {
   readonly #subjects = new Map<string, Map<number, StoredSchema>>()
+  /** The subjects that have or once had each id. */
+  readonly #subjectsById = new Map<number, Set<string>>()
   /** By subject, '' for the whole registry. */
   readonly configs = new Map<string, RegistryConfig>()
   readonly modes = new Map<string, Mode>()
@@ -90,6 +92,24 @@ export class RegistryState {
     return this.all().find((schema) => schema.id === id)
   }
 
+  /** The versions of all subjects that have this id, soft-deleted ones included. */
+  withId(id: number): StoredSchema[] {
+    const subjects = [...(this.#subjectsById.get(id) ?? [])]
+    return subjects.flatMap((subject) => this.versions(subject, true).filter((schema) => schema.id === id))
+  }
+
+  /** The subjects that these references lead to, directly or through other schemas. Version -1 is the latest. */
+  referencedSubjects(references: readonly SchemaReference[]): string[] {
+    const reached = new Set(references)
+    // The loop also visits what it adds.
+    for (const { subject, version } of reached) {
+      const target =
+        version === -1 ? this.versions(subject).at(-1) : this.#subjects.get(subject)?.get(version)
+      for (const next of target?.references ?? []) reached.add(next)
+    }
+    return [...new Set([...reached].map(({ subject }) => subject))]
+  }
+
   apply({ key, value }: RegistryRecord): void {
     const subject = key.subject ?? ''
     switch (key.keytype) {
@@ -99,7 +119,9 @@ export class RegistryState {
         const version = key.version ?? 0
         if (value === null) versions.delete(version)
         else versions.set(version, schemaOf(subject, version, value))
-        this.#lastId = Math.max(this.#lastId, Number(value?.id ?? 0))
+        const id = Number(value?.id ?? 0)
+        this.#subjectsById.set(id, (this.#subjectsById.get(id) ?? new Set<string>()).add(subject))
+        this.#lastId = Math.max(this.#lastId, id)
         return
       }
       case 'CONFIG':

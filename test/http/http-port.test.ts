@@ -8,6 +8,7 @@ import t, { type Test } from 'tap'
 import type { BrokerEvent } from '../../src/base/event.ts'
 import { Settings } from '../../src/config/settings.ts'
 import { type RunningBroker, type StartOptions, startBroker } from '../../src/main.ts'
+import { send } from './send.ts'
 
 async function start(
   t: Test,
@@ -69,12 +70,79 @@ t.test('a port in use is an error, unless HTTP is optional', async (t) => {
   )
 })
 
-t.test('off loopback HTTP needs a token', async (t) => {
-  await t.rejects(start(t, { host: '0.0.0.0' }), {
-    code: 'INVALID_CONFIG',
-    detail: /lograft\.http\.token\.file/,
+t.test('off loopback, only the probes are served until HTTP access is configured', async (t) => {
+  const { url, events } = await start(t, { host: '0.0.0.0' })
+  const howToOpen = /lograft\.http\.token\.file.*lograft\.http\.allow\.anonymous/
+  t.match(
+    events.find(({ event }) => event === 'http.restricted'),
+    { level: 'warn', message: howToOpen },
+  )
+  t.equal((await send(url, 'GET', '/health/ready', { headers: { host: '10.1.2.3:8081' } })).status, 200)
+  for (const path of ['/api/topics', '/metrics', '/console/', '/'])
+    t.match(await send(url, 'GET', path), { status: 403, body: { detail: howToOpen } }, path)
+  t.match(await send(url, 'GET', '/subjects'), {
+    status: 403,
+    body: { error_code: 40301, message: howToOpen },
   })
 
+  const byDefault = await start(t, { host: '0.0.0.0', http: { port: 0, isOptional: true } })
+  t.equal(byDefault.broker.http, null, 'a port that nobody has asked for is not opened')
+  t.match(
+    byDefault.events.find(({ event }) => event === 'http.unavailable'),
+    { message: howToOpen },
+  )
+})
+
+t.test('without authentication, only loopback and configured host names are served', async (t) => {
+  const advertised = { host: 'kafka.test', port: 9092 }
+  const { url } = await start(
+    t,
+    { advertised },
+    { 'lograft.http.allowed.hosts': 'Proxy.test, alias.test:80' },
+  )
+  const statusAs = async (host: string) =>
+    (await send(url, 'GET', '/api/topics', { headers: { host } })).status
+  for (const host of [
+    'localhost',
+    'LOCALHOST.:1',
+    '127.0.0.2:8081',
+    '[::1]:8081',
+    'kafka.test',
+    'proxy.test:443',
+    'alias.test',
+  ])
+    t.equal(await statusAs(host), 200, host)
+  for (const host of [
+    'other.test',
+    'localhost.other.test',
+    '127.0.0.1.other.test',
+    'other.test@localhost',
+    'localhost/x',
+    '10.1.2.3',
+    'a.proxy.test',
+  ])
+    t.equal(await statusAs(host), 403, host)
+  await t.rejects(start(t, {}, { 'lograft.http.allowed.hosts': 'http://proxy.test' }), {
+    code: 'INVALID_CONFIG',
+    detail: /must list host names/,
+  })
+})
+
+t.test(
+  'anonymous access off loopback is served with a warning, under any name if so configured',
+  async (t) => {
+    const settings = { 'lograft.http.allow.anonymous': 'true', 'lograft.http.allowed.hosts': '*' }
+    const { url, events } = await start(t, { host: '0.0.0.0' }, settings)
+    t.match(
+      events.find(({ event }) => event === 'http.insecure'),
+      { message: /without credentials/ },
+    )
+    const headers = { host: 'other.test', authorization: 'Basic dW51c2VkOnVudXNlZA==' }
+    t.equal((await send(url, 'GET', '/subjects', { headers })).status, 200, 'credentials are ignored')
+  },
+)
+
+t.test('a token file opens HTTP off loopback', async (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'lograft-token-'))
   t.teardown(() => rmSync(folder, { recursive: true }))
   const file = join(folder, 'token')
@@ -88,6 +156,8 @@ t.test('off loopback HTTP needs a token', async (t) => {
   t.equal(await status('/api/openapi.json', 'wrong'), 401)
   t.equal(await status('/api/openapi.json', 'open sesame'), 200)
   t.equal(await status('/health/live'), 200, 'probes need no token')
+  const headers = { host: 'other.test', authorization: 'Bearer open sesame' }
+  t.match(await send(url, 'GET', '/api/session', { headers }), { body: { principal: 'User:http-token' } })
 })
 
 t.test('a shutdown ends a live tail with a problem event', async (t) => {

@@ -1,6 +1,6 @@
 import { useState } from 'preact/hooks'
 import { useApi } from '../api.ts'
-import { Page, Table } from '../parts.tsx'
+import { Failure, Page, Table } from '../parts.tsx'
 
 export function Schemas() {
   return (
@@ -35,7 +35,7 @@ export function Subject({ name }: { name: string }) {
 
 function Version({ path, versions, first }: { path: string; versions: readonly number[]; first: number }) {
   const [version, setVersion] = useState(first)
-  const { value } = useApi<{ id: number; schema: string; schemaType?: string }>(`${path}/${version}`)
+  const { value, error } = useApi<{ id: number; schema: string; schemaType?: string }>(`${path}/${version}`)
   return (
     <section>
       <div class="controls">
@@ -49,7 +49,8 @@ function Version({ path, versions, first }: { path: string; versions: readonly n
         </label>
         {value !== null && <span class="muted">{`${value.schemaType ?? 'AVRO'}, id ${value.id}`}</span>}
       </div>
-      <pre>{value === null ? '' : readable(value.schema, value.schemaType)}</pre>
+      <Failure error={error} />
+      {value !== null && <pre>{readable(value.schema, value.schemaType)}</pre>}
     </section>
   )
 }

@@ -1,6 +1,6 @@
 import { useEffect, useRef, useState } from 'preact/hooks'
-import { api, useApi } from '../api.ts'
-import { count, Page, Table } from '../parts.tsx'
+import { type ApiError, api, useApi } from '../api.ts'
+import { count, Failure, Page, Table } from '../parts.tsx'
 import { followTail } from '../tail.ts'
 import { type Quorum, QuorumMembers } from './quorum.tsx'
 import { Retention } from './retention.tsx'
@@ -16,6 +16,7 @@ interface Listing {
 
 export function Topics() {
   const [filter, setFilter] = useState('')
+  const [failure, setFailure] = useState<ApiError | null>(null)
   const field = useRef<HTMLInputElement>(null)
   useEffect(() => {
     const focus = (event: KeyboardEvent): void => {
@@ -34,7 +35,7 @@ export function Topics() {
       await api('/api/topics', 'POST', { name, partitions: Number(form.get('partitions')) })
       location.hash = `#/topics/${encodeURIComponent(name)}`
     } catch (error) {
-      alert((error as Error).message)
+      setFailure(error as ApiError)
     }
   }
   return (
@@ -60,6 +61,7 @@ export function Topics() {
               ])}
           />
           <h2>New topic</h2>
+          <Failure error={failure} />
           <form onSubmit={(event) => void create(event)}>
             <label class="wide">
               Name
@@ -132,12 +134,15 @@ export function Topic({ name }: { name: string }) {
           />
           <Retention path={path} />
           <h2>Configs that were changed</h2>
-          <Table
-            head={['Config', 'Value']}
-            rows={(configs.value ?? [])
-              .filter(({ isDefault }) => !isDefault)
-              .map((entry) => [entry.name, entry.value ?? ''])}
-          />
+          <Failure error={configs.error} />
+          {configs.value !== null && (
+            <Table
+              head={['Config', 'Value']}
+              rows={configs.value
+                .filter(({ isDefault }) => !isDefault)
+                .map((entry) => [entry.name, entry.value ?? ''])}
+            />
+          )}
         </>
       )}
     </Page>

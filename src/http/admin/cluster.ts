@@ -2,8 +2,11 @@
  * /api/cluster: the brokers, and the quorum of the controllers; /api/topics/{topic}/quorums: those of
  * partitions.
  */
+
 import { type Static, Type } from '@sinclair/typebox'
 import type { FastifyInstance } from 'fastify'
+import { callerOf } from '../access/caller.ts'
+import { needsCluster, needsTopic } from '../access/route-access.ts'
 import type { HttpContext } from '../context.ts'
 import { TopicParams } from './schemas.ts'
 
@@ -36,23 +39,41 @@ const quorum = {
 const Quorum = Type.Object(quorum)
 const PartitionQuorum = Type.Object({ partition: Type.Integer(), ...quorum })
 
-export function clusterRoutes(app: FastifyInstance, { client, status }: HttpContext): void {
-  const admin = client.admin()
-  app.get('/api/cluster', { schema: { tags: ['cluster'], response: { 200: Cluster } } }, async () => {
-    const { clusterId, controllerId, brokers } = await admin.describeCluster()
-    return {
-      clusterId,
-      controllerId,
-      brokers: brokers.map((one) => ({ ...one, isReachable: status.isAlive(one.nodeId) })),
-    }
-  })
-  app.get('/api/cluster/quorum', { schema: { tags: ['cluster'], response: { 200: Quorum } } }, () =>
-    admin.describeQuorum(),
+export function clusterRoutes(app: FastifyInstance, { status }: HttpContext): void {
+  app.get(
+    '/api/cluster',
+    {
+      config: { access: needsCluster('Describe') },
+      schema: { tags: ['cluster'], response: { 200: Cluster } },
+    },
+    async (request) => {
+      const { clusterId, controllerId, brokers } = await callerOf(request).client.admin().describeCluster()
+      return {
+        clusterId,
+        controllerId,
+        brokers: brokers.map((one) => ({ ...one, isReachable: status.isAlive(one.nodeId) })),
+      }
+    },
+  )
+  app.get(
+    '/api/cluster/quorum',
+    {
+      config: { access: needsCluster('Describe') },
+      schema: { tags: ['cluster'], response: { 200: Quorum } },
+    },
+    (request) => callerOf(request).client.admin().describeQuorum(),
   )
   app.get<{ Params: Static<typeof TopicParams> }>(
     '/api/topics/:topic/quorums',
-    { schema: { tags: ['topics'], params: TopicParams, response: { 200: Type.Array(PartitionQuorum) } } },
-    async ({ params: { topic } }) => {
+    {
+      config: { access: needsTopic('Describe') },
+      schema: { tags: ['topics'], params: TopicParams, response: { 200: Type.Array(PartitionQuorum) } },
+    },
+    async (request) => {
+      const {
+        params: { topic },
+      } = request
+      const admin = callerOf(request).client.admin()
       const [found] = await admin.describeTopics([topic])
       const led = (found?.partitions ?? []).filter(({ leader }) => leader >= 0)
       return admin.describeQuorums(led.map(({ index }) => ({ topic, partition: index })))

@@ -1,6 +1,10 @@
 /** /api/groups: consumer groups, their lag, and resets of their offsets. */
+
 import { type Static, Type } from '@sinclair/typebox'
 import type { FastifyInstance } from 'fastify'
+import { onTopic } from '../../base/acl.ts'
+import { callerOf, type HttpCaller } from '../access/caller.ts'
+import { needsGroup } from '../access/route-access.ts'
 import type { HttpContext } from '../context.ts'
 import { HttpProblem } from '../problem.ts'
 import { GroupParams, PageQuery, page, pageOf, strict } from './schemas.ts'
@@ -32,7 +36,8 @@ const Group = Type.Object({
       end: Type.Integer(),
       lag: Type.Integer({ description: 'records; -1 when no offset is committed' }),
       lagSeconds: Type.Union([Type.Number(), Type.Null()], {
-        description: 'the age of the next record to process; null when there is none',
+        description:
+          'the age of the next record to process; null when there is none, or without Read on the topic',
       }),
       memberId: Type.Union([Type.String(), Type.Null()]),
     }),
@@ -50,19 +55,26 @@ const ResetOffset = Type.Object({
   to: Type.Integer(),
 })
 
-export function groupRoutes(app: FastifyInstance, { client, clock }: HttpContext): void {
-  const admin = client.admin()
-
+export function groupRoutes(app: FastifyInstance, { clock }: HttpContext): void {
   app.get<{ Querystring: Static<typeof PageQuery> }>(
     '/api/groups',
-    { schema: { tags, querystring: PageQuery, response: { 200: pageOf(GroupListing) } } },
-    async ({ query }) => page(await admin.listGroups(), ({ groupId }) => groupId, query),
+    {
+      config: { access: 'per resource' },
+      schema: { tags, querystring: PageQuery, response: { 200: pageOf(GroupListing) } },
+    },
+    async (request) =>
+      page(await callerOf(request).client.admin().listGroups(), ({ groupId }) => groupId, request.query),
   )
 
   app.get<{ Params: Static<typeof GroupParams> }>(
     '/api/groups/:group',
-    { schema: { tags, params: GroupParams, response: { 200: Group } } },
-    async ({ params }) => {
+    {
+      config: { access: needsGroup('Describe') },
+      schema: { tags, params: GroupParams, response: { 200: Group } },
+    },
+    async (request) => {
+      const { params } = request
+      const admin = callerOf(request).client.admin()
       const group = await admin.describeGroup(params.group)
       const offsets = await admin.groupOffsets(group)
       if (group.state === 'Dead' && offsets.length === 0) {
@@ -73,7 +85,7 @@ export function groupRoutes(app: FastifyInstance, { client, clock }: HttpContext
           'GROUP_ID_NOT_FOUND',
         )
       }
-      const ages = await agesOf(offsets)
+      const ages = await agesOf(callerOf(request), offsets)
       return {
         ...group,
         partitions: offsets.map(({ member, ...offset }, i) => ({
@@ -87,13 +99,15 @@ export function groupRoutes(app: FastifyInstance, { client, clock }: HttpContext
 
   /** The age of the first record that the group has not processed, by its timestamp. */
   async function agesOf(
+    caller: HttpCaller,
     offsets: readonly { topic: string; partition: number; committed: number; lag: number }[],
   ): Promise<(number | null)[]> {
     const now = clock.now()
     return await Promise.all(
       offsets.map(async ({ topic, partition, committed, lag }) => {
         if (lag <= 0) return lag === 0 ? 0 : null
-        const consumer = client.consumer({
+        if (!caller.may(onTopic('Read', topic))) return null
+        const consumer = caller.client.consumer({
           assignments: [{ topic, partition, from: committed }],
           offsetReset: 'earliest',
           stopAtEnd: true,
@@ -111,14 +125,19 @@ export function groupRoutes(app: FastifyInstance, { client, clock }: HttpContext
 
   app.post<{ Params: Static<typeof GroupParams>; Body: Static<typeof Reset> }>(
     '/api/groups/:group/reset-offsets',
-    { schema: { tags, params: GroupParams, body: Reset, response: { 200: Type.Array(ResetOffset) } } },
-    ({ params, body }) => admin.resetOffsets(params.group, body),
+    {
+      config: { access: needsGroup('Read') },
+      schema: { tags, params: GroupParams, body: Reset, response: { 200: Type.Array(ResetOffset) } },
+    },
+    (request) => callerOf(request).client.admin().resetOffsets(request.params.group, request.body),
   )
 
   app.delete<{ Params: Static<typeof GroupParams> }>(
     '/api/groups/:group',
-    { schema: { tags, params: GroupParams } },
-    async ({ params }, reply) => {
+    { config: { access: needsGroup('Delete') }, schema: { tags, params: GroupParams } },
+    async (request, reply) => {
+      const { params } = request
+      const admin = callerOf(request).client.admin()
       await admin.deleteGroups([params.group])
       return reply.code(204).send()
     },

@@ -5,7 +5,7 @@ import { type Static, Type } from '@sinclair/typebox'
 import type { FastifyRequest } from 'fastify'
 import type { ConsumerRecord, ProducerRecord } from '../../../client/client.ts'
 import { markNumbers, withNumbers } from '../../registry/json-text.ts'
-import type { RegisteredValues } from '../../registry/registered-values.ts'
+import type { ValueDecoder } from '../../registry/registered-values.ts'
 import { HttpProblem } from '../problem.ts'
 import { strict } from './schemas.ts'
 
@@ -64,7 +64,7 @@ export function toProducerRecord(topic: string, record: NewRecord, encoding: Enc
 export async function recordText(
   record: ConsumerRecord,
   encoding: ReadEncoding,
-  registered: Pick<RegisteredValues, 'decode'>,
+  registered: ValueDecoder,
 ): Promise<string> {
   const stored = await toStoredRecord(record, encoding, registered)
   const parts = [stored.key, stored.value, ...stored.headers.map(({ value }) => value)]
@@ -80,7 +80,7 @@ function isDeeperThan(levels: number, json: unknown): boolean {
 async function toStoredRecord(
   record: ConsumerRecord,
   encoding: ReadEncoding,
-  registered: Pick<RegisteredValues, 'decode'>,
+  registered: ValueDecoder,
 ): Promise<StoredRecord> {
   const { partition, offset, timestamp, key, value, headers } = record
   const encoded = async (bytes: Buffer | null): Promise<unknown> => {

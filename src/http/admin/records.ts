@@ -1,14 +1,20 @@
 /**
  * /api/topics/:topic/records: producing and reading as JSON or NDJSON, and a live tail as server-sent events.
  */
+
 import { type Static, Type } from '@sinclair/typebox'
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
 import type { CancellationScope } from '../../../client/base/cancellation-scope.ts'
-import type { TopicPartition } from '../../../client/client.ts'
+import type { Client, TopicPartition } from '../../../client/client.ts'
+import { onTopic } from '../../base/acl.ts'
 import { markNumbers } from '../../registry/json-text.ts'
 import type { RegisteredValues } from '../../registry/registered-values.ts'
+import { callerOf, type HttpCaller } from '../access/caller.ts'
+import { protectiveHeaders } from '../access/cross-site.ts'
+import { needsTopic } from '../access/route-access.ts'
 import type { HttpContext } from '../context.ts'
 import { HttpProblem, problemOf } from '../problem.ts'
+import { mayDecodeWith } from '../registry/subject-access.ts'
 import { appendIfMatching } from './append-if.ts'
 import {
   Encoding,
@@ -53,12 +59,13 @@ const keepAliveMs = 20_000
 
 export function recordRoutes(
   app: FastifyInstance,
-  { client, onEvent }: HttpContext,
+  { onEvent }: HttpContext,
   registered: RegisteredValues,
   shutdown: CancellationScope,
 ): void {
-  const producer = client.producer()
   let tails = 0
+  const valuesFor = (caller: HttpCaller) =>
+    registered.restrictedTo((state, holders) => mayDecodeWith(caller, state, holders))
 
   // One JSON value a line; a line is a record.
   app.addContentTypeParser('application/x-ndjson', { parseAs: 'string' }, (request, body, done) => {
@@ -82,6 +89,7 @@ export function recordRoutes(
   }>(
     '/api/topics/:topic/records',
     {
+      config: { access: needsTopic('Write') },
       schema: {
         tags,
         params: TopicParams,
@@ -90,17 +98,20 @@ export function recordRoutes(
         response: { 200: Stored },
       },
     },
-    async ({ params, query, body, headers }) => {
+    async (request) => {
+      const { params, query, body, headers } = request
+      const caller = callerOf(request)
       const records = [body].flat().map((record) => toProducerRecord(params.topic, record, query.encoding))
       const expected = headers['if-match']
-      if (expected === undefined) return await producer.sendAll(records)
-      return await appendIfMatching(client.conditional, records, expected)
+      if (expected === undefined) return await caller.producer.sendAll(records)
+      return await appendIfMatching(caller.client.conditional, records, expected)
     },
   )
 
   app.get<{ Params: Static<typeof TopicParams>; Querystring: ReadQuery }>(
     '/api/topics/:topic/records',
     {
+      config: { access: needsTopic('Read') },
       schema: {
         tags,
         params: TopicParams,
@@ -112,14 +123,16 @@ export function recordRoutes(
       const accept = request.headers.accept ?? ''
       if (accept.includes('text/event-stream')) return await tail(request, reply)
       const { params, query } = request
-      const assignments = await assignmentsOf(params.topic, query)
-      await expectLeaders(params.topic, assignments)
+      const { client } = callerOf(request)
+      const values = valuesFor(callerOf(request))
+      const assignments = await assignmentsOf(client, params.topic, query)
+      await expectLeaders(client, params.topic, assignments)
       const consumer = client.consumer({ assignments, stopAtEnd: true })
       const records: string[] = []
       let characters = 0
       try {
         for await (const record of consumer) {
-          const text = await recordText(record, query.encoding, registered)
+          const text = await recordText(record, query.encoding, values)
           records.push(text)
           characters += text.length
           if (records.length === query.limit || characters > charactersMax) break
@@ -134,7 +147,7 @@ export function recordRoutes(
     },
   )
 
-  async function assignmentsOf(topic: string, query: ReadQuery) {
+  async function assignmentsOf(client: Client, topic: string, query: ReadQuery) {
     const [found] = await client.admin().describeTopics([topic])
     const all = found?.partitions.map(({ index }) => index) ?? []
     if (query.partition !== undefined && !all.includes(query.partition)) {
@@ -156,7 +169,11 @@ export function recordRoutes(
    * Refuses to read partitions without a leader, for which a consumer would wait a minute. The records of the other
    * partitions are not returned alone, because a list of records cannot say that some are missing.
    */
-  async function expectLeaders(topic: string, assignments: readonly Assignment[]): Promise<void> {
+  async function expectLeaders(
+    client: Client,
+    topic: string,
+    assignments: readonly Assignment[],
+  ): Promise<void> {
     const admin = client.admin({ timeoutMs: leaderWaitMs })
     try {
       await admin.listOffsets(assignments.map(({ partition }) => ({ topic, partition, at: 'end' })))
@@ -180,7 +197,7 @@ export function recordRoutes(
     if (tails === tailsMax) throw new HttpProblem(503, 'Too many tails', `${tailsMax} are open already`)
     tails++
     try {
-      const assigned = await assignmentsOf(request.params.topic, request.query)
+      const assigned = await assignmentsOf(callerOf(request).client, request.params.topic, request.query)
       reply.hijack()
       // Nothing tells of a client that has left meanwhile.
       if (!reply.raw.destroyed) await follow(request, reply, assigned)
@@ -195,36 +212,43 @@ export function recordRoutes(
    * sent as an event, too, because a browser's EventSource does not connect again after an error status.
    */
   async function follow(
-    { params, query, headers }: ReadRequest,
+    request: ReadRequest,
     reply: FastifyReply,
     assigned: readonly Assignment[],
   ): Promise<void> {
+    const { params, query, headers } = request
+    const caller = callerOf(request)
+    const { client } = caller
+    const permission = onTopic('Read', params.topic)
+    const values = valuesFor(caller)
     const assignments = resume(assigned, headers['last-event-id'])
     const consumer = client.consumer({ assignments, offsetReset: 'earliest' })
     const positions = new Map<number, number>()
     for (const { partition, from } of assignments)
       if (typeof from === 'number') positions.set(partition, from)
-    reply.raw.writeHead(200, { 'content-type': 'text/event-stream', 'cache-control': 'no-store' })
+    reply.raw.writeHead(200, { ...protectiveHeaders, 'content-type': 'text/event-stream' })
     reply.raw.write(':\n\n')
     const keepAlive = setInterval(() => reply.raw.write(':\n\n'), keepAliveMs)
     reply.raw.once('close', () => void consumer.close())
     const sendRecords = async (): Promise<void> => {
-      await expectLeaders(params.topic, assignments)
+      await expectLeaders(client, params.topic, assignments)
       for await (const record of consumer) {
         positions.set(record.partition, record.offset + 1)
         const id = [...positions].map(([partition, offset]) => `${partition}:${offset}`).join(',')
-        const data = await recordText(record, query.encoding, registered)
+        const data = await recordText(record, query.encoding, values)
         if (reply.raw.writableEnded) return
+        // A fetch that was waiting when the access ended still returns its records.
+        caller.requireStill(permission)
         // A slow reader holds its consumer up, which then fetches no more.
         if (!reply.raw.write(`id: ${id}\ndata: ${data}\n\n`)) await drained(reply)
       }
     }
     try {
       shutdown.throwIfCancelled()
-      await shutdown.race(sendRecords())
+      await shutdown.race(Promise.race([sendRecords(), caller.watch(permission)]))
     } catch (error) {
       onEvent({
-        level: shutdown.isCancelled ? 'info' : 'warn',
+        level: shutdown.isCancelled || problemOf(error).status === 401 ? 'info' : 'warn',
         event: 'http.tail.ended',
         message: `a live tail of '${params.topic}' ended: ${(error as Error).message}`,
       })

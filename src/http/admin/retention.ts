@@ -1,7 +1,9 @@
 /** /api/topics/{topic}/retention: what removes each segment of a topic, when, and what holds it back. */
+
 import { type Static, Type } from '@sinclair/typebox'
 import type { FastifyInstance } from 'fastify'
-import type { HttpContext } from '../context.ts'
+import { callerOf } from '../access/caller.ts'
+import { needsTopic } from '../access/route-access.ts'
 import { HttpProblem } from '../problem.ts'
 import { strict, TopicParams } from './schemas.ts'
 
@@ -61,11 +63,11 @@ const PartitionRetention = Type.Object({
   ),
 })
 
-export function retentionRoutes(app: FastifyInstance, { client }: HttpContext): void {
-  const admin = client.admin()
+export function retentionRoutes(app: FastifyInstance): void {
   app.get<{ Params: Static<typeof TopicParams>; Querystring: Static<typeof RetentionQuery> }>(
     '/api/topics/:topic/retention',
     {
+      config: { access: needsTopic('DescribeConfigs') },
       schema: {
         tags: ['topics'],
         params: TopicParams,
@@ -73,7 +75,12 @@ export function retentionRoutes(app: FastifyInstance, { client }: HttpContext): 
         response: { 200: Type.Array(PartitionRetention) },
       },
     },
-    async ({ params: { topic }, query }) => {
+    async (request) => {
+      const {
+        params: { topic },
+        query,
+      } = request
+      const admin = callerOf(request).client.admin()
       const [found] = await admin.describeTopics([topic])
       // One without a leader would hold up the others until the time is over.
       const led = (found?.partitions ?? []).filter(({ leader }) => leader >= 0)

@@ -1,7 +1,9 @@
 /** /api/topics: topics, their partitions and configs. */
+
 import { type Static, Type } from '@sinclair/typebox'
 import type { FastifyInstance } from 'fastify'
-import type { HttpContext } from '../context.ts'
+import { callerOf } from '../access/caller.ts'
+import { needsTopic } from '../access/route-access.ts'
 import { PageQuery, page, pageOf, StringOrNull, strict, TopicParams } from './schemas.ts'
 
 const tags = ['topics']
@@ -47,13 +49,16 @@ const ConfigEntry = Type.Object({
   isDefault: Type.Boolean(),
 })
 
-export function topicRoutes(app: FastifyInstance, { client }: HttpContext): void {
-  const admin = client.admin()
-
+export function topicRoutes(app: FastifyInstance): void {
   app.get<{ Querystring: Static<typeof PageQuery> }>(
     '/api/topics',
-    { schema: { tags, querystring: PageQuery, response: { 200: pageOf(TopicListing) } } },
-    async ({ query }) => {
+    {
+      config: { access: 'per resource' },
+      schema: { tags, querystring: PageQuery, response: { 200: pageOf(TopicListing) } },
+    },
+    async (request) => {
+      const { query } = request
+      const admin = callerOf(request).client.admin()
       const { items, next } = page(await admin.listTopics({ internal: true }), ({ name }) => name, query)
       return {
         items: items.map((topic) => ({
@@ -68,8 +73,10 @@ export function topicRoutes(app: FastifyInstance, { client }: HttpContext): void
 
   app.post<{ Body: Static<typeof NewTopic> }>(
     '/api/topics',
-    { schema: { tags, body: NewTopic } },
-    async ({ body }, reply) => {
+    { config: { access: 'per resource' }, schema: { tags, body: NewTopic } },
+    async (request, reply) => {
+      const { body } = request
+      const admin = callerOf(request).client.admin()
       const [created] = await admin.createTopics([body])
       return reply
         .code(201)
@@ -80,8 +87,13 @@ export function topicRoutes(app: FastifyInstance, { client }: HttpContext): void
 
   app.get<{ Params: Static<typeof TopicParams> }>(
     '/api/topics/:topic',
-    { schema: { tags, params: TopicParams, response: { 200: Topic } } },
-    async ({ params }) => {
+    {
+      config: { access: needsTopic('Describe') },
+      schema: { tags, params: TopicParams, response: { 200: Topic } },
+    },
+    async (request) => {
+      const { params } = request
+      const admin = callerOf(request).client.admin()
       const [topic] = await admin.describeTopics([params.topic])
       const led = (topic?.partitions ?? []).filter(({ leader }) => leader >= 0)
       const offsetsAt = async (at: 'beginning' | 'end') => {
@@ -104,8 +116,10 @@ export function topicRoutes(app: FastifyInstance, { client }: HttpContext): void
 
   app.delete<{ Params: Static<typeof TopicParams> }>(
     '/api/topics/:topic',
-    { schema: { tags, params: TopicParams } },
-    async ({ params }, reply) => {
+    { config: { access: needsTopic('Delete') }, schema: { tags, params: TopicParams } },
+    async (request, reply) => {
+      const { params } = request
+      const admin = callerOf(request).client.admin()
       await admin.deleteTopics([params.topic])
       return reply.code(204).send()
     },
@@ -113,14 +127,23 @@ export function topicRoutes(app: FastifyInstance, { client }: HttpContext): void
 
   app.get<{ Params: Static<typeof TopicParams> }>(
     '/api/topics/:topic/configs',
-    { schema: { tags, params: TopicParams, response: { 200: Type.Array(ConfigEntry) } } },
-    ({ params }) => admin.describeConfigs({ type: 'topic', name: params.topic }),
+    {
+      config: { access: needsTopic('DescribeConfigs') },
+      schema: { tags, params: TopicParams, response: { 200: Type.Array(ConfigEntry) } },
+    },
+    (request) =>
+      callerOf(request).client.admin().describeConfigs({ type: 'topic', name: request.params.topic }),
   )
 
   app.patch<{ Params: Static<typeof TopicParams>; Body: Static<typeof ConfigChanges> }>(
     '/api/topics/:topic/configs',
-    { schema: { tags, params: TopicParams, body: ConfigChanges } },
-    async ({ params, body }, reply) => {
+    {
+      config: { access: needsTopic('AlterConfigs') },
+      schema: { tags, params: TopicParams, body: ConfigChanges },
+    },
+    async (request, reply) => {
+      const { params, body } = request
+      const admin = callerOf(request).client.admin()
       await admin.alterConfigs({ type: 'topic', name: params.topic }, body)
       return reply.code(204).send()
     },

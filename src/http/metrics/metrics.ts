@@ -1,5 +1,7 @@
 /** What `/metrics` shows. Topics and groups beyond a bound are summed up, so that a scrape stays small. */
+
 import { readdirSync } from 'node:fs'
+import type { Client } from '../../../client/client.ts'
 import { durationBounds } from '../../io/duration-histogram.ts'
 import type { HttpContext } from '../context.ts'
 import { addCompaction } from './compaction.ts'
@@ -12,13 +14,14 @@ const endsTimeoutMs = 3000
 /** Stands for all topics or groups beyond the bound. */
 const others = '(others)'
 
-export async function metricsText(context: HttpContext): Promise<string> {
+/** `client` looks up the end offsets for the lag of groups. */
+export async function metricsText(context: HttpContext, client: Client): Promise<string> {
   const out = new Exposition()
   addRequests(out, context)
   addSyncs(out, context)
   addTopics(out, context)
   addCompaction(out, context)
-  await addGroups(out, context)
+  await addGroups(out, context, client)
   addEvents(out, context)
   addProcess(out, context)
   return out.text
@@ -141,7 +144,7 @@ function addTopics(out: Exposition, { status }: HttpContext): void {
 }
 
 /** Of the groups that this broker coordinates. */
-async function addGroups(out: Exposition, { client, status }: HttpContext): Promise<void> {
+async function addGroups(out: Exposition, { status }: HttpContext, client: Client): Promise<void> {
   const committed = status.groupOffsets(groupsMax)
   // A partition without a leader has no end at present, and would hold up the others.
   const led = new Map(

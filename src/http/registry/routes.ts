@@ -2,18 +2,29 @@
  * The paths of Confluent's schema registry, at the root, where its clients expect them.
  * @source https://docs.confluent.io/platform/current/schema-registry/develop/api.html
  */
+
 import { type Static, type TSchema, Type } from '@sinclair/typebox'
 import type { FastifyInstance, FastifyRequest, RouteHandlerMethod } from 'fastify'
 import { KafkaError } from '../../../client/client.ts'
 import { RegistryError, schemaNotFound, storeFailed, subjectNotFound } from '../../registry/errors.ts'
 import * as registry from '../../registry/registry.ts'
 import { loadSchemaType, schemaTypes } from '../../registry/schema-type.ts'
-import type { RegistryState, StoredSchema } from '../../registry/state.ts'
+import type { RegistryRecord, RegistryState, StoredSchema } from '../../registry/state.ts'
 import type { SchemaStore } from '../../registry/store.ts'
+import { callerOf, type HttpCaller } from '../access/caller.ts'
+import type { RouteAccess } from '../access/route-access.ts'
 import { IntegerOrNull, StringOrNull } from '../admin/schemas.ts'
 import { HttpProblem } from '../problem.ts'
 import { sendRegistryError } from './error-response.ts'
 import { configRoutes, modeRoutes } from './setting-routes.ts'
+import {
+  mayDescribeSubject,
+  mayReadSubject,
+  needsSchemaRead,
+  needsSubject,
+  requireReferences,
+  requireSchemaId,
+} from './subject-access.ts'
 
 const Reference = Type.Object({ name: Type.String(), subject: Type.String(), version: Type.Integer() })
 /**
@@ -49,6 +60,9 @@ const Params = Type.Object({
 })
 
 interface Asked {
+  readonly caller: HttpCaller
+  /** As `SchemaStore.write`, and audits a change under the caller's principal. */
+  readonly write: SchemaStore['write']
   readonly subject: string
   readonly version: string
   readonly id: number
@@ -56,6 +70,8 @@ interface Asked {
   readonly body: never
 }
 
+/** Their error codes are 40101, 40301 and 42901, as with Confluent. */
+const accessStatuses = [401, 403, 429]
 const schemaTags = ['schema registry']
 
 export function registryRoutes(
@@ -68,6 +84,8 @@ export function registryRoutes(
       if (error instanceof RegistryError) return sendRegistryError(reply, error)
       // Clients take 409 for an incompatible schema, and other codes below 500 for their own mistake.
       if (error instanceof KafkaError) return sendRegistryError(reply, storeFailed(error, error.message))
+      if (error instanceof HttpProblem && accessStatuses.includes(error.status))
+        return sendRegistryError(reply, new RegistryError(error.status * 100 + 1, error.detail))
       const { statusCode = 500, message } = error as { statusCode?: number; message: string }
       if (error instanceof HttpProblem || statusCode >= 500) throw error
       return sendRegistryError(reply, new RegistryError(statusCode === 400 ? 42201 : statusCode, message))
@@ -86,9 +104,10 @@ export function registryRoutes(
     const route = (
       method: Method,
       url: string,
+      access: RouteAccess,
       body: TSchema | null,
       answer: (asked: Asked) => unknown,
-      write: (answer: unknown) => string = JSON.stringify,
+      serialize: (answer: unknown) => string = JSON.stringify,
     ): void => {
       const schema = {
         tags: schemaTags,
@@ -98,81 +117,124 @@ export function registryRoutes(
       }
       const handler: RouteHandlerMethod = async (request, reply) => {
         reply.type('application/vnd.schemaregistry.v1+json')
-        return write(await answer(askedOf(request)))
+        return serialize(await answer(askedOf(request, store)))
       }
-      app.route({ method, url, schema, handler })
+      app.route({ method, url, config: { access }, schema, handler })
     }
 
-    route('GET', '/subjects', null, async ({ flags }) => page(subjectsOf(await store.read(), flags), flags))
-    route('POST', '/subjects/:subject', SchemaRequest, async ({ subject, body, flags }) => {
-      const request = requestOf(body, flags)
-      const type = await loadSchemaType(request.schemaType)
-      return described(registry.lookUp(await store.read(), type, subject, request, flags.deleted))
+    route('GET', '/subjects', 'per resource', null, async ({ caller, flags }) => {
+      const subjects = subjectsOf(await store.read(), flags)
+      return page(
+        subjects.filter((subject) => mayDescribeSubject(caller, subject)),
+        flags,
+      )
     })
-    route('DELETE', '/subjects/:subject', null, ({ subject, flags }) =>
-      store.write((state) => registry.deleteSubject(state, subject, flags.permanent)),
+    route(
+      'POST',
+      '/subjects/:subject',
+      needsSchemaRead,
+      SchemaRequest,
+      async ({ caller, subject, body, flags }) => {
+        const request = requestOf(body, flags)
+        const type = await loadSchemaType(request.schemaType)
+        const state = await store.read()
+        requireReferences(caller, state, request.references)
+        return described(registry.lookUp(state, type, subject, request, flags.deleted))
+      },
     )
-    route('GET', '/subjects/:subject/versions', null, async ({ subject, flags }) => {
-      const versions = (await store.read()).versions(subject, flags.deleted)
-      if (versions.length === 0) throw subjectNotFound(subject)
-      return page(versions, flags).map(({ version }) => version)
+    route('DELETE', '/subjects/:subject', needsSubject('Delete'), null, ({ caller, write, subject, flags }) =>
+      write((state) =>
+        registry.deleteSubject(state, subject, flags.permanent, (by) => mayDescribeSubject(caller, by)),
+      ),
+    )
+    const versions = '/subjects/:subject/versions'
+    route('GET', versions, needsSubject('Describe'), null, async ({ subject, flags }) => {
+      const found = (await store.read()).versions(subject, flags.deleted)
+      if (found.length === 0) throw subjectNotFound(subject)
+      return page(found, flags).map(({ version }) => version)
     })
-    route('POST', '/subjects/:subject/versions', SchemaRequest, async ({ subject, body, flags }) => {
-      const request = requestOf(body, flags)
-      const type = await loadSchemaType(request.schemaType)
-      return store.write((state) => registry.register(state, type, subject, request))
-    })
-    const version = '/subjects/:subject/versions/:version'
+    route(
+      'POST',
+      versions,
+      needsSubject('Write'),
+      SchemaRequest,
+      async ({ caller, write, subject, body, flags }) => {
+        const request = requestOf(body, flags)
+        const type = await loadSchemaType(request.schemaType)
+        return write((state) => {
+          requireReferences(caller, state, request.references)
+          return registry.register(state, type, subject, request)
+        })
+      },
+    )
+    const version = `${versions}/:version`
     const inFormat = async (state: RegistryState, stored: StoredSchema, format: string) => {
       const type = await loadSchemaType(stored.schemaType)
       return { ...stored, schema: registry.schemaText(state, type, stored, format) }
     }
-    route('GET', version, null, async ({ subject, version, flags }) => {
+    route('GET', version, needsSchemaRead, null, async ({ subject, version, flags }) => {
       const state = await store.read()
       const stored = registry.versionOf(state, subject, version, flags.deleted)
       return described(await inFormat(state, stored, flags.format))
     })
     const schemaOfVersion = async ({ subject, version }: Asked) =>
       registry.versionOf(await store.read(), subject, version).schema
-    route('GET', `${version}/schema`, null, schemaOfVersion, String)
-    route('GET', `${version}/referencedby`, null, async ({ subject, version }) => {
-      const state = await store.read()
-      return registry.referencesTo(state, registry.versionOf(state, subject, version)).map(({ id }) => id)
-    })
-    route('DELETE', version, null, ({ subject, version, flags }) =>
-      store.write((state) => registry.deleteVersion(state, subject, version, flags.permanent)),
+    route('GET', `${version}/schema`, needsSchemaRead, null, schemaOfVersion, String)
+    route(
+      'GET',
+      `${version}/referencedby`,
+      needsSubject('Describe'),
+      null,
+      async ({ caller, subject, version }) => {
+        const state = await store.read()
+        return registry
+          .referencesTo(state, registry.versionOf(state, subject, version))
+          .filter((by) => mayDescribeSubject(caller, by.subject))
+          .map(({ id }) => id)
+      },
+    )
+    route('DELETE', version, needsSubject('Delete'), null, ({ caller, write, subject, version, flags }) =>
+      write((state) =>
+        registry.deleteVersion(state, subject, version, flags.permanent, (by) =>
+          mayDescribeSubject(caller, by),
+        ),
+      ),
     )
 
-    route('GET', '/schemas', null, async ({ flags }) => {
+    route('GET', '/schemas', 'per resource', null, async ({ caller, flags }) => {
       const state = await store.read()
-      const versions = subjectsOf(state, flags).map((subject) => state.versions(subject, flags.deleted))
+      const readable = subjectsOf(state, flags)
+        .filter((subject) => mayReadSubject(caller, subject))
+        .map((subject) => state.versions(subject, flags.deleted))
       return page(
-        versions.flatMap((all) => (flags.latestOnly ? all.slice(-1) : all)),
+        readable.flatMap((all) => (flags.latestOnly ? all.slice(-1) : all)),
         flags,
       ).map(described)
     })
-    route('GET', '/schemas/types', null, () => schemaTypes)
-    route('GET', '/schemas/ids/:id', null, async ({ id, flags }) => {
-      const state = await store.readForId(id)
-      const { schema, schemaType, references } = await inFormat(state, byId(state, id), flags.format)
+    route('GET', '/schemas/types', 'authenticated', null, () => schemaTypes)
+    const readById = async (asked: Asked): Promise<RegistryState> => {
+      const state = await store.readForId(asked.id)
+      // The subject through which the caller may read a known id may be newer than this broker's last read.
+      return state.withId(asked.id).some(({ subject }) => mayReadSubject(asked.caller, subject))
+        ? state
+        : await store.read()
+    }
+    route('GET', '/schemas/ids/:id', 'per resource', null, async (asked) => {
+      const state = await readById(asked)
+      const { schema, schemaType, references } = await inFormat(state, byId(state, asked), asked.flags.format)
       return { schema, ...optional({ schemaType, references }) }
     })
-    route(
-      'GET',
-      '/schemas/ids/:id/schema',
-      null,
-      async ({ id }) => byId(await store.readForId(id), id).schema,
-      String,
+    const schemaOfId = async (asked: Asked) => byId(await readById(asked), asked).schema
+    route('GET', '/schemas/ids/:id/schema', 'per resource', null, schemaOfId, String)
+    route('GET', '/schemas/ids/:id/subjects', 'per resource', null, async (asked) =>
+      users(await store.read(), asked).map(({ subject }) => subject),
     )
-    route('GET', '/schemas/ids/:id/subjects', null, async ({ id, flags }) =>
-      users(await store.read(), id, flags).map(({ subject }) => subject),
-    )
-    route('GET', '/schemas/ids/:id/versions', null, async ({ id, flags }) =>
-      users(await store.read(), id, flags).map(({ subject, version }) => ({ subject, version })),
+    route('GET', '/schemas/ids/:id/versions', 'per resource', null, async (asked) =>
+      users(await store.read(), asked).map(({ subject, version }) => ({ subject, version })),
     )
     // Confluent's clients ask for no context by default: their context.name.strategy is NullContextNameStrategy.
-    route('GET', '/contexts', null, () => ['.'])
-    app.all('/contexts/*', { schema: { hide: true } }, () => {
+    route('GET', '/contexts', 'authenticated', null, () => ['.'])
+    app.all('/contexts/*', { config: { access: 'authenticated' }, schema: { hide: true } }, () => {
       throw new RegistryError(
         404,
         'Schema contexts are not supported: use the address without /contexts/NAME',
@@ -182,28 +244,48 @@ export function registryRoutes(
     configRoutes(route, store)
     modeRoutes(route, store)
 
-    const test = async ({ subject, body, flags }: Asked, against: 'all' | string): Promise<unknown> => {
+    const test = async (
+      { caller, subject, body, flags }: Asked,
+      against: 'all' | string,
+    ): Promise<unknown> => {
       const state = await store.read()
       // Pipelines ask before the first version is registered, too.
       const isFirst = against === 'latest' && state.versions(subject).length === 0
-      const versions =
+      const compared =
         against === 'all' || isFirst ? state.versions(subject) : [registry.versionOf(state, subject, against)]
       const request = requestOf(body, flags)
       const type = await loadSchemaType(request.schemaType)
-      const messages = registry.compatibilityProblems(state, type, subject, request, versions)
+      requireReferences(caller, state, request.references)
+      const messages = registry.compatibilityProblems(state, type, subject, request, compared)
       return { is_compatible: messages.length === 0, ...(flags.verbose ? { messages } : {}) }
     }
-    route('POST', '/compatibility/subjects/:subject/versions', SchemaRequest, (asked) => test(asked, 'all'))
-    route('POST', '/compatibility/subjects/:subject/versions/:version', SchemaRequest, (asked) =>
+    route('POST', `/compatibility${versions}`, needsSchemaRead, SchemaRequest, (asked) => test(asked, 'all'))
+    route('POST', `/compatibility${version}`, needsSchemaRead, SchemaRequest, (asked) =>
       test(asked, asked.version),
     )
   })
 }
 
-function askedOf({ params, query, body }: FastifyRequest): Asked {
+function askedOf(request: FastifyRequest, store: Pick<SchemaStore, 'write'>): Asked {
+  const { params, query, body } = request
   const { subject = '', version = '', id = '0' } = params as Static<typeof Params>
-  return { subject, version, id: Number(id), flags: query as Flags, body: body as never }
+  const caller = callerOf(request)
+  const write: SchemaStore['write'] = async (decide) => {
+    const { records, reply } = await store.write((state) => {
+      const decision = decide(state)
+      return { ...decision, reply: decision }
+    })
+    if (records.length > 0) caller.audit({ records: records.map(auditedPartOf) })
+    return reply
+  }
+  return { caller, write, subject, version, id: Number(id), flags: query as Flags, body: body as never }
 }
+
+/** The text of a schema may have a megabyte, and its id identifies it. */
+const auditedPartOf = ({ key, value }: RegistryRecord) => ({
+  ...key,
+  value: value === null ? null : { ...value, schema: undefined },
+})
 
 /** Some clients send null where others send nothing. */
 function requestOf(
@@ -219,16 +301,21 @@ function requestOf(
   }
 }
 
-function byId(state: RegistryState, id: number): StoredSchema {
+function byId(state: RegistryState, { caller, id }: Asked): StoredSchema {
+  requireSchemaId(caller, state, id)
   const found = state.byId(id)
   if (found === undefined) throw schemaNotFound(id)
   return found
 }
 
-function users(state: RegistryState, id: number, flags: Flags): StoredSchema[] {
-  byId(state, id)
-  const all = state.all().filter((schema) => schema.id === id && (flags.deleted || !schema.deleted))
-  return page(all, flags)
+function users(state: RegistryState, asked: Asked): StoredSchema[] {
+  const { caller, id, flags } = asked
+  byId(state, asked)
+  const all = state.withId(id).filter(({ deleted }) => flags.deleted || !deleted)
+  return page(
+    all.filter(({ subject }) => mayDescribeSubject(caller, subject)),
+    flags,
+  )
 }
 
 const page = <Item>(items: readonly Item[], { offset, limit }: Flags): Item[] =>

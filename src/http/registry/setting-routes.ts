@@ -2,13 +2,20 @@
  * /config and /mode: the settings of the registry and of single subjects.
  * @source https://docs.confluent.io/platform/current/schema-registry/develop/api.html
  */
+
 import { type Static, type TSchema, Type } from '@sinclair/typebox'
+import { onCluster } from '../../base/acl.ts'
 import { RegistryError } from '../../registry/errors.ts'
 import * as registry from '../../registry/registry.ts'
 import { compatibilityLevels, modes, type RegistryRecord } from '../../registry/state.ts'
 import type { SchemaStore } from '../../registry/store.ts'
+import type { HttpCaller } from '../access/caller.ts'
+import { needsCluster, type RouteAccess } from '../access/route-access.ts'
+import { needsSubject } from './subject-access.ts'
 
 interface Asked {
+  readonly caller: HttpCaller
+  readonly write: SchemaStore['write']
   /** '' for the whole registry. */
   readonly subject: string
   readonly flags: { readonly defaultToGlobal: boolean }
@@ -18,11 +25,19 @@ interface Asked {
 type Route = (
   method: 'GET' | 'PUT' | 'DELETE',
   url: string,
+  access: RouteAccess,
   body: TSchema | null,
   answer: (asked: Asked) => unknown,
 ) => void
 
-type Store = Pick<SchemaStore, 'read' | 'write'>
+type Store = Pick<SchemaStore, 'read'>
+
+/** A setting of the whole registry belongs to the cluster. */
+const scopesOf = (path: string) =>
+  [
+    [path, needsCluster],
+    [`${path}/:subject`, needsSubject],
+  ] as const
 
 const ConfigChange = Type.Object(
   { compatibility: Type.Optional(Type.String()), normalize: Type.Optional(Type.Boolean()) },
@@ -33,17 +48,17 @@ const ModeChange = Type.Object({ mode: Type.String() })
 export function configRoutes(route: Route, store: Store): void {
   const missing = (subject: string) =>
     new RegistryError(40408, `Subject '${subject}' does not have subject-level compatibility configured`)
-  for (const url of ['/config', '/config/:subject']) {
-    route('GET', url, null, async ({ subject, flags }) => {
+  for (const [url, access] of scopesOf('/config')) {
+    route('GET', url, access('DescribeConfigs'), null, async ({ subject, flags }) => {
       const state = await store.read()
       if (subject !== '' && !state.configs.has(subject) && !flags.defaultToGlobal) throw missing(subject)
       return registry.configOf(state, subject)
     })
-    route('PUT', url, ConfigChange, ({ subject, body }) => {
+    route('PUT', url, access('AlterConfigs'), ConfigChange, ({ write, subject, body }) => {
       const { compatibility: given, normalize }: Static<typeof ConfigChange> = body
       const compatibility =
         given === undefined ? undefined : valueIn(compatibilityLevels, given, 42203, 'compatibility level')
-      return store.write((state) => {
+      return write((state) => {
         registry.checkWritable(state, subject)
         const before = state.configs.get(subject)
         const value = {
@@ -54,8 +69,8 @@ export function configRoutes(route: Route, store: Store): void {
         return { records: [settingRecord('CONFIG', subject, value)], reply: { compatibility, normalize } }
       })
     })
-    route('DELETE', url, null, ({ subject }) =>
-      store.write((state) => {
+    route('DELETE', url, access('AlterConfigs'), null, ({ write, subject }) =>
+      write((state) => {
         registry.checkWritable(state, subject)
         if (subject !== '' && !state.configs.has(subject)) throw missing(subject)
         return {
@@ -70,20 +85,22 @@ export function configRoutes(route: Route, store: Store): void {
 export function modeRoutes(route: Route, store: Store): void {
   const missing = (subject: string) =>
     new RegistryError(40409, `Subject '${subject}' does not have subject-level mode configured`)
-  for (const url of ['/mode', '/mode/:subject']) {
-    route('GET', url, null, async ({ subject, flags }) => {
+  for (const [url, access] of scopesOf('/mode')) {
+    route('GET', url, access('DescribeConfigs'), null, async ({ subject, flags }) => {
       const state = await store.read()
       if (subject !== '' && !state.modes.has(subject) && !flags.defaultToGlobal) throw missing(subject)
       return { mode: registry.modeOf(state, subject) }
     })
-    route('PUT', url, ModeChange, ({ subject, body }) => {
+    route('PUT', url, access('AlterConfigs'), ModeChange, ({ caller, write, subject, body }) => {
       const change: Static<typeof ModeChange> = body
       const mode = valueIn(modes, change.mode, 42204, 'mode')
-      return store.write(() => ({ records: [settingRecord('MODE', subject, { mode })], reply: { mode } }))
+      // An import chooses ids, which all subjects share.
+      if (mode === 'IMPORT') caller.require(onCluster('AlterConfigs'))
+      return write(() => ({ records: [settingRecord('MODE', subject, { mode })], reply: { mode } }))
     })
   }
-  route('DELETE', '/mode/:subject', null, ({ subject }) =>
-    store.write((state) => {
+  route('DELETE', '/mode/:subject', needsSubject('AlterConfigs'), null, ({ write, subject }) =>
+    write((state) => {
       const mode = state.modes.get(subject)
       if (mode === undefined) throw missing(subject)
       return { records: [settingRecord('MODE', subject, null)], reply: { mode } }
