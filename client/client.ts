@@ -37,6 +37,7 @@ export type { FeatureDescription, UpdateFeaturesOptions } from './admin/admin-fe
 export type { GroupDescription, GroupListing, GroupOffset, OffsetReset } from './admin/admin-groups.ts'
 export type { ElectionType } from './admin/admin-leaders.ts'
 export type { PartitionQuorum, QuorumDescription, QuorumReplica } from './admin/admin-quorum.ts'
+export type { EntityQuotas, QuotaChanges, QuotaEntity } from './admin/admin-quotas.ts'
 export type { OngoingReassignment, Reassignment } from './admin/admin-reassignments.ts'
 export type {
   PartitionRetention,

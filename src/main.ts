@@ -207,6 +207,7 @@ export async function startBroker(given: StartOptions): Promise<RunningBroker> {
       clock: world.clock,
       figures,
       requests: () => server.requests,
+      quotas: server.quotas,
       syncs,
       events: () => events.counts,
       onEvent,

@@ -67,7 +67,15 @@ const mayImport: { readonly [folder: string]: readonly string[] } = {
     'src/machines',
     'src/broker',
   ],
-  'src/server': ['src/base', 'src/io', 'src/config', 'src/protocol', 'src/broker', 'src/handlers'],
+  'src/server': [
+    'src/base',
+    'src/io',
+    'src/config',
+    'src/protocol',
+    'src/machines',
+    'src/broker',
+    'src/handlers',
+  ],
   // Connects a client to the handlers of any broker; main.ts gives it the server and the peer network.
   'src/gateway': ['src/base', 'src/io', 'src/protocol', 'src/records', 'client'],
   // The HTTP API is an ordinary user of the client. Of the broker and the server it sees `readOnlyViews` only.

@@ -3,6 +3,7 @@
  * errors and rejects with a KafkaError. When some items of a call fail, the error names them, and the others
  * have succeeded.
  */
+
 import { DescribeLogDirs } from '../../src/protocol/apis/describe-log-dirs.ts'
 import { expectNoError } from '../base/errors.ts'
 import type { CommittedOffset, PartitionOffset, Position } from '../base/offsets.ts'
@@ -23,6 +24,7 @@ import {
   type QuorumDescription,
   unregisterBroker,
 } from './admin-quorum.ts'
+import * as quotas from './admin-quotas.ts'
 import * as moves from './admin-reassignments.ts'
 import { describeRetention, type PartitionRetention, type RetentionOptions } from './admin-retention.ts'
 import * as topics from './admin-topics.ts'
@@ -116,6 +118,24 @@ export class Admin {
     options: RetentionOptions = {},
   ): Promise<PartitionRetention[]> {
     return this.#run('describeRetention', (cluster) => describeRetention(cluster, partitions, options))
+  }
+
+  /** Returns the quotas of the entities that have all parts of `filter`; with `strict`, no other parts. */
+  describeClientQuotas(filter: quotas.QuotaEntity = {}, options: { strict?: boolean } = {}) {
+    return this.#run('describeClientQuotas', (cluster) =>
+      quotas.describeClientQuotas(cluster, filter, options),
+    )
+  }
+
+  /** Changes the given quotas of an entity and leaves its others alone. */
+  alterClientQuotas(
+    entity: quotas.QuotaEntity,
+    changes: quotas.QuotaChanges,
+    options: { validateOnly?: boolean } = {},
+  ) {
+    return this.#run('alterClientQuotas', (cluster) =>
+      quotas.alterClientQuotas(cluster, entity, changes, options),
+    )
   }
 
   /** Returns all configs, or only those of `names`. */

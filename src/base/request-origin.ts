@@ -13,3 +13,5 @@ export const anonymous = 'User:ANONYMOUS'
 
 /** The principal of requests that a broker makes on its own behalf. */
 export const brokerPrincipal = (nodeId: number): string => `Broker:${nodeId}`
+
+export const isBrokerPrincipal = (principal: string): boolean => principal.startsWith('Broker:')

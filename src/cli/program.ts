@@ -10,6 +10,7 @@ import { addClientFlags } from './client-flags.ts'
 import { CommandError, exitCodes } from './errors.ts'
 import { addHelp } from './help-program.ts'
 import * as values from './option-values.ts'
+import { addQuota } from './quota-program.ts'
 import { addSnapshot } from './snapshot-program.ts'
 import { OutputLost, outputFailure, printMessage, watchStdout } from './terminal.ts'
 import { addTransaction } from './transaction-program.ts'
@@ -66,6 +67,7 @@ function program(): Command {
   addGroup(root)
   addSnapshot(root)
   addTransaction(root)
+  addQuota(root)
   addCluster(root)
   addLog(root)
   for (const command of [root, ...root.commands]) if (command.commands.length > 0) addHelp(command)

@@ -144,7 +144,10 @@ const guarantees: { readonly [name: string]: Guarantee } = {
   'authorizer.class.name': { harmless: /^$/, why: 'would be ignored: everybody may do everything here' },
   'alter.config.policy.class.name': { harmless: /^$/, why: 'would be ignored: no policies are checked here' },
   'create.topic.policy.class.name': { harmless: /^$/, why: 'would be ignored: no policies are checked here' },
-  'client.quota.callback.class': { harmless: /^$/, why: 'would be ignored: clients have no quotas here' },
+  'client.quota.callback.class': {
+    harmless: /^$/,
+    why: 'would be ignored: quotas are set with lograft quota or kafka-configs',
+  },
   'config.providers': { harmless: /^$/, why: 'is not supported: write the values themselves' },
   'remote.log.storage.system.enable': {
     harmless: /^(false)?$/i,

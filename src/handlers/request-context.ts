@@ -1,5 +1,6 @@
 import type { Permissions } from '../base/authorizer.ts'
 import type { Broker } from '../broker/broker.ts'
+import type { RequestQuota } from './request-quota.ts'
 
 /** The client that sent a request, and what its handler may use. */
 export interface RequestContext {
@@ -16,6 +17,7 @@ export interface RequestContext {
   /** The id of the connection, for fetches that wait and for the log. */
   readonly connection: string
   readonly arrivedMs: number
+  readonly quota: RequestQuota
   /**
    * Reserves memory for a large response until it has been sent, and returns how many bytes were granted.
    * This bounds the memory of all responses that wait for slow clients. A fetch returns at least one batch,

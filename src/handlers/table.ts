@@ -38,7 +38,7 @@ import { offsetForLeaderEpochHandler } from './records/offset-for-leader-epoch.t
 import { produceHandler } from './records/produce.ts'
 import { createAclsHandler, deleteAclsHandler, describeAclsHandler } from './security/acls.ts'
 import { alterUserScramCredentialsHandler } from './security/alter-user-scram-credentials.ts'
-import { describeClientQuotasHandler } from './security/describe-client-quotas.ts'
+import { alterClientQuotasHandler, describeClientQuotasHandler } from './security/client-quotas.ts'
 import { describeUserScramCredentialsHandler } from './security/describe-user-scram-credentials.ts'
 import { saslAuthenticateHandler, saslHandshakeHandler } from './security/sasl.ts'
 import { createPartitionsHandler } from './topics/create-partitions.ts'
@@ -91,6 +91,7 @@ export const apiHandlers: readonly ApiHandler[] = [
   createAclsHandler,
   deleteAclsHandler,
   describeClientQuotasHandler,
+  alterClientQuotasHandler,
   describeUserScramCredentialsHandler,
   alterUserScramCredentialsHandler,
   saslHandshakeHandler,

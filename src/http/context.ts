@@ -9,7 +9,7 @@ import type { DurationHistogram } from '../io/duration-histogram.ts'
 import type { EventCount } from '../io/event-counter.ts'
 import type { Clock } from '../io/world.ts'
 import type { SharedSchemaStore } from '../registry/shared-store.ts'
-import type { ApiMetrics } from '../server/request-metrics.ts'
+import type { ApiMetrics, QuotaMetrics } from '../server/request-metrics.ts'
 
 export interface HttpContext {
   readonly authenticator: Authenticator
@@ -21,6 +21,7 @@ export interface HttpContext {
   readonly clock: Clock
   figures(): Figures
   requests(): readonly ApiMetrics[]
+  readonly quotas: QuotaMetrics
   /** How long the disk took to confirm writes. */
   readonly syncs: DurationHistogram
   /** How often the broker has reported each event. */

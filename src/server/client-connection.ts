@@ -9,6 +9,7 @@
  *
  * Bytes that are not a request close the connection, after the responses to the requests before them.
  */
+
 import { type BufferPool, release } from '../base/buffer-pool.ts'
 import { sizeOf } from '../base/buffers.ts'
 import { Malformed } from '../base/bytes.ts'
@@ -20,6 +21,8 @@ import type { LoopBudget } from '../io/loop-budget.ts'
 import type { Clock, Connection } from '../io/world.ts'
 import type { Caller, Dispatch, EncodedResponse, Route } from './dispatch.ts'
 import type { Limits } from './limits.ts'
+import type { QuotaLedger } from './quotas/quota-ledger.ts'
+import { Throttle } from './quotas/throttle.ts'
 import { InvalidRequestFrame, RequestFrameDecoder } from './request-frame-decoder.ts'
 import type { RequestMemory, WaitingReader } from './request-memory.ts'
 import type { RequestMetrics } from './request-metrics.ts'
@@ -34,6 +37,7 @@ export interface ListenerContext {
   readonly buffers: BufferPool
   readonly dispatch: Dispatch
   readonly metrics: RequestMetrics
+  readonly quotas: QuotaLedger
   readonly requestMemory: RequestMemory
   readonly responseMemory: ResponseMemory
   readonly pipelined: PipelinedCount
@@ -55,6 +59,7 @@ export class ClientConnection implements Caller, WaitingReader {
   readonly origin: RequestOrigin
   /** The listener that has accepted the connection; undefined for a connection of the gateway. */
   readonly acceptedBy: Listener | undefined
+  readonly throttle: Throttle
   readonly #connection: Connection
   readonly #listener: ListenerContext
   readonly #decoder: RequestFrameDecoder
@@ -101,6 +106,7 @@ export class ClientConnection implements Caller, WaitingReader {
     )
     this.#responses = new ResponseQueue(connection, listener.responseMemory, listener.buffers)
     this.#share = new TurnShare(listener.loopBudget, listener.limits, () => this.#resume())
+    this.throttle = new Throttle(listener.quotas, () => this.#resume())
     this.#lastActiveMs = listener.clock.monotonic()
     connection.onData = (chunk) => this.#received(chunk)
     connection.readInto = () => this.#decoder.readInto
@@ -139,6 +145,11 @@ export class ClientConnection implements Caller, WaitingReader {
       const what = this.#hasEnded ? 'did not close its side' : 'took none of its responses'
       this.#report('info', 'connection.stalled', `${what} for ${limits.stalledMs} ms`)
       this.destroy()
+      return
+    }
+    if (this.throttle.isMuted) {
+      this.#lastActiveMs = nowMs
+      this.throttle.check()
       return
     }
     if (this.#closingSinceMs !== null || !this.#pipeline.isEmpty || stalledSinceMs !== null) return
@@ -187,7 +198,7 @@ export class ClientConnection implements Caller, WaitingReader {
 
   #startRequests(): void {
     try {
-      while (this.#closingSinceMs === null && !this.#isBlocked()) {
+      while (this.#closingSinceMs === null && !this.throttle.isMuted && !this.#isBlocked()) {
         const next = this.#nextRequest ?? this.#decodeNext()
         this.#nextRequest = next
         if (next === null || !this.#pipeline.mayStart(next.route) || !this.#share.tryStart()) break
@@ -345,7 +356,9 @@ export class ClientConnection implements Caller, WaitingReader {
 
   #wantsMore(): boolean {
     const { requestMemory } = this.#listener
-    const isFree = this.#closingSinceMs === null && this.#nextRequest === null && !this.#isBlocked()
+    // A muted connection is read until its next request begins, to notice a client that leaves.
+    const isHeld = this.#nextRequest !== null || (this.throttle.isMuted && this.#decoder.partialBytes > 0)
+    const isFree = this.#closingSinceMs === null && !isHeld && !this.#isBlocked()
     // A connection with requests in progress need not wait in line for memory, because completing them frees
     // some.
     if (isFree && (this.#pipeline.isEmpty || !requestMemory.isFull)) return true
@@ -359,6 +372,7 @@ export class ClientConnection implements Caller, WaitingReader {
     this.#releaseReserved()
     this.#responses.close()
     this.#share.close()
+    this.throttle.close()
     this.#listener.requestMemory.leave(this)
     this.#listener.requestMemory.release(this.#requestBytes - this.#heldBytes)
     this.#requestBytes = 0

@@ -5,6 +5,7 @@
  * could not read an error without knowing the API. The exception is ApiVersions, with which a client finds
  * out what is served: a request of any version gets a response of version 0 (KIP-511).
  */
+
 import { Reader } from '../base/bytes.ts'
 import { Refused } from '../base/errors.ts'
 import type { RequestOrigin } from '../base/request-origin.ts'
@@ -12,15 +13,18 @@ import { Writer } from '../base/writer.ts'
 import type { Broker } from '../broker/broker.ts'
 import { unsupportedApiVersions } from '../handlers/cluster/api-versions.ts'
 import { type ApiHandler, noResponse, type RequestContext } from '../handlers/handler.ts'
+import { noQuota } from '../handlers/request-quota.ts'
 import { ApiVersions } from '../protocol/apis/api-versions.ts'
 import { decodeRequestHeader, encodeResponseHeader, peekApi } from '../protocol/header.ts'
 import type { AnyApi } from '../protocol/notation.ts'
+import type { Throttle } from './quotas/throttle.ts'
 
 /** The client that a request came from. */
 export interface Caller {
   readonly id: string
   readonly origin: RequestOrigin
   readonly reserve: RequestContext['reserve']
+  readonly throttle?: Pick<Throttle, 'meter'>
 }
 
 export interface Route {
@@ -75,9 +79,15 @@ export class Dispatch {
     if (!isServed(api, version))
       return encode(ApiVersions, 0, correlationIdOf(reader), unsupportedApiVersions(), [])
     const header = decodeRequestHeader(reader, api.requestHeaderVersion(version))
+    const { origin } = caller
+    const meter = caller.throttle?.meter({
+      api,
+      principal: origin.principal,
+      clientId: header.clientId,
+      bytes: frame.length,
+    })
     const request = api.decodeRequest(reader, version)
     const broker = this.#broker
-    const { origin } = caller
     const references: Buffer[] = []
     const context: RequestContext = {
       broker,
@@ -89,14 +99,16 @@ export class Dispatch {
       clientHost: `/${origin.address}`,
       connection: caller.id,
       arrivedMs: broker.world.clock.now(),
+      quota: meter ?? noQuota,
       reserve: caller.reserve,
       transfer: (buffers) => void references.push(...buffers),
     }
     // The request has the type that the handler expects, since both belong to the same API.
     const response = handler.handle(request as never, context)
-    return response instanceof Promise
-      ? response.then((settled: unknown) => encode(api, version, header.correlationId, settled, references))
-      : encode(api, version, header.correlationId, response, references)
+    meter?.handled()
+    const toBytes = (settled: unknown) => encode(api, version, header.correlationId, settled, references)
+    const respond = meter === undefined ? toBytes : (settled: unknown) => meter.respond(settled, toBytes)
+    return response instanceof Promise ? response.then(respond) : respond(response)
   }
 }
 

@@ -12,6 +12,13 @@ export interface ApiMetrics {
   readonly durations: DurationHistogram
 }
 
+export interface QuotaMetrics {
+  /** For each kind of quota, how often and for how long clients were delayed. */
+  readonly throttles: readonly { readonly quota: string; readonly count: number; readonly ms: number }[]
+  /** The number of connections that are muted now. */
+  readonly muted: number
+}
+
 class Counters implements ApiMetrics {
   count = 0
   requestBytes = 0

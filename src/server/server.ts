@@ -6,6 +6,8 @@
  * |---------------------------|-------------------------------------------|--------------------------------|
  * | connections               | max.connections                           | 50 wait until others close     |
  * | connections               | max.connections.per.ip, ulimit -n         | refused, with a log line       |
+ * | new ones of an address    | connection_creation_rate (quotas/)        | delayed, then closed           |
+ * | a client                  | its quotas (quotas/)                      | the connection is muted        |
  * | a request                 | socket.request.max.bytes                  | the connection is closed       |
  * | an incomplete request     | 30 s without 64 KiB more                  | the connection is closed       |
  * | an idle connection        | connections.max.idle.ms                   | the connection is closed       |
@@ -29,6 +31,7 @@
  * Extension points: TLS is another Net below the connection. Authentication is a state of ClientConnection,
  * to be checked by Dispatch.route before it looks up the API.
  */
+
 import { anonymous, type RequestOrigin } from '../base/request-origin.ts'
 import type { Broker } from '../broker/broker.ts'
 import type { Listener } from '../config/listeners.ts'
@@ -40,8 +43,10 @@ import type { Connection, ListeningPort, Timer } from '../io/world.ts'
 import { ClientConnection, type ListenerContext } from './client-connection.ts'
 import { Dispatch } from './dispatch.ts'
 import { limitsOf, type ProcessResources } from './limits.ts'
+import { ConnectionRate } from './quotas/connection-rate.ts'
+import { QuotaLedger } from './quotas/quota-ledger.ts'
 import { RequestMemory } from './request-memory.ts'
-import { type ApiMetrics, RequestMetrics } from './request-metrics.ts'
+import { type ApiMetrics, type QuotaMetrics, RequestMetrics } from './request-metrics.ts'
 import { ResponseMemory } from './response-queue.ts'
 import { WaitingConnections } from './waiting-connections.ts'
 
@@ -70,6 +75,7 @@ export class Server {
   readonly #counts: Record<Arrival, number> = { accepted: 0, local: 0, forwarded: 0 }
   readonly #byAddress = new Map<string, number>()
   readonly #waiting = new WaitingConnections()
+  readonly #connectionRate: ConnectionRate
   readonly #checkMs: number
   readonly #ports: ListeningPort[] = []
   #timer: Timer | null = null
@@ -96,6 +102,7 @@ export class Server {
       buffers: broker.world.buffers,
       dispatch: new Dispatch(broker, handlers),
       metrics: new RequestMetrics(),
+      quotas: new QuotaLedger(broker.image.quotas, clock, (event) => broker.event(event)),
       requestMemory: new RequestMemory(limits.requestBytesMax),
       responseMemory: new ResponseMemory(limits.responseBytesMax),
       pipelined: { count: 0 },
@@ -103,6 +110,7 @@ export class Server {
       report: (event) => events.reportLimited('', event),
       onClosed: (connection) => this.#closed(connection),
     }
+    this.#connectionRate = new ConnectionRate(this.#context.quotas)
   }
 
   /**
@@ -131,6 +139,9 @@ export class Server {
   get requests(): readonly ApiMetrics[] {
     return this.#context.metrics.all
   }
+  get quotas(): QuotaMetrics {
+    return this.#context.quotas
+  }
   /** The size of all requests in progress, and of all responses that wait or are being read. */
   get memory(): { requestBytes: number; outboundBytes: number } {
     return {
@@ -149,6 +160,7 @@ export class Server {
     await Promise.all(this.#ports.map((port) => port.close()))
     this.#broker.purgatory.close()
     this.#waiting.closeAll()
+    this.#connectionRate.closeAll()
     for (const connection of this.#connections.keys()) connection.finish()
     if (this.#connections.size > 0) {
       const timer = this.#context.clock.setTimer(graceMs, () => {
@@ -174,7 +186,16 @@ export class Server {
   }
 
   #accept(connection: Connection, listener: Listener): void {
-    const refusal = this.#socketRefusal() ?? this.#addressRefusal(addressOf(connection.remote))
+    const refusal = this.#socketRefusal()
+    if (refusal !== null) this.#refuse(connection, refusal)
+    else
+      this.#connectionRate.admit(connection, addressOf(connection.remote), () =>
+        this.#admit(connection, listener),
+      )
+  }
+
+  #admit(connection: Connection, listener: Listener): void {
+    const refusal = this.#addressRefusal(addressOf(connection.remote))
     if (refusal !== null) this.#refuse(connection, refusal)
     else if (this.#hasRoom) this.#serveClient(connection, listener)
     else if (this.#waiting.add(connection, listener, this.#context.clock.monotonic())) {
@@ -215,7 +236,8 @@ export class Server {
 
   #socketRefusal(): string | null {
     if (this.#isClosing) return 'the broker is stopping'
-    const open = this.#counts.accepted + this.#counts.forwarded + this.#waiting.size
+    const open =
+      this.#counts.accepted + this.#counts.forwarded + this.#waiting.size + this.#connectionRate.size
     if (open < this.#context.limits.descriptorsMax) return null
     return `${open} connections are open: more would take the descriptors that are reserved for files: raise ulimit -n`
   }

@@ -29,6 +29,8 @@ t.test('the help texts', async (t) => {
     ['transaction'],
     ['transaction', 'find-hanging'],
     ['transaction', 'abort'],
+    ['quota'],
+    ['quota', 'set'],
     ['cluster'],
     ['cluster', 'reassign'],
     ['cluster', 'transfer-leadership'],

@@ -1,4 +1,5 @@
 /** A server with the handlers that a test chooses, and clients that write and read frames. */
+
 import { Reader } from '../../src/base/bytes.ts'
 import type { BrokerEvent } from '../../src/base/event.ts'
 import { Writer } from '../../src/base/writer.ts'
@@ -8,6 +9,7 @@ import type { ApiHandler } from '../../src/handlers/handler.ts'
 import { LoopBudget } from '../../src/io/loop-budget.ts'
 import type { Clock, Connection, Net } from '../../src/io/world.ts'
 import { newestLevel } from '../../src/machines/cluster/features.ts'
+import { type ClusterState, emptyClusterState } from '../../src/machines/cluster/state.ts'
 import { decodeResponseHeader, encodeRequestHeader } from '../../src/protocol/header.ts'
 import type { AnyApi, RequestInput, ResponseOf } from '../../src/protocol/notation.ts'
 import { Server } from '../../src/server/server.ts'
@@ -20,6 +22,7 @@ export interface Fixture<N extends Net = MemoryNet, C extends Clock = ManualCloc
   readonly net: N
   readonly clock: C
   readonly events: BrokerEvent[]
+  readonly image: ClusterState
   client(): Promise<Client>
 }
 
@@ -37,12 +40,14 @@ export async function startServer(
   const events: BrokerEvent[] = []
   const held = settingsOf(settings)
   const loopBudget = new LoopBudget(world.clock, held.knobs.turnMsMax)
+  const image = emptyClusterState()
   // The parts of a broker that the listener uses. Its handlers use the others.
   const broker = {
     settings: held,
     listeners: [],
     world: { ...world, buffers: new PoisonedBuffers() },
     loopBudget,
+    image,
     features: { level: newestLevel, maxLevel: newestLevel },
     purgatory: new Purgatory(world.clock, loopBudget, held.knobs),
     event: (event: BrokerEvent) => void events.push(event),
@@ -56,7 +61,7 @@ export async function startServer(
   })
   const { net, clock } = world
   const client = async () => new Client(await net.connect({ host: '127.0.0.1', port, timeoutMs: 5000 }))
-  return { server, net, clock, events, client }
+  return { server, net, clock, events, image, client }
 }
 
 /** Frames are read in their order of arrival. */

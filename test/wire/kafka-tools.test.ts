@@ -61,6 +61,15 @@ t.test('kafka-configs', { skip }, async (t) => {
   t.match(await configs('--describe --topic settings'), 'retention.bytes=1000000 sensitive=false')
 })
 
+t.test('kafka-configs with quotas', { skip }, async (t) => {
+  const configs = tool('ConfigCommand', 'kafka.admin')
+  await configs('--alter --user alice --client-defaults --add-config producer_byte_rate=1024')
+  t.match(
+    await configs('--describe --user alice --client-defaults'),
+    "user-principal 'alice', the default client-id are producer_byte_rate=1024.0",
+  )
+})
+
 t.test('kafka-console-producer, kafka-console-consumer and kafka-consumer-groups', { skip }, async (t) => {
   await admin.createTopics([{ name: 'lines', partitions: 1 }])
   await tool('ConsoleProducer')('--topic lines', 'one\ntwo\nthree\n')

@@ -118,6 +118,10 @@ export class ClusterController implements Controller {
     await this.#options.commands.execute({ type: 'alterBrokerConfigs', ...change })
   }
 
+  async alterQuotas(change: Parameters<Controller['alterQuotas']>[0]): Promise<void> {
+    await this.#options.commands.execute({ type: 'alterQuotas', ...change })
+  }
+
   beginning(topic: string): Promise<void> | undefined {
     return this.#options.topics.beginning(topic)
   }

@@ -1,4 +1,5 @@
 /** ConditionalProduce. The produce handler admits the batch, and compares the log end offset as it appends it. */
+
 import { assert } from '../../base/assert.ts'
 import { errorName } from '../../base/error-codes.ts'
 import { Refused } from '../../base/errors.ts'
@@ -10,6 +11,7 @@ import type { RequestOf } from '../../protocol/notation.ts'
 import { peerCalls } from '../../protocol/peer/call-kinds.ts'
 import { handler, noResponse, type RequestContext } from '../handler.ts'
 import { catchRefused, noError } from '../request-parts.ts'
+import { noQuota } from '../request-quota.ts'
 import { conditionalProduceAccess } from './access.ts'
 import { produce } from './produce.ts'
 
@@ -43,6 +45,7 @@ export function serveAppendIf(broker: Broker): void {
       {
         broker,
         version: 0,
+        quota: noQuota,
         listener: 'HTTP',
         principal: brokerPrincipal(from),
         // The calling broker has authorized the request.

@@ -23,9 +23,11 @@ export const fetchHandler = handler(Fetch, fetchAccess, async (request, context)
   if (request.sessionEpoch !== initialEpoch && request.sessionEpoch !== finalEpoch) {
     return { errorCode: errorCode('FETCH_SESSION_ID_NOT_FOUND'), sessionId: 0, responses: [] }
   }
+  const quotaBytes = context.quota.admitFetch()
+  if (quotaBytes === null) return { errorCode: 0, sessionId: 0, responses: [] }
   const { maxWaitMs } = request
   const plan = new FetchPlan(context, requestedTopics(request, context), isolationOf(request))
-  const limit = Math.min(request.maxBytes, context.broker.settings.get('fetch.max.bytes'))
+  const limit = Math.min(request.maxBytes, context.broker.settings.get('fetch.max.bytes'), quotaBytes)
   // More than the limits allow would never be available, so that the request would always wait for its time-out.
   const minBytes = Math.min(request.minBytes, limit, plan.possibleBytes)
   if (maxWaitMs > 0 && !plan.isDue(minBytes)) {

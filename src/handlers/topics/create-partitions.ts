@@ -1,8 +1,10 @@
 /** CreatePartitions. The response leaves when the added partitions serve. */
+
 import { CreatePartitions } from '../../protocol/apis/create-partitions.ts'
 import type { RequestOf, ResponseInput } from '../../protocol/notation.ts'
 import { handler, type RequestContext } from '../handler.ts'
 import { catchRefused, distinct, noError, refuseRepeated } from '../request-parts.ts'
+import { rejectSince } from '../request-quota.ts'
 import { createPartitionsAccess } from './access.ts'
 
 type RequestedTopic = RequestOf<typeof CreatePartitions>['topics'][number]
@@ -28,13 +30,16 @@ export const createPartitionsHandler = handler(
 async function addPartitions(
   { name, count, assignments }: RequestedTopic,
   validateOnly: boolean,
-  { broker }: RequestContext,
+  { broker, quota, version }: RequestContext,
 ): Promise<TopicResult> {
-  await broker.controller.createPartitions({
-    topic: name,
-    count,
-    assignment: assignments === null ? null : assignments.map(({ brokerIds }) => brokerIds),
-    validateOnly,
-  })
+  const existing = broker.image.topics.byName(name)?.placements.length ?? count
+  await quota.mutate(validateOnly ? 0 : count - existing, rejectSince(3, version), () =>
+    broker.controller.createPartitions({
+      topic: name,
+      count,
+      assignment: assignments === null ? null : assignments.map(({ brokerIds }) => brokerIds),
+      validateOnly,
+    }),
+  )
   return { ...noError, name }
 }

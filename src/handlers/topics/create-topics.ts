@@ -1,4 +1,5 @@
 /** CreateTopics. The response leaves when every partition of the new topics has a leader that serves. */
+
 import { Refused } from '../../base/errors.ts'
 import { zeroUuid } from '../../base/uuid.ts'
 import type { Broker } from '../../broker/broker.ts'
@@ -8,6 +9,7 @@ import type { RequestOf, ResponseInput } from '../../protocol/notation.ts'
 import { describeTopic } from '../configs/config-entries.ts'
 import { handler, type RequestContext } from '../handler.ts'
 import { catchRefused, distinct, noError, refuseRepeated } from '../request-parts.ts'
+import { rejectSince } from '../request-quota.ts'
 import { createTopicsAccess } from './access.ts'
 import { rememberRefusedTopic } from './refused-topics.ts'
 
@@ -34,7 +36,7 @@ export const createTopicsHandler = handler(CreateTopics, createTopicsAccess, asy
 async function create(
   topic: RequestedTopic,
   validateOnly: boolean,
-  { broker }: RequestContext,
+  { broker, quota, version }: RequestContext,
 ): Promise<TopicResult> {
   if (isInternalTopic(topic.name) && broker.image.topics.byName(topic.name) === undefined) {
     throw new Refused(
@@ -49,15 +51,21 @@ async function create(
       'numPartitions and replicationFactor must be -1 when replicas are assigned',
     )
   }
-  const created = await broker.controller.createTopic({
+  const partitions = topic.numPartitions === -1 ? broker.settings.get('num.partitions') : topic.numPartitions
+  const command = {
     name: topic.name,
-    partitions: topic.numPartitions === -1 ? broker.settings.get('num.partitions') : topic.numPartitions,
+    partitions,
     replicationFactor:
       topic.replicationFactor === -1 ? defaultReplicationFactor(broker) : topic.replicationFactor,
     assignment: hasAssignment ? assignmentOf(topic) : null,
     configs: configsOf(topic),
     validateOnly,
-  })
+  }
+  const isFree = validateOnly || broker.image.topics.byName(topic.name) !== undefined
+  const mutations = isFree ? 0 : hasAssignment ? topic.assignments.length : partitions
+  const created = await quota.mutate(mutations, rejectSince(6, version), () =>
+    broker.controller.createTopic(command),
+  )
   const entries = describeTopic(broker.settings, configsOf(topic), null)
   return {
     ...noError,

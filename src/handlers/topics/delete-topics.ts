@@ -1,10 +1,12 @@
 /** DeleteTopics, by name or by id. The response leaves when the topics are deleted. */
+
 import { Refused } from '../../base/errors.ts'
 import { zeroUuid } from '../../base/uuid.ts'
 import { DeleteTopics } from '../../protocol/apis/delete-topics.ts'
 import type { ResponseInput } from '../../protocol/notation.ts'
 import { handler, type RequestContext } from '../handler.ts'
 import { catchRefused, distinct, noError, refuseRepeated } from '../request-parts.ts'
+import { rejectSince } from '../request-quota.ts'
 import { deleteTopicsAccess } from './access.ts'
 
 type TopicResult = ResponseInput<typeof DeleteTopics>['responses'][number]
@@ -34,7 +36,7 @@ export const deleteTopicsHandler = handler(DeleteTopics, deleteTopicsAccess, asy
 async function deleteTopic(
   { name, topicId }: RequestedTopic,
   isRepeated: boolean,
-  { broker }: RequestContext,
+  { broker, quota, version }: RequestContext,
 ): Promise<TopicResult> {
   if (!broker.settings.get('delete.topic.enable')) {
     throw new Refused('TOPIC_DELETION_DISABLED', 'this broker runs with delete.topic.enable=false')
@@ -47,7 +49,9 @@ async function deleteTopic(
   const topic = name === null ? topics.byId(topicId) : topics.byName(name)
   if (topic === undefined) throw unknownTopic(name, topicId)
   try {
-    await broker.controller.deleteTopic(topic.id)
+    await quota.mutate(topic.placements.length, rejectSince(5, version), () =>
+      broker.controller.deleteTopic(topic.id),
+    )
   } catch (error) {
     // Another request deleted the topic first.
     if (error instanceof Refused && error.code === 'UNKNOWN_TOPIC_ID') throw unknownTopic(name, topicId)

@@ -85,7 +85,7 @@ async function findOrCreate(
     return missing(requested.name, zeroUuid, 'TOPIC_AUTHORIZATION_FAILED')
   if (!mayCreate || isInternalTopic(requested.name) || isRefusedTopic(context, requested.name))
     return missing(requested.name, zeroUuid, 'UNKNOWN_TOPIC_OR_PARTITION')
-  const refused = await create(broker, requested.name)
+  const refused = await create(context, requested.name)
   // Another request may have created the topic first, and then this one was refused.
   const created = topics.byName(requested.name)
   if (created !== undefined) return describe(context, created, operations)
@@ -96,20 +96,24 @@ async function findOrCreate(
  * Kafka responds UNKNOWN_TOPIC_OR_PARTITION and lets the client ask again. Here the topic is ready when the
  * response leaves, which also serves clients that do not retry.
  */
-async function create(broker: Broker, name: string): Promise<Refused | null> {
+async function create({ broker, quota }: RequestContext, name: string): Promise<Refused | null> {
+  const partitions = broker.settings.get('num.partitions')
   try {
-    await broker.controller.createTopic({
-      name,
-      partitions: broker.settings.get('num.partitions'),
-      replicationFactor: defaultReplicationFactor(broker),
-      assignment: null,
-      configs: new Map(),
-      validateOnly: false,
-    })
+    await quota.mutate(partitions, 'reject', () =>
+      broker.controller.createTopic({
+        name,
+        partitions,
+        replicationFactor: defaultReplicationFactor(broker),
+        assignment: null,
+        configs: new Map(),
+        validateOnly: false,
+      }),
+    )
     return null
   } catch (error) {
     if (!(error instanceof Refused)) throw error
-    return error
+    // Clients do not expect this error from Metadata. They ask again for a topic that is unknown.
+    return error.code === 'THROTTLING_QUOTA_EXCEEDED' ? null : error
   }
 }
 

@@ -6,6 +6,7 @@ import { durationBounds } from '../../io/duration-histogram.ts'
 import type { HttpContext } from '../context.ts'
 import { addCompaction } from './compaction.ts'
 import { Exposition, type Labels } from './exposition.ts'
+import { addQuotas } from './quotas.ts'
 
 const topicsMax = 500
 const groupsMax = 500
@@ -18,6 +19,7 @@ const others = '(others)'
 export async function metricsText(context: HttpContext, client: Client): Promise<string> {
   const out = new Exposition()
   addRequests(out, context)
+  addQuotas(out, context)
   addSyncs(out, context)
   addTopics(out, context)
   addCompaction(out, context)

@@ -50,6 +50,9 @@ export function applyClusterChange(state: ClusterState, change: ClusterChange): 
     case 'scramCredentialDeleted':
       state.scram = applyScramChange(state.scram, change)
       return
+    case 'quotasChanged':
+      state.quotas.set(change)
+      return
     case 'producerIdsAllocated':
       state.nextProducerId = change.next
       return

@@ -2,6 +2,7 @@
 
 import { array, int16, int32, int64, layout, string, uuid } from '../../protocol/notation.ts'
 import { changeCodec } from '../change-codec.ts'
+import { entityQuotasShape, type QuotasChanged } from '../security/alter-quotas.ts'
 import type { ScramChange } from '../security/scram-credentials.ts'
 import type { ReplicaAssignment } from './placement.ts'
 import { scramCredentialSetLayout, scramDeletionLayout } from './scram-layouts.ts'
@@ -43,6 +44,7 @@ export type ClusterChange =
       readonly configs: ReadonlyMap<string, string>
     }
   | ScramChange
+  | QuotasChanged
   | { readonly type: 'producerIdsAllocated'; readonly next: number }
   | {
       readonly type: 'reassignmentStarted'
@@ -154,4 +156,5 @@ export const clusterChanges = changeCodec<ClusterChange>({
   levelFinalized: { kind: 12, layout: layout({ level: int16 }, v0), toWire: same, fromWire: same },
   scramCredentialSet: { kind: 13, ...scramCredentialSetLayout },
   scramCredentialDeleted: { kind: 14, ...scramDeletionLayout },
+  quotasChanged: { kind: 17, layout: layout(entityQuotasShape, v0), toWire: same, fromWire: same },
 })

@@ -5,11 +5,12 @@
 
 import { Refused } from '../../base/errors.ts'
 import type { Decision, Machine, Token } from '../machine.ts'
+import { alterQuotas } from '../security/alter-quotas.ts'
 import { applyClusterChange } from './apply.ts'
 import { allocateProducerIds, alterBrokerConfigs, registerBroker, retireBroker } from './brokers.ts'
 import { type ClusterChange, clusterChanges } from './changes.ts'
 import type { ClusterCommand, ClusterReplies } from './commands.ts'
-import { finalizeLevel } from './features.ts'
+import { checkQuotasEnabled, finalizeLevel } from './features.ts'
 import { clusterImage } from './image.ts'
 import { finishReassignment, reassignPartition } from './reassignments.ts'
 import { deleteScramCredential, setScramCredentials } from './scram.ts'
@@ -54,6 +55,9 @@ function outcome(state: Readonly<ClusterState>, command: ClusterCommand): Outcom
       return setScramCredentials(state, command)
     case 'deleteScramCredential':
       return deleteScramCredential(state, command)
+    case 'alterQuotas':
+      checkQuotasEnabled(state)
+      return alterQuotas(state.quotas, command)
     case 'allocateProducerIds':
       return allocateProducerIds(state, command)
     case 'reassignPartition':

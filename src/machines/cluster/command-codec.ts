@@ -6,6 +6,7 @@
 import type { Reader } from '../../base/bytes.ts'
 import { array, bool, int16, int32, int64, layout, string, uuid } from '../../protocol/notation.ts'
 import { changeCodec, toBytes } from '../change-codec.ts'
+import { alterQuotasShape } from '../security/alter-quotas.ts'
 import {
   brokerShape,
   configShape,
@@ -146,6 +147,7 @@ const commands = changeCodec<Exclude<ClusterCommand, { type: 'idle' }>>({
   },
   setScramCredentials: { kind: 12, ...setScramCredentialsLayout },
   deleteScramCredential: { kind: 13, ...scramDeletionLayout },
+  alterQuotas: { kind: 16, layout: layout(alterQuotasShape, v0), toWire: same, fromWire: same },
 })
 
 export type ForwardedCommand = Exclude<ClusterCommand, { type: 'idle' }>
@@ -172,6 +174,7 @@ const replies = {
   alterBrokerConfigs: nothing,
   setScramCredentials: layout({ isApplied: bool }, v0),
   deleteScramCredential: nothing,
+  alterQuotas: nothing,
   allocateProducerIds: layout({ first: int64, count: int32 }, v0),
   reassignPartition: nothing,
   finishReassignment: nothing,

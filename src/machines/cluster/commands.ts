@@ -1,5 +1,5 @@
 /** The commands of the controller, and its replies. */
-
+import type { AlterQuotas } from '../security/alter-quotas.ts'
 import type { ReplicaAssignment } from './placement.ts'
 import type { DeleteScramCredential, SetScramCredentials } from './scram.ts'
 import type { Endpoint } from './state.ts'
@@ -76,6 +76,7 @@ export type ClusterCommand =
     }
   | SetScramCredentials
   | DeleteScramCredential
+  | AlterQuotas
   | { readonly type: 'allocateProducerIds'; readonly count: number }
   | {
       readonly type: 'reassignPartition'
@@ -111,6 +112,7 @@ export type ClusterReplies = {
   alterBrokerConfigs: null
   setScramCredentials: { readonly isApplied: boolean }
   deleteScramCredential: null
+  alterQuotas: null
   allocateProducerIds: { readonly first: number; readonly count: number }
   reassignPartition: null
   finishReassignment: null

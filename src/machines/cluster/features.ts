@@ -20,6 +20,7 @@ export const featureLevels = {
   discardLeftovers: 3,
   /** Settings have the ranges that Kafka gives them (config/earlier-values.ts). */
   kafkaSettingValues: 3,
+  quotas: 3,
   markerConfirmation: 3,
 } as const
 
@@ -37,6 +38,12 @@ export function levelTooLow(subject: string, needed: number, level: number): str
     `${subject} requires feature level ${needed}, and this cluster is at level ${level}: ` +
     'upgrade all brokers, then run `lograft cluster upgrade`'
   )
+}
+
+/** @throws Refused UNSUPPORTED_VERSION */
+export function checkQuotasEnabled(state: Readonly<ClusterState>, level = state.finalizedLevel): void {
+  if (isEnabled(state, 'quotas')) return
+  throw new Refused('UNSUPPORTED_VERSION', levelTooLow('a quota', featureLevels.quotas, level))
 }
 
 export function finalizeLevel(

@@ -2,6 +2,7 @@
 
 import { array, int16, int32, int64, layout, string, struct } from '../../protocol/notation.ts'
 import { decodeImage, encodeImage } from '../image-codec.ts'
+import { entityQuotasShape } from '../security/alter-quotas.ts'
 import { scramImageOf, scramImageShape, scramStateOf } from '../security/scram-credentials.ts'
 import {
   brokerShape,
@@ -32,6 +33,7 @@ const imageLayout = layout(
     retired: array(int32),
     finalizedLevel: int16.since(1),
     scram: struct(scramImageShape).since(2).ignorable,
+    quotas: array(entityQuotasShape).since(2),
   },
   { versions: [0, 2], flexible: 0, name: 'cluster image' },
 )
@@ -59,6 +61,7 @@ export const clusterImage = {
         nextReassignmentId: state.nextReassignmentId,
         retired: [...state.retired],
         finalizedLevel: state.finalizedLevel,
+        quotas: state.quotas.all(),
       },
       state.finalizedLevel === 0 ? 0 : 2,
     )
@@ -84,6 +87,7 @@ export const clusterImage = {
     for (const { broker, configs } of fields.brokerConfigs)
       state.brokerConfigs.set(broker, configsOf(configs))
     state.scram = scramStateOf(fields.scram)
+    state.quotas.replaceAll(fields.quotas)
     state.nextProducerId = fields.nextProducerId
     state.nextReassignmentId = fields.nextReassignmentId
     for (const id of fields.retired) state.retired.add(id)

@@ -1,3 +1,4 @@
+import { Quotas } from '../security/quotas.ts'
 import { emptyScramState, type ScramState } from '../security/scram-credentials.ts'
 
 /**
@@ -14,6 +15,7 @@ export interface ClusterState {
   /** Dynamic settings by node id; '' holds the defaults of all brokers. */
   readonly brokerConfigs: Map<string, ReadonlyMap<string, string>>
   scram: ScramState
+  readonly quotas: Quotas
   /** The first producer id that is not allocated. */
   nextProducerId: number
   /** The id of the next reassignment. */
@@ -159,6 +161,7 @@ export function emptyClusterState(): ClusterState {
     topics: new Topics(),
     brokerConfigs: new Map(),
     scram: emptyScramState(),
+    quotas: new Quotas(),
     nextProducerId: 0,
     nextReassignmentId: 1,
     retired: new Set(),
@@ -189,6 +192,7 @@ export function replaceClusterState(target: ClusterState, source: ClusterState):
   for (const [id, broker] of source.brokers) target.brokers.set(id, broker)
   target.brokerConfigs.clear()
   for (const [broker, configs] of source.brokerConfigs) target.brokerConfigs.set(broker, configs)
+  target.quotas.replaceAll(source.quotas.all())
   target.retired.clear()
   for (const id of source.retired) target.retired.add(id)
   const before = [...target.topics.all()]

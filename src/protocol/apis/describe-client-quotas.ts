@@ -1,4 +1,7 @@
 import { api, array, bool, float64, int8, int16, int32, string } from '../notation.ts'
+import { quotaEntityShape } from './alter-client-quotas.ts'
+
+export const quotaMatchTypes = { exact: 0, default: 1, specified: 2 } as const
 
 /**
  * The quotas of users, client ids and addresses that match a filter.
@@ -22,10 +25,7 @@ export const DescribeClientQuotas = api({
     errorCode: int16,
     errorMessage: string.nullable,
     entries: array({
-      entity: array({
-        entityType: string,
-        entityName: string.nullable,
-      }),
+      entity: quotaEntityShape,
       values: array({
         key: string,
         value: float64,

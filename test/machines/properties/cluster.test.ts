@@ -18,6 +18,7 @@ import type { ClusterState } from '../../../src/machines/cluster/state.ts'
 import { assertAlwaysApplies, unlessRefused } from './always-applies.ts'
 import {
   command,
+  fields,
   hostileNumber,
   hostileText,
   listOf,
@@ -133,6 +134,21 @@ const commands: fc.Arbitrary<ForwardedCommand> = fc.oneof(
     freshDecoyKey: key,
   }),
   command('deleteScramCredential', scramName),
+  command('alterQuotas', {
+    entity: listOf(
+      fields({ entityType: textOf('user', 'client-id', 'ip'), entityName: fc.option(textOf('a', '::1')) }),
+      1,
+    ),
+    ops: listOf(
+      fields({
+        key: textOf('producer_byte_rate', 'connection_creation_rate'),
+        value: numberOf(1, 1000),
+        remove: rarely,
+      }),
+      1,
+    ),
+    validateOnly: rarely,
+  }),
   command('reassignPartition', { topicId, index, replicas: fc.option(replicas) }),
   command('finishReassignment', { topicId, index, reassignmentId: numberOf(1, 2) }),
   fc.oneof(
@@ -176,7 +192,11 @@ function checkUsable(state: Readonly<ClusterState>): void {
 
 const subject = {
   machine: cluster,
-  replicated: (state: Readonly<ClusterState>) => ({ ...state, topics: [...state.topics.all()] }),
+  replicated: (state: Readonly<ClusterState>) => ({
+    ...state,
+    topics: [...state.topics.all()],
+    quotas: state.quotas.all(),
+  }),
   check: checkUsable,
 }
 
@@ -208,6 +228,7 @@ for (const [title, maxLevel, sent] of [
           'brokerConfigsChanged',
           'scramCredentialSet',
           'scramCredentialDeleted',
+          'quotasChanged',
           'producerIdsAllocated',
           'reassignmentStarted',
           'reassignmentFinished',

@@ -1,0 +1,81 @@
+/** Who a quota applies to: a user, a client id, both, or an IP address. @source KIP-546, KIP-612 */
+import { Refused } from '../../base/errors.ts'
+
+export interface EntityPart {
+  readonly entityType: string
+  /** null stands for the default of the type. */
+  readonly entityName: string | null
+}
+
+/** A normalized entity has its parts in the order of `entityTypes`. */
+export type QuotaEntity = readonly EntityPart[]
+
+export const entityTypes: readonly string[] = ['user', 'client-id', 'ip']
+
+/** Equal for normalized entities with the same parts, and only for them. */
+export function entityKey(entity: QuotaEntity): string {
+  return JSON.stringify(entity.map(({ entityType, entityName }) => [entityType, entityName]))
+}
+
+/** For messages: "user 'alice', default client-id". */
+export function describeEntity(entity: QuotaEntity): string {
+  return entity
+    .map(({ entityType, entityName }) =>
+      entityName === null ? `default ${entityType}` : `${entityType} '${excerpt(entityName)}'`,
+    )
+    .join(', ')
+}
+
+/** A name can be as long as the longest error message that the protocol can hold. */
+export function excerpt(name: string): string {
+  return name.length > 100 ? `${name.slice(0, 100)}...` : name
+}
+
+/** @throws Refused INVALID_REQUEST */
+export function normalizeEntity(entity: QuotaEntity): QuotaEntity {
+  const parts = new Map<string, string | null>()
+  for (const { entityType, entityName } of entity) {
+    if (!entityTypes.includes(entityType)) throw invalid(unknownEntityType(entityType))
+    if (parts.has(entityType)) throw invalid(`the entity has more than one ${entityType}`)
+    if (entityName === '') throw invalid(`the ${entityType} of the entity is empty`)
+    parts.set(entityType, entityType === 'ip' && entityName !== null ? checkedIp(entityName) : entityName)
+  }
+  if (parts.size === 0) throw invalid('the entity is empty: name a user, a client-id or an ip')
+  if (parts.has('ip') && parts.size > 1) throw invalid('an ip cannot be combined with a user or a client-id')
+  return entityTypes.flatMap((entityType) => {
+    const entityName = parts.get(entityType)
+    return entityName === undefined ? [] : { entityType, entityName }
+  })
+}
+
+export function unknownEntityType(entityType: string): string {
+  return `'${excerpt(entityType)}' is not an entity type: the types are ${entityTypes.join(', ')}`
+}
+
+function checkedIp(text: string): string {
+  const address = canonicalIp(text)
+  if (address !== null) return address
+  throw invalid(`'${excerpt(text)}' is not an IP address (host names are not resolved)`)
+}
+
+const octet = '(?:25[0-5]|2[0-4]\\d|1\\d\\d|[1-9]?\\d)'
+const ipv4 = new RegExp(`^${octet}(?:\\.${octet}){3}$`)
+
+/**
+ * The one spelling of an IP address: that of RFC 5952 for IPv6, and IPv4 for an IPv4-mapped address. null for
+ * any other text.
+ */
+export function canonicalIp(text: string): string | null {
+  if (ipv4.test(text)) return text
+  const bare = /^\[?([\da-f:.]{2,45})\]?(?:%[\w.-]+)?$/i.exec(text)?.[1]
+  if (bare === undefined || !URL.canParse(`http://[${bare}]`)) return null
+  const address = new URL(`http://[${bare}]`).hostname.slice(1, -1)
+  const mapped = /^::ffff:([\da-f]+):([\da-f]+)$/.exec(address)
+  if (mapped === null) return address
+  const groups = mapped.slice(1).map((group) => Number.parseInt(group, 16))
+  return groups.flatMap((group) => [group >> 8, group & 0xff]).join('.')
+}
+
+function invalid(detail: string): Refused {
+  return new Refused('INVALID_REQUEST', detail)
+}

@@ -1,0 +1,131 @@
+/** What clients have used of their quotas on this broker, over all connections and listeners. */
+import type { BrokerEvent } from '../../base/event.ts'
+import { EventLimiter } from '../../io/event-limiter.ts'
+import type { Clock } from '../../io/world.ts'
+import { describeEntity, entityKey } from '../../machines/security/quota-entity.ts'
+import {
+  type AppliedQuota,
+  type ClientQuotaKey,
+  clientQuotaKeys,
+  connectionQuotaKey,
+  type QuotaKey,
+  type Quotas,
+} from '../../machines/security/quotas.ts'
+import type { QuotaMetrics } from '../request-metrics.ts'
+import { BucketTable } from './bucket-table.ts'
+import type { BucketShape } from './token-bucket.ts'
+
+/** Kafka's default for an idle connection. A muted one may not notice that its client has left. */
+const longestWaitMs = 600_000
+/** The 11 windows of one second over which Kafka measures. */
+const kafkaBurstMs = 11_000
+
+/** `unitsPerMs` converts a configured value to the rate of its bucket. Decision 31 explains the bursts. */
+const shapes: Record<QuotaKey, { unitsPerMs: number; burstMs: number; debtMsMax: number }> = {
+  producer_byte_rate: { unitsPerMs: 1 / 1000, burstMs: 1000, debtMsMax: longestWaitMs },
+  consumer_byte_rate: { unitsPerMs: 1 / 1000, burstMs: 1000, debtMsMax: longestWaitMs },
+  // A garbage collection is charged to the request that it interrupts, so the penalty is short (KIP-124).
+  request_percentage: { unitsPerMs: 1 / 100, burstMs: kafkaBurstMs, debtMsMax: 1000 },
+  controller_mutation_rate: { unitsPerMs: 1 / 1000, burstMs: kafkaBurstMs, debtMsMax: longestWaitMs },
+  connection_creation_rate: { unitsPerMs: 1 / 1000, burstMs: kafkaBurstMs, debtMsMax: longestWaitMs },
+}
+
+interface ThrottleMetrics {
+  readonly quota: QuotaKey
+  count: number
+  ms: number
+}
+
+export type ClientAccounts = Partial<Record<ClientQuotaKey, Account>>
+
+export class QuotaLedger implements QuotaMetrics {
+  readonly quotas: Quotas
+  readonly clock: Clock
+  muted = 0
+  readonly #books: Record<QuotaKey, Book>
+
+  constructor(quotas: Quotas, clock: Clock, onEvent: (event: BrokerEvent) => void) {
+    this.quotas = quotas
+    this.clock = clock
+    const book = (quota: QuotaKey): [QuotaKey, Book] => {
+      const flood = new EventLimiter({ clock, onEvent, countMax: 20, intervalMs: 60_000 })
+      const events = new EventLimiter({
+        clock,
+        onEvent: (event) => flood.reportLimited('', event),
+        countMax: 1,
+        intervalMs: 60_000,
+      })
+      return [quota, { clock, buckets: new BucketTable(), metrics: { quota, count: 0, ms: 0 }, events }]
+    }
+    const keys = [...clientQuotaKeys, connectionQuotaKey] as const
+    this.#books = Object.fromEntries(keys.map(book)) as Record<QuotaKey, Book>
+  }
+
+  get throttles(): readonly Readonly<ThrottleMetrics>[] {
+    return Object.values(this.#books).map(({ metrics }) => metrics)
+  }
+
+  /** Valid until `quotas.revision` changes. null for a client without any quota. */
+  ofClient(user: string, clientId: string): ClientAccounts | null {
+    const applied = Object.entries(this.quotas.ofClient(user, clientId)) as [ClientQuotaKey, AppliedQuota][]
+    if (applied.length === 0) return null
+    return Object.fromEntries(applied.map(([key, quota]) => [key, new Account(this.#books[key], quota)]))
+  }
+
+  ofAddress(address: string): Account | undefined {
+    const quota = this.quotas.ofAddress(address)
+    return quota === undefined ? undefined : new Account(this.#books[connectionQuotaKey], quota)
+  }
+}
+
+/** What is recorded for one kind of quota. */
+interface Book {
+  readonly clock: Clock
+  readonly buckets: BucketTable
+  readonly metrics: ThrottleMetrics
+  readonly events: EventLimiter<BrokerEvent>
+}
+
+/** One quota, and its usage by all clients that share it. */
+export class Account {
+  readonly shape: BucketShape
+  readonly #book: Book
+  readonly #quota: AppliedQuota
+  readonly #key: string
+
+  constructor(book: Book, quota: AppliedQuota) {
+    const { unitsPerMs, burstMs, debtMsMax } = shapes[book.metrics.quota]
+    this.shape = { rate: quota.value * unitsPerMs, burstMs, debtMsMax }
+    this.#book = book
+    this.#quota = quota
+    this.#key = entityKey(quota.sharedBy)
+  }
+
+  get balance(): number {
+    return this.#book.buckets.bucket(this.#key).balance(this.shape, this.#book.clock.monotonic())
+  }
+
+  get waitMs(): number {
+    return this.#book.buckets.bucket(this.#key).waitMs(this.shape, this.#book.clock.monotonic())
+  }
+
+  /** See `TokenBucket.take`. */
+  take(amount: number): number {
+    return this.#book.buckets.bucket(this.#key).take(this.shape, amount, this.#book.clock.monotonic())
+  }
+
+  /** Counts a delay, and logs who is delayed. */
+  recordThrottle(ms: number): void {
+    const { metrics, events } = this.#book
+    metrics.count++
+    metrics.ms += ms
+    const entity = describeEntity(this.#quota.sharedBy)
+    events.reportLimited(entity, {
+      level: 'info',
+      event: 'quota.throttled',
+      message: `${entity} exceeds ${metrics.quota}=${this.#quota.value} and is slowed down; lograft quota set raises the limit`,
+      quota: metrics.quota,
+      entity,
+    })
+  }
+}
