@@ -5,8 +5,16 @@ import type { RequestOrigin } from './request-origin.ts'
 export interface Authorizer {
   /** False until the broker has caught up with the ACLs of its cluster. Nobody has a permission until then. */
   readonly isLoaded: boolean
+  /** Since the start of the broker. */
+  readonly denials: readonly DenialCount[]
   /** @param action names the request in audit events: 'CreateTopics', 'GET /metrics' */
   permissionsOf(origin: RequestOrigin, action: string): Permissions
+}
+
+export interface DenialCount {
+  readonly resourceType: AclResourceType
+  readonly operation: AclOperation
+  readonly count: number
 }
 
 /** What the sender of one request may do, by the ACLs at the time of each call. */

@@ -14,4 +14,5 @@ export const anonymous = 'User:ANONYMOUS'
 /** The principal of requests that a broker makes on its own behalf. */
 export const brokerPrincipal = (nodeId: number): string => `Broker:${nodeId}`
 
+/** No client can have such a principal, because authentication always yields the type User. */
 export const isBrokerPrincipal = (principal: string): boolean => principal.startsWith('Broker:')

@@ -22,6 +22,7 @@ export interface ImageEffectsOptions {
 
 export class ImageEffects implements ImageListener {
   readonly #options: ImageEffectsOptions
+  #hasReportedAcls = false
 
   constructor(options: ImageEffectsOptions) {
     this.#options = options
@@ -45,6 +46,18 @@ export class ImageEffects implements ImageListener {
   topicConfigsChanged(topic: Topic): void {
     reportUnusableConfigs(topic, this.#options.onEvent)
     this.#options.partitions.configure(topic)
+  }
+
+  aclsCreated(): void {
+    const { settings, image, onEvent } = this.#options
+    if (this.#hasReportedAcls || image.acls.size === 0 || settings.get('authorizer.class.name') !== '') return
+    this.#hasReportedAcls = true
+    onEvent({
+      level: 'warn',
+      event: 'acl.not.enforced',
+      message:
+        'the cluster has ACLs, but this broker has no authorizer: its clients may do everything, for the whole cluster. Set authorizer.class.name on every broker',
+    })
   }
 
   levelChanged(): void {

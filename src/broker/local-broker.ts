@@ -50,6 +50,7 @@ import type { Partition } from './partitions/partition.ts'
 import { Purgatory } from './partitions/purgatory.ts'
 import { RemovalOffsets } from './partitions/removal-offsets.ts'
 import { Retention } from './partitions/retention.ts'
+import { ClusterAuthorizer } from './security/cluster-authorizer.ts'
 import { PeerOffsets } from './snapshots/peer-offsets.ts'
 import { Snapshots } from './snapshots/snapshots.ts'
 import { DataFolder } from './storage/data-folder.ts'
@@ -82,7 +83,7 @@ export class LocalBroker implements Broker {
   readonly settings: Settings
   readonly dataDir: string
   readonly image: ClusterState
-  readonly authorizer = null
+  readonly authorizer: ClusterAuthorizer | null
   readonly purgatory: Purgatory
   readonly validator: BatchValidator
   readonly producerIds: ProducerIds
@@ -187,6 +188,7 @@ export class LocalBroker implements Broker {
     this.settings = settings
     this.dataDir = dataDir
     this.image = image
+    this.authorizer = ClusterAuthorizer.of({ ...options, image })
     this.leaders = new Leaders(clock)
     this.purgatory = new Purgatory(clock, loopBudget, settings.knobs)
     const threads = options.validationThreads ?? []
@@ -304,6 +306,8 @@ export class LocalBroker implements Broker {
     effects.levelChanged()
     effects.brokerConfigsChanged()
     effects.brokersChanged()
+    effects.aclsCreated()
+    this.authorizer?.start()
     await topics.openAll()
     space.start({ diskHasRoom: () => topics.diskHasRoom(), unwrittenBytes: () => partitions.unwrittenBytes })
     this.#retention.start()
@@ -377,6 +381,7 @@ export class LocalBroker implements Broker {
     try {
       await this.validator.close()
       await this.membership.stop()
+      this.authorizer?.close()
       space.stop()
       await Promise.all([this.#retention.stop(), this.snapshots.stop()])
       await this.releaseWaiting()

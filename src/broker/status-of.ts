@@ -9,6 +9,8 @@ export function statusOf(broker: Broker): BrokerStatus {
     isAlive: (nodeId) => broker.isAlive(nodeId),
     topics: () => [...broker.image.topics.all()].map((topic) => topicStatus(broker, topic)),
     groupOffsets: (groupsMax) => groupOffsets(broker, groupsMax),
+    authorization: () =>
+      broker.authorizer && { acls: broker.image.acls.size, denials: broker.authorizer.denials },
     compaction: () => broker.logCleaner.figures,
   }
 }

@@ -1,4 +1,5 @@
 /** What the HTTP port may know of its own broker: values only, and nothing through which a partition could be reached. */
+import type { DenialCount } from '../base/authorizer.ts'
 
 /** The replicas of one topic on this broker. */
 export interface TopicStatus {
@@ -41,4 +42,6 @@ export interface BrokerStatus {
   /** The committed offsets of at most `groupsMax` of the groups that this broker coordinates. */
   groupOffsets(groupsMax: number): readonly GroupOffsetStatus[]
   compaction(): CompactionTotals
+  /** null without an authorizer. */
+  authorization(): { readonly acls: number; readonly denials: readonly DenialCount[] } | null
 }

@@ -141,7 +141,6 @@ interface Guarantee {
 }
 
 const guarantees: { readonly [name: string]: Guarantee } = {
-  'authorizer.class.name': { harmless: /^$/, why: 'would be ignored: everybody may do everything here' },
   'alter.config.policy.class.name': { harmless: /^$/, why: 'would be ignored: no policies are checked here' },
   'create.topic.policy.class.name': { harmless: /^$/, why: 'would be ignored: no policies are checked here' },
   'client.quota.callback.class': {

@@ -8,6 +8,7 @@
  * of a row that is removed goes to retired-settings.ts.
  */
 
+import { authorizerTable } from './authorizer-table.ts'
 import { httpTable } from './http-table.ts'
 import { listenerTable } from './listener-table.ts'
 import { boolean, int, long, type Row, row, text, unlimited } from './row.ts'
@@ -23,6 +24,7 @@ const connectionLimit = {
 
 export const table = {
   ...topicTable,
+  ...authorizerTable,
   ...listenerTable,
 
   // -- topics: creation -------------------------------------------------------------------------------------

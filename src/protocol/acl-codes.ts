@@ -1,5 +1,13 @@
 /** The numbers by which the protocol and the cluster's log encode the parts of an ACL. @source KIP-140 */
-import type { AclOperation, AclPatternType, AclPermissionType, AclResourceType } from '../base/acl.ts'
+import type {
+  Acl,
+  AclFilter,
+  AclOperation,
+  AclPatternType,
+  AclPermissionType,
+  AclResourceType,
+} from '../base/acl.ts'
+import { Refused } from '../base/errors.ts'
 
 type Codes<Name extends string> = { readonly [N in Name]: number }
 
@@ -31,3 +39,80 @@ export const aclOperations: Codes<AclOperation> = {
 
 export const aclPatternTypes: Codes<AclPatternType> = { Literal: 3, Prefixed: 4 }
 export const aclPermissionTypes: Codes<AclPermissionType> = { Deny: 2, Allow: 3 }
+
+const filterPatternTypes: Codes<AclPatternType | 'Match'> = { ...aclPatternTypes, Match: 2 }
+/** In a filter, for every field. */
+const anyCode = 1
+
+export type CodedAcl = { readonly [K in keyof Acl]: string extends Acl[K] ? string : number }
+
+/** With the field names of DescribeAcls and DeleteAcls. */
+export interface CodedAclFilter {
+  readonly resourceTypeFilter: number
+  readonly resourceNameFilter: string | null
+  readonly patternTypeFilter: number
+  readonly principalFilter: string | null
+  readonly hostFilter: string | null
+  readonly operation: number
+  readonly permissionType: number
+}
+
+export function encodeAcl(acl: Acl): CodedAcl {
+  return {
+    resourceType: aclResourceTypes[acl.resourceType],
+    resourceName: acl.resourceName,
+    patternType: aclPatternTypes[acl.patternType],
+    principal: acl.principal,
+    host: acl.host,
+    operation: aclOperations[acl.operation],
+    permissionType: aclPermissionTypes[acl.permissionType],
+  }
+}
+
+/** @throws Refused INVALID_REQUEST for a code that is unknown, or valid only in a filter */
+export function decodeAcl(coded: CodedAcl): Acl {
+  return {
+    resourceType: nameOf(aclResourceTypes, coded.resourceType, 'resource type'),
+    resourceName: coded.resourceName,
+    patternType: nameOf(aclPatternTypes, coded.patternType, 'pattern type'),
+    principal: coded.principal,
+    host: coded.host,
+    operation: nameOf(aclOperations, coded.operation, 'operation'),
+    permissionType: nameOf(aclPermissionTypes, coded.permissionType, 'permission type'),
+  }
+}
+
+export function encodeAclFilter(filter: AclFilter): CodedAclFilter {
+  const codeOf = <Name extends string>(codes: Codes<Name>, name: Name | undefined) =>
+    name === undefined ? anyCode : codes[name]
+  return {
+    resourceTypeFilter: codeOf(aclResourceTypes, filter.resourceType),
+    resourceNameFilter: filter.resourceName ?? null,
+    patternTypeFilter: codeOf(filterPatternTypes, filter.patternType),
+    principalFilter: filter.principal ?? null,
+    hostFilter: filter.host ?? null,
+    operation: codeOf(aclOperations, filter.operation),
+    permissionType: codeOf(aclPermissionTypes, filter.permissionType),
+  }
+}
+
+/** @throws Refused INVALID_REQUEST for an unknown code */
+export function decodeAclFilter(coded: CodedAclFilter): AclFilter {
+  const { resourceTypeFilter: type, patternTypeFilter: pattern, operation, permissionType } = coded
+  return {
+    ...(type !== anyCode && { resourceType: nameOf(aclResourceTypes, type, 'resource type') }),
+    ...(coded.resourceNameFilter !== null && { resourceName: coded.resourceNameFilter }),
+    ...(pattern !== anyCode && { patternType: nameOf(filterPatternTypes, pattern, 'pattern type') }),
+    ...(coded.principalFilter !== null && { principal: coded.principalFilter }),
+    ...(coded.hostFilter !== null && { host: coded.hostFilter }),
+    ...(operation !== anyCode && { operation: nameOf(aclOperations, operation, 'operation') }),
+    ...(permissionType !== anyCode && {
+      permissionType: nameOf(aclPermissionTypes, permissionType, 'permission type'),
+    }),
+  }
+}
+
+function nameOf<Name extends string>(codes: Codes<Name>, code: number, field: string): Name {
+  for (const name in codes) if (codes[name] === code) return name
+  throw new Refused('INVALID_REQUEST', `${code} is not a valid ${field} of an ACL`)
+}

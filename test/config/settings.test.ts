@@ -49,9 +49,11 @@ t.test('an invalid setting is refused by name', async (t) => {
     ['preallocate', 'TRUE', /segments grow with their data/],
     [
       'authorizer.class.name',
-      'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
-      /everybody may do everything/,
+      'com.example.LdapAuthorizer',
+      /must be one of \(empty\), org.apache.kafka.metadata.authorizer.StandardAuthorizer/,
     ],
+    ['super.users', 'admin', /must be principals separated by semicolons/],
+    ['super.users', 'User:admin, User:ops', /must be principals separated by semicolons/],
   ]
   for (const [name, text, message] of cases) {
     t.throws(() => settings.set(name, text, 'flag'), refusal(message), `${name}=${text}`)
@@ -81,12 +83,12 @@ t.test("settings of Kafka's that mean nothing here are accepted and reported", a
   const settings = new Settings()
   settings.set('num.network.threads', '3', 'file')
   settings.set('zookeeper.connect', 'localhost:2181', 'file')
-  settings.set('authorizer.class.name', '', 'file')
+  settings.set('alter.config.policy.class.name', '', 'file')
   settings.set('com.example.banner', 'hello', 'file')
   t.strictSame(settings.takeIgnored(), [
     'num.network.threads',
     'zookeeper.connect',
-    'authorizer.class.name',
+    'alter.config.policy.class.name',
     'com.example.banner',
   ])
   t.throws(() => settings.set('com.example.banner', 'hello', 'flag'), refusal(/is not a setting/))

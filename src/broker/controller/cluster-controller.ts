@@ -3,6 +3,7 @@
  * force here.
  */
 
+import type { Acl, AclFilter } from '../../base/acl.ts'
 import { Refused } from '../../base/errors.ts'
 import { uuidOf } from '../../base/uuid.ts'
 import type { Settings } from '../../config/settings.ts'
@@ -153,6 +154,14 @@ export class ClusterController implements Controller {
 
   async allocateProducerIds(): Promise<ClusterReplies['allocateProducerIds']> {
     return await this.#options.commands.execute({ type: 'allocateProducerIds', count: producerIdsPerBlock })
+  }
+
+  async createAcls(acls: readonly Acl[]): Promise<void> {
+    await this.#options.commands.execute({ type: 'createAcls', acls })
+  }
+
+  async deleteAcls(filters: readonly AclFilter[]): Promise<ClusterReplies['deleteAcls']> {
+    return await this.#options.commands.execute({ type: 'deleteAcls', filters })
   }
 
   async reassign(reassignment: Parameters<Controller['reassign']>[0]): Promise<void> {

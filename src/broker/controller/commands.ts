@@ -37,6 +37,7 @@ const retryMs = 20
 /** A second decision on these would refuse what the first one has done, as if it had failed. */
 const notRepeatable: readonly ForwardedCommand['type'][] = [
   'deleteScramCredential',
+  'deleteAcls',
   'deleteTopic',
   'createPartitions',
   'retireBroker',

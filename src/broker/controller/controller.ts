@@ -2,6 +2,7 @@
  * The controller as handlers see it. A promise resolves when the decision is committed and in force on this
  * broker: the partitions of a created topic have leaders, and those of a deleted topic are closed.
  */
+import type { Acl, AclFilter } from '../../base/acl.ts'
 import type { ClusterCommand, ClusterReplies } from '../../machines/cluster/commands.ts'
 
 type Asked<T extends ClusterCommand['type']> = Extract<ClusterCommand, { type: T }>
@@ -16,6 +17,9 @@ export interface Controller {
   createTopic(
     topic: Without<Asked<'createTopic'>, 'type' | 'freshId' | 'partitionsMax' | 'unreachable'>,
   ): Promise<ClusterReplies['createTopic']>
+  /** @throws Refused POLICY_VIOLATION when the cluster would have too many */
+  createAcls(acls: readonly Acl[]): Promise<void>
+  deleteAcls(filters: readonly AclFilter[]): Promise<ClusterReplies['deleteAcls']>
   deleteTopic(id: string): Promise<ClusterReplies['deleteTopic']>
   createPartitions(
     partitions: Without<Asked<'createPartitions'>, 'type' | 'partitionsMax' | 'unreachable'>,

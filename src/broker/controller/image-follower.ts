@@ -20,6 +20,7 @@ export interface ImageListener {
   topicConfigsChanged(topic: Topic): void
   /** A feature level was finalized. */
   levelChanged(): void
+  aclsCreated(): void
   brokersChanged(): void
   brokerConfigsChanged(): void
 }
@@ -57,6 +58,9 @@ export class ImageFollower implements StateFollower<ClusterState, ClusterChange>
       case 'reassignmentFinished':
         listener?.replicasMoved(this.#topic(change.topicId), [change.index])
         return
+      case 'aclsCreated':
+        listener?.aclsCreated()
+        return
       case 'levelFinalized':
         listener?.levelChanged()
         return
@@ -84,6 +88,7 @@ export class ImageFollower implements StateFollower<ClusterState, ClusterChange>
     const listener = this.#listener
     if (listener === null) return
     listener.levelChanged()
+    listener.aclsCreated()
     for (const topic of before.keys()) {
       if (image.topics.byId(topic.id) === undefined) listener.topicDeleted(topic)
     }

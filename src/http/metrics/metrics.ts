@@ -24,6 +24,7 @@ export async function metricsText(context: HttpContext, client: Client): Promise
   addTopics(out, context)
   addCompaction(out, context)
   await addGroups(out, context, client)
+  addAuthorization(out, context)
   addEvents(out, context)
   addProcess(out, context)
   return out.text
@@ -178,6 +179,20 @@ async function addGroups(out: Exposition, { status }: HttpContext, client: Clien
 }
 
 /** Elections are among them (replica.role), and whatever an operator should look at (level warn or error). */
+function addAuthorization(out: Exposition, { status }: HttpContext): void {
+  const authorization = status.authorization()
+  if (authorization === null) return
+  out.add('gauge', 'lograft_acls', 'ACLs of the cluster that this broker has applied.', authorization.acls)
+  out.add(
+    'counter',
+    'lograft_authorization_denials_total',
+    'Denied operations, including those that the log only summarizes.',
+    authorization.denials.map(
+      ({ resourceType, operation, count }) => [{ resource_type: resourceType, operation }, count] as const,
+    ),
+  )
+}
+
 function addEvents(out: Exposition, { events }: HttpContext): void {
   out.add(
     'counter',

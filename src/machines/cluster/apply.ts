@@ -10,6 +10,12 @@ export function applyClusterChange(state: ClusterState, change: ClusterChange): 
     case 'clusterFormed':
       state.clusterId = change.clusterId
       return
+    case 'aclsCreated':
+      for (const acl of change.acls) state.acls.add(acl)
+      return
+    case 'aclsDeleted':
+      for (const acl of change.acls) state.acls.remove(acl)
+      return
     case 'levelFinalized':
       state.finalizedLevel = change.level
       return

@@ -1,15 +1,19 @@
 /** The changes that the controller replicates, and their layouts. */
 
+import type { Acl } from '../../base/acl.ts'
 import { array, int16, int32, int64, layout, string, uuid } from '../../protocol/notation.ts'
 import { changeCodec } from '../change-codec.ts'
 import { entityQuotasShape, type QuotasChanged } from '../security/alter-quotas.ts'
 import type { ScramChange } from '../security/scram-credentials.ts'
+import { aclsCodec } from './acl-layouts.ts'
 import type { ReplicaAssignment } from './placement.ts'
 import { scramCredentialSetLayout, scramDeletionLayout } from './scram-layouts.ts'
 import type { Endpoint } from './state.ts'
 
 export type ClusterChange =
   | { readonly type: 'clusterFormed'; readonly clusterId: string }
+  | { readonly type: 'aclsCreated'; readonly acls: readonly Acl[] }
+  | { readonly type: 'aclsDeleted'; readonly acls: readonly Acl[] }
   | { readonly type: 'levelFinalized'; readonly level: number }
   | {
       readonly type: 'brokerRegistered'
@@ -157,4 +161,6 @@ export const clusterChanges = changeCodec<ClusterChange>({
   scramCredentialSet: { kind: 13, ...scramCredentialSetLayout },
   scramCredentialDeleted: { kind: 14, ...scramDeletionLayout },
   quotasChanged: { kind: 17, layout: layout(entityQuotasShape, v0), toWire: same, fromWire: same },
+  aclsCreated: { kind: 15, ...aclsCodec },
+  aclsDeleted: { kind: 16, ...aclsCodec },
 })

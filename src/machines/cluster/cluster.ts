@@ -6,6 +6,7 @@
 import { Refused } from '../../base/errors.ts'
 import type { Decision, Machine, Token } from '../machine.ts'
 import { alterQuotas } from '../security/alter-quotas.ts'
+import { createAcls, deleteAcls } from './acls.ts'
 import { applyClusterChange } from './apply.ts'
 import { allocateProducerIds, alterBrokerConfigs, registerBroker, retireBroker } from './brokers.ts'
 import { type ClusterChange, clusterChanges } from './changes.ts'
@@ -41,6 +42,10 @@ function outcome(state: Readonly<ClusterState>, command: ClusterCommand): Outcom
   switch (command.type) {
     case 'registerBroker':
       return registerBroker(state, command)
+    case 'createAcls':
+      return createAcls(state, command)
+    case 'deleteAcls':
+      return deleteAcls(state, command)
     case 'createTopic':
       return createTopic(state, command)
     case 'deleteTopic':

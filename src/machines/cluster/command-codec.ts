@@ -7,6 +7,7 @@ import type { Reader } from '../../base/bytes.ts'
 import { array, bool, int16, int32, int64, layout, string, uuid } from '../../protocol/notation.ts'
 import { changeCodec, toBytes } from '../change-codec.ts'
 import { alterQuotasShape } from '../security/alter-quotas.ts'
+import { aclFiltersCodec, aclMatchesLayout, aclsCodec } from './acl-layouts.ts'
 import {
   brokerShape,
   configShape,
@@ -148,6 +149,8 @@ const commands = changeCodec<Exclude<ClusterCommand, { type: 'idle' }>>({
   setScramCredentials: { kind: 12, ...setScramCredentialsLayout },
   deleteScramCredential: { kind: 13, ...scramDeletionLayout },
   alterQuotas: { kind: 16, layout: layout(alterQuotasShape, v0), toWire: same, fromWire: same },
+  createAcls: { kind: 14, ...aclsCodec },
+  deleteAcls: { kind: 15, ...aclFiltersCodec },
 })
 
 export type ForwardedCommand = Exclude<ClusterCommand, { type: 'idle' }>
@@ -168,6 +171,8 @@ const nothing = layout({}, v0)
 const replies = {
   registerBroker: layout({ clusterId: string }, v0),
   createTopic: layout({ name: string, id: uuid, partitions: int32, replicationFactor: int32 }, v0),
+  createAcls: nothing,
+  deleteAcls: aclMatchesLayout,
   deleteTopic: layout({ name: string }, v0),
   createPartitions: layout({ count: int32 }, v0),
   alterTopicConfigs: nothing,

@@ -1,4 +1,7 @@
 /** The commands of the controller, and its replies. */
+
+import type { Acl, AclFilter } from '../../base/acl.ts'
+import type { CodedAcl } from '../../protocol/acl-codes.ts'
 import type { AlterQuotas } from '../security/alter-quotas.ts'
 import type { ReplicaAssignment } from './placement.ts'
 import type { DeleteScramCredential, SetScramCredentials } from './scram.ts'
@@ -41,6 +44,8 @@ export type ClusterCommand =
        */
       readonly unreachable: readonly number[]
     }
+  | { readonly type: 'createAcls'; readonly acls: readonly Acl[] }
+  | { readonly type: 'deleteAcls'; readonly filters: readonly AclFilter[] }
   | { readonly type: 'deleteTopic'; readonly id: string }
   | {
       readonly type: 'createPartitions'
@@ -105,6 +110,9 @@ export interface CreatedTopic {
 
 export type ClusterReplies = {
   registerBroker: { readonly clusterId: string }
+  createAcls: null
+  /** For each filter, the ACLs that were deleted. */
+  deleteAcls: { readonly matches: readonly { readonly acls: readonly CodedAcl[] }[] }
   createTopic: CreatedTopic
   deleteTopic: { readonly name: string }
   createPartitions: { readonly count: number }

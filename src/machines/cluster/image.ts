@@ -1,9 +1,12 @@
 /** Encodes the whole cluster state at an offset. */
 
+import { decodeAcl, encodeAcl } from '../../protocol/acl-codes.ts'
 import { array, int16, int32, int64, layout, string, struct } from '../../protocol/notation.ts'
 import { decodeImage, encodeImage } from '../image-codec.ts'
+import { AclIndex } from '../security/acl-index.ts'
 import { entityQuotasShape } from '../security/alter-quotas.ts'
 import { scramImageOf, scramImageShape, scramStateOf } from '../security/scram-credentials.ts'
+import { aclsShape } from './acl-layouts.ts'
 import {
   brokerShape,
   configShape,
@@ -34,6 +37,7 @@ const imageLayout = layout(
     finalizedLevel: int16.since(1),
     scram: struct(scramImageShape).since(2).ignorable,
     quotas: array(entityQuotasShape).since(2),
+    acls: aclsShape.since(2),
   },
   { versions: [0, 2], flexible: 0, name: 'cluster image' },
 )
@@ -44,6 +48,7 @@ export const clusterImage = {
       imageLayout,
       {
         clusterId: state.clusterId,
+        acls: state.acls.all().map(encodeAcl),
         brokers: [...state.brokers.values()],
         topics: [...state.topics.all()].map((topic) => ({
           ...topic,
@@ -71,6 +76,7 @@ export const clusterImage = {
   decode(image: Buffer): ClusterState {
     const fields = decodeImage(imageLayout, 'cluster', image)
     const state = emptyClusterState()
+    state.acls = new AclIndex(fields.acls.map(decodeAcl))
     state.clusterId = fields.clusterId
     state.finalizedLevel = fields.finalizedLevel
     for (const broker of fields.brokers) state.brokers.set(broker.id, broker)

@@ -1,3 +1,4 @@
+import { AclIndex } from '../security/acl-index.ts'
 import { Quotas } from '../security/quotas.ts'
 import { emptyScramState, type ScramState } from '../security/scram-credentials.ts'
 
@@ -12,6 +13,7 @@ export interface ClusterState {
   finalizedLevel: number
   readonly brokers: Map<number, RegisteredBroker>
   readonly topics: Topics
+  acls: AclIndex
   /** Dynamic settings by node id; '' holds the defaults of all brokers. */
   readonly brokerConfigs: Map<string, ReadonlyMap<string, string>>
   scram: ScramState
@@ -159,6 +161,7 @@ export function emptyClusterState(): ClusterState {
     finalizedLevel: 0,
     brokers: new Map(),
     topics: new Topics(),
+    acls: new AclIndex(),
     brokerConfigs: new Map(),
     scram: emptyScramState(),
     quotas: new Quotas(),
@@ -183,6 +186,7 @@ export function votersAtOpen(topic: Topic, index: number, broker: number): reado
  * Copies `source` into `target`. Topics that both have keep their objects, because partitions refer to them.
  */
 export function replaceClusterState(target: ClusterState, source: ClusterState): void {
+  target.acls = source.acls
   target.clusterId = source.clusterId
   target.finalizedLevel = source.finalizedLevel
   target.scram = source.scram

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import fc from 'fast-check'
 import t from 'tap'
+import type { Acl, AclFilter } from '../../../src/base/acl.ts'
 import { applyBrokerConfigs } from '../../../src/broker/controller/broker-configs.ts'
 import { logSettings, replicaSettings } from '../../../src/broker/partitions/component-settings.ts'
 import { retiredSettings } from '../../../src/config/retired-settings.ts'
@@ -196,6 +197,7 @@ const subject = {
     ...state,
     topics: [...state.topics.all()],
     quotas: state.quotas.all(),
+    acls: state.acls.all(),
   }),
   check: checkUsable,
 }
@@ -268,8 +270,33 @@ t.test('every value that the controller accepts for a setting can be applied', a
   })
 })
 
+const aclFields = {
+  resourceType: mostly<Acl['resourceType']>(fc.constant('Topic'), fc.constant('Cluster')),
+  resourceName: topic,
+  patternType: fc.constantFrom('Literal', 'Prefixed'),
+  principal: textOf('User:a'),
+  host: textOf('*'),
+  operation: fc.constant('Read'),
+  permissionType: fc.constant('Allow'),
+} as const
+const aclFilter = fc.record(aclFields, { requiredKeys: [], noNullPrototype: true }) as fc.Arbitrary<AclFilter>
+const aclCommands: fc.Arbitrary<ForwardedCommand> = fc.oneof(
+  command('createAcls', { acls: listOf(fields<Acl>(aclFields)) }),
+  command('deleteAcls', { filters: listOf(aclFilter) }),
+)
+
+t.test('the ACLs that the controller accepts apply on every broker and survive an image', async (t) => {
+  assertAlwaysApplies(t, {
+    ...subject,
+    setup: [registration(1, newestLevel)],
+    commands: fc.oneof(aclCommands, aclCommands.map(forwarded)),
+    changeTypes: ['clusterFormed', 'levelFinalized', 'brokerRegistered', 'aclsCreated', 'aclsDeleted'],
+    runs: 20,
+  })
+})
+
 t.test('forwarding changes no command', async (t) => {
-  const property = fc.property(commands, (command) => {
+  const property = fc.property(mostly(commands, aclCommands), (command) => {
     const arrived = forwarded(command)
     // The codec writes null as -1, and neither is a valid count.
     const isAmbiguous =

@@ -1,0 +1,160 @@
+/** The authorizer of a broker: decides by the ACLs in its image of the cluster, and keeps the audit trail. */
+import type { AclOperation, AclResourceType, Permission } from '../../base/acl.ts'
+import type { Authorizer, DenialCount, Permissions } from '../../base/authorizer.ts'
+import type { BrokerEvent } from '../../base/event.ts'
+import { isBrokerPrincipal, type RequestOrigin } from '../../base/request-origin.ts'
+import type { Settings } from '../../config/settings.ts'
+import type { World } from '../../io/world.ts'
+import type { ClusterState } from '../../machines/cluster/state.ts'
+import { comparableHost } from '../../machines/security/acl-index.ts'
+import {
+  type AccessPolicy,
+  type AccessVerdict,
+  authorize,
+  authorizeByResourceType,
+  type Requester,
+  superUsersOf,
+} from '../../machines/security/authorize.ts'
+import { type Denial, DenialLog } from './denial-log.ts'
+
+export interface AuthorizerOptions {
+  readonly world: Pick<World, 'clock'>
+  readonly settings: Settings
+  readonly image: Pick<ClusterState, 'acls'>
+  readonly onEvent: (event: BrokerEvent) => void
+}
+
+const administrative: ReadonlySet<AclOperation> = new Set([
+  'Create',
+  'Delete',
+  'Alter',
+  'AlterConfigs',
+  'ClusterAction',
+])
+
+export class ClusterAuthorizer implements Authorizer {
+  readonly #options: AuthorizerOptions
+  readonly #policy: AccessPolicy
+  readonly #denialLog: DenialLog
+  readonly #denials = new Map<string, DenialCount>()
+  /** A connection keeps its origin, so its address is parsed once. */
+  readonly #requesters = new WeakMap<RequestOrigin, Requester>()
+  #isLoaded = false
+
+  /** null unless the settings ask for an authorizer. */
+  static of(options: AuthorizerOptions): ClusterAuthorizer | null {
+    return options.settings.get('authorizer.class.name') === '' ? null : new ClusterAuthorizer(options)
+  }
+
+  private constructor(options: AuthorizerOptions) {
+    const { settings, world, onEvent } = options
+    this.#options = options
+    this.#policy = {
+      superUsers: superUsersOf(settings.get('super.users')),
+      allowsWithoutAcls: settings.get('allow.everyone.if.no.acl.found'),
+    }
+    this.#denialLog = new DenialLog(world.clock, onEvent)
+  }
+
+  get isLoaded(): boolean {
+    return this.#isLoaded
+  }
+
+  get denials(): readonly DenialCount[] {
+    return [...this.#denials.values()]
+  }
+
+  /** To be called when the image has everything that the controller had decided when this broker started. */
+  start(): void {
+    this.#isLoaded = true
+    const { superUsers, allowsWithoutAcls } = this.#policy
+    if (superUsers.size > 0 || allowsWithoutAcls || this.#options.image.acls.size > 0) return
+    this.#options.onEvent({
+      level: 'warn',
+      event: 'acl.locked.out',
+      message:
+        'the authorizer is on, and there are neither ACLs nor super users: every request is denied, including CreateAcls. Set super.users and restart',
+    })
+  }
+
+  close(): void {
+    this.#denialLog.flush()
+  }
+
+  permissionsOf(origin: RequestOrigin, action: string): Permissions {
+    return new RequestPermissions(this, origin, action)
+  }
+
+  decide(origin: RequestOrigin, permission: Permission): AccessVerdict {
+    if (!this.#isLoaded) return { isAllowed: false, reason: 'no-match' }
+    if (isBrokerPrincipal(origin.principal)) return { isAllowed: true, reason: 'super-user' }
+    const verdict = authorize(this.#options.image.acls, this.#policy, this.#requesterOf(origin), permission)
+    if (verdict.isAllowed || permission.or === undefined) return verdict
+    const alternative = this.decide(origin, permission.or)
+    return alternative.isAllowed ? alternative : verdict
+  }
+
+  allowsOnAny(origin: RequestOrigin, operation: AclOperation, resourceType: AclResourceType): boolean {
+    if (!this.#isLoaded) return false
+    if (isBrokerPrincipal(origin.principal)) return true
+    const { acls } = this.#options.image
+    return authorizeByResourceType(acls, this.#policy, this.#requesterOf(origin), { operation, resourceType })
+  }
+
+  reportDenial(denial: Denial): void {
+    const { operation, resourceType } = denial.permission
+    const key = `${resourceType} ${operation}`
+    this.#denials.set(key, { operation, resourceType, count: (this.#denials.get(key)?.count ?? 0) + 1 })
+    this.#denialLog.report(denial)
+  }
+
+  reportChange({ principal, address, listener }: RequestOrigin, action: string, details: object): void {
+    this.#options.onEvent({
+      level: 'info',
+      event: 'audit.change',
+      message: `${principal} from ${address} made an administrative change with ${action}`,
+      ...{ principal, address, listener, action },
+      ...details,
+    })
+  }
+
+  #requesterOf(origin: RequestOrigin): Requester {
+    const known = this.#requesters.get(origin)
+    if (known !== undefined) return known
+    const requester = { principal: origin.principal, address: comparableHost(origin.address) }
+    this.#requesters.set(origin, requester)
+    return requester
+  }
+}
+
+class RequestPermissions implements Permissions {
+  isAdministrative = false
+  readonly #authorizer: ClusterAuthorizer
+  readonly #origin: RequestOrigin
+  readonly #action: string
+
+  constructor(authorizer: ClusterAuthorizer, origin: RequestOrigin, action: string) {
+    this.#authorizer = authorizer
+    this.#origin = origin
+    this.#action = action
+  }
+
+  check(permission: Permission): boolean {
+    const verdict = this.#authorizer.decide(this.#origin, permission)
+    if (verdict.isAllowed) this.isAdministrative ||= administrative.has(permission.operation)
+    else this.#authorizer.reportDenial({ origin: this.#origin, action: this.#action, permission, verdict })
+    return verdict.isAllowed
+  }
+
+  has(permission: Permission): boolean {
+    return this.#authorizer.decide(this.#origin, permission).isAllowed
+  }
+
+  hasOnAny(operation: AclOperation, resourceType: AclResourceType): boolean {
+    return this.#authorizer.allowsOnAny(this.#origin, operation, resourceType)
+  }
+
+  reportChange(details: object): void {
+    this.#authorizer.reportChange(this.#origin, this.#action, details)
+  }
+}

@@ -1,0 +1,84 @@
+/** The controller's decisions about ACLs. @source Kafka's AclControlManager */
+import { type Acl, type AclFilter, clusterResourceName } from '../../base/acl.ts'
+import { Refused } from '../../base/errors.ts'
+import { encodeAcl } from '../../protocol/acl-codes.ts'
+import { isSnapshotsTopic } from '../../protocol/snapshot-format.ts'
+import { aclBytes, aclKey, selectAcls } from '../security/acl-index.ts'
+import type { ClusterChange } from './changes.ts'
+import type { ClusterCommand, ClusterReplies } from './commands.ts'
+import { featureLevels, isEnabled, levelTooLow } from './features.ts'
+import type { ClusterState } from './state.ts'
+
+/** Every broker holds all ACLs in memory, and each image of the cluster contains them. */
+export const aclsMax = 100_000
+const aclBytesMax = 16 * 1024 * 1024
+/** Kafka's limit for the records of one operation. */
+export const aclsPerRequestMax = 10_000
+/** The filters of one request are compared with at most this many ACLs, which takes some tens of milliseconds. */
+const comparisonsMax = 1_000_000
+
+const invalid = (detail: string) => new Refused('INVALID_REQUEST', detail)
+const bytesOf = (acls: readonly Acl[]) => acls.reduce((sum, acl) => sum + aclBytes(acl), 0)
+const distinctAcls = (acls: readonly Acl[]) => [...new Map(acls.map((acl) => [aclKey(acl), acl])).values()]
+
+/** @throws Refused INVALID_REQUEST */
+export function checkAcl({ resourceType, resourceName, principal }: Acl): void {
+  if (resourceName === '') throw invalid('the resource name of an ACL must not be empty')
+  if (resourceType === 'Cluster' && resourceName !== clusterResourceName)
+    throw invalid(`the only valid name for the cluster resource is ${clusterResourceName}`)
+  if (!principal.includes(':'))
+    throw invalid(`the principal '${principal}' must be TYPE:NAME, such as User:alice`)
+  if (resourceType === 'Topic' && isSnapshotsTopic(resourceName))
+    throw invalid(
+      `an ACL for '${resourceName}' would have no effect: snapshots follow the ACLs of their topic`,
+    )
+}
+
+/** @throws Refused UNSUPPORTED_VERSION */
+export function checkAclsEnabled(state: Readonly<ClusterState>, level: number): void {
+  if (!isEnabled(state, 'acls'))
+    throw new Refused('UNSUPPORTED_VERSION', levelTooLow('an ACL', featureLevels.acls, level))
+}
+
+/** Creates all ACLs or none. One that exists is no error. */
+export function createAcls(
+  state: Readonly<ClusterState>,
+  { acls }: Extract<ClusterCommand, { type: 'createAcls' }>,
+): { changes: ClusterChange[]; reply: null } {
+  checkAclsEnabled(state, state.finalizedLevel)
+  for (const acl of acls) checkAcl(acl)
+  const added = distinctAcls(acls).filter((acl) => !state.acls.has(acl))
+  if (state.acls.size + added.length > aclsMax || state.acls.bytes + bytesOf(added) > aclBytesMax) {
+    throw new Refused(
+      'POLICY_VIOLATION',
+      `a cluster may have ${aclsMax} ACLs with ${aclBytesMax} bytes of names: remove some, or use prefixed patterns`,
+    )
+  }
+  return { changes: added.length === 0 ? [] : [{ type: 'aclsCreated', acls: added }], reply: null }
+}
+
+/** Each filter reports all that it matches, even what an earlier one has matched. */
+export function deleteAcls(
+  state: Readonly<ClusterState>,
+  { filters }: Extract<ClusterCommand, { type: 'deleteAcls' }>,
+): { changes: ClusterChange[]; reply: ClusterReplies['deleteAcls'] } {
+  const spent = { comparisons: 0, acls: 0, bytes: 0 }
+  const match = (filter: AclFilter): Acl[] => {
+    const candidates = state.acls.candidates(filter)
+    const acls = selectAcls(candidates, filter)
+    spent.comparisons += candidates.length
+    spent.acls += acls.length
+    spent.bytes += bytesOf(acls)
+    if (spent.acls > aclsPerRequestMax || spent.bytes > aclBytesMax)
+      throw invalid(`a request may delete at most ${aclsPerRequestMax} ACLs: use narrower filters`)
+    if (spent.comparisons > comparisonsMax)
+      throw invalid('too many filters name neither a resource nor a principal: send them in several requests')
+    return acls
+  }
+  const matches = filters.map(match)
+  const deleted = distinctAcls(matches.flat())
+  return {
+    changes: deleted.length === 0 ? [] : [{ type: 'aclsDeleted', acls: deleted }],
+    reply: { matches: matches.map((acls) => ({ acls: acls.map(encodeAcl) })) },
+  }
+}
