@@ -2,7 +2,10 @@
  * The composition root: the only place that joins the real clock, disk and network with a broker and its
  * listener.
  */
+
 import { availableParallelism, hostname } from 'node:os'
+import { BrokerAuthentication } from './authentication/broker-authentication.ts'
+import { ConfiguredUsers } from './authentication/configured-users.ts'
 import { Faulted, Refused } from './base/errors.ts'
 import type { BrokerEvent } from './base/event.ts'
 import type { PeerPort } from './broker/cluster/cluster-peers.ts'
@@ -17,8 +20,10 @@ import {
   formatHostPort,
   type HostPort,
   isWildcard,
+  type Listener,
   primaryOf,
   type SecurityProtocol,
+  usesTls,
 } from './config/listeners.ts'
 import type { Settings } from './config/settings.ts'
 import { Gateway } from './gateway/gateway.ts'
@@ -29,6 +34,7 @@ import { EventCounter } from './io/event-counter.ts'
 import { LoopBudget } from './io/loop-budget.ts'
 import { LoopDelay } from './io/loop-delay.ts'
 import { cpuClock } from './io/node-cpu.ts'
+import { nodeDownload } from './io/node-download.ts'
 import { memoryLimit, openFilesLimit } from './io/node-limits.ts'
 import { nodeWorld } from './io/node-world.ts'
 import { readPeerSecret } from './io/secret-file.ts'
@@ -143,6 +149,7 @@ export async function startBroker(given: StartOptions): Promise<RunningBroker> {
   const machine = options.world ?? nodeWorld()
   const syncs = new DurationHistogram()
   const world = { ...machine, disk: new TimedDisk(machine.disk, machine.clock, syncs) }
+  const users = new ConfiguredUsers(settings, world.random)
   const memoryBytes = memoryLimit()
   const { files, connections } = descriptors(settings)
   world.buffers.configure({
@@ -185,9 +192,24 @@ export async function startBroker(given: StartOptions): Promise<RunningBroker> {
   serveAppendIf(broker)
   const abort = (): void => void broker.close()
   options.signal?.addEventListener('abort', abort)
+  const authentication = new BrokerAuthentication({
+    settings,
+    world,
+    image: broker.image,
+    download: nodeDownload,
+    onEvent,
+  })
   try {
-    const server = new Server(broker, { resources: { memoryBytes, connectionsMax: connections } })
-    const listeners = await openListeners(server, broker, configured, hostname())
+    await authentication.open(configured)
+    const server = new Server(broker, {
+      resources: { memoryBytes, connectionsMax: connections },
+      authentication,
+    })
+    const join = async (advertised: readonly Listener[]): Promise<void> => {
+      await broker.join(advertised)
+      await users.apply(broker, authentication.requiresScram)
+    }
+    const listeners = await openListeners(server, { join }, configured, hostname())
     const loop = options.world === undefined ? measureLoop(world, options) : null
     const gateway = new Gateway(broker, server)
     schemas.connect(gateway)
@@ -200,7 +222,8 @@ export async function startBroker(given: StartOptions): Promise<RunningBroker> {
       loop: loop === null ? null : { recent: loop.recent, sinceStart: loop.sinceStart },
     })
     const http = await openHttp(options, world, gateway, configured, {
-      authenticator: { acceptsPasswords: false, acceptsTokens: false } as never,
+      authenticator: authentication.authenticator,
+      authentications: () => authentication.counts,
       authorizer: broker.authorizer,
       schemas,
       status: statusOf(broker),
@@ -223,6 +246,7 @@ export async function startBroker(given: StartOptions): Promise<RunningBroker> {
       await http?.close(graceMs * handOverShare)
       await broker.transferAllLeadership(graceMs * handOverShare)
       await schemas.close()
+      authentication.close()
       await Promise.all([server.close(graceMs), broker.releaseWaiting()])
       await broker.close()
     })
@@ -238,6 +262,7 @@ export async function startBroker(given: StartOptions): Promise<RunningBroker> {
       stop,
     }
   } catch (error) {
+    authentication.close()
     await broker.close()
     throw error
   } finally {
@@ -305,12 +330,9 @@ function listenersOf(options: StartOptions): readonly ClientListener[] {
   const { settings } = options
   const listeners =
     options.listeners ?? clientListeners(settings, settings.get('listeners') === '' ? options : {})
-  const secured = listeners.find(({ protocol }) => protocol !== 'PLAINTEXT')
+  const secured = listeners.find(usesTls)
   if (secured !== undefined)
-    throw new Refused(
-      'INVALID_CONFIG',
-      `the listener ${secured.name} needs TLS or SASL, which is not supported yet`,
-    )
+    throw new Refused('INVALID_CONFIG', `the listener ${secured.name} needs TLS, which is not supported yet`)
   return listeners
 }
 

@@ -68,6 +68,7 @@ const mayImport: { readonly [folder: string]: readonly string[] } = {
     'src/broker',
   ],
   'src/server': [
+    'src/authentication',
     'src/base',
     'src/io',
     'src/config',
@@ -107,6 +108,7 @@ const pure = ['src/base', 'src/config', 'src/protocol', 'src/records', 'src/raft
 
 /** Pure functions of bytes that Node or native code does better; loading code is all they touch. */
 const nativeAllowed: { readonly [file: string]: readonly string[] } = {
+  'src/authentication/hashing.ts': ['node:crypto'],
   'src/base/native.ts': ['node:module'],
   'src/peers/proof.ts': ['node:crypto'],
   'src/protocol/scram.ts': ['node:crypto'],

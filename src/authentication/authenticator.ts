@@ -10,7 +10,8 @@ export interface Authenticated {
 /**
  * Both methods are cheap enough to call for every request. They reject with Refused SASL_AUTHENTICATION_FAILED, whose
  * detail may be shown to the client, after `connection.failed.authentication.delay.ms`; the failure has been counted
- * and logged by then. Refused THROTTLING_QUOTA_EXCEEDED means that too many verifications are waiting.
+ * and logged by then. The client should try again after Refused THROTTLING_QUOTA_EXCEEDED (too many verifications are
+ * waiting) and BROKER_NOT_AVAILABLE (the keys for tokens have not been loaded).
  */
 export interface Authenticator {
   /** Whether a listener has PLAIN or SCRAM enabled. */
@@ -20,4 +21,13 @@ export interface Authenticator {
   /** @param address of the client, for the log */
   verifyPassword(user: string, password: string, address?: string): Promise<Authenticated>
   verifyToken(token: string, address?: string): Promise<Authenticated>
+}
+
+/** For metrics. */
+export interface AuthenticationCount {
+  readonly listener: string
+  readonly mechanism: string
+  /** 'expired': a client has used its session for too long, and was disconnected. */
+  readonly result: 'success' | 'reauthentication' | 'failure' | 'expired'
+  readonly count: number
 }

@@ -12,6 +12,7 @@ import { authorizerTable } from './authorizer-table.ts'
 import { httpTable } from './http-table.ts'
 import { listenerTable } from './listener-table.ts'
 import { boolean, int, long, type Row, row, text, unlimited } from './row.ts'
+import { saslTable } from './sasl-table.ts'
 import { topicTable } from './topic-table.ts'
 
 const throttledRate = 'Bytes per second for the replication to throttled replicas that are not in sync.'
@@ -26,6 +27,7 @@ export const table = {
   ...topicTable,
   ...authorizerTable,
   ...listenerTable,
+  ...saslTable,
 
   // -- topics: creation -------------------------------------------------------------------------------------
   'auto.create.topics.enable': boolean(

@@ -1,6 +1,6 @@
 /** What the routes of the HTTP port work with. They read and change the cluster through the client of their caller. */
 
-import type { Authenticator } from '../authentication/authenticator.ts'
+import type { AuthenticationCount, Authenticator } from '../authentication/authenticator.ts'
 import type { Authorizer } from '../base/authorizer.ts'
 import type { BrokerEvent } from '../base/event.ts'
 import type { Figures } from '../broker/figures.ts'
@@ -21,6 +21,7 @@ export interface HttpContext {
   readonly clock: Clock
   figures(): Figures
   requests(): readonly ApiMetrics[]
+  authentications(): readonly AuthenticationCount[]
   readonly quotas: QuotaMetrics
   /** How long the disk took to confirm writes. */
   readonly syncs: DurationHistogram

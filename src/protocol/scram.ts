@@ -61,6 +61,14 @@ export function serverSignature(mechanism: ScramMechanism, serverKey: Buffer, au
   return hmac(mechanism, serverKey, authMessage)
 }
 
+/**
+ * A salt in the form that Kafka's tools generate, 130 bits in base 36, so that a salt does not tell which tool has
+ * created a user. @param random at least 17 bytes
+ */
+export function scramSaltOf(random: Buffer): Buffer {
+  return Buffer.from(BigInt.asUintN(130, BigInt(`0x${random.toString('hex')}`)).toString(36))
+}
+
 export function escapeSaslName(name: string): string {
   return name.replaceAll('=', '=3D').replaceAll(',', '=2C')
 }

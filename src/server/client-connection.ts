@@ -10,32 +10,31 @@
  * Bytes that are not a request close the connection, after the responses to the requests before them.
  */
 
+import type { SaslListener } from '../authentication/sasl-listener.ts'
 import { type BufferPool, release } from '../base/buffer-pool.ts'
 import { sizeOf } from '../base/buffers.ts'
-import { Malformed } from '../base/bytes.ts'
-import { Faulted, isError, messageOf, Refused } from '../base/errors.ts'
 import type { BrokerEvent } from '../base/event.ts'
 import type { RequestOrigin } from '../base/request-origin.ts'
 import type { Listener } from '../config/listeners.ts'
 import type { LoopBudget } from '../io/loop-budget.ts'
-import type { Clock, Connection } from '../io/world.ts'
+import type { Connection } from '../io/world.ts'
 import type { Caller, Dispatch, EncodedResponse, Route } from './dispatch.ts'
 import type { Limits } from './limits.ts'
 import type { QuotaLedger } from './quotas/quota-ledger.ts'
 import { Throttle } from './quotas/throttle.ts'
-import { InvalidRequestFrame, RequestFrameDecoder } from './request-frame-decoder.ts'
-import type { RequestMemory, WaitingReader } from './request-memory.ts'
+import { failureEvent } from './request-failure.ts'
+import { RequestFrameDecoder } from './request-frame-decoder.ts'
+import type { RequestBudget, RequestMemory, WaitingReader } from './request-memory.ts'
 import type { RequestMetrics } from './request-metrics.ts'
 import { type PendingRequest, type PipelinedCount, RequestPipeline } from './request-pipeline.ts'
 import { type ResponseMemory, ResponseQueue } from './response-queue.ts'
+import { SaslSession, type SessionContext } from './session.ts'
 import { TurnShare } from './turn-share.ts'
 
 /** What all connections of a listener share. */
-export interface ListenerContext {
-  readonly clock: Clock
+export interface ListenerContext extends SessionContext {
   readonly limits: Limits
   readonly buffers: BufferPool
-  readonly dispatch: Dispatch
   readonly metrics: RequestMetrics
   readonly quotas: QuotaLedger
   readonly requestMemory: RequestMemory
@@ -48,20 +47,22 @@ export interface ListenerContext {
 
 /** Bytes that a client may send after the end of its connection, before the connection is destroyed. */
 const discardedBytesMax = 1024 * 1024
-/** A request that grows by this much in each time-out may take longer. */
-const progressBytes = 64 * 1024
 /** Responses up to this size are written even when the turn is over: they cost less than a wait. */
 const shortBytes = 64 * 1024
 const prefixBytes = 4
 
 export class ClientConnection implements Caller, WaitingReader {
   readonly id: string
-  readonly origin: RequestOrigin
   /** The listener that has accepted the connection; undefined for a connection of the gateway. */
   readonly acceptedBy: Listener | undefined
   readonly throttle: Throttle
+  readonly #origin: RequestOrigin
   readonly #connection: Connection
   readonly #listener: ListenerContext
+  /** null on a listener without SASL. */
+  readonly #session: SaslSession | null
+  readonly #dispatch: Pick<Dispatch, 'route' | 'run'>
+  readonly #memory: RequestBudget
   readonly #decoder: RequestFrameDecoder
   readonly #responses: ResponseQueue
   readonly #pipeline: RequestPipeline
@@ -70,16 +71,13 @@ export class ClientConnection implements Caller, WaitingReader {
   #nextRequest: { readonly frame: Buffer; readonly route: Route } | null = null
   #isSending = false
   #isReading = true
-  /** The share of this connection in `requestMemory`. */
+  /** The share of this connection in `#memory`. */
   #requestBytes = 0
   /** Of `#requestBytes`: frames that handlers still read. They count even after the connection has closed. */
   #heldBytes = 0
   /** Reserved in `responseMemory` for a response that is being read. */
   #reservedBytes = 0
-  #framesDecoded = 0
   #lastActiveMs: number
-  /** The incomplete request at the last check. */
-  #partial = { framesDecoded: 0, bytes: 0, sinceMs: 0 }
   /** The time since which no request starts any more. */
   #closingSinceMs: number | null = null
   #hasEnded = false
@@ -88,15 +86,23 @@ export class ClientConnection implements Caller, WaitingReader {
 
   constructor(
     connection: Connection,
-    client: { id: string; origin: RequestOrigin; listener?: Listener | undefined },
+    client: {
+      id: string
+      origin: RequestOrigin
+      listener?: Listener | undefined
+      sasl?: SaslListener | undefined
+    },
     listener: ListenerContext,
   ) {
     this.id = client.id
-    this.origin = client.origin
+    this.#origin = client.origin
     this.acceptedBy = client.listener
     this.#connection = connection
     this.#listener = listener
-    this.#decoder = new RequestFrameDecoder(listener.limits.frameBytesMax, listener.buffers)
+    this.#session = client.sasl === undefined ? null : new SaslSession(client.origin, client.sasl, listener)
+    this.#dispatch = this.#session ?? listener.dispatch
+    this.#memory = this.#session?.memory ?? listener.requestMemory
+    this.#decoder = new RequestFrameDecoder(listener.limits.frameBytesMax, listener.buffers, this.#session)
     this.#pipeline = new RequestPipeline(
       {
         requestsMax: listener.limits.connectionRequestsMax,
@@ -112,6 +118,10 @@ export class ClientConnection implements Caller, WaitingReader {
     connection.readInto = () => this.#decoder.readInto
     connection.onDrain = () => this.#drained()
     connection.onClose = () => this.#closed()
+  }
+
+  get origin(): RequestOrigin {
+    return this.#session?.origin ?? this.#origin
   }
 
   /** Only one request in progress reserves memory: pipelined ones have small responses. */
@@ -139,6 +149,7 @@ export class ClientConnection implements Caller, WaitingReader {
 
   /** Closes the connection when one of its time-outs has passed. Called at regular intervals. */
   check(nowMs: number): void {
+    if (this.#enforceSessionLimits(nowMs)) return
     const { limits } = this.#listener
     const stalledSinceMs = this.#responses.stalledSinceMs ?? (this.#hasEnded ? this.#closingSinceMs : null)
     if (stalledSinceMs !== null && nowMs - stalledSinceMs > limits.stalledMs) {
@@ -160,25 +171,18 @@ export class ClientConnection implements Caller, WaitingReader {
     }
   }
 
-  /** An incomplete request may take as long as it needs while it grows. */
   #checkPartial(nowMs: number): void {
     const { frameTimeoutMs } = this.#listener.limits
-    const bytes = this.#decoder.partialBytes
-    const last = this.#partial
-    if (
-      last.framesDecoded !== this.#framesDecoded ||
-      last.bytes === 0 ||
-      bytes - last.bytes >= progressBytes
-    ) {
-      this.#partial = { framesDecoded: this.#framesDecoded, bytes, sinceMs: nowMs }
-    } else if (nowMs - last.sinceMs > frameTimeoutMs) {
-      this.#report(
-        'warn',
-        'frame.late',
-        `a request was incomplete after ${frameTimeoutMs} ms: ${bytes} bytes were received`,
-      )
-      this.finish()
-    }
+    if (!this.#decoder.isLate(nowMs, frameTimeoutMs)) return
+    const received = `${this.#decoder.partialBytes} bytes were received`
+    this.#report('warn', 'frame.late', `a request was incomplete after ${frameTimeoutMs} ms: ${received}`)
+    this.finish()
+  }
+
+  #enforceSessionLimits(nowMs: number): boolean {
+    const isExceeded = this.#session?.enforceLimits(nowMs) === true
+    if (isExceeded) this.destroy()
+    return isExceeded
   }
 
   #received(chunk: Buffer): void {
@@ -189,7 +193,8 @@ export class ClientConnection implements Caller, WaitingReader {
     }
     this.#lastActiveMs = this.#listener.clock.monotonic()
     this.#requestBytes += chunk.length
-    this.#listener.requestMemory.take(chunk.length)
+    this.#memory.take(chunk.length)
+    if (this.#enforceSessionLimits(this.#lastActiveMs)) return
     this.#share.countRead(chunk.length)
     this.#decoder.push(chunk)
     this.#startRequests()
@@ -213,16 +218,15 @@ export class ClientConnection implements Caller, WaitingReader {
 
   #decodeNext(): { frame: Buffer; route: Route } | null {
     const frame = this.#decoder.next()
-    if (frame === null) return null
-    this.#framesDecoded++
-    return { frame, route: this.#listener.dispatch.route(frame) }
+    return frame === null ? null : { frame, route: this.#dispatch.route(frame) }
   }
 
   /**
    * Whether the client is too far behind with its responses. While memory is short no response may wait at
-   * all, however small, because each new request would add one.
+   * all, however small, because each new request would add one. SASL requests are served one at a time.
    */
   #isBlocked(): boolean {
+    if (this.#session?.isReady === false && (this.#session.isClosed || !this.#pipeline.isEmpty)) return true
     const bytes = this.#responses.waitingBytes + this.#pipeline.responseBytes
     return (
       bytes >= this.#listener.limits.connectionOutboundBytesMax ||
@@ -235,7 +239,7 @@ export class ClientConnection implements Caller, WaitingReader {
     const startedMs = clock.monotonic()
     const request = this.#pipeline.start(route, prefixBytes + frame.length)
     try {
-      const response = this.#listener.dispatch.run(frame, route, this)
+      const response = this.#dispatch.run(frame, route, this)
       const complete = (encoded: EncodedResponse): void => {
         metrics.count(
           route.handler.api,
@@ -260,7 +264,7 @@ export class ClientConnection implements Caller, WaitingReader {
     this.#heldBytes += bytes
     const end = (): void => {
       this.#heldBytes -= bytes
-      if (this.#isClosed) this.#listener.requestMemory.release(bytes)
+      if (this.#isClosed) this.#memory.release(bytes)
     }
     until.then(end, end)
   }
@@ -287,7 +291,8 @@ export class ClientConnection implements Caller, WaitingReader {
     this.#releaseReserved() // from here on the response counts with its actual size
     this.#responses.add(buffers, references)
     if (this.#responses.waitingBytes <= shortBytes || this.#share.mayWrite()) this.#responses.flush(nowMs)
-    this.#listener.requestMemory.release(frameBytes)
+    this.#memory.release(frameBytes)
+    if (this.#session?.isClosed === true) this.finish()
     this.#maybeEnd()
     this.#startRequests()
   }
@@ -312,15 +317,8 @@ export class ClientConnection implements Caller, WaitingReader {
   /** @param request that failed; null when the stream itself is at fault */
   #fail(error: unknown, request: PendingRequest | null): void {
     if (this.#isClosed) return
-    const api = request === null ? '' : `${request.route.handler.api.name} v${request.route.version}: `
-    const message = error instanceof Faulted ? error.operation : messageOf(error)
-    if (error instanceof InvalidRequestFrame) this.#report('warn', `frame.${error.reason}`, message)
-    else if (error instanceof Malformed) this.#report('warn', 'request.malformed', api + message)
-    else if (error instanceof Refused) this.#report('warn', 'request.refused', api + message)
-    else {
-      const stack = isError(error) ? error.stack : undefined
-      this.#report('error', 'request.failed', api + message, { stack })
-    }
+    const { level, event, message, ...details } = failureEvent(error, request?.route)
+    this.#report(level, event, message, details)
     this.#closingSinceMs ??= this.#listener.clock.monotonic()
     this.#nextRequest = null
     if (request !== null) {
@@ -346,7 +344,7 @@ export class ClientConnection implements Caller, WaitingReader {
   #updateReading(): void {
     if (this.#isClosed) return
     // A connection that waits for its next turn keeps its place in the line for memory.
-    const mayRead = this.#wantsMore() && this.#listener.requestMemory.mayRead(this) && !this.#share.isWaiting
+    const mayRead = this.#wantsMore() && this.#memory.mayRead(this) && !this.#share.isWaiting
     const isReading = this.#hasEnded || mayRead
     if (isReading === this.#isReading) return
     this.#isReading = isReading
@@ -355,14 +353,13 @@ export class ClientConnection implements Caller, WaitingReader {
   }
 
   #wantsMore(): boolean {
-    const { requestMemory } = this.#listener
     // A muted connection is read until its next request begins, to notice a client that leaves.
     const isHeld = this.#nextRequest !== null || (this.throttle.isMuted && this.#decoder.partialBytes > 0)
     const isFree = this.#closingSinceMs === null && !isHeld && !this.#isBlocked()
     // A connection with requests in progress need not wait in line for memory, because completing them frees
     // some.
-    if (isFree && (this.#pipeline.isEmpty || !requestMemory.isFull)) return true
-    requestMemory.leave(this)
+    if (isFree && (this.#pipeline.isEmpty || !this.#memory.isFull)) return true
+    this.#memory.leave(this)
     return false
   }
 
@@ -373,8 +370,9 @@ export class ClientConnection implements Caller, WaitingReader {
     this.#responses.close()
     this.#share.close()
     this.throttle.close()
-    this.#listener.requestMemory.leave(this)
-    this.#listener.requestMemory.release(this.#requestBytes - this.#heldBytes)
+    this.#session?.close()
+    this.#memory.leave(this)
+    this.#memory.release(this.#requestBytes - this.#heldBytes)
     this.#requestBytes = 0
     this.#listener.onClosed(this)
   }

@@ -15,6 +15,13 @@ export class InvalidRequestFrame extends Faulted {
 
 const prefixBytes = 4
 const firstBytes = 4096
+/** A request that grows by this much in each timeout may take longer. */
+const progressBytes = 64 * 1024
+
+/** A lower limit that applies until the client has authenticated. */
+export interface SessionLimit {
+  readonly frameBytesMax: number
+}
 
 /**
  * Splits the stream of a client into requests: an int32 with the size, then that many bytes.
@@ -24,11 +31,15 @@ const firstBytes = 4096
  */
 export class RequestFrameDecoder extends FrameDecoder {
   readonly #frameBytesMax: number
+  readonly #session: SessionLimit | null
   #isFirst = true
+  /** The incomplete request at the last check; null when a request has been completed since. */
+  #partial: { readonly bytes: number; readonly sinceMs: number } | null = null
 
-  constructor(frameBytesMax: number, buffers: BufferPool) {
+  constructor(frameBytesMax: number, buffers: BufferPool, session: SessionLimit | null = null) {
     super({ prefixBytes, firstBytes, buffers })
     this.#frameBytesMax = frameBytesMax
+    this.#session = session
   }
 
   /**
@@ -36,7 +47,18 @@ export class RequestFrameDecoder extends FrameDecoder {
    * memory. @throws InvalidRequestFrame
    */
   next(): Buffer | null {
-    return this.nextFrame()
+    const frame = this.nextFrame()
+    if (frame !== null) this.#partial = null
+    return frame
+  }
+
+  /** Called at regular intervals for an incomplete request, which may take as long as it needs while it grows. */
+  isLate(nowMs: number, timeoutMs: number): boolean {
+    const bytes = this.partialBytes
+    const last = this.#partial
+    if (last !== null && bytes - last.bytes < progressBytes) return nowMs - last.sinceMs > timeoutMs
+    this.#partial = { bytes, sinceMs: nowMs }
+    return false
   }
 
   protected override frameSize(bytes: Buffer): number {
@@ -49,10 +71,13 @@ export class RequestFrameDecoder extends FrameDecoder {
         `the client uses ${protocol}, but this port serves Kafka clients`,
       )
     }
-    if (size < 0 || size > this.#frameBytesMax) {
+    const bytesMax = Math.min(this.#frameBytesMax, this.#session?.frameBytesMax ?? Infinity)
+    if (size < 0 || size > bytesMax) {
+      const setting =
+        bytesMax < this.#frameBytesMax ? 'sasl.server.max.receive.size' : 'socket.request.max.bytes'
       throw new InvalidRequestFrame(
         'size',
-        `a request of ${size} bytes, where at most ${this.#frameBytesMax} are accepted (socket.request.max.bytes)`,
+        `a request of ${size} bytes, where at most ${bytesMax} are accepted (${setting})`,
       )
     }
     return size

@@ -12,6 +12,8 @@ export interface WaitingReader {
   readAgain(): void
 }
 
+export type RequestBudget = Pick<RequestMemory, 'isFull' | 'take' | 'release' | 'mayRead' | 'leave'>
+
 export class RequestMemory {
   readonly #bytesMax: number
   /** In order of arrival. */

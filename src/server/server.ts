@@ -10,6 +10,7 @@
  * | a client                  | its quotas (quotas/)                      | the connection is muted        |
  * | a request                 | socket.request.max.bytes                  | the connection is closed       |
  * | an incomplete request     | 30 s without 64 KiB more                  | the connection is closed       |
+ * | before authentication     | sasl.server.max.receive.size, 15 s, 8 MiB | the connection is closed       |
  * | an idle connection        | connections.max.idle.ms                   | the connection is closed       |
  * | requests of a connection  | connectionRequestsMax                     | its socket is not read         |
  * | all pipelined requests    | queued.max.requests + the first of each   | their sockets are not read     |
@@ -28,13 +29,14 @@
  * port), frame.size, frame.late, request.malformed, request.refused (an API or version that is not served; or
  * a refusal without a response, as with acks=0), request.failed (a bug of lograft).
  *
- * Extension points: TLS is another Net below the connection. Authentication is a state of ClientConnection,
- * to be checked by Dispatch.route before it looks up the API.
+ * Extension points: TLS is another Net below the connection.
  */
 
+import type { BrokerAuthentication } from '../authentication/broker-authentication.ts'
+import { assert } from '../base/assert.ts'
 import { anonymous, type RequestOrigin } from '../base/request-origin.ts'
 import type { Broker } from '../broker/broker.ts'
-import type { Listener } from '../config/listeners.ts'
+import { type Listener, usesSasl } from '../config/listeners.ts'
 import type { ApiHandler } from '../handlers/handler.ts'
 import { apiHandlers } from '../handlers/table.ts'
 import { EventLimiter } from '../io/event-limiter.ts'
@@ -53,6 +55,8 @@ import { WaitingConnections } from './waiting-connections.ts'
 export interface ServerOptions {
   /** The APIs that are served; by default all of them. */
   readonly handlers?: readonly ApiHandler[]
+  /** Required for listeners that use SASL. */
+  readonly authentication?: Pick<BrokerAuthentication, 'ofListener'>
   /** By default one without limits. */
   readonly resources?: ProcessResources
 }
@@ -70,6 +74,7 @@ const checkMsMin = 10
 export class Server {
   readonly #broker: Broker
   readonly #context: ListenerContext
+  readonly #authentication: ServerOptions['authentication']
   /** Each with the way in which it has arrived. */
   readonly #connections = new Map<ClientConnection, Arrival>()
   readonly #counts: Record<Arrival, number> = { accepted: 0, local: 0, forwarded: 0 }
@@ -96,6 +101,7 @@ export class Server {
     const shortestMs = Math.min(limits.frameTimeoutMs, limits.stalledMs, limits.idleMs)
     this.#checkMs = Math.min(checkMsMax, Math.max(checkMsMin, shortestMs / 4))
     this.#broker = broker
+    this.#authentication = options.authentication
     this.#context = {
       clock,
       limits,
@@ -104,6 +110,7 @@ export class Server {
       metrics: new RequestMetrics(),
       quotas: new QuotaLedger(broker.image.quotas, clock, (event) => broker.event(event)),
       requestMemory: new RequestMemory(limits.requestBytesMax),
+      unauthenticatedBytes: { used: 0 },
       responseMemory: new ResponseMemory(limits.responseBytesMax),
       pipelined: { count: 0 },
       loopBudget: broker.loopBudget,
@@ -212,7 +219,13 @@ export class Server {
 
   #serve(connection: Connection, origin: RequestOrigin, arrival: Arrival, listener?: Listener): void {
     const id = `${connection.remote}-${++this.#serial}`
-    this.#connections.set(new ClientConnection(connection, { id, origin, listener }, this.#context), arrival)
+    const needsSasl = listener !== undefined && usesSasl(listener)
+    const sasl = needsSasl ? this.#authentication?.ofListener(listener.name) : undefined
+    assert(!needsSasl || sasl !== undefined, 'a listener that uses SASL has mechanisms')
+    this.#connections.set(
+      new ClientConnection(connection, { id, origin, listener, sasl }, this.#context),
+      arrival,
+    )
     this.#counts[arrival]++
     this.#timer ??= this.#arm()
   }

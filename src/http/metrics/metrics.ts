@@ -20,6 +20,7 @@ export async function metricsText(context: HttpContext, client: Client): Promise
   const out = new Exposition()
   addRequests(out, context)
   addQuotas(out, context)
+  addAuthentications(out, context)
   addSyncs(out, context)
   addTopics(out, context)
   addCompaction(out, context)
@@ -28,6 +29,15 @@ export async function metricsText(context: HttpContext, client: Client): Promise
   addEvents(out, context)
   addProcess(out, context)
   return out.text
+}
+
+function addAuthentications(out: Exposition, { authentications }: HttpContext): void {
+  out.add(
+    'counter',
+    'lograft_authentications_total',
+    'Outcomes of SASL authentications and of HTTP requests with a password or token, and sessions that have expired.',
+    authentications().map(({ count, ...labels }) => [labels, count]),
+  )
 }
 
 function addSyncs(out: Exposition, { syncs }: HttpContext): void {

@@ -1,0 +1,134 @@
+/** The SASL mechanisms of all listeners of a broker, and the authenticator for HTTP that shares their users. */
+import type { BrokerEvent } from '../base/event.ts'
+import { type Listener, usesSasl } from '../config/listeners.ts'
+import type { Settings } from '../config/settings.ts'
+import type { Download } from '../io/node-download.ts'
+import type { World } from '../io/world.ts'
+import { isScramMechanism } from '../protocol/scram.ts'
+import type { AuthenticationCount, Authenticator } from './authenticator.ts'
+import type { SaslExchange } from './exchange.ts'
+import { HttpAuthenticator, httpListenerName } from './http-authenticator.ts'
+import { oauthBearerExchange } from './oauthbearer.ts'
+import { AuthenticationOutcomes } from './outcomes.ts'
+import { PlainUsers } from './plain.ts'
+import { type MechanismConfig, mechanismConfigs } from './sasl-config.ts'
+import type { EnabledMechanism, SaslListener } from './sasl-listener.ts'
+import { ScramExchange } from './scram-exchange.ts'
+import { type ScramImage, ScramStore } from './scram-store.ts'
+import { TokenVerifiers } from './token-verifiers.ts'
+
+export interface BrokerAuthenticationOptions {
+  readonly settings: Settings
+  readonly world: Pick<World, 'clock' | 'disk' | 'random'>
+  readonly image: ScramImage
+  readonly download: Download
+  readonly onEvent: (event: BrokerEvent) => void
+}
+
+/** The mechanisms of each listener, by its name. */
+type Configs = ReadonlyMap<string, readonly MechanismConfig[]>
+
+export class BrokerAuthentication {
+  readonly #options: BrokerAuthenticationOptions
+  readonly #verifiers: TokenVerifiers
+  readonly #store: ScramStore
+  readonly #outcomes: AuthenticationOutcomes
+  readonly #listeners = new Map<string, SaslListener>()
+  #authenticator: Authenticator
+
+  constructor(options: BrokerAuthenticationOptions) {
+    const { world, image, onEvent } = options
+    this.#options = options
+    this.#verifiers = new TokenVerifiers(options)
+    this.#store = new ScramStore(image, world.random)
+    this.#outcomes = new AuthenticationOutcomes(world.clock, onEvent)
+    this.#authenticator = this.#httpAuthenticator(new Map())
+  }
+
+  /** Reads the settings and files. Nobody is accepted before. @throws Refused INVALID_CONFIG */
+  async open(listeners: readonly Listener[]): Promise<void> {
+    const { settings, world } = this.#options
+    const names = listeners.filter(usesSasl).map(({ name }) => name)
+    const setting = 'sasl.enabled.mechanisms'
+    if (settings.ofListener(httpListenerName).nameOf(setting) !== setting) names.push(httpListenerName)
+    const configs = new Map(names.map((name) => [name, mechanismConfigs(settings, world.disk, name)]))
+    for (const [listener, mechanisms] of configs) {
+      for (const config of mechanisms)
+        if (config.name === 'OAUTHBEARER') await this.#verifiers.open(config.tokens, listener)
+      this.#listeners.set(listener, this.#saslListener(listener, mechanisms))
+    }
+    this.#authenticator = this.#httpAuthenticator(configs)
+  }
+
+  get authenticator(): Authenticator {
+    return this.#authenticator
+  }
+
+  get counts(): readonly AuthenticationCount[] {
+    return this.#outcomes.counts
+  }
+
+  /** Whether a listener accepts nobody but users with a SCRAM credential. */
+  get requiresScram(): boolean {
+    return [...this.#listeners.values()].some(({ mechanisms }) =>
+      [...mechanisms.keys()].every(isScramMechanism),
+    )
+  }
+
+  /** undefined for a listener without SASL. */
+  ofListener(name: string): SaslListener | undefined {
+    return this.#listeners.get(name)
+  }
+
+  close(): void {
+    this.#verifiers.close()
+    this.#outcomes.close()
+  }
+
+  #saslListener(listener: string, configs: readonly MechanismConfig[]): SaslListener {
+    const { settings } = this.#options
+    const enabled = configs.map((config): [string, EnabledMechanism] => {
+      const sessionMsMax =
+        settings.ofListener(listener, config.name).get('connections.max.reauth.ms') || Infinity
+      return [config.name, { sessionMsMax, start: this.#exchanges(config) }]
+    })
+    const own = settings.ofListener(listener)
+    return {
+      mechanisms: new Map(enabled),
+      frameBytesMax: own.get('sasl.server.max.receive.size'),
+      failureDelayMs: own.get('connection.failed.authentication.delay.ms'),
+      outcomes: this.#outcomes,
+    }
+  }
+
+  #exchanges(config: MechanismConfig): () => SaslExchange {
+    if (config.name === 'PLAIN') {
+      const users = new PlainUsers(config.passwords)
+      return () => users
+    }
+    if (config.name === 'OAUTHBEARER') return () => oauthBearerExchange(this.#verifiers.of(config.tokens))
+    return () => new ScramExchange(config.name, this.#store, this.#options.world.random)
+  }
+
+  /** Unless HTTP has mechanisms of its own, it accepts what any listener does, except tokens without a signature. */
+  #httpAuthenticator(configs: Configs): Authenticator {
+    const isSecured = (config: MechanismConfig) =>
+      config.name !== 'OAUTHBEARER' || config.tokens.keySet !== null
+    const accepted = configs.get(httpListenerName) ?? [...configs.values()].flat().filter(isSecured)
+    const tokens = accepted.flatMap((config) =>
+      config.name === 'OAUTHBEARER' ? [this.#verifiers.of(config.tokens)] : [],
+    )
+    return new HttpAuthenticator({
+      plain: accepted.flatMap((config) =>
+        config.name === 'PLAIN' ? [new PlainUsers(config.passwords)] : [],
+      ),
+      scramMechanisms: [...new Set(accepted.map(({ name }) => name).filter(isScramMechanism))],
+      tokens: [...new Set(tokens)],
+      store: this.#store,
+      failureDelayMs: this.#options.settings
+        .ofListener(httpListenerName)
+        .get('connection.failed.authentication.delay.ms'),
+      outcomes: this.#outcomes,
+    })
+  }
+}

@@ -1,0 +1,89 @@
+/**
+ * The settings of SASL, part of table.ts. src/authentication checks them together, and only for listeners that use
+ * SASL: a file that was written for Kafka may name GSSAPI for a listener that this broker does not open.
+ */
+import { int, long, row, secretText, text } from './row.ts'
+
+const perListener = { per: 'listener' } as const
+const perMechanism = { per: 'mechanism' } as const
+
+export const saslTable = {
+  'sasl.enabled.mechanisms': row(
+    'list',
+    '',
+    'The mechanisms of listeners that use SASL: PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER.',
+    perListener,
+  ),
+  'sasl.jaas.config': secretText(
+    'The login module of a mechanism, in the notation of JAAS. That of PLAIN lists the users, as user_NAME="PASSWORD".',
+    perMechanism,
+  ),
+  'java.security.auth.login.config': text(
+    '',
+    'A JAAS file with a KafkaServer section, for mechanisms without sasl.jaas.config. Kafka takes it as a system property.',
+  ),
+  'sasl.server.callback.handler.class': text(
+    '',
+    "One of Kafka's own handlers for the mechanism. Other Java classes cannot be loaded, and are refused.",
+    perMechanism,
+  ),
+  'sasl.server.max.receive.size': int(
+    524_288,
+    'The largest request that is accepted before a client has authenticated, in bytes.',
+    { min: 1, ...perListener },
+  ),
+  'connection.failed.authentication.delay.ms': int(
+    100,
+    'How long the response to a failed authentication is delayed, in ms.',
+    { min: 0, ...perListener },
+  ),
+  'connections.max.reauth.ms': long(
+    0,
+    'How long a SASL session lasts before the client has to authenticate again, in ms; 0 for no limit.',
+    { negative: 0, ...perMechanism },
+  ),
+  'sasl.oauthbearer.jwks.endpoint.url': text(
+    '',
+    'The public keys that sign OAUTHBEARER tokens: the https:, http: or file: URL of a JSON Web Key Set.',
+    perMechanism,
+  ),
+  'sasl.oauthbearer.jwks.endpoint.refresh.ms': long(
+    3_600_000,
+    'How long the keys are used before they are loaded again, in ms. A token with an unknown key loads them earlier.',
+    { min: 0, ...perMechanism },
+  ),
+  'sasl.oauthbearer.expected.issuer': text('', "The 'iss' claim that a token must have.", perMechanism),
+  'sasl.oauthbearer.expected.audience': row(
+    'list',
+    '',
+    "The audiences of which the 'aud' claim of a token must name one. Without them, a token must have no such claim.",
+    perMechanism,
+  ),
+  'sasl.oauthbearer.sub.claim.name': text('sub', 'The claim that names the user.', perMechanism),
+  'sasl.oauthbearer.clock.skew.seconds': int(
+    30,
+    'By how much the clocks of the broker and the issuer of tokens may differ, in seconds.',
+    { negative: 0, ...perMechanism },
+  ),
+  'sasl.oauthbearer.jwt.validator.class': text(
+    '',
+    "Kafka's DefaultJwtValidator or BrokerJwtValidator. Other Java classes cannot be loaded, and are refused.",
+    perMechanism,
+  ),
+  'principal.builder.class': text(
+    '',
+    "Kafka's DefaultKafkaPrincipalBuilder. Other Java classes cannot be loaded, and are refused.",
+    perListener,
+  ),
+  'delegation.token.secret.key': secretText(
+    'Refused where SASL is used, because delegation tokens are not supported.',
+  ),
+  'lograft.scram.initial.users': secretText(
+    'The first SCRAM users of a cluster, as SCRAM-SHA-256=[name=admin,password=PASSWORD], separated by commas. It has no effect ' +
+      'once the cluster has had a SCRAM user.',
+  ),
+  'lograft.scram.reset.users': secretText(
+    'SCRAM credentials that the broker sets at every start, in the notation of lograft.scram.initial.users. Set it for one start ' +
+      'when all passwords are lost.',
+  ),
+} as const
