@@ -27,6 +27,7 @@ import {
 } from './config/listeners.ts'
 import type { Settings } from './config/settings.ts'
 import { Gateway } from './gateway/gateway.ts'
+import type { ApiHandler } from './handlers/handler.ts'
 import { serveAppendIf } from './handlers/records/conditional-produce.ts'
 import type { HttpPort, HttpPortOptions } from './http/http-port.ts'
 import { DurationHistogram } from './io/duration-histogram.ts'
@@ -87,6 +88,17 @@ export interface StartOptions {
   readonly signal?: AbortSignal
   /** Node's clock, disk, network and randomness by default. */
   readonly world?: World
+  /** Only for a broker inside a test's process. Neither a flag nor a setting leads here. */
+  readonly embedding?: Embedding
+}
+
+/** The hooks by which the test kit (src/embedded) injects faults, looks into a broker, and kills it. */
+export interface Embedding {
+  /** Replace the ordinary ones. */
+  readonly handlers: readonly ApiHandler[]
+  opened(broker: LocalBroker): void
+  /** `closeHttp` releases at once what the broker holds outside its world. */
+  serving(closeHttp: () => Promise<void>): void
 }
 
 export interface RunningListener {
@@ -190,6 +202,7 @@ export async function startBroker(given: StartOptions): Promise<RunningBroker> {
     onRetired: () => retire(),
   })
   serveAppendIf(broker)
+  options.embedding?.opened(broker)
   const abort = (): void => void broker.close()
   options.signal?.addEventListener('abort', abort)
   const authentication = new BrokerAuthentication({
@@ -202,6 +215,7 @@ export async function startBroker(given: StartOptions): Promise<RunningBroker> {
   try {
     await authentication.open(configured)
     const server = new Server(broker, {
+      handlers: options.embedding?.handlers,
       resources: { memoryBytes, connectionsMax: connections },
       authentication,
     })
@@ -240,6 +254,7 @@ export async function startBroker(given: StartOptions): Promise<RunningBroker> {
       await server.close(0)
       throw error
     })
+    options.embedding?.serving(async () => void (await Promise.all([http?.close(0), schemas.close()])))
     const stop = once(async () => {
       loop?.stop()
       const graceMs = settings.get('controlled.shutdown.timeout.ms')

@@ -97,7 +97,7 @@ const mayImport: { readonly [folder: string]: readonly string[] } = {
   'src/sim': ['src/base', 'src/io'],
   // The command line is an ordinary user of the client; `start` starts main.ts, `log` reads segments offline.
   'src/cli': ['src/base', 'src/config', 'src/log', 'src/io', 'src/main.ts', 'client'],
-  'src/embedded': ['src'],
+  'src/embedded': ['src', 'client'],
   'src/main.ts': ['src'],
   // One notation drives both ends.
   client: ['src/base', 'src/protocol', 'src/records'],

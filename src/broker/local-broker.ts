@@ -104,7 +104,9 @@ export class LocalBroker implements Broker {
   readonly removalOffsets: RemovalOffsets
   readonly #transactionsTopic: TransactionsTopic
   readonly #completions: Completions
-  readonly #retention: Retention
+  readonly retention: Retention
+  readonly space: DiskSpace
+  readonly features: FeatureLevels
   advertised: readonly Listener[] = []
   readonly listeners: Listener[] = []
   #closing: Promise<void> | null = null
@@ -188,12 +190,14 @@ export class LocalBroker implements Broker {
     this.settings = settings
     this.dataDir = dataDir
     this.image = image
+    this.space = opened.space
+    this.features = features
     this.authorizer = ClusterAuthorizer.of({ ...options, image })
     this.leaders = new Leaders(clock)
     this.purgatory = new Purgatory(clock, loopBudget, settings.knobs)
     const threads = options.validationThreads ?? []
     this.validator = new BatchValidator({ ...options, clock, knobs: settings.knobs, threads })
-    this.#retention = new Retention({ ...options, clock, partitions })
+    this.retention = new Retention({ ...options, clock, partitions })
     const { leaders } = this
     const calls = new PeerCalls({ nodeId, network: opened.network, leaders })
     this.calls = calls
@@ -266,10 +270,6 @@ export class LocalBroker implements Broker {
     return this.#opened.network
   }
 
-  get features(): FeatureLevels {
-    return this.#opened.features
-  }
-
   get finalization(): Finalization {
     return this.membership.finalization
   }
@@ -310,7 +310,7 @@ export class LocalBroker implements Broker {
     this.authorizer?.start()
     await topics.openAll()
     space.start({ diskHasRoom: () => topics.diskHasRoom(), unwrittenBytes: () => partitions.unwrittenBytes })
-    this.#retention.start()
+    this.retention.start()
     this.logCleaner.start()
     this.removalOffsets.start()
     this.snapshots.start()
@@ -383,7 +383,7 @@ export class LocalBroker implements Broker {
       await this.membership.stop()
       this.authorizer?.close()
       space.stop()
-      await Promise.all([this.#retention.stop(), this.snapshots.stop()])
+      await Promise.all([this.retention.stop(), this.snapshots.stop()])
       await this.releaseWaiting()
       clusterLog.executor.close()
       // A compaction ends when its log is closed.

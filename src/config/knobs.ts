@@ -35,6 +35,8 @@ export const defaultKnobs = {
   connectionOutboundBytesMax: 8_388_608,
   /** Fetches that wait for records; beyond it they are answered at once, with nothing. */
   fetchesParkedMax: 20_000,
+  /** The longest wait of a fetch that has found no records at all, whatever it asks for. */
+  emptyFetchWaitMsMax: Number.POSITIVE_INFINITY,
   /** Fetches that continue in one turn of the event loop after the records they waited for have come. */
   fetchesWokenMax: 64,
 

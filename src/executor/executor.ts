@@ -170,7 +170,7 @@ export class Executor<
   }
 
   #now(): Now {
-    return { wallMs: this.#options.clock.now(), monotonicMs: this.#timer.arrivedMs() }
+    return this.#timer.now()
   }
 
   #refusal(): Refused {

@@ -10,6 +10,7 @@
  * group would wait until the old sessions end.
  */
 import type { Clock, Timer } from '../io/world.ts'
+import type { Now } from '../machines/machine.ts'
 
 /** A timer that fires so late was held up by a stall. */
 const stallMsMin = 100
@@ -57,6 +58,11 @@ export class LazyTimer {
     const delayMs = Math.max(1, dueMs - nowMs)
     this.#expectedMs = nowMs + delayMs
     this.#timer = this.#clock.setTimer(delayMs, () => this.#fired(dueMs, nowMs + delayMs))
+  }
+
+  /** The time of a command that is decided now. */
+  now(): Now {
+    return { wallMs: this.#clock.now(), monotonicMs: this.arrivedMs(), isAdvanced: this.#clock.isAdvanced }
   }
 
   /** The monotonic time from which deadlines count for a request that is read now. */

@@ -125,6 +125,15 @@ export class Semaphore {
     if (!this.tryAcquire()) await new Promise<void>((resolve) => this.#queue.push(resolve))
   }
 
+  async run<T>(work: () => Promise<T>): Promise<T> {
+    if (!this.tryAcquire()) await this.acquire()
+    try {
+      return await work()
+    } finally {
+      this.release()
+    }
+  }
+
   /** The permit goes straight to the first in the queue, so that a newcomer cannot take it in between. */
   release(): void {
     const next = this.#queue.shift()

@@ -21,6 +21,11 @@ export interface Clock {
   /** Wall clock, ms since 1970, for timestamps and retention. It may jump. */
   now(): number
   /**
+   * A test has moved the wall clock forward on purpose. Producers and committed offsets then expire by it, although
+   * they otherwise ignore its jumps.
+   */
+  readonly isAdvanced?: boolean
+  /**
    * Monotonic time in ms, with a fraction, from an arbitrary zero, for time-outs and latencies. It never goes
    * back.
    */

@@ -325,6 +325,8 @@ export interface LogSettings {
  * not.
  */
 export interface ProducerStates {
+  /** Expires all producers without an open transaction now, so that each may continue with any sequence. */
+  expireIdle(): void
   /**
    * What to do with a batch that has a producer id: append it; answer it like the same batch that is in the
    * log already, once that is committed; or refuse it.

@@ -70,6 +70,8 @@ export interface Now {
   readonly wallMs: number
   /** Monotonic clock of this process, for sessions and rebalances. */
   readonly monotonicMs: number
+  /** See `Clock.isAdvanced`. */
+  readonly isAdvanced?: boolean | undefined
 }
 
 /** Identifies a caller that waits for a reply. */

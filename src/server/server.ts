@@ -54,7 +54,7 @@ import { WaitingConnections } from './waiting-connections.ts'
 
 export interface ServerOptions {
   /** The APIs that are served; by default all of them. */
-  readonly handlers?: readonly ApiHandler[]
+  readonly handlers?: readonly ApiHandler[] | undefined
   /** Required for listeners that use SASL. */
   readonly authentication?: Pick<BrokerAuthentication, 'ofListener'>
   /** By default one without limits. */

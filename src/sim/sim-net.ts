@@ -93,6 +93,11 @@ export class SimNet {
     this.#path(from, to).heal()
   }
 
+  /** How many packets on this path have met a cut or a clog. */
+  blockedCount(from: string, to: string): number {
+    return this.#path(from, to).blockedCount
+  }
+
   healAll(): void {
     for (const path of this.#paths.values()) path.heal()
   }

@@ -30,6 +30,8 @@ export const quickPath: PathShape = {
 
 export class SimPath {
   shape: PathShape
+  /** How many packets have met a cut or a clog. */
+  blockedCount = 0
   readonly #clock: Clock
   readonly #random: SeededRandom
   #isCut = false
@@ -55,8 +57,10 @@ export class SimPath {
   /** Calls back at that time, or when the path is free again. */
   deliverAt(dueMs: number, arrive: () => void): void {
     this.#clock.setTimer(dueMs - this.#clock.monotonic(), () => {
-      if (this.#isCut || this.#clogs > 0) this.#blocked.push(arrive)
-      else arrive()
+      if (this.#isCut || this.#clogs > 0) {
+        this.blockedCount++
+        this.#blocked.push(arrive)
+      } else arrive()
     })
   }
 

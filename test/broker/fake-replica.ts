@@ -156,6 +156,7 @@ export class FakeReplica implements Replica {
         highWatermarkAdvanced: () => {},
         size: 0,
         list: () => this.producers,
+        expireIdle: () => {},
       } satisfies ProducerStates,
       read: (offset: number, limits: Parameters<Log['read']>[1]) => this.#read(offset, limits),
       bytesBetween: (from: number, to: number) =>

@@ -6,13 +6,13 @@ import type { BrokerEvent } from '../../src/base/event.ts'
 import type { Disk } from '../../src/io/world.ts'
 import { type RunningBroker, startBroker } from '../../src/main.ts'
 import { PausableQueue } from '../../src/sim/pausable-queue.ts'
+import { ProcessClock } from '../../src/sim/process-clock.ts'
 import type { SeededRandom } from '../../src/sim/seeded-random.ts'
 import { type DiskFault, type DiskOperation, SimDisk } from '../../src/sim/sim-disk.ts'
 import type { SimNet } from '../../src/sim/sim-net.ts'
 import type { VirtualClock } from '../../src/sim/virtual-clock.ts'
 import { isPoisoned, PoisonedBuffers } from '../poisoned-buffers.ts'
 import { type SettingValues, settingsOf } from '../settings.ts'
-import { ProcessClock } from './process-clock.ts'
 
 export const port = 9092
 export const peerPort = 9093

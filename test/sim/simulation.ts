@@ -10,6 +10,7 @@
  */
 
 import { partitionName, type TopicPartition } from '../../client/base/partition.ts'
+import { ProcessClock } from '../../src/sim/process-clock.ts'
 import { SeededRandom } from '../../src/sim/seeded-random.ts'
 import { VirtualClock } from '../../src/sim/virtual-clock.ts'
 import { check } from './checker/check.ts'
@@ -20,7 +21,6 @@ import { clockSkewMs } from './faults.ts'
 import { Injector } from './injector.ts'
 import { Phases } from './phases.ts'
 import { type Plan, planOf } from './plan.ts'
-import { ProcessClock } from './process-clock.ts'
 import { Recorder } from './recorder.ts'
 import { StateChecker } from './state-checker.ts'
 import { transactionContext } from './transaction-context.ts'

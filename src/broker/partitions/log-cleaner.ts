@@ -9,7 +9,7 @@ import type { BrokerEvent } from '../../base/event.ts'
 import type { Settings } from '../../config/settings.ts'
 import type { TopicSettings } from '../../config/topic-settings.ts'
 import type { LoopBudget } from '../../io/loop-budget.ts'
-import { BackgroundLoop } from '../../io/waiting.ts'
+import { BackgroundLoop, Semaphore } from '../../io/waiting.ts'
 import type { WorkerThread } from '../../io/worker-thread.ts'
 import type { Clock } from '../../io/world.ts'
 import type { CompactionBacklog, CompactionLimits, MalformedBatches } from '../../log/compaction/options.ts'
@@ -57,6 +57,7 @@ const pauseMsMin = 10
 export class LogCleaner {
   readonly #options: LogCleanerOptions
   readonly #loop: BackgroundLoop
+  readonly #rounds = new Semaphore(1)
   /** When to try the partitions again whose compaction has failed, by the monotonic clock. */
   readonly #failed = new Map<Partition, number>()
   /** The partitions that keep expired tombstones or markers, and whether an event has told of it. */
@@ -93,15 +94,24 @@ export class LogCleaner {
     }
   }
 
+  /** Runs one round over the logs that are due, after the one in progress. Resolves with whether any was compacted. */
+  async cleanDue(): Promise<boolean> {
+    return this.#options.settings.get('log.cleaner.enable') && (await this.#rounds.run(() => this.#round()))
+  }
+
   async #run(): Promise<void> {
+    const backoffMs = () => Math.max(1, this.#options.settings.get('log.cleaner.backoff.ms'))
+    if (!(await this.cleanDue())) await this.#loop.pauseUntilChanged(backoffMs(), backoffMs)
+  }
+
+  async #round(): Promise<boolean> {
     let hasCleaned = false
     // All that are due get their turn, before those that are dirty again: no busy topic keeps the others waiting.
     for (const partition of await this.#findDue()) {
       const isDue = !this.#loop.isStopped && !partition.isClosed && partition.settings.isCompacted
       if (isDue && (await this.#clean(partition))) hasCleaned = true
     }
-    const backoffMs = () => Math.max(1, this.#options.settings.get('log.cleaner.backoff.ms'))
-    if (!hasCleaned) await this.#loop.pauseUntilChanged(backoffMs(), backoffMs)
+    return hasCleaned
   }
 
   /** The partitions that need compaction, the dirtiest first. */

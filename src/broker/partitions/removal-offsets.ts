@@ -63,12 +63,18 @@ export class RemovalOffsets {
     return this.#removals.get(partition) ?? unknown
   }
 
-  async #run(): Promise<void> {
-    const { partitions, settings } = this.#options
-    const compacted = [...partitions.all()].filter((partition) => partition.settings.isCompacted)
+  /** Asks the other replicas of all compacted partitions. */
+  async refresh(): Promise<void> {
+    const compacted = [...this.#options.partitions.all()].filter(
+      (partition) => partition.settings.isCompacted,
+    )
     for (let at = 0; at < compacted.length && !this.#loop.isStopped; at += partitionsPerCall)
       await this.#update(compacted.slice(at, at + partitionsPerCall))
-    const backoffMs = () => Math.max(1, settings.get('log.cleaner.backoff.ms'))
+  }
+
+  async #run(): Promise<void> {
+    await this.refresh()
+    const backoffMs = () => Math.max(1, this.#options.settings.get('log.cleaner.backoff.ms'))
     await this.#loop.pauseUntilChanged(backoffMs(), backoffMs)
   }
 

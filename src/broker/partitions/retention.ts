@@ -54,11 +54,11 @@ export class Retention {
 
   async #run(): Promise<void> {
     await this.#loop.pause(this.#options.settings.get('log.retention.check.interval.ms'))
-    await this.#sweep()
+    await this.sweep()
   }
 
   /** Takes one partition after the other, to leave the disk to the clients. */
-  async #sweep(): Promise<void> {
+  async sweep(): Promise<void> {
     for (const partition of this.#options.partitions.all()) {
       await this.#options.loopBudget.yieldIfSpent()
       if (this.#loop.isStopped) return

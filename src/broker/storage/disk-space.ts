@@ -41,6 +41,7 @@ export class DiskSpace implements SharedRoom {
   #hasRefused = false
   #isUnknown = false
   #timer: Timer | null = null
+  #listener: RoomListener | null = null
 
   constructor(options: DiskSpaceOptions) {
     const { disk, path, freeBytesMin } = options
@@ -50,11 +51,24 @@ export class DiskSpace implements SharedRoom {
   }
 
   start(listener: RoomListener): void {
+    this.#listener = listener
     this.#check(listener)
   }
 
-  stop(): void {
+  /** Measures now instead of at the next regular check. */
+  refresh(): void {
     this.#timer?.cancel()
+    if (this.#listener !== null) this.#check(this.#listener)
+  }
+
+  stop(): void {
+    this.#listener = null
+    this.#timer?.cancel()
+  }
+
+  /** Below so many free bytes, records are refused. */
+  get reserveBytes(): number {
+    return this.#freeBytesMin
   }
 
   /** What is free above twice the reserve, in bytes: preallocation must not be the reason for a refusal. */

@@ -50,7 +50,7 @@ export interface JoiningPartition {
   readonly transactionVersion: number
 }
 
-type IdentifiedCommand = Exclude<TransactionCommand, { type: 'tick' | 'listTransactions' }>
+type IdentifiedCommand = Exclude<TransactionCommand, { type: 'tick' | 'expire' | 'listTransactions' }>
 type CommandOf<T> = Extract<IdentifiedCommand, { type: T }>
 type WithoutProducerId<C> = C extends unknown ? Omit<C, 'freshProducerId'> : never
 

@@ -31,7 +31,10 @@ export const fetchHandler = handler(Fetch, fetchAccess, async (request, context)
   // More than the limits allow would never be available, so that the request would always wait for its time-out.
   const minBytes = Math.min(request.minBytes, limit, plan.possibleBytes)
   if (maxWaitMs > 0 && !plan.isDue(minBytes)) {
-    const isConnected = await plan.wait(maxWaitMs, minBytes)
+    const emptyMs = Math.min(maxWaitMs, context.broker.settings.knobs.emptyFetchWaitMsMax)
+    let isConnected = await plan.wait(emptyMs, minBytes)
+    if (isConnected && emptyMs < maxWaitMs && plan.availableBytes > 0 && !plan.isDue(minBytes))
+      isConnected = await plan.wait(maxWaitMs - emptyMs, minBytes)
     if (!isConnected) return noResponse
   }
   // Available bytes are counted in steps of the index, and may be too few. So they limit the reading only

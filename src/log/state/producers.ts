@@ -69,7 +69,7 @@ export class Producers implements ProducerStates {
   /** By producer id, least recently used first. */
   readonly #entries = new Map<number, ProducerEntry>()
   #options: ProducersOptions
-  readonly #clock: Pick<Clock, 'now' | 'monotonic'>
+  readonly #clock: Pick<Clock, 'now' | 'monotonic' | 'isAdvanced'>
   /**
    * The time that producers expire by, at monotonic 0. It goes on from the newest entry that was restored. So
    * neither a step of the wall clock expires a producer, nor the time in which the broker did not run.
@@ -80,14 +80,19 @@ export class Producers implements ProducerStates {
   #undoFrom = 0
   readonly transactions = new Transactions()
 
-  constructor(options: ProducersOptions, clock: Pick<Clock, 'now' | 'monotonic'>) {
+  constructor(options: ProducersOptions, clock: Pick<Clock, 'now' | 'monotonic' | 'isAdvanced'>) {
     this.#options = options
     this.#clock = clock
     this.#timeZeroMs = clock.now() - clock.monotonic()
   }
 
   #nowMs(): number {
-    return this.#timeZeroMs + this.#clock.monotonic()
+    return this.#clock.isAdvanced === true ? this.#clock.now() : this.#timeZeroMs + this.#clock.monotonic()
+  }
+
+  expireIdle(): void {
+    for (const entry of this.#entries.values())
+      if (entry.transactionStart < 0) this.#entries.delete(entry.producerId)
   }
 
   get size(): number {

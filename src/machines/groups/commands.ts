@@ -220,6 +220,8 @@ export type GroupCommand =
   | { readonly type: 'forgetTopics'; readonly topics: readonly TopicIdentity[] }
   /** Sent by the executor when `Machine.deadline` has passed. */
   | { readonly type: 'tick' }
+  /** Takes the next step of the sweep for expired offsets now, whether it is due or not. */
+  | { readonly type: 'expire' }
 
 export type GroupReplies = {
   join: JoinReply
@@ -237,4 +239,5 @@ export type GroupReplies = {
   deleteGroup: null
   forgetTopics: null
   tick: null
+  expire: null
 }

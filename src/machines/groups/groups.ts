@@ -112,6 +112,8 @@ function decide(
       return forgetTopics(state, command.topics, token)
     case 'tick':
       return tick(state, now, token, settings)
+    case 'expire':
+      return { ...sweep(state, now, settings), replies: [{ to: token, reply: null }] }
   }
 }
 
@@ -191,8 +193,8 @@ function tick(state: Readonly<GroupsState>, now: Now, token: Token, settings: Gr
 }
 
 /** The wall clock may step, the coordinator's time does not. */
-function timeOf({ timeZeroMs }: Readonly<GroupsState>, { monotonicMs }: Now): Now {
-  return { monotonicMs, wallMs: Math.round(timeZeroMs + monotonicMs) }
+function timeOf({ timeZeroMs }: Readonly<GroupsState>, { monotonicMs, wallMs, isAdvanced }: Now): Now {
+  return { monotonicMs, wallMs: Math.round(isAdvanced === true ? wallMs : timeZeroMs + monotonicMs) }
 }
 
 function lead(state: GroupsState, wallNow: Now, settings: GroupSettings): void {

@@ -77,6 +77,8 @@ export type TransactionCommand =
   | { readonly type: 'listTransactions'; readonly phases?: readonly string[] }
   /** Sent by the executor when `Machine.deadline` has passed. */
   | { readonly type: 'tick' }
+  /** As `tick` after a jump of the wall clock, by which timeouts are judged instead of their deadlines. */
+  | { readonly type: 'expire' }
 
 export type TransactionReplies = {
   initProducerId: ProducerIdReply
@@ -87,4 +89,5 @@ export type TransactionReplies = {
   describeTransaction: TransactionDescription
   listTransactions: readonly TransactionListing[]
   tick: null
+  expire: null
 }

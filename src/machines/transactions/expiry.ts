@@ -37,6 +37,28 @@ export function tick(
   return { changes, volatile, replies: [{ to: token, reply: null }] }
 }
 
+/** Moves all deadlines to what the wall clock leaves of them, so that the next tick applies those that have passed. */
+export function expireNow(state: Readonly<TransactionsState>, now: Now, token: Token): TransactionDecision {
+  const volatile: TransactionVolatile[] = [{ type: 'expirySet', expiryMs: now.monotonicMs }]
+  for (const [transactionalId, transaction] of state.transactions) {
+    if (transaction.phase === 'Ongoing')
+      volatile.push({
+        type: 'deadlineSet',
+        transactionalId,
+        deadlineMs: deadlineByWallClock(transaction, now),
+      })
+  }
+  return { changes: [], volatile, replies: [{ to: token, reply: null }] }
+}
+
+/** The monotonic time at which an ongoing transaction times out. */
+export function deadlineByWallClock(
+  { startMs, timeoutMs }: { startMs: number; timeoutMs: number },
+  now: Now,
+): number {
+  return now.monotonicMs + Math.min(timeoutMs, Math.max(0, startMs + timeoutMs - now.wallMs))
+}
+
 /**
  * Returns the change that makes room for a new transactional id, if one is needed. It frees a thousandth of the
  * limit, because the search for the oldest id skips all that were deleted since the Map was last rehashed.

@@ -22,7 +22,7 @@ import type {
 } from './commands.ts'
 import { answer, type TransactionDecision } from './decision.ts'
 import { completeTransaction, endTxn } from './end-txn.ts'
-import { tick } from './expiry.ts'
+import { deadlineByWallClock, expireNow, tick } from './expiry.ts'
 import { transactionsImage } from './image.ts'
 import { initProducerId } from './init-producer-id.ts'
 import { addPartitions, verifyPartitions } from './partitions.ts'
@@ -91,6 +91,8 @@ function decide(
       return answer(token, list(state, command.phases))
     case 'tick':
       return tick(state, now, token, settings)
+    case 'expire':
+      return expireNow(state, now, token)
   }
 }
 
@@ -119,10 +121,9 @@ function list(
 
 /** A transaction goes on with what the wall clock leaves of its time-out. */
 function lead(state: TransactionsState, now: Now, settings: TransactionSettings): void {
-  for (const [transactionalId, { phase, startMs, timeoutMs }] of state.transactions) {
-    if (phase !== 'Ongoing') continue
-    const leftMs = Math.min(timeoutMs, Math.max(0, startMs + timeoutMs - now.wallMs))
-    state.deadlines.set(transactionalId, now.monotonicMs + leftMs)
+  for (const [transactionalId, transaction] of state.transactions) {
+    if (transaction.phase === 'Ongoing')
+      state.deadlines.set(transactionalId, deadlineByWallClock(transaction, now))
   }
   state.expiryMs = now.monotonicMs + settings.expiryIntervalMs
 }

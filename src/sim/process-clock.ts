@@ -1,12 +1,11 @@
-import type { Clock, Timer } from '../../src/io/world.ts'
-import type { VirtualClock } from '../../src/sim/virtual-clock.ts'
+import type { Clock, Timer } from '../io/world.ts'
 
 /**
  * The clock of one simulated process. Its wall clock may be wrong. While the process is paused its callbacks
  * wait, and when it has ended they are never called.
  */
 export class ProcessClock implements Clock {
-  readonly #shared: VirtualClock
+  readonly #shared: Clock
   readonly #wall: { offsetMs: number }
   readonly #timers = new Set<Timer>()
   #isAlive = true
@@ -16,7 +15,7 @@ export class ProcessClock implements Clock {
   #lateSoon: (() => void)[] = []
 
   /** @param wall belongs to the machine, because a wrong clock stays wrong after a restart */
-  constructor(shared: VirtualClock, wall: { offsetMs: number } = { offsetMs: 0 }) {
+  constructor(shared: Clock, wall: { offsetMs: number } = { offsetMs: 0 }) {
     this.#shared = shared
     this.#wall = wall
   }
@@ -25,11 +24,16 @@ export class ProcessClock implements Clock {
     return Math.round(this.#shared.now() + this.#wall.offsetMs)
   }
 
+  get isAdvanced(): boolean {
+    return this.#shared.isAdvanced === true
+  }
+
   monotonic(): number {
     return this.#shared.monotonic()
   }
 
   setTimer(delayMs: number, callback: () => void): Timer {
+    if (!this.#isAlive) return { cancel: () => {} }
     const shared = this.#shared.setTimer(delayMs, () => {
       if (this.#isPaused) this.#late.push({ timer, callback })
       else this.#fire(timer, callback)

@@ -1,0 +1,169 @@
+/** Composes a cluster and its test kit on a platform. */
+import { Refused } from '../base/errors.ts'
+import { defaultReplicationFactor } from '../handlers/topics/create-topics.ts'
+import { Semaphore } from '../io/waiting.ts'
+import { AdvancingClock } from './advancing-clock.ts'
+import { checkArguments, is } from './check-options.ts'
+import { type Checkpoint, SavedCluster } from './checkpoint.ts'
+import { advanceClock, type ClusterClock } from './cluster-clock.ts'
+import { ClusterNode } from './cluster-node.ts'
+import { ClusterView } from './cluster-view.ts'
+import { type Faults, faultsOf } from './faults/faults.ts'
+import { ForcedRebalances } from './faults/forced-rebalances.ts'
+import { RequestFaults } from './faults/request-faults.ts'
+import type { KitContext } from './kit-context.ts'
+import { kitHandlers } from './kit-handlers.ts'
+import { type EmbeddedBroker, Lifecycle } from './lifecycle.ts'
+import { type ClusterOptions, initialTopics, type TopicOptions } from './options.ts'
+import { pendingReplication } from './pending-work.ts'
+import type { Platform } from './platform.ts'
+import { type RecordsOptions, storedRecords, type TopicRecord } from './records.ts'
+import { SeenFetches } from './seen-fetches.ts'
+import { type SettledOptions, whenSettled } from './settled.ts'
+import { type TimeoutOptions, timeoutChecks, Waits } from './waits.ts'
+
+export interface Cluster {
+  readonly clusterId: string
+  /** The address of every broker, HOST:PORT, as clients take it for `brokers` or `bootstrap.servers`. */
+  readonly bootstrap: string[]
+  /** In the order of their node ids, which begin at 1. */
+  readonly brokers: readonly EmbeddedBroker[]
+  readonly clock: ClusterClock
+  readonly faults: Faults
+  /**
+   * Returns the records that a topic holds, by partition and offset.
+   * @throws ClusterTimeout; Error for an unknown topic, unless `count` is given
+   */
+  records(
+    topic: string,
+    options: RecordsOptions & { readonly encoding: 'utf8' },
+  ): Promise<TopicRecord<string>[]>
+  records(topic: string, options?: RecordsOptions): Promise<TopicRecord[]>
+  /**
+   * Resolves when every partition has a leader, the running replicas have caught up, and the consumer groups are stable
+   * and have committed all records of their partitions.
+   * @throws ClusterTimeout, which says what is pending
+   */
+  settled(options?: SettledOptions): Promise<void>
+  /** Returns the broker that leads a partition, 0 by default, and waits for an election if necessary. */
+  leader(topic: string, partition?: number): Promise<EmbeddedBroker>
+  /** Saves the state of the cluster in memory. Clients notice nothing. */
+  checkpoint(options?: TimeoutOptions): Promise<Checkpoint>
+  /** Answers the requests in progress, then stops all brokers and releases everything. */
+  stop(): Promise<void>
+  [Symbol.asyncDispose](): Promise<void>
+}
+
+/** As `startCluster`, on any platform. The options must have passed `checkClusterOptions`. */
+export async function launchCluster(options: ClusterOptions, platform: Platform): Promise<Cluster> {
+  const context = contextOf(options, platform)
+  const { view, waits, clock } = context
+  const lifecycle = new Lifecycle(context, options)
+  const faults = faultsOf(context)
+  // Advances, checkpoints and restores do not overlap.
+  const turns = new Semaphore(1)
+  const inTurn = <T>(work: () => Promise<T>): Promise<T> => waits.keepingAlive(() => turns.run(work))
+  const stop = (): Promise<void> =>
+    waits.keepingAlive(async () => {
+      faults.clear()
+      waits.close()
+      await lifecycle.stopAll()
+      // A restore in progress ends at its next step, and may be writing to the data folders until then.
+      await turns.run(async () => {})
+    })
+  try {
+    await waits.keepingAlive(() => lifecycle.startAll(view.nodes))
+    await waits.keepingAlive(() => createTopics(context, initialTopics(options)))
+  } catch (error) {
+    await stop()
+    throw error
+  }
+  const brokers = view.nodes.map((node) => lifecycle.handleOf(node))
+  return {
+    clusterId: brokers[0]?.clusterId ?? '',
+    bootstrap: brokers.map(({ bootstrap }) => bootstrap),
+    brokers,
+    clock: {
+      now: () => clock.now(),
+      advance: (duration, options) => inTurn(() => advanceClock(context, duration, options)),
+    },
+    faults,
+    records: ((topic, options) => storedRecords(context, topic, options)) as Cluster['records'],
+    settled: (options) => whenSettled(context, options),
+    leader: async (topic, partition = 0) =>
+      brokers[(await leaderIdOf(context, topic, partition)) - 1] as EmbeddedBroker,
+    async checkpoint(options) {
+      const saved = await inTurn(() => SavedCluster.take(context, lifecycle, options))
+      return {
+        restore: (options = {}) =>
+          inTurn(async () => {
+            checkArguments('restore', options, timeoutChecks)
+            waits.checkOpen('restore')
+            await saved.restore(faults, options)
+          }),
+      }
+    },
+    stop,
+    [Symbol.asyncDispose]: stop,
+  }
+}
+
+function contextOf({ nodes = 1, dataDir = '/memory' }: ClusterOptions, platform: Platform): KitContext {
+  const clock = new AdvancingClock(platform.clock)
+  const view = new ClusterView()
+  const context = {
+    platform,
+    clock,
+    view,
+    waits: new Waits(platform),
+    fetches: new SeenFetches(),
+    requestFaults: new RequestFaults(),
+    rebalances: new ForcedRebalances(view, clock),
+  }
+  for (let nodeId = 1; nodeId <= nodes; nodeId++) {
+    const handlersFor = kitHandlers.bind(null, context)
+    view.nodes.push(
+      new ClusterNode({ nodeId, dataDir: `${dataDir}/node-${nodeId}`, platform, clock, handlersFor }),
+    )
+  }
+  return context
+}
+
+async function createTopics({ view, waits }: KitContext, topics: readonly TopicOptions[]): Promise<void> {
+  if (topics.length === 0) return
+  const unknown = () =>
+    view.informed.broker.image.brokers.size < view.nodes.length ? ['a broker is not registered'] : []
+  await waits.until('startCluster', unknown)
+  const { broker } = view.informed
+  const created = topics.map(async ({ name, partitions, replicationFactor, configs = {} }) => {
+    try {
+      await broker.controller.createTopic({
+        name,
+        partitions: partitions ?? broker.settings.get('num.partitions'),
+        replicationFactor: replicationFactor ?? defaultReplicationFactor(broker),
+        assignment: null,
+        configs: new Map(Object.entries(configs).map(([key, value]) => [key, String(value)])),
+        validateOnly: false,
+      })
+    } catch (error) {
+      if (!(error instanceof Refused)) throw error
+      if (error.code !== 'TOPIC_ALREADY_EXISTS')
+        throw new Refused(error.code, `topic '${name}' cannot be created: ${error.detail}`)
+    }
+  })
+  await Promise.all(created)
+  await waits.until('startCluster', () => pendingReplication(view))
+}
+
+async function leaderIdOf({ view, waits }: KitContext, name: string, index: number): Promise<number> {
+  is.text(name, 'leader: the topic')
+  let leaderId = 0
+  await waits.until('leader', () => {
+    const topic = view.topic(name)
+    if (topic === undefined) throw new Error(`leader: ${view.describeMissing(name)}`)
+    is.integer(0, topic.placements.length - 1)(index, `leader: the partition of '${name}'`)
+    leaderId = view.leader(topic, index).broker.nodeId
+    return []
+  })
+  return leaderId
+}

@@ -1,0 +1,18 @@
+import type { AdvancingClock } from './advancing-clock.ts'
+import type { ClusterView } from './cluster-view.ts'
+import type { ForcedRebalances } from './faults/forced-rebalances.ts'
+import type { RequestFaults } from './faults/request-faults.ts'
+import type { Platform } from './platform.ts'
+import type { SeenFetches } from './seen-fetches.ts'
+import type { Waits } from './waits.ts'
+
+/** What the parts of one cluster's kit share. */
+export interface KitContext {
+  readonly platform: Platform
+  readonly clock: AdvancingClock
+  readonly view: ClusterView
+  readonly waits: Waits
+  readonly fetches: SeenFetches
+  readonly requestFaults: RequestFaults
+  readonly rebalances: ForcedRebalances
+}

@@ -1,0 +1,66 @@
+import type { Connection, ListeningPort, Net } from '../io/world.ts'
+
+const pruneSizeMin = 64
+
+/**
+ * Any network, real or simulated, as a process sees it that lives inside this one. When the process ends, its ports
+ * are free and its connections are closed.
+ */
+export class ProcessNet implements Net {
+  readonly #net: Net
+  readonly #admits: () => boolean
+  readonly #listeners = new Set<ListeningPort>()
+  /** Weak, because only the owner of a connection learns that it has closed. */
+  readonly #connections = new Set<WeakRef<Connection>>()
+  #pruneSize = pruneSizeMin
+  #isAlive = true
+
+  /** @param admits decides whether an arriving connection is served or reset */
+  constructor(net: Net, admits: () => boolean) {
+    this.#net = net
+    this.#admits = admits
+  }
+
+  async listen(...[options, onConnection, onFault]: Parameters<Net['listen']>): Promise<ListeningPort> {
+    const accept = (connection: Connection): void => {
+      if (this.#isAlive && this.#admits()) onConnection(this.#track(connection))
+      else connection.destroy()
+    }
+    if (!this.#isAlive) return await never()
+    const listener = await this.#net.listen(options, accept, onFault)
+    if (!this.#isAlive) return await listener.close().then(never)
+    this.#listeners.add(listener)
+    return listener
+  }
+
+  async connect(options: Parameters<Net['connect']>[0]): Promise<Connection> {
+    if (!this.#isAlive) return await never()
+    const connection = await this.#net.connect(options)
+    if (this.#isAlive) return this.#track(connection)
+    connection.destroy()
+    return await never()
+  }
+
+  disconnectAll(): void {
+    for (const connection of this.#connections) connection.deref()?.destroy()
+    this.#connections.clear()
+  }
+
+  async end(): Promise<void> {
+    this.#isAlive = false
+    this.disconnectAll()
+    await Promise.all([...this.#listeners].map((listener) => listener.close()))
+    this.#listeners.clear()
+  }
+
+  #track(connection: Connection): Connection {
+    if (this.#connections.size >= this.#pruneSize) {
+      for (const known of this.#connections) if (known.deref() === undefined) this.#connections.delete(known)
+      this.#pruneSize = Math.max(pruneSizeMin, 2 * this.#connections.size)
+    }
+    this.#connections.add(new WeakRef(connection))
+    return connection
+  }
+}
+
+const never = (): Promise<never> => new Promise(() => {})

@@ -1,0 +1,46 @@
+import t from 'tap'
+import { clientFor, clusterFor, kafkajsConsumer, kafkajsProducer } from './fixture.ts'
+
+t.test('settled waits until the group has committed every record, whatever markers follow', async (t) => {
+  const cluster = await clusterFor(t, { nodes: 3, topics: [{ name: 'orders', partitions: 3 }] })
+  const producer = clientFor(t, cluster).producer({ transactionalId: 'tx' })
+  for (const value of ['committed', 'aborted']) {
+    const transaction = producer.transaction()
+    for (const partition of [0, 1]) await transaction.send({ topic: 'orders', partition, value })
+    await (value === 'committed' ? transaction.commit() : transaction.abort())
+  }
+  const settled = cluster.settled({ groups: ['billing'] })
+  const { received } = await kafkajsConsumer(t, cluster)
+  await settled
+  t.strictSame(received, ['committed', 'committed'])
+})
+
+t.test('after settled, a consumer that begins at the end misses no record', async (t) => {
+  const cluster = await clusterFor(t, { topics: ['orders'] })
+  const { send } = await kafkajsProducer(t, cluster)
+  cluster.faults.delayRequests({ api: 'ListOffsets', ms: 50 })
+  const { received } = await kafkajsConsumer(t, cluster, { fromBeginning: false })
+  await cluster.settled()
+  await send('orders', 'a')
+  await cluster.settled()
+  t.strictSame(received, ['a'])
+})
+
+t.test('a timeout of settled says what is pending', async (t) => {
+  const cluster = await clusterFor(t, { topics: ['orders'] })
+  const { send } = await kafkajsProducer(t, cluster)
+  const pending = (group: string, ...pending: string[]) =>
+    t.rejects(cluster.settled({ groups: [group], timeoutMs: 20 }), { name: 'ClusterTimeout', pending })
+  await send('orders', 'a')
+  const { consumer } = await kafkajsConsumer(t, cluster)
+  await cluster.settled()
+  await pending('biling', "there is no group 'biling'; did you mean 'billing'?")
+  consumer.pause([{ topic: 'orders' }])
+  cluster.faults.failRequests({ api: 'Fetch', error: 'UNKNOWN_SERVER_ERROR' })
+  await consumer.disconnect()
+  await send('orders', 'b', 'c')
+  await pending('billing', "group 'billing' has a lag of 2 in orders-0 (committed offset 1, no members)")
+  await t.resolves(cluster.settled(), 'a group without members is not awaited by default')
+  await cluster.brokers[0]?.kill()
+  await pending('billing', 'no broker is running')
+})
