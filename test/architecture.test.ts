@@ -131,6 +131,7 @@ const worldly = [
   'src/main.ts',
   'client/base/transport.ts',
   'client/base/tls.ts',
+  'client/base/https-fetch.ts',
   // Nonces must be unpredictable whatever the transport is.
   'client/security/scram.ts',
   'client/base/worker-threads.ts',

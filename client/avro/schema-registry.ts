@@ -7,14 +7,26 @@
 import { isError } from '../../src/base/errors.ts'
 import { exponentialBackoff } from '../base/backoff.ts'
 import { InvalidArgument, RegistryFailed } from '../base/errors.ts'
+import { type HttpFetch, httpsFetch } from '../base/https-fetch.ts'
 import { checkOptions } from '../base/options.ts'
 import { checkMinimum, withoutUndefined } from '../base/settings.ts'
+import { describeTlsError, type TlsOptions, TlsSettings } from '../base/tls.ts'
 import { nodeTransport, type Transport } from '../base/transport.ts'
+import { type Credentials, credentialsOf, type RegistryAuth, registryUrls } from './registry-credentials.ts'
+
+export type { RegistryAuth }
+
+const contentHeaders = {
+  accept: 'application/vnd.schemaregistry.v1+json, application/json',
+  'content-type': 'application/vnd.schemaregistry.v1+json',
+}
 
 export interface SchemaRegistryOptions {
   /** One or several addresses. The next one is used when an address does not respond. */
   readonly url: string | readonly string[]
-  readonly auth?: { readonly username: string; readonly password: string } | { readonly token: string }
+  readonly auth?: RegistryAuth
+  /** Certificate authorities and a client certificate for https addresses. */
+  readonly tls?: TlsOptions
   /** The time-out of one request. */
   readonly timeoutMs?: number
   /** The number of rounds in which all addresses are tried. */
@@ -45,11 +57,12 @@ export interface SchemaVersion extends RegisteredSchema {
   readonly version: number
 }
 
-type Settings = Required<Omit<SchemaRegistryOptions, 'url' | 'auth'>>
+type Settings = Required<Omit<SchemaRegistryOptions, 'url' | 'auth' | 'tls'>>
 
 export class SchemaRegistry {
   readonly #urls: readonly string[]
-  readonly #headers: Readonly<Record<string, string>>
+  readonly #credentials: Credentials
+  readonly #fetch: HttpFetch
   readonly #settings: Settings
   readonly #schemas = new Map<number, Promise<RegisteredSchema>>()
   readonly #ids = new Map<string, Promise<number>>()
@@ -58,20 +71,8 @@ export class SchemaRegistry {
 
   /** @throws InvalidArgument naming the setting */
   constructor(options: SchemaRegistryOptions) {
-    const { url, auth, ...others } = options
-    this.#urls = (typeof url === 'string' ? url.split(',') : url).map((text) =>
-      text.trim().replace(/\/+$/, ''),
-    )
-    for (const text of this.#urls) {
-      if (!URL.canParse(text) || !/^https?:/.test(text))
-        throw new InvalidArgument(`url: '${text}' is not an http or https address`)
-    }
-    if (this.#urls.length === 0) throw new InvalidArgument('url must name at least one address')
-    this.#headers = {
-      accept: 'application/vnd.schemaregistry.v1+json, application/json',
-      'content-type': 'application/vnd.schemaregistry.v1+json',
-      ...(auth !== undefined && { authorization: authorization(auth) }),
-    }
+    const { url, auth, tls, ...others } = options
+    this.#urls = registryUrls(url)
     const defaults = {
       timeoutMs: 10_000,
       attemptsMax: 3,
@@ -79,10 +80,17 @@ export class SchemaRegistry {
       fetch: globalThis.fetch,
       transport: nodeTransport,
     }
-    checkOptions('schema registry', options, ['url', 'auth', ...Object.keys(defaults)])
+    checkOptions('schema registry', options, ['url', 'auth', 'tls', ...Object.keys(defaults)])
     this.#settings = { ...defaults, ...withoutUndefined(others) }
     for (const name of ['timeoutMs', 'attemptsMax', 'cacheMax'] as const)
       checkMinimum(name, this.#settings[name], 1)
+    this.#credentials = credentialsOf(auth, this.#settings.transport.clock, this.#settings.timeoutMs)
+    if (
+      tls !== undefined &&
+      (options.fetch !== undefined || this.#urls.some((text) => !text.startsWith('https:')))
+    )
+      throw new InvalidArgument('tls needs https addresses, and cannot be combined with fetch')
+    this.#fetch = tls === undefined ? this.#settings.fetch : httpsFetch(new TlsSettings(tls))
   }
 
   /** @throws RegistryFailed with errorCode 40403 when the id does not exist */
@@ -184,23 +192,23 @@ export class SchemaRegistry {
   }
 
   async #send(url: string, method: string, body: object | undefined): Promise<unknown> {
-    const { fetch, timeoutMs } = this.#settings
+    const fetch = this.#fetch
+    const authorization = await this.#credentials()
     let status = 0
     let text: string
     try {
       const response = await fetch(url, {
         method,
-        headers: this.#headers,
-        signal: AbortSignal.timeout(timeoutMs),
+        headers: { ...contentHeaders, ...authorization.headers },
+        signal: AbortSignal.timeout(this.#settings.timeoutMs),
         ...(body !== undefined && { body: JSON.stringify(body) }),
       })
       status = response.status
       text = await response.text()
     } catch (cause) {
-      throw new RegistryFailed(`schema registry: no response to ${method} ${url}: ${reasonOf(cause)}`, 0, 0, {
-        cause,
-      })
+      throw noResponse(`${method} ${url}`, cause)
     }
+    if (authorization.responded(status)) return this.#send(url, method, body)
     const result = parseJson(text)
     if (status >= 200 && status < 300 && result !== null) return result
     const { error_code: errorCode = 0, message } = (result ?? {}) as { error_code?: number; message?: string }
@@ -226,9 +234,15 @@ function parseJson(text: string): unknown {
   }
 }
 
-function authorization(auth: NonNullable<SchemaRegistryOptions['auth']>): string {
-  if ('token' in auth) return `Bearer ${auth.token}`
-  return `Basic ${Buffer.from(`${auth.username}:${auth.password}`).toString('base64')}`
+function noResponse(request: string, cause: unknown): RegistryFailed {
+  const tlsError = describeTlsError((cause as Error | null)?.cause ?? cause)
+  if (tlsError === null)
+    return new RegistryFailed(`schema registry: no response to ${request}: ${reasonOf(cause)}`, 0, 0, {
+      cause,
+    })
+  const advice = "check the tls option and the registry's certificate"
+  const message = `schema registry: ${request}: TLS failed: ${tlsError.why}`
+  return new RegistryFailed(message, 0, 0, { cause, retriable: false, advice })
 }
 
 /** fetch rejects with a generic message, and its cause has the reason. */

@@ -250,19 +250,21 @@ export class RegistryFailed extends KafkaError {
     message: string,
     readonly status: number,
     readonly errorCode: number,
-    options: { cause?: unknown } = {},
+    options: ErrorOptions = {},
   ) {
     super('REGISTRY_FAILED', message, {
-      ...options,
       retriable: status === 0 || status === 429 || status >= 500,
-      advice:
-        status === 409
-          ? "make the schema compatible with the earlier versions, or change the subject's compatibility level"
-          : status === 0
-            ? 'check that the address is right and that a schema registry is running there'
-            : '',
+      advice: registryAdvice[status] ?? '',
+      ...options,
     })
   }
+}
+
+const registryAdvice: { readonly [status: number]: string } = {
+  0: 'check that the address is right and that a schema registry is running there',
+  401: 'check the credentials in the auth option',
+  403: 'ask an operator for access to the subject',
+  409: "make the schema compatible with the earlier versions, or change the subject's compatibility level",
 }
 
 /**

@@ -101,12 +101,15 @@ const notTls = /WRONG_VERSION_NUMBER|PACKET_LENGTH_TOO_LONG|UNKNOWN_PROTOCOL|REC
 const untrusted = /CERT|CRL|^UNABLE_TO_|^INVALID_(CA|PURPOSE)$|^PATH_LENGTH_EXCEEDED$/
 
 /** Returns null for an error of the network, after which another attempt may succeed. */
-export function describeTlsError(
-  error: NodeJS.ErrnoException & { reason?: string },
-): { reason: TlsFailure; why: string } | null {
-  const { code = '', message } = error
+export function describeTlsError(error: unknown): { reason: TlsFailure; why: string } | null {
+  const {
+    code,
+    message = '',
+    reason,
+  } = (error ?? {}) as { code?: unknown; message?: string; reason?: string }
+  if (typeof code !== 'string') return null
   // OpenSSL's message includes its source position, and `reason` does not.
-  const detail = error.reason ?? message
+  const detail = reason ?? message
   if (code === 'ERR_TLS_CERT_ALTNAME_INVALID')
     return { reason: 'wrong-host', why: `its certificate is for a different host: ${detail}` }
   if (code === 'CERT_HAS_EXPIRED' || code === 'CERT_NOT_YET_VALID')

@@ -234,8 +234,9 @@ export class Metadata {
 
   async #refreshTopics(names: Set<string>, create: Set<string>): Promise<ClusterMetadata> {
     // The request has one flag for all its topics, and only those that a producer writes to may be created.
-    if (create.size > 0) await this.fetch([...create], true)
-    const metadata = await this.fetch([...names], false)
+    const created = create.size > 0 ? await this.fetch([...create], true) : null
+    const described = await this.fetch([...names], false)
+    const metadata = created === null ? described : withDeniedCreations(described, created)
     this.#brokers.markOffline(offlineBrokers(metadata))
     const now = this.#settings.transport.clock.monotonic()
     for (const [name, received] of metadata.topics) {
@@ -274,6 +275,14 @@ function withLatestLeaders(cached: TopicMetadata, received: TopicMetadata): Topi
   return partitions.every((partition, i) => partition === received.partitions[i])
     ? received
     : { ...received, partitions }
+}
+
+/** A topic that the client may describe but not create would otherwise be waited for as a missing one. */
+function withDeniedCreations(described: ClusterMetadata, created: ClusterMetadata): ClusterMetadata {
+  const denied = [...created.errors].filter(
+    ([name, code]) => code === 'TOPIC_AUTHORIZATION_FAILED' && described.errors.has(name),
+  )
+  return { ...described, errors: new Map([...described.errors, ...denied]) }
 }
 
 /** The brokers that have offline replicas and lead nothing. */

@@ -1,4 +1,5 @@
 /** The work of a group's leader: it assigns the partitions of all subscribed topics to the members. */
+import { BrokerRefused } from '../base/errors.ts'
 import type { TopicPartition } from '../base/partition.ts'
 import type { Cluster } from '../connection/cluster.ts'
 import type { Assignor } from './assignors.ts'
@@ -11,6 +12,19 @@ export interface GroupAssignment {
   readonly partitionCounts: ReadonlyMap<string, number>
 }
 
+const denied = 'TOPIC_AUTHORIZATION_FAILED'
+
+/**
+ * JoinGroup does not check topics, so a member without access would only get no partitions.
+ * @throws KafkaError
+ */
+export async function checkTopicAccess({ metadata }: Cluster, topics: readonly string[]): Promise<void> {
+  if (topics.every((name) => metadata.cachedTopic(name) !== undefined)) return
+  const { errors } = await metadata.refresh(topics)
+  const topic = topics.find((name) => errors.get(name) === denied)
+  if (topic !== undefined) throw new BrokerRefused(denied, `topic ${topic}`)
+}
+
 /** @throws KafkaError when the topics cannot be looked up, Malformed when a subscription cannot be decoded */
 export async function computeAssignment(
   cluster: Cluster,
@@ -19,7 +33,14 @@ export async function computeAssignment(
 ): Promise<GroupAssignment> {
   const subscriptions = members.map((member) => decodeMemberInfo(assignor, member))
   const names = new Set(subscriptions.flatMap((member) => member.topics))
-  const { topics } = await cluster.retry('topics of the group', () => cluster.metadata.refresh(names))
+  const { topics, errors } = await cluster.retry('topics of the group', () => cluster.metadata.refresh(names))
+  for (const topic of [...names].filter((name) => errors.get(name) === denied)) {
+    const why = 'this member leads the group and is not authorized to describe the topic'
+    cluster.delays.warn(
+      { code: denied, topic },
+      `consumer: no member of the group reads topic ${topic}: ${why}`,
+    )
+  }
   const partitionCounts = new Map<string, number>()
   for (const name of names) partitionCounts.set(name, topics.get(name)?.partitions.length ?? 0)
   const existing = new Map([...partitionCounts].filter(([, count]) => count > 0))

@@ -24,7 +24,7 @@ import type { ConnectionPurpose } from '../connection/broker-pool.ts'
 import type { Cluster } from '../connection/cluster.ts'
 import { type Assignor, assignorNamed } from './assignors.ts'
 import type { ConsumerSettings } from './consumer-settings.ts'
-import { computeAssignment } from './group-assignment.ts'
+import { checkTopicAccess, computeAssignment } from './group-assignment.ts'
 import type { GroupMembership } from './group-offsets.ts'
 import { PollWatch, type RecordLoop } from './poll-watch.ts'
 import { decodeAssignedPartitions, encodeSubscriptionFor, partitionsByTopic } from './subscription.ts'
@@ -214,6 +214,7 @@ export class GroupMember {
     return this.#cluster.retry(
       `join group ${this.#groupId}`,
       async () => {
+        await checkTopicAccess(this.#cluster, topics)
         const response = await this.#cluster.requestCoordinator(
           this.#groupId,
           JoinGroup,
@@ -322,12 +323,16 @@ export class GroupMember {
   async #sendHeartbeat(): Promise<string> {
     try {
       const { groupInstanceId } = this.#settings
-      const answered = this.#cluster.requestCoordinator(this.#groupId, Heartbeat, (version) => ({
+      const request = (version: number) => ({
         groupId: this.#groupId,
         generationId: this.#membership.generationId,
         memberId: this.#membership.memberId,
         ...(version >= 3 && { groupInstanceId }),
-      }))
+      })
+      // On the shared connection, a throttled producer would delay heartbeats until the session ends.
+      const answered = this.#cluster.requestCoordinator(this.#groupId, Heartbeat, request, {
+        purpose: this.#purpose,
+      })
       const response = await this.#scope.race(answered)
       if (response.errorCode === 0) return 'NONE'
       throw refused(response.errorCode, `group ${this.#groupId}`)

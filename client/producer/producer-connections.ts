@@ -18,7 +18,7 @@ interface Entry extends ProducerConnection {
 export interface ConnectionListener {
   /** An attempt to connect has ended, or a socket accepts data again. */
   connectionChanged(): void
-  connectionFailed(error: KafkaError): void
+  connectionFailed(nodeId: number, error: KafkaError): void
 }
 
 export class ProducerConnections {
@@ -48,7 +48,7 @@ export class ProducerConnections {
       (connection) => {
         entry.connection = connection
       },
-      (cause: unknown) => this.#listener.connectionFailed(asKafkaError(cause)),
+      (cause: unknown) => this.#listener.connectionFailed(nodeId, asKafkaError(cause)),
     )
     void opened.finally(() => {
       entry.isOpening = false

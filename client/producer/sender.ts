@@ -112,9 +112,7 @@ export class Sender implements ConnectionListener {
   /** Fails the batches that are not sent yet, and resolves when no request is in flight. */
   async discard(reason: KafkaError): Promise<void> {
     do {
-      for (const { queued } of this.#partitions) {
-        for (const batch of [...queued]) this.#completion.fail(batch, () => reason)
-      }
+      for (const partition of this.#partitions) this.#failQueued(partition, reason)
       await Promise.all(this.#requests)
     } while (this.incompleteBatches.length > 0 && !this.#scope.isCancelled)
   }
@@ -123,8 +121,19 @@ export class Sender implements ConnectionListener {
     this.wake()
   }
 
-  connectionFailed(error: KafkaError): void {
-    this.#recordError(error)
+  connectionFailed(nodeId: number, error: KafkaError): void {
+    if (error.retriable) {
+      this.#recordError(error)
+      return
+    }
+    for (const partition of this.#partitions) {
+      if (this.#cluster.metadata.cachedLeader(partition.topic, partition.index) === nodeId)
+        this.#failQueued(partition, error)
+    }
+  }
+
+  #failQueued({ queued }: PartitionQueue, error: KafkaError): void {
+    for (const batch of [...queued]) this.#completion.fail(batch, () => error)
   }
 
   #run(): void {
@@ -276,6 +285,10 @@ export class Sender implements ConnectionListener {
       () => {},
       (cause: unknown) => {
         const error = asKafkaError(cause)
+        if (!error.retriable) {
+          this.#failQueued(partition, error)
+          return
+        }
         this.#recordError(error)
         partition.retryAt =
           this.#cluster.clock.monotonic() + this.#cluster.retryDelayMs(error, partition.failures)

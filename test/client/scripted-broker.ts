@@ -5,6 +5,7 @@
 
 import type { AddressInfo } from 'node:net'
 import { createServer, type Server, type Socket } from 'node:net'
+import { createServer as createTlsServer, type TlsOptions } from 'node:tls'
 import type { Test } from 'tap'
 import { Reader } from '../../src/base/bytes.ts'
 import { errorCode } from '../../src/base/error-codes.ts'
@@ -13,6 +14,7 @@ import { ApiVersions } from '../../src/protocol/apis/api-versions.ts'
 import { InitProducerId } from '../../src/protocol/apis/init-producer-id.ts'
 import { Metadata } from '../../src/protocol/apis/metadata.ts'
 import { Produce } from '../../src/protocol/apis/produce.ts'
+import { SaslHandshake } from '../../src/protocol/apis/sasl-handshake.ts'
 import { decodeRequestHeader, encodeResponseHeader, peekApi } from '../../src/protocol/header.ts'
 import type { AnyApi, RequestOf, ResponseInput } from '../../src/protocol/notation.ts'
 import * as batch from '../../src/records/batch.ts'
@@ -87,19 +89,27 @@ export class ScriptedBroker {
   readonly logs = new Map<string, PartitionLog>()
   /** Takes over new sockets, which then need not speak the protocol. */
   onSocket: ((socket: Socket) => void) | null = null
+  /** A request for which this returns false closes its connection. */
+  admits: (api: AnyApi, socket: Socket) => boolean = () => true
   #producerIds = 1000
 
   private constructor(server: Server) {
     this.#server = server
   }
 
-  static async listen(t: Test, topics: Readonly<Record<string, number>> = {}): Promise<ScriptedBroker> {
-    const server = createServer((socket) => broker.#accept(socket))
+  static async listen(
+    t: Test,
+    topics: Readonly<Record<string, number>> = {},
+    tls?: TlsOptions,
+  ): Promise<ScriptedBroker> {
+    const accept = (socket: Socket) => broker.#accept(socket)
+    const server = tls === undefined ? createServer(accept) : createTlsServer(tls, accept)
     const broker = new ScriptedBroker(server)
     for (const [name, partitions] of Object.entries(topics)) broker.addTopic(name, partitions)
     await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))
     t.teardown(() => broker.close())
     broker.on(ApiVersions, () => broker.apiVersions())
+    broker.on(SaslHandshake, () => ({ errorCode: errorCode('ILLEGAL_SASL_STATE'), mechanisms: [] }))
     broker.on(Metadata, (request) => broker.metadata(request))
     broker.on(InitProducerId, () => ({ errorCode: 0, producerId: broker.#producerIds++, producerEpoch: 0 }))
     broker.on(Produce, (request) => broker.produce(request))
@@ -221,6 +231,8 @@ export class ScriptedBroker {
     let order = Promise.resolve()
     socket.on('data', (chunk) => {
       buffered = Buffer.concat([buffered, chunk])
+      // Kafka's socket.request.max.bytes, which the first bytes of a TLS handshake exceed.
+      if (buffered.length >= 4 && buffered.readInt32BE(0) > 100 * 1024 * 1024) socket.destroy()
       while (buffered.length >= 4 && buffered.length >= 4 + buffered.readInt32BE(0)) {
         const frame = buffered.subarray(4, 4 + buffered.readInt32BE(0))
         buffered = buffered.subarray(4 + frame.length)
@@ -235,6 +247,7 @@ export class ScriptedBroker {
     const api = handler?.api ?? apiByKey.get(apiKey)
     if (api === undefined) throw new Error(`no API ${apiKey}`)
     this.seen.push({ api: api.name, version: apiVersion })
+    if (!this.admits(api, socket)) return void socket.destroy()
     const reader = new Reader(frame)
     const { correlationId } = decodeRequestHeader(reader, api.requestHeaderVersion(apiVersion))
     if (handler === undefined) throw new Error(`the script has no ${api.name}`)
