@@ -8,23 +8,13 @@ import { BrokerAuthentication } from './authentication/broker-authentication.ts'
 import { ConfiguredUsers } from './authentication/configured-users.ts'
 import { Faulted, Refused } from './base/errors.ts'
 import type { BrokerEvent } from './base/event.ts'
-import type { PeerPort } from './broker/cluster/cluster-peers.ts'
 import { type Figures, stallEvent } from './broker/figures.ts'
 import { LocalBroker } from './broker/local-broker.ts'
 import { validationThreads } from './broker/partitions/validation-threads.ts'
 import { statusOf } from './broker/status-of.ts'
 import type { Voter } from './broker/storage/identity.ts'
-import {
-  type ClientListener,
-  clientListeners,
-  formatHostPort,
-  type HostPort,
-  isWildcard,
-  type Listener,
-  primaryOf,
-  type SecurityProtocol,
-  usesTls,
-} from './config/listeners.ts'
+import { checkListener } from './config/exposure.ts'
+import { type ClientListener, clientListeners, type Listener, primaryOf } from './config/listeners.ts'
 import type { Settings } from './config/settings.ts'
 import { Gateway } from './gateway/gateway.ts'
 import type { ApiHandler } from './handlers/handler.ts'
@@ -38,19 +28,27 @@ import { cpuClock } from './io/node-cpu.ts'
 import { nodeDownload } from './io/node-download.ts'
 import { memoryLimit, openFilesLimit } from './io/node-limits.ts'
 import { nodeWorld } from './io/node-world.ts'
-import { readPeerSecret } from './io/secret-file.ts'
 import { TimedDisk } from './io/timed-disk.ts'
 import { WorkerThread } from './io/worker-thread.ts'
 import type { Net, World } from './io/world.ts'
 import { HotMemory } from './log/read/hot-tail.ts'
 import { PageCache } from './log/read/page-cache.ts'
 import { SharedSchemaStore } from './registry/shared-store.ts'
-import { advertisedOf, openListeners } from './server/open-listeners.ts'
+import {
+  bootstrapOf,
+  connectable,
+  openListeners,
+  type RunningListener,
+  runningListener,
+} from './server/open-listeners.ts'
+import { ConfiguredPeerPort } from './server/peer-port.ts'
 import { Server } from './server/server.ts'
+import { TlsContexts } from './tls/tls-contexts.ts'
 
 export type { Figures } from './broker/figures.ts'
 export type { Voter } from './broker/storage/identity.ts'
 export { DataFolderRefused } from './broker/storage/identity.ts'
+export type { RunningListener } from './server/open-listeners.ts'
 
 export interface StartOptions {
   readonly nodeId: number
@@ -64,11 +62,11 @@ export interface StartOptions {
   readonly listeners?: readonly ClientListener[]
   /**
    * The port for other brokers, on `host`; 0 picks a free one. Without it the broker takes the port that
-   * `voters` names for it, else 9093. A broker without voters has no such port.
+   * `voters` names for it, else that of the controller listener, else 9093. A broker without voters has no such port.
    */
   readonly peerPort?: number | null
-  /** The host of that port; `host` by default. */
-  readonly peerHost?: string
+  /** The host of that port; by default that of the controller listener, or else `host`. */
+  readonly peerHost?: string | undefined
   /** The network between brokers; that of `world` by default. */
   readonly peerNet?: Net
   /**
@@ -99,15 +97,6 @@ export interface Embedding {
   opened(broker: LocalBroker): void
   /** `closeHttp` releases at once what the broker holds outside its world. */
   serving(closeHttp: () => Promise<void>): void
-}
-
-export interface RunningListener {
-  readonly name: string
-  readonly protocol: SecurityProtocol
-  /** Where its clients connect, HOST:PORT. */
-  readonly bootstrap: string
-  /** The address that its clients are told, HOST:PORT. */
-  readonly advertised: string
 }
 
 export interface RunningBroker {
@@ -178,6 +167,8 @@ export async function startBroker(given: StartOptions): Promise<RunningBroker> {
   })
   const pageCache = new PageCache(Math.min(pageCacheBytesMax, memoryBytes / 4))
   const schemas = new SharedSchemaStore(onEvent)
+  const peer = new ConfiguredPeerPort(options, world, hostname())
+  const tls = new TlsContexts(settings, world, onEvent)
   const broker = await LocalBroker.open({
     nodeId,
     world,
@@ -197,7 +188,8 @@ export async function startBroker(given: StartOptions): Promise<RunningBroker> {
         ? validationThreads({ cores: availableParallelism(), memoryBytes }, onEvent)
         : [],
     voters: options.voters ?? [],
-    peer: peerPort(options, world),
+    peer,
+    tls,
     onEvent,
     onRetired: () => retire(),
   })
@@ -213,6 +205,8 @@ export async function startBroker(given: StartOptions): Promise<RunningBroker> {
     onEvent,
   })
   try {
+    const peerPort = broker.membership.peers.portOf(peer)
+    if (peerPort !== null) await peer.secure(broker, peerPort, configured)
     await authentication.open(configured)
     const server = new Server(broker, {
       handlers: options.embedding?.handlers,
@@ -233,6 +227,7 @@ export async function startBroker(given: StartOptions): Promise<RunningBroker> {
       fetchesParked: broker.purgatory.size,
       tailBytes: hot.bytes,
       aheadBytes: 0,
+      ...(tls.expiries.length > 0 && { certificates: tls.expiries }),
       loop: loop === null ? null : { recent: loop.recent, sinceStart: loop.sinceStart },
     })
     const http = await openHttp(options, world, gateway, configured, {
@@ -256,6 +251,7 @@ export async function startBroker(given: StartOptions): Promise<RunningBroker> {
     })
     options.embedding?.serving(async () => void (await Promise.all([http?.close(0), schemas.close()])))
     const stop = once(async () => {
+      tls.close()
       loop?.stop()
       const graceMs = settings.get('controlled.shutdown.timeout.ms')
       await http?.close(graceMs * handOverShare)
@@ -269,7 +265,7 @@ export async function startBroker(given: StartOptions): Promise<RunningBroker> {
       nodeId,
       clusterId: broker.clusterId,
       bootstrap: bootstrapOf(primaryOf(listeners)),
-      listeners: listeners.map(runningListener),
+      listeners: listeners.map((listener) => runningListener(listener, hostname())),
       peer: peerOf(broker),
       http: http === null ? null : `http://${connectable(host)}:${http.port}`,
       figures,
@@ -278,6 +274,7 @@ export async function startBroker(given: StartOptions): Promise<RunningBroker> {
     }
   } catch (error) {
     authentication.close()
+    tls.close()
     await broker.close()
     throw error
   } finally {
@@ -321,13 +318,6 @@ function measureLoop({ clock }: World, { settings, onEvent }: StartOptions): Loo
   })
 }
 
-function peerPort(options: StartOptions, world: World): PeerPort {
-  const { peerPort: port = null, peerNet: net = world.net, peerHost: host = options.host, settings } = options
-  const path = settings.get('lograft.peer.secret.file')
-  const secret = path === '' ? null : readPeerSecret(world.disk, path, 'lograft.peer.secret.file')
-  return { host, port, advertised: isWildcard(host) ? hostname() : host, net, secret }
-}
-
 function peerOf({ peerAddress }: LocalBroker): string | null {
   return peerAddress === null ? null : `${connectable(peerAddress.host)}:${peerAddress.port}`
 }
@@ -345,27 +335,10 @@ function listenersOf(options: StartOptions): readonly ClientListener[] {
   const { settings } = options
   const listeners =
     options.listeners ?? clientListeners(settings, settings.get('listeners') === '' ? options : {})
-  const secured = listeners.find(usesTls)
-  if (secured !== undefined)
-    throw new Refused('INVALID_CONFIG', `the listener ${secured.name} needs TLS, which is not supported yet`)
+  for (const event of listeners.flatMap((listener) => checkListener(settings, listener)))
+    options.onEvent(event)
   return listeners
 }
-
-function runningListener(listener: ClientListener): RunningListener {
-  const { name, protocol } = listener
-  return {
-    name,
-    protocol,
-    bootstrap: bootstrapOf(listener),
-    advertised: formatHostPort(advertisedOf(listener, hostname())),
-  }
-}
-
-const bootstrapOf = ({ host, port }: HostPort): string => `${connectable(host)}:${port}`
-
-/** The host as it stands before a port. A wildcard address accepts connections and is no address to connect to. */
-const connectable = (host: string) =>
-  isWildcard(host) ? '127.0.0.1' : host.includes(':') ? `[${host}]` : host
 
 /** An open file costs about 2 KiB, most of it in the kernel. No broker has that many segments in use. */
 const openFilesMost = 65_536

@@ -14,6 +14,8 @@ const mayImport: { readonly [folder: string]: readonly string[] } = {
   'src/base': [],
   'src/io': ['src/base'],
   'src/config': ['src/base'],
+  // Keystores, handshakes and principals of TLS, for all ports and for the command line.
+  'src/tls': ['src/base', 'src/io', 'src/config'],
   'src/protocol': ['src/base'],
   'src/records': ['src/base'],
   'src/raft': ['src/base'],
@@ -45,6 +47,7 @@ const mayImport: { readonly [folder: string]: readonly string[] } = {
     'src/replica',
   ],
   'src/broker': [
+    'src/tls',
     'src/base',
     'src/io',
     'src/config',
@@ -69,6 +72,7 @@ const mayImport: { readonly [folder: string]: readonly string[] } = {
   ],
   'src/server': [
     'src/authentication',
+    'src/tls',
     'src/base',
     'src/io',
     'src/config',
@@ -81,6 +85,7 @@ const mayImport: { readonly [folder: string]: readonly string[] } = {
   'src/gateway': ['src/base', 'src/io', 'src/protocol', 'src/records', 'client'],
   // The HTTP API is an ordinary user of the client. Of the broker and the server it sees `readOnlyViews` only.
   'src/http': [
+    'src/tls',
     'src/authentication',
     'src/base',
     'src/config',
@@ -96,7 +101,7 @@ const mayImport: { readonly [folder: string]: readonly string[] } = {
   'src/console': [],
   'src/sim': ['src/base', 'src/io'],
   // The command line is an ordinary user of the client; `start` starts main.ts, `log` reads segments offline.
-  'src/cli': ['src/base', 'src/config', 'src/log', 'src/io', 'src/main.ts', 'client'],
+  'src/cli': ['src/tls', 'src/base', 'src/config', 'src/log', 'src/io', 'src/main.ts', 'client'],
   'src/embedded': ['src', 'client'],
   'src/main.ts': ['src'],
   // One notation drives both ends.
@@ -127,6 +132,7 @@ const worldly = [
   'src/registry',
   'src/console',
   'src/io',
+  'src/tls',
   'src/cli',
   'src/main.ts',
   'client/base/transport.ts',

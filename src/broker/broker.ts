@@ -8,6 +8,7 @@ import type { LoopBudget } from '../io/loop-budget.ts'
 import type { World } from '../io/world.ts'
 import type { ClusterState } from '../machines/cluster/state.ts'
 import type { Forwarding } from '../peers/forwarding.ts'
+import type { TlsContexts } from '../tls/tls-contexts.ts'
 import type { Absence } from './cluster/cluster-peers.ts'
 import type { Leaders } from './cluster/leaders.ts'
 import type { PeerCalls } from './cluster/peer-calls.ts'
@@ -75,6 +76,7 @@ export interface Broker {
   readonly advertised: readonly Listener[]
   /** The listeners that are open, with the ports that they have got. */
   readonly listeners: Listener[]
+  readonly tls: TlsContexts
   /** Reports an event to the log and the metrics. */
   event(event: BrokerEvent): void
 }

@@ -1,4 +1,6 @@
 /** What a running broker reports about itself: figures, and an event when its event loop has stalled. */
+
+import type { CertificateExpiry } from '../base/certificate-expiry.ts'
 import type { BrokerEvent } from '../base/event.ts'
 import type { Delay, LoopWindow } from '../io/loop-delay.ts'
 
@@ -16,6 +18,8 @@ export interface Figures {
   readonly tailBytes: number
   /** @deprecated Always 0: the broker no longer reads ahead of consumers. */
   readonly aheadBytes: number
+  /** When the certificates of the listeners with TLS expire; absent without such a listener. */
+  readonly certificates?: readonly CertificateExpiry[]
   /** The delays of the event loop, in the last window and since the start; null on a simulated clock. */
   readonly loop: { readonly recent: Delay; readonly sinceStart: Delay } | null
 }

@@ -1,7 +1,9 @@
 /** Carries out on this broker what changes in the cluster's image. */
+
 import type { BrokerEvent } from '../base/event.ts'
 import type { Settings } from '../config/settings.ts'
 import type { ClusterState, Topic } from '../machines/cluster/state.ts'
+import type { TlsContexts } from '../tls/tls-contexts.ts'
 import type { ClusterMembership } from './cluster-membership.ts'
 import { applyBrokerConfigs, reportUnusableConfigs } from './controller/broker-configs.ts'
 import type { HostedTopics } from './controller/hosted-topics.ts'
@@ -17,6 +19,7 @@ export interface ImageEffectsOptions {
   readonly partitions: HostedPartitions
   readonly topics: HostedTopics
   readonly membership: ClusterMembership
+  readonly tls: Pick<TlsContexts, 'reload'>
   readonly onEvent: (event: BrokerEvent) => void
 }
 
@@ -71,6 +74,7 @@ export class ImageEffects implements ImageListener {
   brokerConfigsChanged(): void {
     const { settings, image, nodeId, onEvent } = this.#options
     applyBrokerConfigs(settings, image, nodeId, onEvent)
+    this.#options.tls.reload()
     for (const topic of image.topics.all()) this.topicConfigsChanged(topic)
   }
 }

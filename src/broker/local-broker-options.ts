@@ -3,6 +3,7 @@ import type { Settings } from '../config/settings.ts'
 import type { LoopBudget } from '../io/loop-budget.ts'
 import type { World } from '../io/world.ts'
 import type { LogMemory } from '../log/segmented-log.ts'
+import type { TlsContexts } from '../tls/tls-contexts.ts'
 import type { PeerPort } from './cluster/cluster-peers.ts'
 import type { RecompressionThread } from './partitions/log-cleaner.ts'
 import type { RegisteredSchemas } from './partitions/schema-validation.ts'
@@ -29,6 +30,7 @@ export interface LocalBrokerOptions {
    */
   readonly voters: readonly Voter[]
   readonly peer: PeerPort
+  readonly tls: TlsContexts
   readonly onEvent: (event: BrokerEvent) => void
   /** Called when the cluster has removed this broker, which then has to stop. */
   readonly onRetired: () => void

@@ -32,7 +32,7 @@ import type { ClusterQuorumDescription } from './controller/cluster-quorum.ts'
 import { HostedTopics } from './controller/hosted-topics.ts'
 import { ImageFollower } from './controller/image-follower.ts'
 import { ProducerIds } from './controller/producer-ids.ts'
-import { endpointFor, ownEndpoint } from './endpoints.ts'
+import { endpointOf } from './endpoints.ts'
 import { FeatureLevels } from './features/feature-levels.ts'
 import type { Finalization } from './features/finalization.ts'
 import { Coordinators } from './groups/coordinators.ts'
@@ -109,6 +109,7 @@ export class LocalBroker implements Broker {
   readonly features: FeatureLevels
   advertised: readonly Listener[] = []
   readonly listeners: Listener[] = []
+  readonly tls: Broker['tls']
   #closing: Promise<void> | null = null
 
   /** @throws DataFolderRefused, Faulted */
@@ -192,6 +193,7 @@ export class LocalBroker implements Broker {
     this.image = image
     this.space = opened.space
     this.features = features
+    this.tls = options.tls
     this.authorizer = ClusterAuthorizer.of({ ...options, image })
     this.leaders = new Leaders(clock)
     this.purgatory = new Purgatory(clock, loopBudget, settings.knobs)
@@ -334,10 +336,7 @@ export class LocalBroker implements Broker {
   }
 
   endpoint(nodeId: number, listener?: string): Address | undefined {
-    const own = this.advertised
-    if (nodeId === this.nodeId) return ownEndpoint(own, listener)
-    const other = this.image.brokers.get(nodeId)
-    return other === undefined ? undefined : endpointFor(other, own, listener)
+    return endpointOf(this, nodeId, listener)
   }
 
   async describeQuorum(): Promise<ClusterQuorumDescription> {

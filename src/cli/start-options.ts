@@ -37,6 +37,7 @@ export interface BrokerOptions {
   readonly advertised: HostPort | null
   /** `host`, `port` and `advertised` are those of the primary one. */
   readonly listeners: readonly ClientListener[]
+  readonly peerHost: string | undefined
   readonly peerPort: number | null
   readonly voters: readonly { readonly id: number; readonly host: string; readonly port: number }[]
   readonly http: { readonly port: number; readonly isOptional: boolean } | undefined
@@ -107,6 +108,7 @@ export function brokerOptions(flags: StartFlags, environment: Environment): Brok
     port,
     advertised,
     listeners,
+    peerHost: flags.host,
     peerPort: flags.peerPort ?? null,
     voters: votersOf(flags, values, problems),
     http: httpOf(flags),

@@ -1,7 +1,9 @@
 /** The settings of listeners, part of table.ts. listeners.ts interprets them. */
-import { row, text } from './row.ts'
+import { boolean, row, text } from './row.ts'
 
 export const securityProtocols = ['PLAINTEXT', 'SSL', 'SASL_PLAINTEXT', 'SASL_SSL'] as const
+
+const rolloutModes = { oneOf: ['allow', 'prefer', 'require'] } as const
 
 export const listenerTable = {
   listeners: text(
@@ -29,5 +31,29 @@ export const listenerTable = {
     '',
     'As inter.broker.listener.name, for a listener that is named after its protocol.',
     { oneOf: ['', ...securityProtocols] },
+  ),
+  'lograft.peer.principals': text(
+    '',
+    "The principals whose certificates are those of brokers, separated by semicolons; by default super.users. The subject of this broker's own certificate always counts.",
+    {
+      format: {
+        pattern: /^(?!.*,\s*User:)\s*(User:[^;]+)?(;\s*(User:[^;]+)?)*$/,
+        description: 'principals separated by semicolons, such as User:CN=one;User:CN=two',
+      },
+    },
+  ),
+  'lograft.peer.tls.mode': text(
+    'require',
+    'Turns TLS between brokers on in three rolling restarts. allow: accept TLS, connect without it; prefer: connect with it, accept both; require.',
+    rolloutModes,
+  ),
+  'lograft.peer.secret.mode': text(
+    'require',
+    'Turns lograft.peer.secret.file on in three rolling restarts. allow: accept the secret, do not prove it; prefer: prove it, accept brokers without it; require.',
+    rolloutModes,
+  ),
+  'lograft.peer.allow.anonymous': boolean(
+    false,
+    'Whether a secured broker starts although anyone who reaches its port for brokers may join. Set it only when a firewall protects that port.',
   ),
 } as const

@@ -34,3 +34,9 @@ export function parseScopedName(name: string): ScopedName | null {
   const row: Row<unknown> = table[setting]
   return { name: scopedName(scope, setting), scope, setting, mayNameMechanism: row.per === 'mechanism' }
 }
+
+/** Whether AlterConfigs may change the setting: the file or type of a listener's keystore or truststore. */
+export function isDynamicStore(name: string): boolean {
+  const scoped = parseScopedName(name)
+  return scoped?.name === name && /^ssl\.(key|trust)store\.(location|type)$/.test(scoped.setting)
+}

@@ -13,6 +13,7 @@ import { httpTable } from './http-table.ts'
 import { listenerTable } from './listener-table.ts'
 import { boolean, int, long, type Row, row, text, unlimited } from './row.ts'
 import { saslTable } from './sasl-table.ts'
+import { tlsTable } from './tls-table.ts'
 import { topicTable } from './topic-table.ts'
 
 const throttledRate = 'Bytes per second for the replication to throttled replicas that are not in sync.'
@@ -28,6 +29,7 @@ export const table = {
   ...authorizerTable,
   ...listenerTable,
   ...saslTable,
+  ...tlsTable,
 
   // -- topics: creation -------------------------------------------------------------------------------------
   'auto.create.topics.enable': boolean(

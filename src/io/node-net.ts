@@ -13,7 +13,7 @@ const { clearTimeout, setTimeout } = timers
  */
 const sharedBytes = Buffer.allocUnsafeSlow(256 * 1024)
 
-class SharedRead {
+export class SharedRead {
   onData: (chunk: Buffer) => void = () => {}
   readInto: () => Buffer | null = () => null
   /** Node calls this before each read, when the bytes of the last read have been handled. */
@@ -137,17 +137,19 @@ class NodeListener implements ListeningPort {
   }
 }
 
-class NodeConnection implements Connection {
+export class NodeConnection implements Connection {
   readonly remote: string
   onData: (chunk: Buffer) => void = () => {}
   readInto: () => Buffer | null = () => null
   onClose: (fault: Faulted | null) => void = () => {}
   onDrain: () => void = () => {}
   readonly #socket: net.Socket
+  readonly #reader: SharedRead
   #fault: Faulted | null = null
 
   constructor({ socket, reader }: { socket: net.Socket; reader: SharedRead }) {
     this.#socket = socket
+    this.#reader = reader
     this.remote = `${socket.remoteAddress ?? '?'}:${socket.remotePort ?? 0}`
     reader.onData = (chunk) => this.onData(chunk)
     reader.readInto = () => this.readInto()
@@ -156,6 +158,12 @@ class NodeConnection implements Connection {
       this.#fault = new Faulted('net', `connection with ${this.remote}`, { cause })
     })
     socket.on('close', () => this.onClose(this.#fault))
+  }
+
+  /** Hands the socket over to TLS. From here on, only `destroy` may be used. */
+  release(): { socket: net.Socket; reader: SharedRead } {
+    this.onData = this.onClose = this.onDrain = () => {}
+    return { socket: this.#socket, reader: this.#reader }
   }
 
   write(buffers: readonly Buffer[]): boolean {

@@ -11,6 +11,8 @@ export interface PeerSecret {
   readonly key: Buffer
   /** Releases below feature level 3 read every file as UTF-8 and keep its line endings. */
   readonly undecodedKey: Buffer
+  /** See lograft.peer.secret.mode; 'require' by default. */
+  readonly mode?: 'allow' | 'prefer' | 'require'
 }
 
 /**

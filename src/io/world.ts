@@ -115,6 +115,8 @@ export interface File {
 }
 
 export interface Net {
+  /** Only this process can reach it, so it needs no security. */
+  readonly isSimulated?: boolean
   /**
    * Listens; port 0 picks a free port. Rejects with Faulted('net'), whose cause has a `code` such as
    * EADDRINUSE. `onFault` reports a connection that could not be accepted, as without free descriptors; the
@@ -144,6 +146,8 @@ export interface ListeningPort {
 export interface Connection {
   /** 'address:port' of the other side. */
   readonly remote: string
+  /** With TLS: a secret that only the two ends of this session have (RFC 5705). */
+  readonly sessionKey?: Buffer
   /** Unless the chunk lies in memory from `readInto`, it is valid only until the handler returns. */
   onData: (chunk: Buffer) => void
   /**

@@ -170,7 +170,7 @@ export class Channel {
   }
 
   #releaseSent(): void {
-    if (this.#connection.pendingBytes === 0) this.#unsent.releaseSent(this.#writtenBytes)
+    this.#unsent.releaseSent(this.#writtenBytes - this.#connection.pendingBytes)
   }
 
   /** Returns whether there was another frame. */

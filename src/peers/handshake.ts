@@ -73,10 +73,12 @@ export class Dialer {
   readonly #local: LocalPeer
   readonly #to: number
   readonly #kind: ConnectionKind
+  readonly #sessionKey: Buffer | undefined
   #hello: Buffer = Buffer.alloc(0)
   #welcome: { head: Buffer; result: HandshakeResult } | null = null
 
-  constructor(local: LocalPeer, to: number, kind: ConnectionKind) {
+  constructor(local: LocalPeer, to: number, kind: ConnectionKind, sessionKey?: Buffer) {
+    this.#sessionKey = sessionKey
     this.#local = local
     this.#to = to
     this.#kind = kind
@@ -118,8 +120,11 @@ export class Dialer {
     }
     if (kind !== frameKinds.proof) throw new Malformed(`frame ${kind} where a proof was due`)
     const secret = this.#local.keyFor(welcome.result.identity)
-    checkProof(reader, proofOf(secret, 'acceptor', this.#hello, welcome.head))
-    const proof = proofFrame(proofOf(secret, 'dialer', this.#hello, welcome.head))
+    checkProof(this.#local, reader, proofOf(secret, 'acceptor', this.#hello, welcome.head, this.#sessionKey))
+    const proof = proofFrame(
+      this.#local,
+      proofOf(secret, 'dialer', this.#hello, welcome.head, this.#sessionKey),
+    )
     return { send: [proof], result: welcome.result }
   }
 
@@ -143,9 +148,11 @@ export class Dialer {
 /** The side that has accepted the connection. */
 export class Acceptor {
   readonly #local: LocalPeer
+  readonly #sessionKey: Buffer | undefined
   #greeted: { result: HandshakeResult; hello: Buffer; welcome: Buffer } | null = null
 
-  constructor(local: LocalPeer) {
+  constructor(local: LocalPeer, sessionKey?: Buffer) {
+    this.#sessionKey = sessionKey
     this.#local = local
   }
 
@@ -161,7 +168,11 @@ export class Acceptor {
     }
     if (kind !== frameKinds.proof) throw new Malformed(`frame ${kind} where a proof was due`)
     const secret = this.#local.keyFor(greeted.result.identity)
-    checkProof(reader, proofOf(secret, 'dialer', greeted.hello, greeted.welcome))
+    checkProof(
+      this.#local,
+      reader,
+      proofOf(secret, 'dialer', greeted.hello, greeted.welcome, this.#sessionKey),
+    )
     return { send: [], result: greeted.result }
   }
 
@@ -203,7 +214,13 @@ export class Acceptor {
     const result = { identity: peer, kind, version, frameBytesMax, address, acceptsForwarded: true }
     this.#greeted = { result, hello: helloHead, welcome }
     return {
-      send: [frame, proofFrame(proofOf(local.keyFor(peer), 'acceptor', helloHead, welcome))],
+      send: [
+        frame,
+        proofFrame(
+          this.#local,
+          proofOf(local.keyFor(peer), 'acceptor', helloHead, welcome, this.#sessionKey),
+        ),
+      ],
       result: null,
     }
   }
@@ -223,14 +240,17 @@ export function refusalFrame({ reason }: HandshakeRefused): Frame {
   return endFrame(writer)
 }
 
-function proofFrame(proof: Buffer): Frame {
+function proofFrame({ secretMode }: LocalPeer, own: Buffer): Frame {
+  // A broker that has no secret yet accepts only the empty proof.
+  const proof = secretMode === 'allow' ? Buffer.alloc(0) : own
   const writer = beginFrame(frameKinds.proof)
   wire.proof.encode(writer, { proof }, 0)
   return endFrame(writer)
 }
 
-function checkProof(reader: Reader, expected: Buffer): void {
+function checkProof({ secretMode }: LocalPeer, reader: Reader, expected: Buffer): void {
   const { proof } = wire.proof.decode(reader, 0)
+  if (secretMode !== 'require' && proof.length === 0) return
   if (!isProof(proof, expected)) throw new HandshakeRefused('secret', wrongSecret)
 }
 

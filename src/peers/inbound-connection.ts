@@ -68,7 +68,7 @@ export class InboundConnection implements ChannelOwner {
   constructor(connection: Connection, options: InboundConnectionOptions) {
     const { local, clock, buffers, settings } = options
     this.#options = options
-    this.#acceptor = new Acceptor(local)
+    this.#acceptor = new Acceptor(local, connection.sessionKey)
     this.#sinceMs = clock.monotonic()
     const queueBytesMax = settings.dataQueueBytesMax
     this.#channel = new Channel(connection, { owner: this, clock, buffers, queueBytesMax })

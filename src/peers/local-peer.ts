@@ -65,6 +65,10 @@ export class LocalPeer {
     return Math.min(peer.maxLevel, levels.maxLevel) < decodedSecretLevel ? secret.undecodedKey : secret.key
   }
 
+  get secretMode(): NonNullable<PeerSecret['mode']> {
+    return this.#options.secret?.mode ?? 'require'
+  }
+
   nonce(): Buffer {
     return this.#options.random.bytes(32)
   }

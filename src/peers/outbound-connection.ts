@@ -272,7 +272,7 @@ export class OutboundConnection implements ChannelOwner {
 
   #beginHandshake(connection: Connection): void {
     const { world, local, peer, kind, queueBytesMax } = this.#options
-    this.#dialer = new Dialer(local, peer, kind)
+    this.#dialer = new Dialer(local, peer, kind, connection.sessionKey)
     this.#channel = new Channel(connection, { owner: this, clock: world.clock, queueBytesMax })
     this.#channel.send(this.#dialer.hello())
   }

@@ -27,7 +27,7 @@
  * | accepted connections           | connectionsMax              | the oldest without a handshake is closed |
  *
  * Frames have checksums, and no signatures. Where others may write into the connections, the `Net` has to add
- * TLS.
+ * TLS (src/tls/peer-tls.ts).
  */
 
 import { assert } from '../base/assert.ts'

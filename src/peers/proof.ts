@@ -10,10 +10,22 @@ const nothing = Buffer.alloc(0)
 /**
  * Empty without a secret. Computed in microseconds on this thread, so an unknown peer cannot occupy the
  * thread pool (R-42).
+ * @param sessionKey of the TLS session, so that a proof which is relayed to another session is invalid there
  */
-export function proofOf(secret: Buffer | null, role: HandshakeRole, hello: Buffer, welcome: Buffer): Buffer {
+export function proofOf(
+  secret: Buffer | null,
+  role: HandshakeRole,
+  hello: Buffer,
+  welcome: Buffer,
+  sessionKey: Buffer = nothing,
+): Buffer {
   if (secret === null) return nothing
-  return createHmac('sha256', secret).update(`lograft peer ${role}\n`).update(hello).update(welcome).digest()
+  return createHmac('sha256', secret)
+    .update(`lograft peer ${role}\n`)
+    .update(hello)
+    .update(welcome)
+    .update(sessionKey)
+    .digest()
 }
 
 /** Takes the same time wherever the proofs differ, so that a peer cannot guess one byte by byte. */

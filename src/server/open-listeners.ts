@@ -1,6 +1,22 @@
 /** Opens the listeners of a broker, and has it join its cluster under their addresses. */
-import { type ClientListener, isWildcard, type Listener } from '../config/listeners.ts'
+import {
+  type ClientListener,
+  formatHostPort,
+  type HostPort,
+  isWildcard,
+  type Listener,
+  type SecurityProtocol,
+} from '../config/listeners.ts'
 import type { Server } from './server.ts'
+
+export interface RunningListener {
+  readonly name: string
+  readonly protocol: SecurityProtocol
+  /** Where its clients connect, HOST:PORT. */
+  readonly bootstrap: string
+  /** The address that its clients are told, HOST:PORT. */
+  readonly advertised: string
+}
 
 export interface JoiningBroker {
   join(advertised: readonly Listener[]): Promise<void>
@@ -17,6 +33,7 @@ export async function openListeners(
   machineName: string,
 ): Promise<ClientListener[]> {
   try {
+    for (const listener of configured) await server.prepare(listener)
     const listeners: ClientListener[] = []
     for (const listener of configured) {
       const { port } = listener.port === 0 ? await server.listen(listener) : listener
@@ -32,10 +49,26 @@ export async function openListeners(
 }
 
 /** The listener with the address that its clients are told. */
-export function advertisedOf(
+function advertisedOf(
   { name, protocol, host, port, advertised }: ClientListener,
   machineName: string,
 ): Listener {
   const own = isWildcard(host) ? machineName : host
   return { name, protocol, host: advertised?.host || own, port: advertised?.port || port }
 }
+
+export function runningListener(listener: ClientListener, machineName: string): RunningListener {
+  const { name, protocol } = listener
+  return {
+    name,
+    protocol,
+    bootstrap: bootstrapOf(listener),
+    advertised: formatHostPort(advertisedOf(listener, machineName)),
+  }
+}
+
+export const bootstrapOf = ({ host, port }: HostPort): string => `${connectable(host)}:${port}`
+
+/** The host as it stands before a port. A wildcard address accepts connections and is no address to connect to. */
+export const connectable = (host: string) =>
+  isWildcard(host) ? '127.0.0.1' : host.includes(':') ? `[${host}]` : host

@@ -15,6 +15,7 @@ export class InvalidRequestFrame extends Faulted {
 
 const prefixBytes = 4
 const firstBytes = 4096
+const withoutTls = " without TLS: correct the client's security.protocol, or the port that it connects to"
 /** A request that grows by this much in each timeout may take longer. */
 const progressBytes = 64 * 1024
 
@@ -68,7 +69,7 @@ export class RequestFrameDecoder extends FrameDecoder {
     if (protocol !== null) {
       throw new InvalidRequestFrame(
         'foreign',
-        `the client uses ${protocol}, but this port serves Kafka clients`,
+        `the client uses ${protocol}, but this port serves Kafka clients${protocol === 'TLS' ? withoutTls : ''}`,
       )
     }
     const bytesMax = Math.min(this.#frameBytesMax, this.#session?.frameBytesMax ?? Infinity)

@@ -118,7 +118,8 @@ export class ResponseQueue {
   }
 
   #releaseSent(): void {
-    if (this.#connection.pendingBytes === 0) this.#unsent.releaseSent(this.#writtenBytes)
+    // With TLS, the last write is always still pending.
+    this.#unsent.releaseSent(this.#writtenBytes - this.#connection.pendingBytes)
   }
 
   #takePart(): Buffer[] {

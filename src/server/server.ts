@@ -8,6 +8,7 @@
  * | connections               | max.connections.per.ip, ulimit -n         | refused, with a log line       |
  * | new ones of an address    | connection_creation_rate (quotas/)        | delayed, then closed           |
  * | a client                  | its quotas (quotas/)                      | the connection is muted        |
+ * | a TLS handshake           | 10 s; 1024 at once on a listener          | the connection is closed       |
  * | a request                 | socket.request.max.bytes                  | the connection is closed       |
  * | an incomplete request     | 30 s without 64 KiB more                  | the connection is closed       |
  * | before authentication     | sasl.server.max.receive.size, 15 s, 8 MiB | the connection is closed       |
@@ -28,20 +29,20 @@
  * Events: connection.refused, connection.waiting, connection.idle, connection.stalled, frame.foreign (TLS, HTTP or SSH on this
  * port), frame.size, frame.late, request.malformed, request.refused (an API or version that is not served; or
  * a refusal without a response, as with acks=0), request.failed (a bug of lograft).
- *
- * Extension points: TLS is another Net below the connection.
  */
 
 import type { BrokerAuthentication } from '../authentication/broker-authentication.ts'
 import { assert } from '../base/assert.ts'
 import { anonymous, type RequestOrigin } from '../base/request-origin.ts'
 import type { Broker } from '../broker/broker.ts'
-import { type Listener, usesSasl } from '../config/listeners.ts'
+import { clientAuthOf } from '../config/exposure.ts'
+import { type Listener, usesSasl, usesTls } from '../config/listeners.ts'
 import type { ApiHandler } from '../handlers/handler.ts'
 import { apiHandlers } from '../handlers/table.ts'
 import { EventLimiter } from '../io/event-limiter.ts'
 import { WaitList } from '../io/waiting.ts'
 import type { Connection, ListeningPort, Timer } from '../io/world.ts'
+import type { ClientTls } from '../tls/client-tls.ts'
 import { ClientConnection, type ListenerContext } from './client-connection.ts'
 import { Dispatch } from './dispatch.ts'
 import { limitsOf, type ProcessResources } from './limits.ts'
@@ -83,6 +84,8 @@ export class Server {
   readonly #connectionRate: ConnectionRate
   readonly #checkMs: number
   readonly #ports: ListeningPort[] = []
+  /** By the name of the listener. */
+  readonly #tls = new Map<string, ClientTls>()
   #timer: Timer | null = null
   #serial = 0
   #isClosing = false
@@ -120,12 +123,25 @@ export class Server {
     this.#connectionRate = new ConnectionRate(this.#context.quotas)
   }
 
+  /** Loads the certificates of a listener, if it uses TLS. @throws Refused INVALID_CONFIG */
+  async prepare(listener: Listener): Promise<void> {
+    if (!usesTls(listener)) return
+    const { settings, tls, world, loopBudget } = this.#broker
+    const context = await tls.open(listener.name, clientAuthOf(settings, listener))
+    const { ClientTls } = await import('../tls/client-tls.ts')
+    this.#tls.set(listener.name, new ClientTls(listener, context, world.clock, loopBudget))
+  }
+
   /**
    * Opens a listener, and returns it with the port that it has got.
    * @throws Faulted('net') when it cannot listen: the port is in use, or the address is another machine's
    */
   async listen({ name, protocol, host, port }: Listener): Promise<Listener> {
     const broker = this.#broker
+    assert(
+      !usesTls({ protocol }) || this.#tls.has(name),
+      'the certificates of a listener are loaded before it opens',
+    )
     const open = await broker.world.net.listen(
       { host, port },
       (connection) => this.#accept(connection, { name, protocol, host, port }),
@@ -167,6 +183,7 @@ export class Server {
     await Promise.all(this.#ports.map((port) => port.close()))
     this.#broker.purgatory.close()
     this.#waiting.closeAll()
+    for (const tls of this.#tls.values()) tls.closeAll()
     this.#connectionRate.closeAll()
     for (const connection of this.#connections.keys()) connection.finish()
     if (this.#connections.size > 0) {
@@ -214,7 +231,26 @@ export class Server {
   #serveClient(connection: Connection, listener: Listener): void {
     const address = addressOf(connection.remote)
     this.#byAddress.set(address, (this.#byAddress.get(address) ?? 0) + 1)
-    this.#serve(connection, { listener: listener.name, principal: anonymous, address }, 'accepted', listener)
+    const serve = (ready: Connection, principal: string): void =>
+      this.#serve(ready, { listener: listener.name, principal, address }, 'accepted', listener)
+    const tls = this.#tls.get(listener.name)
+    if (tls === undefined) {
+      serve(connection, anonymous)
+      return
+    }
+    // A connection counts against the limits during its handshake, too.
+    this.#counts.accepted++
+    tls.accept(connection, {
+      established: (secure, principal) => {
+        this.#counts.accepted--
+        serve(secure, principal)
+      },
+      failed: (failure) => {
+        this.#counts.accepted--
+        if (failure !== null) this.#report(failure.event, connection, failure.message)
+        this.#clientLeft(address)
+      },
+    })
   }
 
   #serve(connection: Connection, origin: RequestOrigin, arrival: Arrival, listener?: Listener): void {

@@ -59,6 +59,7 @@ export class SimNet {
     const alive = <T>(act: () => Promise<T>): Promise<T> =>
       incarnation === machine.incarnation && !machine.isPoweredOff ? act() : new Promise<never>(() => {})
     return {
+      isSimulated: true,
       listen: ({ port }, onConnection) => alive(() => this.#listen(machine, port, onConnection)),
       connect: (to) => alive(() => this.#connect(machine, to)),
     }

@@ -22,10 +22,11 @@ export interface Address {
 export interface PeerPort {
   readonly host: string
   /**
-   * 0 picks a free port. null: the port that the voters name for this broker, else 9093; none where there are
+   * 0 picks a free port. null: the port that the voters name for this broker, else `defaultPort`; none where there are
    * no voters.
    */
   readonly port: number | null
+  readonly defaultPort: number
   /** The host that is advertised to other brokers. */
   readonly advertised: string
   readonly net: Net
@@ -52,8 +53,6 @@ export interface ClusterPeersOptions {
   readonly calls: Pick<PeerCalls, 'serve' | 'call'>
 }
 
-const defaultPort = 9093
-
 export class ClusterPeers {
   readonly #options: ClusterPeersOptions
   /** Brokers that have announced their stop and have not connected since. */
@@ -75,13 +74,20 @@ export class ClusterPeers {
     return this.#address
   }
 
-  /** @throws Faulted when the port is taken */
-  async listen({ host, port, advertised }: PeerPort): Promise<void> {
+  /** The port that `listen` will ask for; null for a single broker. */
+  portOf({ port, defaultPort }: PeerPort): number | null {
     const { network, voters, nodeId } = this.#options
-    if (network === null) return
+    return network === null ? null : (port ?? voters.find(({ id }) => id === nodeId)?.port ?? defaultPort)
+  }
+
+  /** @throws Faulted when the port is taken */
+  async listen(peerPort: PeerPort): Promise<void> {
+    const { host, advertised } = peerPort
+    const port = this.portOf(peerPort)
+    const { network, voters, nodeId } = this.#options
+    if (network === null || port === null) return
     const own = voters.find(({ id }) => id === nodeId)
-    const at = { host, port: port ?? own?.port ?? defaultPort }
-    const bound = await network.listen(at, own ?? null)
+    const bound = await network.listen({ host, port }, own ?? null)
     this.#address = { host: own?.host ?? advertised, port: own?.port ?? bound.port }
   }
 

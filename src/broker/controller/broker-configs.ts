@@ -1,8 +1,10 @@
 /** The dynamic settings in the cluster's image, as this broker applies them. */
+
 import { Refused } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'
 import { isKafkaTuning } from '../../config/kafka-settings.ts'
 import { retiredSettings } from '../../config/retired-settings.ts'
+import { isDynamicStore } from '../../config/scoped-names.ts'
 import { isSettingName, type Settings } from '../../config/settings.ts'
 import { unusableConfigs } from '../../config/topic-settings.ts'
 import type { ClusterState, Topic } from '../../machines/cluster/state.ts'
@@ -34,7 +36,7 @@ export function applyBrokerConfigs(
     settings.forget(source)
     for (const [name, value] of configs ?? []) {
       try {
-        if (isSettingName(name) || retiredSettings.has(name) || isKafkaTuning(name))
+        if (isSettingName(name) || isDynamicStore(name) || retiredSettings.has(name) || isKafkaTuning(name))
           settings.set(name, value, source)
       } catch (error) {
         // Another release has accepted the value. This broker must start all the same, so that the setting

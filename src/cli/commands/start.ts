@@ -1,6 +1,8 @@
 /** `lograft start`: runs a broker in this process until it receives a signal. */
 import { existsSync, lstatSync, readlinkSync } from 'node:fs'
 import { messageOf } from '../../base/errors.ts'
+import type { BrokerEvent } from '../../base/event.ts'
+import { openPortEvent } from '../../config/exposure.ts'
 import { primaryOf } from '../../config/listeners.ts'
 import type { Figures, RunningBroker, RunningListener } from '../../main.ts'
 import { BrokerLog, isLogLevel, type LogLevel } from '../broker-log.ts'
@@ -26,7 +28,8 @@ export async function runStart(flags: StartFlags, version: string): Promise<void
     if (running !== null) void reportFigures(running.figures(), log, flags.json === true)
   })
   const stopped = firstSignal()
-  const broker = await Promise.race([open(options, log), stopped])
+  const openPorts: string[] = []
+  const broker = await Promise.race([open(options, log, openPorts), stopped])
   // Stopped before it was ready: no client has connected yet, and the next start recovers from the data on
   // disk.
   if (broker === undefined) process.exit(exitCodes.done)
@@ -41,6 +44,8 @@ export async function runStart(flags: StartFlags, version: string): Promise<void
     )
   }
   await log.open()
+  // A line among many in the log is easily missed.
+  if (flags.json !== true) for (const message of openPorts) printMessage(`\nWARNING: ${message}`)
   running = broker
   await Promise.race([stopped, broker.retired])
   const deadline = setTimeout(() => {
@@ -71,11 +76,16 @@ async function reportFigures(figures: Figures, log: BrokerLog, isJson: boolean):
   else log.write({ level: 'info', event: 'figures', message: 'metrics of this broker', ...figures })
 }
 
-async function open(options: BrokerOptions, log: BrokerLog): Promise<RunningBroker> {
+/** @param openPorts receives the warnings about ports that anyone may use */
+async function open(options: BrokerOptions, log: BrokerLog, openPorts: string[]): Promise<RunningBroker> {
   const { startBroker } = await import('../../main.ts')
   for (const message of options.warnings) log.write({ level: 'warn', event: 'config.ignored', message })
   try {
-    return await startBroker({ ...options, onEvent: log.write })
+    const onEvent = (event: BrokerEvent): void => {
+      if (event.event === openPortEvent) openPorts.push(event.message)
+      log.write(event)
+    }
+    return await startBroker({ ...options, onEvent })
   } catch (error) {
     await log.open()
     throw new CommandError(describeStartError(error, options))

@@ -8,6 +8,7 @@ import { IncrementalAlterConfigs } from '../../protocol/apis/incremental-alter-c
 import { handler, type RequestContext } from '../handler.ts'
 import { catchRefused, noError, refuseRepeated } from '../request-parts.ts'
 import { alterConfigsAccess, incrementalAlterConfigsAccess } from './access.ts'
+import { checkStores } from './check-stores.ts'
 import { brokerNameOf, resourceType } from './config-resource.ts'
 
 interface Resource {
@@ -74,10 +75,9 @@ async function alter(
         }
         await broker.controller.alterTopicConfigs({ topic: resourceName, ...alteration() })
       } else {
-        await broker.controller.alterBrokerConfigs({
-          broker: brokerNameOf(resource, broker),
-          ...alteration(),
-        })
+        const change = { broker: brokerNameOf(resource, broker), ...alteration() }
+        checkStores(broker, change)
+        await broker.controller.alterBrokerConfigs(change)
       }
       return { ...resourceFields, ...noError }
     },

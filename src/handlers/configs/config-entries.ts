@@ -4,6 +4,7 @@ import type { Broker } from '../../broker/broker.ts'
 import { isKafkaTuning } from '../../config/kafka-settings.ts'
 import { formatListener } from '../../config/listeners.ts'
 import { type Row, type SettingType, text } from '../../config/row.ts'
+import { isDynamicStore } from '../../config/scoped-names.ts'
 import { isSettingName, type SettingSource, type Settings } from '../../config/settings.ts'
 import { type SettingName, table, topicSettingDefaults } from '../../config/table.ts'
 import { textOf } from '../../config/values.ts'
@@ -93,7 +94,12 @@ export function describeListeners(broker: Broker, keys: readonly string[] | null
     const row: Row<unknown> = table[setting]
     const own = settings.synonyms(setting, name).filter((one) => one.source !== 'default')
     const synonyms = own.map((one) => ({ name, value: one.text, source: source[one.source] }))
-    return entry(name, row, [...synonyms, ...synonymsOf(settings, setting)], row.scope !== 'dynamic')
+    return entry(
+      name,
+      row,
+      [...synonyms, ...synonymsOf(settings, setting)],
+      row.scope !== 'dynamic' && !isDynamicStore(name),
+    )
   })
   return [...addresses, ...scoped].filter(({ name }) => keys === null || keys.includes(name))
 }

@@ -71,8 +71,22 @@ function addRequests(out: Exposition, { requests, figures }: HttpContext): void 
     'Size of Kafka responses.',
     byApi(({ responseBytes }) => responseBytes),
   )
-  const { connections, requestBytes, outboundBytes, fetchesParked, tailBytes, loop } = figures()
+  const {
+    connections,
+    requestBytes,
+    outboundBytes,
+    fetchesParked,
+    tailBytes,
+    loop,
+    certificates = [],
+  } = figures()
   out.add('gauge', 'lograft_connections', 'Connected Kafka clients.', connections)
+  out.add(
+    'gauge',
+    'lograft_certificate_expiry_timestamp_seconds',
+    'When the first certificate in a store of a listener expires.',
+    certificates.map(({ expiresMs, ...labels }) => [labels, expiresMs / 1000] as const),
+  )
   out.add('gauge', 'lograft_fetches_waiting', 'Fetches that wait for records.', fetchesParked)
   out.add('gauge', 'lograft_memory_bytes', 'Memory of the broker by use.', [
     [{ use: 'requests' }, requestBytes],

@@ -23,6 +23,8 @@ export const featureLevels = {
   kafkaSettingValues: 3,
   quotas: 3,
   markerConfirmation: 3,
+  /** AlterConfigs changes the keystore and truststore of a listener. */
+  dynamicStores: 3,
 } as const
 
 export type Feature = keyof typeof featureLevels

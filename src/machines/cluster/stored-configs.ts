@@ -4,11 +4,12 @@ import { earlierText } from '../../config/earlier-values.ts'
 import { isKafkaTuning } from '../../config/kafka-settings.ts'
 import { retiredSettings } from '../../config/retired-settings.ts'
 import type { Row } from '../../config/row.ts'
+import { isDynamicStore, parseScopedName } from '../../config/scoped-names.ts'
 import { checkForBroker, isSettingName } from '../../config/settings.ts'
 import { type SettingName, table, topicSettingDefaults } from '../../config/table.ts'
 import { topicConfigOf } from '../../config/topic-settings.ts'
 import { canonicalText, invalidSetting, parse } from '../../config/values.ts'
-import { featureLevels, isEnabled } from './features.ts'
+import { featureLevels, isEnabled, levelTooLow } from './features.ts'
 import type { ClusterState } from './state.ts'
 
 /** @throws Refused INVALID_CONFIG */
@@ -20,6 +21,18 @@ export function storedTopicConfig(state: Readonly<ClusterState>, name: string, v
 export function storedBrokerConfig(state: Readonly<ClusterState>, name: string, value: string): string {
   // Kept like the others, so that every broker it is meant for reports that it has no effect.
   if (retiredSettings.has(name) || isKafkaTuning(name)) return value
+  if (isDynamicStore(name)) {
+    if (isEnabled(state, 'dynamicStores')) return value.trim()
+    throw invalidSetting(
+      name,
+      `cannot be changed yet; replace the file instead. ${levelTooLow('The change', featureLevels.dynamicStores, state.finalizedLevel)}`,
+    )
+  }
+  if (parseScopedName(name) !== null) {
+    const dynamic =
+      'only the location and type of a keystore or truststore can be changed, with the listener in lower case'
+    throw new Refused('INVALID_REQUEST', `setting '${name}' is read at start only: ${dynamic}`)
+  }
   if (!isSettingName(name)) throw invalidSetting(name, 'is not a setting of brokers')
   checkDynamic(name)
   const row: Row<unknown> = table[name]

@@ -1,0 +1,182 @@
+/** TLS on a connection of NodeNet, from either side. */
+import type { X509Certificate } from 'node:crypto'
+import { isIP, type Socket } from 'node:net'
+import { checkServerIdentity, connect, type SecureContext, TLSSocket } from 'node:tls'
+import { NodeConnection, type SharedRead } from './node-net.ts'
+import type { Connection } from './world.ts'
+
+export type ClientAuth = 'none' | 'requested' | 'required'
+
+export interface TlsConnection extends Connection {
+  /** The verified certificate of the other side; null when it has presented none. */
+  readonly certificate: X509Certificate | null
+}
+
+/** Exactly one method is called. Data may follow the handshake at once, so a promise would be too late. */
+export interface HandshakeObserver {
+  established(connection: TlsConnection): void
+  /** The connection is closed. @param error null when the other side has closed it without an error */
+  failed(error: NodeJS.ErrnoException | null): void
+}
+
+/** The part of a socket's handle that Node's own TLS server and `onread` use. */
+interface TlsHandle {
+  verifyError(): Error | null | undefined
+  useUserBuffer?(buffer: Buffer): void
+}
+
+const handleOf = (socket: TLSSocket): TlsHandle => (socket as unknown as { _handle: TlsHandle })._handle
+
+/**
+ * Continues the handshake that a client has begun with `firstBytes`. Destroying `plain` aborts it.
+ * `tls.Server` is not used, because it has one context for good and begins before the limits on connections apply.
+ */
+export function acceptTls(
+  plain: Connection,
+  firstBytes: Buffer,
+  { secureContext, clientAuth }: { readonly secureContext: SecureContext; readonly clientAuth: ClientAuth },
+  observer: HandshakeObserver,
+): void {
+  if (!(plain instanceof NodeConnection)) {
+    refuseSimulated(plain, observer)
+    return
+  }
+  const { socket, reader } = plain.release()
+  socket.unshift(firstBytes)
+  const [requestCert, rejectUnauthorized] = [clientAuth !== 'none', clientAuth === 'required']
+  const secure = new TLSSocket(socket, { isServer: true, secureContext, requestCert, rejectUnauthorized })
+  readAsBefore(secure, socket, reader)
+  observe(secure, 'secure', reader, observer, (certificate) => {
+    if (certificate !== null) return handleOf(secure).verifyError() ?? null
+    return clientAuth === 'required' ? new Error('peer did not return a certificate') : null
+  })
+}
+
+/** Begins a handshake, and verifies the server's certificate. Destroying `plain` aborts it. */
+export function connectTls(
+  plain: Connection,
+  options: { readonly secureContext: SecureContext; readonly host: string; readonly verifiesHost: boolean },
+  observer: HandshakeObserver,
+): void {
+  if (!(plain instanceof NodeConnection)) {
+    refuseSimulated(plain, observer)
+    return
+  }
+  const { socket, reader } = plain.release()
+  const { secureContext, host, verifiesHost } = options
+  const secure = connect({
+    socket,
+    secureContext,
+    // The default depends on an environment variable.
+    rejectUnauthorized: true,
+    ...(isIP(host) === 0 && { servername: host }),
+    checkServerIdentity: (_, certificate) =>
+      verifiesHost ? checkServerIdentity(host, certificate) : undefined,
+  })
+  readAsBefore(secure, socket, reader)
+  observe(secure, 'secureConnect', reader, observer, () => null)
+}
+
+function refuseSimulated(plain: Connection, observer: HandshakeObserver): void {
+  plain.destroy()
+  observer.failed(new Error('a simulated network has no TLS'))
+}
+
+/**
+ * Node ignores `onread` for TLS on an existing socket, and allocates a buffer for each record. So the state of
+ * that option is copied from the socket below. Where a version of Node keeps it elsewhere, 'data' events remain.
+ */
+function readAsBefore(secure: TLSSocket, below: Socket, reader: SharedRead): void {
+  const keys = Object.getOwnPropertySymbols(below).filter(({ description = '' }) =>
+    /^kBuffer(Cb|Gen)?$/.test(description),
+  )
+  const handle = handleOf(secure)
+  if (keys.length !== 3 || handle.useUserBuffer === undefined) {
+    secure.on('data', (chunk: Buffer) => reader.onData(chunk))
+    return
+  }
+  for (const key of keys)
+    Reflect.set(secure, key, key.description === 'kBuffer' ? reader.buffer() : Reflect.get(below, key))
+  handle.useUserBuffer(reader.buffer())
+}
+
+function observe(
+  secure: TLSSocket,
+  completion: 'secure' | 'secureConnect',
+  reader: SharedRead,
+  observer: HandshakeObserver,
+  verify: (certificate: X509Certificate | null) => Error | null,
+): void {
+  let failure: Error | null = null
+  const onClose = (): void => observer.failed(failure)
+  const onEnd = (): void => void secure.destroy()
+  secure.on('error', (error: Error) => {
+    failure ??= error
+    secure.destroy()
+  })
+  // Only sockets of `tls.Server` and `tls.connect` repeat this event as 'error'.
+  secure.on('_tlsError', (error: Error) => secure.destroy(error))
+  secure.once('close', onClose).once('end', onEnd)
+  secure.once(completion, () => {
+    const certificate = secure.getPeerX509Certificate() ?? null
+    failure = verify(certificate)
+    if (failure !== null) return void secure.destroy()
+    secure.off('close', onClose).off('end', onEnd)
+    observer.established(new NodeTlsConnection(secure, reader, certificate))
+  })
+}
+
+/**
+ * Node decrypts all that it has read, whether or not the socket is paused meanwhile. Such bytes, at most one
+ * read, wait here. `readInto` is not used: a record is copied out of OpenSSL's buffer in any case.
+ */
+class NodeTlsConnection extends NodeConnection implements TlsConnection {
+  readonly certificate: X509Certificate | null
+  readonly sessionKey: Buffer
+  readonly #socket: TLSSocket
+  readonly #held: Buffer[] = []
+  #isPaused = false
+  #hasEnded = false
+
+  constructor(socket: TLSSocket, reader: SharedRead, certificate: X509Certificate | null) {
+    super({ socket, reader })
+    this.#socket = socket
+    this.certificate = certificate
+    // TLS 1.2 distinguishes an empty context from none, and Node's types require one.
+    this.sessionKey = socket.exportKeyingMaterial(32, 'EXPORTER-lograft-peer', Buffer.from('proof'))
+    reader.readInto = () => null
+    reader.onData = (chunk) => {
+      if (this.#isPaused || this.#held.length > 0) this.#held.push(Buffer.from(chunk))
+      else this.onData(chunk)
+    }
+    // The end of the stream must not overtake the bytes that are held.
+    socket.allowHalfOpen = true
+    socket.on('end', () => {
+      this.#hasEnded = true
+      this.#deliverHeld()
+    })
+  }
+
+  override pause(): void {
+    this.#isPaused = true
+    this.#socket.pause()
+  }
+
+  override resume(): void {
+    this.#isPaused = false
+    if (this.#held.length > 0 || this.#hasEnded) queueMicrotask(() => this.#deliverHeld())
+    else this.#socket.resume()
+  }
+
+  #deliverHeld(): void {
+    while (!this.#isPaused && !this.#socket.destroyed) {
+      const chunk = this.#held.shift()
+      if (chunk === undefined) {
+        if (this.#hasEnded) this.#socket.end()
+        else this.#socket.resume()
+        return
+      }
+      this.onData(chunk)
+    }
+  }
+}

@@ -1,0 +1,92 @@
+/** The address, secret and network of the port for other brokers, from the flags and settings. */
+import type { BrokerEvent } from '../base/event.ts'
+import type { Broker } from '../broker/broker.ts'
+import type { PeerPort } from '../broker/cluster/cluster-peers.ts'
+import { checkPeerPort } from '../config/exposure.ts'
+import { isWildcard, type Listener } from '../config/listeners.ts'
+import { controllerAddress, peerSecurityOf, type RolloutMode } from '../config/peer-security.ts'
+import type { Settings } from '../config/settings.ts'
+import { invalidSetting } from '../config/values.ts'
+import { type PeerSecret, readPeerSecret } from '../io/secret-file.ts'
+import type { Net, World } from '../io/world.ts'
+
+/** See `StartOptions`. */
+export interface PeerPortOptions {
+  readonly host: string
+  readonly peerHost?: string | undefined
+  readonly peerPort?: number | null
+  readonly peerNet?: Net
+  readonly settings: Settings
+  readonly onEvent: (event: BrokerEvent) => void
+}
+
+export class ConfiguredPeerPort implements PeerPort {
+  readonly host: string
+  readonly port: number | null
+  readonly defaultPort: number
+  readonly advertised: string
+  readonly secret: PeerSecret | null
+  readonly net: Net = {
+    listen: (...parameters) => this.#net.listen(...parameters),
+    connect: (options) => this.#net.connect(options),
+  }
+  readonly #options: PeerPortOptions
+  #net: Net
+
+  /** @throws Refused INVALID_CONFIG */
+  constructor(options: PeerPortOptions, world: Pick<World, 'disk' | 'net'>, machineName: string) {
+    const { settings } = options
+    const controller = controllerAddress(settings)
+    const path = settings.get('lograft.peer.secret.file')
+    const mode = settings.get('lograft.peer.secret.mode') as RolloutMode
+    this.host = options.peerHost ?? controller?.host ?? options.host
+    this.port = options.peerPort ?? null
+    this.defaultPort = controller?.port ?? 9093
+    this.advertised = controller?.advertised ?? (isWildcard(this.host) ? machineName : this.host)
+    this.secret =
+      path === '' ? null : { ...readPeerSecret(world.disk, path, 'lograft.peer.secret.file'), mode }
+    this.#options = options
+    this.#net = options.peerNet ?? world.net
+  }
+
+  /**
+   * Checks the security of the port and adds TLS. To be called before the broker joins, if it has such a port:
+   * that is known only once its data folder is open.
+   * @throws Refused INVALID_CONFIG
+   */
+  async secure(
+    broker: Pick<Broker, 'world' | 'loopBudget' | 'tls'>,
+    port: number,
+    listeners: readonly Listener[],
+  ): Promise<void> {
+    const { settings, onEvent } = this.#options
+    const shared = listeners.find((one) => port !== 0 && one.port === port && this.#overlaps(one.host))
+    if (shared !== undefined) {
+      const remedy = 'change one of them, the latter with --peer-port or --voters'
+      throw invalidSetting(
+        'listeners',
+        `has port ${port} for ${shared.name}, which is also the port for other brokers: ${remedy}`,
+      )
+    }
+    if (this.#net.isSimulated === true) return
+    const security = peerSecurityOf(settings)
+    for (const event of checkPeerPort(settings, { host: this.host, port }, security, listeners))
+      onEvent(event)
+    const { tls: policy } = security
+    if (policy === null) return
+    const { PeerTls } = await import('../tls/peer-tls.ts')
+    this.#net = new PeerTls({
+      net: this.#net,
+      clock: broker.world.clock,
+      loopBudget: broker.loopBudget,
+      context: await broker.tls.open(policy.listener, policy.requiresCertificate ? 'required' : 'none'),
+      policy,
+      verifiesHost: settings.ofListener(policy.listener).get('ssl.endpoint.identification.algorithm') !== '',
+      onEvent,
+    })
+  }
+
+  #overlaps(host: string): boolean {
+    return host === this.host || isWildcard(host) || isWildcard(this.host)
+  }
+}

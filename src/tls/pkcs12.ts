@@ -1,0 +1,127 @@
+/**
+ * The bags of a PKCS #12 file; node-forge decrypts them. Node's `pfx` option is not enough: it returns no
+ * certificates, needs a private key, and rejects the ciphers that keytool used before Java 12. Nor is node-forge's
+ * own reader, which encodes certificates anew and has one password for the store and its keys.
+ * @source RFC 7292
+ */
+import { createHash, createHmac, createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto'
+import forge from 'node-forge'
+import { type Asn1, childrenOf, contentOf, derOf, descend, oidOf, parseAsn1 } from './asn1.ts'
+import { type StoreContent, WrongPassword } from './store-content.ts'
+
+const oids = {
+  data: '1.2.840.113549.1.7.1',
+  keyBag: '1.2.840.113549.1.12.10.1.1',
+  shroudedKeyBag: '1.2.840.113549.1.12.10.1.2',
+  certBag: '1.2.840.113549.1.12.10.1.3',
+  pbes2: '1.2.840.113549.1.5.13',
+  localKeyId: '1.2.840.113549.1.9.21',
+  /** keytool marks a trusted certificate with this attribute. */
+  javaTrusted: '2.16.840.1.113894.746875.1.1',
+} as const
+
+type Digest = 'sha1' | 'sha256' | 'sha384' | 'sha512'
+
+const digests: { readonly [oid: string]: Digest } = {
+  '1.3.14.3.2.26': 'sha1',
+  '2.16.840.1.101.3.4.2.1': 'sha256',
+  '2.16.840.1.101.3.4.2.2': 'sha384',
+  '2.16.840.1.101.3.4.2.3': 'sha512',
+}
+
+/** The key derivation runs on the event loop. keytool uses at most 100,000 iterations. */
+const iterationsMax = 1_000_000
+
+/** The part of node-forge that its published types omit. */
+interface PasswordCiphers {
+  getCipher(oid: string, parameters: Asn1, password: string): forge.cipher.BlockCipher
+}
+
+export class Pkcs12 implements StoreContent {
+  readonly certificates: readonly X509Certificate[]
+  readonly trusted: readonly X509Certificate[]
+  readonly #keyBags: readonly Asn1[]
+
+  /** A sequence that begins with the version, 3. */
+  static isFormatOf(bytes: Buffer): boolean {
+    return bytes[0] === 0x30 && bytes.subarray(2, 9).includes(Buffer.from([2, 1, 3]))
+  }
+
+  /** @throws WrongPassword, Error */
+  constructor(bytes: Buffer, password: string) {
+    const file = parseAsn1(bytes)
+    const content = contentOf(descend(file, 1, 1, 0))
+    const mac = childrenOf(file)[2]
+    // Java, too, skips the check when it is given no password.
+    if (mac !== undefined && password !== '') checkMac(mac, content, password)
+    const bags = childrenOf(parseAsn1(content)).flatMap((safe) => childrenOf(openSafe(safe, password)))
+    const certificates = bags
+      .filter((bag) => typeOf(bag) === oids.certBag)
+      .map((bag) => ({ bag, certificate: new X509Certificate(contentOf(descend(bag, 1, 0, 1, 0))) }))
+    this.#keyBags = bags.filter((bag) => typeOf(bag) === oids.keyBag || typeOf(bag) === oids.shroudedKeyBag)
+    this.certificates = certificates.map(({ certificate }) => certificate)
+    const entries = certificates.filter(({ bag }) =>
+      childrenOf(childrenOf(bag)[2]).some(
+        (one) => typeOf(one) === oids.javaTrusted || typeOf(one) === oids.localKeyId,
+      ),
+    )
+    // `openssl pkcs12 -export -nokeys` marks nothing.
+    const isPlainList = entries.length === 0 && this.#keyBags.length === 0
+    this.trusted = isPlainList ? this.certificates : entries.map(({ certificate }) => certificate)
+  }
+
+  keys(password: string): KeyObject[] {
+    return this.#keyBags.map((bag) => {
+      const value = descend(bag, 1, 0)
+      const key =
+        typeOf(bag) === oids.keyBag ? value : decrypt(descend(value, 0), descend(value, 1), password, 'key')
+      return createPrivateKey({ key: derOf(key), format: 'der', type: 'pkcs8' })
+    })
+  }
+}
+
+/** Safes, bags, attributes and algorithms all begin with their type. */
+const typeOf = (node: Asn1): string => oidOf(descend(node, 0))
+
+function openSafe(safe: Asn1, password: string): Asn1 {
+  const content = descend(safe, 1, 0)
+  if (typeOf(safe) === oids.data) return parseAsn1(contentOf(content))
+  return decrypt(descend(content, 1, 1), descend(content, 1, 2), password, 'store')
+}
+
+function decrypt(algorithm: Asn1, data: Asn1, password: string, of: WrongPassword['of']): Asn1 {
+  const { pbe } = forge.pki as unknown as { pbe: PasswordCiphers }
+  // PBES2 takes the password in UTF-8, the older schemes take its characters.
+  const encoded = typeOf(algorithm) === oids.pbes2 ? Buffer.from(password).toString('latin1') : password
+  const cipher = pbe.getCipher(typeOf(algorithm), descend(algorithm, 1), encoded)
+  cipher.update(forge.util.createBuffer(contentOf(data).toString('latin1')))
+  try {
+    const plain = cipher.finish() ? parseAsn1(Buffer.from(cipher.output.getBytes(), 'latin1')) : null
+    if (plain?.type === forge.asn1.Type.SEQUENCE) return plain
+  } catch {
+    // A wrong password may give a valid padding by chance, and then the bytes cannot be parsed.
+  }
+  throw new WrongPassword(of)
+}
+
+function checkMac(mac: Asn1, content: Buffer, password: string): void {
+  const algorithm = typeOf(descend(mac, 0, 0))
+  const digest = digests[algorithm]
+  if (digest === undefined) throw new Error(`its integrity check uses the unsupported algorithm ${algorithm}`)
+  const count = childrenOf(mac)[2]
+  const iterations = count === undefined ? 1 : Number.parseInt(contentOf(count).toString('hex'), 16)
+  if (!(iterations <= iterationsMax)) throw new Error(`it asks for more than ${iterationsMax} iterations`)
+  const key = macKey(digest, password, contentOf(descend(mac, 1)), iterations)
+  const expected = createHmac(digest, key).update(content).digest()
+  if (!expected.equals(contentOf(descend(mac, 0, 1)))) throw new WrongPassword('store')
+}
+
+/** RFC 7292, B.2, for a key as long as the digest. node-forge's version would block the event loop for longer. */
+function macKey(digest: Digest, password: string, salt: Buffer, iterations: number): Buffer {
+  const blockBytes = digest === 'sha1' || digest === 'sha256' ? 64 : 128
+  const repeated = (bytes: Buffer) => Buffer.alloc(Math.ceil(bytes.length / blockBytes) * blockBytes, bytes)
+  const characters = Buffer.from(`${password}\0`, 'utf16le').swap16()
+  let key: Buffer = Buffer.concat([Buffer.alloc(blockBytes, 3), repeated(salt), repeated(characters)])
+  for (let done = 0; done < Math.max(1, iterations); done++) key = createHash(digest).update(key).digest()
+  return key
+}

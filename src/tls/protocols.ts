@@ -1,0 +1,78 @@
+/** ssl.enabled.protocols and ssl.cipher.suites, in Java's names, as options of Node's TLS. */
+import { createSecureContext } from 'node:tls'
+import type { TlsProperties } from '../config/tls-table.ts'
+import { invalidSetting, listItems } from '../config/values.ts'
+
+const versions = ['TLSv1.2', 'TLSv1.3'] as const
+type Version = (typeof versions)[number]
+
+/** Configurations still list these. Java accepts the names and has the protocols disabled, and so does this. */
+const obsoleteVersions = ['SSLv2Hello', 'SSLv3', 'TLSv1', 'TLSv1.1']
+/** A signal of the handshake that Java lists among its suites. */
+const renegotiationSignal = 'TLS_EMPTY_RENEGOTIATION_INFO_SCSV'
+
+export interface ProtocolOptions {
+  readonly minVersion: Version
+  readonly maxVersion: Version
+  readonly ciphers?: string
+}
+
+/** @throws Refused INVALID_CONFIG */
+export function protocolOptions(properties: TlsProperties): ProtocolOptions {
+  const enabled = enabledVersions(properties)
+  const setting = properties.nameOf('ssl.cipher.suites')
+  const suites = listItems(properties.get('ssl.cipher.suites'))
+    .filter((name) => name !== renegotiationSignal)
+    .map((name) => openSslName(name, setting))
+  // OpenSSL would use its default suites for a version that has none in the list.
+  const usable = enabled.filter(
+    (version) => suites.length === 0 || suites.some((one) => versionOf(one) === version),
+  )
+  const [minVersion] = usable
+  if (minVersion === undefined)
+    throw invalidSetting(setting, `has no suite for ${enabled.join(' or ')} (ssl.enabled.protocols)`)
+  return {
+    minVersion,
+    maxVersion: usable.at(-1) ?? minVersion,
+    ...(suites.length > 0 && { ciphers: suites.join(':') }),
+  }
+}
+
+function enabledVersions(properties: TlsProperties): readonly Version[] {
+  const listed = listItems(properties.get('ssl.enabled.protocols'))
+  if (listed.length === 0) return versions
+  const enabled = versions.filter((version) => listed.includes(version))
+  if (enabled.length > 0 && listed.every((name) => [...versions, ...obsoleteVersions].includes(name)))
+    return enabled
+  throw invalidSetting(
+    properties.nameOf('ssl.enabled.protocols'),
+    `must list TLSv1.2, TLSv1.3 or both, not '${listed.join(',')}'`,
+  )
+}
+
+/** Only the suites of TLS 1.3 keep their standard names in OpenSSL. */
+const versionOf = (suite: string): Version => (suite.startsWith('TLS_') ? 'TLSv1.3' : 'TLSv1.2')
+
+/** TLS_ECDHE_RSA_WITH_AES_128_CBC_SHA256 is ECDHE-RSA-AES128-SHA256. */
+function openSslName(name: string, setting: string): string {
+  const [, exchange, cipher] = /^TLS_(\w+)_WITH_(\w+)$/.exec(name) ?? []
+  const translated =
+    cipher === undefined
+      ? name
+      : `${exchange === 'RSA' ? '' : `${exchange}_`}${cipher}`
+          .replace(/AES_(\d+)(_CBC)?/, 'AES$1')
+          .replace('POLY1305_SHA256', 'POLY1305')
+          .replaceAll('_', '-')
+  if (/^TLS_\w+$/.test(name) && !name.includes('NULL') && isSupported(translated)) return translated
+  throw invalidSetting(setting, `has '${name}', which is unknown or no longer supported: remove it`)
+}
+
+/** `tls.getCiphers` lists only the default suites. */
+function isSupported(ciphers: string): boolean {
+  try {
+    createSecureContext({ ciphers })
+    return true
+  } catch {
+    return false
+  }
+}

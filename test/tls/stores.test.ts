@@ -1,0 +1,142 @@
+/** Keystores and truststores as keytool, OpenSSL and editors write them. */
+import { createPrivateKey, X509Certificate } from 'node:crypto'
+import { readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { fileURLToPath } from 'node:url'
+import t from 'tap'
+import { parseProperties } from '../../src/config/properties.ts'
+import { NodeDisk } from '../../src/io/node-disk.ts'
+import { Stores } from '../../src/tls/stores.ts'
+import { subjectOf } from '../../src/tls/subject.ts'
+import { CertificateAuthority } from '../certificates.ts'
+import { type SettingValues, settingsOf } from '../settings.ts'
+import { temporaryFolder } from './fixture.ts'
+
+const byKeytool = (name: string) =>
+  fileURLToPath(new URL(`../../../test/tls/keytool/${name}`, import.meta.url))
+const keytoolCertificate = new X509Certificate(readFileSync(byKeytool('certificate.pem')))
+const password = 'store-secret'
+const folder = temporaryFolder()
+const root = new CertificateAuthority({ subject: 'CN=root' })
+const broker = new CertificateAuthority({ subject: 'CN=middle' }, root).issue({ subject: 'CN=broker' })
+const files = broker.save(folder, 'broker')
+
+const storesOf = (values: SettingValues) => new Stores(settingsOf(values).ofListener('SSL'), new NodeDisk())
+const chainOf = (values: SettingValues) => storesOf(values).keyAndChain()?.chain.map(subjectOf)
+const keystore = (path: string, secret = password) => ({
+  'ssl.keystore.location': path,
+  'ssl.keystore.password': secret,
+})
+const truststore = (path: string, secret = password) => ({
+  'ssl.truststore.location': path,
+  'ssl.truststore.password': secret,
+})
+
+function saved(name: string, content: string | Buffer): string {
+  writeFileSync(join(folder, name), content)
+  return join(folder, name)
+}
+
+t.test('the stores of keytool: PKCS12 declared as JKS, legacy ciphers, and JKS', async (t) => {
+  const keystores = [
+    keystore(byKeytool('modern.p12')),
+    { ...keystore(byKeytool('legacy.p12')), 'ssl.keystore.type': 'PKCS12' },
+    { ...keystore(byKeytool('keystore.jks')), 'ssl.key.password': 'key-secret' },
+  ]
+  for (const values of keystores) t.equal(storesOf(values).toPem().cert, String(keytoolCertificate))
+  for (const name of ['modern-trust.p12', 'legacy-trust.p12', 'trust.jks'])
+    t.strictSame(storesOf(truststore(byKeytool(name))).toPem(), { ca: [String(keytoolCertificate)] }, name)
+  t.equal(storesOf(truststore(byKeytool('trust.jks'), '')).trusted()?.length, 1, 'JKS needs no password')
+})
+
+t.test('a subject is printed as Java prints it', async (t) => {
+  t.equal(
+    subjectOf(keytoolCertificate),
+    '1.2.840.113549.1.9.1=#16106f7073406578616d706c652e74657374,CN=José \\#1+UID=j,OU=\\ a\\=b\\ ,O=Acme\\, Inc.,' +
+      '2.5.4.5=#130137,STREET=Main,DC=example,C=DE',
+  )
+})
+
+t.test(
+  'a keystore that serves as truststore vouches for its own certificate, not for the issuers',
+  async (t) => {
+    t.strictSame(chainOf(keystore(files.keyStore)), ['CN=broker', 'CN=middle', 'CN=root'])
+    t.strictSame(storesOf(truststore(byKeytool('modern.p12'))).trusted()?.length, 1)
+    t.notOk(storesOf(truststore(files.keyStore)).trusted()?.map(subjectOf).includes('CN=root'))
+  },
+)
+
+t.test('PEM in any order, encrypted, inline, and as editors save it', async (t) => {
+  const expected = ['CN=broker', 'CN=middle']
+  const reversed = broker.cert
+    .split(/(?=-----BEGIN)/)
+    .reverse()
+    .join('')
+  const text = `Bag Attributes\n${reversed}${broker.key}`
+  const variants = [text, `\ufeff${text.replaceAll('\n', ' \r\n')}`, Buffer.from(`\ufeff${text}`, 'utf16le')]
+  for (const content of variants) t.strictSame(chainOf(keystore(saved('variant.pem', content), '')), expected)
+  const traditional = createPrivateKey(broker.key).export({
+    type: 'sec1',
+    format: 'pem',
+    cipher: 'aes-128-cbc',
+    passphrase: password,
+  })
+  for (const key of [broker.encryptedKey(), String(traditional)]) {
+    for (const continuation of [' \\\n', '\\\n', '\\n']) {
+      const inline = (pem: string) =>
+        pem
+          .trim()
+          .replaceAll('\n\n', '\n')
+          .replace(/(DEK-Info.*)/, '$1 ')
+          .replaceAll('\n', continuation)
+      const properties = `ssl.keystore.key=${inline(key)}\nssl.keystore.certificate.chain=${inline(broker.cert)}`
+      const values = { ...Object.fromEntries(parseProperties(properties)), 'ssl.key.password': password }
+      t.strictSame(chainOf(values), expected)
+    }
+  }
+})
+
+t.test('an error names the setting and the cause, and never a secret', async (t) => {
+  const other = root.issue()
+  const inline = { 'ssl.keystore.key': broker.key, 'ssl.keystore.certificate.chain': broker.cert }
+  const cases: [SettingValues, RegExp][] = [
+    [
+      keystore(files.keyStore, 'wrong-secret'),
+      /'ssl.keystore.password' is not the password of .*broker.keystore.p12/,
+    ],
+    [keystore(byKeytool('modern.p12'), ''), /'ssl.keystore.password' must be set to the password of/],
+    [keystore(byKeytool('keystore.jks'), 'wrong-secret'), /'ssl.keystore.password' is not the password of/],
+    [
+      { ...keystore(byKeytool('keystore.jks')), 'ssl.key.password': 'wrong-secret' },
+      /'ssl.key.password' is not the password of the private key in/,
+    ],
+    [{ ...inline, 'ssl.keystore.key': broker.encryptedKey() }, /'ssl.key.password' must be set to/],
+    [
+      { 'listener.name.ssl.ssl.keystore.location': join(folder, 'absent') },
+      /'listener.name.ssl.ssl.keystore.location'.*absent/,
+    ],
+    [keystore(files.cert), /holds no private key/],
+    [keystore(files.key), /holds no certificate for its private key/],
+    [keystore(saved('two.pem', broker.key + other.key + broker.cert)), /holds 2 private keys/],
+    [keystore(saved('cut.pem', (broker.key + broker.cert).slice(0, -40))), /a PEM block has no end/],
+    [keystore(saved('cut.p12', broker.keyStore().subarray(0, 200))), /cut.p12 cannot be used/],
+    [keystore(saved('empty', '')), /it is empty/],
+    [{ ...inline, 'ssl.keystore.key': other.key }, /none of its certificates belongs to its private key/],
+    [
+      { ...inline, ...keystore(files.keyStore) },
+      /'ssl.keystore.key' and 'ssl.keystore.location' are both set/,
+    ],
+    [{ ...inline, 'ssl.keystore.type': 'PKCS11' }, /must be JKS, PKCS12 or PEM, not 'PKCS11'/],
+    [truststore(files.key), /holds no trusted certificate/],
+    [truststore(saved('text', 'hello')), /neither PEM, PKCS12 nor JKS/],
+    [
+      truststore(byKeytool('trust.jceks')),
+      /keytool -importkeystore -srckeystore '.*trust.jceks' -srcstoretype JCEKS/,
+    ],
+  ]
+  for (const [values, expected] of cases) {
+    const error = t.throws(() => storesOf(values).toPem(), expected)
+    t.match(error, { code: 'INVALID_CONFIG' })
+    t.notMatch((error as Error).message, /-secret|BEGIN/)
+  }
+})
