@@ -25,11 +25,18 @@ appender.out.layout.type = PatternLayout
 appender.out.layout.pattern = %p %m%n
 `
 
+export interface KafkaOptions {
+  /** Of the listener for clients. */
+  readonly protocol?: string
+  readonly settings?: Readonly<Record<string, string>>
+}
+
 /** Everything that is not said here is as Kafka has it. */
 function settings(
   id: number,
   ports: readonly (readonly [client: number, controller: number])[],
   data: string,
+  { protocol = 'PLAINTEXT', settings: more }: KafkaOptions,
 ) {
   const replicas = ports.length
   const [client, controller] = ports[id - 1] ?? [0, 0]
@@ -37,8 +44,10 @@ function settings(
     'process.roles': 'broker,controller',
     'node.id': id,
     'controller.quorum.voters': ports.map(([, port], i) => `${i + 1}@127.0.0.1:${port}`).join(','),
-    listeners: `PLAINTEXT://127.0.0.1:${client},CONTROLLER://127.0.0.1:${controller}`,
-    'advertised.listeners': `PLAINTEXT://127.0.0.1:${client}`,
+    listeners: `${protocol}://127.0.0.1:${client},CONTROLLER://127.0.0.1:${controller}`,
+    'advertised.listeners': `${protocol}://127.0.0.1:${client}`,
+    'inter.broker.listener.name': protocol,
+    'listener.security.protocol.map': `${protocol}:${protocol},CONTROLLER:PLAINTEXT`,
     'controller.listener.names': 'CONTROLLER',
     'log.dirs': data,
     'offsets.topic.replication.factor': replicas,
@@ -49,11 +58,16 @@ function settings(
     'group.initial.rebalance.delay.ms': 0,
     // What has been measured makes room at once.
     'log.segment.delete.delay.ms': 0,
+    ...more,
   }
 }
 
 /** `readyMs` is from the start of the processes to the last that is ready; formatting the folders comes before. */
-export async function startKafka(classPath: string, count: number): Promise<Peer> {
+export async function startKafka(
+  classPath: string,
+  count: number,
+  options: KafkaOptions = {},
+): Promise<Peer> {
   const folder = mkdtempSync(join(tmpdir(), 'lograft-bench-kafka-'))
   const free = await freePorts(count * 2)
   const ports = Array.from({ length: count }, (_, i) => [free[2 * i] ?? 0, free[2 * i + 1] ?? 0] as const)
@@ -61,7 +75,7 @@ export async function startKafka(classPath: string, count: number): Promise<Peer
   const homes = ports.map((_, i) => join(folder, `${i + 1}`))
   for (const [i, home] of homes.entries()) {
     mkdirSync(home)
-    const lines = Object.entries(settings(i + 1, ports, join(home, 'data'))).map(
+    const lines = Object.entries(settings(i + 1, ports, join(home, 'data'), options)).map(
       ([name, value]) => `${name}=${value}`,
     )
     writeFileSync(join(home, 'server.properties'), `${lines.join('\n')}\n`)

@@ -195,6 +195,7 @@ function checkScopes(settings: Settings): void {
     ...protocolMap(settings).keys(),
     ...controllerNames(settings),
     defaultListener.name,
+    'HTTP',
   ].map((name) => name.toLowerCase())
   for (const { name, scope, mayNameMechanism } of settings.scopedNames) {
     const isKnown = (listener: string): boolean =>
