@@ -39,6 +39,8 @@ export interface QuorumState {
   /** The epoch of each committed position, from `committedFrom` on. */
   readonly epochs: number[]
   committedFrom: number
+  /** The highest high watermark that any member has had. */
+  highWatermark: number
   /** How far the leader of each epoch has committed. */
   readonly commits: { epoch: number; position: number }[]
   /** The topic acknowledges what is not synced, so that most invariants do not hold after a loss of power. */
@@ -89,12 +91,14 @@ export function* regressions(now: MemberState, before: MemberState): Generator<s
 }
 
 /** Log start, high watermark and log end are in order. */
-export function* misorderedBounds({ member, highWatermark }: MemberState): Generator<string> {
-  const { start, end, base, durablePosition, writtenPosition } = member.log
-  // A log that was just opened or installed is known to be committed only up to its base, and its start may
-  // lie behind that.
-  if (start > highWatermark && highWatermark > 0 && highWatermark !== base.offset)
-    yield `log start ${start} above the high watermark ${highWatermark}`
+export function* misorderedBounds(
+  quorum: QuorumState,
+  { member, highWatermark }: MemberState,
+): Generator<string> {
+  const { start, end, durablePosition, writtenPosition } = member.log
+  // After a restart only a ready leader is sure to know how far the log is committed.
+  const committed = member.isReady ? highWatermark : quorum.highWatermark
+  if (start > committed) yield `log start ${start} above the high watermark ${committed}`
   if (highWatermark > end) yield `high watermark ${highWatermark} above the end ${end}`
   if (durablePosition > writtenPosition) yield `${durablePosition} durable and ${writtenPosition} written`
 }

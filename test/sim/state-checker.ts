@@ -213,7 +213,7 @@ export class StateChecker {
   #quorum(name: string): QuorumState {
     let quorum = this.#quorums.get(name)
     if (quorum === undefined) {
-      const committed = { epochs: [], committedFrom: -1, commits: [] }
+      const committed = { epochs: [], committedFrom: -1, highWatermark: 0, commits: [] }
       quorum = { name, members: new Map(), leaders: new Map(), isUnsynced: false, ...committed }
       this.#quorums.set(name, quorum)
     }
@@ -242,7 +242,8 @@ export class StateChecker {
     if (isRestartedVoter) for (const violation of lostAtRestart(quorum, before, now)) violate(violation)
     if (before?.member === member && !quorum.isUnsynced)
       for (const violation of regressions(now, before)) violate(violation)
-    for (const violation of misorderedBounds(now)) violate(violation)
+    quorum.highWatermark = Math.max(quorum.highWatermark, now.highWatermark)
+    for (const violation of misorderedBounds(quorum, now)) violate(violation)
     if (!quorum.isUnsynced && raft.durablePosition > log.durablePosition)
       violate(`${raft.durablePosition} count as durable, and ${log.durablePosition} are`)
     if (now.role === 'leader' && before?.role !== 'leader') this.#checkElection(quorum, node, now, violate)
