@@ -119,8 +119,8 @@ export class Metadata {
 
   /**
    * Updates the leader of a partition after the broker `askedNodeId` answered that it is not the leader.
-   * Returns true when the hint names another broker and is not older than the cache: the caller can then
-   * retry immediately.
+   * Returns true when the cache now agrees with the hint, on another broker: the caller can then retry
+   * immediately.
    */
   applyLeaderHint(name: string, index: number, askedNodeId: number, hint: LeaderHint): boolean {
     const { leaderId, leaderEpoch, endpoints } = hint
@@ -128,7 +128,9 @@ export class Metadata {
     const partition = cached?.topic.partitions[index]
     if (cached === undefined || partition === undefined || leaderId < 0 || leaderId === askedNodeId)
       return false
-    if (leaderEpoch <= partition.leaderEpoch) return leaderEpoch === partition.leaderEpoch
+    // Epochs start over when a topic is created again, so the cached epoch may have had a different leader.
+    if (leaderEpoch <= partition.leaderEpoch)
+      return leaderEpoch === partition.leaderEpoch && leaderId === partition.leader
     for (const endpoint of endpoints) this.#brokers.add(endpoint)
     if (this.#brokers.address(leaderId) === undefined) return false
     const partitions = cached.topic.partitions.with(index, { ...partition, leader: leaderId, leaderEpoch })

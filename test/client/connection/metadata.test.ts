@@ -26,6 +26,19 @@ t.test('the hint of a leader of a deleted topic does not last', async (t) => {
   t.equal(metadata.cachedLeader('orders', 0), 1)
 })
 
+t.test('a hint that names a different leader of the cached epoch allows no immediate retry', async (t) => {
+  const broker = await ScriptedBroker.listen(t, { orders: 1 })
+  broker.on(Metadata, (request) => broker.metadata(request))
+  const cluster = new Cluster(settingsOf({ bootstrap: broker.bootstrap }))
+  t.teardown(() => cluster.close())
+  const { metadata } = cluster
+  await metadata.refresh(['orders'])
+  const endpoints = [2, 3].map((nodeId) => ({ nodeId, host: '127.0.0.1', port: broker.port }))
+  t.ok(metadata.applyLeaderHint('orders', 0, 1, { leaderId: 2, leaderEpoch: 7, endpoints }))
+  t.ok(metadata.applyLeaderHint('orders', 0, 1, { leaderId: 2, leaderEpoch: 7, endpoints }), 'the same hint')
+  t.notOk(metadata.applyLeaderHint('orders', 0, 2, { leaderId: 3, leaderEpoch: 7, endpoints }))
+})
+
 t.test('a leader that is not among the brokers is none', async (t) => {
   const broker = await ScriptedBroker.listen(t, { orders: 1 })
   broker.on(Metadata, (request) => broker.metadata(request, 9))
