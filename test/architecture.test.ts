@@ -101,7 +101,17 @@ const mayImport: { readonly [folder: string]: readonly string[] } = {
   'src/console': [],
   'src/sim': ['src/base', 'src/io'],
   // The command line is an ordinary user of the client; `start` starts main.ts, `log` reads segments offline.
-  'src/cli': ['src/tls', 'src/base', 'src/config', 'src/log', 'src/io', 'src/main.ts', 'client'],
+  // `acl check` runs the broker's pure authorizer.
+  'src/cli': [
+    'src/tls',
+    'src/base',
+    'src/machines',
+    'src/config',
+    'src/log',
+    'src/io',
+    'src/main.ts',
+    'client',
+  ],
   'src/embedded': ['src', 'client'],
   'src/main.ts': ['src'],
   // One notation drives both ends.

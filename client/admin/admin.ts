@@ -4,6 +4,7 @@
  * have succeeded.
  */
 
+import type { Acl, AclFilter } from '../../src/base/acl.ts'
 import { DescribeLogDirs } from '../../src/protocol/apis/describe-log-dirs.ts'
 import { expectNoError } from '../base/errors.ts'
 import type { CommittedOffset, PartitionOffset, Position } from '../base/offsets.ts'
@@ -13,6 +14,7 @@ import type { Cluster } from '../connection/cluster.ts'
 import type { BrokerMetadata, TopicMetadata } from '../connection/metadata.ts'
 import { committedOffsets } from '../consumer/group-offsets.ts'
 import { listOffsets } from '../consumer/list-offsets.ts'
+import * as acls from './admin-acls.ts'
 import { alterConfigs, type ConfigEntry, type ConfigResource, describeConfigs } from './admin-configs.ts'
 import * as features from './admin-features.ts'
 import * as groups from './admin-groups.ts'
@@ -118,6 +120,20 @@ export class Admin {
     options: RetentionOptions = {},
   ): Promise<PartitionRetention[]> {
     return this.#run('describeRetention', (cluster) => describeRetention(cluster, partitions, options))
+  }
+
+  /** An ACL that exists is no error. */
+  createAcls(list: readonly acls.NewAcl[]): Promise<void> {
+    return this.#run('createAcls', (cluster) => acls.createAcls(cluster, list))
+  }
+
+  describeAcls(filter: AclFilter = {}): Promise<Acl[]> {
+    return this.#run('describeAcls', (cluster) => acls.describeAcls(cluster, filter))
+  }
+
+  /** Deletes and returns the ACLs that match any of the filters. The filter `{}` matches all. */
+  deleteAcls(filters: readonly AclFilter[]): Promise<Acl[]> {
+    return this.#run('deleteAcls', (cluster) => acls.deleteAcls(cluster, filters))
   }
 
   /** Returns the quotas of the entities that have all parts of `filter`; with `strict`, no other parts. */

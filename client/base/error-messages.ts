@@ -33,6 +33,10 @@ export const errorMessages: {
   },
   INVALID_CONFIG: { message: 'not a valid setting', advice: 'check the name and the value of the setting' },
   INVALID_REQUEST: { message: 'the broker does not accept the request', advice: '' },
+  SECURITY_DISABLED: {
+    message: 'the cluster has no ACLs',
+    advice: 'set authorizer.class.name on every broker',
+  },
   POLICY_VIOLATION: { message: "the cluster's policy forbids it", advice: '' },
   OFFSET_OUT_OF_RANGE: {
     message: 'the offset is outside the log',

@@ -54,6 +54,24 @@ export const clusterResourceName = 'kafka-cluster'
 export const aclWildcard = '*'
 export const wildcardPrincipal = 'User:*'
 
+/** The operations that mean something for each type of resource. @source Kafka's AclEntry.supportedOperations */
+export const supportedOperations: { readonly [T in AclResourceType]: readonly AclOperation[] } = {
+  Topic: ['Read', 'Write', 'Create', 'Delete', 'Alter', 'Describe', 'DescribeConfigs', 'AlterConfigs'],
+  Group: ['Read', 'Delete', 'Describe', 'DescribeConfigs', 'AlterConfigs'],
+  Cluster: [
+    'Create',
+    'Alter',
+    'Describe',
+    'ClusterAction',
+    'DescribeConfigs',
+    'AlterConfigs',
+    'IdempotentWrite',
+  ],
+  TransactionalId: ['Write', 'Describe', 'TwoPhaseCommit'],
+  DelegationToken: ['Describe'],
+  User: ['CreateTokens', 'DescribeTokens'],
+}
+
 const on =
   (resourceType: AclResourceType) =>
   (operation: AclOperation, resourceName: string): Permission => ({ operation, resourceType, resourceName })
@@ -63,3 +81,8 @@ export const onGroup = on('Group')
 export const onTransactionalId = on('TransactionalId')
 export const onCluster = (operation: AclOperation): Permission =>
   on('Cluster')(operation, clusterResourceName)
+
+/** Create and Delete on the cluster allow these operations on every topic. */
+export function onTopicOrCluster(operation: 'Create' | 'Delete', topic: string): Permission {
+  return { ...onTopic(operation, topic), or: onCluster(operation) }
+}

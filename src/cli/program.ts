@@ -6,6 +6,7 @@
 import { readFileSync } from 'node:fs'
 import { Command, CommanderError, Option } from 'commander'
 import { Faulted } from '../base/errors.ts'
+import { addAcl } from './acl-program.ts'
 import { addClientFlags } from './client-flags.ts'
 import { CommandError, exitCodes } from './errors.ts'
 import { addHelp } from './help-program.ts'
@@ -67,6 +68,7 @@ function program(): Command {
   addGroup(root)
   addSnapshot(root)
   addTransaction(root)
+  addAcl(root)
   addQuota(root)
   addCluster(root)
   addLog(root)

@@ -24,13 +24,7 @@ export interface AuthorizerOptions {
   readonly onEvent: (event: BrokerEvent) => void
 }
 
-const administrative: ReadonlySet<AclOperation> = new Set([
-  'Create',
-  'Delete',
-  'Alter',
-  'AlterConfigs',
-  'ClusterAction',
-])
+const administrative: ReadonlySet<AclOperation> = new Set(['Create', 'Delete', 'Alter', 'AlterConfigs'])
 
 export class ClusterAuthorizer implements Authorizer {
   readonly #options: AuthorizerOptions
@@ -88,10 +82,7 @@ export class ClusterAuthorizer implements Authorizer {
   decide(origin: RequestOrigin, permission: Permission): AccessVerdict {
     if (!this.#isLoaded) return { isAllowed: false, reason: 'no-match' }
     if (isBrokerPrincipal(origin.principal)) return { isAllowed: true, reason: 'super-user' }
-    const verdict = authorize(this.#options.image.acls, this.#policy, this.#requesterOf(origin), permission)
-    if (verdict.isAllowed || permission.or === undefined) return verdict
-    const alternative = this.decide(origin, permission.or)
-    return alternative.isAllowed ? alternative : verdict
+    return authorize(this.#options.image.acls, this.#policy, this.#requesterOf(origin), permission)
   }
 
   allowsOnAny(origin: RequestOrigin, operation: AclOperation, resourceType: AclResourceType): boolean {

@@ -2,7 +2,7 @@
  * The access that the APIs for topics require. Without Describe, a topic that exists and one that does not get
  * the same response. @source Kafka's KafkaApis and ControllerApis
  */
-import { onCluster, onTopic, type Permission } from '../../base/acl.ts'
+import { onCluster, onTopic, onTopicOrCluster } from '../../base/acl.ts'
 import { errorCode } from '../../base/error-codes.ts'
 import { zeroUuid } from '../../base/uuid.ts'
 import { CreatePartitions } from '../../protocol/apis/create-partitions.ts'
@@ -21,11 +21,6 @@ interface NamedTopic {
 
 const toDescribe = ({ name }: { readonly name: string | null }) => onTopic('Describe', name ?? '')
 
-export const toCreateTopic = (name: string): Permission => ({
-  ...onTopic('Create', name),
-  or: onCluster('Create'),
-})
-
 /** Responses of Metadata have ids since version 10, but requests only since version 12 (KAFKA-14495). */
 export function isRequestedById({ topicId }: NamedTopic, { version }: RequestContext): boolean {
   return version >= 12 && topicId !== zeroUuid
@@ -36,7 +31,7 @@ function refusedMetadata({ errorCode }: ErrorFields, topic: NamedTopic, context:
   return { errorCode, ...named, partitions: [] }
 }
 
-/** The handler asks for `toCreateTopic` itself, when it finds that a topic is missing. */
+/** The handler checks Create itself, when it finds that a topic is missing. */
 export const metadataAccess = accessTo(Metadata)
   // In version 0 an empty list means all topics, and the next guard may leave one.
   .redact((response, { version }, { topics }) => {
@@ -89,7 +84,7 @@ export const createTopicsAccess = accessTo(CreateTopics)
   .each(
     'topics',
     'topics',
-    ({ name }) => toCreateTopic(name),
+    ({ name }) => onTopicOrCluster('Create', name),
     (error, { name }) => ({ name, ...error }),
   )
   .redact((response, { permissions }) => ({
@@ -106,7 +101,7 @@ function toDelete({ name, topicId }: NamedTopic, { broker, permissions }: GuardC
   const resourceName = name ?? topics.byId(topicId)?.name
   // The handler rejects a topic with neither a name nor an id.
   if (resourceName === undefined) return topicId === zeroUuid ? null : 'UNKNOWN_TOPIC_ID'
-  const permission = { ...onTopic('Delete', resourceName), or: onCluster('Delete') }
+  const permission = onTopicOrCluster('Delete', resourceName)
   if (name === null || permissions.has(onCluster('Delete'))) return permission
   if (!permissions.has(toDescribe({ name }))) return toDescribe({ name })
   return topics.byName(name) === undefined && !permissions.has(permission)

@@ -2,6 +2,7 @@
  * Metadata: brokers, topics and the leaders of partitions. A missing topic that the request names may be
  * created (auto.create.topics.enable).
  */
+import { onTopicOrCluster } from '../../base/acl.ts'
 import { type ErrorName, errorCode } from '../../base/error-codes.ts'
 import { Refused } from '../../base/errors.ts'
 import { zeroUuid } from '../../base/uuid.ts'
@@ -16,7 +17,7 @@ import { brokersOf, lacksListener, listedController } from '../listed-brokers.ts
 import { partitionState } from '../partition-state.ts'
 import { distinct } from '../request-parts.ts'
 import { clusterOperations, operationsOmitted, topicOperations } from '../security/authorized-operations.ts'
-import { isRequestedById, metadataAccess, toCreateTopic } from './access.ts'
+import { isRequestedById, metadataAccess } from './access.ts'
 import { defaultReplicationFactor } from './create-topics.ts'
 import { isRefusedTopic } from './refused-topics.ts'
 import { whenTopicsReady } from './topic-readiness.ts'
@@ -81,7 +82,7 @@ async function findOrCreate(
   if (topicNameFault(requested.name) !== null)
     return missing(requested.name, zeroUuid, 'INVALID_TOPIC_EXCEPTION')
   const mayCreate = request.allowAutoTopicCreation && broker.settings.get('auto.create.topics.enable')
-  if (mayCreate && context.permissions?.check(toCreateTopic(requested.name)) === false)
+  if (mayCreate && context.permissions?.check(onTopicOrCluster('Create', requested.name)) === false)
     return missing(requested.name, zeroUuid, 'TOPIC_AUTHORIZATION_FAILED')
   if (!mayCreate || isInternalTopic(requested.name) || isRefusedTopic(context, requested.name))
     return missing(requested.name, zeroUuid, 'UNKNOWN_TOPIC_OR_PARTITION')

@@ -46,8 +46,19 @@ export function governingName({ resourceType, resourceName }: Omit<Permission, '
     : resourceName
 }
 
-/** Ignores `permission.or`. */
 export function authorize(
+  acls: AclIndex,
+  policy: AccessPolicy,
+  requester: Requester,
+  permission: Permission,
+): AccessVerdict {
+  const verdict = decide(acls, policy, requester, permission)
+  if (verdict.isAllowed || permission.or === undefined) return verdict
+  const alternative = authorize(acls, policy, requester, permission.or)
+  return alternative.isAllowed ? alternative : verdict
+}
+
+function decide(
   acls: AclIndex,
   policy: AccessPolicy,
   { principal, address }: Requester,

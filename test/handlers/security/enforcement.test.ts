@@ -1,0 +1,186 @@
+/** What the matrix of requests cannot show: order, time, paging, and lograft's own features. */
+import t from 'tap'
+import { errorName } from '../../../src/base/error-codes.ts'
+import { encodeAclFilter } from '../../../src/protocol/acl-codes.ts'
+import { AddPartitionsToTxn } from '../../../src/protocol/apis/add-partitions-to-txn.ts'
+import { ConditionalProduce } from '../../../src/protocol/apis/conditional-produce.ts'
+import { DeleteAcls } from '../../../src/protocol/apis/delete-acls.ts'
+import { DeleteRecords } from '../../../src/protocol/apis/delete-records.ts'
+import { DescribeRetention } from '../../../src/protocol/apis/describe-retention.ts'
+import { DescribeTopicPartitions } from '../../../src/protocol/apis/describe-topic-partitions.ts'
+import { DescribeTransactions } from '../../../src/protocol/apis/describe-transactions.ts'
+import { InitProducerId } from '../../../src/protocol/apis/init-producer-id.ts'
+import { Metadata } from '../../../src/protocol/apis/metadata.ts'
+import { Produce } from '../../../src/protocol/apis/produce.ts'
+import { turns } from '../../server/world.ts'
+import { batchOf } from '../fixture.ts'
+import { populate } from './populate.ts'
+import { errorsOf, grant, startSecured } from './secured.ts'
+
+const denied = 'TOPIC_AUTHORIZATION_FAILED'
+const { node, admin, as } = await startSecured(t, ['ann', 'pager', 'Broker:1'])
+const ann = await as('ann')
+const valuesOf = (fetched: Awaited<ReturnType<typeof ann.fetch>>) =>
+  typeof fetched === 'string' ? fetched : fetched.values
+
+t.test('a produce with acks=0 that is partly denied stores the rest and closes the connection', async (t) => {
+  for (const name of ['mine', 'theirs']) await admin.createTopic(name)
+  await grant(admin, { resourceName: 'mine', operation: 'Write' })
+  const { frames } = await as('ann')
+  const topicData = ['theirs', 'mine'].map((name) => ({
+    name,
+    partitionData: [{ index: 0, records: [batchOf(['a'])] }],
+  }))
+  frames.ask(Produce, 12, { acks: 0, timeoutMs: 1000, topicData })
+  t.equal(await frames.frame(), null)
+  t.equal(await admin.produce('mine', ['b']), 1)
+  t.equal(await admin.produce('theirs', ['b']), 0)
+})
+
+t.test('a parked fetch gets no records that are written after its access is revoked', async (t) => {
+  await admin.createTopic('news')
+  await grant(admin, { resourceName: 'news' })
+  const parked = ann.fetch('news', { maxWaitMs: 3_600_000 })
+  await turns()
+  t.equal(node.broker.figures().fetchesParked, 1)
+  await admin.ask(DeleteAcls, { filters: [encodeAclFilter({ resourceName: 'news' })] })
+  await admin.produce('news', ['after the revocation'])
+  t.equal(valuesOf(await node.inTime(parked)), denied)
+})
+
+t.test('auto-creation needs Describe, and Create on the topic or the cluster', async (t) => {
+  const create = async (name: string) =>
+    errorName((await ann.metadata([name], true)).topics[0]?.errorCode ?? -1)
+  await grant(admin, { resourceName: 'auto', patternType: 'Prefixed', operation: 'Describe' })
+  await grant(
+    admin,
+    ...['auto1', 'hidden'].map((resourceName) => ({ resourceName, operation: 'Create' as const })),
+  )
+  t.strictSame(
+    [await create('auto1'), await create('auto2'), await create('hidden')],
+    ['NONE', denied, denied],
+  )
+  const names = (await admin.metadata(null)).topics.map(({ name }) => name)
+  t.strictSame(
+    names.filter((name) => /auto|hidden/.test(name ?? '')),
+    ['auto1'],
+  )
+  await grant(admin, { resourceType: 'Cluster', resourceName: 'kafka-cluster', operation: 'Create' })
+  t.equal(await create('auto2'), 'NONE')
+  t.match(node.events.at(-1), {
+    event: 'audit.change',
+    action: 'Metadata',
+    request: { topics: [{ name: 'auto2' }] },
+  })
+})
+
+t.test('Metadata v0 for denied topics does not turn into a request for all topics', async (t) => {
+  const { topics } = await ann.ask(Metadata, { topics: [{ name: 'theirs' }] }, 0)
+  t.strictSame(
+    topics.map(({ name, errorCode }) => [name, errorName(errorCode)]),
+    [['theirs', denied]],
+  )
+})
+
+t.test('the cursor of DescribeTopicPartitions skips hidden topics', async (t) => {
+  for (const name of ['page1', 'page2', 'page3']) await admin.createTopic(name, 2)
+  await grant(admin, ...['page1', 'page3'].map((resourceName) => ({ resourceName, principal: 'User:pager' })))
+  const pager = await as('pager')
+  const page = async (names: string[], cursor: { topicName: string; partitionIndex: number } | null) => {
+    const topics = names.map((name) => ({ name }))
+    const response = await pager.ask(DescribeTopicPartitions, { topics, responsePartitionLimit: 2, cursor })
+    return [
+      response.topics.map(({ name, partitions }) => `${name}:${partitions.length}`),
+      response.nextCursor?.topicName,
+    ]
+  }
+  t.strictSame(await page([], null), [['page1:2'], 'page3'])
+  t.strictSame(await page(['page2', 'page3'], { topicName: 'page2', partitionIndex: 1 }), [
+    ['page3:2', 'page2:0'],
+    undefined,
+  ])
+  t.strictSame(await page(['page2'], null), [['page2:0'], undefined])
+})
+
+t.test('a described transaction has only the visible topics', async (t) => {
+  await populate(admin, { topics: ['seen', 'unseen'], groups: [], transactionalIds: ['pay'] })
+  const producer = await admin.ask(InitProducerId, { transactionalId: 'pay', transactionTimeoutMs: 60_000 })
+  await admin.ask(AddPartitionsToTxn, {
+    v3AndBelowTransactionalId: 'pay',
+    v3AndBelowProducerId: producer.producerId,
+    v3AndBelowProducerEpoch: producer.producerEpoch,
+    v3AndBelowTopics: ['seen', 'unseen'].map((name) => ({ name, partitions: [0] })),
+  })
+  await grant(
+    admin,
+    { resourceName: 'seen' },
+    { resourceType: 'TransactionalId', resourceName: 'pay', operation: 'Describe' },
+  )
+  const { transactionStates } = await ann.ask(DescribeTransactions, { transactionalIds: ['pay'] })
+  t.strictSame(transactionStates[0]?.topics, [{ topic: 'seen', partitions: [0] }])
+})
+
+t.test('the topic of snapshots follows the ACLs of its topic', async (t) => {
+  const name = '__snapshots.carts'
+  await admin.createTopic('carts', 1, { 'cleanup.policy': 'snapshot' })
+  const attempts = async () => [
+    valuesOf(await ann.fetch(name)) !== denied,
+    (await ann.produce(name, ['chunk'], { timestamp: -1 })) !== denied,
+    !errorsOf(
+      await ann.ask(DeleteRecords, {
+        topics: [{ name, partitions: [{ partitionIndex: 0, offset: 0 }] }],
+        timeoutMs: 1000,
+      }),
+    ).includes(denied),
+  ]
+  await grant(admin, { resourceName: '__', patternType: 'Prefixed', operation: 'All' })
+  t.strictSame(await attempts(), [false, false, false])
+  await grant(admin, { resourceName: 'carts' })
+  t.strictSame(await attempts(), [true, false, false])
+  await grant(admin, { resourceName: 'carts', operation: 'Write' })
+  t.strictSame(await attempts(), [true, true, false])
+  await grant(admin, { resourceName: 'carts', operation: 'Delete' })
+  t.strictSame(await attempts(), [true, true, true])
+})
+
+t.test(
+  'ConditionalProduce needs Write, and DescribeRetention needs Describe and DescribeConfigs',
+  async (t) => {
+    const topicId = await admin.createTopic('own')
+    const append = async (records = batchOf(['a'])) =>
+      errorsOf(
+        await ann.ask(ConditionalProduce, { topicId, index: 0, expectedEnd: 0, timeoutMs: 1000, records }),
+      )
+    const retention = async () =>
+      errorsOf(await ann.ask(DescribeRetention, { topics: [{ name: 'own', partitions: [0] }], settings: [] }))
+    await grant(admin, { resourceName: 'own' })
+    t.strictSame([await append(), await retention()], [[denied], [denied]])
+    await grant(
+      admin,
+      { resourceName: 'own', operation: 'Write' },
+      { resourceName: 'own', operation: 'DescribeConfigs' },
+    )
+    const transactional = batchOf(['a'], {
+      producerId: 0,
+      producerEpoch: 0,
+      baseSequence: 0,
+      isTransactional: true,
+    })
+    t.strictSame(await append(transactional), ['TRANSACTIONAL_ID_AUTHORIZATION_FAILED'])
+    t.strictSame([await append(), await retention()], [[], []])
+  },
+)
+
+t.test("a user named like a broker's principal is an ordinary user", async (t) => {
+  t.equal(await (await as('Broker:1')).produce('theirs', ['a']), denied)
+  t.match(node.events.at(-1), { event: 'audit.denied', principal: 'User:Broker:1' })
+})
+
+t.test('ACLs outlast a re-created topic and a power failure', async (t) => {
+  await admin.deleteTopic({ name: null, topicId: (await admin.metadata(['mine'])).topics[0]?.topicId ?? '' })
+  await admin.createTopic('mine')
+  node.losePower()
+  await node.start()
+  const again = await as('ann')
+  t.strictSame([await again.produce('mine', ['a']), await again.produce('theirs', ['a'])], [0, denied])
+})
