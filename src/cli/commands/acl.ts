@@ -19,10 +19,10 @@ import { print, printJson, printTable } from '../terminal.ts'
 import { type ClientFlags, withClient } from '../with-client.ts'
 
 const patterns = {
+  any: {},
   literal: { patternType: 'Literal' },
   prefixed: { patternType: 'Prefixed' },
   match: { patternType: 'Match' },
-  any: {},
 } as const
 
 interface PatternFlags<Type extends keyof typeof patterns = keyof typeof patterns> extends ClientFlags {

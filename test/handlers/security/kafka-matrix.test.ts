@@ -75,6 +75,8 @@ const profiles: Record<string, (user: string) => Partial<Acl>[]> = {
 }
 const users = Object.keys(profiles)
 
+const unknownIdOf = (name: string) => (name.startsWith('foreign') ? unknownId.replace('1', '9') : unknownId)
+
 interface Subject {
   readonly sessions: ReadonlyMap<string, NodeClient>
   readonly ids: ReadonlyMap<string, string>
@@ -104,7 +106,7 @@ async function prepare(as: (user: string) => Promise<NodeClient>): Promise<Subje
 
 /** The user's own resources alone, then together with missing and foreign ones. */
 function targetsOf(user: string, { ids }: Subject): Targets[] {
-  const topic = (name: string) => ({ name, topicId: ids.get(name) ?? unknownId })
+  const topic = (name: string) => ({ name, topicId: ids.get(name) ?? unknownIdOf(name) })
   const own = {
     topics: [topic(`${user}.topic`)],
     groups: [`${user}.group`],
@@ -174,6 +176,7 @@ async function run(subject: Subject, { api, request }: AccessCase, versions: rea
   return (await Promise.all(outcomes)).flat()
 }
 
+t.setTimeout(3 * patienceMs)
 t.test(
   'lograft and Apache Kafka authorize alike',
   { skip: kafkaJars.skip, timeout: 3 * patienceMs },
@@ -200,10 +203,6 @@ t.test(
         ...actual.filter((line) => !expected.includes(line)).map((line) => `lograft: ${line}`),
       ]
       t.strictSame(differences, [], `${one.title}: ${expected.length} facts`)
-      if (process.env.DBG)
-        process.stderr.write(
-          `== ${one.title} ${expected.length} ${differences.length}\n${differences.join('\n')}\n`,
-        )
     }
   },
 )

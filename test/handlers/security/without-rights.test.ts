@@ -3,7 +3,6 @@ import t from 'tap'
 import { apiHandlers } from '../../../src/handlers/table.ts'
 import { SaslAuthenticate } from '../../../src/protocol/apis/sasl-authenticate.ts'
 import { SaslHandshake } from '../../../src/protocol/apis/sasl-handshake.ts'
-import { dataDir } from '../../broker/node.ts'
 import { type AccessCase, accessCases, type Targets } from './access-cases.ts'
 import { populate } from './populate.ts'
 import { errorsOf, grant, rowsOf, startSecured } from './secured.ts'
@@ -37,9 +36,12 @@ async function ask({ api, request }: AccessCase, version: number, prefix: string
   return await client.ask(api, request(targetsOf(prefix), version) as never, version)
 }
 
-/** All that the broker has stored. Whatever a request changes is in a log before its response leaves. */
-const storedLogs = () =>
-  node.files(/\.log$|journal$/).map((path) => [path, node.mount.readFile(`${dataDir}/${path}`)])
+/** The paths written from now on. Whatever a request changes is in a log before its response leaves. */
+function watchWrites(): string[] {
+  const written: string[] = []
+  node.onDisk = ({ kind, path }) => void (kind === 'write' && written.push(path))
+  return written
+}
 
 t.test('every API has a case', async (t) => {
   // These two establish the principal.
@@ -55,7 +57,7 @@ t.test('every API has a case', async (t) => {
 })
 
 t.test('no version of any API reveals or changes anything', async (t) => {
-  const before = storedLogs()
+  const written = watchWrites()
   node.events.length = 0
   const faults: string[] = []
   for (const one of accessCases) {
@@ -81,14 +83,14 @@ t.test('no version of any API reveals or changes anything', async (t) => {
     }
   }
   t.strictSame(faults, [])
-  t.strictSame(storedLogs(), before, 'no log has changed')
+  t.strictSame(written, [])
   t.strictSame(new Set(node.events.map(({ event }) => event)), new Set(['audit.denied']))
 })
 
 t.test(
   'a super user is denied none of the same requests, and they do reveal and change things',
   async (t) => {
-    const before = storedLogs()
+    const written = watchWrites()
     const denied: string[] = []
     const emptyListings: string[] = []
     for (const one of accessCases) {
@@ -99,6 +101,6 @@ t.test(
     }
     t.strictSame(denied, [])
     t.strictSame(emptyListings, [])
-    t.strictNotSame(storedLogs(), before)
+    t.strictNotSame(written, [])
   },
 )

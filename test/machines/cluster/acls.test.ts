@@ -36,8 +36,8 @@ t.test('the work and the reply of a deletion are bounded', async (t) => {
     type: 'deleteAcls' as const,
     filters: Array.from({ length }, () => filter),
   })
-  t.throws(() => deleteAcls(state, repeated(6, {})), { detail: /at most 10000 ACLs/ })
-  t.throws(() => deleteAcls(state, repeated(501, { operation: 'Alter' })), { detail: /too many filters/ })
+  t.throws(() => deleteAcls(state, repeated(6, {})), { message: /at most 10000 ACLs/ })
+  t.throws(() => deleteAcls(state, repeated(501, { operation: 'Alter' })), { message: /too many filters/ })
   t.equal(
     deleteAcls(state, { type: 'deleteAcls', filters: acls }).reply.matches.length,
     2000,
