@@ -250,6 +250,7 @@ export async function startBroker(given: StartOptions): Promise<RunningBroker> {
       throw error
     })
     options.embedding?.serving(async () => void (await Promise.all([http?.close(0), schemas.close()])))
+    tls.reportUnused()
     const stop = once(async () => {
       tls.close()
       loop?.stop()

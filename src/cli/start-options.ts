@@ -6,8 +6,15 @@
 import { readFileSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { messageOf, Refused } from '../base/errors.ts'
-import { type ClientListener, clientListeners, type HostPort, primaryOf } from '../config/listeners.ts'
+import {
+  type ClientListener,
+  clientListeners,
+  controllerNames,
+  type HostPort,
+  primaryOf,
+} from '../config/listeners.ts'
 import { fromEnvironment, parseProperties, variableOf } from '../config/properties.ts'
+import { scopedNameOfVariable } from '../config/scoped-names.ts'
 import { mostSimilar, Settings, settingNames } from '../config/settings.ts'
 import { decodeText } from '../io/text-encoding.ts'
 import { UsageError } from './errors.ts'
@@ -92,13 +99,19 @@ export function brokerOptions(flags: StartFlags, environment: Environment): Brok
   const names = [...settingNames, ...flagSettings]
   const { values: fromVariables, unknown } = fromEnvironment(environment, names)
   for (const [name, text] of fromVariables) apply(name, text, 'environment', 'environment')
+  for (const [name, text] of Object.entries(flags.set ?? {})) apply(name, text, 'flag', '--set')
+  const listeners = listenersOf(settings, flags, problems)
+  const listenerNames = [...listeners.map(({ name }) => name), ...controllerNames(settings), 'HTTP']
   for (const variable of unknown) {
+    const scoped = scopedNameOfVariable(variable, listenerNames)
+    if (scoped !== null) {
+      apply(scoped, environment[variable] ?? '', 'environment', 'environment')
+      continue
+    }
     const nearest = mostSimilar(variable, names.map(variableOf))
     const similar = nearest === null ? '' : `; did you mean ${nearest}?`
     warnings.push(`the environment variable ${variable} has no effect: no setting has this name${similar}`)
   }
-  for (const [name, text] of Object.entries(flags.set ?? {})) apply(name, text, 'flag', '--set')
-  const listeners = listenersOf(settings, flags, problems)
   const { host, port, advertised } = primaryOf(listeners)
   checkRoles(values, problems)
   const options: BrokerOptions = {

@@ -2,6 +2,7 @@
  * The names of settings for a single listener: `listener.name.LISTENER.SETTING`, and for a single SASL mechanism
  * on it, `listener.name.LISTENER.MECHANISM.SETTING`.
  */
+import { variableOf } from './properties.ts'
 import type { Row } from './row.ts'
 import { type SettingName, table } from './table.ts'
 
@@ -17,7 +18,7 @@ export interface ScopedName {
 }
 
 /** The longest first, because one name may end with another. */
-export const perListenerSettings: readonly SettingName[] = (Object.keys(table) as SettingName[])
+const perListenerSettings: readonly SettingName[] = (Object.keys(table) as SettingName[])
   .filter((name) => (table[name] as Row<unknown>).per !== undefined)
   .sort((a, b) => b.length - a.length)
 
@@ -33,6 +34,19 @@ export function parseScopedName(name: string): ScopedName | null {
   const scope = rest.slice(0, -setting.length - 1).toLowerCase()
   const row: Row<unknown> = table[setting]
   return { name: scopedName(scope, setting), scope, setting, mayNameMechanism: row.per === 'mechanism' }
+}
+
+const mechanisms = ['plain', 'scram-sha-256', 'scram-sha-512', 'oauthbearer']
+
+/**
+ * Returns the scoped name that an environment variable stands for, or null. A dot, a hyphen and an underscore all
+ * become one underscore, or several as in Kafka's container image.
+ */
+export function scopedNameOfVariable(variable: string, listeners: readonly string[]): string | null {
+  const normalized = (text: string): string => text.replace(/[-_]+/g, '_')
+  const scopes = listeners.flatMap((listener) => [listener, ...mechanisms.map((one) => `${listener}.${one}`)])
+  const names = scopes.flatMap((scope) => perListenerSettings.map((setting) => scopedName(scope, setting)))
+  return names.find((name) => normalized(variableOf(name)) === normalized(variable)) ?? null
 }
 
 /** Whether AlterConfigs may change the setting: the file or type of a listener's keystore or truststore. */

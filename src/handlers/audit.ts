@@ -2,8 +2,10 @@
  * Turns an administrative request and its response into audit events. It knows no API, so a new one is covered
  * by its access declaration alone. Bytes (salts, password hashes) and the values of secret settings are left out.
  */
+
 import type { Permissions } from '../base/authorizer.ts'
 import { errorCode, errorName } from '../base/error-codes.ts'
+import { isDynamicStore } from '../config/scoped-names.ts'
 import { isSettingName } from '../config/settings.ts'
 import { table, topicSettingDefaults } from '../config/table.ts'
 
@@ -82,7 +84,11 @@ function loggable(value: unknown): unknown {
 
 /** An unknown name may be the misspelled name of a secret. */
 function isPublicSetting(name: string): boolean {
-  return topicSettingDefaults.has(name) || (isSettingName(name) && table[name].scope === 'dynamic')
+  return (
+    topicSettingDefaults.has(name) ||
+    isDynamicStore(name) ||
+    (isSettingName(name) && table[name].scope === 'dynamic')
+  )
 }
 
 function mapFields(fields: Fields, change: (value: unknown) => unknown): Fields {

@@ -106,6 +106,6 @@ export function describeHandshakeError(error: (Error & { reason?: string }) | nu
   const detail = error?.reason ?? error?.message
   if (detail === undefined || /ECONNRESET|EPIPE|socket disconnected/.test(detail))
     return "it closed the connection: it may not use TLS, or not trust this broker's certificate"
-  const hint = advice.find(([pattern]) => pattern.test(detail))?.[1]
+  const hint = advice.find(([pattern]) => pattern.test(`${detail} ${error?.message}`))?.[1]
   return hint === undefined ? detail : `${hint} [${detail}]`
 }

@@ -3,7 +3,7 @@ import type { CertificateExpiry } from '../base/certificate-expiry.ts'
 import { Refused } from '../base/errors.ts'
 import type { BrokerEvent } from '../base/event.ts'
 import type { Settings } from '../config/settings.ts'
-import type { TlsProperties } from '../config/tls-table.ts'
+import { type TlsProperties, type TlsSettingName, tlsTable } from '../config/tls-table.ts'
 import type { ClientAuth } from '../io/node-tls.ts'
 import type { Timer, World } from '../io/world.ts'
 import type { TlsContext } from './tls-context.ts'
@@ -52,6 +52,23 @@ export class TlsContexts {
   get expiries(): CertificateExpiry[] {
     const byListener = new Map(this.#contexts.map(({ name, expiries }) => [name, expiries]))
     return [...byListener.values()].flat()
+  }
+
+  /** To be called when all ports are open. The operator who has set these believes that something is encrypted. */
+  reportUnused(): void {
+    const settings = this.#settings
+    const isOfTls = (name: string): boolean => name.startsWith('ssl.')
+    const general = (Object.keys(tlsTable) as TlsSettingName[]).filter(
+      (name) => this.#contexts.length === 0 && isOfTls(name) && settings.describe(name).source !== 'default',
+    )
+    const scoped = settings.scopedNames.filter(
+      ({ scope, setting }) =>
+        isOfTls(setting) && !this.#contexts.some(({ name }) => name.toLowerCase() === scope),
+    )
+    const names = [...general, ...scoped.map(({ name }) => name)]
+    if (names.length === 0) return
+    const message = `these settings have no effect, because they apply to no open port that uses TLS: ${names.join(', ')}`
+    this.#onEvent({ level: 'warn', event: 'config.ignored', message, names })
   }
 
   /** Checks the stores that a listener would get. @throws Refused INVALID_CONFIG */

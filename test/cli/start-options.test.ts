@@ -15,3 +15,18 @@ t.test('a settings file in the encodings of editors and shells', async (t) => {
     t.same([nodeId, settings.get('broker.rack'), settings.takeIgnored()], [7, 'süd', []], what)
   }
 })
+
+t.test('settings of single listeners in the environment', async (t) => {
+  const { settings, warnings } = brokerOptions(
+    { set: { listeners: 'SASL_SSL://:9092' } },
+    {
+      LOGRAFT_LISTENER_NAME_SASL_SSL_SSL_CLIENT_AUTH: 'required',
+      LOGRAFT_LISTENER_NAME_SASL__SSL_SCRAM___SHA___256_SASL_JAAS_CONFIG: 'Module required;',
+      LOGRAFT_LISTENER_NAME_OTHER_SSL_CLIENT_AUTH: 'required',
+    },
+  )
+  t.equal(settings.ofListener('SASL_SSL').get('ssl.client.auth'), 'required')
+  t.equal(settings.ofListener('SASL_SSL', 'SCRAM-SHA-256').get('sasl.jaas.config'), 'Module required;')
+  t.equal(settings.get('ssl.client.auth'), 'none')
+  t.match(warnings, [/LOGRAFT_LISTENER_NAME_OTHER_SSL_CLIENT_AUTH has no effect/])
+})

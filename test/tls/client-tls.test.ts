@@ -202,3 +202,14 @@ t.test('a setting of TLS that cannot be honoured stops the start', async (t) => 
   ]
   for (const [values, expected] of cases) await t.rejects(launch(t, { ...ssl, ...values }).started, expected)
 })
+
+t.test('settings of TLS that no port uses are reported', async (t) => {
+  const { events } = await start(t, {
+    'ssl.client.auth': 'required',
+    'listener.name.ssl.ssl.cipher.suites': '',
+  })
+  t.match(events.named('config.ignored'), [
+    /no open port that uses TLS: ssl.client.auth, listener.name.ssl.ssl.cipher.suites$/,
+  ])
+  t.strictSame((await start(t, ssl)).events.named('config.ignored'), [])
+})

@@ -1,7 +1,9 @@
 import t from 'tap'
+import { registerBroker } from '../../../src/machines/cluster/brokers.ts'
 import { cluster } from '../../../src/machines/cluster/cluster.ts'
 import type { ClusterCommand } from '../../../src/machines/cluster/commands.ts'
 import { isEnabled } from '../../../src/machines/cluster/features.ts'
+import type { RegisteredBroker } from '../../../src/machines/cluster/state.ts'
 
 function controller() {
   const state = cluster.empty()
@@ -19,6 +21,21 @@ function controller() {
     ask({ type: 'finalizeLevel', level, validateOnly })
   return { state, register, finalize }
 }
+
+t.test(
+  'below level 3, endpoints are recorded again, because an earlier release drops them from its image',
+  async (t) => {
+    const changesOf = (maxLevel: number, protocol: string) => {
+      const { state, register } = controller()
+      register(1, maxLevel)
+      const endpoints = [{ name: 'A', protocol, host: 'host', port: 1 }]
+      const known = { ...(state.brokers.get(1) as RegisteredBroker), endpoints }
+      state.brokers.set(1, known)
+      return registerBroker(state, { type: 'registerBroker', ...known, freshClusterId: '' }).changes.length
+    }
+    t.strictSame([changesOf(0, 'SSL'), changesOf(0, 'PLAINTEXT'), changesOf(3, 'SSL')], [1, 0, 0])
+  },
+)
 
 t.test('a level is finalized only when every registered broker supports it', async (t) => {
   const { state, register, finalize } = controller()

@@ -1,0 +1,152 @@
+/** The port for other brokers with TLS and the secret, on real sockets. */
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { createServer } from 'node:tls'
+import t, { type Test } from 'tap'
+import { freePorts } from '../../bench/ports.ts'
+import { Client } from '../../client/client.ts'
+import { CertificateAuthority, type Identity } from '../certificates.ts'
+import type { SettingValues } from '../settings.ts'
+import { inlineStores, launch, temporaryFolder, tlsSocket } from './fixture.ts'
+
+const ca = new CertificateAuthority()
+const [one, two] = [ca.issue({ subject: 'CN=one' }), ca.issue({ subject: 'CN=two' })]
+const secret = { 'lograft.peer.secret.file': join(temporaryFolder(), 'secret') }
+writeFileSync(secret['lograft.peer.secret.file'], 'known to the brokers only\n')
+
+const withTls = (identity: Identity, more: SettingValues = {}) => ({
+  'listener.security.protocol.map': 'CONTROLLER:SSL',
+  ...inlineStores(identity),
+  ...more,
+})
+
+/** Broker 1 is the only controller, so it starts by itself, and the others start when they have reached it. */
+async function cluster(t: Test) {
+  const [port = 0] = await freePorts(1)
+  const folders = new Map<number, string>()
+  const run = (nodeId: number, settings: SettingValues, controllerPort = port) => {
+    const dataDir = folders.get(nodeId) ?? temporaryFolder()
+    folders.set(nodeId, dataDir)
+    const voters = [{ id: 1, host: '127.0.0.1', port: controllerPort }]
+    return launch(
+      t,
+      { 'controlled.shutdown.timeout.ms': 100, ...settings },
+      { nodeId, dataDir, voters, peerPort: nodeId === 1 ? null : 0 },
+    )
+  }
+  return { run, port }
+}
+
+t.test(
+  'brokers that know each other by their certificates replicate, and a client of the same authority cannot join',
+  async (t) => {
+    const { run } = await cluster(t)
+    const brokers = {
+      'lograft.peer.principals': 'User:CN=one; User:two',
+      'ssl.principal.mapping.rules': 'RULE:CN=(.*)/$1/',
+    }
+    const first = run(1, withTls(one, brokers))
+    const { bootstrap } = await first.started
+    await run(2, withTls(two, brokers)).started
+    const client = new Client({ bootstrap })
+    t.teardown(() => client.close())
+    await client.admin().createTopics([{ name: 'copied', partitions: 1, replicationFactor: 2 }])
+    t.match(await client.producer().send({ topic: 'copied', value: Buffer.alloc(500_000) }), { offset: 0 })
+    await client.close()
+
+    const intruder = run(3, withTls(ca.issue({ subject: 'CN=alice' }), brokers))
+    t.match(
+      await first.events.next('peer.refused'),
+      /not a broker's; if it is one, add User:alice to lograft.peer.principals/,
+    )
+    await intruder.stop()
+    await t.rejects(intruder.started)
+  },
+)
+
+t.test("by default, the broker's own subject and super.users count as brokers", async (t) => {
+  const { run } = await cluster(t)
+  const superUsers = { 'super.users': 'User:CN=one;User:CN=two' }
+  await run(1, withTls(one, { 'super.users': 'User:CN=two' })).started
+  await t.resolves(run(2, withTls(two, superUsers)).started)
+  await t.resolves(run(3, withTls(ca.issue({ subject: 'CN=one' }), superUsers)).started)
+})
+
+t.test('a broker connects only to a broker, under the name in its certificate', async (t) => {
+  const { run } = await cluster(t)
+  const elsewhere = ca.issue({ subject: 'CN=one', hosts: ['elsewhere.test'] })
+  await run(1, withTls(elsewhere, { 'super.users': 'User:CN=two' })).started
+  const unchecked = { 'ssl.endpoint.identification.algorithm': '' }
+  const cases: [SettingValues, RegExp][] = [
+    [withTls(one), /TLS failed: its certificate is for a different host/],
+    [withTls(two, unchecked), /TLS failed: its certificate is not a broker's/],
+    [
+      withTls(new CertificateAuthority().issue()),
+      /TLS failed: its certificate is not signed by an authority/,
+    ],
+  ]
+  await Promise.all(
+    cases.map(async ([settings, expected], index) => {
+      const refused = run(index + 2, settings)
+      t.match(await refused.events.next('peer.unreachable'), expected)
+      await refused.stop()
+    }),
+  )
+})
+
+t.test(
+  'with the secret, certificates only encrypt, and a relay between two sessions is noticed',
+  async (t) => {
+    const { run, port } = await cluster(t)
+    const serverOnly = (subject: string) => ca.issue({ subject, usage: 'server' })
+    const asKafka = {
+      ...secret,
+      'inter.broker.listener.name': 'INSIDE',
+      'listener.security.protocol.map': 'INSIDE:SASL_SSL',
+    }
+    const first = run(1, withTls(serverOnly('CN=one'), asKafka))
+    await first.started
+    await t.resolves(run(2, withTls(serverOnly('CN=two'), asKafka)).started)
+
+    const plaintext = run(3, secret)
+    t.match(await first.events.next('peer.refused'), /it does not use TLS/)
+    await plaintext.stop()
+
+    const relay = createServer({ key: two.key, cert: two.cert }, (near) => {
+      near.on('error', () => {})
+      void tlsSocket(t, `127.0.0.1:${port}`, { ca: ca.cert }).then(
+        (far) => near.pipe(far).pipe(near),
+        () => near.destroy(),
+      )
+    })
+    const [relayPort = 0] = await freePorts(1)
+    await new Promise<void>((resolve) => relay.listen(relayPort, '127.0.0.1', resolve))
+    t.teardown(() => void relay.close())
+    const relayed = run(4, withTls(serverOnly('CN=four'), asKafka), relayPort)
+    t.match(await relayed.events.next('peer.refused'), /does not know the secret/)
+    await relayed.stop()
+  },
+)
+
+t.test('TLS and the secret are turned on by rolling restarts', async (t) => {
+  const { run } = await cluster(t)
+  const phases = ['allow', 'prefer', 'require'].map((mode) =>
+    withTls(one, { ...secret, 'lograft.peer.tls.mode': mode, 'lograft.peer.secret.mode': mode }),
+  )
+  let first = run(1, {})
+  await first.started
+  let second = run(2, {})
+  await second.started
+  for (const settings of phases) {
+    await second.stop()
+    second = run(2, settings)
+    await t.resolves(second.started, 'joins a broker of the previous phase')
+    await first.stop()
+    first = run(1, settings)
+    await first.started
+  }
+  t.strictSame([...first.events.named('peer.refused'), ...second.events.named('peer.refused')], [])
+  const withoutSecret = run(3, withTls(one))
+  t.match(await withoutSecret.events.next('peer.refused'), /secret/)
+  await withoutSecret.stop()
+})
