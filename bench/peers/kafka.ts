@@ -15,6 +15,8 @@ const jvm = [
   '-XX:+UseG1GC',
   '-XX:MaxGCPauseMillis=20',
   '-XX:InitiatingHeapOccupancyPercent=35',
+  // The jars of `npm run test:install` log through this library, and the ready line is expected on stdout.
+  '-Dorg.slf4j.simpleLogger.logFile=System.out',
 ]
 
 const logging = `rootLogger.level = info

@@ -21,7 +21,14 @@ export class JavaLoad {
 
   /** The JVM ends with its input, so it does not outlive this process. */
   constructor(classPath: string, clientProperties: string) {
-    const options = ['-Xms512m', '-Xmx512m', '-XX:+UseSerialGC', '-Dlog4j2.level=OFF', '-cp', classPath]
+    const options = [
+      '-Xms512m',
+      '-Xmx512m',
+      '-XX:+UseSerialGC',
+      '-Dorg.slf4j.simpleLogger.defaultLogLevel=error',
+      '-cp',
+      classPath,
+    ]
     this.#child = spawn('java', [...options, source, clientProperties], {
       stdio: ['pipe', 'pipe', 'inherit'],
     })
