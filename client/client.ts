@@ -54,6 +54,7 @@ export type {
   TransactionDescription,
   TransactionListing,
 } from './admin/admin-transactions.ts'
+export type { NewScramCredential, ScramCredentialName, ScramUser } from './admin/admin-users.ts'
 export type { DecommissionOptions } from './admin/decommission.ts'
 export type { WaitOptions } from './admin/polling.ts'
 export type { LeaderTransfer } from './admin/transfer-plan.ts'

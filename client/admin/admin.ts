@@ -31,6 +31,7 @@ import * as moves from './admin-reassignments.ts'
 import { describeRetention, type PartitionRetention, type RetentionOptions } from './admin-retention.ts'
 import * as topics from './admin-topics.ts'
 import * as transactions from './admin-transactions.ts'
+import * as users from './admin-users.ts'
 import { type DecommissionOptions, decommission } from './decommission.ts'
 import type { WaitOptions } from './polling.ts'
 import type { LeaderTransfer } from './transfer-plan.ts'
@@ -152,6 +153,23 @@ export class Admin {
     return this.#run('alterClientQuotas', (cluster) =>
       quotas.alterClientQuotas(cluster, entity, changes, options),
     )
+  }
+
+  /** Sorted by name; all users unless some are named. @throws KafkaError RESOURCE_NOT_FOUND */
+  describeUserScramCredentials(names: readonly string[] | null = null): Promise<users.ScramUser[]> {
+    return this.#run('describeUserScramCredentials', (cluster) =>
+      users.describeUserScramCredentials(cluster, names),
+    )
+  }
+
+  /** Creates a user, or changes its password for one mechanism. */
+  setScramCredential(credential: users.NewScramCredential): Promise<void> {
+    return this.#run('setScramCredential', (cluster) => users.setScramCredential(cluster, credential))
+  }
+
+  /** @throws KafkaError RESOURCE_NOT_FOUND */
+  deleteScramCredential(credential: users.ScramCredentialName): Promise<void> {
+    return this.#run('deleteScramCredential', (cluster) => users.deleteScramCredential(cluster, credential))
   }
 
   /** Returns all configs, or only those of `names`. */

@@ -12,6 +12,7 @@ import {
   scramIterations,
   scramKeys,
   scramMechanisms,
+  scramSaltOf,
   serverSignature,
 } from '../../src/protocol/scram.ts'
 import { AuthenticationFailed } from '../base/security-errors.ts'
@@ -69,13 +70,24 @@ export class Scram implements Mechanism {
   #saltedPassword({ salt, iterations }: ServerFirst): Promise<Buffer> {
     const parameters = `${iterations} ${salt.toString('hex')}`
     if (this.#salted?.parameters === parameters) return this.#salted.password
-    const { hash, keyBytes } = scramMechanisms[this.name]
-    const password = new Promise<Buffer>((resolve, reject) => {
-      pbkdf2(this.#password, salt, iterations, keyBytes, hash, (error, key) =>
-        error ? reject(error) : resolve(key),
-      )
-    })
+    const password = saltPassword(this.name, this.#password, { salt, iterations })
     this.#salted = { parameters, password }
     return password
   }
+}
+
+/** Runs on the thread pool. */
+export function saltPassword(
+  mechanism: ScramMechanism,
+  password: string,
+  { salt, iterations }: Pick<ServerFirst, 'salt' | 'iterations'>,
+): Promise<Buffer> {
+  const { hash, keyBytes } = scramMechanisms[mechanism]
+  return new Promise((resolve, reject) => {
+    pbkdf2(password, salt, iterations, keyBytes, hash, (error, key) => (error ? reject(error) : resolve(key)))
+  })
+}
+
+export function newScramSalt(): Buffer {
+  return scramSaltOf(randomBytes(32))
 }

@@ -15,6 +15,7 @@ import { addQuota } from './quota-program.ts'
 import { addSnapshot } from './snapshot-program.ts'
 import { OutputLost, outputFailure, printMessage, watchStdout } from './terminal.ts'
 import { addTransaction } from './transaction-program.ts'
+import { addUser } from './user-program.ts'
 
 /** Runs a command line and returns the exit code. */
 export async function run(words: readonly string[]): Promise<number> {
@@ -69,6 +70,7 @@ function program(): Command {
   addSnapshot(root)
   addTransaction(root)
   addAcl(root)
+  addUser(root)
   addQuota(root)
   addCluster(root)
   addLog(root)

@@ -22,14 +22,20 @@ export interface PeerSecret {
  */
 export function readSecret(disk: Disk, path: string, setting: string): string {
   const text = readTextFile(disk, path, setting)
-  const refuse = (problem: string) => invalid(setting, `${path} ${problem}`)
-  if (text.includes('\ufffd')) throw refuse('is not UTF-8 or UTF-16 text: save it as UTF-8')
+  const problem = secretProblem(text)
+  if (problem !== null) throw invalid(setting, `${path} ${problem}`)
+  return text
+}
+
+/** Why text is not a secret that somebody could type, as the rest of a sentence about its file; null if it is one. */
+export function secretProblem(text: string): string | null {
+  if (text.includes('\ufffd')) return 'is not UTF-8 or UTF-16 text: save it as UTF-8'
   const lines = text.split('\n').length
-  if (lines > 1) throw refuse(`has ${lines} lines: it must hold the secret and nothing else`)
+  if (lines > 1) return `has ${lines} lines: it must hold the secret and nothing else`
   const invisible = /(?!\t)[\p{Cc}\p{Cf}]/u.exec(text)?.[0].codePointAt(0)
-  if (invisible === undefined) return text
+  if (invisible === undefined) return null
   const name = `U+${invisible.toString(16).toUpperCase().padStart(4, '0')}`
-  throw refuse(`contains the invisible character ${name}: remove it, and save the file as UTF-8`)
+  return `contains the invisible character ${name}: remove it, and save the file as UTF-8`
 }
 
 /** Nobody has to type this secret, so it may have several lines or be random bytes. @throws as `readTextFile` */
