@@ -32,6 +32,8 @@ t.test('the help texts', async (t) => {
     ['acl'],
     ['acl', 'add'],
     ['acl', 'check'],
+    ['user'],
+    ['user', 'create'],
     ['quota'],
     ['quota', 'set'],
     ['cluster'],

@@ -1,5 +1,6 @@
-/** A server with the handlers that a test chooses, and clients that write and read frames. */
+/** A server with the handlers that a test chooses, and clients that write and read frames. It uses SASL if mechanisms are enabled. */
 
+import { BrokerAuthentication } from '../../src/authentication/broker-authentication.ts'
 import { Reader } from '../../src/base/bytes.ts'
 import type { BrokerEvent } from '../../src/base/event.ts'
 import { Writer } from '../../src/base/writer.ts'
@@ -7,6 +8,8 @@ import type { Broker } from '../../src/broker/broker.ts'
 import { Purgatory } from '../../src/broker/partitions/purgatory.ts'
 import type { ApiHandler } from '../../src/handlers/handler.ts'
 import { LoopBudget } from '../../src/io/loop-budget.ts'
+import { nodeDownload } from '../../src/io/node-download.ts'
+import { nodeWorld } from '../../src/io/node-world.ts'
 import type { Clock, Connection, Net } from '../../src/io/world.ts'
 import { newestLevel } from '../../src/machines/cluster/features.ts'
 import { type ClusterState, emptyClusterState } from '../../src/machines/cluster/state.ts'
@@ -23,6 +26,7 @@ export interface Fixture<N extends Net = MemoryNet, C extends Clock = ManualCloc
   readonly clock: C
   readonly events: BrokerEvent[]
   readonly image: ClusterState
+  readonly authentication: BrokerAuthentication
   client(): Promise<Client>
 }
 
@@ -52,16 +56,21 @@ export async function startServer(
     purgatory: new Purgatory(world.clock, loopBudget, held.knobs),
     event: (event: BrokerEvent) => void events.push(event),
   } as unknown as Broker
-  const server = new Server(broker, { handlers })
-  const { port } = await server.listen({
-    name: 'PLAINTEXT',
-    protocol: 'PLAINTEXT',
-    host: '127.0.0.1',
-    port: 0,
+  const protocol = held.get('sasl.enabled.mechanisms') === '' ? 'PLAINTEXT' : 'SASL_PLAINTEXT'
+  const listener = { name: protocol, protocol, host: '127.0.0.1', port: 0 } as const
+  const authentication = new BrokerAuthentication({
+    settings: held,
+    world: { ...nodeWorld(), ...world },
+    image,
+    download: nodeDownload,
+    onEvent: (event) => broker.event(event),
   })
+  await authentication.open([listener])
+  const server = new Server(broker, { handlers, authentication })
+  const { port } = await server.listen(listener)
   const { net, clock } = world
   const client = async () => new Client(await net.connect({ host: '127.0.0.1', port, timeoutMs: 5000 }))
-  return { server, net, clock, events, image, client }
+  return { server, net, clock, events, image, authentication, client }
 }
 
 /** Frames are read in their order of arrival. */
