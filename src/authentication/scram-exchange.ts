@@ -69,7 +69,7 @@ export class ScramExchange implements SaslExchange {
     const { user } = clientFirst
     const final = parseClientFinal(message)
     if (final === null) throw new CredentialsRejected('the final message is malformed')
-    // librdkafka before 2.6.1 repeats its own nonce in front, which Kafka tolerates, too.
+    // Older versions of librdkafka repeat their own nonce in front.
     if (!final.nonce.endsWith(nonce) || final.header !== clientFirst.header)
       throw new CredentialsRejected('the final message belongs to a different exchange')
     const authMessage = `${clientFirst.bare},${serverFirst},${final.withoutProof}`

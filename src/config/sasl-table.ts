@@ -30,7 +30,7 @@ export const saslTable = {
   'sasl.server.max.receive.size': int(
     524_288,
     'The largest request that is accepted before a client has authenticated, in bytes.',
-    { min: 1, ...perListener },
+    { negative: 2 ** 31 - 1, ...perListener },
   ),
   'connection.failed.authentication.delay.ms': int(
     100,
@@ -50,7 +50,7 @@ export const saslTable = {
   'sasl.oauthbearer.jwks.endpoint.refresh.ms': long(
     3_600_000,
     'How long the keys are used before they are loaded again, in ms. A token with an unknown key loads them earlier.',
-    { min: 0, ...perMechanism },
+    { negative: 0, ...perMechanism },
   ),
   'sasl.oauthbearer.expected.issuer': text('', "The 'iss' claim that a token must have.", perMechanism),
   'sasl.oauthbearer.expected.audience': row(

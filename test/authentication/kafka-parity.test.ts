@@ -126,17 +126,13 @@ t.test('PLAIN', async (t) => {
 
 t.test('SCRAM', async (t) => {
   const bare = 'n=cat,r=abc'
-  const attempt = async (password: string, change = (final: string) => final, noncePrefix = '') => {
+  const attempt = async (password: string, change = (final: string) => final) => {
     const client = await connect()
     const { reply } = await logIn(client, 'SCRAM-SHA-256', `n,,${bare}`)
-    const { outcome } = await authenticate(
-      client,
-      change(scramFinal('sha256', password, bare, reply, noncePrefix)),
-    )
+    const { outcome } = await authenticate(client, change(scramFinal('sha256', password, bare, reply)))
     return [outcome, await isServed(client)]
   }
   t.same(await attempt('cat-secret'), ['NONE', true])
-  t.same(await attempt('cat-secret', undefined, 'abc'), ['NONE', true], 'the nonce of older librdkafka')
   t.same(await attempt('wrong'), [invalidScram, false])
   t.same(await attempt('cat-secret', (final) => final.replace('r=abc', 'r=abd')), [invalidScram, false])
   t.same(await attempt('cat-secret', (final) => final.replace(/,p=.*/, '')), [invalidScram, false])

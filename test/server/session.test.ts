@@ -258,6 +258,17 @@ t.test('a session ends with its token, and a new token extends it', async (t) =>
   )
 })
 
+t.test('SCRAM accepts the nonce as older librdkafka repeats it', async (t) => {
+  const { client: connect, image } = await start()
+  setPassword(image, 'ann', 'secret')
+  const client = await connect()
+  const { reply } = await logIn(client, 'SCRAM-SHA-256', 'n,,n=ann,r=abc')
+  t.equal(
+    (await authenticate(client, scramFinal('sha256', 'secret', 'n=ann,r=abc', reply, 'abc'))).outcome,
+    'NONE',
+  )
+})
+
 t.test('SCRAM does not reveal whether a user exists', async (t) => {
   const brokers = [await start(), await start()] as const
   for (const { image } of brokers) setPassword(image, 'ann', 'secret', { iterations: 8192 })
