@@ -29,11 +29,12 @@ async function usersOf(
   const { authentication } = await openAuthentication(settings, { files: { '/jaas.conf': content } })
   return ['ann', 'bob', 'cät', 'broker'].filter((user) => {
     try {
-      return authentication
+      const step = authentication
         .ofListener(listener)
         ?.mechanisms.get('PLAIN')
         ?.start()
         .step(Buffer.from(`\0${user}\0pw`))
+      return step !== undefined
     } catch {
       return false
     }
