@@ -42,6 +42,8 @@ export const defaultKnobs = {
 
   /** How often a replica looks at its timers: elections, heartbeats, housekeeping. */
   tickMs: 50,
+  /** 1: a restarted replica votes at once, because all brokers start together and none can be leading. */
+  votesAtStart: 0,
   /** The approximate size of one append to a follower, and of one piece of an image. */
   appendBytesMax: 1_048_576,
   /** Appends sent to one follower of one partition and not yet on its disk. */

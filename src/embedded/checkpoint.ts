@@ -82,6 +82,7 @@ export class SavedCluster {
   async restore(faults: Faults, options: TimeoutOptions): Promise<void> {
     const { view, waits, clock } = this.#context
     const lifecycle = this.#lifecycle
+    this.#context.staleMembers.markAll(view)
     await lifecycle.killAll()
     faults.clear()
     clock.advancedMs = this.#advancedMs

@@ -17,7 +17,11 @@ export interface ClusterNodeOptions {
 }
 
 /** What a start chooses. `port` is that of broker 1. */
-export type NodeStart = Pick<StartOptions, 'settings' | 'onEvent'> & Partial<StartOptions>
+export type NodeStart = Pick<StartOptions, 'settings' | 'onEvent'> &
+  Partial<StartOptions> & {
+    /** Clients that connect during the start wait for it, instead of being refused and backing off. */
+    readonly reservesPorts?: boolean
+  }
 
 export const peerPort = 9093
 
@@ -72,6 +76,8 @@ export class ClusterNode {
       handlersFor,
       disconnectPeers: () => platform.peers.kill(peerHost),
     })
+    if (start.reservesPorts === true)
+      for (const listener of options.listeners ?? []) instance.net.reserve(listener)
     this.instance = instance
     this.running = await instance.started
     return this.running

@@ -88,6 +88,22 @@ export class ClusterView {
     return leader
   }
 
+  /** Starts an election in each partition without a leader, which would otherwise wait for its timeout. */
+  campaign(): void {
+    for (const topic of this.topics) {
+      for (const [index, placement] of topic.placements.entries()) {
+        const replicas = this.replicas(topic, index, this.connected).map(({ broker, partition }) => ({
+          replica: partition.replica,
+          rank: placement.indexOf(broker.nodeId),
+        }))
+        if (replicas.some(({ replica }) => replica.role === 'leader')) continue
+        replicas
+          .sort((a, b) => b.replica.log.end - a.replica.log.end || a.rank - b.rank)[0]
+          ?.replica.campaign()
+      }
+    }
+  }
+
   /** Whether a majority of a partition's replicas can reach each other. */
   canElect(topic: Topic, index: number): boolean {
     return 2 * this.replicas(topic, index, this.connected).length > (topic.placements[index]?.length ?? 0)

@@ -20,6 +20,7 @@ import type { Platform } from './platform.ts'
 import { type RecordsOptions, storedRecords, type TopicRecord } from './records.ts'
 import { SeenFetches } from './seen-fetches.ts'
 import { type SettledOptions, whenSettled } from './settled.ts'
+import { StaleMembers } from './stale-members.ts'
 import { type TimeoutOptions, timeoutChecks, Waits } from './waits.ts'
 
 export interface Cluster {
@@ -66,6 +67,7 @@ export async function launchCluster(options: ClusterOptions, platform: Platform)
   const stop = (): Promise<void> =>
     waits.keepingAlive(async () => {
       faults.clear()
+      context.staleMembers.clear()
       waits.close()
       await lifecycle.stopAll()
       // A restore in progress ends at its next step, and may be writing to the data folders until then.
@@ -111,13 +113,15 @@ export async function launchCluster(options: ClusterOptions, platform: Platform)
 function contextOf({ nodes = 1, dataDir = '/memory' }: ClusterOptions, platform: Platform): KitContext {
   const clock = new AdvancingClock(platform.clock)
   const view = new ClusterView()
+  const requestFaults = new RequestFaults()
   const context = {
     platform,
     clock,
     view,
     waits: new Waits(platform),
     fetches: new SeenFetches(),
-    requestFaults: new RequestFaults(),
+    requestFaults,
+    staleMembers: new StaleMembers(requestFaults, clock),
     rebalances: new ForcedRebalances(view, clock),
   }
   for (let nodeId = 1; nodeId <= nodes; nodeId++) {

@@ -4,6 +4,7 @@ import type { ForcedRebalances } from './faults/forced-rebalances.ts'
 import type { RequestFaults } from './faults/request-faults.ts'
 import type { Platform } from './platform.ts'
 import type { SeenFetches } from './seen-fetches.ts'
+import type { StaleMembers } from './stale-members.ts'
 import type { Waits } from './waits.ts'
 
 /** What the parts of one cluster's kit share. */
@@ -14,5 +15,6 @@ export interface KitContext {
   readonly waits: Waits
   readonly fetches: SeenFetches
   readonly requestFaults: RequestFaults
+  readonly staleMembers: StaleMembers
   readonly rebalances: ForcedRebalances
 }

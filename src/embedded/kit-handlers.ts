@@ -2,42 +2,51 @@
 import type { ApiHandler, RequestContext } from '../handlers/handler.ts'
 import { apiHandlers } from '../handlers/table.ts'
 import { Fetch } from '../protocol/apis/fetch.ts'
+import { Heartbeat } from '../protocol/apis/heartbeat.ts'
+import { JoinGroup } from '../protocol/apis/join-group.ts'
+import { LeaveGroup } from '../protocol/apis/leave-group.ts'
+import { OffsetCommit } from '../protocol/apis/offset-commit.ts'
 import { Produce } from '../protocol/apis/produce.ts'
 import { SyncGroup } from '../protocol/apis/sync-group.ts'
-import type { RequestOf } from '../protocol/notation.ts'
+import type { AnyApi, RequestOf } from '../protocol/notation.ts'
 import { batchHeaderSize, maxTimestamp } from '../records/batch.ts'
 import type { BrokerProcess } from './broker-process.ts'
 import type { KitContext } from './kit-context.ts'
+import type { MemberRequest } from './stale-members.ts'
 
-export function kitHandlers(
-  { requestFaults, fetches, clock }: KitContext,
-  instance: BrokerProcess,
-): ApiHandler[] {
-  const observe = (handler: ApiHandler): ApiHandler['handle'] => {
-    switch (handler.api.key) {
-      case Fetch.key:
-        return (request, context) => {
-          fetches.fetched(request, context)
-          return handler.handle(request, context)
-        }
-      case SyncGroup.key:
-        return (request, context) => {
-          fetches.assigned(context)
-          return handler.handle(request, context)
-        }
-      case Produce.key:
-        return (request, context) =>
-          handler.handle(
-            request,
-            clock.isAdvanced ? onClockOfProducer(request, context, clock.advancedMs) : context,
-          )
-      default:
-        return (request, context) => handler.handle(request, context)
+type Observer = (request: never, context: RequestContext) => void
+
+export function kitHandlers(kit: KitContext, instance: BrokerProcess): ApiHandler[] {
+  const { requestFaults, clock } = kit
+  const observers = observersOf(kit)
+  return apiHandlers.map((handler) => {
+    const observe = observers.get(handler.api)
+    const handle: ApiHandler['handle'] = (request, context) => {
+      observe?.(request, context)
+      const isShifted = clock.isAdvanced && handler.api === Produce
+      return handler.handle(
+        request,
+        isShifted ? onClockOfProducer(request, context, clock.advancedMs) : context,
+      )
     }
+    return requestFaults.intercept({ ...handler, handle }, instance)
+  })
+}
+
+function observersOf({ fetches, staleMembers }: KitContext): Map<AnyApi, Observer> {
+  const heard = (request: MemberRequest) => staleMembers.heardFrom(request)
+  const leaves = (request: RequestOf<typeof LeaveGroup>): void => {
+    for (const { memberId } of request.members.length > 0 ? request.members : [request])
+      staleMembers.leaves(memberId)
   }
-  return apiHandlers.map((handler) =>
-    requestFaults.intercept({ ...handler, handle: observe(handler) }, instance),
-  )
+  return new Map<AnyApi, Observer>([
+    [Fetch, (request, context) => fetches.fetched(request, context)],
+    [JoinGroup, (request, { clientId }) => staleMembers.joins(request, clientId ?? '')],
+    [SyncGroup, (_, context) => fetches.assigned(context)],
+    [Heartbeat, heard],
+    [OffsetCommit, heard],
+    [LeaveGroup, leaves],
+  ])
 }
 
 /**

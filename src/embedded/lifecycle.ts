@@ -48,7 +48,7 @@ export class Lifecycle {
   }
 
   /** Resolves when the broker serves. */
-  async #start(node: ClusterNode): Promise<void> {
+  async #start(node: ClusterNode, isWithAll: boolean): Promise<void> {
     const { port, http, onEvent } = this.#options
     const { nodes } = this.#context.view
     const { nodeId } = node
@@ -58,7 +58,8 @@ export class Lifecycle {
     this.#noteIssued(node)
     const running = await node.start({
       port: port ?? 0,
-      settings: brokerSettings(this.#options),
+      reservesPorts: isWithAll && node.running !== null,
+      settings: brokerSettings(this.#options, { votesAtStart: isWithAll ? 1 : 0 }),
       onEvent: (event) => onEvent?.(event, nodeId),
       http: http === true ? { port: 0 } : undefined,
       ...(nodes.length > 1 && { voters }),
@@ -72,7 +73,8 @@ export class Lifecycle {
 
   /** Rejects as soon as one start fails. The others may be waiting for that broker, and are left to the caller. */
   async startAll(nodes: readonly ClusterNode[]): Promise<void> {
-    await Promise.all(nodes.map((node) => this.#start(node)))
+    await Promise.all(nodes.map((node) => this.#start(node, true)))
+    this.#context.view.campaign()
   }
 
   async killAll(): Promise<void> {
@@ -117,7 +119,7 @@ export class Lifecycle {
     if (node.instance === before) {
       const start: { error?: unknown } = {}
       this.#starts.set(node, start)
-      this.#start(node).catch((error: unknown) => {
+      this.#start(node, false).catch((error: unknown) => {
         start.error = error
       })
     }
@@ -127,6 +129,7 @@ export class Lifecycle {
       throw new Error(`restart: broker ${node.nodeId} did not start: ${messageOf(start.error)}`, {
         cause: start.error,
       })
+    if (view.serving.length > 0) view.campaign()
     // The broker may have missed an advance of the clock.
     if (clock.isAdvanced && view.connected.length > 0) await runMaintenance(this.#context, 'restart', options)
   }

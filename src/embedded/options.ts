@@ -109,6 +109,9 @@ export function brokerSettings(options: ClusterOptions, knobs: Partial<Knobs> = 
   }
   const settings = new Settings({
     emptyFetchWaitMsMax: options.emptyFetchWaitMs ?? emptyFetchWaitMs,
+    // A broker that is not there refuses a connection at once, so trying again costs little.
+    peerBackoffMs: 2,
+    peerBackoffMaxMs: 100,
     ...knobs,
   })
   for (const [name, value] of Object.entries(defaults)) settings.set(name, String(value), 'file')

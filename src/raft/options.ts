@@ -44,6 +44,8 @@ export interface RaftSettings {
   readonly electionTimeoutMs: number
   /** A small part of the election time-out, so that several heartbeats may be lost. */
   readonly heartbeatMs: number
+  /** No leader can exist when this member starts, so it need not protect one by withholding its vote. */
+  readonly votesAtStart?: boolean
   /** The approximate size of one append. */
   readonly appendBytesMax: number
   /**

@@ -53,7 +53,7 @@ export class Raft<Entries> implements Transitions {
     this.#state = state
     // After a restart this member does not know whether there is a leader: for an election time-out it grants
     // no vote against one.
-    const heardMs = state.epoch > 0 ? nowMs : -Infinity
+    const heardMs = state.epoch > 0 && state.settings.votesAtStart !== true ? nowMs : -Infinity
     const deadlineMs = nowMs + state.electionDelayMs()
     this.#role = new Follower(state, this, { leaderId: -1, heardMs, deadlineMs })
     if (state.isSingleVoter) this.campaign('vote', nowMs)

@@ -39,6 +39,7 @@ export interface HostSettings {
   readonly tickMs: number
   readonly electionTimeoutMs: number
   readonly heartbeatMs: number
+  readonly votesAtStart?: boolean
   /** The limit for logs and ballots that are synced at the same time. */
   readonly syncsInFlightMax: number
   /** The size of one append to a follower, approximately. Default: 1 MiB. */
@@ -132,6 +133,7 @@ export class ReplicaHost implements MemberHost {
     this.#raftSettings = {
       electionTimeoutMs: settings.electionTimeoutMs,
       heartbeatMs: settings.heartbeatMs,
+      votesAtStart: settings.votesAtStart === true,
       appendBytesMax: settings.appendBytesMax ?? 1_048_576,
       inflightBytesMax: settings.inflightBytesMax ?? 8_388_608,
       inflightAppendsMax: settings.inflightAppendsMax ?? 64,

@@ -1,6 +1,15 @@
 import type { Connection, ListeningPort, Net } from '../io/world.ts'
 
 const pruneSizeMin = 64
+const backlogMax = 511
+
+type ListenArguments = Parameters<Net['listen']>
+
+interface Reservation {
+  readonly waiting: Set<Connection>
+  readonly listening: Promise<ListeningPort>
+  accept(connection: Connection): void
+}
 
 /**
  * Any network, real or simulated, as a process sees it that lives inside this one. When the process ends, its ports
@@ -12,6 +21,7 @@ export class ProcessNet implements Net {
   readonly #listeners = new Set<ListeningPort>()
   /** Weak, because only the owner of a connection learns that it has closed. */
   readonly #connections = new Set<WeakRef<Connection>>()
+  readonly #reservations = new Map<number, Reservation>()
   #pruneSize = pruneSizeMin
   #isAlive = true
 
@@ -21,7 +31,37 @@ export class ProcessNet implements Net {
     this.#admits = admits
   }
 
-  async listen(...[options, onConnection, onFault]: Parameters<Net['listen']>): Promise<ListeningPort> {
+  /** Listens ahead of the process, whose `listen` on this port then gets the connections that have arrived. */
+  reserve(address: ListenArguments[0]): void {
+    const reservation: Reservation = {
+      waiting: new Set(),
+      accept: (connection) => {
+        if (reservation.waiting.size >= backlogMax) return connection.destroy()
+        connection.pause()
+        connection.onClose = () => reservation.waiting.delete(connection)
+        reservation.waiting.add(connection)
+      },
+      listening: this.#listen(address, (connection) => reservation.accept(connection)),
+    }
+    // `listen` reports the failure.
+    reservation.listening.catch(() => {})
+    this.#reservations.set(address.port, reservation)
+  }
+
+  listen(...[address, onConnection, onFault]: ListenArguments): Promise<ListeningPort> {
+    const reservation = this.#reservations.get(address.port)
+    if (reservation === undefined || !this.#isAlive) return this.#listen(address, onConnection, onFault)
+    this.#reservations.delete(address.port)
+    reservation.accept = onConnection
+    for (const connection of reservation.waiting) {
+      reservation.waiting.delete(connection)
+      connection.resume()
+      onConnection(connection)
+    }
+    return reservation.listening
+  }
+
+  async #listen(...[options, onConnection, onFault]: ListenArguments): Promise<ListeningPort> {
     const accept = (connection: Connection): void => {
       if (this.#isAlive && this.#admits()) onConnection(this.#track(connection))
       else connection.destroy()

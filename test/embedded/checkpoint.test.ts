@@ -64,16 +64,17 @@ for (const nodes of [1, 3]) {
   t.test(`${nodes} broker(s): connected kafkajs clients continue from the checkpoint`, async (t) => {
     const cluster = await clusterFor(t, { nodes, topics: ['orders'] })
     const { send } = await kafkajsProducer(t, cluster, { idempotent: true })
-    const { received } = await kafkajsConsumer(t, cluster)
+    // The consumer fetches long before its next heartbeat.
+    const { received } = await kafkajsConsumer(t, cluster, { heartbeatInterval: 1000 })
     await send('orders', 'seed')
     await cluster.settled()
     const checkpoint = await cluster.checkpoint()
-    for (const round of ['a', 'b', 'c']) {
-      received.length = 0
-      await send('orders', `${round}1`, `${round}2`)
-      await cluster.settled({ groups: ['billing'] })
-      t.strictSame(received, [`${round}1`, `${round}2`])
+    for (const values of [['a'], ['b', 'c'], ['d']]) {
       await checkpoint.restore()
+      received.length = 0
+      await send('orders', ...values)
+      await cluster.settled({ groups: ['billing'] })
+      t.strictSame(received, values)
     }
   })
 

@@ -70,7 +70,12 @@ export async function kafkajsConsumer(
   cluster: Cluster,
   { fromBeginning = true, ...options }: Partial<ConsumerConfig> & { fromBeginning?: boolean } = {},
 ): Promise<{ consumer: Consumer; received: string[] }> {
-  const consumer = kafkajsFor(cluster).consumer({ groupId: 'billing', heartbeatInterval: 50, ...options })
+  const consumer = kafkajsFor(cluster).consumer({
+    groupId: 'billing',
+    heartbeatInterval: 50,
+    maxWaitTimeInMs: 100,
+    ...options,
+  })
   const received: string[] = []
   t.teardown(() => consumer.disconnect())
   await consumer.subscribe({ topic: 'orders', fromBeginning })

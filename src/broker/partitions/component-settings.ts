@@ -49,6 +49,7 @@ export function hostSettings(settings: Settings): HostSettings {
   return {
     ...(slowMs === 0 ? {} : { slowLeader: { slowMs, windowMs: slowWindowMs, windows: slowWindows } }),
     tickMs,
+    votesAtStart: settings.knobs.votesAtStart === 1,
     electionTimeoutMs: settings.get('lograft.election.timeout.ms'),
     heartbeatMs: settings.get('lograft.heartbeat.ms'),
     appendBytesMax,

@@ -90,7 +90,7 @@ export async function isZeros(file: File, position: number, end: number): Promis
   const chunk = Buffer.allocUnsafe(Math.min(65_536, end - position))
   for (let at = position; at < end; ) {
     const got = await file.readAsync(chunk.subarray(0, end - at), at)
-    if (got === 0 || chunk.subarray(0, got).some((byte) => byte !== 0)) return false
+    if (got === 0 || !chunk.subarray(0, got).equals(zerosOf(got))) return false
     at += got
   }
   return true
