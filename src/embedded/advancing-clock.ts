@@ -13,7 +13,7 @@ export class AdvancingClock implements Clock {
     return this.advancedMs > 0
   }
   now(): number {
-    return this.#clock.now() + this.advancedMs
+    return Math.round(this.#clock.now()) + this.advancedMs
   }
   monotonic(): number {
     return this.#clock.monotonic()

@@ -16,8 +16,10 @@ import { kitHandlers } from './kit-handlers.ts'
 import { type EmbeddedBroker, Lifecycle } from './lifecycle.ts'
 import { type ClusterOptions, initialTopics, type TopicOptions } from './options.ts'
 import { pendingReplication } from './pending-work.ts'
-import type { Platform } from './platform.ts'
+import { memoryFolder, type Platform } from './platform.ts'
 import { type RecordsOptions, storedRecords, type TopicRecord } from './records.ts'
+import { type ClientConfigOptions, type ClientConfigs, clientConfigOf } from './security/client-configs.ts'
+import { ClusterSecurity } from './security/cluster-security.ts'
 import { SeenFetches } from './seen-fetches.ts'
 import { type SettledOptions, whenSettled } from './settled.ts'
 import { StaleMembers } from './stale-members.ts'
@@ -48,6 +50,14 @@ export interface Cluster {
   settled(options?: SettledOptions): Promise<void>
   /** Returns the broker that leads a partition, 0 by default, and waits for an election if necessary. */
   leader(topic: string, partition?: number): Promise<EmbeddedBroker>
+  /**
+   * Returns the options with which a client library connects: addresses, and with `security` the certificates and the
+   * password of a user.
+   */
+  clientConfig<Library extends keyof ClientConfigs>(
+    library: Library,
+    options?: ClientConfigOptions,
+  ): ClientConfigs[Library]
   /** Saves the state of the cluster in memory. Clients notice nothing. */
   checkpoint(options?: TimeoutOptions): Promise<Checkpoint>
   /** Answers the requests in progress, then stops all brokers and releases everything. */
@@ -57,9 +67,10 @@ export interface Cluster {
 
 /** As `startCluster`, on any platform. The options must have passed `checkClusterOptions`. */
 export async function launchCluster(options: ClusterOptions, platform: Platform): Promise<Cluster> {
+  const security = await ClusterSecurity.prepare(options.security)
   const context = contextOf(options, platform)
   const { view, waits, clock } = context
-  const lifecycle = new Lifecycle(context, options)
+  const lifecycle = new Lifecycle(context, { ...options, settings: security.settingsWith(options.settings) })
   const faults = faultsOf(context)
   // Advances, checkpoints and restores do not overlap.
   const turns = new Semaphore(1)
@@ -75,6 +86,7 @@ export async function launchCluster(options: ClusterOptions, platform: Platform)
     })
   try {
     await waits.keepingAlive(() => lifecycle.startAll(view.nodes))
+    await waits.keepingAlive(() => security.apply(context.view))
     await waits.keepingAlive(() => createTopics(context, initialTopics(options)))
   } catch (error) {
     await stop()
@@ -90,6 +102,7 @@ export async function launchCluster(options: ClusterOptions, platform: Platform)
       advance: (duration, options) => inTurn(() => advanceClock(context, duration, options)),
     },
     faults,
+    clientConfig: (library, options) => clientConfigOf(library, options, { brokers, security }),
     records: ((topic, options) => storedRecords(context, topic, options)) as Cluster['records'],
     settled: (options) => whenSettled(context, options),
     leader: async (topic, partition = 0) =>
@@ -110,7 +123,7 @@ export async function launchCluster(options: ClusterOptions, platform: Platform)
   }
 }
 
-function contextOf({ nodes = 1, dataDir = '/memory' }: ClusterOptions, platform: Platform): KitContext {
+function contextOf({ nodes = 1, dataDir = memoryFolder }: ClusterOptions, platform: Platform): KitContext {
   const clock = new AdvancingClock(platform.clock)
   const view = new ClusterView()
   const requestFaults = new RequestFaults()

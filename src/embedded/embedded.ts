@@ -13,7 +13,7 @@
  *   cluster.ts                    composes the kit on a platform (platform.ts): this machine, or a simulation
  *   lifecycle.ts                  starts and ends the processes (broker-process.ts) of the nodes (cluster-node.ts)
  *   cluster-view.ts               finds leaders and coordinators inside the running brokers
- *   records.ts, settled.ts, cluster-clock.ts, checkpoint.ts, faults/   one feature each
+ *   records.ts, settled.ts, cluster-clock.ts, checkpoint.ts, faults/, security/   one feature each
  */
 import { type Cluster, launchCluster } from './cluster.ts'
 import { type ClusterOptions, checkClusterOptions } from './options.ts'
@@ -40,6 +40,8 @@ export type { FaultApi } from './faults/request-rows.ts'
 export type { EmbeddedBroker } from './lifecycle.ts'
 export type { ClusterOptions, TopicOptions } from './options.ts'
 export type { RecordsOptions, TopicRecord } from './records.ts'
+export type { ClientConfigOptions, ClientConfigs } from './security/client-configs.ts'
+export type { AclRule, QuotaRule, SecurityOptions } from './security/security-options.ts'
 export type { SettledOptions } from './settled.ts'
 export { ClusterTimeout, type TimeoutOptions } from './waits.ts'
 

@@ -5,6 +5,7 @@ import type { Knobs } from '../config/knobs.ts'
 import { Settings } from '../config/settings.ts'
 import type { World } from '../io/world.ts'
 import { checkArguments, is, required } from './check-options.ts'
+import { checkSecurity, type SecurityOptions } from './security/security-options.ts'
 
 export type ConfigValues = Readonly<Record<string, string | number | boolean>>
 
@@ -45,6 +46,8 @@ export interface ClusterOptions {
    * fetch has returned. With Infinity a fetch waits as long as it asks for.
    */
   readonly emptyFetchWaitMs?: number | undefined
+  /** Turns on TLS, SASL, ACLs and quotas. `cluster.clientConfig` returns what a client then needs. */
+  readonly security?: SecurityOptions | undefined
   /** Receives the events of all brokers, from 'debug' to 'error'. */
   readonly onEvent?: ((event: BrokerEvent, nodeId: number) => void) | undefined
   /** Replaces Node's clock, disk, network or randomness. */
@@ -72,6 +75,7 @@ export function checkClusterOptions(method: string, options: ClusterOptions): vo
     settings: is.object,
     http: is.flag,
     emptyFetchWaitMs: is.integer(1, Infinity),
+    security: checkSecurity,
     onEvent: is.callback,
     world: is.options<World>({
       clock: unchecked,

@@ -23,6 +23,9 @@ export interface Platform {
   keepAlive(): () => void
 }
 
+/** Takes the place of `dataDir`. */
+export const memoryFolder = '/memory'
+
 export const peerHostOf = (nodeId: number): string => `node-${nodeId}`
 
 /** Clients use real sockets. Brokers talk to each other over a network inside the process. */
@@ -41,8 +44,7 @@ export function nodePlatform({ world = {}, dataDir, nodes = 1 }: ClusterOptions)
     clock,
     peers: new SimNet({ clock: withoutLatency, random: new SeededRandom(nodes), shape }),
     hostOf: () => '127.0.0.1',
-    diskOf: (_, clock) =>
-      world.disk ?? (dataDir === undefined ? new SimDisk({ clock }).mount() : nodeWorld().disk),
+    diskOf: (_, clock) => world.disk ?? (dataDir === undefined ? memoryDisk(clock) : nodeWorld().disk),
     processOf: () => {
       const { random, buffers } = nodeWorld()
       const net = world.net ?? new NodeNet({ keepsAlive: !isTestProcess() })
@@ -50,6 +52,18 @@ export function nodePlatform({ world = {}, dataDir, nodes = 1 }: ClusterOptions)
     },
     keepAlive,
   }
+}
+
+/** The files that settings name, such as key stores, are on the real disk all the same. */
+function memoryDisk(clock: Clock): Disk {
+  const memory = new SimDisk({ clock }).mount()
+  const real = nodeWorld().disk
+  const [open, stat] = [memory.open.bind(memory), memory.stat.bind(memory)]
+  const isInMemory = (path: string): boolean => `${path}/`.startsWith(`${memoryFolder}/`)
+  memory.open = (path, mode) =>
+    mode !== 'read' || isInMemory(path) ? open(path, mode) : real.open(path, mode)
+  memory.stat = (path) => (isInMemory(path) ? stat(path) : real.stat(path))
+  return memory
 }
 
 function soonTimer(clock: Clock, callback: () => void): { cancel(): void } {

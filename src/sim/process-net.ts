@@ -31,6 +31,10 @@ export class ProcessNet implements Net {
     this.#admits = admits
   }
 
+  get isSimulated(): boolean {
+    return this.#net.isSimulated === true
+  }
+
   /** Listens ahead of the process, whose `listen` on this port then gets the connections that have arrived. */
   reserve(address: ListenArguments[0]): void {
     const reservation: Reservation = {

@@ -1,6 +1,8 @@
 /** Writes PKCS #12 files (RFC 7292) that OpenSSL and Java read. */
 import { createHash, createHmac, type KeyObject, randomBytes } from 'node:crypto'
-import { explicit, integer, NULL, octets, oid, sequence, set, tagged } from './der.js'
+import { der } from '../../src/base/der.ts'
+
+const { explicit, integer, NULL, octets, oid, sequence, set, tagged } = der
 
 const bmp = (text: string): Buffer => Buffer.from(text, 'utf16le').swap16()
 const data = (content: Buffer): Buffer => sequence(oid('1.2.840.113549.1.7.1'), explicit(0, octets(content)))
