@@ -100,7 +100,7 @@ const mayImport: { readonly [folder: string]: readonly string[] } = {
   // The browser application uses the HTTP API and nothing else.
   'src/console': [],
   'src/sim': ['src/base', 'src/io'],
-  // The command line is an ordinary user of the client; `start` starts main.ts, `log` reads segments offline.
+  // The command line is an ordinary user of the client; `start` and `run` start brokers, `log` reads segments offline.
   // `acl check` runs the broker's pure authorizer.
   'src/cli': [
     'src/tls',
@@ -110,9 +110,11 @@ const mayImport: { readonly [folder: string]: readonly string[] } = {
     'src/log',
     'src/io',
     'src/main.ts',
+    'src/embedded',
     'client',
   ],
   'src/embedded': ['src', 'client'],
+  'src/testing': ['src/base', 'src/io', 'src/sim', 'src/embedded', 'client'],
   'src/main.ts': ['src'],
   // One notation drives both ends.
   client: ['src/base', 'src/protocol', 'src/records'],
@@ -145,6 +147,8 @@ const worldly = [
   'src/tls',
   'src/cli',
   'src/main.ts',
+  // It keeps the real world out of a simulation, and has to name it for that.
+  'src/testing',
   'client/base/transport.ts',
   'client/base/tls.ts',
   'client/base/https-fetch.ts',

@@ -12,6 +12,7 @@ import { CommandError, exitCodes } from './errors.ts'
 import { addHelp } from './help-program.ts'
 import * as values from './option-values.ts'
 import { addQuota } from './quota-program.ts'
+import { addRun } from './run-program.ts'
 import { addSnapshot } from './snapshot-program.ts'
 import { OutputLost, outputFailure, printMessage, watchStdout } from './terminal.ts'
 import { addTransaction } from './transaction-program.ts'
@@ -29,7 +30,7 @@ export async function run(words: readonly string[]): Promise<number> {
 
 async function runCommand(words: readonly string[]): Promise<number> {
   try {
-    await program().parseAsync(words, { from: 'user' })
+    await program(words).parseAsync(words, { from: 'user' })
     return exitCodes.done
   } catch (error) {
     if (error instanceof CommanderError) return error.exitCode === 0 ? exitCodes.done : exitCodes.usage
@@ -49,7 +50,7 @@ async function runCommand(words: readonly string[]): Promise<number> {
   }
 }
 
-function program(): Command {
+function program(words: readonly string[]): Command {
   const root = new Command('lograft')
     .description('A Kafka-compatible commit-log broker, and tools for any Kafka cluster.')
     .version(version, '--version', 'Print the version.')
@@ -63,6 +64,7 @@ function program(): Command {
       '\nExit codes: 0 done, 1 failed, 2 wrong usage. Results go to stdout, logs and messages to stderr.',
     )
   addStart(root)
+  addRun(root, words)
   addTopic(root)
   addProduce(root)
   addConsume(root)

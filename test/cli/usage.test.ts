@@ -15,6 +15,7 @@ t.test('the help texts', async (t) => {
   const commands = [
     [],
     ['start'],
+    ['run'],
     ['topic'],
     ['topic', 'create'],
     ['topic', 'alter'],

@@ -1,0 +1,76 @@
+/** `lograft run`: runs a command while an embedded cluster serves it. */
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { constants } from 'node:os'
+import { messageOf } from '../../base/errors.ts'
+import { type Cluster, type ClusterOptions, startCluster } from '../../embedded/embedded.ts'
+import { CommandError, systemErrorCode, UsageError } from '../errors.ts'
+import { printMessage } from '../terminal.ts'
+
+export interface RunFlags {
+  readonly nodes?: number
+  readonly port?: number
+  readonly topic?: ClusterOptions['topics']
+  readonly set?: Readonly<Record<string, string>>
+}
+
+const forwardedSignals = ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT', 'SIGUSR2'] as const
+/** @source POSIX, Shell Command Language, 2.8.2 */
+const shellExitCodes = { notExecutable: 126, notFound: 127, signalBase: 128 }
+
+export async function runWithCluster(
+  [file = '', ...args]: readonly string[],
+  flags: RunFlags,
+): Promise<void> {
+  if (file === '') throw new UsageError('the command is empty: lograft run -- COMMAND [ARGUMENT...]')
+  const cluster = await open(flags)
+  const exitCode = await execute(file, args, {
+    ...process.env,
+    KAFKA_BROKERS: cluster.bootstrap.join(','),
+    SCHEMA_REGISTRY_URL: cluster.brokers[0]?.http ?? '',
+  })
+  // The cluster has nothing to flush, and a clean stop would wait for clients that the command has left behind.
+  process.exit(exitCode)
+}
+
+async function open({
+  nodes = 1,
+  port = 0,
+  topic: topics = [],
+  set: settings = {},
+}: RunFlags): Promise<Cluster> {
+  try {
+    return await startCluster({
+      nodes,
+      port,
+      topics,
+      settings,
+      http: true,
+      onEvent: ({ level, message }, nodeId) => {
+        if (level === 'error') printMessage(`lograft: broker ${nodeId}: ${message}`)
+      },
+    })
+  } catch (error) {
+    const code = systemErrorCode(error)
+    if (code === undefined) throw new UsageError(messageOf(error))
+    const advice = code === 'EADDRINUSE' ? '; choose a different --port, or omit it' : ''
+    throw new CommandError(`the cluster did not start: ${messageOf(error)}${advice}`)
+  }
+}
+
+/** Resolves with the exit code that a shell would report. */
+async function execute(file: string, args: readonly string[], env: NodeJS.ProcessEnv): Promise<number> {
+  try {
+    // Registered first: without a listener, an early signal would end this process and orphan the command.
+    for (const signal of forwardedSignals) process.on(signal, () => child.kill(signal))
+    const child = spawn(file, args, { env, stdio: 'inherit' })
+    const [code, signal] = (await once(child, 'exit')) as [number | null, NodeJS.Signals]
+    return code ?? shellExitCodes.signalBase + constants.signals[signal]
+  } catch (error) {
+    const isMissing = systemErrorCode(error) === 'ENOENT'
+    printMessage(
+      `lograft: ${file}: ${isMissing ? 'command not found' : `cannot be executed: ${messageOf(error)}`}`,
+    )
+    return isMissing ? shellExitCodes.notFound : shellExitCodes.notExecutable
+  }
+}
