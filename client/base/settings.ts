@@ -7,7 +7,7 @@ import { type Address, parseBootstrap, securityProtocol } from './address.ts'
 import { InvalidArgument } from './errors.ts'
 import { checkOptions, checkTypes } from './options.ts'
 import { type TlsOptions, type TlsSettings, tlsSettingsOf } from './tls.ts'
-import { nodeTransport, processWarnings, type Transport } from './transport.ts'
+import { defaultTransport, nodeTransport, processWarnings, type Transport } from './transport.ts'
 
 /** What the client needs of a logger. pino has it. */
 export interface Logger {
@@ -80,6 +80,7 @@ const silent: Logger = { debug: () => {}, info: () => {}, warn: () => {}, error:
 
 /** @throws InvalidArgument naming the setting */
 export function settingsOf(options: ClientOptions): ClientSettings {
+  const transport = options?.transport ?? defaultTransport()
   const defaults = {
     clientId: 'lograft',
     requestTimeoutMs: 30_000,
@@ -94,9 +95,12 @@ export function settingsOf(options: ClientOptions): ClientSettings {
     inFlightMax: 5,
     queueMax: 1_000,
     responseBytesMax: 256 * 1024 * 1024,
-    compressionThreadsMax: (options?.transport ?? nodeTransport).threads?.max ?? 0,
-    logger: options?.transport === undefined ? { ...silent, ...processWarnings } : silent,
-    transport: nodeTransport,
+    compressionThreadsMax: transport.threads?.max ?? 0,
+    logger:
+      options?.transport === undefined && transport === nodeTransport
+        ? { ...silent, ...processWarnings }
+        : silent,
+    transport,
   }
   checkOptions('client', options, [...Object.keys(defaults), 'bootstrap', 'signal', 'tls', 'sasl'])
   checkTypes(defaults, options)

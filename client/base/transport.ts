@@ -123,6 +123,14 @@ export const nodeTransport: Transport = {
   threads: nodeWorkerThreads,
 }
 
+/** While `simulate` runs, this global creates transports. It is a global so that every copy of the client finds it. */
+export const defaultTransportKey = Symbol.for('lograft.defaultTransport')
+
+/** The transport of a client whose options name none. */
+export function defaultTransport(): Transport {
+  return (globalThis as { [defaultTransportKey]?: () => Transport })[defaultTransportKey]?.() ?? nodeTransport
+}
+
 const warn = (_details: object, message: string): void => process.emitWarning(message, 'LograftWarning')
 
 /** Without a logger, what an operator should know still reaches stderr. */

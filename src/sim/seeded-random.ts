@@ -58,3 +58,9 @@ export class SeededRandom implements Random {
     return sum
   }
 }
+
+export function pick<T>(items: readonly T[], random: Pick<Random, 'below'>): T {
+  const item = items[random.below(items.length)]
+  if (item === undefined) throw new Error('there is something to pick from')
+  return item
+}

@@ -47,9 +47,19 @@ function programs(...names: string[]): Files {
   return Object.fromEntries(names.map((name) => [name, read(name)]))
 }
 
-t.test("jest's sandbox: codecs, threads, files, HTTP, errors and fake timers", { skip }, async (t) => {
-  passes(t, await installation.run('jest -i', programs('sandbox.test.js', 'fake-timers.test.js')))
-})
+t.test(
+  "jest's sandbox: codecs, threads, files, HTTP, errors, fake timers and simulate",
+  { skip },
+  async (t) => {
+    passes(
+      t,
+      await installation.run(
+        'jest -i',
+        programs('sandbox.test.js', 'fake-timers.test.js', 'simulate.test.js'),
+      ),
+    )
+  },
+)
 
 t.test('require and import load one copy in Node', { skip }, async (t) => {
   passes(t, await installation.run('node one-copy.mjs', programs('one-copy.mjs')))
@@ -58,6 +68,11 @@ t.test('require and import load one copy in Node', { skip }, async (t) => {
 t.test('errors are instances of the classes of both copies where two are loaded', { skip }, async (t) => {
   const command = 'node --no-experimental-require-module two-copies.mjs'
   passes(t, await installation.run(command, programs('two-copies.mjs')))
+})
+
+t.test('an unhandled rejection fails its seed', { skip }, async (t) => {
+  const result = await installation.run('node unhandled.mjs', programs('unhandled.mjs'))
+  t.match(result, { code: 0, output: /^Seed 4 failed .*unhandled rejection: forgotten/ })
 })
 
 t.test('publint has no complaint', { skip }, async (t) => {

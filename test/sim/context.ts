@@ -5,6 +5,8 @@ import type { SeededRandom } from '../../src/sim/seeded-random.ts'
 import type { Plan } from './plan.ts'
 import type { Recorder } from './recorder.ts'
 
+export { pick } from '../../src/sim/seeded-random.ts'
+
 export interface Context {
   readonly plan: Plan
   /** The clock of the clients, which are never paused or killed. */
@@ -34,10 +36,4 @@ export function noteAttempt(context: Context, values: readonly string[], firstMs
   const { plan, clock, recorder } = context
   if (clock.monotonic() - firstMs < (plan.expiry.producerMs ?? Infinity)) return
   for (const value of values) recorder.repeatable.add(value)
-}
-
-export function pick<T>(items: readonly T[], random: SeededRandom): T {
-  const item = items[random.below(items.length)]
-  if (item === undefined) throw new Error('there is something to pick from')
-  return item
 }

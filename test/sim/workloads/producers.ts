@@ -1,11 +1,9 @@
 /** Idempotent producers of the client library, with many records in flight. */
 
-import { formatAddress } from '../../../client/base/address.ts'
-import { ConnectFailed } from '../../../client/base/errors.ts'
 import { partitionName } from '../../../client/base/partition.ts'
 import type { Transport } from '../../../client/base/transport.ts'
 import { Client } from '../../../client/client.ts'
-import { messageOf } from '../../../src/base/errors.ts'
+import { simulatedTransport } from '../../../src/testing/simulated-transport.ts'
 import { type Context, noteAttempt, pick, sleep } from '../context.ts'
 import { hostOf, port } from '../machine.ts'
 
@@ -13,15 +11,7 @@ import { hostOf, port } from '../machine.ts'
 export const deliveryTimeoutMs = 8000
 
 export function transportOf(context: Context, name: string): Transport {
-  // The streams differ only in the type of the fault that a close carries.
-  const simulated = context.netOf(name) as unknown as Transport['net']
-  const net: Transport['net'] = {
-    connect: (options) =>
-      simulated.connect(options).catch((cause: unknown) => {
-        throw new ConnectFailed(formatAddress(options), messageOf(cause), { cause })
-      }),
-  }
-  return { clock: context.clock, net, random: context.random.fork(name) }
+  return simulatedTransport(context.netOf(name), context.clock, context.random.fork(name))
 }
 
 export function clientOf(context: Context, name: string): Client {
