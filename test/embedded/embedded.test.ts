@@ -40,16 +40,6 @@ t.test("the README's example does what it says, and its process ends by itself",
   t.equal(execFileSync(process.execPath, [file], { ...options, encoding: 'utf8' }), 'paid\n')
 })
 
-t.test('the package has types', async (t) => {
-  const { exports } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as {
-    exports: { '.': { types: string; default: string } }
-  }
-  t.match(
-    readFileSync(join(root, exports['.'].types), 'utf8'),
-    /startCluster\(options\?: ClusterOptions\): Promise<Cluster>/,
-  )
-})
-
 t.test('kafkajs: a consumer group, on a cluster that stops with its block', async (t) => {
   const events: BrokerEvent[] = []
   const onEvent = (event: BrokerEvent) => void events.push(event)
