@@ -26,6 +26,8 @@ export interface Transport {
   readonly localBroker?: Address
   /** What messages call a broker, for a transport that does not connect to the advertised address. */
   nameOf?(address: Address): string
+  /** Called when a broker throttles a connection of this transport. */
+  readonly onThrottled?: (api: string, throttleTimeMs: number) => void
 }
 
 /** What follows the word 'broker' in a message. */

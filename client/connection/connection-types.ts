@@ -10,6 +10,7 @@ export interface ConnectionOptions {
   readonly inFlightMax: number
   readonly queueMax: number
   readonly responseBytesMax: number
+  readonly onThrottled?: ((api: string, throttleTimeMs: number) => void) | undefined
 }
 
 /** A request, or a function that creates it for the version that both sides support. */

@@ -329,6 +329,7 @@ export class Connection {
     this.#throttledUntil = Math.max(this.#throttledUntil, clock.monotonic() + throttleTimeMs)
     for (const pending of [...this.#inFlight, ...this.#queue])
       pending.deadline += Math.min(throttleTimeMs, throttleGraceMaxMs)
+    this.#options.onThrottled?.(api.name, throttleTimeMs)
     if (channels.throttled.hasSubscribers)
       channels.throttled.publish({ clientId, address, api: api.name, throttleTimeMs })
   }

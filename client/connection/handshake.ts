@@ -79,6 +79,7 @@ export async function connectWithVersion(
     connection = new Connection(stream, {
       ...settings,
       clock: transport.clock,
+      onThrottled: transport.onThrottled,
       address: brokerName(settings.transport, address),
     })
     await negotiateVersions(connection, settings, version)

@@ -21,6 +21,7 @@ export interface GatewayClientOptions {
 
 export class GatewayClient extends Client {
   readonly conditional: ConditionalProducer
+  readonly #throttle: { untilMs: number }
 
   constructor(gateway: Gateway, { origin, clientId, event, onEvent }: GatewayClientOptions) {
     const report = (level: BrokerEvent['level']) => (details: object, message: string) =>
@@ -31,14 +32,26 @@ export class GatewayClient extends Client {
       warn: report('warn'),
       error: report('error'),
     }
+    const throttle = { untilMs: 0 }
+    const onThrottled = (api: string, throttleTimeMs: number): void => {
+      // A consumer fetches on connections of its own, so its quota holds up nothing else.
+      if (api === 'Fetch') return
+      throttle.untilMs = Math.max(throttle.untilMs, nodeTransport.clock.monotonic() + throttleTimeMs)
+    }
     const options = {
       bootstrap: formatAddress(localAddress),
       clientId,
       logger,
-      transport: transportOf(gateway, origin),
+      transport: { ...transportOf(gateway, origin), onThrottled },
     }
     super(options)
     this.conditional = new ConditionalProducer(gateway, settingsOf(options))
+    this.#throttle = throttle
+  }
+
+  /** How long a request may have to wait because this client has exceeded a quota. */
+  get throttledMs(): number {
+    return Math.max(0, this.#throttle.untilMs - nodeTransport.clock.monotonic())
   }
 
   override close(options: { timeoutMs?: number } = {}): Promise<void> {

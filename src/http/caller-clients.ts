@@ -6,7 +6,7 @@ import type { Producer } from '../../client/client.ts'
 import type { RequestOrigin } from '../base/request-origin.ts'
 import type { GatewayClient } from '../gateway/gateway-client.ts'
 import type { Clock, Timer } from '../io/world.ts'
-import { HttpProblem } from './problem.ts'
+import { HttpProblem, QuotaExceeded } from './problem.ts'
 
 export interface ClientLease {
   readonly client: GatewayClient
@@ -26,6 +26,8 @@ interface Entry {
 /** Each client holds up to a few connections to every broker. */
 export const callerClientsMax = 256
 export const clientIdleMs = 60_000
+/** A request waits out a shorter throttle. A longer one would keep its body in memory until it times out. */
+const throttleWaitMaxMs = 3000
 
 export class CallerClients {
   readonly #clock: Clock
@@ -40,12 +42,14 @@ export class CallerClients {
     this.#create = create
   }
 
-  /** @throws HttpProblem 503 when every client is in use by a different caller */
+  /** @throws HttpProblem 429 while the caller is throttled; 503 when every client is in use by a different caller */
   lease(origin: RequestOrigin): ClientLease {
     if (this.#isClosed)
       throw new HttpProblem(503, 'Shutting down', 'this broker is shutting down: connect again')
     const key = `${origin.address} ${origin.principal}`
     const entry = this.#entries.get(key) ?? this.#newEntry(origin)
+    const { throttledMs } = entry.client
+    if (throttledMs > throttleWaitMaxMs) throw new QuotaExceeded(origin.principal, throttledMs)
     this.#entries.delete(key)
     this.#entries.set(key, entry)
     entry.leases++

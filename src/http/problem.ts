@@ -29,6 +29,21 @@ export class HttpProblem extends Error {
   }
 }
 
+export class QuotaExceeded extends HttpProblem {
+  readonly retryAfterSeconds: number
+
+  constructor(principal: string, throttledMs: number) {
+    const seconds = Math.ceil(throttledMs / 1000)
+    super(
+      429,
+      'Quota exceeded',
+      `${principal} has exceeded a quota: try again in ${seconds} s`,
+      'THROTTLING_QUOTA_EXCEEDED',
+    )
+    this.retryAfterSeconds = seconds
+  }
+}
+
 /** Which status code answers an error of Kafka's table; 409 for all that the state of the cluster refuses. */
 const statusOfCode: Readonly<Record<string, number>> = {
   UNKNOWN_TOPIC_OR_PARTITION: 404,
@@ -92,6 +107,10 @@ function sendProblem(reply: FastifyReply, problem: Problem): FastifyReply {
 }
 
 export function answerWithProblems(app: FastifyInstance, onEvent: (event: BrokerEvent) => void): void {
+  app.addHook('onError', async (_, reply, error) => {
+    if (problemOf(error).status === 429)
+      reply.header('retry-after', error instanceof QuotaExceeded ? error.retryAfterSeconds : 1)
+  })
   app.setErrorHandler((error, request, reply) => {
     const problem = problemOf(error)
     if (problem.status === 500) {
@@ -102,7 +121,6 @@ export function answerWithProblems(app: FastifyInstance, onEvent: (event: Broker
         message: `${request.method} ${request.routeOptions.url ?? 'an unknown path'} met a bug: ${stack}`,
       })
     }
-    if (problem.status === 429) reply.header('retry-after', '1')
     return sendProblem(reply, problem)
   })
   app.setNotFoundHandler((request, reply) =>
