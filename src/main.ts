@@ -108,7 +108,7 @@ export interface RunningBroker {
   readonly listeners: readonly RunningListener[]
   /** Where other brokers connect, HOST:PORT; null for a broker without such a port. */
   readonly peer: string | null
-  /** Where HTTP is served, http://HOST:PORT; null where it is not. */
+  /** Where HTTP is served, http://HOST:PORT or https://HOST:PORT; null where it is not. */
   readonly http: string | null
   /** Returns what the broker measures of itself. */
   figures(): Figures
@@ -230,20 +230,24 @@ export async function startBroker(given: StartOptions): Promise<RunningBroker> {
       ...(tls.expiries.length > 0 && { certificates: tls.expiries }),
       loop: loop === null ? null : { recent: loop.recent, sinceStart: loop.sinceStart },
     })
-    const http = await openHttp(options, world, gateway, configured, {
-      authenticator: authentication.authenticator,
-      authentications: () => authentication.counts,
-      authorizer: broker.authorizer,
-      schemas,
-      status: statusOf(broker),
-      clock: world.clock,
-      figures,
-      requests: () => server.requests,
-      quotas: server.quotas,
-      syncs,
-      events: () => events.counts,
-      onEvent,
-    }).catch(async (error) => {
+    const http = await openHttp(
+      options,
+      { disk: world.disk, tls, gateway, listeners: configured },
+      {
+        authenticator: authentication.authenticator,
+        authentications: () => authentication.counts,
+        authorizer: broker.authorizer,
+        schemas,
+        status: statusOf(broker),
+        clock: world.clock,
+        figures,
+        requests: () => server.requests,
+        quotas: server.quotas,
+        syncs,
+        events: () => events.counts,
+        onEvent,
+      },
+    ).catch(async (error) => {
       loop?.stop()
       await schemas.close()
       await server.close(0)
@@ -268,7 +272,7 @@ export async function startBroker(given: StartOptions): Promise<RunningBroker> {
       bootstrap: bootstrapOf(primaryOf(listeners)),
       listeners: listeners.map((listener) => runningListener(listener, hostname())),
       peer: peerOf(broker),
-      http: http === null ? null : `http://${connectable(host)}:${http.port}`,
+      http: http === null ? null : `${http.scheme}://${connectable(host)}:${http.port}`,
       figures,
       retired: retired.then(stop),
       stop,
@@ -285,16 +289,14 @@ export async function startBroker(given: StartOptions): Promise<RunningBroker> {
 
 async function openHttp(
   { http, host, settings, onEvent }: StartOptions,
-  { disk }: World,
-  gateway: Gateway,
-  listeners: readonly ClientListener[],
+  parts: Pick<HttpPortOptions, 'disk' | 'tls' | 'gateway' | 'listeners'>,
   context: HttpPortOptions['context'],
 ): Promise<HttpPort | null> {
   if (http === undefined) return null
   const { HttpPort } = await import('./http/http-port.ts')
   const { port, isOptional = false } = http
   try {
-    return await HttpPort.open({ host, port, isOptional, settings, disk, listeners, gateway, context })
+    return await HttpPort.open({ ...parts, host, port, isOptional, settings, context })
   } catch (error) {
     const isExpected = error instanceof Faulted || error instanceof Refused
     if (!isOptional || !isExpected) throw error

@@ -274,7 +274,16 @@ const readOnlyViews = [
 
 t.test('HTTP and the registry reach a partition only through the handlers', async (t) => {
   const entrances = ['src/http', 'src/registry', 'src/gateway']
-  const harmless = [...entrances, 'client', 'src/base', 'src/config', 'src/io', 'src/protocol', 'src/records']
+  const harmless = [
+    ...entrances,
+    'client',
+    'src/base',
+    'src/config',
+    'src/io',
+    'src/tls',
+    'src/protocol',
+    'src/records',
+  ]
   const byPath = new Map(sources.map((source) => [source.path, source]))
   // The loop also visits what it adds, so it follows indirect imports, and those of types.
   const reached = new Set(sources.filter(({ folder }) => entrances.includes(folder)))

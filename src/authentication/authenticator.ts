@@ -21,6 +21,8 @@ export interface Authenticator {
   /** @param address of the client, for the log */
   verifyPassword(user: string, password: string, address?: string): Promise<Authenticated>
   verifyToken(token: string, address?: string): Promise<Authenticated>
+  /** Counts and logs a failure that the caller has found itself. Resolves when the client may learn of it. */
+  recordFailure(reason: string, address: string): Promise<void>
 }
 
 /** For metrics. */

@@ -37,6 +37,11 @@ export class HttpAuthenticator implements Authenticator {
     return this.#recorded('Bearer', address, this.#verifyWithAny(token))
   }
 
+  recordFailure(reason: string, address: string): Promise<void> {
+    const { outcomes, failureDelayMs } = this.#options
+    return outcomes.failed({ listener: httpListenerName, mechanism: 'none', address }, reason, failureDelayMs)
+  }
+
   async #verifyWithAny(token: string): Promise<Authenticated> {
     const errors: unknown[] = []
     for (const verifier of this.#options.tokens) {

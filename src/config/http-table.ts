@@ -15,4 +15,9 @@ export const httpTable = {
     '',
     "The host names under which HTTP is served without authentication, besides localhost and the broker's own. Set it behind a proxy or a DNS alias; * accepts every name.",
   ),
+  'lograft.http.tls': text(
+    'auto',
+    'Whether HTTP uses TLS: true, false, or auto for when the listener whose host it shares does, or listener.name.http.ssl.* is set.',
+    { format: { pattern: /^(auto|true|false)$/i, description: 'auto, true or false' } },
+  ),
 } as const

@@ -5,6 +5,7 @@
  */
 
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
+import type { Duplex } from 'node:stream'
 import { Faulted, messageOf, Refused } from '../base/errors.ts'
 import type { Gateway } from '../gateway/gateway.ts'
 import { withFakeTicksRunning } from '../io/test-runner.ts'
@@ -44,7 +45,10 @@ const largePackages = [
 
 export class HttpPort {
   readonly port: number
+  readonly scheme: 'http' | 'https'
   readonly #server: Server
+  /** `closeAllConnections` misses those that are in their TLS handshake. */
+  readonly #sockets = new Set<Duplex>()
   readonly #options: HttpPortOptions
   readonly #security: HttpSecurity
   #application: Promise<HttpApplication> | null = null
@@ -52,20 +56,28 @@ export class HttpPort {
   private constructor(server: Server, options: HttpPortOptions, security: HttpSecurity) {
     const address = server.address()
     this.port = typeof address === 'object' && address !== null ? address.port : options.port
+    this.scheme = security.tls === null ? 'http' : 'https'
     this.#server = server
     this.#options = options
     this.#security = security
+    server.on('connection', (socket) =>
+      this.#sockets.add(socket.once('close', () => this.#sockets.delete(socket))),
+    )
     server.on('request', (request, response) => void this.#serve(request, response))
   }
 
   /** @throws Refused INVALID_CONFIG; Faulted('net') when the port is in use */
   static async open(options: HttpPortOptions): Promise<HttpPort> {
     const { host, port, isOptional } = options
-    const security = httpSecurity(options)
+    const security = await httpSecurity(options)
     const { closedBecause, warning } = security.policy
     if (closedBecause !== null && isOptional && !isLoopback(host))
       throw new Refused('INVALID_CONFIG', closedBecause)
-    const server = createServer({ headersTimeout: headersTimeoutMs })
+    const limits = { headersTimeout: headersTimeoutMs }
+    const server =
+      security.tls === null
+        ? createServer(limits)
+        : (await import('./https-server.ts')).httpsServer(limits, security.tls, options.context)
     server.maxConnections = connectionsMax
     await new Promise<void>((resolve, reject) => {
       server.once('error', (error) =>
@@ -91,7 +103,9 @@ export class HttpPort {
     const { clock } = this.#options.context
     const timers = [
       clock.setTimer(graceMs * completionShare, () => application?.shutdown.failPending()),
-      clock.setTimer(graceMs, () => this.#server.closeAllConnections()),
+      clock.setTimer(graceMs, () => {
+        for (const socket of this.#sockets) socket.destroy()
+      }),
     ]
     await closed
     for (const timer of timers) timer.cancel()

@@ -1,11 +1,16 @@
 // @integration needs Chromium
 /** The console in a browser: each page, and text of users that stays text. */
+import { once } from 'node:events'
 import { accessSync, constants } from 'node:fs'
+import { createServer } from 'node:http'
+import type { AddressInfo } from 'node:net'
 import { delimiter, join } from 'node:path'
 import { chromium } from 'playwright-core'
 import t from 'tap'
+import { onTopic } from '../../src/base/acl.ts'
 import { startCluster } from '../../src/embedded/embedded.ts'
 import { notInstalled } from '../tools/cache.ts'
+import { jwtOf, passwordOf, SecuredBrokers } from './access/secured.ts'
 import { startHttp } from './fixture.ts'
 
 function installed(names: readonly string[]): string | undefined {
@@ -127,6 +132,81 @@ t.test('the quorum of each partition', { skip }, async (t) => {
   const quorums = await (await fetch(`${url}/api/topics/orders/quorums`)).json()
   const member = { logEnd: 0, lag: 0 }
   t.match(quorums, [{ partition: 0, highWatermark: 0, voters: [member, member, member], observers: [] }])
+})
+
+t.test('signing in and out, a denial, an expired token, and a page of another site', { skip }, async (t) => {
+  const secured = await SecuredBrokers.start(t)
+  const admin = secured.as('admin')
+  for (const name of ['orders', 'payroll']) await admin('POST', '/api/topics', { name })
+  await secured.allow('alice', [onTopic('Read', 'orders')])
+  const browser = await chromium.launch({ executablePath: executablePath ?? '', args })
+  t.teardown(() => browser.close())
+  const page = await browser.newPage({ viewport: { width: 390, height: 800 } })
+  const errors: string[] = []
+  page.on('pageerror', ({ message }) => errors.push(message))
+  page.on(
+    'console',
+    (message) => /Security Policy|Trusted/.test(message.text()) && errors.push(message.text()),
+  )
+  const signIn = async (fields: Record<string, string>): Promise<void> => {
+    for (const [name, value] of Object.entries(fields)) await page.fill(`input[name=${name}]`, value)
+    await page.click('button[type=submit]')
+  }
+
+  const loaded = await page.goto(`${secured.url()}/console/#/topics/orders`)
+  t.match(loaded?.headers()['content-security-policy'], /^default-src 'none'; script-src 'self';/)
+  await signIn({ user: 'alice', password: 'wrong' })
+  await page.waitForSelector('.sign-in [role=alert]')
+  await signIn({ password: passwordOf('alice') })
+  await page.waitForSelector('h1:text-is("orders")')
+  await page.reload()
+  t.equal(await page.textContent('.account span'), 'alice')
+  const stored = String(await page.evaluate('Object.values(sessionStorage).join()'))
+  t.match(stored, /^lograft-session-[\w-]+$/, 'the browser has no password')
+  t.strictSame(await page.context().cookies(), [])
+
+  await page.fill('input[name=value]', 'forged')
+  await page.click('text=Produce')
+  await page.waitForSelector(`[role=status]:has-text("needs Write on topic 'orders'")`)
+  await page.click('nav >> text=Cluster')
+  await page.waitForSelector('[role=alert]:has-text("needs Describe on the cluster")')
+  await page.click('nav >> text=Topics')
+  await page.waitForSelector('a:text-is("orders")')
+  t.notMatch(await page.textContent('main'), 'payroll')
+
+  await page.click('text=Sign out')
+  await page.waitForSelector('.sign-in form')
+  t.equal((await secured.with({ authorization: `Bearer ${stored}` })('GET', '/api/session')).status, 401)
+
+  const { clock } = secured.brokers
+  const markup = '<img src=x onerror=alert(1)>'
+  await page.click('text=Use a token')
+  await signIn({ token: ` ${jwtOf(markup, clock.now() + 300_000)} ` })
+  t.equal(await page.textContent('.account span'), markup)
+  t.equal(await page.evaluate('document.documentElement.scrollWidth > innerWidth'), false, 'it fits a phone')
+  clock.set(clock.now() + 600_000)
+  await page.click('nav >> text=Groups')
+  await page.waitForSelector('.sign-in [role=alert]:has-text("session has ended")')
+  t.strictSame(errors, [])
+
+  // This browser remembers the super user's password, and sends it with every request to the broker.
+  const httpCredentials = { username: 'admin', password: passwordOf('admin') }
+  const victim = await (await browser.newContext({ httpCredentials })).newPage()
+  t.equal((await victim.goto(`${secured.url()}/api/topics`))?.status(), 200)
+  const site = createServer((_, response) => response.end('another site'))
+  await once(site.listen(0, '127.0.0.1'), 'listening')
+  t.teardown(() => void site.close().closeAllConnections())
+  await victim.goto(`http://127.0.0.1:${(site.address() as AddressInfo).port}`)
+  const attempts = [
+    `{ credentials: 'include' }`,
+    `{ credentials: 'include', method: 'POST', mode: 'no-cors', body: '{"name":"forged"}' }`,
+    `{ credentials: 'include', method: 'POST', headers: { 'content-type': 'application/json' }, body: '{"name":"forged"}' }`,
+  ]
+  for (const options of attempts) {
+    const script = `fetch('${secured.url()}/api/topics', ${options}).then((response) => response.text(), () => '')`
+    t.equal(await victim.evaluate(script), '')
+  }
+  t.notMatch((await admin('GET', '/api/topics')).text, 'forged')
 })
 
 t.test('no path leaves the folder of the console', async (t) => {

@@ -3,9 +3,7 @@ import { createHash, timingSafeEqual } from 'node:crypto'
 import type { IncomingMessage } from 'node:http'
 import type { Authenticated } from '../../authentication/authenticator.ts'
 import { Refused } from '../../base/errors.ts'
-import type { BrokerEvent } from '../../base/event.ts'
 import { anonymous } from '../../base/request-origin.ts'
-import { EventLimiter } from '../../io/event-limiter.ts'
 import type { HttpContext } from '../context.ts'
 import { HttpProblem } from '../problem.ts'
 import { type HeaderCredential, parseAuthorization } from './credentials.ts'
@@ -30,19 +28,16 @@ export class HttpAuthentication {
   readonly sessions: ConsoleSessions
   readonly #context: HttpContext
   readonly #security: HttpSecurity
-  readonly #failures: EventLimiter<BrokerEvent>
 
   constructor(context: HttpContext, security: HttpSecurity) {
-    const { clock, onEvent } = context
-    this.sessions = new ConsoleSessions(clock)
+    this.sessions = new ConsoleSessions(context.clock)
     this.#context = context
     this.#security = security
-    this.#failures = new EventLimiter({ clock, onEvent, countMax: 10, intervalMs: 60_000 })
   }
 
   /**
    * A header takes precedence over a certificate. Wrong credentials never fall back to anonymous access.
-   * @throws HttpProblem 401, or 429 while too many passwords wait for their verification
+   * @throws HttpProblem 401; 429 or 503 while the credentials cannot be verified
    */
   async identify({ headers, socket }: IncomingMessage, address: string): Promise<HttpIdentity> {
     const { policy, certificates } = this.#security
@@ -80,7 +75,7 @@ export class HttpAuthentication {
       return { principal: tokenPrincipal, expiresAtMs: null, method: 'token' }
     if (token.startsWith(sessionPrefix)) {
       const session = this.sessions.find(token)
-      if (session === undefined) throw await this.#delayed('the session has ended: sign in again')
+      if (session === undefined) return await this.#fail('the session has ended: sign in again', address)
       return { ...(await this.#verifyPassword(session, address)), expiresAtMs: session.expiresAtMs }
     }
     if (authenticator.acceptsTokens)
@@ -90,20 +85,9 @@ export class HttpAuthentication {
     return await this.#fail(problem, address)
   }
 
-  /** For the failures that the `Authenticator` does not see; it logs and delays its own. */
   async #fail(problem: string, address: string): Promise<never> {
-    this.#failures.reportLimited(address, {
-      level: 'warn',
-      event: 'http.authentication.failed',
-      message: `${address} failed to authenticate over HTTP: ${problem}`,
-      address,
-    })
-    throw await this.#delayed(problem)
-  }
-
-  async #delayed(problem: string): Promise<HttpProblem> {
-    await new Promise<void>((resolve) => this.#context.clock.setTimer(this.#security.failureDelayMs, resolve))
-    return unauthenticated(problem)
+    await this.#context.authenticator.recordFailure(problem, address)
+    throw unauthenticated(problem)
   }
 }
 
@@ -115,5 +99,7 @@ function asProblem(error: unknown): never {
   if (!(error instanceof Refused)) throw error
   if (error.code === 'THROTTLING_QUOTA_EXCEEDED')
     throw new HttpProblem(429, 'Too many requests', error.detail, error.code)
+  if (error.code === 'BROKER_NOT_AVAILABLE')
+    throw new HttpProblem(503, 'Cannot authenticate', error.detail, error.code)
   throw unauthenticated(error.detail)
 }

@@ -84,8 +84,8 @@ export class HttpCaller {
       if (raw.writableEnded || raw.destroyed) return
       this.requireStill(permission)
       await authentication.identify(request.raw, this.#origin.address).catch((error: unknown) => {
-        // An overloaded authenticator says nothing about these credentials.
-        if (!(error instanceof HttpProblem) || error.status !== 429) throw error
+        // An authenticator that is overloaded or lacks its keys says nothing about these credentials.
+        if (!(error instanceof HttpProblem) || error.status === 401) throw error
       })
     }
   }

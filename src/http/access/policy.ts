@@ -7,7 +7,7 @@ export interface PolicyFacts {
   /** The address that HTTP listens on. */
   readonly host: string
   readonly usesTls: boolean
-  /** Whether a Kafka listener has TLS or SASL, or the authorizer is on. */
+  /** Whether a Kafka listener has TLS or SASL, HTTP has users or client certificates of its own, or the authorizer is on. */
   readonly isBrokerSecured: boolean
   readonly hasAuthorizer: boolean
   readonly hasTokenFile: boolean

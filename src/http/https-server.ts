@@ -1,0 +1,45 @@
+/** The server of an HTTP port with TLS. Loaded only for such a port. */
+
+import type { ServerOptions } from 'node:http'
+import { createServer, type Server } from 'node:https'
+import { EventLimiter } from '../io/event-limiter.ts'
+import { describeHandshakeError } from '../tls/handshakes.ts'
+import type { TlsContext } from '../tls/tls-context.ts'
+import type { HttpContext } from './context.ts'
+
+const handshakeTimeoutMs = 10_000
+
+export function httpsServer(
+  options: ServerOptions,
+  tls: TlsContext,
+  { clock, onEvent }: HttpContext,
+): Server {
+  const server = createServer({
+    ...options,
+    ...tls.secureOptions,
+    handshakeTimeout: handshakeTimeoutMs,
+    requestCert: tls.clientAuth !== 'none',
+    // `ClientCertificates` rejects them, with a response that says why.
+    rejectUnauthorized: false,
+  })
+  tls.onReload = () => server.setSecureContext(tls.secureOptions)
+  const events = new EventLimiter({ clock, onEvent, countMax: 10, intervalMs: 60_000 })
+  server.on('tlsClientError', (error: NodeJS.ErrnoException, socket) => {
+    const { code } = error
+    socket.destroy()
+    // A TCP health check connects and leaves.
+    if (code === 'ECONNRESET') return
+    const [event, message] =
+      code === 'ERR_SSL_HTTP_REQUEST'
+        ? [
+            'tls.plaintext',
+            'a client does not use TLS, but the HTTP port requires it: use https://, or set lograft.http.tls=false',
+          ]
+        : [
+            'tls.handshake.failed',
+            `the TLS handshake with a client of the HTTP port failed: ${describeHandshakeError(error)}`,
+          ]
+    events.reportLimited('', { level: 'warn', event, message, listener: 'HTTP' })
+  })
+  return server
+}
