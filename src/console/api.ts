@@ -71,6 +71,8 @@ export function useApi<T>(path: string, everyMs = 0): Loaded<T> {
       } catch (error) {
         const failed = error instanceof ApiError ? error : new ApiError(0, 'the broker does not answer')
         if (!isOver) setState(({ value }) => ({ value: failed.status === 403 ? null : value, error: failed }))
+        // Polling would fill the audit log with denials.
+        if (failed.status === 403) return
       }
       if (!isOver && everyMs > 0) timer = window.setTimeout(() => void load(), everyMs)
     }
