@@ -1,5 +1,7 @@
 /** Who a quota applies to: a user, a client id, both, or an IP address. @source KIP-546, KIP-612 */
+
 import { Refused } from '../../base/errors.ts'
+import { canonicalAddress } from '../../base/ip-address.ts'
 
 export interface EntityPart {
   readonly entityType: string
@@ -53,27 +55,9 @@ export function unknownEntityType(entityType: string): string {
 }
 
 function checkedIp(text: string): string {
-  const address = canonicalIp(text)
+  const address = canonicalAddress(text)
   if (address !== null) return address
   throw invalid(`'${excerpt(text)}' is not an IP address (host names are not resolved)`)
-}
-
-const octet = '(?:25[0-5]|2[0-4]\\d|1\\d\\d|[1-9]?\\d)'
-const ipv4 = new RegExp(`^${octet}(?:\\.${octet}){3}$`)
-
-/**
- * The one spelling of an IP address: that of RFC 5952 for IPv6, and IPv4 for an IPv4-mapped address. null for
- * any other text.
- */
-export function canonicalIp(text: string): string | null {
-  if (ipv4.test(text)) return text
-  const bare = /^\[?([\da-f:.]{2,45})\]?(?:%[\w.-]+)?$/i.exec(text)?.[1]
-  if (bare === undefined || !URL.canParse(`http://[${bare}]`)) return null
-  const address = new URL(`http://[${bare}]`).hostname.slice(1, -1)
-  const mapped = /^::ffff:([\da-f]+):([\da-f]+)$/.exec(address)
-  if (mapped === null) return address
-  const groups = mapped.slice(1).map((group) => Number.parseInt(group, 16))
-  return groups.flatMap((group) => [group >> 8, group & 0xff]).join('.')
 }
 
 function invalid(detail: string): Refused {

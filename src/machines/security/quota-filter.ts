@@ -1,7 +1,9 @@
 /** The filter of DescribeClientQuotas. @source KIP-546 */
+
 import { Refused } from '../../base/errors.ts'
+import { canonicalAddress } from '../../base/ip-address.ts'
 import { quotaMatchTypes } from '../../protocol/apis/describe-client-quotas.ts'
-import { canonicalIp, entityTypes, type QuotaEntity, unknownEntityType } from './quota-entity.ts'
+import { entityTypes, type QuotaEntity, unknownEntityType } from './quota-entity.ts'
 
 export interface FilterComponent {
   readonly entityType: string
@@ -41,7 +43,7 @@ function nameOf({ entityType, matchType, match }: FilterComponent): string | nul
   switch (matchType) {
     case quotaMatchTypes.exact:
       if (match === null) throw invalid(`an exact match of a ${entityType} needs a name`)
-      return entityType === 'ip' ? (canonicalIp(match) ?? match) : match
+      return entityType === 'ip' ? (canonicalAddress(match) ?? match) : match
     case quotaMatchTypes.default:
     case quotaMatchTypes.specified:
       if (match !== null) throw invalid(`only an exact match of a ${entityType} has a name`)

@@ -3,8 +3,9 @@
  * served if its turn has come, and closed otherwise: the delay slows down a client that reconnects at once.
  * @source KIP-612
  */
+
+import { canonicalAddress } from '../../base/ip-address.ts'
 import type { Connection, Timer } from '../../io/world.ts'
-import { canonicalIp } from '../../machines/security/quota-entity.ts'
 import type { QuotaLedger } from './quota-ledger.ts'
 
 const delayMsMax = 1000
@@ -27,7 +28,8 @@ export class ConnectionRate {
   /** Calls `serve` now or later, or closes the connection. */
   admit(connection: Connection, address: string, serve: () => void): void {
     const ledger = this.#ledger
-    const account = ledger.quotas.size === 0 ? undefined : ledger.ofAddress(canonicalIp(address) ?? address)
+    const account =
+      ledger.quotas.size === 0 ? undefined : ledger.ofAddress(canonicalAddress(address) ?? address)
     const taken = account?.take(1) ?? 0
     const waitMs = account?.waitMs ?? 0
     if (account === undefined || waitMs === 0) {

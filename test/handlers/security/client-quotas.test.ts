@@ -60,10 +60,10 @@ t.test('every spelling of an address is one entity', async (t) => {
   const node = await Node.start(t)
   for (const ip of ['2001:DB8:0:0:0:0:0:1', '[2001:db8::1]', '::ffff:192.0.2.1', '192.0.2.1'])
     await alter(node, `ip=${ip}`, { connection_creation_rate: 5 })
-  t.strictSame(entitiesOf(await describeAll(node)), ['ip=192.0.2.1', 'ip=2001:db8::1'])
+  t.strictSame(entitiesOf(await describeAll(node)), ['ip=192.0.2.1', 'ip=2001:db8:0:0:0:0:0:1'])
   const components = [{ entityType: 'ip', matchType: 0, match: '2001:db8:0::0001' }]
   t.strictSame(entitiesOf(await node.ask(DescribeClientQuotas, { components, strict: true })), [
-    'ip=2001:db8::1',
+    'ip=2001:db8:0:0:0:0:0:1',
   ])
 })
 
