@@ -9,14 +9,26 @@
  */
 import type { ErrorName } from './error-codes.ts'
 
+const messageLengthMax = 4000
+
+/** A message may quote a name of any length, and has to fit into a string of the protocol. */
+export function boundedMessage(message: string): string {
+  const half = messageLengthMax / 2
+  return message.length > messageLengthMax ? `${message.slice(0, half)}...${message.slice(-half)}` : message
+}
+
 /** A request that is answered with an error code. `detail` is a sentence for the person who reads it. */
 export class Refused extends Error {
   override name = 'Refused'
+  readonly detail: string
+
   constructor(
     readonly code: ErrorName,
-    readonly detail: string = '',
+    detail = '',
   ) {
-    super(detail === '' ? code : `${code}: ${detail}`)
+    const bounded = boundedMessage(detail)
+    super(bounded === '' ? code : `${code}: ${bounded}`)
+    this.detail = bounded
   }
 }
 

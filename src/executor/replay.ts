@@ -1,5 +1,5 @@
 /** Reads the changes of a machine back from its log. */
-import { Faulted } from '../base/errors.ts'
+import { Faulted, Refused } from '../base/errors.ts'
 import type { Log } from '../log/log.ts'
 import { isControl } from '../records/batch.ts'
 import { forEachRecord } from '../records/records.ts'
@@ -29,21 +29,26 @@ export async function readChanges<Change>(
     minOne: true,
   })
   const changes: { offset: number; change: Change }[] = []
-  for (const run of batches) {
-    for (const at of batchPositions(run)) {
-      if (isControl(run, at)) continue
-      forEachRecord(run, at, limits, (record) => {
-        if (record.offset < offset) return true
-        if (record.key === null || record.value === null) {
-          throw new Faulted(
-            'bytes',
-            `read a change at offset ${record.offset} in ${log.folder}: its key or value is missing`,
-          )
-        }
-        changes.push({ offset: record.offset, change: decode(record.key, record.value) })
-        return true
-      })
+  try {
+    for (const run of batches) {
+      for (const at of batchPositions(run)) {
+        if (isControl(run, at)) continue
+        forEachRecord(run, at, limits, (record) => {
+          if (record.offset < offset) return true
+          if (record.key === null || record.value === null) {
+            throw new Faulted(
+              'bytes',
+              `read a change at offset ${record.offset} in ${log.folder}: its key or value is missing`,
+            )
+          }
+          changes.push({ offset: record.offset, change: decode(record.key, record.value) })
+          return true
+        })
+      }
     }
+  } catch (cause) {
+    if (!(cause instanceof Refused)) throw cause
+    throw new Faulted('bytes', `read changes at offset ${offset} in ${log.folder}`, { cause })
   }
   if (nextOffset <= offset) {
     throw new Faulted('bytes', `read changes at offset ${offset} in ${log.folder}: the log holds none there`)

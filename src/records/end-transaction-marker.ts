@@ -6,6 +6,8 @@
  *
  * @source org.apache.kafka.common.record.internal: EndTransactionMarker, ControlRecordType (4.3.1)
  */
+import { Malformed } from '../base/bytes.ts'
+import { Refused } from '../base/errors.ts'
 import * as batch from './batch.ts'
 import { BatchBuilder, readRecords } from './records.ts'
 
@@ -37,10 +39,11 @@ export function buildEndTransactionMarker(marker: EndTransactionMarker, nowMs: n
 /**
  * Reads the marker in a control batch; null if the batch is empty, because compaction has removed the record, or
  * holds a control record of another type.
+ * @throws Malformed
  */
 export function readEndTransactionMarker(buffer: Buffer, at: number): EndTransactionMarker | null {
   if (batch.recordCount(buffer, at) === 0) return null
-  const record = readRecords(buffer, at, { maxExpandedBytes: recordBytesMax })[0]
+  const record = controlRecord(buffer, at)
   const type = record?.key?.length === 4 ? record.key.readInt16BE(2) : -1
   if ((type !== abortType && type !== commitType) || (record?.value?.length ?? 0) < 6) return null
   return {
@@ -48,5 +51,15 @@ export function readEndTransactionMarker(buffer: Buffer, at: number): EndTransac
     producerEpoch: batch.producerEpoch(buffer, at),
     coordinatorEpoch: record?.value?.readInt32BE(2) ?? -1,
     isCommit: type === commitType,
+  }
+}
+
+/** Only brokers write control batches, so a malformed one is damage. */
+function controlRecord(buffer: Buffer, at: number) {
+  try {
+    return readRecords(buffer, at, { maxExpandedBytes: recordBytesMax })[0]
+  } catch (error) {
+    if (!(error instanceof Refused)) throw error
+    throw new Malformed(`the control batch at offset ${batch.baseOffset(buffer, at)}: ${error.detail}`)
   }
 }

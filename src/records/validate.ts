@@ -133,6 +133,7 @@ function producerFault(records: Buffer): BatchFault | null {
   if (batch.isControl(records, 0)) return invalid('control batches are not for clients')
   const producerId = batch.producerId(records, 0)
   const sequence = batch.baseSequence(records, 0)
+  if (producerId > Number.MAX_SAFE_INTEGER) return invalid(`producer id ${producerId} was never issued`)
   if (producerId >= 0 && sequence < 0) return invalid(`sequence ${sequence} of producer ${producerId}`)
   if (producerId >= 0 && batch.producerEpoch(records, 0) < 0) {
     return invalid(`epoch ${batch.producerEpoch(records, 0)} of producer ${producerId}`)

@@ -1,5 +1,7 @@
 /** DescribeGroups. Before version 6, a group that does not exist is 'Dead' without an error. */
+
 import { errorCode } from '../../base/error-codes.ts'
+import { boundedMessage } from '../../base/errors.ts'
 import type { GroupDescription } from '../../machines/groups/commands.ts'
 import { DescribeGroups } from '../../protocol/apis/describe-groups.ts'
 import type { ResponseInput } from '../../protocol/notation.ts'
@@ -47,7 +49,10 @@ async function describe(
 
 function notFound(groupId: string, { version }: RequestContext) {
   return version >= notFoundSince
-    ? { errorCode: errorCode('GROUP_ID_NOT_FOUND'), errorMessage: `Group ${groupId} not found.` }
+    ? {
+        errorCode: errorCode('GROUP_ID_NOT_FOUND'),
+        errorMessage: boundedMessage(`Group ${groupId} not found.`),
+      }
     : { errorCode: 0 }
 }
 

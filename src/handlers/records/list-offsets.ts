@@ -6,7 +6,7 @@
  * KIP-320, KIP-734, KIP-405, KIP-1005
  */
 import { type ErrorName, errorCode } from '../../base/error-codes.ts'
-import { Refused } from '../../base/errors.ts'
+import { Faulted, Refused } from '../../base/errors.ts'
 import type { IsolationLevel, Partition } from '../../broker/partitions/partition.ts'
 import { ListOffsets } from '../../protocol/apis/list-offsets.ts'
 import type { RequestOf } from '../../protocol/notation.ts'
@@ -108,6 +108,7 @@ async function find(
     await partition.replica.confirmLeadership()
     return await offsetFor(partition, timestamp, isolation)
   } catch (error) {
+    if (error instanceof Faulted) return 'KAFKA_STORAGE_ERROR'
     if (!(error instanceof Refused)) throw error
     return error.code === 'REQUEST_TIMED_OUT' ? notAvailable(context) : error.code
   }

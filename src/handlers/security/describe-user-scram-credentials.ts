@@ -1,6 +1,8 @@
 /** DescribeUserScramCredentials: mechanisms and iterations, never a salt or a key. @source Kafka's ScramImage.describe */
+
 import { onCluster } from '../../base/acl.ts'
 import { errorCode } from '../../base/error-codes.ts'
+import { boundedMessage } from '../../base/errors.ts'
 import { allScramCredentials, type ScramState } from '../../machines/security/scram-credentials.ts'
 import { DescribeUserScramCredentials } from '../../protocol/apis/describe-user-scram-credentials.ts'
 import { scramMechanismNames, scramMechanisms } from '../../protocol/scram.ts'
@@ -38,11 +40,13 @@ function describe({ credentials }: ScramState, user: string) {
     return iterations === undefined ? [] : [{ mechanism: scramMechanisms[name].type, iterations }]
   })
   if (credentialInfos.length > 0) return { user, ...noError, credentialInfos }
-  const errorMessage = `Attempt to describe a user credential that does not exist: ${user}`
+  const errorMessage = boundedMessage(`Attempt to describe a user credential that does not exist: ${user}`)
   return { user, errorCode: errorCode('RESOURCE_NOT_FOUND'), errorMessage, credentialInfos }
 }
 
 function repeated(user: string) {
-  const errorMessage = `Cannot describe SCRAM credentials for the same user twice in a single request: ${user}`
+  const errorMessage = boundedMessage(
+    `Cannot describe SCRAM credentials for the same user twice in a single request: ${user}`,
+  )
   return { user, errorCode: errorCode('DUPLICATE_RESOURCE'), errorMessage, credentialInfos: [] }
 }

@@ -200,7 +200,8 @@ export class SegmentReader {
   #bufferFor(segment: Segment, position: number, bytes: number): Buffer {
     const { buffers, settings } = this.#options
     const size = bytes + settings().indexIntervalBytes + batchHeaderSize
-    return buffers.take(Math.min(size, segment.bytes - position))
+    // A wrong index may point beyond the segment. Nothing is read then, which the caller takes for damage.
+    return buffers.take(Math.max(0, Math.min(size, segment.bytes - position)))
   }
 
   /** Reads on the event loop. The time it takes corrects the estimate of what is cached. */

@@ -17,10 +17,11 @@
  */
 
 import { assert } from '../../base/assert.ts'
-import { int64At, putInt64 } from '../../base/big-endian.ts'
+import { putInt64 } from '../../base/big-endian.ts'
+import { Reader } from '../../base/bytes.ts'
 import { crc32c } from '../../base/crc32c.ts'
 import { UpgradeRequired } from '../../base/errors.ts'
-import { putUuid, uuidAt, zeroUuid } from '../../base/uuid.ts'
+import { putUuid, zeroUuid } from '../../base/uuid.ts'
 import type { Base, Mark, PlacedMark } from '../log.ts'
 
 export type JournalEntry =
@@ -63,6 +64,7 @@ export function encodeEntry(entry: JournalEntry): Buffer {
 
 /**
  * Decodes the entry at `at`; null if it is incomplete or fails its checksum. `next` is the position after it.
+ * @throws UpgradeRequired, Malformed
  */
 export function decodeEntry(bytes: Buffer, at: number): { entry: JournalEntry; next: number } | null {
   if (bytes.length - at < prefixSize) return null
@@ -70,7 +72,7 @@ export function decodeEntry(bytes: Buffer, at: number): { entry: JournalEntry; n
   if (size === 0 || size > bytes.length - at - prefixSize) return null
   const body = bytes.subarray(at + prefixSize, at + prefixSize + size)
   if (crc32c(body) !== bytes.readUInt32BE(at + 4)) return null
-  return { entry: decodeBody(body), next: at + prefixSize + size }
+  return { entry: decodeBody(new Reader(body)), next: at + prefixSize + size }
 }
 
 function bodySize(entry: JournalEntry): number {
@@ -115,45 +117,38 @@ function writeVoters(body: Buffer, { voters, outgoing, disks }: VotersMark): voi
   }
 }
 
-function readVoters(body: Buffer): VotersMark {
-  let at = bodyHeaderSize
-  const ids = (): number[] => {
-    const list: number[] = []
-    at += 2
-    for (let left = body.readUInt16BE(at - 2); left > 0; left--, at += 4) list.push(body.readInt32BE(at))
-    return list
-  }
-  const voters = ids()
-  const outgoing = ids()
-  const disks: string[] = []
-  at += 2
-  for (let left = body.readUInt16BE(at - 2); left > 0; left--, at += diskSize) {
-    const disk = uuidAt(body, at)
-    disks.push(disk === zeroUuid ? '' : disk)
-  }
+function readVoters(body: Reader): VotersMark {
+  const list = <T>(field: string, read: () => T): T[] => Array.from({ length: body.uint16(field) }, read)
+  const voters = list('voters', () => body.int32('voters'))
+  const outgoing = list('outgoing voters', () => body.int32('outgoing voters'))
+  const disks = list('disks', () => body.uuid('disks')).map((disk) => (disk === zeroUuid ? '' : disk))
   return { kind: 'voters', voters, outgoing, disks }
 }
 
 /**
  * The checksum was right, so a body of an unknown kind comes from a newer version and not from damage.
- * @throws UpgradeRequired
+ * @throws UpgradeRequired, Malformed
  */
-function decodeBody(body: Buffer): JournalEntry {
-  const kind = body.readUInt8(0)
+function decodeBody(body: Reader): JournalEntry {
+  const kind = body.int8('kind') & 0xff
   if (!Object.values<number>(kinds).includes(kind))
     throw new UpgradeRequired(`a journal entry of kind ${kind}`)
-  if (kind === kinds.truncate) return { kind: 'truncate', position: int64At(body, 1) }
-  const header = { offset: int64At(body, 1), position: int64At(body, 9), epoch: body.readInt32BE(17) }
-  if (kind === kinds.base) return { kind: 'base', base: { ...header, start: int64At(body, bodyHeaderSize) } }
+  if (kind === kinds.truncate) return { kind: 'truncate', position: body.int64('position') }
+  const header = {
+    offset: body.int64('offset'),
+    position: body.int64('position'),
+    epoch: body.int32('epoch'),
+  }
+  if (kind === kinds.base) return { kind: 'base', base: { ...header, start: body.int64('log start') } }
   return { kind: 'mark', placed: { mark: decodeMark(kind, body), ...header } }
 }
 
-function decodeMark(kind: number, body: Buffer): Mark {
+function decodeMark(kind: number, body: Reader): Mark {
   switch (kind) {
     case kinds.epochStart:
-      return { kind: 'epochStart', leaderId: body.readInt32BE(bodyHeaderSize) }
+      return { kind: 'epochStart', leaderId: body.int32('leader id') }
     case kinds.logStart:
-      return { kind: 'logStart', offset: int64At(body, bodyHeaderSize) }
+      return { kind: 'logStart', offset: body.int64('log start') }
     default:
       return readVoters(body)
   }

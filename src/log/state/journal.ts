@@ -5,7 +5,9 @@
  * The file is compacted when most of its entries have no effect any more: a new one is written and synced
  * under another name, and then renamed. Entries that are appended meanwhile are copied.
  */
+import { AssertionFailed } from '../../base/assert.ts'
 import { sizeOf } from '../../base/buffers.ts'
+import { Malformed } from '../../base/bytes.ts'
 import { Faulted } from '../../base/errors.ts'
 import type { Disk, File } from '../../io/world.ts'
 import type { FilePool } from '../files/file-pool.ts'
@@ -59,23 +61,16 @@ export class Journal {
    * Reads the journal in a folder without changing it. Without a file the journal is empty. @throws Faulted
    */
   static load(options: JournalOptions): Journal {
-    const bytes = readWholeFile(options, `${options.folder}/${journalName}`)
-    let marks = new Marks({ offset: 0, position: 0, epoch: 0, start: 0 })
-    let at = 0
-    let kept: PlacedMark[] = []
-    for (let next = decodeEntry(bytes, at); next !== null; next = decodeEntry(bytes, at)) {
-      const { entry } = next
-      if (entry.kind === 'base' && at === 0) {
-        marks = new Marks(entry.base)
-      } else if (entry.kind === 'mark' && entry.placed.position < marks.base.position) {
-        kept = [...kept, entry.placed]
-        marks = new Marks(marks.base, kept)
-      } else {
-        replay(marks, entry)
-      }
-      at = next.next
+    const path = `${options.folder}/${journalName}`
+    const bytes = readWholeFile(options, path)
+    try {
+      const { marks, at } = replayAll(bytes)
+      return new Journal(options, marks, at, bytes.length - at)
+    } catch (cause) {
+      // `Marks` asserts what must hold between entries. Here they come from a file, so a violation is damage.
+      if (!(cause instanceof Malformed || cause instanceof AssertionFailed)) throw cause
+      throw new Faulted('bytes', `${path}: an entry is invalid`, { cause })
     }
-    return new Journal(options, marks, at, bytes.length - at)
   }
 
   get isDirty(): boolean {
@@ -260,6 +255,32 @@ export class Journal {
       ...this.marks.list.map((placed) => encodeEntry({ kind: 'mark', placed })),
     ]
   }
+}
+
+/** `at` is the end of the last complete entry. */
+function replayAll(bytes: Buffer): { marks: Marks; at: number } {
+  let marks = new Marks({ offset: 0, position: 0, epoch: 0, start: 0 })
+  let at = 0
+  let kept: PlacedMark[] = []
+  for (let next = decodeEntry(bytes, at); next !== null; next = decodeEntry(bytes, at)) {
+    const { entry } = next
+    if (entry.kind === 'mark') checkLogStart(entry.placed)
+    if (entry.kind === 'base' && at === 0) {
+      marks = new Marks(entry.base)
+    } else if (entry.kind === 'mark' && entry.placed.position < marks.base.position) {
+      kept = [...kept, entry.placed]
+      marks = new Marks(marks.base, kept)
+    } else {
+      replay(marks, entry)
+    }
+    at = next.next
+  }
+  return { marks, at }
+}
+
+function checkLogStart({ mark, offset }: PlacedMark): void {
+  if (mark.kind === 'logStart' && mark.offset > offset)
+    throw new Malformed(`the mark at offset ${offset} advances the log start to ${mark.offset}`)
 }
 
 function replay(marks: Marks, entry: JournalEntry): void {

@@ -241,7 +241,8 @@ export class Producers implements ProducerStates {
   /** Records a batch that was appended to the log. `check` has allowed it, here or on the leader. */
   append(bytes: Buffer, at: number): void {
     const producerId = batch.producerId(bytes, at)
-    if (producerId < 0) return
+    // Earlier releases accepted ids that a snapshot cannot hold.
+    if (producerId < 0 || producerId > Number.MAX_SAFE_INTEGER) return
     const isControl = batch.isControl(bytes, at)
     const marker = isControl ? readEndTransactionMarker(bytes, at) : null
     if (isControl && marker === null) return
