@@ -1,0 +1,31 @@
+/** A few fixed cases of each target. `npm run fuzz` tries new ones. */
+import t from 'tap'
+import { runFuzz } from './runner.ts'
+import type { TargetName } from './targets.ts'
+
+/** The number of cases, and outcomes which show that the input gets past the first checks. */
+const plans: Record<TargetName, readonly [number, readonly string[]]> = {
+  requests: [1, ['responded', 'closed', 'mutated varint', 'mutated tags', 'succeeded Fetch']],
+  sasl: [1, ['PLAIN accepted', 'SCRAM-SHA-512 accepted', 'SCRAM-SHA-256 rejected', 'OAUTHBEARER accepted']],
+  settings: [
+    3,
+    ['JAAS file accepted', 'JAAS value rejected', 'principal rules accepted', 'listeners accepted'],
+  ],
+  'peer-frames': [1, ['forged frame 1', 'forged frame 9', 'decoded appendRequest']],
+  'log-files': [20, ['started', 'refused', 'changed log']],
+}
+
+t.setTimeout(600_000)
+
+for (const [target, [cases, outcomes]] of Object.entries(plans)) {
+  t.test(`fuzzed ${target} cause no crash, hang or large allocation`, { timeout: 300_000 }, async (t) => {
+    const { finding, counts } = await runFuzz({
+      target: target as TargetName,
+      seed: 2,
+      cases,
+      untilMs: Infinity,
+    })
+    t.equal(finding, null)
+    t.hasProps(counts, [...outcomes])
+  })
+}
