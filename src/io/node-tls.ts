@@ -1,6 +1,7 @@
 /** TLS on a connection of NodeNet, from either side. */
 import type { X509Certificate } from 'node:crypto'
 import { isIP, type Socket } from 'node:net'
+import { setImmediate } from 'node:timers'
 import { checkServerIdentity, connect, type SecureContext, TLSSocket } from 'node:tls'
 import { NodeConnection, type SharedRead } from './node-net.ts'
 import type { Connection } from './world.ts'
@@ -46,6 +47,7 @@ export function acceptTls(
   const [requestCert, rejectUnauthorized] = [clientAuth !== 'none', clientAuth === 'required']
   const secure = new TLSSocket(socket, { isServer: true, secureContext, requestCert, rejectUnauthorized })
   readAsBefore(secure, socket, reader)
+  flushAlerts(secure)
   observe(secure, 'secure', reader, observer, (certificate) => {
     if (certificate !== null) return handleOf(secure).verifyError() ?? null
     return clientAuth === 'required' ? new Error('peer did not return a certificate') : null
@@ -75,6 +77,18 @@ export function connectTls(
   })
   readAsBefore(secure, socket, reader)
   observe(secure, 'secureConnect', reader, observer, () => null)
+}
+
+/**
+ * Node sends the alert of a failed handshake only after it has reported its previous write, at the end of a turn of
+ * the event loop. Closing earlier loses the alert, and Kafka clients retry a connection that ends without one.
+ */
+function flushAlerts(secure: TLSSocket): void {
+  const destroy = secure._destroy.bind(secure)
+  secure._destroy = (error, callback) => void setImmediate(destroy, error, callback)
+  secure.once('secure', () => {
+    secure._destroy = destroy
+  })
 }
 
 function refuseSimulated(plain: Connection, observer: HandshakeObserver): void {
