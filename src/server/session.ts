@@ -3,7 +3,7 @@
  *
  *     handshake --SaslHandshake--> exchange --last token--> ready --SaslHandshake, if the session expires--> exchange
  *
- * Every failure leads to `closed`. After SaslHandshake v0 the tokens have no header, and a failure has no response.
+ * Every failure leads to `closed`. After SaslHandshake v0 the tokens have no header, and a failure no error code.
  * The messages for clients are Kafka's. @source KIP-43, KIP-152, KIP-368
  */
 import type { Authenticated } from '../authentication/authenticator.ts'
@@ -121,7 +121,8 @@ export class SaslSession {
       this.close()
       return null
     }
-    if (phase.name === 'exchange' && phase.isRaw) return this.#authenticate(frame).then(rawFrameOf)
+    if (phase.name === 'exchange' && phase.isRaw)
+      return this.#authenticate(frame).then((response) => rawFrameOf(response, this.#mechanismName))
     // The caller has no throttle, because there is no principal whose quota could be charged.
     const runWith = (handle: Route['handler']['handle']) =>
       dispatch.run(
@@ -250,9 +251,14 @@ function refusal(code: ErrorName, errorMessage: string): AuthenticateResponse {
   return { errorCode: errorCode(code), errorMessage, authBytes: noBytes, sessionLifetimeMs: 0 }
 }
 
-function rawFrameOf({ errorCode, authBytes }: AuthenticateResponse): EncodedResponse {
-  if (errorCode !== 0) return null
+/** Only OAUTHBEARER has a token for a failure (RFC 7628, section 3.2.2), which kafka-python reports as one. */
+function rawFrameOf(
+  { errorCode, errorMessage, authBytes }: AuthenticateResponse,
+  mechanism: string,
+): EncodedResponse {
+  if (errorCode !== 0 && mechanism !== 'OAUTHBEARER') return null
+  const token = errorCode === 0 ? authBytes : Buffer.from(errorMessage ?? '')
   const size = Buffer.alloc(4)
-  size.writeInt32BE(authBytes.length)
-  return { buffers: [Buffer.concat([size, authBytes])], references: [] }
+  size.writeInt32BE(token.length)
+  return { buffers: [Buffer.concat([size, token])], references: [] }
 }
