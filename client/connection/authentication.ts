@@ -18,6 +18,10 @@ import type { SaslSession } from './connection-types.ts'
 const renewalShare = 0.85
 const renewalJitter = 0.1
 
+/** The broker checks the session when it reads a request, which may be late. Short sessions leave more time for that. */
+const marginMs = 5_000
+const marginShareMax = 0.4
+
 export class Authentication implements SaslSession, SaslPeer {
   renewAt = Infinity
   sessionLifetimeMs = Infinity
@@ -48,7 +52,8 @@ export class Authentication implements SaslSession, SaslPeer {
     const { clientId, transport } = this.#settings
     const { sessionLifetimeMs } = this
     const share = renewalShare + renewalJitter * transport.random.float()
-    this.renewAt = transport.clock.monotonic() + sessionLifetimeMs * share
+    const latestMs = sessionLifetimeMs - Math.min(marginMs, sessionLifetimeMs * marginShareMax)
+    this.renewAt = transport.clock.monotonic() + Math.min(sessionLifetimeMs * share, latestMs)
     if (channels.authenticated.hasSubscribers) {
       const event = { clientId, address, mechanism: this.#mechanism.name, sessionLifetimeMs }
       channels.authenticated.publish({ ...event, isReauthentication: this.#isRenewal })

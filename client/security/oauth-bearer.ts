@@ -39,25 +39,36 @@ export class OAuthBearer implements Mechanism {
   async #exchange(address: string, broker: SaslPeer, token: CachedToken): Promise<void> {
     const pairs = Object.entries({ auth: `Bearer ${token.token}`, ...this.#extensions, ...token.extensions })
     const message = ['n,,', ...pairs.map((pair) => pair.join('=')), separator].join(separator)
+    const { expiresAt = Infinity } = token
     let rejection: string
     try {
       const challenge = await broker.send(message)
-      if (challenge === '') {
+      if (challenge !== '') {
+        // A challenge is an error description in JSON. The broker fails the exchange once it is acknowledged.
+        rejection = challenge
+        await broker.send(separator).catch(() => {})
+      } else if (expiresAt <= this.#clock.now() && !isUsableSession(broker)) {
+        rejection = 'the session would end at once'
+      } else {
         this.#tokens.accepted(token, broker.sessionLifetimeMs)
         return
       }
-      // A challenge is an error description in JSON. The broker fails the exchange once it is acknowledged.
-      rejection = challenge
-      await broker.send(separator).catch(() => {})
     } catch (error) {
       if (!(error instanceof AuthenticationFailed)) throw error
       rejection = error.why
     }
-    const { expiresAt = Infinity } = token
     const expiry = expiresAt <= this.#clock.now() ? `, which expired at ${formatTime(expiresAt)}` : ''
     const why = `it rejects the token${expiry}: ${rejection.replaceAll(token.token, '[hidden]')}`
     throw new AuthenticationFailed(address, why, { retriable: this.#tokens.rejected(token) })
   }
+}
+
+/**
+ * A broker accepts a token for some seconds after its expiry, and then closes the connection at the first request.
+ * Kafka reports that session with the lifetime 0, which also stands for no limit.
+ */
+function isUsableSession({ sessionLifetimeMs }: SaslPeer): boolean {
+  return sessionLifetimeMs >= 1_000 && sessionLifetimeMs < Infinity
 }
 
 function formatTime(ms: number): string {

@@ -114,3 +114,21 @@ t.test('a provider that never responds is aborted', async (t) => {
     message: /within 1 ms/,
   })
 })
+
+t.test("a token that has expired within the broker's clock skew fails at once", async (t) => {
+  const { server, call } = await start(
+    t,
+    { token: jwt({ exp: Date.now() / 1000 - 5 }) },
+    { callTimeoutMs: 5_000 },
+  )
+  for (const lifetimeMs of [0, 1]) {
+    server.sessionLifetimeMs = lifetimeMs
+    t.match(await failure(call()), {
+      name: 'AuthenticationFailed',
+      retriable: false,
+      message: /which expired at/,
+    })
+  }
+  server.sessionLifetimeMs = 3_600_000
+  await t.resolves(call(), "unless the client's clock is ahead")
+})
