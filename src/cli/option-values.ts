@@ -64,7 +64,8 @@ export function parseHostPort(text: string): HostPort {
 /** Checks one or more HOST:PORT, separated by commas, and returns the text as it is. */
 export function checkBootstrap(text: string): string {
   try {
-    parseBootstrap(text)
+    // The client compares a security protocol before an address with that of --command-config.
+    parseBootstrap(text.replace(/\b(SASL_SSL|SASL_PLAINTEXT|SSL):\/\//gi, ''))
   } catch (error) {
     throw new InvalidArgumentError(`${messageOf(error)}.`)
   }

@@ -1,11 +1,13 @@
 /** Runs a command with a client, closes the client, and converts its errors to messages for the terminal. */
-import { ConnectFailed, InvalidArgument, KafkaError } from '../../client/base/errors.ts'
-import { Client } from '../../client/client.ts'
+import { ConnectFailed, InvalidArgument, KafkaError, NotKafka } from '../../client/base/errors.ts'
+import { AuthenticationFailed, TlsFailed } from '../../client/base/security-errors.ts'
+import { Client, type ClientOptions } from '../../client/client.ts'
 import { CommandError, systemErrorCode, UsageError } from './errors.ts'
 import { printMessage } from './terminal.ts'
 
 export interface ClientFlags {
-  readonly bootstrap: string
+  readonly bootstrap?: string
+  readonly commandConfig?: string
   readonly json?: boolean
 }
 
@@ -14,9 +16,26 @@ export async function withClient(
   flags: ClientFlags,
   command: (client: Client) => Promise<void>,
 ): Promise<void> {
+  let client: Client | undefined
+  try {
+    client = new Client(await clientOptionsOf(flags))
+    await command(client)
+  } catch (error) {
+    throw toCommandError(error)
+  } finally {
+    await client?.close({ timeoutMs: 5_000 })
+  }
+}
+
+async function clientOptionsOf({ bootstrap, commandConfig }: ClientFlags): Promise<ClientOptions> {
   const warn = (_details: object, message: string): void => printMessage(`lograft: warning: ${message}`)
-  const client = new Client({
-    bootstrap: flags.bootstrap,
+  const config =
+    commandConfig === undefined
+      ? null
+      : (await import('./command-config/command-config.ts')).readCommandConfig(commandConfig)
+  for (const warning of config?.warnings ?? []) warn({}, `${commandConfig}: ${warning}`)
+  return {
+    bootstrap: '127.0.0.1:9092',
     clientId: 'lograft-cli',
     // Enough for a broker that is just starting. A person waits for the command, so a wrong address must fail soon.
     // A broker in trouble gets more time.
@@ -25,13 +44,8 @@ export async function withClient(
     callTimeoutMs: 30_000,
     topicTimeoutMs: 3_000,
     logger: { debug: () => {}, info: () => {}, warn, error: warn },
-  })
-  try {
-    await command(client)
-  } catch (error) {
-    throw toCommandError(error)
-  } finally {
-    await client.close({ timeoutMs: 5_000 })
+    ...config?.options,
+    ...(bootstrap !== undefined && { bootstrap }),
   }
 }
 
@@ -45,7 +59,7 @@ export function toCommandError(error: unknown): unknown {
       `${connectError.message}: check --bootstrap, or start a broker with lograft start`,
     )
   }
-  const advice = adviceByCode[error.code] ?? error.advice
+  const advice = securityAdvice(error) ?? adviceByCode[error.code] ?? error.advice
   return new CommandError(advice === '' ? error.message : `${error.message}: ${advice}`)
 }
 
@@ -58,6 +72,18 @@ const adviceByCode: { readonly [code: string]: string } = {
   BUFFER_EXHAUSTED: 'the brokers accept records too slowly; lograft cluster status shows their state',
   MESSAGE_TOO_LARGE:
     'raise the limit with lograft topic alter TOPIC --config max.message.bytes=BYTES, or send smaller records',
+}
+
+/** Names the settings of --command-config in place of the client's options. */
+function securityAdvice(error: KafkaError): string | undefined {
+  if (error instanceof NotKafka && error.message.endsWith('it speaks TLS'))
+    return 'set security.protocol to SSL or SASL_SSL in a file for --command-config'
+  if (error instanceof AuthenticationFailed && error.advice.includes('sasl option'))
+    return 'set security.protocol, sasl.mechanism and sasl.jaas.config in a file for --command-config'
+  if (!(error instanceof TlsFailed)) return undefined
+  return error.advice
+    .replace('tls.ca', 'ssl.truststore.location')
+    .replace('tls.cert, tls.key', 'ssl.keystore.location')
 }
 
 function findConnectFailed(error: unknown): ConnectFailed | null {
