@@ -8,7 +8,7 @@ import { notInstalled } from '../tools/cache.ts'
 import { environment } from './broker.ts'
 
 /** Debian's own interpreter is the one that sees python3-kafka and python3-confluent-kafka. */
-const PYTHON = existsSync('/usr/bin/python3') ? '/usr/bin/python3' : 'python3'
+export const PYTHON = existsSync('/usr/bin/python3') ? '/usr/bin/python3' : 'python3'
 const scripts = fileURLToPath(new URL('../../../test/wire/python/', import.meta.url))
 const programs = fileURLToPath(new URL('./', import.meta.url))
 

@@ -1,0 +1,10 @@
+// @integration needs Kafka's jars
+import t from 'tap'
+import { kafkaJars, patienceMs } from '../java.ts'
+import { testOwnClient } from './own-client.ts'
+import { startApacheKafka } from './start.ts'
+
+t.setTimeout(4 * patienceMs)
+t.comment(`timeout=${4 * patienceMs}`)
+if (kafkaJars.skip) t.test('against Apache Kafka', { skip: kafkaJars.skip }, async () => {})
+else testOwnClient(t, await startApacheKafka(t))

@@ -1,0 +1,9 @@
+// @integration needs a broker process
+import t from 'tap'
+import { patienceMs } from '../java.ts'
+import { testOwnClient } from './own-client.ts'
+import { startLograft } from './start.ts'
+
+t.setTimeout(4 * patienceMs)
+t.comment(`timeout=${4 * patienceMs}`)
+testOwnClient(t, await startLograft(t))
