@@ -29,7 +29,11 @@ export const tlsThroughput =
     try {
       const kafka = await startKafka(classPath, 1, { protocol: 'SSL', settings })
       const ours = { bootstrap: lograft.bootstrap, pids: [lograft.pid] }
-      return await compare(java, ours, kafka, isQuick).finally(() => kafka.stop())
+      try {
+        return await compare(java, ours, kafka, isQuick)
+      } finally {
+        await kafka.stop()
+      }
     } finally {
       await Promise.all([java.stop(), lograft.stop()])
       rmSync(folder, { recursive: true, force: true })

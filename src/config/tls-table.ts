@@ -52,7 +52,7 @@ export const tlsTable = {
   ),
   'ssl.endpoint.identification.algorithm': text(
     'https',
-    "https if another broker's certificate must be valid for its host name; empty turns the check off.",
+    "Whether another broker's certificate must be valid for its host name: https, or empty for no check.",
     per,
   ),
   'ssl.engine.factory.class': text(
