@@ -1,6 +1,7 @@
 import { argumentsOf } from './arguments.ts'
 import { kafkaJars } from './peers/jars.ts'
 import { report } from './report.ts'
+import { aclCost } from './security/acls.ts'
 import { tlsThroughput } from './security/tls.ts'
 
 const usage = `
@@ -21,4 +22,9 @@ const folder = values.kafka ?? process.env.KAFKA_HOME
 if (folder === undefined) throw new Error('name a folder for Apache Kafka: --kafka FOLDER, or KAFKA_HOME')
 const found = await kafkaJars(folder)
 if ('missing' in found) process.stdout.write(`${found.missing}\n`)
-else await report('security.json', { tls: tlsThroughput(found.classPath) }, values)
+else
+  await report(
+    'security.json',
+    { tls: tlsThroughput(found.classPath), acls: aclCost(found.classPath) },
+    values,
+  )

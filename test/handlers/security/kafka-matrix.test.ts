@@ -1,5 +1,6 @@
 // @integration needs Apache Kafka
 /** Sends every access case, as principals with different ACLs, to lograft and to Apache Kafka, and compares. */
+import assert from 'node:assert/strict'
 import t from 'tap'
 import { type Acl, type AclOperation, clusterResourceName } from '../../../src/base/acl.ts'
 import { errorName } from '../../../src/base/error-codes.ts'
@@ -7,15 +8,18 @@ import { nodeWorld } from '../../../src/io/node-world.ts'
 import { encodeAclFilter } from '../../../src/protocol/acl-codes.ts'
 import { ApiVersions } from '../../../src/protocol/apis/api-versions.ts'
 import { DescribeAcls } from '../../../src/protocol/apis/describe-acls.ts'
+import { DescribeLogDirs } from '../../../src/protocol/apis/describe-log-dirs.ts'
 import { NodeClient } from '../../broker/node.ts'
+import { assertAclSession } from '../../cli/commands/acl-session.ts'
 import { Client } from '../../server/fixture.ts'
 import { until } from '../../until.ts'
 import { startApacheKafka } from '../../wire/apache-kafka.ts'
 import { kafkaJars, patienceMs } from '../../wire/java.ts'
 import { unknownId } from '../node-fixture.ts'
 import { type AccessCase, accessCases, type Targets } from './access-cases.ts'
+import { assertAclRequests } from './acl-requests.ts'
 import { populate } from './populate.ts'
-import { grant, type Row, rowsOf, securedSettings, signIn, startSecured } from './secured.ts'
+import { errorsOf, grant, type Row, rowsOf, securedSettings, signIn, startSecured } from './secured.ts'
 
 const types = ['Topic', 'Group', 'TransactionalId', 'Cluster'] as const
 const operations: readonly AclOperation[] = [
@@ -176,13 +180,23 @@ async function run(subject: Subject, { api, request }: AccessCase, versions: rea
   return (await Promise.all(outcomes)).flat()
 }
 
+/** The users who may not create a topic by asking for it. The others get different responses from the two brokers. */
+async function refusedAutoCreation({ sessions }: Subject): Promise<string[]> {
+  const refused = users.map(async (user) => {
+    const errors = errorsOf(await sessions.get(user)?.metadata([`${user}.auto`], true))
+    return errors.includes('TOPIC_AUTHORIZATION_FAILED') ? [user] : []
+  })
+  return (await Promise.all(refused)).flat()
+}
+
 t.setTimeout(3 * patienceMs)
 t.test(
   'lograft and Apache Kafka authorize alike',
   { skip: kafkaJars.skip, timeout: 3 * patienceMs },
   async (t) => {
     const settings = { ...securedSettings(users.slice(1)), 'super.users': 'User:admin;User:ANONYMOUS' }
-    const [host = '', port] = (await startApacheKafka(t, 'SASL_PLAINTEXT', settings)).split(':')
+    const bootstrap = await startApacheKafka(t, 'SASL_PLAINTEXT', settings)
+    const [host = '', port] = bootstrap.split(':')
     const { net } = nodeWorld()
     const kafka = await prepare(async (user) => {
       const connection = await net.connect({ host, port: Number(port), timeoutMs: patienceMs })
@@ -203,6 +217,19 @@ t.test(
         ...actual.filter((line) => !expected.includes(line)).map((line) => `lograft: ${line}`),
       ]
       t.strictSame(differences, [], `${one.title}: ${expected.length} facts`)
+      const isDenied = expected.some(
+        (line) => line.startsWith('no-rule') && line.endsWith('_AUTHORIZATION_FAILED'),
+      )
+      t.equal(
+        isDenied,
+        one.withoutRights === 'error' || one.api === DescribeLogDirs,
+        `${one.title} without a rule`,
+      )
     }
+    t.strictSame(await refusedAutoCreation(lograft), await refusedAutoCreation(kafka))
+    const admin = kafka.sessions.get('admin')
+    assert.ok(admin)
+    await assertAclRequests(t, admin)
+    await assertAclSession(t, bootstrap)
   },
 )

@@ -1,4 +1,5 @@
 /** Every API, called by a principal that no ACL names. */
+import { readFileSync } from 'node:fs'
 import t from 'tap'
 import { apiHandlers } from '../../../src/handlers/table.ts'
 import { SaslAuthenticate } from '../../../src/protocol/apis/sasl-authenticate.ts'
@@ -54,6 +55,14 @@ t.test('every API has a case', async (t) => {
     accessCases.filter(({ withoutRights }) => withoutRights === 'public').map(({ title }) => title),
     ['ApiVersions', 'DescribeCluster'],
   )
+})
+
+t.test('the manual says what every API needs', async (t) => {
+  const page = readFileSync(new URL('../../../../docs/security/authorization.md', import.meta.url), 'utf8')
+  const documented = [...page.matchAll(/^\| ([A-Z][\w, ]+) \|/gm)].flatMap(([, names = '']) =>
+    names.split(', '),
+  )
+  t.strictSame(documented.sort(), ['API', ...apiHandlers.map(({ api }) => api.name)].sort())
 })
 
 t.test('no version of any API reveals or changes anything', async (t) => {
