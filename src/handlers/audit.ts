@@ -1,13 +1,15 @@
 /**
- * Turns an administrative request and its response into audit events. It knows no API, so a new one is covered
- * by its access declaration alone. Bytes (salts, password hashes) and the values of secret settings are left out.
+ * Turns an administrative request and its response into audit events. A new API is covered by its access
+ * declaration alone. Bytes (salts, password hashes) and the values of secret settings are left out.
  */
 
 import type { Permissions } from '../base/authorizer.ts'
 import { errorCode, errorName } from '../base/error-codes.ts'
+import type { Row } from '../config/row.ts'
 import { isDynamicStore } from '../config/scoped-names.ts'
 import { isSettingName } from '../config/settings.ts'
 import { table, topicSettingDefaults } from '../config/table.ts'
+import { withAclNames } from '../protocol/acl-codes.ts'
 
 type Fields = { readonly [name: string]: unknown }
 
@@ -78,17 +80,16 @@ function loggable(value: unknown): unknown {
     return [...value.slice(0, nestedItemsMax).map(loggable), ...(omitted > 0 ? [`${omitted} more`] : [])]
   }
   if (!isFields(value)) return value
+  if ('permissionType' in value) return mapFields(withAclNames(value), loggable)
   const isSecret = typeof value.value === 'string' && !isPublicSetting(String(value.name))
   return mapFields(isSecret ? { ...value, value: hidden } : value, loggable)
 }
 
 /** An unknown name may be the misspelled name of a secret. */
 function isPublicSetting(name: string): boolean {
-  return (
-    topicSettingDefaults.has(name) ||
-    isDynamicStore(name) ||
-    (isSettingName(name) && table[name].scope === 'dynamic')
-  )
+  if (topicSettingDefaults.has(name) || isDynamicStore(name)) return true
+  const row: Row<unknown> | undefined = isSettingName(name) ? table[name] : undefined
+  return row?.scope === 'dynamic' && row.secret !== true
 }
 
 function mapFields(fields: Fields, change: (value: unknown) => unknown): Fields {

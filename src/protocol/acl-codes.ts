@@ -112,6 +112,26 @@ export function decodeAclFilter(coded: CodedAclFilter): AclFilter {
   }
 }
 
+const codesByField: { readonly [field: string]: Codes<string> } = {
+  resourceType: aclResourceTypes,
+  resourceTypeFilter: aclResourceTypes,
+  patternType: aclPatternTypes,
+  resourcePatternType: aclPatternTypes,
+  patternTypeFilter: filterPatternTypes,
+  operation: aclOperations,
+  permissionType: aclPermissionTypes,
+}
+
+/** An ACL or a filter of any request or response, with names in place of the known codes, for the log. */
+export function withAclNames(fields: { readonly [field: string]: unknown }): { [field: string]: unknown } {
+  const named = Object.entries(fields).map(([field, value]) => {
+    const codes = codesByField[field]
+    const names = codes === undefined ? [] : Object.entries({ ...codes, Any: anyCode })
+    return [field, names.find(([, code]) => code === value)?.[0] ?? value] as const
+  })
+  return Object.fromEntries(named)
+}
+
 function nameOf<Name extends string>(codes: Codes<Name>, code: number, field: string): Name {
   for (const name in codes) if (codes[name] === code) return name
   throw new Refused('INVALID_REQUEST', `${code} is not a valid ${field} of an ACL`)

@@ -108,6 +108,9 @@ t.test('every entry of a large request is logged, in events of bounded size', as
     ['1/3', '2/3', '3/3'],
   )
   t.equal(JSON.stringify(events).match(/topic\d+/g)?.length, 250)
+  t.match(events[0], {
+    request: { creations: [{ resourceType: 'Topic', operation: 'Read', permissionType: 'Allow' }] },
+  })
 })
 
 t.test('a flood of denials is summarized, and hides nobody else', async (t) => {

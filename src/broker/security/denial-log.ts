@@ -78,7 +78,7 @@ export class DenialLog {
       this.#onEvent({
         level: 'warn',
         event: 'audit.denied.summary',
-        message: `${principal} from ${address} was denied ${count} more times within ${windowMs / 1000} s`,
+        message: `further denials for ${principal} from ${address} in the last ${windowMs / 1000} s: ${count}`,
         ...{ principal, address, count },
         denials: Object.fromEntries(suppressed),
       })

@@ -82,10 +82,10 @@ async function findOrCreate(
   if (topicNameFault(requested.name) !== null)
     return missing(requested.name, zeroUuid, 'INVALID_TOPIC_EXCEPTION')
   const mayCreate = request.allowAutoTopicCreation && broker.settings.get('auto.create.topics.enable')
-  if (mayCreate && context.permissions?.check(onTopicOrCluster('Create', requested.name)) === false)
-    return missing(requested.name, zeroUuid, 'TOPIC_AUTHORIZATION_FAILED')
   if (!mayCreate || isInternalTopic(requested.name) || isRefusedTopic(context, requested.name))
     return missing(requested.name, zeroUuid, 'UNKNOWN_TOPIC_OR_PARTITION')
+  if (context.permissions?.check(onTopicOrCluster('Create', requested.name)) === false)
+    return missing(requested.name, zeroUuid, 'TOPIC_AUTHORIZATION_FAILED')
   const refused = await create(context, requested.name)
   // Another request may have created the topic first, and then this one was refused.
   const created = topics.byName(requested.name)
