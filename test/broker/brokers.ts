@@ -1,6 +1,6 @@
 /**
- * A cluster of whole brokers in this process. Clients use real sockets; the disks and the network between the
- * brokers are simulated, and a disk keeps its content while its broker is stopped.
+ * A cluster for tests that need more than `startCluster` offers: flags and knobs for each start, access to disks, paths
+ * that are cut in one direction, and timers that are skipped. Other tests use the kit (test/embedded/fixture.ts).
  */
 import type { Test } from 'tap'
 import { Client } from '../../client/client.ts'

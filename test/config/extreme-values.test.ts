@@ -3,8 +3,8 @@
 import t from 'tap'
 import type { Row } from '../../src/config/row.ts'
 import { table } from '../../src/config/table.ts'
-import { Brokers } from '../broker/brokers.ts'
 import { Node } from '../broker/node.ts'
+import { clientFor, clusterFor } from '../embedded/fixture.ts'
 
 function extremesOf(row: Row<unknown>): string[] {
   const [lowest, highest] = row.type === 'int' ? [-(2 ** 31), 2 ** 31 - 1] : [-(2n ** 63n), 2n ** 63n - 1n]
@@ -64,10 +64,9 @@ t.test('a broker serves and restarts with each extreme value', async (t) => {
 })
 
 t.test('brokers connect to each other with the largest socket.request.max.bytes', async (t) => {
-  const brokers = await Brokers.start(t, 3, { settings: { 'socket.request.max.bytes': 2 ** 31 - 1 } })
+  const cluster = await clusterFor(t, { nodes: 3, settings: { 'socket.request.max.bytes': 2 ** 31 - 1 } })
   t.match(
-    await brokers
-      .client()
+    await clientFor(t, cluster)
       .admin()
       .createTopics([{ name: 'orders', replicationFactor: 3 }]),
     [{ name: 'orders' }],

@@ -2,10 +2,7 @@
 import type { Test } from 'tap'
 import { Client } from '../../client/client.ts'
 import type { BrokerEvent } from '../../src/base/event.ts'
-import { Settings } from '../../src/config/settings.ts'
-import { nodeWorld } from '../../src/io/node-world.ts'
-import { startBroker } from '../../src/main.ts'
-import { SimDisk } from '../../src/sim/sim-disk.ts'
+import { startCluster } from '../../src/embedded/embedded.ts'
 
 export interface Answer {
   readonly status: number
@@ -26,28 +23,14 @@ export async function startHttp(
   t: Test,
   settings: Readonly<Record<string, string>> = {},
 ): Promise<HttpFixture> {
-  const all = new Settings()
-  all.set('group.initial.rebalance.delay.ms', '0', 'file')
-  for (const [name, value] of Object.entries(settings)) all.set(name, value, 'flag')
   const events: BrokerEvent[] = []
-  const world = nodeWorld()
-  const broker = await startBroker({
-    nodeId: 1,
-    dataDir: '/memory',
-    host: '127.0.0.1',
-    port: 0,
-    advertised: null,
-    settings: all,
-    onEvent: (event) => void events.push(event),
-    http: { port: 0 },
-    world: { ...world, disk: new SimDisk({ clock: world.clock }).mount() },
-  })
-  const client = new Client({ bootstrap: broker.bootstrap })
+  const cluster = await startCluster({ settings, http: true, onEvent: (event) => void events.push(event) })
+  const client = new Client({ bootstrap: cluster.bootstrap })
   t.teardown(async () => {
     await client.close()
-    await broker.stop()
+    await cluster.stop()
   })
-  const url = broker.http ?? ''
+  const url = cluster.brokers[0]?.http ?? ''
   return {
     url,
     client,

@@ -5,13 +5,14 @@ import { Refused } from '../../../src/base/errors.ts'
 import { PeerOffsets } from '../../../src/broker/snapshots/peer-offsets.ts'
 import { WaitList } from '../../../src/io/waiting.ts'
 import { append, carts, load, logStart, snapshot, storage } from '../../client/snapshots/carts.ts'
-import { Brokers } from '../brokers.ts'
+import { clientFor, clusterFor } from '../../embedded/fixture.ts'
+import { until } from '../../until.ts'
 
 const chunk = 'a'.repeat(512 * 1024)
 
 async function start(t: Test, replicas: number[]) {
-  const brokers = await Brokers.start(t, 3, { settings: { 'log.retention.check.interval.ms': 50 } })
-  const client = brokers.client()
+  const cluster = await clusterFor(t, { nodes: 3, settings: { 'log.retention.check.interval.ms': 50 } })
+  const client = clientFor(t, cluster)
   const admin = client.admin()
   await admin.createTopics([
     { name: 'carts', partitions: 1, replicationFactor: replicas.length, configs: snapshot },
@@ -22,19 +23,20 @@ async function start(t: Test, replicas: number[]) {
       { ...partition, from: -1, to, replicas: [...replicas.filter((id) => id !== to), to] },
     ])
   const untilStored = (records: number) =>
-    brokers.until(
+    until(
+      'the chunks are stored',
       async () => ((await admin.listOffsets([{ ...storage, at: 'end' }]))[0]?.offset ?? 0) >= records,
     )
-  return { brokers, client, admin, lead, untilStored }
+  return { cluster, client, admin, lead, untilStored }
 }
 
 t.test('a save continues when the leader of its chunks stops', async (t) => {
-  const { brokers, client, lead, untilStored } = await start(t, [1, 2, 3])
+  const { cluster, client, lead, untilStored } = await start(t, [1, 2, 3])
   await lead(storage, 1)
   async function* content() {
     yield chunk
     await untilStored(1)
-    await brokers.stopOne(1)
+    await cluster.brokers[0]?.stop()
     yield 'end'
   }
   await client.snapshots.save({ ...carts, offset: 9, content: content() })
@@ -61,7 +63,7 @@ t.test('a save continues while its partitions are reassigned', async (t) => {
 })
 
 t.test('a trim that was decided in an earlier leadership spares a snapshot published since', async (t) => {
-  const { brokers, client, lead, untilStored } = await start(t, [1, 2, 3])
+  const { cluster, client, lead, untilStored } = await start(t, [1, 2, 3])
   await lead(storage, 1)
   const [mayFinish, mayTrim, trimming] = [new WaitList(), new WaitList(), new WaitList()]
   async function* slow() {
@@ -84,7 +86,7 @@ t.test('a trim that was decided in an earlier leadership spares a snapshot publi
     await advanceLogStart.apply(this, args)
   }
   const isTrimming = trimming.wait()
-  const late = brokers.client().snapshots.save({ ...carts, offset: 5, content: 'five' })
+  const late = clientFor(t, cluster).snapshots.save({ ...carts, offset: 5, content: 'five' })
   await isTrimming
   await lead(storage, 2)
   mayFinish.resolveAll()

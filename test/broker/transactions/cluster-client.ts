@@ -2,6 +2,7 @@
  * Sends the requests of transactions to the brokers that serve them, and repeats them while leaders change.
  */
 
+import { setTimeout as sleep } from 'node:timers/promises'
 import { settingsOf } from '../../../client/base/settings.ts'
 import { Cluster } from '../../../client/connection/cluster.ts'
 import { type ErrorName, errorName } from '../../../src/base/error-codes.ts'
@@ -9,7 +10,7 @@ import { DescribeProducers } from '../../../src/protocol/apis/describe-producers
 import { DescribeTransactions } from '../../../src/protocol/apis/describe-transactions.ts'
 import { FindCoordinator } from '../../../src/protocol/apis/find-coordinator.ts'
 import type { AnyApi, RequestInput, ResponseOf } from '../../../src/protocol/notation.ts'
-import type { Brokers } from '../brokers.ts'
+import { until } from '../../until.ts'
 import type { Asking } from './producer.ts'
 
 const temporary: readonly (ErrorName | undefined)[] = [
@@ -24,16 +25,11 @@ const temporary: readonly (ErrorName | undefined)[] = [
 
 export class ClusterClient implements Asking {
   readonly #cluster: Cluster
-  readonly #brokers: Brokers
 
-  /** @param ids the brokers to begin with */
   constructor(
-    brokers: Brokers,
-    ids: readonly number[],
+    bootstrap: readonly string[],
     readonly transactionalId = 'tx',
   ) {
-    this.#brokers = brokers
-    const bootstrap = ids.map((id) => brokers.running.get(id)?.bootstrap ?? '').join(',')
     this.#cluster = new Cluster(settingsOf({ bootstrap, requestTimeoutMs: 2000 }))
   }
 
@@ -44,7 +40,7 @@ export class ClusterClient implements Asking {
   /** Of the transactional id, or of a group. */
   async coordinator(groupId?: string): Promise<number> {
     let nodeId = -1
-    await this.#brokers.until(async () => {
+    await until('a coordinator is known', async () => {
       const keys = {
         keyType: groupId === undefined ? 1 : 0,
         coordinatorKeys: [groupId ?? this.transactionalId],
@@ -84,7 +80,7 @@ export class ClusterClient implements Asking {
       } catch (error) {
         if (attempts === 100) throw error
       }
-      await new Promise<void>((resolve) => this.#brokers.clock.setTimer(50, resolve))
+      await sleep(50)
     }
   }
 

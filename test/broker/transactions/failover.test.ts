@@ -13,11 +13,14 @@ t.setTimeout(120_000)
 const topic = 'events'
 const partitions = [0, 1, 2]
 
+const addressesOf = ({ running }: Brokers, except?: number): string[] =>
+  [...running.values()].filter(({ nodeId }) => nodeId !== except).map(({ bootstrap }) => bootstrap)
+
 async function start(t: Test, version: 0 | 2) {
   const brokers = await Brokers.start(t, 3)
   const admin = brokers.client().admin()
   await admin.createTopics([{ name: topic, partitions: 3, replicationFactor: 3 }])
-  const client = new ClusterClient(brokers, [1, 2, 3])
+  const client = new ClusterClient(addressesOf(brokers))
   t.teardown(() => client.close())
   const producer = new TransactionalProducer(client, version)
   t.equal(await producer.init(), 'NONE')
@@ -43,10 +46,7 @@ for (const version of [0, 2] as const) {
     t.equal(await producer.end(true), 'NONE')
     t.ok(await client.hasOpenTransaction(topic, partition), 'the leader does not get the marker')
     brokers.net.isolate(from)
-    const others = new ClusterClient(
-      brokers,
-      [1, 2, 3].filter((id) => id !== coordinator),
-    )
+    const others = new ClusterClient(addressesOf(brokers, coordinator))
     t.teardown(() => others.close())
     await brokers.until(async () => (await others.phase()) === 'CompleteCommit')
     t.not(await others.coordinator(), coordinator)
@@ -58,10 +58,7 @@ for (const version of [0, 2] as const) {
     const { brokers, client, producer, leader, partition } = await start(t, version)
     brokers.net.isolate(`node-${leader}`)
     t.equal(await producer.end(false), 'NONE')
-    const others = new ClusterClient(
-      brokers,
-      [1, 2, 3].filter((id) => id !== leader),
-    )
+    const others = new ClusterClient(addressesOf(brokers, leader))
     t.teardown(() => others.close())
     await brokers.until(async () => (await others.phase()) === 'CompleteAbort')
     t.notOk(await others.hasOpenTransaction(topic, partition))

@@ -1,16 +1,16 @@
 /** Transactions of the project's client while each broker of three stops and starts again. */
 import t from 'tap'
 import { TransactionAborted } from '../../../client/base/errors.ts'
-import { Brokers } from '../brokers.ts'
+import { clientFor, clusterFor } from '../../embedded/fixture.ts'
+import { until } from '../../until.ts'
 
 t.setTimeout(180_000)
 
 const topic = 'events'
 
 t.test('no transaction is lost, repeated or torn', async (t) => {
-  const brokers = await Brokers.start(t, 3)
-  const client = brokers.client()
-  await client.admin().createTopics([{ name: topic, partitions: 3, replicationFactor: 3 }])
+  const cluster = await clusterFor(t, { nodes: 3, topics: [{ name: topic, partitions: 3 }] })
+  const client = clientFor(t, cluster)
   const producer = client.producer({ transactionalId: 'tx' })
   const committed: string[] = []
   let isRestarting = true
@@ -32,10 +32,9 @@ t.test('no transaction is lost, repeated or torn', async (t) => {
       if (isCommit) committed.push(...values.map(({ partition }) => `${partition}/${n}`))
     }
   })()
-  for (const id of [1, 2, 3]) {
-    await brokers.stopOne(id)
-    await brokers.start(id)
-    await brokers.until(async () => {
+  for (const broker of cluster.brokers) {
+    await broker.restart()
+    await until('all replicas are in sync', async () => {
       const [described] = await client.admin().describeTopics([topic])
       return described?.partitions.every(({ inSync }) => inSync.length === 3) === true
     })

@@ -6,7 +6,8 @@ import { DescribeProducers } from '../../../src/protocol/apis/describe-producers
 import { DescribeTransactions } from '../../../src/protocol/apis/describe-transactions.ts'
 import { WriteTxnMarkers } from '../../../src/protocol/apis/write-txn-markers.ts'
 import { peerCalls } from '../../../src/protocol/peer/call-kinds.ts'
-import { Brokers } from '../brokers.ts'
+import { clientFor, clusterFor } from '../../embedded/fixture.ts'
+import { until } from '../../until.ts'
 import { Node } from '../node.ts'
 import { ClusterClient } from './cluster-client.ts'
 import { TransactionalProducer } from './producer.ts'
@@ -92,16 +93,15 @@ t.test('no marker is appended to the log of the transaction coordinator', async 
 })
 
 t.test('a marker that the network delays does not end the next transaction of the same epoch', async (t) => {
-  const brokers = await Brokers.start(t, 3, { settings })
-  const admin = brokers.client().admin()
-  await admin.createTopics([{ name: topic, partitions: 3, replicationFactor: 3 }])
-  const client = new ClusterClient(brokers, [1, 2, 3])
+  const cluster = await clusterFor(t, { nodes: 3, settings, topics: [{ name: topic, partitions: 3 }] })
+  const admin = clientFor(t, cluster).admin()
+  const client = new ClusterClient(cluster.bootstrap)
   t.teardown(() => client.close())
   const [coordinator, groupCoordinator] = [await client.coordinator(), await client.coordinator('g')]
   if (coordinator === groupCoordinator) {
     const transfer = { from: coordinator, to: (coordinator % 3) + 1, replicas: [1, 2, 3] }
     await admin.transferLeadership([{ topic: offsetsTopic, partition: 0, ...transfer }])
-    await brokers.until(async () => (await client.coordinator('g')) !== coordinator)
+    await until('the group has moved', async () => (await client.coordinator('g')) !== coordinator)
   }
   const producer = new TransactionalProducer(client, 0)
   await producer.init()
@@ -121,12 +121,12 @@ t.test('a marker that the network delays does not end the next transaction of th
 
   await begin(10)
   await producer.end(true)
-  await brokers.until(async () => (await client.phase()) === 'CompleteCommit')
+  await until('the transaction has ended', async () => (await client.phase()) === 'CompleteCommit')
   await begin(20)
   t.ok(copies.length > 0)
   await Promise.allSettled(copies.splice(0).map((deliver) => deliver()))
   for (const partition of partitions) t.ok(await client.hasOpenTransaction(topic, partition))
   await producer.end(false)
-  await brokers.until(async () => (await client.phase()) === 'CompleteAbort')
+  await until('the transaction has ended', async () => (await client.phase()) === 'CompleteAbort')
   t.match(await admin.committedOffsets('g'), [{ offset: 10 }])
 })
