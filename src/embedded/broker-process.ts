@@ -75,6 +75,10 @@ export class BrokerProcess {
     return this.#ending === null && this.#stopping === null
   }
 
+  get hasEnded(): boolean {
+    return this.#ending !== null
+  }
+
   get isServing(): boolean {
     return this.isAlive && this.#running !== null
   }

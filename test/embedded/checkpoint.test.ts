@@ -1,3 +1,4 @@
+// @integration starts many clusters of three brokers, with HTTP
 import t from 'tap'
 import { clientFor, clusterFor, kafkajsConsumer, kafkajsProducer, valuesOf } from './fixture.ts'
 

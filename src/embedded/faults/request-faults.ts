@@ -117,7 +117,7 @@ export class RequestFaults {
       const end = (): void => {
         timer?.cancel()
         rule.delays.delete(end)
-        if (instance.isAlive) resolve()
+        if (!instance.hasEnded) resolve()
       }
       const timer = ms === Infinity ? null : instance.clock.setTimer(ms, end)
       rule.delays.add(end)

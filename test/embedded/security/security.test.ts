@@ -1,3 +1,4 @@
+// @integration starts many clusters of three brokers, with HTTP
 import t from 'tap'
 import { startCluster } from '../../../src/embedded/embedded.ts'
 import { CertificateAuthority } from '../../certificates.ts'

@@ -68,6 +68,7 @@ const commands: fc.Arbitrary<GroupCommand> = fc.oneof(
     command('forgetTopics', { topics: listOf(fields({ name, topicId })) }),
     command('fetchOffsets', { groupId, topics: fc.option(partitions), requireStable: fc.boolean() }),
     command('describeGroup', { groupId }),
+    command('expire', {}),
   ),
 )
 

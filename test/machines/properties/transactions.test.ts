@@ -30,6 +30,7 @@ const commands: fc.Arbitrary<TransactionCommand> = fc.oneof(
   command('verifyPartitions', { ...producer, partitions }),
   command('endTxn', { ...producer, isCommit: fc.boolean(), transactionVersion, freshProducerId }),
   command('completeTransaction', producer),
+  command('expire', {}),
 )
 
 t.test(
