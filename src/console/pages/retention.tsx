@@ -65,7 +65,9 @@ export function Retention({ path }: { path: string }) {
           with other limits; nothing has been changed
         </p>
       )}
-      <Table head={['Partition', 'Offsets', 'Size', 'Age', 'Removed']} rows={rows} />
+      {error?.status !== 403 && (
+        <Table head={['Partition', 'Offsets', 'Size', 'Age', 'Removed']} rows={rows} />
+      )}
     </>
   )
 }

@@ -77,6 +77,23 @@ t.test('concurrent callers do not share a batch', async (t) => {
   t.notMatch((await admin('GET', read)).text, 'by mallory')
 })
 
+t.test(
+  'every broker serves the registry by the ACLs of the caller, who needs none on its topic',
+  async (t) => {
+    await secured.allow('bob', [onTopic('Write', 'orders')])
+    for (const id of [1, 2, 3]) {
+      await brokers.until(
+        async () => (await secured.as('bob', id)('GET', '/api/topics/orders')).status === 200,
+      )
+      t.strictSame(
+        (await secured.as('bob', id)('POST', '/subjects/orders-value/versions', { schema: '"int"' })).body,
+        { id: 1 },
+      )
+      t.equal((await secured.as('carol', id)('GET', '/schemas/ids/1')).status, 403)
+    }
+  },
+)
+
 const skip = process.platform === 'darwin' && 'platform: no address 127.0.0.2'
 
 t.test("the client's address travels with its principal", { skip }, async (t) => {
