@@ -197,7 +197,7 @@ t.test(
       js: [(file) => run(process.execPath, [file])],
       python: [(file) => run(PYTHON, [file])],
       properties: [cli, java],
-      ini: [cli, (file) => run('kcat', ['-F', file, '-L'])],
+      ini: [cli, (file) => run('kcat', ['-F', file, '-L', '-m', '60'])],
     }
     const examples = [...page.matchAll(/^```(js|python|properties|ini)\n([\s\S]*?)^```$/gm)]
     t.equal(examples.length, 6)

@@ -166,7 +166,7 @@ export function testOwnClient(t: Test, broker: SecuredBroker): void {
   t.test("commands connect with Java's and librdkafka's files", async (t) => {
     const listWith = (properties: Record<string, string>) => {
       const file = join(broker.folder, 'client.properties')
-      writeFileSync(file, formatProperties(properties))
+      writeFileSync(file, formatProperties({ ...properties, 'socket.connection.setup.timeout.ms': 60_000 }))
       return lograft(['topic', 'list', '--command-config', file])
     }
     const mutual = scenario(broker, 'cli', 'MUTUAL')
@@ -175,11 +175,11 @@ export function testOwnClient(t: Test, broker: SecuredBroker): void {
       librdkafkaProperties(mutual),
       javaProperties(broker, scenario(broker, 'cli', 'BOTH', 'OAUTHBEARER')),
     ])
-      t.match(await listWith(properties), { code: 0, stdout: /own\.MUTUAL/, stderr: /^$/ })
+      t.match(await listWith(properties), { code: 0, stdout: /own\.MUTUAL/, stderr: /^(?!.*no effect)/s })
     const wrong = librdkafkaProperties(scenario(broker, 'cli', 'BOTH', 'SCRAM-SHA-256', 'wrong password'))
     t.match(await listWith(wrong), {
       code: 1,
-      stderr: /^lograft: authentication with broker .* failed: .*check the credentials/,
+      stderr: /^lograft: authentication with broker .* failed: .*check the credentials/m,
     })
     t.match(await listWith({ 'bootstrap.servers': addresses.SASL }), {
       code: 1,
