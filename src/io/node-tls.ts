@@ -178,7 +178,8 @@ class NodeTlsConnection extends NodeConnection implements TlsConnection {
 
   override resume(): void {
     this.#isPaused = false
-    if (this.#held.length > 0 || this.#hasEnded) queueMicrotask(() => this.#deliverHeld())
+    // Not queueMicrotask, which jest's fake timers replace.
+    if (this.#held.length > 0 || this.#hasEnded) void Promise.resolve().then(() => this.#deliverHeld())
     else this.#socket.resume()
   }
 

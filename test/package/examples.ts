@@ -22,7 +22,7 @@ export function examplesOf(page: string): Example[] {
       [...section.matchAll(new RegExp(`^\`\`\`(?:${language})\n([^]*?)^\`\`\`$`, 'gm'))].map(
         ([, code = '']) => code,
       )
-    const files: Files = Object.fromEntries(
+    const files: Record<string, string> = Object.fromEntries(
       blocks('js|ts|jsonc').flatMap((code) => {
         const name = /^\/\/ (\S+\.\w+)\n/.exec(code)?.[1]
         return name === undefined ? [] : [[name, code]]
@@ -30,6 +30,8 @@ export function examplesOf(page: string): Example[] {
     )
     const [[command], [failure = ''], [diff]] = [blocks('sh'), blocks('text'), blocks('diff')]
     if (command === undefined || Object.keys(files).length === 0) return []
+    if (Object.entries(files).some(([name, code]) => name.endsWith('.js') && /^import /m.test(code)))
+      files['package.json'] = '{ "type": "module" }'
     const bug =
       diff === undefined ? null : { failure: failure.trim().split('\n'), fixed: patched(files, diff) }
     return [{ title: section.slice(0, section.indexOf('\n')), command, files, bug }]

@@ -21,7 +21,7 @@ function passes(t: Test, { code, output }: Result): void {
 }
 
 const pages = readdirSync(join(root, 'docs/testing')).map((name) => `docs/testing/${name}`)
-for (const page of pages) {
+for (const page of ['docs/testing.md', ...pages]) {
   const examples = examplesOf(page)
   if (examples.length === 0) throw new Error(`${page} has no example`)
   for (const { title, command, files, bug } of examples) {

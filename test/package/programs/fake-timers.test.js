@@ -27,3 +27,11 @@ test('the schema registry', async () => {
   expect(await response.json()).toMatchObject({ id: 1 })
   await cluster.stop()
 })
+
+test('TLS and SCRAM', async () => {
+  const cluster = await startCluster({ security: { tls: true, users: { alice: 'secret' } } })
+  const client = new Client(cluster.clientConfig('lograft', { user: 'alice', mechanism: 'SCRAM-SHA-256' }))
+  expect(await client.producer().send({ topic: 'orders', value: 'paid' })).toMatchObject({ offset: 0 })
+  await client.close()
+  await cluster.stop()
+})
