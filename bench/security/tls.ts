@@ -15,8 +15,8 @@ type Measured = Pick<Peer, 'bootstrap' | 'pids'>
 
 /** Of each turn. The first round warms the JVMs up and does not count. */
 const loads = [
-  { recordBytes: 1024, bytes: 500e6 },
-  { recordBytes: 65_000, bytes: 500e6 },
+  { recordBytes: 1024, bytes: 300e6 },
+  { recordBytes: 65_000, bytes: 300e6 },
 ]
 
 export const tlsThroughput =
