@@ -2,6 +2,7 @@ import { argumentsOf } from './arguments.ts'
 import { kafkaJars } from './peers/jars.ts'
 import { report } from './report.ts'
 import { aclCost } from './security/acls.ts'
+import { quotaAccuracy } from './security/quotas.ts'
 import { tlsThroughput } from './security/tls.ts'
 
 const usage = `
@@ -25,6 +26,10 @@ if ('missing' in found) process.stdout.write(`${found.missing}\n`)
 else
   await report(
     'security.json',
-    { tls: tlsThroughput(found.classPath), acls: aclCost(found.classPath) },
+    {
+      tls: tlsThroughput(found.classPath),
+      quotas: quotaAccuracy(found.classPath),
+      acls: aclCost(found.classPath),
+    },
     values,
   )
