@@ -55,6 +55,8 @@ function ruleOf(pattern: string, replacement: string, letterCase: string): Rule 
   if (unsupported !== undefined) throw new SyntaxError(`${unsupported} is specific to Java`)
   const everywhere = new RegExp(start + rest, `g${flags}`)
   const whole = new RegExp(`^(?:${rest})$`, flags)
+  // V8 compiles a pattern at its first use, and only then rejects one that is too large.
+  whole.test('')
   const template = templateOf(replacement)
   return (subject) => {
     if (!whole.test(subject)) return null

@@ -1,10 +1,13 @@
 /** The smallest input for each fault that the fuzzer has found. */
+
 import t from 'tap'
 import { crc32c } from '../../src/base/crc32c.ts'
 import { errorName } from '../../src/base/error-codes.ts'
 import { Faulted } from '../../src/base/errors.ts'
+import { PrincipalRules } from '../../src/config/principal-rules.ts'
 import { readChanges } from '../../src/executor/replay.ts'
 import { encodeEntry } from '../../src/log/state/journal-format.ts'
+import { transactionFromWire } from '../../src/machines/transactions/changes.ts'
 import { CreateTopics } from '../../src/protocol/apis/create-topics.ts'
 import { DescribeGroups } from '../../src/protocol/apis/describe-groups.ts'
 import { DescribeUserScramCredentials } from '../../src/protocol/apis/describe-user-scram-credentials.ts'
@@ -16,6 +19,7 @@ import {
 } from '../../src/records/end-transaction-marker.ts'
 import { Node } from '../broker/node.ts'
 import { append, Bench, batchAt, flush, folder, segmentPath, startEpoch } from '../log/fixture.ts'
+import { settingsOf } from '../settings.ts'
 import { sealBatch } from './batches.ts'
 
 /** With a valid checksum, and a byte too many in its last record. */
@@ -134,4 +138,32 @@ t.test("malformed records that the broker has written itself are damage, not a c
     readChanges(log, 0, 1, () => null),
     Faulted,
   )
+})
+
+t.test('a stored transaction with an unknown phase is damage', async (t) => {
+  t.throws(() => transactionFromWire({ phase: -1 } as never), { name: 'Malformed' })
+})
+
+t.test('a segment whose batches end at a different offset than its index is damaged', async (t) => {
+  const { bench, log } = await openLog()
+  const size = append(log, { size: 400 }).length
+  for (let i = 0; i < 8; i++) append(log, { size: 400 })
+  await flush(log)
+  const last = (log.segmentSummaries[1]?.baseOffset ?? 0) - 1
+  await log.close()
+  bench.disk.damage(segmentPath(0), (bytes) => {
+    bytes.writeInt32BE(512, last * size + 23)
+    sealBatch(bytes.subarray(last * size, (last + 1) * size)).copy(bytes, last * size)
+    return bytes
+  })
+  const again = await bench.open()
+  await t.rejects(
+    async () => again.read(last, { boundOffset: again.end, maxBytes: 5000, minOne: true }),
+    Faulted,
+  )
+})
+
+t.test('a principal mapping rule that is too large to compile is rejected when it is read', async (t) => {
+  const settings = settingsOf({ 'ssl.principal.mapping.rules': `RULE:${'x'.repeat(40_000)}/a/` })
+  t.throws(() => new PrincipalRules(settings.ofListener('SSL')), /Regular expression too large/)
 })

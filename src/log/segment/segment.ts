@@ -263,10 +263,11 @@ export class Segment implements SegmentSummary {
       this.#damage = damaged(this.file.path, problem.position, problem.detail)
       throw this.#damage
     }
-    assert(
-      totals.endOffset === this.endOffset && totals.bytes === this.bytes,
-      'the scan finds what the segment holds',
-    )
+    if (totals.endOffset !== this.endOffset || totals.bytes !== this.bytes) {
+      const problem = `the batches end at offset ${totals.endOffset} instead of ${this.endOffset}`
+      this.#damage = damaged(this.file.path, totals.bytes, problem)
+      throw this.#damage
+    }
     this.#index.file.close()
     this.#index = this.#store.openIndex(this.baseOffset, true)
     entries.forEach(this.#addEntry)

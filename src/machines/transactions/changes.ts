@@ -2,7 +2,7 @@
  * The changes that the transactions machine replicates, and their layouts. See change-codec.ts for how they
  * may evolve.
  */
-import { assert } from '../../base/assert.ts'
+import { Malformed } from '../../base/bytes.ts'
 import { array, int8, int16, int32, int64, layout, string } from '../../protocol/notation.ts'
 import { changeCodec } from '../change-codec.ts'
 import { compactTransaction, type Partitions, type Transaction, transactionPhases } from './state.ts'
@@ -56,7 +56,7 @@ export function transactionToWire(transactionalId: string, transaction: Transact
 
 export function transactionFromWire(wire: WireTransaction): Transaction {
   const phase = transactionPhases[wire.phase]
-  assert(phase !== undefined, `a stored transaction has a known phase, not ${wire.phase}`)
+  if (phase === undefined) throw new Malformed(`a stored transaction has the unknown phase ${wire.phase}`)
   return compactTransaction(wire, phase, partitionsOf(wire.topics))
 }
 

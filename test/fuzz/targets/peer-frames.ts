@@ -63,7 +63,7 @@ export async function fuzzPeerFrames(fuzz: FuzzCase): Promise<void> {
     talk(fuzz.pick(nodes))
     await world.clock.advance(20)
   }
-  forger.probability = 0
+  forger.stop()
   await world.clock.advance(5000)
   assert.equal(pendingCalls, 0, 'every call has ended')
   for (const node of nodes) {
@@ -78,7 +78,8 @@ export async function fuzzPeerFrames(fuzz: FuzzCase): Promise<void> {
 }
 
 class Forger {
-  probability = 0.15
+  #probability = 0.15
+  readonly #connections: Connection[] = []
   readonly #fuzz: FuzzCase
   readonly #values: Values
 
@@ -87,8 +88,15 @@ class Forger {
     this.#values = new Values(fuzz)
   }
 
+  /** A forged size or limit with a valid checksum is believed for as long as its connection lives. */
+  stop(): void {
+    this.#probability = 0
+    for (const connection of this.#connections) connection.destroy()
+  }
+
   tampering(net: Net): Net {
     const tamper = (connection: Connection): Connection => {
+      this.#connections.push(connection)
       const write = connection.write.bind(connection)
       // The frames here are small enough to be written in one piece.
       connection.write = (buffers) => write([this.#forge(Buffer.concat(buffers))])
@@ -103,7 +111,7 @@ class Forger {
 
   #forge(frame: Buffer): Buffer {
     const fuzz = this.#fuzz
-    if (!fuzz.chance(this.probability)) return frame
+    if (!fuzz.chance(this.#probability)) return frame
     const headEnd = prefixBytes + frame.readInt32BE(4)
     let head = frame.subarray(prefixBytes, headEnd)
     let payload = frame.subarray(headEnd)
