@@ -3,7 +3,7 @@
  * what happened in between, so leader epochs and producer ids are the two things that do not go back.
  */
 import type { LocalBroker } from '../broker/local-broker.ts'
-import { hasMachine } from '../broker/partitions/internal-topics.ts'
+import { hasMachine, transactionsTopicName } from '../broker/partitions/internal-topics.ts'
 import { nextTurn } from '../io/waiting.ts'
 import { FilePool } from '../log/files/file-pool.ts'
 import { BallotFile } from '../replica/ballot-file.ts'
@@ -83,6 +83,7 @@ export class SavedCluster {
     const { view, waits, clock } = this.#context
     const lifecycle = this.#lifecycle
     this.#context.staleMembers.markAll(view)
+    const hadTransactions = view.serving.length > 0 && view.topic(transactionsTopicName) !== undefined
     await lifecycle.killAll()
     faults.clear()
     clock.advancedMs = this.#advancedMs
@@ -97,6 +98,8 @@ export class SavedCluster {
     try {
       const running = this.#nodes.filter(({ isRunning }) => isRunning)
       await lifecycle.startAll(running.map(({ node }) => node))
+      // Without a coordinator to reject it, a connected transactional producer would retry until its timeout.
+      if (hadTransactions) await waits.until('restore', () => ensureTransactions(view), options)
       const available = () => pendingReplication(view, (topic, index) => view.canElect(topic, index))
       await waits.until('restore', () => [...available(), ...loadingCoordinators(view)], options)
       await waits.until(
@@ -159,4 +162,9 @@ async function forgetAt(broker: LocalBroker): Promise<void> {
         })
     }
   }
+}
+
+async function ensureTransactions({ informed }: ClusterView): Promise<[]> {
+  await informed.instance.whileAlive(informed.broker.transactions.ensure())
+  return []
 }

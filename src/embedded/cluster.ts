@@ -114,7 +114,7 @@ export async function launchCluster(options: ClusterOptions, platform: Platform)
           inTurn(async () => {
             checkArguments('restore', options, timeoutChecks)
             waits.checkOpen('restore')
-            await saved.restore(faults, options)
+            await lifecycle.withoutRestarts(() => saved.restore(faults, options))
           }),
       }
     },

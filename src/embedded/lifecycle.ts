@@ -35,6 +35,7 @@ export class Lifecycle {
   readonly #retirements = new Map<ClusterNode, WaitList>()
   /** Of the newest process of each broker. */
   readonly #starts = new Map<ClusterNode, { error?: unknown }>()
+  #restartsHeld: WaitList | null = null
 
   constructor(context: KitContext, options: ClusterOptions) {
     this.#context = context
@@ -73,8 +74,21 @@ export class Lifecycle {
 
   /** Rejects as soon as one start fails. The others may be waiting for that broker, and are left to the caller. */
   async startAll(nodes: readonly ClusterNode[]): Promise<void> {
+    this.#starts.clear()
     await Promise.all(nodes.map((node) => this.#start(node, true)))
     this.#context.view.campaign()
+  }
+
+  /** No restart starts a broker during `work`, which may therefore replace the data folders. */
+  async withoutRestarts(work: () => Promise<void>): Promise<void> {
+    const over = new WaitList()
+    this.#restartsHeld = over
+    try {
+      await work()
+    } finally {
+      this.#restartsHeld = null
+      over.resolveAll()
+    }
   }
 
   async killAll(): Promise<void> {
@@ -114,6 +128,7 @@ export class Lifecycle {
     const { view, waits, clock } = this.#context
     const before = node.instance
     await before?.stop()
+    while (this.#restartsHeld !== null) await this.#restartsHeld.wait()
     waits.checkOpen('restart')
     // Otherwise a concurrent call has started the broker.
     if (node.instance === before) {

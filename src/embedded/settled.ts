@@ -22,6 +22,10 @@ export async function whenSettled(context: KitContext, options: SettledOptions =
   let quietSinceMs = Infinity
   const pendingWork = async (): Promise<string[]> => {
     const pending = pendingReplication(view)
+    for (const { nodeId, instance, broker } of view.nodes) {
+      if (instance?.isAlive === true && broker === null && !view.isolated.includes(nodeId))
+        pending.push(`broker ${nodeId} is starting`)
+    }
     const unfetched: string[] = []
     for (const groupId of options.groups ?? (pending.length > 0 ? [] : groupIds(view, 'active'))) {
       if (rebalances.isPending(groupId)) pending.push(`group '${groupId}' has a forced rebalance ahead`)

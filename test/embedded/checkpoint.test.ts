@@ -1,5 +1,6 @@
 // @integration starts many clusters of three brokers, with HTTP
 import t from 'tap'
+import type { Producer } from '../../client/client.ts'
 import { clientFor, clusterFor, kafkajsConsumer, kafkajsProducer, valuesOf } from './fixture.ts'
 
 for (const [nodes, hasFolder] of [
@@ -148,4 +149,26 @@ t.test('a checkpoint remembers which brokers run, and needs a majority', async (
   )
   await cluster.stop()
   await t.rejects(checkpoint.restore(), { message: 'the cluster has been stopped' })
+})
+
+t.test('a restart that overlaps a restore does not start on a folder that is being replaced', async (t) => {
+  const cluster = await clusterFor(t, { topics: ['orders'] })
+  const checkpoint = await cluster.checkpoint()
+  await Promise.all([cluster.brokers[0]?.restart(), checkpoint.restore()])
+  await clientFor(t, cluster).producer().send({ topic: 'orders', value: 'a' })
+  t.strictSame(await valuesOf(cluster, 'orders'), ['a'])
+})
+
+t.test('a transactional producer that is newer than the checkpoint fails instead of waiting', async (t) => {
+  const cluster = await clusterFor(t, { topics: ['orders'] })
+  const checkpoint = await cluster.checkpoint()
+  const client = clientFor(t, cluster)
+  const send = (producer: Producer) =>
+    producer.transaction((transaction) => transaction.send({ topic: 'orders', value: 'a' }))
+  const old = client.producer({ transactionalId: 'tx' })
+  await send(old)
+  await checkpoint.restore()
+  await t.rejects(send(old), { message: 'INVALID_PRODUCER_ID_MAPPING' })
+  await send(client.producer({ transactionalId: 'tx' }))
+  t.strictSame(await valuesOf(cluster, 'orders'), ['a'])
 })

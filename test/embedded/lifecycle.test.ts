@@ -83,3 +83,15 @@ t.test('several listeners keep their ports', async (t) => {
     .describeCluster()
   t.strictSame(brokers.map(({ host, port }) => `${host}:${port}`).sort(), second.sort())
 })
+
+t.test('settled waits for a broker that was restarted while it was isolated', async (t) => {
+  const cluster = await clusterFor(t, { nodes: 3, topics: ['orders'] })
+  const fault = cluster.faults.isolateBroker({ broker: 1 })
+  await cluster.brokers[0]?.kill()
+  await cluster.brokers[0]?.restart()
+  await cluster.settled()
+  t.equal(cluster.brokers[0]?.isRunning, false)
+  fault.undo()
+  await cluster.settled()
+  t.equal(cluster.brokers[0]?.isRunning, true)
+})
