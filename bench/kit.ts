@@ -28,5 +28,5 @@ if ('missing' in found) process.stderr.write(`${found.missing}\n`)
 await report(
   'kit.json',
   { restore, leaks, suite: kafkajsSuite('missing' in found ? null : found.classPath) },
-  values,
+  { ...values, usesDisk: false },
 )

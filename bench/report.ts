@@ -19,13 +19,13 @@ export const resultsFolder = fileURLToPath(new URL('../../bench/results/', impor
 export async function report(
   file: string,
   suites: Readonly<Record<string, Suite>>,
-  { only, quick }: { only?: string | undefined; quick: boolean },
+  { only, quick, usesDisk = true }: { only?: string | undefined; quick: boolean; usesDisk?: boolean },
 ): Promise<void> {
   const wanted = only?.split(',') ?? Object.keys(suites)
   const unknown = wanted.find((name) => suites[name] === undefined)
   if (unknown !== undefined)
     throw new Error(`there is no suite '${unknown}': ${Object.keys(suites).join(', ')}`)
-  if (!quick) keepMemoryFull()
+  if (!quick && usesDisk) keepMemoryFull()
   for (const name of wanted) {
     settleMachine()
     process.stderr.write(`${name} ...\n`)
