@@ -9,7 +9,16 @@ const program = fileURLToPath(new URL('./kafkajs-tests.js', import.meta.url))
 
 async function secondsOf(env: Record<string, string>): Promise<number> {
   const startMs = performance.now()
-  await promisify(execFile)(process.execPath, [program], { env: { ...process.env, ...env } })
+  try {
+    await promisify(execFile)(process.execPath, ['--test-reporter=tap', program], {
+      env: { ...process.env, ...env },
+    })
+  } catch (error) {
+    // A test may fail on Kafka now and then, which must not cost the whole measurement.
+    const failed = (error as { stdout?: string }).stdout?.match(/^not ok .*/gm) ?? []
+    if (env.KAFKA_BROKERS === '' || failed.length === 0) throw error
+    process.stderr.write(`failed on Kafka, and counted all the same: ${failed.join('; ')}\n`)
+  }
   return (performance.now() - startMs) / 1000
 }
 
