@@ -20,6 +20,16 @@ export async function freePort(): Promise<number> {
 export const freePorts = (count: number): Promise<number[]> =>
   Promise.all(Array.from({ length: count }, freePort))
 
+/** Returns a number of thousands at which all these offsets are free ports. */
+export async function freePortsAt(offsets: readonly number[]): Promise<number> {
+  for (let attempt = 0; attempt < attemptsMax; attempt++) {
+    const thousands = randomInt(first / 1000, end / 1000)
+    const areFree = await Promise.all(offsets.map((offset) => isFree(thousands * 1000 + offset)))
+    if (!areFree.includes(false)) return thousands
+  }
+  throw new Error(`found no free ports from ${first} to ${end}`)
+}
+
 function isFree(port: number): Promise<boolean> {
   return new Promise((resolve) => {
     const server = createServer().once('error', () => resolve(false))
