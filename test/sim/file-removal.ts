@@ -34,6 +34,12 @@ export const removedFiles = Object.keys(choices) as RemovedFiles[]
 
 type Removal = Extract<Fault, { kind: 'removeFiles' }>
 
+interface Reassignment {
+  /** Unknown for a topic that the plan names, which may then be any quorum. */
+  readonly quorum: string | undefined
+  readonly voters: readonly number[]
+}
+
 export class FileRemover {
   /** The only broker that loses files, so that every quorum keeps a majority with all its data. */
   victim: number | null = null
@@ -44,6 +50,8 @@ export class FileRemover {
   #undo: (() => void)[] = []
   /** The victim has lost files and has not served since, so leaders may still take its replicas for intact. */
   #isLossUnnoticed = false
+  /** Requests to shrink a quorum below three voters, which may take effect at any time. */
+  readonly #shrinking: Reassignment[] = []
 
   constructor(context: Context, stateChecker: StateChecker) {
     this.#context = context
@@ -77,6 +85,10 @@ export class FileRemover {
     return this.#isLossUnnoticed && voters.length < 3 && voters.some((id) => id === this.victim)
   }
 
+  reassigning(reassignment: Reassignment): void {
+    if (reassignment.voters.length < 3) this.#shrinking.push(reassignment)
+  }
+
   /** The broker has refused to start. Returns whether there were files to give back. */
   putBack({ nodeId }: Machine): boolean {
     const undo = nodeId === this.victim ? this.#undo.splice(0) : []
@@ -93,7 +105,10 @@ export class FileRemover {
       const names = namesIn(dataDir).filter((name) => name !== 'partitions' && name !== 'inventory')
       return oneOf(names, random).map((name) => `${dataDir}/${name}`)
     }
-    const redundant = this.#stateChecker.redundantOn(nodeId)
+    const mayBeNeeded = (name: string): boolean =>
+      name !== clusterLogName &&
+      this.#shrinking.some(({ quorum = name, voters }) => quorum === name && voters.includes(nodeId))
+    const redundant = this.#stateChecker.redundantOn(nodeId).filter((name) => !mayBeNeeded(name))
     const replicas = namesIn(`${dataDir}/partitions`).filter(
       (name) => redundant.includes(name) && (name === clusterLogName) === (of === 'clusterLog'),
     )

@@ -165,6 +165,10 @@ export class Injector {
         return
       case 'reassign':
         if (this.remover.breaksMajorityOf(fault.replicas ?? [])) return
+        this.remover.reassigning({
+          quorum: typeof fault.partition === 'number' ? this.#quorumOf(fault.partition) : undefined,
+          voters: fault.replicas ?? [],
+        })
         await this.#operator.reassign(fault.partition, fault.replicas)
         return
       case 'transferLeadership':
