@@ -115,7 +115,8 @@ export const errorMessages: {
   },
   CLUSTER_AUTHORIZATION_FAILED: {
     message: 'not authorized for this cluster',
-    advice: 'ask an operator for an ACL on the cluster',
+    advice:
+      'producing needs an ACL that allows Write on some topic, and administration needs one on the cluster',
   },
   THROTTLING_QUOTA_EXCEEDED: {
     message: 'the quota for creating and deleting partitions is used up',
