@@ -1,6 +1,6 @@
 /**
  * The ACLs of subjects are those of their topics, so that kafka-acls manages them and a producer or consumer needs
- * no others (docs/decisions/033).
+ * no others (decision 33).
  */
 
 import { type AclOperation, onCluster, onTopic, type Permission } from '../../base/acl.ts'

@@ -2,6 +2,8 @@
 import fastify from 'fastify'
 import t from 'tap'
 import { KafkaError } from '../../../client/client.ts'
+import type { HttpIdentity } from '../../../src/http/access/authentication.ts'
+import { type CallerEnvironment, HttpCaller, setCaller } from '../../../src/http/access/caller.ts'
 import { registryRoutes } from '../../../src/http/registry/routes.ts'
 import { startHttp } from '../fixture.ts'
 
@@ -105,6 +107,13 @@ t.test('a first schema is compatible, and a mistake of the broker is none of the
   t.match(await request('POST', `${check}/1`, body), { status: 404 })
 
   const app = fastify()
+  app.addHook('onRequest', async (request, reply) => {
+    const withoutAcls = { authorizer: null } as CallerEnvironment
+    setCaller(
+      request,
+      new HttpCaller(withoutAcls, reply, { principal: 'User:ANONYMOUS' } as HttpIdentity, request.ip),
+    )
+  })
   const fail = () => Promise.reject(new KafkaError('NOT_LEADER_OR_FOLLOWER', 'the partition has no leader'))
   registryRoutes(app, { read: fail, readForId: fail, write: fail })
   const answer = await app.inject({ method: 'POST', url: '/subjects/a/versions', payload: body })
