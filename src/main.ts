@@ -28,6 +28,7 @@ import { cpuClock } from './io/node-cpu.ts'
 import { nodeDownload } from './io/node-download.ts'
 import { memoryLimit, openFilesLimit } from './io/node-limits.ts'
 import { nodeWorld } from './io/node-world.ts'
+import { isTestProcess } from './io/test-runner.ts'
 import { TimedDisk } from './io/timed-disk.ts'
 import { WorkerThread } from './io/worker-thread.ts'
 import type { Net, World } from './io/world.ts'
@@ -288,15 +289,16 @@ export async function startBroker(given: StartOptions): Promise<RunningBroker> {
 }
 
 async function openHttp(
-  { http, host, settings, onEvent }: StartOptions,
+  { http, host, settings, onEvent, embedding }: StartOptions,
   parts: Pick<HttpPortOptions, 'disk' | 'tls' | 'gateway' | 'listeners'>,
   context: HttpPortOptions['context'],
 ): Promise<HttpPort | null> {
   if (http === undefined) return null
   const { HttpPort } = await import('./http/http-port.ts')
   const { port, isOptional = false } = http
+  const keepsAlive = embedding === undefined || !isTestProcess()
   try {
-    return await HttpPort.open({ ...parts, host, port, isOptional, settings, context })
+    return await HttpPort.open({ ...parts, host, port, isOptional, keepsAlive, settings, context })
   } catch (error) {
     const isExpected = error instanceof Faulted || error instanceof Refused
     if (!isOptional || !isExpected) throw error

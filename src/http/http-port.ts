@@ -20,6 +20,8 @@ export interface HttpPortOptions extends HttpSecurityOptions {
   readonly port: number
   /** Nobody has asked for this port, so it is not opened off loopback for the health probes alone. */
   readonly isOptional: boolean
+  /** Whether the port and its connections keep the process alive; true by default. */
+  readonly keepsAlive?: boolean
   readonly gateway: Gateway
   readonly context: HttpContext
 }
@@ -63,6 +65,7 @@ export class HttpPort {
     server.on('connection', (socket) =>
       this.#sockets.add(socket.once('close', () => this.#sockets.delete(socket))),
     )
+    if (options.keepsAlive === false) server.unref().on('connection', (socket) => socket.unref())
     server.on('request', (request, response) => void this.#serve(request, response))
   }
 

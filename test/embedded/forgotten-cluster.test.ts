@@ -7,7 +7,8 @@ import t from 'tap'
 const embedded = fileURLToPath(new URL('../../src/embedded/embedded.js', import.meta.url))
 const program = `
   const { startCluster } = await import(${JSON.stringify(embedded)})
-  const cluster = await startCluster({ nodes: 3 })
+  const cluster = await startCluster({ nodes: 3, http: true })
+  await (await fetch(cluster.brokers[0].http + '/subjects')).json()
   console.log('started')
 `
 
