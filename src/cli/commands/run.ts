@@ -5,6 +5,7 @@ import { constants } from 'node:os'
 import { messageOf } from '../../base/errors.ts'
 import { type Cluster, type ClusterOptions, startCluster } from '../../embedded/embedded.ts'
 import { CommandError, systemErrorCode, UsageError } from '../errors.ts'
+import { isInForeground } from '../foreground.ts'
 import { printMessage } from '../terminal.ts'
 
 export interface RunFlags {
@@ -15,6 +16,8 @@ export interface RunFlags {
 }
 
 const forwardedSignals = ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT', 'SIGUSR2'] as const
+/** A terminal sends these to all processes in its foreground, and many commands take a second one as an order to abort. */
+const keyboardSignals: readonly string[] = ['SIGINT', 'SIGQUIT']
 /** @source POSIX, Shell Command Language, 2.8.2 */
 const shellExitCodes = { notExecutable: 126, notFound: 127, signalBase: 128 }
 
@@ -62,7 +65,11 @@ async function open({
 async function execute(file: string, args: readonly string[], env: NodeJS.ProcessEnv): Promise<number> {
   try {
     // Registered first: without a listener, an early signal would end this process and orphan the command.
-    for (const signal of forwardedSignals) process.on(signal, () => child.kill(signal))
+    for (const signal of forwardedSignals) {
+      process.on(signal, () => {
+        if (!keyboardSignals.includes(signal) || !isInForeground(child.pid)) child.kill(signal)
+      })
+    }
     const child = spawn(file, args, { env, stdio: 'inherit' })
     const [code, signal] = (await once(child, 'exit')) as [number | null, NodeJS.Signals]
     return code ?? shellExitCodes.signalBase + constants.signals[signal]

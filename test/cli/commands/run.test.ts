@@ -1,4 +1,5 @@
 // @integration starts the executable many times
+import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { join } from 'node:path'
 import t from 'tap'
@@ -64,6 +65,31 @@ t.test('the cluster serves a command that handles the signal until it has exited
   await once(child.stdout!, 'data')
   child.kill('SIGINT')
   t.match(await outcome, { code: 7, stdout: /orders/ })
+})
+
+const skip = process.platform !== 'linux' && 'needs script of util-linux'
+
+t.test('Ctrl-C in a terminal reaches the command once', { skip }, async (t) => {
+  // Signals that are pending together count as one, so lograft is stopped until the command has got the first.
+  const script = `
+    let count = 0
+    process.on('SIGINT', () => {
+      if (++count > 1) return
+      process.kill(process.ppid, 'SIGCONT')
+      process.kill(process.ppid, 'SIGTERM')
+    })
+    process.on('SIGTERM', () => setImmediate(() => process.exit(count)))
+    process.kill(process.ppid, 'SIGSTOP')
+    console.log('ready')
+    setTimeout(() => {}, 60_000)`
+  const command = 'trap : INT; "$NODE" "$LOGRAFT" run -- "$NODE" -e "$PROGRAM"; exit $?'
+  const terminal = spawn('script', ['--quiet', '--return', '--command', command, '/dev/null'], {
+    env: { ...process.env, SHELL: '/bin/sh', NODE: process.execPath, LOGRAFT: executable, PROGRAM: script },
+  })
+  const exited = once(terminal, 'exit')
+  await once(terminal.stdout, 'data')
+  terminal.stdin.write('\x03')
+  t.equal((await exited)[0], 1)
 })
 
 t.test('a command that is missing or cannot be executed', async (t) => {
