@@ -88,5 +88,6 @@ t.test('attw finds the right types for every entry point and module resolution',
 t.test('every shipped file of code is loaded, and every dependency', { skip }, async (t) => {
   const { unreachable, packages, dependencies } = shippedCode(installation.path)
   t.strictSame(unreachable, [])
-  t.strictSame(packages, dependencies)
+  // fastify loads this one, which is declared only to limit its version.
+  t.strictSame([...packages, 'light-my-request'].sort(), dependencies)
 })
