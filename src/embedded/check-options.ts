@@ -27,6 +27,7 @@ const otherNames: Readonly<Record<string, readonly string[]>> = {
   delayms: ['ms'],
   ssl: ['tls', 'security'],
   tls: ['security'],
+  not_leader_for_partition: ['NOT_LEADER_OR_FOLLOWER'],
   sasl: ['users', 'security'],
 }
 
@@ -78,7 +79,7 @@ export function isPlainObject(value: unknown): value is Readonly<Record<string, 
   return Object.prototype.toString.call(value) === '[object Object]'
 }
 
-function ofType(expected: string, test: (value: unknown) => boolean): Check {
+export function ofType(expected: string, test: (value: unknown) => boolean): Check {
   return (value, name) => {
     if (!test(value)) throw new TypeError(`${name} must be ${expected}, not ${describeValue(value)}`)
   }

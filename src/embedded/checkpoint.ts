@@ -18,6 +18,7 @@ import { copyFolder, type FolderCopy, replaceFolder } from './folder-copy.ts'
 import type { KitContext } from './kit-context.ts'
 import type { Lifecycle } from './lifecycle.ts'
 import { pendingReplication } from './pending-work.ts'
+import { pendingWrites } from './pending-writes.ts'
 import { type TimeoutOptions, timeoutChecks } from './waits.ts'
 
 export interface Checkpoint {
@@ -60,6 +61,7 @@ export class SavedCluster {
       if (busy.length === 0) saved.push(new SavedCluster(context, lifecycle))
       return busy.map(({ nodeId }) => `broker ${nodeId} is removing a folder`)
     }
+    await waits.until('checkpoint', pendingWrites(context), options)
     await waits.until('checkpoint', save, options)
     return saved[0] as SavedCluster
   }

@@ -6,6 +6,7 @@ import type { ClusterView } from './cluster-view.ts'
 import { type Duration, millisecondsOf } from './duration.ts'
 import type { KitContext } from './kit-context.ts'
 import { pendingReplication } from './pending-work.ts'
+import { pendingWrites } from './pending-writes.ts'
 import { type TimeoutOptions, timeoutChecks } from './waits.ts'
 
 export interface ClusterClock {
@@ -29,7 +30,7 @@ export async function advanceClock(
   const totalMs = millisecondsOf(duration, 'clock.advance: the duration')
   checkArguments('clock.advance', options, timeoutChecks)
   const { clock, view, waits } = context
-  waits.checkOpen('clock.advance')
+  await waits.until('clock.advance', pendingWrites(context), options)
   const startMs = clock.advancedMs
   for (const ms of [...compactionStops(view).filter((stop) => stop < totalMs), totalMs]) {
     clock.advancedMs = startMs + ms

@@ -49,7 +49,7 @@ export interface Cluster {
    */
   settled(options?: SettledOptions): Promise<void>
   /** Returns the broker that leads a partition, 0 by default, and waits for an election if necessary. */
-  leader(topic: string, partition?: number): Promise<EmbeddedBroker>
+  leader(topic: string, partition?: number, options?: TimeoutOptions): Promise<EmbeddedBroker>
   /**
    * Returns the options with which a client library connects: addresses, and with `security` the certificates and the
    * password of a user.
@@ -105,8 +105,8 @@ export async function launchCluster(options: ClusterOptions, platform: Platform)
     clientConfig: (library, options) => clientConfigOf(library, options, { brokers, security }),
     records: ((topic, options) => storedRecords(context, topic, options)) as Cluster['records'],
     settled: (options) => whenSettled(context, options),
-    leader: async (topic, partition = 0) =>
-      brokers[(await leaderIdOf(context, topic, partition)) - 1] as EmbeddedBroker,
+    leader: async (topic, partition = 0, options = {}) =>
+      brokers[(await leaderIdOf(context, topic, partition, options)) - 1] as EmbeddedBroker,
     async checkpoint(options) {
       const saved = await inTurn(() => SavedCluster.take(context, lifecycle, options))
       return {
@@ -172,15 +172,25 @@ async function createTopics({ view, waits }: KitContext, topics: readonly TopicO
   await waits.until('startCluster', () => pendingReplication(view))
 }
 
-async function leaderIdOf({ view, waits }: KitContext, name: string, index: number): Promise<number> {
+async function leaderIdOf(
+  { view, waits }: KitContext,
+  name: string,
+  index: number,
+  options: TimeoutOptions,
+): Promise<number> {
   is.text(name, 'leader: the topic')
+  checkArguments('leader', options, timeoutChecks)
   let leaderId = 0
-  await waits.until('leader', () => {
-    const topic = view.topic(name)
-    if (topic === undefined) throw new Error(`leader: ${view.describeMissing(name)}`)
-    is.integer(0, topic.placements.length - 1)(index, `leader: the partition of '${name}'`)
-    leaderId = view.leader(topic, index).broker.nodeId
-    return []
-  })
+  await waits.until(
+    'leader',
+    () => {
+      const topic = view.topic(name)
+      if (topic === undefined) throw new Error(`leader: ${view.describeMissing(name)}`)
+      is.integer(0, topic.placements.length - 1)(index, `leader: the partition of '${name}'`)
+      leaderId = view.leader(topic, index).broker.nodeId
+      return []
+    },
+    options,
+  )
   return leaderId
 }

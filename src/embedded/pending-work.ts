@@ -5,7 +5,7 @@ import type { GroupDescription } from '../machines/groups/commands.ts'
 import { consumerProtocolType } from '../machines/groups/group.ts'
 import { decodeAssignment } from '../protocol/consumer-protocol.ts'
 import { hintFor } from './check-options.ts'
-import type { ClusterView } from './cluster-view.ts'
+import type { ClusterView, GroupCoordinator } from './cluster-view.ts'
 import { recordsFrom } from './records.ts'
 
 /** Leaders, replication and transaction markers. Brokers that are down or isolated are not waited for. */
@@ -73,7 +73,7 @@ export async function groupProgress(view: ClusterView, groupId: string): Promise
   if (coordinator === undefined || group == null)
     return waitingFor(`there is no group '${groupId}'; ${hintFor(groupId, groupIds(view, 'all'))}`)
   if (group.phase !== 'Stable' && group.phase !== 'Empty')
-    return waitingFor(`group '${groupId}' is in ${group.phase}`)
+    return waitingFor(`group '${groupId}' is in ${group.phase}${awaitedMember(coordinator, groupId)}`)
   const { topics } = await coordinator.execute({
     type: 'fetchOffsets',
     groupId,
@@ -108,6 +108,15 @@ export async function groupProgress(view: ClusterView, groupId: string): Promise
     )
   }
   return { pending, uncommitted }
+}
+
+/** A consumer that has crashed holds up a rebalance for longer than the default timeout of `settled`. */
+function awaitedMember(coordinator: GroupCoordinator, groupId: string): string {
+  const group = coordinator.query(({ live }) => live.get(groupId))
+  if (group?.phase !== 'PreparingRebalance') return ''
+  const member = [...group.members.values()].find(({ waiting }) => waiting === null)
+  if (member === undefined) return ''
+  return `, until member '${member.id}' joins again or its session of ${member.sessionTimeoutMs} ms expires`
 }
 
 function assignedTo({ protocolType, members }: GroupDescription): GroupProgress['uncommitted'] {

@@ -7,8 +7,10 @@ import { isControl } from '../records/batch.ts'
 import { type RecordView, readRecords } from '../records/records.ts'
 import { batchPositions } from '../records/scan.ts'
 import { checkArguments, is } from './check-options.ts'
-import type { ClusterView, HostedReplica } from './cluster-view.ts'
-import { type TimeoutOptions, timeoutChecks, type Waits } from './waits.ts'
+import type { HostedReplica } from './cluster-view.ts'
+import type { KitContext } from './kit-context.ts'
+import { pendingWrites } from './pending-writes.ts'
+import { type TimeoutOptions, timeoutChecks } from './waits.ts'
 
 export interface RecordsOptions extends TimeoutOptions {
   /** Waits until there are at least so many records, and for the topic to be created. */
@@ -73,7 +75,7 @@ async function read(partition: Partition, from: number, isolation: IsolationLeve
 
 /** See `Cluster.records`. */
 export async function storedRecords(
-  { view, waits }: { readonly view: ClusterView; readonly waits: Waits },
+  context: KitContext,
   name: string,
   options: RecordsOptions = {},
 ): Promise<TopicRecord<Buffer | string>[]> {
@@ -88,6 +90,8 @@ export async function storedRecords(
   if (hasMachine(name))
     throw new TypeError(`records: '${name}' holds the state of coordinators in a format of their own`)
   const { count = 0, partition, isolation = 'read_committed', encoding } = options
+  const { view, waits } = context
+  const unreplicated = pendingWrites(context, name)
   let found: RecordView[][] = []
   let indexes: number[] = []
   let readVersion = ''
@@ -106,7 +110,8 @@ export async function storedRecords(
     const ending = view.endingTransactions
       .filter(({ partitions }) => partitions.has(name))
       .map(({ pending }) => pending)
-    if (ending.length > 0) return ending
+    const unfinished = [...ending, ...unreplicated()]
+    if (unfinished.length > 0) return unfinished
     const version = `${topic.id} ${leaders.map((leader) => leader.partition.readableEnd(isolation)).join()}`
     if (version !== readVersion)
       found = await Promise.all(leaders.map((leader) => recordsFrom(leader, 0, isolation)))

@@ -2,6 +2,7 @@
 import { checkArguments, is } from './check-options.ts'
 import type { KitContext } from './kit-context.ts'
 import { groupIds, groupProgress, pendingReplication } from './pending-work.ts'
+import { pendingWrites } from './pending-writes.ts'
 import { type TimeoutOptions, timeoutChecks } from './waits.ts'
 
 export interface SettledOptions extends TimeoutOptions {
@@ -18,10 +19,13 @@ const firstFetchMsMax = 2000
 /** See `Cluster.settled`. */
 export async function whenSettled(context: KitContext, options: SettledOptions = {}): Promise<void> {
   checkArguments('settled', options, { groups: is.listOf(is.text), ...timeoutChecks })
-  const { view, waits, clock, fetches, rebalances } = context
+  const { view, waits, clock, fetches, rebalances, staleMembers } = context
+  const unreplicated = pendingWrites(context)
   let quietSinceMs = Infinity
   const pendingWork = async (): Promise<string[]> => {
-    const pending = pendingReplication(view)
+    const pending = [...pendingReplication(view), ...unreplicated()]
+    // A restore has emptied their groups, which would otherwise not be awaited.
+    if (options.groups === undefined) pending.push(...staleMembers.pending)
     for (const { nodeId, instance, broker } of view.nodes) {
       if (instance?.isAlive === true && broker === null && !view.isolated.includes(nodeId))
         pending.push(`broker ${nodeId} is starting`)

@@ -38,6 +38,12 @@ export class StaleMembers {
     this.#clock = clock
   }
 
+  get pending(): string[] {
+    return [...this.#byId].map(
+      ([id, { groupId }]) => `member '${id}' has not joined group '${groupId}' since the restore`,
+    )
+  }
+
   /** Marks the present members of all groups. */
   markAll(view: ClusterView): void {
     const groups = view.serving

@@ -23,6 +23,7 @@ t.test('startCluster rejects unknown and mistyped options, with a suggestion', a
     [{ topics: ['__consumer_offsets'] }, 'is internal'],
     [{ world: { clok: {} } }, "did you mean 'clock'?"],
     [{ nodes: '3' }, "nodes must be a whole number, at least 1, not '3'"],
+    [{ security: { tls: 'true' } }, "tls must be true, false or 'mutual', not 'true'"],
     [3, 'expected an object'],
     [null, 'expected an object'],
   ] as const) {
@@ -103,4 +104,10 @@ t.test('a fetch that has found less than its minimum waits as long as it asks fo
   await kafkajsConsumer(t, cluster, { minBytes: 10_000, maxWaitTimeInMs: 300 })
   await cluster.settled()
   t.ok(performance.now() - startMs > 290)
+})
+
+t.test("kafkajs's name of an error leads to that of the protocol guide", async (t) => {
+  const { faults } = await clusterFor(t)
+  const options = { api: 'Produce', error: 'NOT_LEADER_FOR_PARTITION' }
+  t.throws(() => faults.failRequests(options as never), /did you mean 'NOT_LEADER_OR_FOLLOWER'/)
 })

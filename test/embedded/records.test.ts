@@ -1,5 +1,5 @@
 import t from 'tap'
-import { clientFor, clusterFor, valuesOf } from './fixture.ts'
+import { clientFor, clusterFor, kafkajsProducer, valuesOf } from './fixture.ts'
 
 t.test('records returns what is stored, by partition and offset', async (t) => {
   const cluster = await clusterFor(t, { nodes: 3, topics: [{ name: 'orders', partitions: 2 }] })
@@ -70,4 +70,25 @@ t.test('records hides open and aborted transactions, unless it is asked for them
   await t.rejects(cluster.records('orders', { count: 2, timeoutMs: 0 }), {
     message: 'orders-0 has an open transaction',
   })
+})
+
+t.test('records, checkpoints and the clock include what only the leader has acknowledged', async (t) => {
+  const cluster = await clusterFor(t, { nodes: 3, topics: ['orders'] })
+  const { producer } = await kafkajsProducer(t, cluster)
+  const send = (value: string) => producer.send({ topic: 'orders', acks: 1, messages: [{ value }] })
+  await send('a')
+  t.strictSame(await valuesOf(cluster, 'orders'), ['a'])
+  await send('b')
+  await (await cluster.checkpoint()).restore()
+  t.strictSame(await valuesOf(cluster, 'orders'), ['a', 'b'])
+  await send('c')
+  await cluster.clock.advance('8d')
+  await cluster.settled()
+  t.strictSame(await valuesOf(cluster, 'orders'), [])
+})
+
+t.test('leader takes a timeout', async (t) => {
+  const cluster = await clusterFor(t, { topics: ['orders'] })
+  await cluster.brokers[0]?.kill()
+  await t.rejects(cluster.leader('orders', 0, { timeoutMs: 10 }), /leader timed out after 10 ms/)
 })

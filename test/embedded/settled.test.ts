@@ -44,3 +44,44 @@ t.test('a timeout of settled says what is pending', async (t) => {
   await cluster.brokers[0]?.kill()
   await pending('billing', 'no broker is running')
 })
+
+t.test('settled waits for a record that only the leader has acknowledged', async (t) => {
+  const cluster = await clusterFor(t, { nodes: 3, topics: ['orders'] })
+  const { producer } = await kafkajsProducer(t, cluster)
+  const { received } = await kafkajsConsumer(t, cluster)
+  await cluster.settled()
+  for (const value of ['a', 'b', 'c']) {
+    await producer.send({ topic: 'orders', acks: 1, messages: [{ value }] })
+    await cluster.settled()
+    t.equal(received.at(-1), value)
+  }
+})
+
+t.test('after a restore, settled waits for the members to join again', async (t) => {
+  const cluster = await clusterFor(t, { topics: ['orders'] })
+  const { send } = await kafkajsProducer(t, cluster)
+  const { consumer, received } = await kafkajsConsumer(t, cluster, { fromBeginning: false })
+  await cluster.settled()
+  const checkpoint = await cluster.checkpoint()
+  await checkpoint.restore()
+  await cluster.settled()
+  await send('orders', 'a')
+  await cluster.settled()
+  t.strictSame(received, ['a'])
+  await checkpoint.restore()
+  await consumer.disconnect()
+  await t.resolves(cluster.settled({ timeoutMs: 5000 }), 'but not for one that has left')
+})
+
+t.test('a timeout of settled names the member for which a rebalance waits', async (t) => {
+  const cluster = await clusterFor(t, { topics: ['orders'] })
+  await kafkajsConsumer(t, cluster)
+  await cluster.settled()
+  const held = cluster.faults.delayRequests({ api: 'JoinGroup', ms: Infinity })
+  cluster.faults.forceRebalance({ group: 'billing' })
+  await held.whenFired()
+  await t.rejects(cluster.settled({ timeoutMs: 0 }), {
+    message: /PreparingRebalance, until member 'kafkajs-.*' joins again or its session of 30000 ms expires/,
+  })
+  held.undo()
+})

@@ -1,6 +1,6 @@
 /** The option `security` of `startCluster`: a short way to what `settings` and an admin client can set up, too. */
 import type { AclOperation } from '../../base/acl.ts'
-import { type Check, is, required } from '../check-options.ts'
+import { type Check, is, ofType, required } from '../check-options.ts'
 
 export const passwordMechanisms = ['PLAIN', 'SCRAM-SHA-256', 'SCRAM-SHA-512'] as const
 export type PasswordMechanism = (typeof passwordMechanisms)[number]
@@ -113,7 +113,7 @@ const securityOptions = is.options<SecurityOptions>({
       throw new TypeError(`${name} must be a password, as a string`)
   }),
   mechanisms: is.listOf(is.oneOf(passwordMechanisms)),
-  tls: (value, name) => (typeof value === 'string' ? is.oneOf(['mutual']) : is.flag)(value, name),
+  tls: ofType("true, false or 'mutual'", (value) => typeof value === 'boolean' || value === 'mutual'),
   acls: is.listOf(aclRule),
   superUsers: is.listOf(is.text),
   quotas: is.listOf(quotaRule),
