@@ -23,7 +23,7 @@ export function decodeImage<S extends Shape>(layout: Layout<S>, machine: string,
 
 /** @throws as `decodeImage` */
 export function imageVersion(layout: Layout<Shape>, machine: string, image: Buffer): number {
-  const version = image.readUInt16BE(0)
+  const version = new Reader(image).uint16('version')
   if (version > layout.max) {
     throw new UpgradeRequired(`a ${machine} image of version ${version}`)
   }

@@ -6,8 +6,10 @@ import { errorName } from '../../src/base/error-codes.ts'
 import { Faulted } from '../../src/base/errors.ts'
 import { PrincipalRules } from '../../src/config/principal-rules.ts'
 import { readChanges } from '../../src/executor/replay.ts'
+import { batchesOf } from '../../src/log/recovery/dump.ts'
 import { encodeEntry } from '../../src/log/state/journal-format.ts'
 import { transactionFromWire } from '../../src/machines/transactions/changes.ts'
+import { transactionsImage } from '../../src/machines/transactions/image.ts'
 import { CreateTopics } from '../../src/protocol/apis/create-topics.ts'
 import { DescribeGroups } from '../../src/protocol/apis/describe-groups.ts'
 import { DescribeUserScramCredentials } from '../../src/protocol/apis/describe-user-scram-credentials.ts'
@@ -166,4 +168,25 @@ t.test('a segment whose batches end at a different offset than its index is dama
 t.test('a principal mapping rule that is too large to compile is rejected when it is read', async (t) => {
   const settings = settingsOf({ 'ssl.principal.mapping.rules': `RULE:${'x'.repeat(40_000)}/a/` })
   t.throws(() => new PrincipalRules(settings.ofListener('SSL')), /Regular expression too large/)
+})
+
+t.test('an image that is too short for its version is damage', async (t) => {
+  t.throws(() => transactionsImage.decode(Buffer.from([0])), { name: 'Malformed' })
+})
+
+t.test('a stored batch with an unknown codec ends a dump as damage', async (t) => {
+  const { bench, log } = await openLog()
+  const size = append(log).length
+  await flush(log)
+  await log.close()
+  bench.disk.damage(segmentPath(0), (bytes) => {
+    bytes.writeInt16BE(7, 21)
+    sealBatch(bytes.subarray(0, size)).copy(bytes)
+    return bytes
+  })
+  const batches = batchesOf(bench.mount, { path: segmentPath(0), folder, baseOffset: 0, bytes: size })
+  t.strictSame(await batches.next(), {
+    done: true,
+    value: { position: 0, detail: 'a batch with the unknown codec 7' },
+  })
 })

@@ -5,7 +5,7 @@
 import { Faulted } from '../../base/errors.ts'
 import type { Disk } from '../../io/world.ts'
 import * as batch from '../../records/batch.ts'
-import type { Codec } from '../../records/codecs.ts'
+import { type Codec, codecOfId } from '../../records/codecs.ts'
 import { type RecordView, readRecords } from '../../records/records.ts'
 import * as names from '../files/names.ts'
 import { isZeros } from '../segment/preallocation.ts'
@@ -87,7 +87,7 @@ export async function* batchesOf(
     position: 0,
     offset: segment.baseOffset,
     fileSize: segment.bytes,
-    misplaced: () => null,
+    misplaced: unknownCodec,
     onBatch: (buffer, at, position) => found.push({ summary: summaryOf(buffer, at, position), buffer, at }),
   })
   const file = disk.open(segment.path, 'read')
@@ -111,6 +111,11 @@ export async function* batchesOf(
  */
 export function recordsOf(buffer: Buffer, at: number, expandedBytesMax: number): RecordView[] {
   return readRecords(buffer, at, { maxExpandedBytes: expandedBytesMax })
+}
+
+function unknownCodec(buffer: Buffer, at: number): string | null {
+  const id = batch.attributes(buffer, at) & batch.attributeBits.codec
+  return codecOfId(id) === null ? `a batch with the unknown codec ${id}` : null
 }
 
 function summaryOf(buffer: Buffer, at: number, position: number): BatchSummary {
