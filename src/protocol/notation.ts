@@ -286,7 +286,7 @@ export interface AnyApi {
   readonly isFlexible: (version: number) => boolean
   readonly requestHeaderVersion: (version: number) => 1 | 2
   readonly responseHeaderVersion: (version: number) => 0 | 1
-  /** @throws Malformed, also when bytes are left, unless the API tolerates them */
+  /** @throws Malformed, also when bytes are left, unless they are zeros in a flexible version or the API tolerates them */
   readonly decodeRequest: (reader: Reader, version: number) => unknown
   readonly encodeRequest: (writer: Writer, value: never, version: number) => void
   /** @throws Malformed, also when bytes are left. */
@@ -341,6 +341,8 @@ export function api<Q extends Shape, R extends Shape>(definition: ApiDefinition<
     responseHeaderVersion: (version) => (isFlexible(version) && key !== apiVersionsKey ? 1 : 0),
     decodeRequest(reader, version) {
       const value = request.decode(reader, version)
+      // librdkafka and @platformatic/kafka end some requests with a second, empty set of tagged fields.
+      if (isFlexible(version)) reader.skipZeros()
       if (definition.toleratesTail !== true) reader.expectEnd(name)
       return value
     },
