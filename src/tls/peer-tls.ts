@@ -7,6 +7,7 @@ import type { LoopBudget } from '../io/loop-budget.ts'
 import { connectTls, type TlsConnection } from '../io/node-tls.ts'
 import type { Clock, Connection, ListeningPort, Net } from '../io/world.ts'
 import { describeHandshakeError, Handshakes } from './handshakes.ts'
+import { guardRenewals } from './peer-renewal.ts'
 import type { TlsContext } from './tls-context.ts'
 
 export interface PeerTlsOptions {
@@ -31,6 +32,7 @@ export class PeerTls implements Net {
   constructor(options: PeerTlsOptions) {
     const { clock, onEvent } = options
     this.#options = options
+    guardRenewals(options.context, options.policy.brokers)
     this.#events = new EventLimiter({ clock, onEvent, countMax: 1, intervalMs: eventIntervalMs })
   }
 

@@ -22,10 +22,15 @@ export interface TlsContextOptions {
   readonly onEvent: (event: BrokerEvent) => void
 }
 
-interface Loaded {
+export interface Certificates {
+  readonly chain: readonly [X509Certificate, ...X509Certificate[]]
+  /** Empty without a truststore. */
+  readonly trusted: readonly X509Certificate[]
+}
+
+interface Loaded extends Certificates {
   readonly options: SecureContextOptions
   readonly context: SecureContext
-  readonly chain: readonly [X509Certificate, ...X509Certificate[]]
   readonly subject: string
   readonly expiries: readonly CertificateExpiry[]
 }
@@ -40,6 +45,8 @@ export class TlsContext {
   readonly clientAuth: ClientAuth
   /** Called after a reload, for a server that has its own copy of `secureOptions`. */
   onReload: () => void = () => {}
+  /** Called before changed stores are used. @throws Refused to keep the current ones */
+  checkRenewal: (current: Certificates, next: Certificates) => void = () => {}
   readonly #options: TlsContextOptions
   readonly #rules: PrincipalRules
   #loaded: Loaded
@@ -86,7 +93,9 @@ export class TlsContext {
 
   /** Checks the stores that `properties` name, without using them. @throws Refused INVALID_CONFIG */
   validate(properties: TlsProperties): void {
-    this.#checkValidity(this.#load(new Stores(properties, this.#options.world.disk)))
+    const loaded = this.#load(new Stores(properties, this.#options.world.disk))
+    this.#checkValidity(loaded)
+    this.checkRenewal(this.#loaded, loaded)
   }
 
   /** Uses the files if they have changed and are valid. Otherwise the previous ones stay in use. */
@@ -112,6 +121,7 @@ export class TlsContext {
 
   #activate(loaded: Loaded): void {
     this.#checkValidity(loaded)
+    this.checkRenewal(this.#loaded, loaded)
     this.#loaded = loaded
     this.#candidate = null
     this.#lastWarning = { event: '', atMs: 0 }
@@ -160,6 +170,7 @@ export class TlsContext {
       options,
       context: this.#create(options),
       chain: own.chain,
+      trusted: trusted ?? [],
       subject: subjectOf(own.chain[0]),
       expiries,
     }

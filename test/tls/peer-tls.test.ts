@@ -5,9 +5,12 @@ import { createServer } from 'node:tls'
 import t, { type Test } from 'tap'
 import { freePorts } from '../../bench/ports.ts'
 import { Client } from '../../client/client.ts'
+import { nodeWorld } from '../../src/io/node-world.ts'
+import { guardRenewals } from '../../src/tls/peer-renewal.ts'
+import { TlsContexts } from '../../src/tls/tls-contexts.ts'
 import { CertificateAuthority, type Identity } from '../certificates.ts'
-import type { SettingValues } from '../settings.ts'
-import { inlineStores, launch, temporaryFolder, tlsSocket } from './fixture.ts'
+import { type SettingValues, settingsOf } from '../settings.ts'
+import { Events, inlineStores, launch, temporaryFolder, tlsSocket } from './fixture.ts'
 
 const ca = new CertificateAuthority()
 const [one, two] = [ca.issue({ subject: 'CN=one' }), ca.issue({ subject: 'CN=two' })]
@@ -149,4 +152,59 @@ t.test('TLS and the secret are turned on by rolling restarts', async (t) => {
   const withoutSecret = run(3, withTls(one))
   t.match(await withoutSecret.events.next('peer.refused'), /secret/)
   await withoutSecret.stop()
+})
+
+t.test('a renewal that other brokers would refuse is not used', async (t) => {
+  const folder = temporaryFolder()
+  const files = one.save(folder, 'broker')
+  const settings = settingsOf({
+    'ssl.keystore.location': files.keyAndCert,
+    'ssl.truststore.location': files.ca,
+  })
+  const world = nodeWorld()
+  const events = new Events()
+  const contexts = new TlsContexts(settings, world, events.add)
+  t.teardown(() => contexts.close())
+  const context = await contexts.open('CONTROLLER', 'required')
+  guardRenewals(context, new Set(['User:CN=one', 'User:CN=two']))
+  const other = new CertificateAuthority({ subject: 'CN=other' }).issue({ subject: 'CN=one' })
+  const cases: [Identity, string, RegExp][] = [
+    [ca.issue({ subject: 'CN=one', usage: 'server' }), ca.cert, /extended key usage .* lacks clientAuth/],
+    [ca.issue({ subject: 'CN=one', usage: 'client' }), ca.cert, /extended key usage .* lacks serverAuth/],
+    [other, ca.cert, /truststore does not vouch for/],
+    [one, other.ca, /truststore does not vouch for/],
+    [ca.issue({ subject: 'CN=three' }), ca.cert, /CN=three is not in lograft.peer.principals/],
+  ]
+  for (const [identity, trusted, expected] of cases) {
+    identity.save(folder, 'broker')
+    writeFileSync(files.ca, trusted)
+    t.throws(() => contexts.validate('CONTROLLER', settings.ofListener('CONTROLLER')), { message: expected })
+    contexts.reload()
+    t.match(events.named('tls.reload.failed').at(-1), expected)
+  }
+  t.strictSame(events.named('tls.reloaded'), [])
+  for (const identity of [
+    other,
+    new CertificateAuthority({ subject: 'CN=middle' }, ca).issue({ subject: 'CN=two' }),
+  ]) {
+    identity.save(folder, 'broker')
+    contexts.reload()
+  }
+  t.match(events.named('tls.reloaded'), [/CN=one/, /CN=two/])
+})
+
+t.test('AlterConfigs rejects a keystore that other brokers would refuse', async (t) => {
+  const { run } = await cluster(t)
+  const folder = temporaryFolder()
+  const files = one.save(folder, 'broker')
+  const { bootstrap } = await run(1, {
+    'listener.security.protocol.map': 'CONTROLLER:SSL',
+    'ssl.keystore.location': files.keyAndCert,
+    'ssl.truststore.location': files.ca,
+  }).started
+  const client = new Client({ bootstrap })
+  t.teardown(() => client.close())
+  const { keyAndCert } = ca.issue({ subject: 'CN=one', usage: 'server' }).save(folder, 'renewed')
+  const change = { 'listener.name.controller.ssl.keystore.location': keyAndCert }
+  await t.rejects(client.admin().alterConfigs({ type: 'broker', name: '1' }, change), /lacks clientAuth/)
 })
