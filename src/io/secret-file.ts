@@ -68,7 +68,12 @@ export function readFileBytes(disk: Disk, path: string, setting: string): Buffer
       file.close()
     }
   } catch (error) {
-    throw invalid(setting, messageOf(error))
+    // The error quotes the path, which is a secret if a key was pasted in its place.
+    const isContent = /-----BEGIN |\n|^[A-Za-z\d+/=\s]{256,}$/.test(path)
+    throw invalid(
+      setting,
+      isContent ? 'it must name a file, but seems to hold the content of one' : messageOf(error),
+    )
   }
 }
 

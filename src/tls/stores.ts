@@ -106,7 +106,7 @@ export class Stores {
   }
 
   #wrongPassword({ of }: WrongPassword, store: Store, where: string): Refused {
-    const name = of === 'key' ? this.#keyPassword : (`ssl.${store}.password` as const)
+    const name = of === 'key' ? 'ssl.key.password' : (`ssl.${store}.password` as const)
     const problem = this.#properties.get(name) === '' ? 'must be set to' : 'is not'
     const whose = of === 'key' ? `the private key in ${where}` : where
     return invalidSetting(this.#properties.nameOf(name), `${problem} the password of ${whose}`)

@@ -140,3 +140,16 @@ t.test('an error names the setting and the cause, and never a secret', async (t)
     t.notMatch((error as Error).message, /-secret|BEGIN/)
   }
 })
+
+t.test('a key in place of the name of its file is not quoted', async (t) => {
+  for (const text of [broker.key, broker.key.replaceAll('\n', ' '), broker.keyStore().toString('base64')])
+    t.throws(() => storesOf(keystore(text)), {
+      message: /'ssl.keystore.location': it must name a file, but seems to hold the content of one$/,
+    })
+})
+
+t.test('a key with a password of its own asks for ssl.key.password', async (t) => {
+  t.throws(() => chainOf(keystore(byKeytool('keystore.jks'))), {
+    message: /'ssl.key.password' must be set to the password of the private key in/,
+  })
+})
