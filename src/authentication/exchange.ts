@@ -37,7 +37,9 @@ export function authenticatedUser(name: string, expiresAtMs: number | null = nul
 
 export function wrongPassword(user: string, isKnown: boolean, detail = ''): CredentialsRejected {
   return new CredentialsRejected(
-    isKnown ? `wrong password for user ${JSON.stringify(user)}` : 'unknown user',
+    isKnown
+      ? `wrong password for user ${JSON.stringify(user)}`
+      : 'no credential for this mechanism, or an unknown user',
     detail,
   )
 }

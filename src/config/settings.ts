@@ -218,6 +218,16 @@ export function checkForBroker(name: string, row: Row<unknown>, value: unknown):
   if (refusal !== undefined) throw invalidSetting(name, refusal)
 }
 
+/** The setting for TLS or SASL that an ignored name was probably meant to be; null when none is similar. */
+export function intendedSecuritySetting(name: string): string | null {
+  if (!/^(ssl|sasl)\./.test(name)) return null
+  return (
+    mostSimilar(name, settingNames) ??
+    [...settingNames].find((known) => name.startsWith(known) && name[known.length] !== '.') ??
+    null
+  )
+}
+
 function suggestion(name: string): string {
   const similar = mostSimilar(name, settingNames)
   return similar === null ? '' : `; did you mean '${similar}'?`

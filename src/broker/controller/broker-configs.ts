@@ -5,7 +5,7 @@ import type { BrokerEvent } from '../../base/event.ts'
 import { isKafkaTuning } from '../../config/kafka-settings.ts'
 import { retiredSettings } from '../../config/retired-settings.ts'
 import { isDynamicStore } from '../../config/scoped-names.ts'
-import { isSettingName, type Settings } from '../../config/settings.ts'
+import { intendedSecuritySetting, isSettingName, type Settings } from '../../config/settings.ts'
 import { unusableConfigs } from '../../config/topic-settings.ts'
 import type { ClusterState, Topic } from '../../machines/cluster/state.ts'
 
@@ -51,7 +51,13 @@ export function applyBrokerConfigs(
       }
     }
   }
-  const ignored = settings.takeIgnored()
+  const ignored: string[] = []
+  for (const name of settings.takeIgnored()) {
+    const intended = intendedSecuritySetting(name)
+    const message = `'${name}' is not a setting and has no effect; did you mean '${intended}'?`
+    if (intended === null) ignored.push(name)
+    else onEvent({ level: 'warn', event: 'config.ignored', message, names: [name] })
+  }
   if (ignored.length > 0) {
     onEvent({
       level: 'warn',
