@@ -270,6 +270,12 @@ export class Cluster {
     return this.retryUntilTopicExists(`topic ${name}`, () => this.metadata.topic(name, options))
   }
 
+  /** Like `topic`, but asks a broker even if the topic is cached. */
+  async currentTopic(name: string, options: { create?: boolean } = {}): Promise<TopicMetadata> {
+    await this.retry(`topic ${name}`, () => this.metadata.refresh([name]))
+    return await this.topic(name, options)
+  }
+
   /** Like `retry`, but a missing topic counts as final after `topicTimeoutMs`. */
   retryUntilTopicExists<T>(
     what: string,

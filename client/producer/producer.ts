@@ -187,6 +187,16 @@ export class Producer {
     return toWritableStream(this)
   }
 
+  /**
+   * Asks a broker for the partitions that the topic has now, and uses them for the records that follow. Like `send`,
+   * it creates a missing topic if `createTopics` and the broker allow that.
+   * @throws KafkaError
+   */
+  async refreshTopic(topic: string): Promise<void> {
+    if (this.#closing !== null) throw new ClientClosed('producer')
+    await this.#cluster.currentTopic(topic, { create: this.#settings.createTopics })
+  }
+
   /** Ends the linger and resolves when every record accepted so far has been acknowledged or has failed. */
   flush(): Promise<void> {
     return this.#accumulator.flush()

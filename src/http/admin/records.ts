@@ -103,8 +103,11 @@ export function recordRoutes(
       const caller = callerOf(request)
       const records = [body].flat().map((record) => toProducerRecord(params.topic, record, query.encoding))
       const expected = headers['if-match']
-      if (expected === undefined) return await caller.producer.sendAll(records)
-      return await appendIfMatching(caller.client.conditional, records, expected)
+      if (expected !== undefined) return await appendIfMatching(caller.client.conditional, records, expected)
+      // The producer outlives the request, and would retry for minutes to reach a partition that was deleted since.
+      const { producer } = caller
+      await producer.refreshTopic(params.topic)
+      return await producer.sendAll(records)
     },
   )
 
