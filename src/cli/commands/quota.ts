@@ -98,7 +98,9 @@ function parseQuotas(pairs: readonly string[]): Record<string, number> {
 }
 
 function cell(name: string | null | undefined): string {
-  return name === undefined ? '-' : visible(name ?? '<default>')
+  if (name === undefined) return '-'
+  if (name === null) return '<default>'
+  return ['', '-', '<default>'].includes(name) ? `'${name}'` : visible(name)
 }
 
 function describe({ user, clientId, ip }: QuotaEntity): string {

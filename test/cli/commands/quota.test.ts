@@ -53,3 +53,10 @@ t.test('the admin client rejects what it cannot send', async (t) => {
   await t.rejects(admin.alterClientQuotas({ user: 'a' }, { producer_byte_rate: '1' as never }), invalid)
   await t.rejects(admin.describeClientQuotas({ user: 5 as never }), invalid)
 })
+
+t.test('a name that looks like the default or like no name is quoted in the list', async (t) => {
+  await run('quota', 'set', '--user', '<default>', '--client-id', '-', 'producer_byte_rate=1000')
+  await shown('<default>', 1)
+  t.match((await run('quota', 'list')).stdout, /\n'<default>' +'-' +- +producer_byte_rate +1000\n/)
+  await run('quota', 'remove', '--user', '<default>', '--client-id', '-')
+})
