@@ -107,11 +107,11 @@ export const errorMessages: {
   },
   TOPIC_AUTHORIZATION_FAILED: {
     message: 'not authorized for this topic',
-    advice: 'producing needs an ACL that allows Write on the topic, and consuming one that allows Read',
+    advice: 'an ACL must allow the operation on the topic, such as Write to produce or Read to consume',
   },
   GROUP_AUTHORIZATION_FAILED: {
     message: 'not authorized for this group',
-    advice: 'consuming needs an ACL that allows Read on the group',
+    advice: 'an ACL must allow the operation on the group, such as Read to consume',
   },
   CLUSTER_AUTHORIZATION_FAILED: {
     message: 'not authorized for this cluster',
