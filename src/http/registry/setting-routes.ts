@@ -39,10 +39,10 @@ const scopesOf = (path: string) =>
     [`${path}/:subject`, needsSubject],
   ] as const
 
-const ConfigChange = Type.Object(
-  { compatibility: Type.Optional(Type.String()), normalize: Type.Optional(Type.Boolean()) },
-  { anyOf: [{ required: ['compatibility'] }, { required: ['normalize'] }] },
-)
+const ConfigChange = Type.Object({
+  compatibility: Type.Optional(Type.String()),
+  normalize: Type.Optional(Type.Boolean()),
+})
 const ModeChange = Type.Object({ mode: Type.String() })
 
 export function configRoutes(route: Route, store: Store): void {
@@ -56,6 +56,11 @@ export function configRoutes(route: Route, store: Store): void {
     })
     route('PUT', url, access('AlterConfigs'), ConfigChange, ({ write, subject, body }) => {
       const { compatibility: given, normalize }: Static<typeof ConfigChange> = body
+      if (given === undefined && normalize === undefined)
+        throw new RegistryError(
+          42201,
+          "A config needs 'compatibility' or 'normalize': no other setting is supported",
+        )
       const compatibility =
         given === undefined ? undefined : valueIn(compatibilityLevels, given, 42203, 'compatibility level')
       return write((state) => {

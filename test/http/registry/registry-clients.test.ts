@@ -19,6 +19,14 @@ t.test('a content type without a body is no mistake, and null is as good as noth
   })
 })
 
+t.test('a config without a supported setting is refused with the settings that exist', async (t) => {
+  const { request } = await startHttp(t)
+  t.match(await request('PUT', '/config/a', { alias: 'b' }), {
+    status: 422,
+    body: { error_code: 42201, message: /'compatibility' or 'normalize'/ },
+  })
+})
+
 t.test('numbers that JavaScript would round are returned as they came', async (t) => {
   const { request, url } = await startHttp(t)
   const schemas = ['-9223372036854775808', '9223372036854775807', '9007199254740993'].flatMap((long) => [
