@@ -1,7 +1,15 @@
 /** What a broker's ports expose to the network: warnings, and the combinations that it refuses to start with. */
 import { Refused } from '../base/errors.ts'
 import type { BrokerEvent } from '../base/event.ts'
-import { formatHostPort, formatListener, type HostPort, type Listener, usesSasl } from './listeners.ts'
+import {
+  type ClientListener,
+  formatHostPort,
+  formatListener,
+  type HostPort,
+  isWildcard,
+  type Listener,
+  usesSasl,
+} from './listeners.ts'
 import type { PeerSecurity } from './peer-security.ts'
 import type { Settings } from './settings.ts'
 import { invalidSetting } from './values.ts'
@@ -29,7 +37,7 @@ function isOpen(settings: Settings, listener: Listener): boolean {
 }
 
 /** Returns the warnings about a listener. @throws Refused INVALID_CONFIG */
-export function checkListener(settings: Settings, listener: Listener): BrokerEvent[] {
+export function checkListener(settings: Settings, listener: ClientListener): BrokerEvent[] {
   const own = settings.ofListener(listener.name)
   const { name, protocol } = listener
   const usesPrincipals = protocol !== 'PLAINTEXT' || hasAuthorizer(settings)
@@ -55,6 +63,13 @@ export function checkListener(settings: Settings, listener: Listener): BrokerEve
         `is for a listener without TLS: map ${name} to SSL or SASL_SSL, or remove it`,
       )
   }
+  const { advertised } = listener
+  // Kafka refuses this, but it works for clients on the same machine.
+  if (advertised !== null && advertised.host !== '' && isWildcard(advertised.host))
+    warn(
+      'listener.unroutable',
+      `the listener ${name} advertises ${formatHostPort(advertised)}, which clients on other machines cannot reach: put this machine's name into advertised.listeners or --advertised`,
+    )
   if (isLocal(listener)) return events
   const subject = `the listener ${formatListener(listener)}`
   if (isOpen(settings, listener)) {
