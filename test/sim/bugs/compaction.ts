@@ -29,7 +29,7 @@ export const compactionBugs: readonly Bug[] = [
   {
     name: 'compaction removes transaction markers that an offline replica lacks',
     caughtBy: /^table-(aborted|lost):|is stable up to/,
-    seed: 0,
+    seed: 1,
     scenario: missedMarkers,
     edits: [ignoreOfflineReplicas],
   },
