@@ -60,7 +60,7 @@ export interface Cluster {
   ): ClientConfigs[Library]
   /** Saves the state of the cluster in memory. Clients notice nothing. */
   checkpoint(options?: TimeoutOptions): Promise<Checkpoint>
-  /** Answers the requests in progress, then stops all brokers and releases everything. */
+  /** Completes the requests in progress, then stops all brokers and releases everything. */
   stop(): Promise<void>
   [Symbol.asyncDispose](): Promise<void>
 }

@@ -22,7 +22,7 @@ export interface HandshakesOptions {
   readonly context: TlsContext
   readonly clock: Clock
   readonly loopBudget: LoopBudget
-  /** Beyond this many, the oldest makes room. */
+  /** Beyond this many, the oldest is evicted. */
   readonly handshakesMax: number
 }
 

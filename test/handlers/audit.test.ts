@@ -70,7 +70,7 @@ t.test('exactly the administrative APIs are logged', async (t) => {
   )
 })
 
-t.test('no secret is logged, not even beside a change that succeeds', async (t) => {
+t.test('no secret is logged, not even with a change that succeeds', async (t) => {
   const set = (resourceType: number, resourceName: string, name: string, value: string) => ({
     ...{ resourceType, resourceName },
     configs: [{ name, value, configOperation: 0 }],
