@@ -150,7 +150,7 @@ t.test('what was decoded encodes to the same bytes', async (t) => {
   }
 })
 
-t.test('a message that is cut anywhere, or followed by a byte, is malformed', async (t) => {
+t.test('a message that is cut anywhere, or followed by a non-zero byte, is malformed', async (t) => {
   for (const [title, group] of groups()) {
     const wrong: string[] = []
     // librdkafka's are longer than they should be.
@@ -161,7 +161,8 @@ t.test('a message that is cut anywhere, or followed by a byte, is malformed', as
         if (!isMalformed(() => decode(message, bytes.subarray(0, size))))
           wrong.push(`v${version} cut at ${size}`)
       }
-      const longer = Buffer.concat([bytes, Buffer.alloc(1)])
+      // A zero after a flexible request is an empty set of tagged fields (request-tail.test.ts).
+      const longer = Buffer.concat([bytes, Buffer.from([1])])
       if (isMalformed(() => decode(message, longer)) === mayBeLonger)
         wrong.push(`v${version} with a byte more`)
     }
