@@ -71,7 +71,7 @@ export function tlsSettingsOf(option: boolean | TlsOptions | undefined): TlsSett
 }
 
 function createContext(options: SecureContextOptions) {
-  // OpenSSL skips what is no certificate, so a file name would show only as an untrusted broker.
+  // OpenSSL ignores text that is not PEM, so a path given by mistake would fail later as an untrusted certificate.
   for (const name of ['ca', 'cert', 'key'] as const) {
     const texts = [options[name]].flat().filter((item) => typeof item === 'string' || Buffer.isBuffer(item))
     if (texts.some((text) => !text.includes('-----BEGIN ')))

@@ -24,7 +24,7 @@ export async function whenSettled(context: KitContext, options: SettledOptions =
   let quietSinceMs = Infinity
   const pendingWork = async (): Promise<string[]> => {
     const pending = [...pendingReplication(view), ...unreplicated()]
-    // A restore has emptied their groups, which would otherwise not be awaited.
+    // A restore empties all groups, so members that have yet to rejoin must be awaited explicitly.
     if (options.groups === undefined) pending.push(...staleMembers.pending)
     for (const { nodeId, instance, broker } of view.nodes) {
       if (instance?.isAlive === true && broker === null && !view.isolated.includes(nodeId))

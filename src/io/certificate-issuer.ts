@@ -49,7 +49,7 @@ export class CertificateIssuer {
   readonly #keys = generateKeys('ec')
   readonly #chain: Buffer[]
 
-  /** A root, or with `parent` an intermediate authority. */
+  /** Creates a root authority, or an intermediate one that `parent` signs. */
   constructor(
     options: Pick<CertificateOptions, 'subject' | 'notBefore' | 'notAfter'> = {},
     parent?: CertificateIssuer,

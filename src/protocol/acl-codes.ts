@@ -41,7 +41,7 @@ export const aclPatternTypes: Codes<AclPatternType> = { Literal: 3, Prefixed: 4 
 export const aclPermissionTypes: Codes<AclPermissionType> = { Deny: 2, Allow: 3 }
 
 const filterPatternTypes: Codes<AclPatternType | 'Match'> = { ...aclPatternTypes, Match: 2 }
-/** In a filter, for every field. */
+/** The code ANY, with which a field of a filter matches every value. */
 const anyCode = 1
 
 export type CodedAcl = { readonly [K in keyof Acl]: string extends Acl[K] ? string : number }

@@ -56,7 +56,7 @@ export class SaslSession {
   #mechanismName = 'none'
   #hasAuthenticated = false
   #apiVersionsCount = 0
-  /** Monotonic, as is `#expiresAtMs`. */
+  /** Authentication must be complete by then. This and `#expiresAtMs` use the monotonic clock. */
   #deadlineMs: number
   #expiresAtMs = Infinity
 

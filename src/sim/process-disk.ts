@@ -126,7 +126,7 @@ export class ProcessDisk implements Disk {
     }
   }
 
-  /** Whether names may vanish while the event loop is busy. */
+  /** Whether a folder is being removed in the background, so that listed files may disappear at any time. */
   get isRemovingFolder(): boolean {
     return this.#removals > 0
   }
