@@ -5,6 +5,7 @@ import { Heartbeat } from '../../../src/protocol/apis/heartbeat.ts'
 import { JoinGroup } from '../../../src/protocol/apis/join-group.ts'
 import { LeaveGroup } from '../../../src/protocol/apis/leave-group.ts'
 import { ListOffsets } from '../../../src/protocol/apis/list-offsets.ts'
+import { Metadata } from '../../../src/protocol/apis/metadata.ts'
 import { until } from '../../until.ts'
 import { hangUp, stall } from '../scripted-broker.ts'
 import { fixture, Log, serveGroup, take } from './fixture.ts'
@@ -22,8 +23,10 @@ t.test('a consumer that is closed while it joins does not join any more', async 
   const { broker, consumer } = await fixture(t, new Log(), { groupId: 'g' })
   serveGroup(broker)
   let joins = 0
+  let closed: Promise<string> | undefined
   broker.on(JoinGroup, () => {
-    joins++
+    // At any other moment a request may be in flight, and arrive after the close.
+    if (++joins === 2) closed = duration(consumer.close())
     return {
       ...{ errorCode: errorCode('COORDINATOR_LOAD_IN_PROGRESS'), generationId: -1, memberId: '', leader: '' },
       ...{ protocolName: null, skipAssignment: false, members: [] },
@@ -31,11 +34,27 @@ t.test('a consumer that is closed while it joins does not join any more', async 
   })
   const loop = take(consumer, 1)
   await until('the consumer joins', () => joins > 1)
-  t.equal(await duration(consumer.close()), 'short')
+  t.equal(await closed, 'short')
   t.same(await loop, [])
-  const before = joins
   await new Promise((resolve) => setTimeout(resolve, 100))
-  t.equal(joins, before)
+  t.equal(joins, 2)
+})
+
+t.test('a consumer that is closed while it checks the access to its topics does not join', async (t) => {
+  const { broker, consumer } = await fixture(t, new Log(), { groupId: 'g' })
+  serveGroup(broker)
+  let joins = 0
+  broker.on(JoinGroup, () => {
+    joins++
+    return stall
+  })
+  broker.on(Metadata, (request) => {
+    if (request.topics?.length) void consumer.close()
+    return broker.metadata(request)
+  })
+  t.same(await take(consumer, 1), [])
+  await new Promise((resolve) => setTimeout(resolve, 100))
+  t.equal(joins, 0)
 })
 
 t.test('a consumer can be closed while its coordinator does not answer', async (t) => {
