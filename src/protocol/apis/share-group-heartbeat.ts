@@ -1,0 +1,22 @@
+import { api, array, int32, string } from '../notation.ts'
+import { heartbeatResponse } from './consumer-group-heartbeat.ts'
+
+/**
+ * Joins a share group (member epoch 0), stays in it, or leaves it (-1). A field that is null has not changed
+ * since the last heartbeat. Version 0 belonged to a preview, and Kafka has removed it.
+ * @source KIP-932
+ */
+export const ShareGroupHeartbeat = api({
+  key: 76,
+  name: 'ShareGroupHeartbeat',
+  versions: [1, 1],
+  flexible: 0,
+  request: {
+    groupId: string,
+    memberId: string,
+    memberEpoch: int32,
+    rackId: string.nullable.or(null),
+    subscribedTopicNames: array(string).nullable.or(null),
+  },
+  response: heartbeatResponse,
+})
