@@ -1,0 +1,53 @@
+import { api, array, bool, int8, int16, int32, int64, records, string, uuid } from '../notation.ts'
+import { acknowledgedTopics, currentLeader, nodeEndpoints } from './share-acknowledge.ts'
+
+/** `batchOptimized` may exceed `maxRecords` to end at a batch boundary; `recordLimit` never does. */
+export const shareAcquireMode = { batchOptimized: 0, recordLimit: 1 } as const
+
+/**
+ * Acknowledges records and acquires more for a member of a share group. The response has whole batches, of
+ * which only the offsets in `acquiredRecords` belong to the member.
+ *
+ * Versions: 2 acquire modes and renewal of locks.
+ * @source KIP-932, KIP-1206, KIP-1222
+ */
+export const ShareFetch = api({
+  key: 78,
+  name: 'ShareFetch',
+  versions: [1, 2],
+  flexible: 0,
+  request: {
+    groupId: string.nullable,
+    memberId: string.nullable,
+    shareSessionEpoch: int32,
+    maxWaitMs: int32,
+    minBytes: int32,
+    maxBytes: int32.or(2147483647),
+    maxRecords: int32,
+    batchSize: int32,
+    shareAcquireMode: int8.since(2).ignorable,
+    isRenewAck: bool.since(2),
+    topics: acknowledgedTopics,
+    forgottenTopicsData: array({ topicId: uuid, partitions: array(int32) }),
+  },
+  response: {
+    throttleTimeMs: int32.or(0),
+    errorCode: int16,
+    errorMessage: string.nullable.or(null),
+    acquisitionLockTimeoutMs: int32,
+    responses: array({
+      topicId: uuid,
+      partitions: array({
+        partitionIndex: int32,
+        errorCode: int16,
+        errorMessage: string.nullable.or(null),
+        acknowledgeErrorCode: int16,
+        acknowledgeErrorMessage: string.nullable.or(null),
+        currentLeader,
+        records,
+        acquiredRecords: array({ firstOffset: int64, lastOffset: int64, deliveryCount: int16 }),
+      }),
+    }),
+    nodeEndpoints,
+  },
+})
