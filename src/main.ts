@@ -31,6 +31,7 @@ import { nodeWorld } from './io/node-world.ts'
 import { isTestProcess } from './io/test-runner.ts'
 import { TimedDisk } from './io/timed-disk.ts'
 import { WorkerThread } from './io/worker-thread.ts'
+import { Workers } from './io/workers.ts'
 import type { Net, World } from './io/world.ts'
 import { HotMemory } from './log/read/hot-tail.ts'
 import { PageCache } from './log/read/page-cache.ts'
@@ -167,6 +168,7 @@ export async function startBroker(given: StartOptions): Promise<RunningBroker> {
     batchBytesMin: knobs.tailBatchBytesMin,
   })
   const pageCache = new PageCache(Math.min(pageCacheBytesMax, memoryBytes / 4))
+  const workers = new Workers(world)
   const schemas = new SharedSchemaStore(onEvent)
   const peer = new ConfiguredPeerPort(options, world, hostname())
   const tls = new TlsContexts(settings, world, onEvent)
@@ -241,6 +243,7 @@ export async function startBroker(given: StartOptions): Promise<RunningBroker> {
         schemas,
         status: statusOf(broker),
         clock: world.clock,
+        workers,
         figures,
         requests: () => server.requests,
         quotas: server.quotas,
@@ -263,6 +266,7 @@ export async function startBroker(given: StartOptions): Promise<RunningBroker> {
       await http?.close(graceMs * handOverShare)
       await broker.transferAllLeadership(graceMs * handOverShare)
       await schemas.close()
+      workers.close()
       authentication.close()
       await Promise.all([server.close(graceMs), broker.releaseWaiting()])
       await broker.close()
@@ -279,6 +283,7 @@ export async function startBroker(given: StartOptions): Promise<RunningBroker> {
       stop,
     }
   } catch (error) {
+    workers.close()
     authentication.close()
     tls.close()
     await broker.close()

@@ -96,7 +96,7 @@ const mayImport: { readonly [folder: string]: readonly string[] } = {
     'src/registry',
     'client',
   ],
-  'src/registry': ['src/base', 'src/gateway', 'client'],
+  'src/registry': ['src/base', 'src/io', 'src/gateway', 'client'],
   // The browser application uses the HTTP API and nothing else.
   'src/console': [],
   'src/sim': ['src/base', 'src/io'],

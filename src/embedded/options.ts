@@ -83,6 +83,7 @@ export function checkClusterOptions(method: string, options: ClusterOptions): vo
       net: unchecked,
       random: unchecked,
       buffers: unchecked,
+      threads: unchecked,
     }),
   })
   const names = initialTopics(options).map(({ name }) => name)

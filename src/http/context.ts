@@ -7,6 +7,7 @@ import type { Figures } from '../broker/figures.ts'
 import type { BrokerStatus } from '../broker/status.ts'
 import type { DurationHistogram } from '../io/duration-histogram.ts'
 import type { EventCount } from '../io/event-counter.ts'
+import type { Workers } from '../io/workers.ts'
 import type { Clock } from '../io/world.ts'
 import type { SharedSchemaStore } from '../registry/shared-store.ts'
 import type { ApiMetrics, QuotaMetrics } from '../server/request-metrics.ts'
@@ -19,6 +20,8 @@ export interface HttpContext {
   /** For metrics and probes. */
   readonly status: BrokerStatus
   readonly clock: Clock
+  /** For work that would stall the event loop. */
+  readonly workers: Workers
   figures(): Figures
   requests(): readonly ApiMetrics[]
   authentications(): readonly AuthenticationCount[]

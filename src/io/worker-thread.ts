@@ -1,12 +1,13 @@
 import { existsSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { Worker } from 'node:worker_threads'
+import type { Thread } from './world.ts'
 
 /**
  * A worker thread that answers one message after the other. It starts with the first, and keeps the process alive
  * only while it works. A thread that fails is replaced with the next message, unless it has never answered one.
  */
-export class WorkerThread<Task, Outcome> {
+export class WorkerThread<Task, Outcome> implements Thread<Task, Outcome> {
   readonly #file: URL
   readonly #name: string
   readonly #onFailure: (error: Error) => void
@@ -39,6 +40,11 @@ export class WorkerThread<Task, Outcome> {
     worker.ref()
     worker.postMessage(task, transfer)
     return new Promise((resolve) => this.#waiting.push(resolve))
+  }
+
+  abort(): void {
+    // A response that is on its way must not let the next task go to the dying thread.
+    void this.#worker?.removeAllListeners('message').terminate()
   }
 
   close(): void {

@@ -15,6 +15,21 @@ export interface World {
   readonly random: Random
   /** Memory for what is read from sockets and files. */
   readonly buffers: BufferPool
+  /** Absent in the simulated world, where `Workers` runs tasks inline. */
+  readonly threads?: Threads
+}
+
+export interface Threads {
+  /** @param path of the thread's program, relative to src */
+  create<Task, Outcome>(path: string, name: string): Thread<Task, Outcome>
+}
+
+export interface Thread<Task, Outcome> {
+  /** Resolves with null when the thread cannot start, or has exited. */
+  run(task: Task, transfer: readonly ArrayBuffer[]): Promise<Outcome | null>
+  /** Ends the tasks in progress. The next task starts a new thread. */
+  abort(): void
+  close(): void
 }
 
 export interface Clock {

@@ -1,0 +1,32 @@
+/** The side of `Workers` that runs in a thread. */
+import { parentPort } from 'node:worker_threads'
+import { isError } from '../base/errors.ts'
+import { runTask, type TaskProgram, type TaskRequest, type TaskResponse } from './workers.ts'
+
+/** Node's pool of small Buffers is shared, and copying so little costs nothing. */
+const transferBytesMin = 64 * 1024
+
+/** Large byte arrays among the fields of a result are moved instead of copied, so a task must not keep them. */
+export function serveTasks(program: TaskProgram): void {
+  const respond = (response: TaskResponse, transfer: ArrayBuffer[] = []): void =>
+    parentPort?.postMessage(response, transfer)
+  parentPort?.on('message', (request: TaskRequest) => {
+    runTask(program, request)
+      .then((output) => respond({ output }, transferable(output)))
+      .catch((thrown: unknown) => {
+        const error = isError(thrown) ? thrown : new Error(String(thrown))
+        const errorClass = program.errors.findIndex((known) => error instanceof known)
+        const fields = errorClass < 0 ? {} : Object.fromEntries(Object.entries(error))
+        respond({ errorClass, message: error.message, stack: error.stack ?? '', fields })
+      })
+  })
+}
+
+function transferable(output: unknown): ArrayBuffer[] {
+  if (typeof output !== 'object' || output === null) return []
+  const large = Object.values(output).filter(
+    (field): field is Uint8Array<ArrayBuffer> =>
+      field instanceof Uint8Array && field.byteLength >= transferBytesMin,
+  )
+  return [...new Set(large.map(({ buffer }) => buffer))]
+}
