@@ -97,8 +97,8 @@ const mayImport: { readonly [folder: string]: readonly string[] } = {
     'client',
   ],
   'src/registry': ['src/base', 'src/io', 'src/gateway', 'client'],
-  // The browser application uses the HTTP API and nothing else.
-  'src/console': [],
+  // The browser application uses the HTTP API and nothing else. Its types come from the declared operations.
+  'src/console': ['src/http/operations'],
   'src/sim': ['src/base', 'src/io'],
   // The command line is an ordinary user of the client; `start` and `run` start brokers, `log` reads segments offline.
   // `acl check` runs the broker's pure authorizer.
@@ -222,7 +222,9 @@ t.test('a folder imports only from itself and from the ranks below it', async (t
       if (target === null) continue
       const folder = folderOf(target)
       const isAllowed =
-        folder === source.folder || allowed.includes(folder) || allowed.includes(folder.split('/')[0] ?? '')
+        folder === source.folder ||
+        allowed.includes(folder) ||
+        allowed.some((place) => target.startsWith(`${place}/`))
       if (!isAllowed) wrong.push(`${source.path} imports ${target}`)
     }
   }
@@ -298,6 +300,19 @@ t.test('HTTP and the registry reach a partition only through the handlers', asyn
   }
   t.strictSame(wrong, [])
 })
+
+t.test(
+  'the declarations of HTTP operations import only TypeBox, because the console uses their types',
+  async (t) => {
+    const imports = sources.flatMap(({ path, imports }) =>
+      path.startsWith('src/http/operations/') ? imports : [],
+    )
+    t.strictSame(
+      new Set(imports.filter((specifier) => !specifier.startsWith('./'))),
+      new Set(['@sinclair/typebox']),
+    )
+  },
+)
 
 t.test('imports name files, with their ending', async (t) => {
   const wrong = sources.flatMap((source) =>

@@ -25,12 +25,20 @@ import type { HttpContext } from './context.ts'
 import { healthRoutes } from './health.ts'
 import { metricsText } from './metrics/metrics.ts'
 import { openApiOptions } from './openapi.ts'
-import { answerWithProblems } from './problem.ts'
+import { monitoringApi } from './operations/monitoring.ts'
+import { pathParameterLengthMax } from './operations/schemas.ts'
+import { answerWithProblems, problemOf, sendProblem } from './problem.ts'
 import { registryRoutes } from './registry/routes.ts'
 import { routeCompilers } from './route-compilers.ts'
+import { serve } from './serve.ts'
 import { HttpShutdown } from './shutdown.ts'
+import { validationError } from './validation-errors.ts'
 
 const bodyBytesMax = 16 * 1024 * 1024
+
+/** Confluent's Java client ends some paths with a slash. The console's files are served by their exact paths. */
+const withoutTrailingSlash = (url: string): string =>
+  url.startsWith('/console/') ? url : url.replace(/^([^?]+)\/(?=\?|$)/, '$1')
 
 export interface HttpApplication {
   readonly listener: RequestListener
@@ -45,9 +53,12 @@ export async function httpApplication(
 ): Promise<HttpApplication> {
   const app = fastify({
     bodyLimit: bodyBytesMax,
-    routerOptions: { maxParamLength: 1000 },
-    // Fastify's default removes unknown fields in silence.
-    ajv: { customOptions: { removeAdditional: false, coerceTypes: true } },
+    routerOptions: { maxParamLength: pathParameterLengthMax },
+    rewriteUrl: ({ url = '/' }) => withoutTrailingSlash(url),
+    frameworkErrors: (error, _, reply) => void sendProblem(reply, problemOf(error)),
+    // Fastify's default removes unknown fields in silence, and turns null into 0: see scalar-conversion.ts.
+    ajv: { customOptions: { removeAdditional: false, coerceTypes: false, verbose: true } },
+    schemaErrorFormatter: validationError,
     schemaController: { compilersFactory: routeCompilers },
   })
   const { clock, schemas, authorizer, onEvent } = context
@@ -74,16 +85,11 @@ export async function httpApplication(
   }
   answerWithProblems(app, onEvent)
   const shutdown = new HttpShutdown(app, clock)
-  app.get('/api/openapi.json', { config: { access: 'authenticated' }, schema: { hide: true } }, async () =>
-    app.swagger(),
-  )
+  serve(app, monitoringApi['GET /api/openapi.json'], 'authenticated', async () => app.swagger())
   healthRoutes(app, context)
   sessionRoutes(app, policy, authentication.sessions)
-  app.get(
-    '/metrics',
-    { config: { access: needsCluster('Describe') }, schema: { hide: true } },
-    async (_, reply) =>
-      reply.type('text/plain; version=0.0.4; charset=utf-8').send(await metricsText(context, metricsClient)),
+  serve(app, monitoringApi['GET /metrics'], needsCluster('Describe'), async (_, reply) =>
+    reply.type('text/plain; version=0.0.4; charset=utf-8').send(await metricsText(context, metricsClient)),
   )
   clusterRoutes(app, context)
   topicRoutes(app)

@@ -1,12 +1,12 @@
-/** Probes for process supervisors: live means that the event loop answers, ready that the broker serves. */
+/** Probes for process supervisors: live means that the event loop responds, ready that the broker serves. */
 import type { FastifyInstance } from 'fastify'
 import type { HttpContext } from './context.ts'
-
-const options = { config: { access: 'probe' }, schema: { tags: ['health'] } } as const
+import { monitoringApi } from './operations/monitoring.ts'
+import { serve } from './serve.ts'
 
 export function healthRoutes(app: FastifyInstance, { status, authorizer }: HttpContext): void {
-  app.get('/health/live', options, async () => ({ status: 'live' }))
-  app.get('/health/ready', options, async (_, reply) => {
+  serve(app, monitoringApi['GET /health/live'], 'probe', async () => ({ status: 'live' }))
+  serve(app, monitoringApi['GET /health/ready'], 'probe', async (_, reply) => {
     if (authorizer?.isLoaded === false) return reply.code(503).send({ status: 'the ACLs are not loaded yet' })
     const isReady = status.controllerId() !== -1
     return reply

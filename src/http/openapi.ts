@@ -1,8 +1,12 @@
-/** The OpenAPI 3.1 document, built from the schemas and the declared access of the routes. */
+/** The OpenAPI 3.1 document, built from the declared operations and their access. */
+import { STATUS_CODES } from 'node:http'
 import type { SwaggerOptions } from '@fastify/swagger'
+import type { TSchema } from '@sinclair/typebox'
 import type { FastifySchema } from 'fastify'
 import type { HttpPolicy } from './access/policy.ts'
 import { permissionText, type RouteAccess } from './access/route-access.ts'
+import type { HttpOperation } from './operations/operation.ts'
+import { ProblemDocument } from './operations/schemas.ts'
 
 const securitySchemes = {
   password: { type: 'http', scheme: 'basic', description: 'A user of SASL/PLAIN or SCRAM.' },
@@ -29,16 +33,77 @@ export function openApiOptions({ methods, allowsAnonymous }: HttpPolicy): Swagge
       components: { securitySchemes: securitySchemes as never },
       security,
     },
-    transform: ({ schema, url, route }) => ({
+    transform: ({ schema, url, route: { config } }) => ({
       url,
-      schema: { ...schema, ...described(route.config?.access) },
+      schema: config?.operation === undefined ? schema : documented(config.operation, config.access),
     }),
   }
 }
 
-function described(access: RouteAccess | undefined): FastifySchema {
-  if (access === 'probe' || access === 'public') return { security: [] }
-  if (access === 'per resource') return { description: 'Each resource is authorized by its own ACLs.' }
-  if (typeof access !== 'function') return {}
-  return { description: `Needs ${permissionText(access(placeholders))}.` }
+function documented(operation: HttpOperation, access: RouteAccess | undefined): FastifySchema {
+  const { id, summary, tag, params, query, headers, body, alsoAccepts } = operation
+  const description = [operation.description, accessText(access)].filter(Boolean).join(' ')
+  return {
+    operationId: id,
+    summary,
+    tags: [tag],
+    ...(description !== '' && { description }),
+    ...((access === 'probe' || access === 'public') && { security: [] }),
+    ...(params && { params }),
+    ...(query && { querystring: withOptionalDefaults(query) }),
+    ...(headers && { headers }),
+    ...(body && { body: contentOf({ 'application/json': withOptionalDefaults(body), ...alsoAccepts }) }),
+    response: { ...errorResponses(operation, access), ...declaredResponses(operation) },
+  }
+}
+
+function accessText(access: RouteAccess | undefined): string {
+  if (access === 'per resource') return 'Each resource is authorized by its own ACLs.'
+  return typeof access === 'function' ? `Needs ${permissionText(access(placeholders))}.` : ''
+}
+
+/** A handler always sees a field that has a default, but a client need not send it. */
+function withOptionalDefaults(schema: TSchema): TSchema {
+  const { required, properties } = schema as { required?: string[]; properties?: Record<string, TSchema> }
+  if (required === undefined) return schema
+  return { ...schema, required: required.filter((name) => properties?.[name]?.default === undefined) }
+}
+
+const contentOf = (schemas: Readonly<Record<string, TSchema>>) => ({
+  content: Object.fromEntries(Object.entries(schemas).map(([mediaType, schema]) => [mediaType, { schema }])),
+})
+
+function responseOf(status: number, schemas: Readonly<Record<string, TSchema>>): [number, object] {
+  const body = Object.keys(schemas).length === 0 ? { type: 'null' } : contentOf(schemas)
+  return [status, { description: STATUS_CODES[status], ...body }]
+}
+
+function declaredResponses({ responses, alsoProduces }: HttpOperation): object {
+  const entries = Object.entries(responses).map(([status, schema]) =>
+    responseOf(Number(status), {
+      ...(schema && { 'application/json': schema }),
+      ...(status === '200' && alsoProduces),
+    }),
+  )
+  return Object.fromEntries(entries)
+}
+
+function errorResponses(
+  { method, errors = [], errorBody }: HttpOperation,
+  access: RouteAccess | undefined,
+): object {
+  const statuses = [
+    // Validation, the check of the Host header, and a bug.
+    ...[400, 403, 500],
+    ...(method === 'GET' ? [] : [413, 415]),
+    // Authentication, quotas, and brokers that are unavailable or time out.
+    ...(access === 'probe' || access === 'public' ? [] : [401, 429, 503, 504]),
+    ...errors,
+  ]
+  // The port rejects a malformed path before it knows the operation, so a problem document is always possible.
+  const bodies = {
+    ...(errorBody && { 'application/json': errorBody, 'application/vnd.schemaregistry.v1+json': errorBody }),
+    'application/problem+json': ProblemDocument,
+  }
+  return Object.fromEntries(statuses.map((status) => responseOf(status, bodies)))
 }

@@ -5,6 +5,7 @@
 import validators, { type RouteDefinition, type ValidatorFactory } from '@fastify/ajv-compiler'
 import serializers, { type SerializerFactory } from '@fastify/fast-json-stringify-compiler'
 import type { AnyValidateFunction } from 'ajv/dist/core.js'
+import { convertScalars, type TypedSchema } from './scalar-conversion.ts'
 
 const buildValidator: ValidatorFactory = (schemas, options) => {
   const compile = validators()(schemas, options)
@@ -12,6 +13,7 @@ const buildValidator: ValidatorFactory = (schemas, options) => {
     let compiled: AnyValidateFunction | null = null
     const validate = (data: unknown): unknown => {
       compiled ??= compile(route)
+      convertScalars(route.schema as TypedSchema, data, route.httpPart === 'querystring')
       const isValid = compiled(data)
       // Fastify reads the errors from the function that it has called.
       validate.errors = compiled.errors

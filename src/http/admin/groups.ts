@@ -6,8 +6,9 @@ import { onTopic } from '../../base/acl.ts'
 import { callerOf, type HttpCaller } from '../access/caller.ts'
 import { needsGroup } from '../access/route-access.ts'
 import type { HttpContext } from '../context.ts'
+import { GroupParams, PageQuery, pageOf, strict } from '../operations/schemas.ts'
 import { HttpProblem } from '../problem.ts'
-import { GroupParams, PageQuery, page, pageOf, strict } from './schemas.ts'
+import { pageByName as page } from './paging.ts'
 
 const tags = ['groups']
 

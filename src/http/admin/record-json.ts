@@ -6,8 +6,8 @@ import type { FastifyRequest } from 'fastify'
 import type { ConsumerRecord, ProducerRecord } from '../../../client/client.ts'
 import { markNumbers, withNumbers } from '../../registry/json-text.ts'
 import type { ValueDecoder } from '../../registry/registered-values.ts'
+import { strict } from '../operations/schemas.ts'
 import { HttpProblem } from '../problem.ts'
-import { strict } from './schemas.ts'
 
 /** Deeper JSON could exhaust the stack of JSON.stringify, or that of a client which parses the whole response. */
 const depthMax = 500

@@ -13,6 +13,7 @@ import { callerOf, type HttpCaller } from '../access/caller.ts'
 import { protectiveHeaders } from '../access/cross-site.ts'
 import { needsTopic } from '../access/route-access.ts'
 import type { HttpContext } from '../context.ts'
+import { strict, TopicParams } from '../operations/schemas.ts'
 import { HttpProblem, problemOf } from '../problem.ts'
 import { mayDecodeWith } from '../registry/subject-access.ts'
 import { appendIfMatching } from './append-if.ts'
@@ -25,7 +26,6 @@ import {
   StoredRecord,
   toProducerRecord,
 } from './record-json.ts'
-import { strict, TopicParams } from './schemas.ts'
 
 const tags = ['records']
 const EncodingQuery = strict({ encoding: Encoding })

@@ -4,8 +4,8 @@ import { type Static, Type } from '@sinclair/typebox'
 import type { FastifyInstance } from 'fastify'
 import { callerOf } from '../access/caller.ts'
 import { needsTopic } from '../access/route-access.ts'
+import { strict, TopicParams } from '../operations/schemas.ts'
 import { HttpProblem } from '../problem.ts'
-import { strict, TopicParams } from './schemas.ts'
 
 const orNull = Type.Union([Type.Integer(), Type.Null()])
 

@@ -4,7 +4,8 @@ import { type Static, Type } from '@sinclair/typebox'
 import type { FastifyInstance } from 'fastify'
 import { callerOf } from '../access/caller.ts'
 import { needsTopic } from '../access/route-access.ts'
-import { PageQuery, page, pageOf, StringOrNull, strict, TopicParams } from './schemas.ts'
+import { PageQuery, pageOf, StringOrNull, strict, TopicParams } from '../operations/schemas.ts'
+import { pageByName as page } from './paging.ts'
 
 const tags = ['topics']
 const Configs = Type.Record(Type.String(), Type.String())

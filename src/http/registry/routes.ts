@@ -13,7 +13,7 @@ import type { RegistryRecord, RegistryState, StoredSchema } from '../../registry
 import type { SchemaStore } from '../../registry/store.ts'
 import { callerOf, type HttpCaller } from '../access/caller.ts'
 import type { RouteAccess } from '../access/route-access.ts'
-import { IntegerOrNull, StringOrNull } from '../admin/schemas.ts'
+import { IntegerOrNull, StringOrNull } from '../operations/schemas.ts'
 import { HttpProblem } from '../problem.ts'
 import { sendRegistryError } from './error-response.ts'
 import { configRoutes, modeRoutes } from './setting-routes.ts'

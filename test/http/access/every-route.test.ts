@@ -32,7 +32,10 @@ const absent = { topic: 'lottery', group: 'gamblers', subject: 'lottery-value', 
 
 function requestOf(route: string, names: Readonly<Record<string, string>>): [string, string, unknown] {
   const [method = '', url = ''] = route.split(' ')
-  const path = url.replace(/:(\w+)/g, (_, name) => names[name] ?? 'x').replace('*', '')
+  const path = url
+    .replace(/:(\w+)/g, (_, name) => names[name] ?? 'x')
+    .replace('/contexts/*', '/contexts/x')
+    .replace('*', '')
   const bodies: [RegExp, unknown][] = [
     [/^POST \/api\/topics$/, { name: names.topic }],
     [/^POST .*\/records$/, { value: 'forged' }],

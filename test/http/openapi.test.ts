@@ -1,0 +1,125 @@
+/** The rules that every operation follows. They are checked on the OpenAPI document, so a new route is covered. */
+import t from 'tap'
+import { startHttp } from './fixture.ts'
+
+interface Schema {
+  readonly type?: string
+  readonly default?: unknown
+  readonly properties?: Record<string, Schema>
+  readonly additionalProperties?: unknown
+  readonly items?: Schema
+  readonly anyOf?: Schema[]
+}
+type Content = Record<string, { readonly schema?: Schema }>
+interface Documented {
+  readonly operationId?: string
+  readonly summary?: string
+  readonly parameters?: { in: string; name: string; required: boolean; schema: Schema }[]
+  readonly requestBody?: { readonly content: Content }
+  readonly responses: Record<string, { readonly content?: Content }>
+}
+
+const { request } = await startHttp(t)
+const { paths } = (await request('GET', '/api/openapi.json')).body as {
+  paths: Record<string, Record<string, Documented>>
+}
+
+/** Routes that are not declared as operations yet. */
+const undeclared = /^\/(subjects|schemas|config|mode|compatibility|contexts|api\/topics|api\/groups)/
+
+const all = Object.entries(paths)
+  .flatMap(([path, methods]) =>
+    Object.entries(methods).map(([method, one]) => ({
+      parameters: [],
+      ...one,
+      method: method.toUpperCase(),
+      path,
+    })),
+  )
+  .filter(({ path, operationId }) => operationId !== undefined || !undeclared.test(path))
+const failing = (holds: (one: (typeof all)[number]) => boolean): string[] =>
+  all.filter((one) => !holds(one)).map(({ method, path }) => `${method} ${path}`)
+
+t.test('every operation has a summary and an id of its own', async (t) => {
+  t.strictSame(
+    failing(({ operationId = '', summary = '' }) => /^[a-z]\w+$/.test(operationId) && summary !== ''),
+    [],
+  )
+  t.equal(new Set(all.map(({ operationId }) => operationId)).size, all.length)
+})
+
+t.test(
+  'the path parameters are those of the path, and no parameter with a default is required',
+  async (t) => {
+    const wrong = failing(({ path, parameters }) => {
+      const named = parameters.filter((one) => one.in === 'path').map(({ name }) => `{${name}}`)
+      return named.sort().join() === (path.match(/\{[^}]+\}/g) ?? []).sort().join()
+    })
+    t.strictSame(wrong, [])
+    t.strictSame(
+      failing(({ parameters }) =>
+        parameters.every((one) => !one.required || one.schema.default === undefined),
+      ),
+      [],
+    )
+  },
+)
+
+t.test('every operation describes a success and its errors, each with a schema', async (t) => {
+  const wrong = failing(({ responses }) => {
+    const statuses = Object.keys(responses)
+    const hasSchema = (status: string) =>
+      Object.values(responses[status]?.content ?? {})[0]?.schema !== undefined
+    return (
+      Number(statuses[0]) < 300 &&
+      statuses.includes('400') &&
+      statuses.every((one) => one === '204' || hasSchema(one))
+    )
+  })
+  t.strictSame(wrong, [])
+})
+
+t.test('every request body rejects unknown fields', async (t) => {
+  const isStrict = ({ properties, additionalProperties, items, anyOf = [] }: Schema): boolean =>
+    (properties === undefined || additionalProperties === false) &&
+    [...Object.values(properties ?? {}), ...anyOf, ...(items === undefined ? [] : [items])].every(isStrict)
+  t.strictSame(
+    failing(({ requestBody }) => isStrict(requestBody?.content['application/json']?.schema ?? {})),
+    [],
+  )
+})
+
+const pathOf = (path: string): string => path.replace(/\{[^}]+\}/g, '1')
+
+t.test('an unknown query parameter is rejected by name, except by probes and metrics', async (t) => {
+  for (const { method, path, requestBody } of all.filter(({ requestBody }) => requestBody === undefined)) {
+    const { status, body } = await request(method, `${pathOf(path)}?misspelt=1`, requestBody)
+    if (/^\/(health|metrics)/.test(path)) t.equal(status, 200, path)
+    else t.match(`${status} ${JSON.stringify(body)}`, /^4\d\d .*misspelt/, `${method} ${path}`)
+  }
+})
+
+t.test('an operation without a body rejects one', async (t) => {
+  for (const { method, path } of all.filter(
+    ({ method, requestBody }) => method !== 'GET' && requestBody === undefined,
+  )) {
+    const { status, body } = await request(method, pathOf(path), { dryRun: true })
+    t.match(`${status} ${JSON.stringify(body)}`, /^4\d\d .*does not accept a body/, `${method} ${path}`)
+  }
+})
+
+t.test('a path may end with a slash', async (t) => {
+  await request('POST', '/subjects/s/versions', { schema: '"int"' })
+  const checked = await request('POST', '/compatibility/subjects/s/versions/?verbose=true', {
+    schema: '"long"',
+  })
+  t.match(checked.body, { is_compatible: true })
+  for (const path of ['/subjects/', '/config/', '/api/topics/', '/health/live/', '/console/', '/'])
+    t.equal((await request('GET', path)).status, 200, path)
+  t.strictSame((await request('GET', '/subjects?subjectPrefix=s/')).body, [], 'a query keeps its slash')
+})
+
+t.test('a malformed path gets a problem document', async (t) => {
+  const { status, headers } = await request('GET', '/api/topics/%E0%A4%A')
+  t.match([status, headers.get('content-type')], [400, /^application\/problem\+json/])
+})
