@@ -6,6 +6,7 @@
  * @source Avro 1.11, "Arrays" and "Maps": a count, which is negative when a size in bytes follows, and the items
  */
 import avsc, { type Type } from 'avsc'
+import { setProperty } from './set-property.ts'
 
 /**
  * Null, empty records and fixed types without bytes may come in any number, so that a value has a limit for
@@ -92,9 +93,6 @@ class BoundedArray extends avsc.types.ArrayType {
   }
 }
 
-/** An assignment to `__proto__` would set the prototype. */
-const ordinary = { enumerable: true, configurable: true, writable: true }
-
 class BoundedMap extends avsc.types.MapType {
   _read(this: { valuesType: Reader }, tap: Tap): Record<string, unknown> {
     const values: Record<string, unknown> = {}
@@ -103,9 +101,7 @@ class BoundedMap extends avsc.types.MapType {
       for (; count > 0; count--) {
         const from = tap.pos
         const key = tap.readString()
-        const value = type._read(tap)
-        if (key === '__proto__') Object.defineProperty(values, key, { value, ...ordinary })
-        else values[key] = value
+        setProperty(values, key, type._read(tap))
         checkItem(tap, from)
       }
     }

@@ -14,55 +14,52 @@
  *
  * @source Avro 1.11, "Logical Types"
  */
-import avsc, { type Type } from 'avsc'
-import { boundedCollections } from './avro-collections.ts'
+import type { Long } from './avro-binary.ts'
 import { formatDecimal, parseDecimal } from './avro-decimal.ts'
-
-interface Schema {
-  readonly type?: unknown
-  readonly logicalType?: unknown
-  readonly precision?: unknown
-  readonly scale?: unknown
-  readonly size?: unknown
-}
+import type { ScalarType } from './avro-model.ts'
 
 const msPerDay = 86_400_000
+/** PostgreSQL's limit, the largest among databases. The text of a decimal has this many digits. */
+const scaleMax = 16_383
 
 /** Converts between the values of a logical type and those of its base type. */
-interface LogicalTypeCodec {
-  /** A reader rejects values that were written in another unit, even if the base types are compatible. */
-  readonly unit: string
+export interface LogicalTypeCodec {
   /** Completes the error message 'FIELD must be ...'. */
   readonly expected: string
   /** The kind of the JavaScript values. It decides whether the branches of a union can be told apart. */
-  readonly kind: 'date' | 'string' | 'number'
-  readonly attributes: Schema
+  readonly kind: 'date' | 'string'
+  /** @throws Error when JavaScript has no such value */
   fromBase(base: never): unknown
   /** @throws Error when the value is invalid */
   toBase(value: unknown): unknown
 }
 
+export interface LogicalType {
+  /** A reader rejects values that were written in a different unit, even if the base types are compatible. */
+  readonly unit: string
+  /** Absent when the values are those of the base type. */
+  readonly codec?: LogicalTypeCodec
+}
+
 const timestamp: LogicalTypeCodec = {
-  unit: 'timestamp-millis',
   expected: 'a Date',
   kind: 'date',
-  attributes: {},
-  fromBase(ms: number) {
-    const date = new Date(ms)
+  fromBase(ms: Long) {
+    const date = new Date(Number(ms))
     if (Number.isNaN(date.getTime())) throw new Error(`${ms} ms since 1970 is outside the range of a Date`)
     return date
   },
   toBase(value) {
-    if (!(value instanceof Date) || Number.isNaN(value.getTime())) throw new Error('not a valid Date')
-    return value.getTime()
+    // Unlike instanceof, this accepts the Dates of other realms, such as jest's. It throws for anything else.
+    const ms = Date.prototype.getTime.call(value)
+    if (Number.isNaN(ms)) throw new Error('not a valid Date')
+    return ms
   },
 }
 
 const day: LogicalTypeCodec = {
-  unit: 'date',
   expected: "a date like '2026-11-21'",
   kind: 'string',
-  attributes: {},
   fromBase: formatDay,
   toBase(value) {
     const days = typeof value === 'string' ? Date.parse(`${value}T00:00:00Z`) / msPerDay : Number.NaN
@@ -79,20 +76,16 @@ function formatDay(days: number): string {
 
 function decimal(precision: number, scale: number, size: number | null): LogicalTypeCodec {
   return {
-    unit: `decimal of scale ${scale}`,
     expected: `a decimal like '${formatDecimal(Buffer.of(1), scale)}' with at most ${precision} digits, ${scale} of them after the decimal point`,
     kind: 'string',
-    attributes: scale === 0 ? { precision } : { precision, scale },
     fromBase: (bytes: Buffer) => formatDecimal(bytes, scale),
     toBase: (value) => parseDecimal(value, precision, scale, size),
   }
 }
 
 const uuid: LogicalTypeCodec = {
-  unit: 'uuid',
   expected: 'a UUID',
   kind: 'string',
-  attributes: {},
   fromBase: (bytes: Buffer) => bytes.toString('hex').replace(/^(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-'),
   toBase(value) {
     const isOne = typeof value === 'string' && /^[\da-f]{8}-([\da-f]{4}-){3}[\da-f]{12}$/i.test(value)
@@ -101,27 +94,15 @@ const uuid: LogicalTypeCodec = {
   },
 }
 
-/**
- * A logical type whose values are those of the base type. It only prevents that they are read in another
- * unit.
- */
-function plain(unit: string): LogicalTypeCodec {
-  return {
-    unit,
-    expected: `an integer (${unit})`,
-    kind: 'number',
-    attributes: {},
-    fromBase: (base) => base,
-    toBase: (value) => value,
-  }
-}
-
+/** The base types of the logical types that keep their base values. */
 const baseTypes = new Map([
   ['time-millis', 'int'],
   ['time-micros', 'long'],
   ['timestamp-micros', 'long'],
   ['local-timestamp-millis', 'long'],
   ['local-timestamp-micros', 'long'],
+  ['timestamp-nanos', 'long'],
+  ['local-timestamp-nanos', 'long'],
 ])
 
 /** The number of decimal digits that always fit into two's complement of this size. */
@@ -130,103 +111,21 @@ function maxDigits(size: number): number {
 }
 
 /** Returns null when the logical type is unknown or invalid. */
-function codecFor({ type, logicalType, precision, scale = 0, size }: Schema): LogicalTypeCodec | null {
-  if (logicalType === 'timestamp-millis') return type === 'long' ? timestamp : null
-  if (logicalType === 'date') return type === 'int' ? day : null
-  if (logicalType === 'uuid') return type === 'fixed' && size === 16 ? uuid : null
-  if (logicalType === 'decimal') {
-    if (type !== 'bytes' && type !== 'fixed') return null
-    if (!isInteger(precision, 1) || !isInteger(scale, 0) || scale > precision) return null
-    if (type === 'bytes') return decimal(precision, scale, null)
-    return isInteger(size, 1) && precision <= maxDigits(size) ? decimal(precision, scale, size) : null
+export function logicalTypeOf(type: ScalarType): LogicalType | null {
+  const { logicalType: unit, precision, scale = 0 } = type.attributes
+  const size = type.kind === 'fixed' ? type.size : null
+  if (unit === 'timestamp-millis') return type.kind === 'long' ? { unit, codec: timestamp } : null
+  if (unit === 'date') return type.kind === 'int' ? { unit, codec: day } : null
+  if (unit === 'uuid') return size === 16 ? { unit, codec: uuid } : null
+  if (unit === 'decimal') {
+    if (type.kind !== 'bytes' && size === null) return null
+    if (!isInteger(precision, 1) || !isInteger(scale, 0) || scale > Math.min(precision, scaleMax)) return null
+    if (size !== null && precision > maxDigits(size)) return null
+    return { unit: `decimal of scale ${scale}`, codec: decimal(precision, scale, size) }
   }
-  if (typeof logicalType !== 'string' || baseTypes.get(logicalType) !== type) return null
-  return plain(logicalType)
+  return typeof unit === 'string' && baseTypes.get(unit) === type.kind ? { unit } : null
 }
 
 function isInteger(value: unknown, least: number): value is number {
   return typeof value === 'number' && Number.isInteger(value) && value >= least
-}
-
-export class LogicalValue extends avsc.types.LogicalType {
-  readonly codec: LogicalTypeCodec
-
-  constructor(schema: avsc.Schema, codec: LogicalTypeCodec, options: unknown) {
-    super(schema, options)
-    this.codec = codec
-  }
-
-  override _fromValue(base: unknown): unknown {
-    return this.codec.fromBase(base as never)
-  }
-
-  override _toValue(value: unknown): unknown {
-    return this.codec.toBase(value)
-  }
-
-  /** Returns the conversion from values that `writer` has decoded, or undefined when there is none. */
-  override _resolve(writer: Type): ((read: unknown) => unknown) | undefined {
-    if (writer instanceof LogicalValue) {
-      if (writer.codec.unit !== this.codec.unit) return undefined
-      this.underlyingType.createResolver(writer.underlyingType)
-      return (read) => read
-    }
-    const from = writer.typeName
-    const to = this.underlyingType.typeName
-    // Avro promotes strings to bytes, but a string is no decimal.
-    if (from !== to && !(from === 'int' && to === 'long')) return undefined
-    this.underlyingType.createResolver(writer)
-    return (read) => this._fromValue(read)
-  }
-
-  /** Adds the attributes to the exported schema, so that schemas with different attributes differ. */
-  override _export(schema: avsc.Schema): void {
-    Object.assign(schema, this.codec.attributes)
-  }
-}
-
-/** Returns a `typeHook` for avsc, with bounded collections. Each parsed schema needs its own. */
-export function logicalTypes(): (schema: unknown, options: unknown) => Type | undefined {
-  let underlying: unknown
-  return (schema, options) => {
-    // avsc calls the hook again with the same schema to create the base type.
-    if (schema === underlying) {
-      underlying = undefined
-      return undefined
-    }
-    const codec = typeof schema === 'object' && schema !== null ? codecFor(schema) : null
-    if (codec === null) return boundedCollections(schema, options)
-    underlying = schema
-    return new LogicalValue(schema as avsc.Schema, codec, options)
-  }
-}
-
-/**
- * Returns the first union in which two branches have values of the same kind, so that a writer could not tell
- * them apart; null when there is none.
- */
-export function ambiguousUnion(type: Type, seen = new Set<Type>()): Type | null {
-  if (seen.has(type)) return null
-  seen.add(type)
-  const { RecordType, ArrayType, MapType, UnwrappedUnionType } = avsc.types
-  let parts: readonly Type[] = []
-  if (type instanceof RecordType) parts = type.fields.map((field) => field.type)
-  else if (type instanceof ArrayType) parts = [type.itemsType as Type]
-  else if (type instanceof MapType) parts = [type.valuesType as Type]
-  else if (type instanceof UnwrappedUnionType) {
-    parts = type.types
-    const kinds = parts.map(kindOf).filter((kind) => kind !== null)
-    if (new Set(kinds).size < kinds.length) return type
-  }
-  for (const part of parts) {
-    const found = ambiguousUnion(part, seen)
-    if (found !== null) return found
-  }
-  return null
-}
-
-function kindOf(type: Type): string | null {
-  if (type instanceof LogicalValue) return type.codec.kind
-  if (['string', 'enum'].includes(type.typeName)) return 'string'
-  return ['int', 'long', 'float', 'double'].includes(type.typeName) ? 'number' : null
 }

@@ -1,13 +1,18 @@
 /**
  * Derives TypeScript types from Avro schemas.
  *
- * int, long, float and double are numbers; a long beyond 2^53 is an error instead of being rounded. bytes and
- * fixed are Buffers. A union is the union of its branches. A field with a default may be omitted when
+ * int, long, float and double are numbers; with `longs: 'bigint'` a long is a bigint. bytes and fixed are Buffers. A
+ * union is the union of its branches, some of which may be wrapped (see `wrappers` in avro-notation.ts).
+ * A field with a default may be omitted when
  * writing. A name refers to the record, enum or fixed type with that name anywhere in the schema, regardless
  * of its namespace; an unknown name yields `unknown`. avro-logical.ts lists the logical types that have their
  * own values.
  */
 export type LogicalTypes = 'values' | 'base'
+export type Longs = 'auto' | 'bigint' | 'number'
+
+/** The options that decide the types of values, as a union: 'values' or 'base', and possibly 'bigint'. */
+type Modes = LogicalTypes | 'bigint'
 
 export interface Primitives {
   null: null
@@ -51,7 +56,7 @@ type NamesIn<S> = {
 }
 
 /** The value of a logical type; never when it is that of the base type. */
-type LogicalValueOf<S, L extends LogicalTypes> = L extends 'base'
+type LogicalValueOf<S, L extends Modes> = L extends 'base' | 'bigint'
   ? never
   : S extends { readonly type: 'long'; readonly logicalType: 'timestamp-millis' }
     ? Date
@@ -68,16 +73,16 @@ type LogicalValueOf<S, L extends LogicalTypes> = L extends 'base'
           : never
 
 /** The type of the values of a schema. `Env` has the named types. */
-export type AvroValue<S, L extends LogicalTypes = 'values', Env = NamesIn<S>> = S extends keyof Primitives
-  ? Primitives[S]
+export type AvroValue<S, L extends Modes = 'values', Env = NamesIn<S>> = S extends keyof Primitives
+  ? [S, 'bigint'] extends ['long', L]
+    ? bigint
+    : Primitives[S]
   : S extends string
     ? LastPart<S> extends keyof Env
       ? AvroValue<Env[LastPart<S>], L, Env>
       : unknown
     : S extends readonly (infer B)[]
-      ? B extends unknown
-        ? AvroValue<B, L, Env>
-        : never
+      ? BranchValue<B, AmbiguousKinds<B, B, L, Env>, L, Env>
       : S extends RecordSchema
         ? RecordValue<S['fields'], L, Env>
         : [LogicalValueOf<S, L>] extends [never]
@@ -94,6 +99,54 @@ export type AvroValue<S, L extends LogicalTypes = 'values', Env = NamesIn<S>> = 
                     : unknown
           : LogicalValueOf<S, L>
 
-export type RecordValue<F extends RecordSchema['fields'], L extends LogicalTypes, Env> = Simplify<{
+/** The definition of a type that is given by name. */
+type Resolved<S, Env> = S extends keyof Primitives
+  ? { readonly type: S }
+  : S extends string
+    ? LastPart<S> extends keyof Env
+      ? Env[LastPart<S>]
+      : never
+    : S
+
+type UnitOfNumber = `${'time' | 'timestamp' | 'local-timestamp'}-${'millis' | 'micros' | 'nanos'}`
+
+/** The kind of the values of a resolved branch; never for a kind that no other branch can have. */
+type KindOf<S, L extends Modes> = [LogicalValueOf<S, L>] extends [never]
+  ? S extends { readonly type: 'record' | 'error' | 'map' }
+    ? 'object'
+    : S extends { readonly type: 'string' | 'enum' }
+      ? 'string'
+      : S extends { readonly type: 'bytes' | 'fixed' }
+        ? 'buffer'
+        : S extends { readonly type: 'int' | 'long' | 'float' | 'double' }
+          ? 'number'
+          : never
+  : LogicalValueOf<S, L> extends string
+    ? 'string'
+    : never
+
+type KindsOf<B, L extends Modes, Env> = B extends unknown ? KindOf<Resolved<B, Env>, L> : never
+
+/** The kinds that several branches have. Numbers count only when one of them has a unit. */
+type AmbiguousKinds<B, All, L extends Modes, Env> = B extends unknown
+  ? Exclude<
+      KindsOf<B, L, Env> & KindsOf<Exclude<All, B>, L, Env>,
+      [B, 'values'] extends [{ readonly logicalType: UnitOfNumber }, L] ? never : 'number'
+    >
+  : never
+
+type WrapperOf<S> = S extends { readonly name: infer N extends string }
+  ? LastPart<N>
+  : S extends { readonly type: infer T extends string }
+    ? T
+    : never
+
+type BranchValue<B, Ambiguous, L extends Modes, Env> = B extends unknown
+  ? [KindsOf<B, L, Env> & (Ambiguous | ([Ambiguous] extends [never] ? never : 'object'))] extends [never]
+    ? AvroValue<B, L, Env>
+    : { [W in WrapperOf<Resolved<B, Env>>]: AvroValue<B, L, Env> }
+  : never
+
+export type RecordValue<F extends RecordSchema['fields'], L extends Modes, Env> = Simplify<{
   -readonly [M in F[number] as M['name']]: AvroValue<M['type'], L, Env>
 }>

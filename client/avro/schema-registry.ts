@@ -124,12 +124,17 @@ export class SchemaRegistry {
   }
 
   /**
-   * Never cached, because 'latest' changes.
+   * Never cached, because 'latest' changes. With `deleted`, a soft-deleted version is found, too.
    * @throws RegistryFailed with errorCode 40401 when the subject does not exist, 40402 when the version does
    * not exist
    */
-  async version(subject: string, version: number | 'latest'): Promise<SchemaVersion> {
-    const path = `/subjects/${encodeURIComponent(subject)}/versions/${version}`
+  async version(
+    subject: string,
+    version: number | 'latest',
+    options: { readonly deleted?: boolean } = {},
+  ): Promise<SchemaVersion> {
+    const query = options.deleted === true ? '?deleted=true' : ''
+    const path = `/subjects/${encodeURIComponent(subject)}/versions/${version}${query}`
     const result = await this.#request<Partial<RegisteredSchema> & { id: number; version: number }>(
       'GET',
       path,

@@ -4,30 +4,83 @@ import { randomUUID } from 'node:crypto'
 export type Json = string | number | boolean | null | readonly Json[] | JsonObject
 export type JsonObject = { readonly [name: string]: Json }
 
-/** Strings, so that digits in them are passed over, and whole numbers of 16 digits or more. */
-const candidates = /"(?:\\.|[^"\\])*"|(?<![\w.+-])-?[1-9]\d{15,}(?![\w.])/g
+/** Matches strings, so that digits in them are skipped, and numbers in the place of a value. */
+const tokens =
+  /"[^"\\]*(?:\\.[^"\\]*)*"?|(?<![\w.+-])-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?(?![\w.]|\s*:)/gs
 /**
- * This prefix identifies a large number that is held as a string while its JSON is in memory. It is random, so that no
+ * This prefix identifies a number that is held as a string while its JSON is in memory. It is random, so that no
  * string of a user is taken for such a number.
  */
 const mark = `${randomUUID()}:`
-const marked = new RegExp(`"${mark}(-?\\d+)"`, 'g')
+const marked = new RegExp(`"${mark}([-+.\\deE]+)"`, 'g')
 
-/**
- * Marks whole numbers that JavaScript would round, so that `withNumbers` can write them as they came: the default of a
- * long in a schema, an id in a record.
- */
-export function markNumbers(text: string): string {
-  const quote = (found: string): string => (found.startsWith('"') ? found : `"${mark}${found}"`)
-  return /\d{16}/.test(text) ? text.replace(candidates, quote) : text
+const isLongInteger = (token: string): boolean => /^-?\d{16,}$/.test(token)
+const isRewritten = (token: string): boolean => !token.startsWith('"') && `${Number(token)}` !== token
+
+function markWhere(text: string, needsMark: (token: string) => boolean): string {
+  return text.replace(tokens, (token) => (needsMark(token) ? `"${mark}${token}"` : token))
 }
 
-/** `text`: what JSON.stringify has made of a text with marks. */
-export const withNumbers = (text: string): string => text.replace(marked, '$1')
+/** Marks the integers that JavaScript may round, so that `withNumbers` can restore them. */
+export const markNumbers = (text: string): string =>
+  /\d{16}/.test(text) ? markWhere(text, isLongInteger) : text
 
-/** @throws SyntaxError when `text` is not JSON */
+/** Marks every number that JavaScript would write differently, such as 2.0, -0 and 1e400. */
+export const markAllNumbers = (text: string): string => markWhere(text, isRewritten)
+
+/** Returns a value that `withNumbers` writes as this number. */
+export const markedNumber = (literal: string): string => mark + literal
+
+/** Returns the literal of a plain or a marked number; null for any other value. */
+export function numberLiteral(value: unknown): string | null {
+  if (typeof value === 'number') return `${value}`
+  return typeof value === 'string' && value.startsWith(mark) ? value.slice(mark.length) : null
+}
+
+/** @param text the result of JSON.stringify for a value with marks */
+export const withNumbers = (text: string): string => (text.includes(mark) ? text.replace(marked, '$1') : text)
+
+/** @throws SyntaxError that quotes the text without marks */
+export function parseMarked(text: string, markText = markAllNumbers): Json {
+  try {
+    return JSON.parse(markText(text))
+  } catch (error) {
+    JSON.parse(text)
+    throw error
+  }
+}
+
+/** Like JSON.parse, but integers beyond 2^53 are bigints. */
+export function parseWithBigints(text: string): unknown {
+  const json: unknown = JSON.parse(text)
+  if (!/\d{16}/.test(text)) return json
+  return JSON.parse(markNumbers(text), (_, value: unknown) => {
+    const literal = typeof value === 'string' ? numberLiteral(value) : null
+    if (literal === null) return value
+    return Number.isSafeInteger(Number(literal)) ? Number(literal) : BigInt(literal)
+  })
+}
+
+export function stringifyWithBigints(json: unknown): string {
+  return withNumbers(JSON.stringify(json, (_, value) => (typeof value === 'bigint' ? mark + value : value)))
+}
+
+/**
+ * Keeps integers exact, and writes other numbers in their shortest form.
+ * @throws SyntaxError when `text` is not JSON
+ */
 export function rewriteJson(text: string, change: (json: Json) => unknown): string {
-  return withNumbers(JSON.stringify(change(JSON.parse(markNumbers(text)))))
+  return withNumbers(JSON.stringify(change(parseMarked(text, markNumbers))))
+}
+
+/** The texts of a `ParsedSchema`. To Java's clients, a schema with a default of 2 differs from one with 2.0. */
+export function schemaTexts(
+  source: string,
+  change: (json: Json) => unknown,
+): { readonly text: string; readonly earlierText?: string } {
+  const text = withNumbers(JSON.stringify(change(parseMarked(source))))
+  const earlierText = rewriteJson(source, change)
+  return text === earlierText ? { text } : { text, earlierText }
 }
 
 /** Properties in the order of their names, which has no meaning in schemas. */

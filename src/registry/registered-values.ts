@@ -1,5 +1,6 @@
 /** Turns values with the id of a registered schema into JSON, for people who look at records. */
 
+import { parseMarked } from './json-text.ts'
 import { parseWithReferences } from './registry.ts'
 import { loadSchemaType } from './schema-type.ts'
 import type { RegistryState, StoredSchema } from './state.ts'
@@ -79,6 +80,7 @@ export class RegisteredValues {
     const stored = state.byId(id)
     if (stored === undefined) return null
     const type = await loadSchemaType(stored.schemaType)
-    return { state, decoder: type.decoder(parseWithReferences(state, type, stored)) }
+    const codec = type.codec(parseWithReferences(state, type, stored))
+    return { state, decoder: (bytes) => parseMarked(codec.decode(bytes)) }
   }
 }

@@ -4,6 +4,17 @@ import { invalidSchema } from './errors.ts'
 export interface ParsedSchema {
   /** One text for all ways to write the same schema: it is what is stored and compared. */
   readonly text: string
+  /** What release 68264e8, which rewrote 2.0 as 2, stored for the same input. Absent when that is `text`. */
+  readonly earlierText?: string
+}
+
+/** Converts between JSON text and the bytes after the id of the schema. Both throw an Error that names the cause. */
+export interface PayloadCodec {
+  decode(payload: Buffer): string
+  /** @param message the name of a Protobuf message; defaults to the first one */
+  encode(json: string, message?: string): Buffer
+  /** Returns the name of the Protobuf message in the payload; undefined for the first one. */
+  messageOf?(payload: Buffer): string | undefined
 }
 
 export interface ReferencedSchema<Schema extends ParsedSchema = ParsedSchema> {
@@ -23,8 +34,11 @@ export interface SchemaType<Schema extends ParsedSchema = ParsedSchema> {
   meaning(schema: Schema): string
   /** Sentences that name what breaks, none when the reader can read all that the writer writes. */
   incompatibilities(reader: Schema, writer: Schema): string[]
-  /** Makes JSON of what a serializer has written behind the id of the schema. */
-  decoder(schema: Schema): (bytes: Buffer) => unknown
+  codec(schema: Schema): PayloadCodec
+  /** The fields at the top level; in Protobuf those of all top-level messages. */
+  fieldNames(schema: Schema): string[]
+  /** One text with the referenced types inlined, for `format=resolved`. */
+  resolve?(schema: Schema): string
   /** What `format=serialized` asks for, where a type has such a form. */
   serialize?(schema: Schema): string
 }

@@ -74,7 +74,7 @@ export class RegistryServer {
     this.authorization = request.headers.authorization
     const fault = this.fault?.()
     if (fault !== null && fault !== undefined) return fault
-    const path = (request.url ?? '').split('/').slice(1).map(decodeURIComponent)
+    const path = (request.url ?? '').replace(/\?.*/, '').split('/').slice(1).map(decodeURIComponent)
     const text = Buffer.concat(chunks).toString()
     return this.#answer(
       request.method ?? '',

@@ -3,10 +3,17 @@
  * @source Avro 1.12 specification, "Schema Resolution"; the messages are those of Java's SchemaCompatibility
  */
 
+import {
+  type AvroType,
+  isPromotable,
+  type NamedType,
+  type RecordType,
+  simpleName,
+} from '../../../client/avro/avro-model.ts'
 import type { SchemaType } from '../schema-type.ts'
-import { avroMeaning } from './avro-meaning.ts'
-import { type AvroPrimitive, type AvroSchema, type AvroType, parseAvro } from './avro-schema.ts'
-import { avroDecoder } from './avro-values.ts'
+import { avroMeaning, resolvedAvro } from './avro-meaning.ts'
+import { type AvroSchema, parseAvro } from './avro-schema.ts'
+import { avroCodec } from './avro-values.ts'
 
 export const avro: SchemaType<AvroSchema> = {
   parse: (text, references, isNew) =>
@@ -17,44 +24,25 @@ export const avro: SchemaType<AvroSchema> = {
     ),
   meaning: avroMeaning,
   incompatibilities,
-  decoder: avroDecoder,
-}
-
-/** What a reader of the type on the left can read besides it. */
-const promotions: Readonly<Partial<Record<AvroPrimitive, readonly string[]>>> = {
-  long: ['int'],
-  float: ['int', 'long'],
-  double: ['int', 'long', 'float'],
-  string: ['bytes'],
-  bytes: ['string'],
+  codec: avroCodec,
+  fieldNames: ({ root }) => (root.kind === 'record' ? root.fields.map(({ name }) => name) : []),
+  resolve: resolvedAvro,
 }
 
 /** Sentences that name what breaks, none when the reader can read all that the writer writes. */
 export function incompatibilities(reader: AvroSchema, writer: AvroSchema): string[] {
-  return [...new Set(new Comparison(reader, writer).compare(reader.root, writer.root, ''))]
+  return [...new Set(new Comparison().compare(reader.root, writer.root, ''))]
 }
 
-type ResolvedType = Exclude<AvroType, { kind: 'reference' }>
-type NamedType = Extract<ResolvedType, { name: string }>
-
 class Comparison {
-  readonly #reader: AvroSchema
-  readonly #writer: AvroSchema
   /**
    * What was found for each pair of named types, which may have many users. While a pair is compared it counts as
    * compatible, so that recursion ends.
    */
   readonly #compared = new Map<string, readonly string[]>()
 
-  constructor(reader: AvroSchema, writer: AvroSchema) {
-    this.#reader = reader
-    this.#writer = writer
-  }
-
   /** `path`: where in the reader's schema, as a JSON pointer. */
-  compare(readerType: AvroType, writerType: AvroType, path: string): readonly string[] {
-    const reader = resolve(readerType, this.#reader)
-    const writer = resolve(writerType, this.#writer)
+  compare(reader: AvroType, writer: AvroType, path: string): readonly string[] {
     if (writer.kind === 'union') {
       return writer.branches.flatMap((branch) => this.compare(reader, branch, path))
     }
@@ -88,7 +76,7 @@ class Comparison {
     return problems
   }
 
-  #compareKinds(reader: ResolvedType, writer: ResolvedType, path: string): readonly string[] {
+  #compareKinds(reader: AvroType, writer: AvroType, path: string): readonly string[] {
     switch (reader.kind) {
       case 'array':
       case 'map':
@@ -107,7 +95,7 @@ class Comparison {
         if (writer.kind !== 'enum') break
         const known = new Set(reader.symbols)
         const missing = writer.symbols.filter((symbol) => !known.has(symbol))
-        if (missing.length === 0 || reader.hasDefault) return []
+        if (missing.length === 0 || reader.attributes.default !== undefined) return []
         return [
           `the enum ${reader.name} lacks ${missing.map((symbol) => `'${symbol}'`).join(', ')}, and has no default`,
         ]
@@ -116,37 +104,22 @@ class Comparison {
         if (writer.kind !== 'record') break
         return this.#compareFields(reader, writer, path)
       default:
-        if (
-          reader.kind === writer.kind ||
-          promotions[reader.kind as AvroPrimitive]?.includes(writer.kind) === true
-        )
-          return []
+        if (reader.kind === writer.kind || isPromotable(writer, reader)) return []
     }
     return [`the type at '${path || '/'}' has changed from ${nameOf(writer)} to ${nameOf(reader)}`]
   }
 
-  #compareFields(
-    reader: Extract<AvroType, { kind: 'record' }>,
-    writer: Extract<AvroType, { kind: 'record' }>,
-    path: string,
-  ): string[] {
+  #compareFields(reader: RecordType, writer: RecordType, path: string): string[] {
     const fields = new Map(writer.fields.map((field) => [field.name, field]))
     return reader.fields.flatMap((field, index) => {
       const name = [field.name, ...field.aliases].find((one) => fields.has(one))
       const written = fields.get(name ?? '')
       const at = `${path}/fields/${index}`
       if (written !== undefined) return this.compare(field.type, written.type, `${at}/type`)
-      if (field.hasDefault) return []
+      if (field.attributes.default !== undefined) return []
       return [`the field '${field.name}' at '${at}' has no default value and is missing in the other schema`]
     })
   }
-}
-
-function resolve(type: AvroType, schema: AvroSchema): ResolvedType {
-  if (type.kind !== 'reference') return type
-  const found = schema.named.get(type.name)
-  if (found === undefined || found.kind === 'reference') throw new Error(`${type.name} is not defined`)
-  return found
 }
 
 /** Namespaces may differ, as in Java. */
@@ -154,8 +127,7 @@ function isSameName(
   reader: { readonly name: string; readonly aliases: readonly string[] },
   writer: { readonly name: string },
 ): boolean {
-  const simple = (name: string): string => name.slice(name.lastIndexOf('.') + 1)
-  return simple(reader.name) === simple(writer.name) || reader.aliases.includes(writer.name)
+  return simpleName(reader.name) === simpleName(writer.name) || reader.aliases.includes(writer.name)
 }
 
 const nameOf = (type: AvroType): string => ('name' in type ? `${type.kind} ${type.name}` : type.kind)

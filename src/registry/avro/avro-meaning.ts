@@ -2,10 +2,36 @@
  * Returns the same text for all Avro schemas with the same meaning. Java's serializers do not send a schema as it was
  * registered: they omit a namespace that is inherited, and write out types that the registered schema refers to.
  */
-import { type Json, type JsonObject, sortedJson } from '../json-text.ts'
-import { type AvroSchema, fullName, namesOf, primitives } from './avro-schema.ts'
+import {
+  fullName,
+  type NamedType,
+  namesOf,
+  namespaceOf,
+  parseType,
+  primitives,
+} from '../../../client/avro/avro-model.ts'
+import {
+  type Json,
+  type JsonObject,
+  parseMarked,
+  sortedJson,
+  stringifyWithBigints,
+  withNumbers,
+} from '../json-text.ts'
+import { type AvroSchema, canonical } from './avro-schema.ts'
 
-export function avroMeaning({ sources, named }: AvroSchema): string {
+export const avroMeaning = (schema: AvroSchema): string => stringifyWithBigints(sortedJson(inlined(schema)))
+
+/** Returns a schema that needs no references. It is parsed again, so that its numbers stay as they were written. */
+export function resolvedAvro({ texts }: AvroSchema): string {
+  const named = new Map<string, NamedType>()
+  const sources = texts.map(({ text }) => parseMarked(text))
+  for (const source of sources) parseType(source, named)
+  return withNumbers(JSON.stringify(canonical(inlined({ json: sources.at(-1), named }))))
+}
+
+/** Defines each named type where it is first used, with its full name. */
+function inlined({ json: root, named }: Pick<AvroSchema, 'json' | 'named'>): Json {
   const written = new Set<string>()
 
   const byName = (name: string, namespace: string): Json => {
@@ -13,13 +39,14 @@ export function avroMeaning({ sources, named }: AvroSchema): string {
     const qualified = fullName(name, namespace)
     const full = named.has(qualified) ? qualified : name
     const type = named.get(full)
-    if (type === undefined || !('declared' in type) || written.has(full)) return full
+    if (type === undefined || written.has(full)) return full
     written.add(full)
-    const { json, namespace: inner } = type.declared
-    const { namespace: _, aliases, fields, ...others } = json
+    const inner = namespaceOf(full)
+    const { namespace: _, aliases, fields, ...others } = type.attributes as JsonObject
     return {
       ...others,
       name: full,
+      ...(inner === '' && namespace !== '' ? { namespace: '' } : {}),
       ...(aliases === undefined ? {} : { aliases: namesOf(aliases).map((alias) => fullName(alias, inner)) }),
       ...(Array.isArray(fields) ? { fields: fields.map((field: JsonObject) => fieldOf(field, inner)) } : {}),
     }
@@ -45,5 +72,5 @@ export function avroMeaning({ sources, named }: AvroSchema): string {
     return Object.keys(others).length === 0 ? byName(type, namespace) : { type, ...others }
   }
 
-  return JSON.stringify(sortedJson(schemaOf(sources.at(-1) as Json, '')))
+  return schemaOf(root as Json, '')
 }

@@ -1,25 +1,111 @@
-/** Values of Avro schemas as JSON: dates as text, bytes as base64. */
-import avsc from 'avsc'
-import { logicalTypes } from '../../../client/avro/avro-logical.ts'
-import { avroLong } from './avro-long.ts'
+/**
+ * Avro values as JSON. Strings stand for what JSON lacks: bytes in base64, timestamps in ISO 8601, NaN, the infinities,
+ * and longs beyond 2^53, which most JSON parsers would round.
+ */
+import { type Long, toLong } from '../../../client/avro/avro-binary.ts'
+import { type LogicalTypeCodec, logicalTypeOf } from '../../../client/avro/avro-logical.ts'
+import type { ScalarType } from '../../../client/avro/avro-model.ts'
+import { baseScalar, logicalScalar, type Notation, type Scalar } from '../../../client/avro/avro-notation.ts'
+import { avroReader } from '../../../client/avro/avro-reader.ts'
+import { avroWriter } from '../../../client/avro/avro-writer.ts'
+import {
+  bytesOfJson,
+  describeJson,
+  floatOfJson,
+  floatToJson,
+  integerOfJson,
+  isText,
+  msOfJson,
+} from '../json-scalars.ts'
+import { numberLiteral, parseMarked, withNumbers } from '../json-text.ts'
+import type { PayloadCodec } from '../schema-type.ts'
 import type { AvroSchema } from './avro-schema.ts'
 
-export function avroDecoder({ sources }: AvroSchema): (bytes: Buffer) => unknown {
-  const registry = { long: avroLong }
-  const types = sources.map((source) =>
-    avsc.Type.forSchema(source as avsc.Schema, {
-      registry,
-      wrapUnions: 'never',
-      omitRecordMethods: true,
-      typeHook: logicalTypes() as never,
-    }),
-  )
-  return (bytes) => plain(types.at(-1)?.fromBuffer(bytes))
+export function avroCodec({ root }: AvroSchema): PayloadCodec {
+  const read = avroReader(root, root, jsonNotation)
+  let write: ReturnType<typeof avroWriter> | undefined
+  return {
+    decode: (payload) => withNumbers(JSON.stringify(read(payload))),
+    encode(json) {
+      write ??= avroWriter(root, jsonNotation)
+      return write(parseMarked(json), 0)
+    },
+  }
 }
 
-function plain(value: unknown): unknown {
-  if (Buffer.isBuffer(value)) return value.toString('base64')
-  if (Array.isArray(value)) return value.map(plain)
-  if (typeof value !== 'object' || value === null || value instanceof Date) return value
-  return Object.fromEntries(Object.entries(value).map(([name, inner]) => [name, plain(inner)]))
+const jsonNotation: Notation = {
+  rejectsUnknownFields: true,
+  logicalType: logicalTypeOf,
+  describe: describeJson,
+  scalar(type) {
+    const logical = logicalTypeOf(type)
+    if (logical === null) return jsonScalar(type)
+    // Branches with a logical type are plain, as clients of the HTTP API know them.
+    return {
+      ...(logical.codec === undefined ? jsonScalar(type) : jsonLogical(type, logical.codec)),
+      kind: null,
+    }
+  },
+}
+
+function jsonScalar(type: ScalarType): Scalar {
+  const base = baseScalar(type)
+  switch (type.kind) {
+    case 'int':
+    case 'long':
+      return {
+        kind: base.kind,
+        expected: `"${type.kind}"`,
+        fromBase: (value: Long) => (typeof value === 'bigint' ? `${value}` : value),
+        toBase(value) {
+          const integer = type.kind === 'int' && isText(value) ? undefined : integerOfJson(value)
+          return integer === undefined ? undefined : base.toBase(toLong(integer))
+        },
+        isSecondChoice: (value) => !/^(0|-?[1-9]\d*)$/.test(numberLiteral(value) ?? ''),
+      }
+    case 'float':
+    case 'double':
+      return {
+        ...base,
+        fromBase: floatToJson,
+        toBase: (value) => floatOfJson(value, type.kind === 'float'),
+        isSecondChoice: (value) => isText(value) || base.isSecondChoice?.(floatOfJson(value, false)) === true,
+      }
+    case 'bytes':
+    case 'fixed':
+      return {
+        kind: base.kind,
+        expected: `${type.kind === 'fixed' ? `${type.size} ` : ''}bytes in base64`,
+        fromBase: (bytes: Buffer) => bytes.toString('base64'),
+        toBase: (value) => base.toBase(bytesOfJson(value)),
+        isSecondChoice: () => true,
+      }
+    case 'string':
+      return { ...base, toBase: (value) => (isText(value) ? base.toBase(value) : undefined) }
+    default:
+      return base
+  }
+}
+
+function jsonLogical(type: ScalarType, codec: LogicalTypeCodec): Scalar {
+  const logical = logicalScalar(codec)
+  const isSecondChoice = (value: unknown): boolean => !isText(value)
+  if (type.kind !== 'int' && type.kind !== 'long')
+    return { ...logical, isSecondChoice, toBase: (value) => logical.toBase(numberLiteral(value) ?? value) }
+  const base = jsonScalar(type)
+  const isTimestamp = codec.kind === 'date'
+  return {
+    ...logical,
+    ...(isTimestamp && { expected: 'a time like "2026-11-21T18:05:04.321Z", or milliseconds since 1970' }),
+    isSecondChoice,
+    toBase: (value) => (isTimestamp ? msOfJson(value) : logical.toBase(value)) ?? base.toBase(value),
+    fromBase(value) {
+      try {
+        return logical.fromBase(value)
+      } catch {
+        // Databases mark "never" with the largest value, which is beyond the range of a Date.
+        return base.fromBase(value)
+      }
+    },
+  }
 }

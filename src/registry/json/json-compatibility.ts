@@ -6,7 +6,7 @@
  * @source io.confluent.kafka.schemaregistry.json.diff, SchemaDiff and its like
  */
 
-import { type Json, type JsonObject, markNumbers, rewriteJson, sortedJson } from '../json-text.ts'
+import { type Json, type JsonObject, rewriteJson, sortedJson } from '../json-text.ts'
 import type { SchemaType } from '../schema-type.ts'
 import {
   isObject,
@@ -17,6 +17,7 @@ import {
   type Subschema,
   shapeOf,
 } from './json-schema.ts'
+import { jsonCodec } from './json-values.ts'
 import { isCostly, matchingNames } from './pattern-match.ts'
 
 interface Problem {
@@ -72,7 +73,9 @@ const undecidable: Readonly<Record<string, readonly string[]>> = {
 export const jsonSchema: SchemaType<JsonSchema> = {
   parse: parseJsonSchema,
   meaning: ({ text }) => rewriteJson(text, sortedJson),
-  decoder: () => (bytes) => JSON.parse(markNumbers(bytes.toString())),
+  codec: jsonCodec,
+  fieldNames: ({ root: { json } }) =>
+    isObject(json) && isObject(json.properties) ? Object.keys(json.properties) : [],
   incompatibilities(reader, writer) {
     const problems = new Comparison(reader, writer).compare(reader.root, writer.root)
     return problems.map(({ path, text }) => `${text} at '#${path || '/'}'`)

@@ -2,13 +2,12 @@
  * JSON Schemas, read into shapes that can be compared: a schema of several keywords that each limit the value
  * is the combination of its parts.
  */
-import { type Ajv, Ajv as Ajv7 } from 'ajv'
-import { Ajv2019 } from 'ajv/dist/2019.js'
-import { Ajv2020 } from 'ajv/dist/2020.js'
+import type { Ajv } from 'ajv'
 import { messageOf } from '../../base/errors.ts'
 import { invalidSchema } from '../errors.ts'
-import { type Json, type JsonObject, rewriteJson } from '../json-text.ts'
+import { type Json, type JsonObject, schemaTexts } from '../json-text.ts'
 import type { ParsedSchema, ReferencedSchema } from '../schema-type.ts'
+import { type Dialect, dialectOf } from './json-dialects.ts'
 
 /** A schema where it stands: `base` resolves the references in it. */
 export interface Subschema {
@@ -55,13 +54,8 @@ const depthMax = 200
 /** Schemas need not have an address. What they call each other is relative to this one then. */
 const defaultBase = 'schema://registry/'
 
-/** Each dialect's validator is made at its first use. */
-const dialects: readonly { readonly name: RegExp; validator?: Ajv; readonly create: () => Ajv }[] = [
-  { name: /draft\/2020-12\//, create: () => new Ajv2020({ strict: false, validateFormats: false }) },
-  { name: /draft\/2019-09\//, create: () => new Ajv2019({ strict: false, validateFormats: false }) },
-  // What draft 7 adds to its forerunners is ignored by them, so that it stands for them, too.
-  { name: /^/, create: () => new Ajv7({ strict: false, validateFormats: false }) },
-]
+/** Each dialect's validator is created at its first use. */
+const validators = new Map<Dialect, Ajv>()
 
 /** @throws RegistryError 42201 */
 export function parseJsonSchema(
@@ -84,7 +78,7 @@ export function parseJsonSchema(
       root,
       documents,
       shapes: new Map<Json, JsonShape>(),
-      text: rewriteJson(text, (same) => same),
+      ...schemaTexts(text, (same) => same),
     }
     for (const { reference, from } of links) resolve(schema, reference, from)
     return schema
@@ -95,10 +89,9 @@ export function parseJsonSchema(
 
 function checkAgainstDialect(json: Json): void {
   const given = isObject(json) && typeof json.$schema === 'string' ? json.$schema : ''
-  const dialect = dialects.find(({ name }) => name.test(given))
-  if (dialect === undefined) return
-  dialect.validator ??= dialect.create()
-  const { validator } = dialect
+  const dialect = dialectOf(json)
+  const validator = validators.get(dialect) ?? dialect.create()
+  validators.set(dialect, validator)
   const isDraft4 = /draft-04/.test(given)
   const schema = isObject(json)
     ? { ...(isDraft4 ? withoutBooleanLimits(json) : json), $schema: undefined }
@@ -124,7 +117,8 @@ function collect(root: Json, rootBase: string, documents: Map<string, Subschema>
     if (!isObject(json)) return
     const own = baseOf(json, base)
     if (own !== base) documents.set(own, { json, base: own })
-    if (typeof json.$anchor === 'string') documents.set(`${own}#${json.$anchor}`, { json, base: own })
+    for (const anchor of [json.$anchor, json.$dynamicAnchor])
+      if (typeof anchor === 'string') documents.set(`${own}#${anchor}`, { json, base: own })
     if (typeof json.$ref === 'string') links.push({ reference: json.$ref, from: own })
     for (const [name, value] of Object.entries(json)) {
       // Values, not schemas.
@@ -136,17 +130,23 @@ function collect(root: Json, rootBase: string, documents: Map<string, Subschema>
 }
 
 /** `id` is what draft 4 calls `$id`. One that begins with # is an anchor in older drafts. */
-function baseOf(json: Json, base: string): string {
+export function baseOf(json: Json, base: string): string {
   if (!isObject(json)) return base
   const id = json.$id ?? json.id
   return typeof id === 'string' && URL.canParse(id, base) ? addressOf(id, base) : base
+}
+
+/** A dynamic reference is followed like a static one. */
+export function referenceOf({ $ref, $dynamicRef, $recursiveRef }: JsonObject): string | null {
+  const reference = $ref ?? $dynamicRef ?? $recursiveRef
+  return typeof reference === 'string' ? reference : null
 }
 
 /** An empty fragment means the whole document. */
 const addressOf = (reference: string, base: string): string => new URL(reference, base).href.replace(/#$/, '')
 
 /** @throws Error when the reference leads nowhere; nothing is ever fetched */
-function resolve({ documents }: JsonSchema, reference: string, from: string): Subschema {
+export function resolve({ documents }: JsonSchema, reference: string, from: string): Subschema {
   const { hash } = new URL(reference, from)
   const href = addressOf(reference, from)
   const named = documents.get(href)

@@ -7,15 +7,9 @@
 import type protobuf from 'protobufjs'
 import type { SchemaType } from '../schema-type.ts'
 import { protobufMeaning } from './protobuf-meaning.ts'
-import {
-  type Definition,
-  definitionOf,
-  isScalar,
-  type ProtobufSchema,
-  parseProtobuf,
-} from './protobuf-schema.ts'
+import { type Definition, definitionOf, type ProtobufSchema, parseProtobuf } from './protobuf-schema.ts'
 import { descriptorOf } from './protobuf-serialized.ts'
-import { protobufDecoder } from './protobuf-values.ts'
+import { protobufCodec } from './protobuf-values.ts'
 
 /** Scalars of one group have the same form on the wire. Enums are numbers. */
 const groups: readonly (readonly string[])[] = [
@@ -32,7 +26,9 @@ export const protobufSchema: SchemaType<ProtobufSchema> = {
   parse: parseProtobuf,
   meaning: protobufMeaning,
   serialize: descriptorOf,
-  decoder: protobufDecoder,
+  codec: protobufCodec,
+  fieldNames: ({ order, own }) =>
+    (order.get('') ?? []).flatMap((name) => Object.keys(own.get(name)?.message?.fields ?? {})),
   incompatibilities: (reader, writer) => new Comparison(reader, writer).compare(),
 }
 
@@ -96,7 +92,8 @@ class Comparison {
     const type = key ?? this.#compareTypes(reader.type, writer.type, scopes)
     if (type !== null) return type
     // Strings, bytes and messages may change between one and many: the last one counts.
-    const isNumber = isScalar(reader.type) && !['string', 'bytes'].includes(reader.type)
+    const group = groupOf(reader.type, definitionOf(this.#reader, reader.type, scopes[0].name))
+    const isNumber = group !== undefined && !['string', 'bytes'].includes(reader.type)
     const [label, before] = [labelOf(reader, this.#reader), labelOf(writer, this.#writer)]
     if (!isNumber || label === null || before === null || label === before) return null
     return `has changed from ${before} to ${label}`
@@ -126,20 +123,20 @@ function groupOf(type: string, definition: Definition | undefined): number | und
 
 function compareOneofs(reader: protobuf.IType, writer: protobuf.IType, name: string): string[] {
   const [now, before] = [oneofsOf(reader), oneofsOf(writer)]
-  const chosen = new Set([...before.values()].flat())
-  const existing = new Set([...fieldsOf(writer).keys()])
+  const [present, written] = [fieldsOf(reader), fieldsOf(writer)]
   const lost = [...before].flatMap(([oneof, numbers]) => {
-    const left = now.get(oneof)
-    return (left === undefined ? [] : numbers)
-      .filter((number) => !left?.includes(number))
-      .map((number) => `field ${number} of ${name} has left the oneof '${oneof}'`)
+    const gone = numbers.filter((number) => !present.has(number))
+    // A oneof may be removed as a whole.
+    if (gone.length === numbers.length && !now.has(oneof)) return []
+    return gone.map((number) => `field ${number} of ${name} has left the oneof '${oneof}' and the message`)
   })
+  const origins = new Map([...before].flatMap(([oneof, numbers]) => numbers.map((number) => [number, oneof])))
   const joined = [...now].flatMap(([oneof, numbers]) => {
-    const moved = numbers.filter((number) => existing.has(number) && !chosen.has(number))
-    const isShared = moved.length === 1 && numbers.some((number) => chosen.has(number))
-    if (moved.length < 2 && !isShared) return []
+    const existing = numbers.filter((number) => written.has(number))
+    // Only the fields of one oneof exclude each other in the writer's messages.
+    if (new Set(existing.map((number) => origins.get(number) ?? number)).size < 2) return []
     return [
-      `fields ${moved.join(', ')} of ${name} have moved into the oneof '${oneof}', which keeps one value only`,
+      `fields ${existing.join(', ')} of ${name} have moved into the oneof '${oneof}', which keeps one value only`,
     ]
   })
   return [...lost, ...joined]

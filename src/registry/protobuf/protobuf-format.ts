@@ -12,8 +12,8 @@ export function formatProtobuf(source: string): string {
   const lines: string[] = []
   let line = ''
   let depth = 0
-  /** In brackets, where a brace belongs to a value. */
-  let isInOptions = false
+  /** In brackets, a brace belongs to a value. */
+  let brackets = 0
   const endLine = (): void => {
     if (line !== '') lines.push('  '.repeat(depth) + line)
     line = ''
@@ -34,14 +34,14 @@ export function formatProtobuf(source: string): string {
       lines[lines.length - 1] = `${last};`
       continue
     }
-    if (token === '}' && !isInOptions) {
+    if (token === '}' && brackets === 0) {
       endLine()
       depth = Math.max(0, depth - 1)
     }
     line += line === '' || isJoined(line, token) ? token : ` ${token}`
-    if (token === '[') isInOptions = true
-    if (token === ']') isInOptions = false
-    if (isInOptions || !['{', '}', ';'].includes(token)) continue
+    if (token === '[') brackets++
+    if (token === ']') brackets--
+    if (brackets > 0 || !['{', '}', ';'].includes(token)) continue
     endLine()
     if (token === '{') depth++
   }

@@ -8,6 +8,7 @@ import { invalidSchema } from '../errors.ts'
 import type { ParsedSchema, ReferencedSchema } from '../schema-type.ts'
 import { textOfDescriptor } from './protobuf-descriptor.ts'
 import { formatProtobuf } from './protobuf-format.ts'
+import { CustomOptions } from './protobuf-options.ts'
 import { messageOrder } from './protobuf-order.ts'
 
 /**
@@ -73,7 +74,12 @@ export function parseProtobuf(
   try {
     if (text.trim() === '') throw new Error('it is empty')
     const given = /^[\w+/=\s]+$/.test(text) ? textOfDescriptor(text) : text
-    const { package: packageName = '', imports = [], root } = protobuf.parse(given, { keepCase: true })
+    const custom = new CustomOptions(given)
+    const {
+      package: packageName = '',
+      imports = [],
+      root,
+    } = protobuf.parse(custom.source, { keepCase: true })
     const source = formatProtobuf(given)
     const [, syntax = 'proto2'] = /^(?:syntax|edition) = ["'](\w+)["'];$/m.exec(source) ?? []
     if (!/^(proto[23]|\d{4})$/.test(syntax)) throw new Error(`the syntax ${syntax} is not known`)
@@ -82,7 +88,7 @@ export function parseProtobuf(
       throw new Error(`the import '${file}' is missing in 'references'`)
     }
     const space = packageName === '' ? root : root.lookup(packageName)
-    const { nested: declarations = {} } = (space?.toJSON() ?? {}) as protobuf.INamespace
+    const { nested: declarations = {} } = custom.restore(space?.toJSON() ?? {}) as protobuf.INamespace
     const definitions = new Map(references.flatMap(({ schema }) => [...schema.definitions]))
     const own = new Map<string, Definition>()
     define(declarations, '', packageName, own)
@@ -99,9 +105,9 @@ export function parseProtobuf(
       packageName,
       syntax,
       imports,
-      options: { ...root.options, ...space?.options },
+      options: custom.restore({ ...root.options, ...space?.options }),
       declarations,
-      order: messageOrder(source),
+      order: messageOrder(custom.source.trimEnd()),
       files,
       own,
       definitions,
@@ -139,7 +145,7 @@ function checkTypes(schema: ProtobufSchema): void {
   }
 }
 
-const inPackage = (packageName: string, localName: string): string =>
+export const inPackage = (packageName: string, localName: string): string =>
   packageName === '' ? localName : `${packageName}.${localName}`
 
 export const isMessage = (declared: protobuf.AnyNestedObject): declared is protobuf.IType =>

@@ -208,10 +208,17 @@ t.test('logical types that differ between writer and reader', async (t) => {
     })
   }
 
-  t.throws(() => avro(registry, ['null', 'string', money(2)]), {
-    message: /the same JavaScript type: use logicalTypes: 'base'/,
-  })
-  t.ok(avro(registry, ['null', 'string', money(2)], { logicalTypes: 'base' }))
+  const either = ['null', 'string', money(2)]
+  const decimal = framed(server.add('either', either), '040280')
+  t.strictSame(
+    await avro(registry, either).deserialize(decimal, context),
+    { bytes: '-1.28' },
+    'a wrapped branch',
+  )
+  t.strictSame(
+    await avro(registry, either, { logicalTypes: 'base' }).deserialize(decimal, context),
+    Buffer.of(0x80),
+  )
   server.add('money', {
     type: 'fixed',
     name: 'Money',

@@ -1,0 +1,77 @@
+/**
+ * The rules for a new schema. They are those of Avro's Java library, which Confluent's registry applies; avsc rejects
+ * valid defaults and names.
+ * @source org.apache.avro.Schema (1.12), isValidDefault and NameValidator.UTF_VALIDATOR
+ */
+import { isAcceptedDefault } from './avro-defaults.ts'
+import {
+  type AvroType,
+  branchName,
+  excerpt,
+  type NamedType,
+  primitives,
+  type RecordType,
+} from './avro-model.ts'
+
+const identifier = /^[\p{L}_][\p{L}\p{Nd}_]*$/u
+
+/** @throws Error that names the invalid part */
+export function validateType(root: AvroType): void {
+  const types = new Set([root])
+  // The loop also visits what it adds.
+  for (const type of types) {
+    if ('name' in type) validateNamed(type)
+    if ('items' in type) types.add(type.items)
+    if (type.kind === 'record') for (const field of type.fields) types.add(field.type)
+    if (type.kind !== 'union') continue
+    if (type.branches.some(({ kind }) => kind === 'union')) throw new Error('a union contains a union')
+    checkUnique(type.branches.map(branchName), 'a union has the branch')
+    for (const branch of type.branches) types.add(branch)
+  }
+}
+
+function validateNamed(type: NamedType): void {
+  const { name, attributes } = type
+  const isValid =
+    typeof attributes.name === 'string' && name.split('.').every((part) => identifier.test(part))
+  if (!isValid || primitives.has(name)) throw new Error(`invalid name: ${excerpt(name)}`)
+  if (type.kind === 'record') validateFields(type)
+  else if (type.kind === 'fixed') {
+    if (attributes.size !== (type.size | 0) || type.size < 0) throw new Error(`invalid size of ${name}`)
+  } else {
+    if (!Array.isArray(attributes.symbols)) throw new Error(`the symbols of ${name} are not an array`)
+    for (const symbol of attributes.symbols) checkName(symbol, `symbol of ${name}`)
+    checkUnique(type.symbols, `the enum ${name} has the symbol`)
+    if (typeof attributes.default === 'string' && !type.symbols.includes(attributes.default))
+      throw new Error(
+        `the default ${excerpt(attributes.default)} of the enum ${name} is not one of its symbols`,
+      )
+  }
+}
+
+function validateFields(record: RecordType): void {
+  checkUnique(
+    record.fields.map(({ name }) => name),
+    `the record ${record.name} has the field`,
+  )
+  for (const { name, type, attributes } of record.fields) {
+    checkName(attributes.name, `field name in ${record.name}`)
+    const { order = 'ascending', default: given } = attributes
+    if (typeof order !== 'string' || !/^(ascending|descending|ignore)$/i.test(order))
+      throw new Error(`invalid order of the field '${name}': ${excerpt(order)}`)
+    if (given !== undefined && !isAcceptedDefault(type, given))
+      throw new Error(`the default ${excerpt(given)} of the field '${name}' does not match its type`)
+  }
+}
+
+function checkName(name: unknown, what: string): void {
+  if (typeof name !== 'string' || !identifier.test(name)) throw new Error(`invalid ${what}: ${excerpt(name)}`)
+}
+
+function checkUnique(names: readonly string[], what: string): void {
+  const seen = new Set<string>()
+  for (const name of names) {
+    if (seen.has(name)) throw new Error(`${what} "${name}" twice`)
+    seen.add(name)
+  }
+}

@@ -1,0 +1,213 @@
+/** Checks values against a schema and encodes them. */
+import { BinaryEncoding, type Branch, fieldKey } from './avro-binary.ts'
+import { defaultOf } from './avro-defaults.ts'
+import {
+  type Attributes,
+  type AvroType,
+  branchName,
+  isAttributes,
+  type RecordType,
+  type ScalarType,
+  simpleName,
+  type UnionType,
+} from './avro-model.ts'
+import { type Notation, type Scalar, wrappers } from './avro-notation.ts'
+import { setProperty } from './set-property.ts'
+
+/** Converts a value to its base value. @throws Mismatch */
+type Convert = (value: unknown) => unknown
+
+class Mismatch extends Error {
+  /** Filled while the error propagates, so that valid values do not pay for it. */
+  readonly path: (string | number)[] = []
+}
+
+/**
+ * Returns a function that encodes one value after `start` free bytes. It throws an Error that names the invalid field.
+ */
+export function avroWriter(type: AvroType, notation: Notation): (value: unknown, start: number) => Buffer {
+  const binary = new BinaryEncoding(type)
+  const convert = new Compiler(notation).compile(type)
+  return (value, start) => {
+    try {
+      return binary.encode(convert(value), start)
+    } catch (error) {
+      if (!(error instanceof Mismatch)) throw error
+      throw new Error(`${error.path.length === 0 ? 'the value' : error.path.join('.')} ${error.message}`)
+    }
+  }
+}
+
+function convertAt(key: string | number, convert: Convert, value: unknown): unknown {
+  try {
+    return convert(value)
+  } catch (error) {
+    if (error instanceof Mismatch) error.path.unshift(key)
+    throw error
+  }
+}
+
+/** Buffers, Dates and Maps are objects whose properties are not their content. */
+const isObject = (value: unknown): value is Attributes =>
+  isAttributes(value) && Object.prototype.toString.call(value) === '[object Object]'
+
+/** Getters of classes count, but not what every object inherits, such as `constructor`. */
+const propertyOf = (object: Attributes, name: string): unknown =>
+  name in Object.prototype && !Object.hasOwn(object, name) ? undefined : object[name]
+
+const isScalar = (type: AvroType): type is ScalarType => 'attributes' in type && type.kind !== 'record'
+
+class Compiler {
+  readonly #notation: Notation
+  readonly #records = new Map<RecordType, Convert>()
+
+  constructor(notation: Notation) {
+    this.#notation = notation
+  }
+
+  compile(type: AvroType): Convert {
+    if (type.kind === 'record') return this.#records.get(type) ?? this.#record(type)
+    if (type.kind === 'union') return this.#union(type)
+    if (isScalar(type)) {
+      const { toBase, expected } = this.#notation.scalar(type)
+      return (value) => {
+        const base = toBase(value)
+        if (base === undefined) throw this.#mismatch(expected, value)
+        return base
+      }
+    }
+    const item = this.compile(type.items)
+    if (type.kind === 'array') {
+      return (value) => {
+        if (!Array.isArray(value)) throw this.#mismatch('an array', value)
+        return Array.from(value, (one, index) => convertAt(index, item, one))
+      }
+    }
+    return (value) => {
+      if (!isObject(value)) throw this.#mismatch('a plain object', value)
+      const map = {}
+      for (const key of Object.keys(value)) setProperty(map, key, convertAt(key, item, value[key]))
+      return map
+    }
+  }
+
+  #record(type: RecordType): Convert {
+    const fields: { name: string; key: string; convert: Convert; fallback: unknown }[] = []
+    const names = new Set(type.fields.map(({ name }) => name))
+    const convertRecord: Convert = (value) => {
+      if (!isAttributes(value)) throw this.#mismatch(`a record ${type.name}`, value)
+      const unknown = this.#notation.rejectsUnknownFields && Object.keys(value).find((key) => !names.has(key))
+      if (typeof unknown === 'string')
+        throw new Mismatch(
+          `has the property ${this.#notation.describe(unknown)}, which is not a field of ${type.name}`,
+        )
+      const base: Record<string, unknown> = {}
+      for (const { name, key, convert, fallback } of fields) {
+        const given = propertyOf(value, name)
+        base[key] = given === undefined && fallback !== undefined ? fallback : convertAt(name, convert, given)
+      }
+      return base
+    }
+    this.#records.set(type, convertRecord)
+    for (const [index, field] of type.fields.entries()) {
+      const convert = this.compile(field.type)
+      fields.push({ name: field.name, key: fieldKey(index), convert, fallback: defaultOf(field) })
+    }
+    return convertRecord
+  }
+
+  /** The branch is chosen from the top level of the value, so nested unions never backtrack. */
+  #union(type: UnionType): Convert {
+    const converts = type.branches.map((branch) => this.compile(branch))
+    const scalars = type.branches.flatMap((branch, index) =>
+      isScalar(branch) ? [{ index, scalar: this.#notation.scalar(branch) }] : [],
+    )
+    const array = type.branches.findIndex(({ kind }) => kind === 'array')
+    const wrapped = wrappers(type, this.#notation)
+    const objects = new ObjectBranches(type, wrapped)
+    const expected = type.branches
+      .map((branch, index) => {
+        if (wrapped[index] !== null) return `{ ${wrapped[index]}: ... }`
+        return isScalar(branch) ? this.#notation.scalar(branch).expected : branchName(branch)
+      })
+      .join(' or ')
+    return (value): Branch => {
+      if (typeof value === 'object' && value !== null) {
+        const { index, key } = isObject(value)
+          ? objects.choose(value)
+          : { index: Array.isArray(value) ? array : -1 }
+        const convert = converts[index]
+        if (convert !== undefined) {
+          const base =
+            key === undefined ? convert(value) : convertAt(key, convert, (value as Attributes)[key])
+          return { index, value: base }
+        }
+      }
+      const branch = scalarBranch(scalars, value)
+      if (branch === null) throw this.#mismatch(expected, value)
+      return branch
+    }
+  }
+
+  #mismatch(expected: string, value: unknown): Mismatch {
+    return new Mismatch(`must be ${expected}, not ${this.#notation.describe(value)}`)
+  }
+}
+
+/** Returns the first branch that holds the value as it is, or else the first that accepts it. */
+function scalarBranch(scalars: readonly { index: number; scalar: Scalar }[], value: unknown): Branch | null {
+  let second: Branch | null = null
+  for (const { index, scalar } of scalars) {
+    const base = scalar.toBase(value)
+    if (base === undefined) continue
+    if (scalar.isSecondChoice?.(value) !== true) return { index, value: base }
+    second ??= { index, value: base }
+  }
+  return second
+}
+
+/** Finds the branch of a union for an object, which may be a record, a map or a wrapper. */
+class ObjectBranches {
+  readonly #branches: readonly AvroType[]
+  /** Branches by the names that a wrapper may have: the full name, and the simple name unless it is ambiguous. */
+  readonly #byName = new Map<string, number>()
+  /** The index of the record or map whose values are plain; -1 when there is none. */
+  readonly #plain: number
+
+  constructor({ branches }: UnionType, wrapped: readonly (string | null)[]) {
+    this.#branches = branches
+    for (const [index, branch] of branches.entries()) {
+      const simple = simpleName(branchName(branch))
+      this.#byName.set(simple, this.#byName.has(simple) ? -1 : index)
+    }
+    for (const [index, branch] of branches.entries()) this.#byName.set(branchName(branch), index)
+    this.#plain = branches.findIndex(
+      ({ kind }, index) => (kind === 'record' || kind === 'map') && wrapped[index] === null,
+    )
+  }
+
+  /** `index` is -1 when no branch or several fit. `key` is the property of a wrapper. */
+  choose(value: Attributes): { readonly index: number; readonly key?: string } {
+    const plain = this.#branches[this.#plain]
+    if (plain?.kind === 'map') return { index: this.#plain }
+    const keys = Object.keys(value)
+    const [key = ''] = keys
+    const named = keys.length === 1 ? (this.#byName.get(key) ?? -1) : -1
+    if (named >= 0 && !(plain?.kind === 'record' && hasField(plain, key))) return { index: named, key }
+    if (plain !== undefined) return { index: this.#plain }
+    const fitting = this.#branches.filter((branch) => branch.kind === 'record' && fits(branch, value, keys))
+    if (fitting.length === 0) return { index: this.#branches.findIndex(({ kind }) => kind === 'map') }
+    return { index: fitting.length === 1 ? this.#branches.indexOf(fitting[0] as AvroType) : -1 }
+  }
+}
+
+const hasField = ({ fields }: RecordType, key: string): boolean => fields.some(({ name }) => name === key)
+
+function fits(record: RecordType, value: Attributes, keys: readonly string[]): boolean {
+  return (
+    keys.every((key) => hasField(record, key)) &&
+    record.fields.every(
+      ({ name, attributes }) => attributes.default !== undefined || propertyOf(value, name) !== undefined,
+    )
+  )
+}

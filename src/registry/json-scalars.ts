@@ -1,0 +1,58 @@
+/**
+ * Numbers, bytes and times in the JSON of Avro and Protobuf values. The input is the result of `parseMarked`, and
+ * undefined means that it is invalid.
+ */
+import { describe } from '../../client/avro/avro-notation.ts'
+import { markedNumber, numberLiteral } from './json-text.ts'
+
+/** Whether the JSON had a string here. A marked number is held as a string, too. */
+export const isText = (value: unknown): value is string =>
+  typeof value === 'string' && numberLiteral(value) === null
+
+export const describeJson = (value: unknown): string => numberLiteral(value)?.slice(0, 60) ?? describe(value)
+
+/** Accepts a string of digits, and any number without a fraction, such as 5.0 and 1e3. It never rounds. */
+export function integerOfJson(value: unknown): bigint | undefined {
+  if (isText(value)) return /^-?\d{1,20}$/.test(value) ? BigInt(value) : undefined
+  const parts = /^(-?\d{1,40})(?:\.(\d{1,40}))?(?:[eE]([+-]?\d{1,2}))?$/.exec(numberLiteral(value) ?? '')
+  if (parts === null) return undefined
+  const [, whole = '', fraction = '', exponent = '0'] = parts
+  const digits = BigInt(whole + fraction)
+  const shift = Number(exponent) - fraction.length
+  const factor = 10n ** BigInt(Math.abs(shift))
+  if (shift >= 0) return digits * factor
+  return digits % factor === 0n ? digits / factor : undefined
+}
+
+/** A number that would overflow to an infinity is invalid. */
+export function floatOfJson(value: unknown, is32Bits: boolean): number | undefined {
+  if (value === 'NaN' || value === 'Infinity' || value === '-Infinity') return Number(value)
+  const number = Number(numberLiteral(value) ?? Number.NaN)
+  return Number.isFinite(is32Bits ? Math.fround(number) : number) ? number : undefined
+}
+
+/** JSON.stringify would write null for NaN and the infinities, and 0 for -0. */
+export function floatToJson(value: number): number | string {
+  if (Object.is(value, -0)) return markedNumber('-0.0')
+  return Number.isFinite(value) ? value : `${value}`
+}
+
+export function bytesOfJson(value: unknown): Buffer | undefined {
+  if (!isText(value)) return undefined
+  const bytes = Buffer.from(value, 'base64')
+  // Node skips characters that are not base64.
+  const unpadded = value
+    .replace(/={1,2}$/, '')
+    .replaceAll('+', '-')
+    .replaceAll('/', '_')
+  return bytes.toString('base64url') === unpadded ? bytes : undefined
+}
+
+/** Accepts ISO 8601 with a time zone and at most milliseconds. */
+export function msOfJson(value: unknown): number | undefined {
+  const time = /^((?:\d{4}|[+-]\d{6})-\d\d-\d\d)T\d\d:\d\d(?::\d\d(?:\.\d{1,3}0*)?)?(?:Z|[+-]\d\d:\d\d)$/
+  const [text, day] = time.exec(typeof value === 'string' ? value : '') ?? []
+  const ms = Date.parse(text ?? '')
+  // Date.parse accepts February 30 and returns a day in March.
+  return !Number.isNaN(ms) && new Date(`${day}T00:00Z`).toJSON()?.startsWith(`${day}T`) ? ms : undefined
+}

@@ -1,0 +1,102 @@
+/** Values of JSON Schemas. They are JSON text already, and keep their numbers and their order as written. */
+import { isUtf8 } from 'node:buffer'
+import type { Ajv, ErrorObject, ValidateFunction } from 'ajv'
+import type { Json, JsonObject } from '../json-text.ts'
+import type { PayloadCodec } from '../schema-type.ts'
+import { dialectOf } from './json-dialects.ts'
+import { baseOf, isObject, type JsonSchema, referenceOf, resolve, type Subschema } from './json-schema.ts'
+
+export function jsonCodec(schema: JsonSchema): PayloadCodec {
+  let validate: ValidateFunction | undefined
+  return {
+    decode(payload) {
+      if (!isUtf8(payload)) throw new Error('the value is not UTF-8')
+      const text = payload.toString()
+      JSON.parse(text)
+      return compact(text)
+    },
+    encode(json) {
+      validate ??= createAjv(schema).compile(bundle(schema))
+      if (!validate(JSON.parse(json))) throw new Error(describeError(validate.errors?.at(-1)))
+      return Buffer.from(compact(json))
+    },
+  }
+}
+
+const compact = (json: string): string => json.replace(/("[^"\\]*(?:\\.[^"\\]*)*")|\s+/g, '$1')
+
+function describeError(error: ErrorObject | undefined): string {
+  const path = error?.instancePath.slice(1).replaceAll('/', '.') || 'the value'
+  const extra: unknown = error?.params.additionalProperty ?? error?.params.unevaluatedProperty
+  return `${path} ${error?.message}${typeof extra === 'string' ? ` (${JSON.stringify(extra)})` : ''}`
+}
+
+function createAjv({ root }: JsonSchema): Ajv {
+  // Patterns that were written for Java often have escapes that are errors with the flag u, such as \-.
+  const regExp = (pattern: string, flags: string): RegExp => {
+    try {
+      return new RegExp(pattern, flags)
+    } catch {
+      return new RegExp(pattern)
+    }
+  }
+  return dialectOf(root.json).create({
+    validateSchema: false,
+    ownProperties: true,
+    logger: false,
+    // Without it, 0.07 is not a multiple of 0.01.
+    multipleOfPrecision: 9,
+    code: { regExp: Object.assign(regExp, { code: 'regExp' }) },
+  })
+}
+
+const withSchemasByName = /^(properties|patternProperties|dependencies|dependentSchemas)$/
+const withSchemas =
+  /^(allOf|anyOf|oneOf|not|if|then|else|items|prefixItems|contains|propertyNames|(additional|unevaluated)(Items|Properties))$/
+/** Identifiers and references are resolved here. `nullable` and `$async` mean something to ajv only. */
+const omitted = /^(\$.*|id|definitions|nullable)$/
+
+/** Returns one document without identifiers, so that ajv follows the same references as the registry. */
+function bundle(schema: JsonSchema): JsonObject {
+  const { hasLoneReferences } = dialectOf(schema.root.json)
+  const targets = new Map<Json, Subschema & { readonly name: string }>()
+  const link = (target: Subschema): JsonObject => {
+    const known = targets.get(target.json) ?? { ...target, name: `n${targets.size}` }
+    targets.set(target.json, known)
+    return { $ref: `#/definitions/${known.name}` }
+  }
+  const convert = (json: Json, base: string): Json => {
+    const inner = (part: Json): Json => convert(part, baseOf(part, base))
+    if (Array.isArray(json)) return json.map(inner)
+    if (!isObject(json)) return json
+    const reference = referenceOf(json)
+    const linked = reference === null ? {} : link(resolve(schema, reference, base))
+    if (reference !== null && hasLoneReferences) return linked
+    const keywords = Object.entries(withNumericLimits(json)).flatMap(([name, value]): [string, Json][] => {
+      if (omitted.test(name)) return []
+      if (!withSchemasByName.test(name) || !isObject(value))
+        return [[name, withSchemas.test(name) ? inner(value) : value]]
+      return [[name, Object.fromEntries(Object.entries(value).map(([key, part]) => [key, inner(part)]))]]
+    })
+    return { ...Object.fromEntries(keywords), ...linked }
+  }
+  const root = link(schema.root)
+  const definitions: Record<string, Json> = {}
+  // The loop also visits the targets that it adds.
+  for (const { name, json, base } of targets.values()) definitions[name] = convert(json, base)
+  return { ...root, definitions }
+}
+
+/** In draft 4, `exclusiveMaximum: true` makes `maximum` exclusive. */
+function withNumericLimits(json: JsonObject): JsonObject {
+  const limits: Record<string, Json | undefined> = {
+    exclusiveMaximum: json.maximum,
+    exclusiveMinimum: json.minimum,
+  }
+  return Object.fromEntries(
+    Object.entries(json).flatMap(([name, value]) => {
+      if (!Object.hasOwn(limits, name) || typeof value !== 'boolean') return [[name, value]]
+      return value && limits[name] !== undefined ? [[name, limits[name]]] : []
+    }),
+  )
+}
