@@ -13,7 +13,7 @@ import { abortable, type CallOptions } from '../base/abort.ts'
 import { CancellationScope } from '../base/cancellation-scope.ts'
 import { asKafkaError, ClientClosed, InvalidArgument } from '../base/errors.ts'
 import { checkPosition, type OffsetToCommit, type Position } from '../base/offsets.ts'
-import { partitionName, type TopicPartition } from '../base/partition.ts'
+import { partitionName, type TopicPartition, toTopicPartition } from '../base/partition.ts'
 import { TimeSlice } from '../base/time-slice.ts'
 import type { Cluster } from '../connection/cluster.ts'
 import { type ConsumerOptions, type ConsumerSettings, consumerSettingsOf } from './consumer-settings.ts'
@@ -32,13 +32,16 @@ export interface ConsumerBatch extends TopicPartition {
 
 /** How far a consumer is in a partition. */
 export interface ConsumerPosition extends TopicPartition {
-  /** The offset of the next record for the loop; -1 while it is being looked up. */
+  /** Where the loop continues, after any markers and aborted records; -1 while it is being looked up. */
   readonly position: number
   /** The offset that was committed last; -1 when this consumer knows of none. */
   readonly committed: number
   /** As of the last fetch; -1 before the first. */
   readonly highWatermark: number
-  /** The number of records from `position` to `highWatermark`; -1 while either is unknown. */
+  /**
+   * The number of offsets from `position` to `highWatermark`, or to the last stable offset with read_committed; -1
+   * while either is unknown.
+   */
   readonly lag: number
 }
 
@@ -93,14 +96,22 @@ export class Consumer implements AsyncIterable<ConsumerRecord> {
   }
 
   get positions(): readonly ConsumerPosition[] {
-    return this.#delivery.readers.map(({ topic, partition, delivered, committed, highWatermark }) => ({
-      topic,
-      partition,
-      position: delivered,
-      committed,
-      highWatermark,
-      lag: delivered < 0 || highWatermark < 0 ? -1 : Math.max(0, highWatermark - delivered),
-    }))
+    return this.#delivery.readers.map(
+      ({ topic, partition, delivered, committed, highWatermark, readableEnd }) => ({
+        topic,
+        partition,
+        position: delivered,
+        committed,
+        highWatermark,
+        lag: delivered < 0 || readableEnd < 0 ? -1 : Math.max(0, readableEnd - delivered),
+      }),
+    )
+  }
+
+  /** The paused partitions, including those that a rebalance in progress may return. */
+  get paused(): readonly TopicPartition[] {
+    const { readers, revoked } = this.#delivery
+    return [...readers, ...revoked.undecided].filter(({ isPaused }) => isPaused).map(toTopicPartition)
   }
 
   /**
@@ -128,22 +139,31 @@ export class Consumer implements AsyncIterable<ConsumerRecord> {
    */
   seek(partition: TopicPartition, position: Position): void {
     checkPosition('position', position)
-    this.#reader(partition).seek(position)
+    this.#reader(partition).seekForApplication(position)
     this.#delivery.fetcher.wake()
   }
 
   /**
-   * Delivers no records of these partitions until `resume`. Fetched records are kept, unless other partitions need the
-   * room.
+   * Delivers no records of these partitions until `resume`, or until they move to another member. Fetched records are
+   * kept, unless other partitions need the memory.
    * @throws InvalidArgument when a partition is not assigned to this consumer
    */
   pause(partitions: readonly TopicPartition[]): void {
-    for (const partition of partitions) this.#reader(partition).isPaused = true
+    for (const reader of partitions.map((partition) => this.#reader(partition))) reader.isPaused = true
     this.#delivery.fetcher.wake()
   }
 
+  /**
+   * Ignores partitions that have moved to another member.
+   * @throws InvalidArgument when a partition was never assigned to this consumer
+   */
   resume(partitions: readonly TopicPartition[]): void {
-    for (const partition of partitions) this.#reader(partition).isPaused = false
+    const readers = partitions.map((partition) =>
+      this.#delivery.revoked.wasRevoked(partitionName(partition))
+        ? this.#findReader(partition)
+        : this.#reader(partition),
+    )
+    for (const reader of readers) if (reader !== undefined) reader.isPaused = false
     this.#delivery.fetcher.wake()
     this.#delivery.wake()
   }
@@ -287,6 +307,6 @@ export class Consumer implements AsyncIterable<ConsumerRecord> {
 
   #findReader(partition: TopicPartition): PartitionReader | undefined {
     const name = partitionName(partition)
-    return this.#delivery.readers.find((reader) => reader.name === name)
+    return this.#delivery.readers.find((reader) => reader.name === name) ?? this.#delivery.revoked.find(name)
   }
 }

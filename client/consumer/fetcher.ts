@@ -207,6 +207,7 @@ export class Fetcher {
       reader.addFetched({
         bytes: bytes ?? Buffer.alloc(0),
         highWatermark: response.highWatermark,
+        lastStableOffset: response.lastStableOffset,
         aborted: response.abortedTransactions ?? [],
       })
     } catch (cause) {
@@ -215,8 +216,8 @@ export class Fetcher {
       return
     }
     if (channels.fetched.hasSubscribers && bytes !== undefined && bytes.length > 0) {
-      const { topic, partition, highWatermark, position } = reader
-      const lag = Math.max(0, highWatermark - position)
+      const { topic, partition, highWatermark, readableEnd, position } = reader
+      const lag = Math.max(0, readableEnd - position)
       channels.fetched.publish({ topic, partition, bytes: bytes.length, highWatermark, lag })
     }
     if (reader.hasData || reader.position >= reader.stopAt) this.#listener.recordsFetched()

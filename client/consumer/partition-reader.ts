@@ -26,6 +26,8 @@ export interface ConsumerRecord extends RecordView {
 export interface FetchedRecords {
   readonly bytes: Buffer
   readonly highWatermark: number
+  /** -1 when the broker does not send it. */
+  readonly lastStableOffset: number
   /** The aborted transactions that overlap these records, in any order. Used with read_committed. */
   readonly aborted: readonly AbortedTransaction[]
 }
@@ -47,6 +49,10 @@ export class PartitionReader {
   start: Position | 'committed' | null
   /** Where `start` is 'committed' and the group has committed nothing; null: at the consumer's `from`. */
   uncommittedStart: number | null = null
+  /** The offset that `start` stood for; null until it is known. */
+  startedAt: number | null = null
+  /** The target of the application's `seek`, until a record is delivered from there. */
+  soughtTo: Position | null = null
   /**
    * The id of the topic to which `position` belongs: a topic that was deleted and created again is another log
    * (KIP-516). null until it is known, all zeros when the broker sends none.
@@ -58,11 +64,15 @@ export class PartitionReader {
   processed = -1
   committed = -1
   highWatermark = -1
+  /** The high watermark, or the last stable offset with read_committed. */
+  readableEnd = -1
   /** With `stopAtEnd`, the end that the partition had at first; else Infinity. */
   stopAt = Infinity
   isPaused = false
   /** The partition is about to move to another member: no more records are delivered. */
   isRevoked = false
+  /** The partition was revoked because the membership ended, so it may have another owner already. */
+  isLost = false
   /** The size of fetched data that are not decoded yet. */
   bufferedBytes = 0
   /** Monotonic milliseconds: no fetch starts earlier. */
@@ -125,6 +135,8 @@ export class PartitionReader {
   /** Sets the position and discards fetched data. */
   startAt(offset: number, leaderEpoch = -1): void {
     this.start = null
+    this.startedAt = offset
+    if (this.soughtTo !== null) this.soughtTo = offset
     this.position = offset
     this.delivered = offset
     this.processed = offset
@@ -139,6 +151,9 @@ export class PartitionReader {
   seek(start: Position | 'committed'): void {
     this.start = start
     this.uncommittedStart = null
+    this.startedAt = null
+    this.soughtTo = null
+    this.stopAt = Infinity
     this.topicId = null
     // The position may now belong to a new topic, of which the brokers hear at different times.
     this.missingSince = null
@@ -149,6 +164,12 @@ export class PartitionReader {
     this.deliveredEpoch = -1
     this.processedEpoch = -1
     this.#discardFetched()
+  }
+
+  /** Like `seek`, but the position also outlasts a rebalance. */
+  seekForApplication(position: Position): void {
+    this.seek(position)
+    this.soughtTo = position
   }
 
   /** Returns to the committed offset, or to `offset` without one. */
@@ -171,7 +192,9 @@ export class PartitionReader {
   }
 
   addFetched(fetched: FetchedRecords): void {
-    this.highWatermark = fetched.highWatermark
+    const { highWatermark, lastStableOffset } = fetched
+    this.highWatermark = highWatermark
+    this.readableEnd = this.#isReadCommitted && lastStableOffset >= 0 ? lastStableOffset : highWatermark
     const batches = [...batchPositions(fetched.bytes)]
     const last = batches[batches.length - 1]
     if (last === undefined) return
@@ -186,6 +209,9 @@ export class PartitionReader {
       aborted: new AbortedTransactions(fetched.aborted),
     })
     this.bufferedBytes += fetched.bytes.length
+    const isIdle = this.processed === this.delivered
+    this.#skipHiddenBatches()
+    if (isIdle) this.markProcessed()
   }
 
   /**
@@ -198,7 +224,7 @@ export class PartitionReader {
     this.#nextRecord++
     this.delivered = record.offset + 1
     this.deliveredEpoch = this.#recordsEpoch
-    if (this.#nextRecord >= this.#records.length && this.#chunks.length === 0) this.#skipToPosition()
+    if (this.#nextRecord >= this.#records.length) this.#skipHiddenBatches()
     return record
   }
 
@@ -229,6 +255,45 @@ export class PartitionReader {
     this.processedEpoch = this.deliveredEpoch
   }
 
+  /**
+   * Moves `delivered` past markers, aborted records and batches that compaction has emptied, so that a consumer that
+   * has seen every record has no lag. It reads only headers: decoded records would not count as buffered.
+   */
+  #skipHiddenBatches(): void {
+    if (this.#nextRecord < this.#records.length) return
+    for (let chunk = this.#chunks[0]; chunk !== undefined; chunk = this.#chunks[0]) {
+      const at = chunk.batches[chunk.next] ?? 0
+      const { bytes } = chunk
+      const mayBeHidden = batch.isTransactional(bytes, at) || batch.recordCount(bytes, at) === 0
+      // `take` reports a damaged batch.
+      if (!mayBeHidden || !this.#isIntactAndHidden(chunk, at)) return
+      this.#advance(chunk)
+    }
+    this.#skipToPosition()
+  }
+
+  #isIntactAndHidden(chunk: Chunk, at: number): boolean {
+    try {
+      // `#isHidden` changes state at a marker, whose checksum is therefore verified first.
+      if (batch.isControl(chunk.bytes, at))
+        return batch.verifyCrc(chunk.bytes, at) && this.#isHidden(chunk, at)
+      return this.#isHidden(chunk, at) && batch.verifyCrc(chunk.bytes, at)
+    } catch {
+      return false
+    }
+  }
+
+  #isHidden({ bytes, aborted }: Chunk, at: number): boolean {
+    if (this.#isReadCommitted && aborted.includes(bytes, at)) return true
+    return batch.isControl(bytes, at) || batch.recordCount(bytes, at) === 0
+  }
+
+  #advance(chunk: Chunk): void {
+    if (++chunk.next < chunk.batches.length) return
+    this.#chunks.shift()
+    this.bufferedBytes -= chunk.bytes.length
+  }
+
   #skipToPosition(): void {
     this.delivered = this.position
     this.deliveredEpoch = this.lastEpoch
@@ -244,10 +309,6 @@ export class PartitionReader {
       }
       this.#records = this.#decode(chunk)
       this.#nextRecord = 0
-      if (chunk.next >= chunk.batches.length) {
-        this.#chunks.shift()
-        this.bufferedBytes -= chunk.bytes.length
-      }
     }
     const record = this.#records[this.#nextRecord]
     if (record === undefined || record.offset < this.stopAt) return record ?? null
@@ -263,7 +324,7 @@ export class PartitionReader {
   #decode(chunk: Chunk): ConsumerRecord[] {
     const at = chunk.batches[chunk.next] ?? 0
     const records = this.#readBatch(chunk, at)
-    chunk.next++
+    this.#advance(chunk)
     const { topic, partition, delivered } = this
     const wanted: ConsumerRecord[] = []
     // The batch may begin before the position.
@@ -278,12 +339,12 @@ export class PartitionReader {
   }
 
   /** Returns no records for a batch that consumers skip. */
-  #readBatch({ bytes, aborted }: Chunk, at: number): RecordView[] {
+  #readBatch(chunk: Chunk, at: number): RecordView[] {
+    const { bytes } = chunk
     try {
       if (!batch.verifyCrc(bytes, at)) throw new Error('its checksum is wrong')
       this.#recordsEpoch = batch.leaderEpoch(bytes, at)
-      if (this.#isReadCommitted && aborted.includes(bytes, at)) return []
-      if (batch.isControl(bytes, at)) return []
+      if (this.#isHidden(chunk, at)) return []
       return readRecords(bytes, at, { maxExpandedBytes: this.#expandedBytesMax })
     } catch (cause) {
       const where = `the batch at offset ${batch.baseOffset(bytes, at)} of ${this.name}`

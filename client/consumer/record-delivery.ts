@@ -15,10 +15,12 @@ import type { MemberListener } from './group-member.ts'
 import type { GroupMembership } from './group-offsets.ts'
 import { OffsetCommitter } from './offset-committer.ts'
 import { PartitionReader } from './partition-reader.ts'
+import { RevokedReaders } from './revoked-readers.ts'
 
 export class RecordDelivery implements FetcherListener, MemberListener {
   readonly fetcher: Fetcher
   readonly committer: OffsetCommitter
+  readonly revoked: RevokedReaders
   isClosing = false
   /** The number of times that the loop has asked for the next item. */
   polls = 0
@@ -54,6 +56,7 @@ export class RecordDelivery implements FetcherListener, MemberListener {
     this.#scope = scope
     this.fetcher = new Fetcher(cluster.within(scope), settings, purpose, scope, this)
     this.committer = new OffsetCommitter(cluster, settings, scope, this.fetcher, membership)
+    this.revoked = new RevokedReaders(cluster.metadata, settings)
   }
 
   get current(): PartitionReader | null {
@@ -152,6 +155,7 @@ export class RecordDelivery implements FetcherListener, MemberListener {
           }),
       ),
     )
+    this.revoked.carryOver(this.readers)
     if (groupId !== null && channels.assigned.hasSubscribers) {
       channels.assigned.publish({ groupId, partitions: added })
     }
@@ -164,7 +168,10 @@ export class RecordDelivery implements FetcherListener, MemberListener {
   async partitionsRevoked(partitions: readonly TopicPartition[], isLost: boolean): Promise<void> {
     const names = new Set(partitions.map(partitionName))
     const revoked = this.readers.filter((reader) => names.has(reader.name))
-    for (const reader of revoked) reader.isRevoked = true
+    for (const reader of revoked) {
+      reader.isRevoked = true
+      reader.isLost = isLost
+    }
     if (this.#current?.isRevoked === true) await this.#waitForLoop()
     await this.reportRevoked(revoked.map(toTopicPartition), isLost)
     if (!isLost) await this.committer.commitProcessed()
@@ -172,6 +179,7 @@ export class RecordDelivery implements FetcherListener, MemberListener {
     const kept = this.readers.filter((reader) => !reader.isRevoked)
     if (kept.length === 0) this.#hasAssignment = false
     this.fetcher.assign(kept)
+    this.revoked.add(revoked)
   }
 
   /** Runs the application's hook for revoked or lost partitions. */
@@ -219,6 +227,7 @@ export class RecordDelivery implements FetcherListener, MemberListener {
           if (reader.bufferedBytes < before) this.fetcher.wake()
           if (item !== null) {
             this.#current = reader
+            reader.soughtTo = null
             return item
           }
           reader.markProcessed()

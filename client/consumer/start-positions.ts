@@ -22,7 +22,7 @@ export interface StartPosition extends ReaderOffset {
 }
 
 /**
- * With `stopAtEnd`, also sets `stopAt` of each reader.
+ * With `stopAtEnd`, also sets `stopAt` of the readers that have none.
  * @throws KafkaError
  */
 export async function findStartPositions(
@@ -31,7 +31,8 @@ export async function findStartPositions(
   readers: readonly PartitionReader[],
 ): Promise<StartPosition[]> {
   const { from, groupId, isolation, stopAtEnd } = settings
-  const ends = stopAtEnd ? await offsetsOf(cluster, readers, () => 'end', isolation) : []
+  const endless = stopAtEnd ? readers.filter(({ stopAt }) => stopAt === Infinity) : []
+  const ends = endless.length > 0 ? await offsetsOf(cluster, endless, () => 'end', isolation) : []
   for (const end of ends) end.reader.stopAt = end.offset
   const inGroup = readers.filter((reader) => reader.start === 'committed')
   const committed =
