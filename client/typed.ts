@@ -159,7 +159,10 @@ export class TypedTransaction<T extends TopicTypes> extends TypedSender<T> {
   }
 }
 
-export type TypedConsumerOptions<N extends string> = Omit<ConsumerOptions, 'topics' | 'assignments'> & {
+export type TypedConsumerOptions<N extends string> = Omit<
+  ConsumerOptions,
+  'topics' | 'topicPattern' | 'assignments'
+> & {
   readonly topics: readonly N[]
   /**
    * Called with each record that cannot be deserialized, which is then skipped. Without it, the loop throws

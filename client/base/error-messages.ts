@@ -97,6 +97,27 @@ export const errorMessages: {
     message: 'another member with the same group instance id has taken over',
     advice: 'give every member an instance id of its own',
   },
+  UNRELEASED_INSTANCE_ID: {
+    message: 'a member with the same group instance id is still in the group',
+    advice: 'give every member an instance id of its own; after a crash, wait for the session timeout',
+  },
+  STALE_MEMBER_EPOCH: {
+    message: 'the assignment has changed, and others may own the partitions',
+    advice: 'read the records again: their new owner may have processed them',
+  },
+  UNSUPPORTED_ASSIGNOR: {
+    message: 'the coordinator has no such assignor',
+    advice: "set remoteAssignor to 'uniform' or 'range'",
+  },
+  INVALID_REGULAR_EXPRESSION: {
+    message: 'not a valid pattern',
+    advice: 'topicPattern must be valid in RE2, which has no backreferences or lookaround',
+  },
+  INVALID_RECORD_STATE: {
+    message: 'the consumer no longer holds the lock on the record',
+    advice:
+      'the record is delivered again; if this is frequent, raise share.record.lock.duration.ms of the group',
+  },
   GROUP_MAX_SIZE_REACHED: {
     message: 'the group is full',
     advice: 'raise group.max.size, or run fewer members',

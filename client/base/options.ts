@@ -18,6 +18,7 @@ const otherNames: { readonly [name: string]: readonly string[] } = {
   enableidempotence: ['idempotent'],
   allowautotopiccreation: ['createTopics'],
   maxinflightrequests: ['inFlightMax'],
+  groupremoteassignor: ['remoteAssignor'],
   loglevel: ['logger'],
   numpartitions: ['partitions'],
   configentries: ['configs'],

@@ -8,6 +8,7 @@ import { checkOptions, checkTypes } from '../base/options.ts'
 import { checkPartition, checkTopic, distinctPartitions, type TopicPartition } from '../base/partition.ts'
 import { checkMinimum, withoutUndefined } from '../base/settings.ts'
 import { type AssignorName, assignorNamed } from './assignors.ts'
+import { checkGroupProtocol, toRe2 } from './group-protocol.ts'
 import type { RestoredState } from './restored-state.ts'
 
 /**
@@ -38,10 +39,22 @@ export interface ConsumerOptions {
    * of them.
    */
   readonly topics?: readonly string[]
+  /**
+   * With groupProtocol 'consumer': also reads the topics that match, now or later. A string is an RE2 pattern for the
+   * whole name, as in other clients. A RegExp may match any part of the name, and must be valid in RE2.
+   */
+  readonly topicPattern?: string | RegExp
   /** Fixed partitions instead of `topics`, each optionally with its own start. */
   readonly assignments?: readonly (TopicPartition & { readonly from?: Position })[]
   /** group.id: offsets are committed for this group. */
   readonly groupId?: string
+  /**
+   * group.protocol: with 'consumer' (KIP-848) the coordinator assigns the partitions, and a rebalance interrupts only
+   * those that move. `sessionTimeoutMs`, `heartbeatIntervalMs` and `assignors` belong to 'classic'.
+   */
+  readonly groupProtocol?: 'classic' | 'consumer'
+  /** group.remote.assignor: the coordinator's assignor with groupProtocol 'consumer', 'uniform' or 'range'. */
+  readonly remoteAssignor?: string
   /** group.instance.id: a static member keeps its partitions when it restarts within the session time-out. */
   readonly groupInstanceId?: string
   /** Where to start when the group has no committed offset, or without a group. */
@@ -99,13 +112,17 @@ export interface ConsumerOptions {
   readonly signal?: AbortSignal
 }
 
+type Nullable = 'groupId' | 'groupInstanceId' | 'remoteAssignor' | 'topicPattern' | 'assignments'
 type Hooks = 'rebalance' | 'onTruncated' | 'signal'
 
 export interface ConsumerSettings
-  extends Required<Omit<ConsumerOptions, 'groupId' | 'groupInstanceId' | 'assignments' | Hooks>>,
+  extends Required<Omit<ConsumerOptions, Nullable | Hooks>>,
     Pick<ConsumerOptions, Hooks> {
   readonly groupId: string | null
   readonly groupInstanceId: string | null
+  readonly remoteAssignor: string | null
+  /** In RE2 syntax. */
+  readonly topicPattern: string | null
   readonly assignments: ConsumerOptions['assignments'] | null
   /** False when `offsetReset` is derived from `from`. */
   readonly hasOffsetReset: boolean
@@ -118,6 +135,8 @@ export function consumerSettingsOf(options: ConsumerOptions): ConsumerSettings {
   const defaults = {
     groupId: null,
     groupInstanceId: null,
+    groupProtocol: 'classic' as const,
+    remoteAssignor: null,
     isolation: 'read_uncommitted' as const,
     stopAtEnd: false,
     autoCommit: options?.groupId !== undefined,
@@ -137,6 +156,7 @@ export function consumerSettingsOf(options: ConsumerOptions): ConsumerSettings {
   }
   checkOptions('consumer', options, [...Object.keys(defaults), ...otherOptions])
   checkTypes(defaults, options)
+  checkGroupProtocol(options)
   const { from = 'end', topics = [], assignments, rebalance = {} } = options
   for (const [name, list] of Object.entries({ topics, assignments: assignments ?? [] })) {
     if (!Array.isArray(list)) throw new InvalidArgument(`${name} must be a list, not ${describeValue(list)}`)
@@ -150,6 +170,7 @@ export function consumerSettingsOf(options: ConsumerOptions): ConsumerSettings {
     ...withoutUndefined(options),
     from,
     topics: [...new Set(topics)],
+    topicPattern: options.topicPattern === undefined ? null : toRe2(options.topicPattern),
     assignments: assignments === undefined ? null : distinctPartitions(assignments),
     hasOffsetReset: options.offsetReset !== undefined,
   }
@@ -157,7 +178,7 @@ export function consumerSettingsOf(options: ConsumerOptions): ConsumerSettings {
     const given = describeValue(settings.isolation)
     throw new InvalidArgument(`isolation must be 'read_committed' or 'read_uncommitted', not ${given}`)
   }
-  if ((settings.topics.length === 0) === (settings.assignments === null)) {
+  if ((settings.topics.length === 0 && settings.topicPattern === null) === (settings.assignments === null)) {
     throw new InvalidArgument('a consumer needs topics or assignments, and not both')
   }
   if (settings.groupId === '') throw new InvalidArgument('groupId must not be empty')
@@ -182,7 +203,16 @@ export function consumerSettingsOf(options: ConsumerOptions): ConsumerSettings {
   return settings
 }
 
-const otherOptions = ['topics', 'assignments', 'from', 'offsetReset', 'rebalance', 'onTruncated', 'signal']
+const otherOptions = [
+  'topics',
+  'topicPattern',
+  'assignments',
+  'from',
+  'offsetReset',
+  'rebalance',
+  'onTruncated',
+  'signal',
+]
 
 const counts = [
   'fetchBytesMax',

@@ -16,9 +16,11 @@ import { checkPosition, type OffsetToCommit, type Position } from '../base/offse
 import { partitionName, type TopicPartition, toTopicPartition } from '../base/partition.ts'
 import { TimeSlice } from '../base/time-slice.ts'
 import type { Cluster } from '../connection/cluster.ts'
+import { ConsumerGroupMember } from './consumer-group-member.ts'
 import { type ConsumerOptions, type ConsumerSettings, consumerSettingsOf } from './consumer-settings.ts'
 import { GroupMember } from './group-member.ts'
 import type { GroupMembership } from './group-offsets.ts'
+import type { Member } from './member.ts'
 import type { OffsetCommitter, UncommittedOffsets } from './offset-committer.ts'
 import type { ConsumerRecord, PartitionReader } from './partition-reader.ts'
 import { RecordDelivery } from './record-delivery.ts'
@@ -52,7 +54,7 @@ export class Consumer implements AsyncIterable<ConsumerRecord> {
   readonly #delivery: RecordDelivery
   readonly #committer: OffsetCommitter
   /** null when the consumer reads fixed partitions. */
-  readonly #member: GroupMember | null
+  readonly #member: Member | null
   /** Settles when the member has left its group or failed. */
   #membership: Promise<void> | null = null
   #hasStarted = false
@@ -73,10 +75,24 @@ export class Consumer implements AsyncIterable<ConsumerRecord> {
         : { groupId, memberId: '', generationId: -1, groupInstanceId: isMember ? groupInstanceId : null }
     this.#delivery = new RecordDelivery(cluster, this.#settings, this.#scope, fetchPurpose, membership)
     this.#committer = this.#delivery.committer
-    this.#member =
-      membership === null || !isMember
-        ? null
-        : new GroupMember(cluster, this.#settings, membership, groupPurpose, this.#scope, this.#delivery)
+    if (membership === null || !isMember) this.#member = null
+    else if (this.#settings.groupProtocol === 'consumer')
+      this.#member = new ConsumerGroupMember(
+        cluster.within(this.#scope),
+        this.#settings,
+        membership,
+        groupPurpose,
+        this.#delivery,
+      )
+    else
+      this.#member = new GroupMember(
+        cluster,
+        this.#settings,
+        membership,
+        groupPurpose,
+        this.#scope,
+        this.#delivery,
+      )
     const unregister = cluster.register(this, (reason) => this.#scope.cancel(reason))
     this.#scope.onCancel((reason) => {
       unregister()

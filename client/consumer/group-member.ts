@@ -17,7 +17,7 @@ import { SyncGroup } from '../../src/protocol/apis/sync-group.ts'
 import { encodeAssignment } from '../../src/protocol/consumer-protocol.ts'
 import type { ResponseOf } from '../../src/protocol/notation.ts'
 import type { CancellationScope } from '../base/cancellation-scope.ts'
-import { asKafkaError, BrokerRefused, expectNoError, type KafkaError, refused } from '../base/errors.ts'
+import { asKafkaError, BrokerRefused, expectNoError, refused } from '../base/errors.ts'
 import { partitionName, type TopicPartition } from '../base/partition.ts'
 import type { Timer } from '../base/transport.ts'
 import type { ConnectionPurpose } from '../connection/broker-pool.ts'
@@ -26,19 +26,9 @@ import { type Assignor, assignorNamed } from './assignors.ts'
 import type { ConsumerSettings } from './consumer-settings.ts'
 import { checkTopicAccess, computeAssignment } from './group-assignment.ts'
 import type { GroupMembership } from './group-offsets.ts'
-import { PollWatch, type RecordLoop } from './poll-watch.ts'
+import type { Member, MemberListener } from './member.ts'
+import { PollWatch, warnOfHangingLoop } from './poll-watch.ts'
 import { decodeAssignedPartitions, encodeSubscriptionFor, partitionsByTopic } from './subscription.ts'
-
-export interface MemberListener extends RecordLoop {
-  /** The member's whole assignment. Partitions that it lists again continue where they are. */
-  partitionsAssigned(partitions: readonly TopicPartition[]): Promise<void>
-  /**
-   * Resolves when the application has stopped processing these partitions and its progress is committed.
-   * @param isLost the member has lost its membership, so the coordinator would reject commits
-   */
-  partitionsRevoked(partitions: readonly TopicPartition[], isLost: boolean): Promise<void>
-  failed(error: KafkaError): void
-}
 
 const assignmentVersion = 1
 const protocolType = 'consumer'
@@ -46,7 +36,7 @@ const protocolType = 'consumer'
 /** After these errors the coordinator does not consider this client a member. */
 const membershipLost = new Set<string>(['UNKNOWN_MEMBER_ID', 'ILLEGAL_GENERATION'])
 
-export class GroupMember {
+export class GroupMember implements Member {
   readonly #cluster: Cluster
   readonly #settings: ConsumerSettings
   /** Shared with the committer, which needs the present member id and generation. */
@@ -307,11 +297,7 @@ export class GroupMember {
     if (this.#membership.memberId === '') return true
     const { sessionTimeoutMs, maxPollIntervalMs } = this.#settings
     this.#isStable = false
-    this.#cluster.delays.warn(
-      { groupId: this.#groupId },
-      `consumer: the loop has not asked for a record for maxPollIntervalMs (${maxPollIntervalMs} ms), so it leaves group ` +
-        `${this.#groupId} until it goes on: process fewer records at a time, or raise maxPollIntervalMs`,
-    )
+    warnOfHangingLoop(this.#cluster, this.#groupId, maxPollIntervalMs)
     await this.#sendLeave(sessionTimeoutMs, 'the loop exceeded maxPollIntervalMs')
     return true
   }

@@ -4,7 +4,7 @@ import { OffsetCommit } from '../../src/protocol/apis/offset-commit.ts'
 import { OffsetFetch } from '../../src/protocol/apis/offset-fetch.ts'
 import type { TxnOffsetCommit } from '../../src/protocol/apis/txn-offset-commit.ts'
 import type { ResponseOf } from '../../src/protocol/notation.ts'
-import { BrokerRefused, expectNoError } from '../base/errors.ts'
+import { asKafkaError, BrokerRefused, expectNoError } from '../base/errors.ts'
 import type { CommittedOffset, OffsetToCommit } from '../base/offsets.ts'
 import { distinctPartitions, groupByTopic, type TopicPartition } from '../base/partition.ts'
 import type { Cluster } from '../connection/cluster.ts'
@@ -14,9 +14,40 @@ export interface GroupMembership {
   readonly groupId: string
   /** Empty before the member has joined, and for commits from outside the group. */
   memberId: string
-  /** -1 whenever `memberId` is empty. */
+  /** The generation, or the member epoch of the consumer protocol. -1 whenever `memberId` is empty. */
   generationId: number
   readonly groupInstanceId: string | null
+  /** With the consumer protocol: resolves when a heartbeat has brought `generationId` up to date. */
+  refreshEpoch?: () => Promise<void>
+}
+
+/** The right to commit certain partitions. */
+export interface CommitClaim {
+  /** A copy, because a commit must not carry over to a later generation, in which others may own the partitions. */
+  readonly membership: Readonly<GroupMembership>
+  /** Resolves with the present membership if the member has owned the partitions all along, else with null. */
+  readonly renew?: () => Promise<Readonly<GroupMembership> | null>
+}
+
+/**
+ * With the consumer protocol, a member's epoch also advances while it keeps its partitions. A commit that was rejected
+ * for that reason is repeated with the new epoch. TxnOffsetCommit reports it as ILLEGAL_GENERATION.
+ */
+export async function commitWithClaim(
+  claim: CommitClaim,
+  commit: (membership: Readonly<GroupMembership>) => Promise<void>,
+): Promise<void> {
+  for (let { membership } = claim; ; ) {
+    try {
+      return await commit(membership)
+    } catch (error) {
+      const { code } = asKafkaError(error)
+      const isStale = code === 'STALE_MEMBER_EPOCH' || code === 'ILLEGAL_GENERATION'
+      const renewed = isStale ? await claim.renew?.() : null
+      if (renewed == null || renewed.generationId <= membership.generationId) throw error
+      membership = renewed
+    }
+  }
 }
 
 /** Returns the membership of a client that commits from outside the group, which must have no members. */

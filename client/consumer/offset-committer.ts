@@ -10,11 +10,11 @@ import type { Timer } from '../base/transport.ts'
 import type { Cluster } from '../connection/cluster.ts'
 import type { ConsumerSettings } from './consumer-settings.ts'
 import type { Fetcher } from './fetcher.ts'
-import { commitOffsets, type GroupMembership } from './group-offsets.ts'
+import { type CommitClaim, commitOffsets, commitWithClaim, type GroupMembership } from './group-offsets.ts'
 import { isOfDeletedTopic, type PartitionReader } from './partition-reader.ts'
 
 export interface UncommittedOffsets {
-  readonly membership: Readonly<GroupMembership>
+  readonly claim: CommitClaim
   readonly offsets: readonly OffsetToCommit[]
   readonly committed: () => void
 }
@@ -69,7 +69,7 @@ export class OffsetCommitter {
   async commitProcessed(): Promise<void> {
     if (!this.#settings.autoCommit) return
     const offsets = this.#presentReaders()
-      .filter(({ processed, committed }) => processed >= 0 && processed !== committed)
+      .filter(({ processed, committed, isLost }) => !isLost && processed >= 0 && processed !== committed)
       .map(({ topic, partition, processed: offset, processedEpoch: leaderEpoch }) => ({
         topic,
         partition,
@@ -105,7 +105,11 @@ export class OffsetCommitter {
     if (this.#settings.autoCommit)
       throw new InvalidArgument('a consumer whose offsets are part of transactions needs autoCommit: false')
     const offsets = this.#deliveredOffsets()
-    return { membership: { ...this.#membership }, offsets, committed: () => this.#markCommitted(offsets) }
+    return {
+      claim: this.#claim(this.#membership, offsets),
+      offsets,
+      committed: () => this.#markCommitted(offsets),
+    }
   }
 
   #deliveredOffsets(): OffsetToCommit[] {
@@ -139,24 +143,40 @@ export class OffsetCommitter {
       if (!Number.isSafeInteger(offset) || offset < 0)
         throw new InvalidArgument(`offset must be a whole number from 0, not ${describeValue(offset)}`)
     }
-    // A copy, because a commit must not carry over to a later generation, in which others may own the
-    // partitions.
-    const membership = { ...this.#membership }
-    const { groupId, memberId } = membership
+    const claim = this.#claim(this.#membership, offsets)
+    const { groupId, memberId } = claim.membership
     for (const offset of offsets) this.#newest.set(partitionName(offset), offset)
     let sent = offsets
-    await this.#cluster.retry(
-      `commit for group ${groupId}`,
-      () => {
-        // A retry must not undo a later commit.
-        sent = offsets.map((offset) => this.#newest.get(partitionName(offset)) ?? offset)
-        return commitOffsets(this.#cluster, membership, sent)
-      },
-      // A deleted topic will not return.
-      { isFinal: ({ code }) => code === 'UNKNOWN_TOPIC_OR_PARTITION' },
+    await commitWithClaim(claim, (membership) =>
+      this.#cluster.retry(
+        `commit for group ${groupId}`,
+        () => {
+          // A retry must not undo a later commit.
+          sent = offsets.map((offset) => this.#newest.get(partitionName(offset)) ?? offset)
+          return commitOffsets(this.#cluster, membership, sent)
+        },
+        // A deleted topic will not return.
+        { isFinal: ({ code }) => code === 'UNKNOWN_TOPIC_OR_PARTITION' },
+      ),
     )
     if (channels.committed.hasSubscribers) channels.committed.publish({ groupId, memberId, offsets: sent })
     this.#markCommitted(sent)
+  }
+
+  #claim(live: Readonly<GroupMembership>, offsets: readonly OffsetToCommit[]): CommitClaim {
+    const { refreshEpoch } = live
+    if (refreshEpoch === undefined) return { membership: { ...live } }
+    const names = new Set(offsets.map(partitionName))
+    const readers = this.#fetcher.readers.filter(({ name }) => names.has(name))
+    const isOwner = (): boolean => {
+      const present = new Set(this.#fetcher.readers)
+      return readers.length === names.size && readers.every((reader) => present.has(reader) && !reader.isLost)
+    }
+    const renew = async () => {
+      if (isOwner()) await refreshEpoch()
+      return isOwner() ? { ...live } : null
+    }
+    return { membership: { ...live }, renew }
   }
 
   #markCommitted(offsets: readonly OffsetToCommit[]): void {

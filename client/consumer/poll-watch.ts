@@ -4,6 +4,7 @@
  * @source KIP-62
  */
 import type { Clock } from '../base/transport.ts'
+import type { Cluster } from '../connection/cluster.ts'
 
 /** The application's loop. */
 export interface RecordLoop {
@@ -13,6 +14,14 @@ export interface RecordLoop {
   readonly isPolling: boolean
   /** Resolves when the loop has asked more often than `polls` times. */
   nextPoll(polls: number): Promise<void>
+}
+
+export function warnOfHangingLoop({ delays }: Cluster, groupId: string, maxPollIntervalMs: number): void {
+  delays.warn(
+    { groupId },
+    `consumer: the loop has not asked for a record for maxPollIntervalMs (${maxPollIntervalMs} ms), so it leaves group ` +
+      `${groupId} until it goes on: process fewer records at a time, or raise maxPollIntervalMs`,
+  )
 }
 
 export class PollWatch {

@@ -11,8 +11,8 @@ import type { ConnectionPurpose } from '../connection/broker-pool.ts'
 import type { Cluster } from '../connection/cluster.ts'
 import type { ConsumerSettings, RebalanceHooks } from './consumer-settings.ts'
 import { Fetcher, type FetcherListener } from './fetcher.ts'
-import type { MemberListener } from './group-member.ts'
 import type { GroupMembership } from './group-offsets.ts'
+import type { MemberListener } from './member.ts'
 import { OffsetCommitter } from './offset-committer.ts'
 import { PartitionReader } from './partition-reader.ts'
 import { RevokedReaders } from './revoked-readers.ts'
@@ -82,6 +82,17 @@ export class RecordDelivery implements FetcherListener, MemberListener {
     this.wake()
   }
 
+  reconciled(): void {
+    this.wake()
+  }
+
+  partitionsLost(): void {
+    for (const reader of this.readers) {
+      reader.isRevoked = true
+      reader.isLost = true
+    }
+  }
+
   /** The loop throws the error once. The next loop tries again. */
   failed(error: KafkaError): void {
     if (this.#scope.isCancelled) return
@@ -139,6 +150,8 @@ export class RecordDelivery implements FetcherListener, MemberListener {
   async partitionsAssigned(
     partitions: readonly (TopicPartition & { readonly from?: Position })[],
   ): Promise<void> {
+    // The application has been told that its partitions are revoked.
+    if (this.isClosing) return
     const { isolation, expandedBytesMax, groupId, rebalance, restored } = this.#settings
     const start = groupId === null ? this.#settings.from : 'committed'
     const options = { isReadCommitted: isolation === 'read_committed', expandedBytesMax }
@@ -170,13 +183,16 @@ export class RecordDelivery implements FetcherListener, MemberListener {
     const revoked = this.readers.filter((reader) => names.has(reader.name))
     for (const reader of revoked) {
       reader.isRevoked = true
-      reader.isLost = isLost
+      reader.isLost ||= isLost
     }
-    if (this.#current?.isRevoked === true) await this.#waitForLoop()
-    await this.reportRevoked(revoked.map(toTopicPartition), isLost)
-    if (!isLost) await this.committer.commitProcessed()
-    if (this.#current?.isRevoked === true) this.#current = null
-    const kept = this.readers.filter((reader) => !reader.isRevoked)
+    const isInUse = (): boolean => this.#current !== null && names.has(this.#current.name)
+    if (isInUse()) await this.#waitForLoop()
+    // The membership may have ended meanwhile.
+    const hasLost = isLost || revoked.some((reader) => reader.isLost)
+    if (!this.isClosing) await this.reportRevoked(revoked.map(toTopicPartition), hasLost)
+    if (!hasLost) await this.committer.commitProcessed()
+    if (isInUse()) this.#current = null
+    const kept = this.readers.filter((reader) => !names.has(reader.name))
     if (kept.length === 0) this.#hasAssignment = false
     this.fetcher.assign(kept)
     this.revoked.add(revoked)

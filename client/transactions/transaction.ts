@@ -17,7 +17,7 @@ import {
 import type { OffsetToCommit } from '../base/offsets.ts'
 import type { ProducerRecord, RecordMetadata } from '../base/record.ts'
 import type { Consumer } from '../consumer/consumer.ts'
-import { outsideGroup } from '../consumer/group-offsets.ts'
+import { commitWithClaim, outsideGroup } from '../consumer/group-offsets.ts'
 import type { DeliveryCallback } from '../producer/producer-batch.ts'
 import type { RecordAccumulator } from '../producer/record-accumulator.ts'
 import type { TransactionProtocol } from './transaction-protocol.ts'
@@ -104,9 +104,9 @@ export class Transaction {
         await this.#protocol.commitOffsets(outsideGroup(of.groupId), of.offsets)
         return
       }
-      const { membership, offsets, committed } = of.uncommitted()
+      const { claim, offsets, committed } = of.uncommitted()
       if (offsets.length === 0) return
-      await this.#protocol.commitOffsets(membership, offsets)
+      await commitWithClaim(claim, (membership) => this.#protocol.commitOffsets(membership, offsets))
       this.#onCommitted.push(committed)
     } catch (cause) {
       const error = asKafkaError(cause)

@@ -1,0 +1,55 @@
+/** Which options of a consumer belong to which group protocol. */
+import { types } from 'node:util'
+import { describeValue } from '../base/describe-value.ts'
+import { InvalidArgument } from '../base/errors.ts'
+import type { ConsumerOptions } from './consumer-settings.ts'
+
+/** What replaces each option of the classic protocol. */
+const classicOptions = {
+  sessionTimeoutMs: 'set the group config consumer.session.timeout.ms',
+  heartbeatIntervalMs: 'set the group config consumer.heartbeat.interval.ms',
+  assignors: 'the coordinator assigns the partitions, so use remoteAssignor',
+} as const
+
+/** @throws InvalidArgument naming an option that the protocol would ignore */
+export function checkGroupProtocol(options: ConsumerOptions): void {
+  const { groupProtocol = 'classic', remoteAssignor } = options
+  if (groupProtocol === 'classic') {
+    for (const name of ['remoteAssignor', 'topicPattern'] as const) {
+      if (options[name] !== undefined) throw new InvalidArgument(`${name} needs groupProtocol: 'consumer'`)
+    }
+    return
+  }
+  if (groupProtocol !== 'consumer') {
+    const given = describeValue(groupProtocol)
+    const hint = groupProtocol === 'share' ? '; for a share group, use client.shareConsumer()' : ''
+    throw new InvalidArgument(`groupProtocol must be 'classic' or 'consumer', not ${given}${hint}`)
+  }
+  if (options.groupId === undefined || options.assignments !== undefined)
+    throw new InvalidArgument("groupProtocol 'consumer' needs a groupId, and topics or topicPattern")
+  for (const [name, instead] of Object.entries(classicOptions)) {
+    if (options[name as keyof typeof classicOptions] !== undefined)
+      throw new InvalidArgument(`${name} does not apply to groupProtocol 'consumer': ${instead}`)
+  }
+  if (remoteAssignor !== undefined && (typeof remoteAssignor !== 'string' || remoteAssignor === ''))
+    throw new InvalidArgument(
+      `remoteAssignor must be a name such as 'range', not ${describeValue(remoteAssignor)}`,
+    )
+  if (options.stopAtEnd === true && options.topicPattern !== undefined)
+    throw new InvalidArgument(
+      'stopAtEnd cannot be used with topicPattern: brokers resolve it in the background',
+    )
+}
+
+/**
+ * Brokers match an RE2 pattern against the whole name, whereas a RegExp matches any part of it.
+ * @throws InvalidArgument
+ */
+export function toRe2(pattern: string | RegExp): string {
+  if (typeof pattern === 'string' && pattern !== '') return pattern
+  if (!types.isRegExp(pattern))
+    throw new InvalidArgument(
+      `topicPattern must be a RegExp or a pattern in RE2 syntax, not ${describeValue(pattern)}`,
+    )
+  return `${pattern.ignoreCase ? '(?i)' : ''}${pattern.sticky ? '' : '.*'}(?:${pattern.source}).*`
+}
