@@ -11,6 +11,7 @@
  *     producer/      producer, record accumulator, sender
  *     transactions/  transactions of a producer, with the offsets of a consumer
  *     consumer/      consumer, fetcher, group membership, assignors
+ *     share/         share consumer: handlers, share sessions, locks, dead letters
  *     admin/         topics, configs, groups, reassignments
  *     snapshots/     snapshots of an application's state
  *     avro/          Avro serde and schema registry; avro.ts is an entry point of its own
@@ -28,6 +29,8 @@ import { Consumer } from './consumer/consumer.ts'
 import type { ConsumerOptions } from './consumer/consumer-settings.ts'
 import { Producer } from './producer/producer.ts'
 import type { ProducerOptions } from './producer/producer-settings.ts'
+import { ShareConsumer } from './share/share-consumer.ts'
+import type { ShareConsumerOptions } from './share/share-settings.ts'
 import { Snapshots } from './snapshots/snapshots.ts'
 import { TypedClient } from './typed.ts'
 
@@ -117,6 +120,16 @@ export type { DeliveryCallback } from './producer/producer-batch.ts'
 export type { ProducerOptions } from './producer/producer-settings.ts'
 export type { OAuthBearerOptions, PasswordOptions, SaslOptions } from './security/sasl-options.ts'
 export type { BearerToken, TokenProvider } from './security/tokens.ts'
+export {
+  type Acknowledgement,
+  type HandlerContext,
+  LockLost,
+  RejectRecord,
+  type ShareHandler,
+  type ShareRecord,
+} from './share/record-lock.ts'
+export type { ShareConsumer } from './share/share-consumer.ts'
+export type { DeadLetterOptions, ShareConsumerOptions } from './share/share-settings.ts'
 export type {
   NewSnapshot,
   RestoredSnapshot,
@@ -167,6 +180,12 @@ export class Client {
     return new Consumer(this.#cluster, options)
   }
 
+  /** Returns a worker for a queue. It starts with `run`. */
+  shareConsumer(options: ShareConsumerOptions): ShareConsumer {
+    this.#throwIfClosed()
+    return new ShareConsumer(this.#cluster, options)
+  }
+
   admin(options: AdminOptions = {}): Admin {
     this.#throwIfClosed()
     return new Admin(this.#cluster, options)
@@ -177,7 +196,10 @@ export class Client {
     return new TypedClient(this, topics)
   }
 
-  /** Flushes all producers, makes all consumers leave their groups, and closes all connections. */
+  /**
+   * Waits for the handlers of share consumers, flushes all producers, makes all consumers leave their groups, and closes
+   * all connections.
+   */
   close(options: { timeoutMs?: number } = {}): Promise<void> {
     this.#closing ??= this.#close(options)
     return this.#closing
@@ -188,7 +210,16 @@ export class Client {
   }
 
   async #close(options: { timeoutMs?: number }): Promise<void> {
-    await Promise.all([...this.#cluster.closeables].map((closeable) => closeable.close(options)))
+    const { closeables, clock } = this.#cluster
+    const first = [...closeables].filter(({ closesFirst }) => closesFirst === true)
+    let rest = options
+    if (first.length > 0) {
+      const start = clock.monotonic()
+      await Promise.allSettled(first.map((closeable) => closeable.close(options)))
+      if (options.timeoutMs !== undefined)
+        rest = { timeoutMs: Math.max(0, options.timeoutMs - (clock.monotonic() - start)) }
+    }
+    await Promise.all([...closeables].map((closeable) => closeable.close(rest)))
     this.#cluster.close()
   }
 

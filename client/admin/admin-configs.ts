@@ -1,4 +1,4 @@
-/** Configs of topics and brokers. */
+/** Configs of topics, brokers and groups. */
 import { DescribeConfigs } from '../../src/protocol/apis/describe-configs.ts'
 import { IncrementalAlterConfigs } from '../../src/protocol/apis/incremental-alter-configs.ts'
 import { describeValue } from '../base/describe-value.ts'
@@ -9,7 +9,7 @@ import { itemResult, retryFailedItems } from './item-results.ts'
 
 /** The name of a broker is its id. The empty name stands for the defaults of all brokers. */
 export interface ConfigResource {
-  readonly type: 'topic' | 'broker'
+  readonly type: 'topic' | 'broker' | 'group'
   readonly name: string
 }
 
@@ -36,7 +36,7 @@ const sources = [
 ] as const
 export type ConfigSource = (typeof sources)[number]
 
-const resourceTypes = { topic: 2, broker: 4 } as const
+const resourceTypes = { topic: 2, broker: 4, group: 32 } as const
 const defaultSource = sources.indexOf('default')
 
 export async function describeConfigs(
@@ -100,7 +100,7 @@ function targetOf(resource: ConfigResource): RequestTarget {
   checkOptions('resource', resource, ['type', 'name'])
   if (!Object.hasOwn(resourceTypes, resource.type))
     throw new InvalidArgument(
-      `resource: type must be 'topic' or 'broker', not ${describeValue(resource.type)}`,
+      `resource: type must be 'topic', 'broker' or 'group', not ${describeValue(resource.type)}`,
     )
   return resource.type === 'broker' && resource.name !== '' ? Number(resource.name) : 'any'
 }

@@ -44,6 +44,14 @@ export interface ClientEvents {
   assigned: { groupId: string; partitions: readonly TopicPartition[] }
   revoked: { groupId: string; partitions: readonly TopicPartition[]; isLost: boolean }
   committed: { groupId: string; memberId: string; offsets: readonly OffsetToCommit[] }
+  /** A broker has confirmed the outcome of a delivery to a share consumer (`error` is null), or has not. */
+  acknowledged: TopicPartition & {
+    groupId: string
+    offset: number
+    deliveryCount: number
+    outcome: 'accepted' | 'released' | 'rejected'
+    error: KafkaError | null
+  }
   truncated: Truncation
 }
 
@@ -63,5 +71,6 @@ export const channels: Channels = {
   assigned: channel('lograft:client:assigned'),
   revoked: channel('lograft:client:revoked'),
   committed: channel('lograft:client:committed'),
+  acknowledged: channel('lograft:client:acknowledged'),
   truncated: channel('lograft:client:truncated'),
 }

@@ -20,6 +20,8 @@ export type ErrorCode =
   | 'SERDE_FAILED'
   | 'REGISTRY_FAILED'
   | 'TLS_FAILED'
+  | 'RECORD_REJECTED'
+  | 'LOCK_LOST'
 
 export interface ErrorOptions {
   readonly retriable?: boolean

@@ -35,6 +35,8 @@ const coordinatorsMax = 1_000
 
 /** A producer or a consumer. */
 export interface Closeable {
+  /** The client closes all others only after this one. */
+  readonly closesFirst?: boolean
   close(options: { timeoutMs?: number }): Promise<void>
 }
 

@@ -71,6 +71,8 @@ export class Connection {
   #drainCallbacks: (() => void)[] = []
   /** Called once when the connection has closed. */
   onClose: (reason: KafkaError) => void = () => {}
+  /** The same, for the share session that lives on this connection. */
+  onSessionEnd: ((reason: KafkaError) => void) | null = null
 
   constructor(stream: Stream, options: ConnectionOptions) {
     this.address = options.address
@@ -208,6 +210,7 @@ export class Connection {
     for (const pending of waiting) this.#reject(pending, reason)
     this.#handleDrain()
     this.onClose(reason)
+    this.onSessionEnd?.(reason)
   }
 
   #handleDrain(): void {

@@ -1,5 +1,4 @@
 /** Which options of a consumer belong to which group protocol. */
-import { types } from 'node:util'
 import { describeValue } from '../base/describe-value.ts'
 import { InvalidArgument } from '../base/errors.ts'
 import type { ConsumerOptions } from './consumer-settings.ts'
@@ -47,7 +46,8 @@ export function checkGroupProtocol(options: ConsumerOptions): void {
  */
 export function toRe2(pattern: string | RegExp): string {
   if (typeof pattern === 'string' && pattern !== '') return pattern
-  if (!types.isRegExp(pattern))
+  // A RegExp of a different realm, as under jest, is no instance of this one's.
+  if (typeof pattern === 'string' || Object.prototype.toString.call(pattern) !== '[object RegExp]')
     throw new InvalidArgument(
       `topicPattern must be a RegExp or a pattern in RE2 syntax, not ${describeValue(pattern)}`,
     )

@@ -5,6 +5,7 @@ import { startApacheKafka } from '../../wire/apache-kafka.ts'
 import { kafkaJars } from '../../wire/java.ts'
 import { consumerProtocol, quickGroups } from './consumer-protocol.ts'
 import { createContext } from './context.ts'
+import { shareGroups } from './share-groups.ts'
 
 const settings = {
   ...quickGroups,
@@ -21,5 +22,6 @@ t.test('the client with Apache Kafka', { skip: kafkaJars.skip }, async (t) => {
   const address = process.env.LOGRAFT_TEST_BOOTSTRAP ?? (await startApacheKafka(t, 'PLAINTEXT', settings))
   const context = createContext(address)
   await t.test('the consumer protocol', (t) => consumerProtocol(t, context))
+  await t.test('share groups', (t) => shareGroups(t, context))
   await context.client.close()
 })

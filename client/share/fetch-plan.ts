@@ -1,0 +1,54 @@
+/**
+ * Divides the records that a consumer can take among its brokers. An acquired record is locked and has used up one of
+ * its deliveries, so the fetches in flight never ask for more than that number together.
+ */
+
+export interface FetchCandidate {
+  /** Its last fetch has acquired nothing. */
+  readonly isDrained: boolean
+  /** Handlers work on its records. Their acknowledgements have to wait for the fetch. */
+  readonly hasLocks: boolean
+}
+
+export interface FetchPlan {
+  readonly maxRecords: number
+  readonly maxWaitMs: number
+}
+
+export interface Demand {
+  /** The number of records that the consumer can take. */
+  readonly wanted: number
+  /** How many of these the fetches in flight have asked for. */
+  readonly reserved: number
+  /** The number of brokers that lead assigned partitions, with or without a request in flight. */
+  readonly brokers: number
+  readonly fetchWaitMs: number
+}
+
+/** The wait of a fetch that holds up acknowledgements, or the fetches of other brokers. */
+const shortWaitMs = 50
+
+/**
+ * Returns a plan for each of the first candidates, as far as the demand reaches.
+ * @param candidates the brokers without a request in flight; the one that has waited longest comes first
+ */
+export function planFetches(candidates: readonly FetchCandidate[], demand: Demand): FetchPlan[] {
+  const { wanted, reserved, brokers, fetchWaitMs } = demand
+  const shortMs = Math.min(shortWaitMs, fetchWaitMs)
+  const free = Math.max(0, wanted - reserved)
+  if (brokers === 1)
+    return candidates
+      .slice(0, free)
+      .map(({ hasLocks }) => ({ maxRecords: free, maxWaitMs: hasLocks ? shortMs : fetchWaitMs }))
+  const served = candidates.slice(0, free)
+  // A drained broker is asked for one record, which leaves the rest to those that have a backlog.
+  const backlogs = served.filter(({ isDrained }) => !isDrained).length
+  const share = 1 + Math.floor((free - served.length) / Math.max(1, backlogs))
+  const hasBacklog = candidates.some(({ isDrained }) => !isDrained)
+  return served.map(({ isDrained, hasLocks }) => {
+    const maxRecords = isDrained ? 1 : share
+    // The brokers take turns.
+    if (wanted < brokers) return { maxRecords, maxWaitMs: hasBacklog ? 0 : shortMs }
+    return { maxRecords, maxWaitMs: isDrained && !hasLocks ? fetchWaitMs : shortMs }
+  })
+}

@@ -1,0 +1,199 @@
+/** The locks of one share session, and the acknowledgements and renewals that it has yet to send. */
+import type { KafkaError } from '../base/errors.ts'
+import type { PartitionId } from '../consumer/member-session.ts'
+import { partitionKey } from '../consumer/topic-names.ts'
+import {
+  acknowledgementOf,
+  type PartitionAcknowledgements,
+  type PendingAcknowledgement,
+} from './acknowledgements.ts'
+import type { OffsetRange } from './acquired-records.ts'
+import { LockLost, type LockOwner, RecordLock, type ShareRecord } from './record-lock.ts'
+
+export interface LockListener {
+  /** There is something to send. */
+  acknowledgementsPending(): void
+  /** The last word on a lock that has an outcome: `error` is null when the broker has confirmed it. */
+  settled(lock: RecordLock, error: KafkaError | null): void
+}
+
+/** A lock is renewed after this part of its duration, which leaves time for a fetch in progress and a slow response. */
+const renewalShare = 1 / 3
+
+class PartitionLocks implements LockOwner {
+  readonly partition: PartitionId
+  /** The locks without an outcome, by offset. */
+  readonly undecided = new Map<number, RecordLock>()
+  pending: PendingAcknowledgement[] = []
+  readonly #listener: LockListener
+
+  constructor(partition: PartitionId, listener: LockListener) {
+    this.partition = partition
+    this.#listener = listener
+  }
+
+  acknowledge(lock: RecordLock): void {
+    if (lock.loss !== null) {
+      this.#listener.settled(lock, lock.loss)
+      return
+    }
+    this.undecided.delete(lock.offset)
+    this.pending.push(acknowledgementOf(lock))
+    this.#listener.acknowledgementsPending()
+  }
+
+  /** Gives up the locks that meet the condition. Unsent acknowledgements without a lock go only with all others. */
+  lose(reason: () => KafkaError, isLost?: (lock: RecordLock) => boolean): void {
+    const lost = [...this.undecided.values()].filter((lock) => isLost?.(lock) ?? true)
+    for (const { offset } of lost) this.undecided.delete(offset)
+    const unsent: RecordLock[] = []
+    this.pending = this.pending.filter(({ lock }) => {
+      if (isLost !== undefined && (lock === null || !isLost(lock))) return true
+      if (lock !== null) unsent.push(lock)
+      return false
+    })
+    if (lost.length + unsent.length === 0) return
+    const error = reason()
+    // The application's listeners run last, because they may acknowledge other records.
+    for (const lock of lost) lock.loss = error
+    for (const lock of lost) lock.lose(error)
+    for (const lock of unsent) this.#listener.settled(lock, error)
+  }
+}
+
+export class HeldLocks {
+  /** Monotonic milliseconds: no lock is due for renewal or expires earlier. */
+  checkAt = Infinity
+  canRenew = true
+  readonly #listener: LockListener
+  readonly #partitions = new Map<string, PartitionLocks>()
+  #durationMs = 0
+
+  constructor(listener: LockListener) {
+    this.#listener = listener
+  }
+
+  get hasUndecided(): boolean {
+    return this.#some(({ undecided }) => undecided.size > 0)
+  }
+
+  get hasPending(): boolean {
+    return this.#some(({ pending }) => pending.length > 0)
+  }
+
+  /** Whether all unsent acknowledgements belong to these partitions, which are given by key. */
+  hasPendingOnlyIn(partitions: ReadonlyMap<string, unknown>): boolean {
+    return !this.#some(
+      ({ partition, pending }) => pending.length > 0 && !partitions.has(partitionKey(partition)),
+    )
+  }
+
+  acquire(
+    partition: PartitionId,
+    records: readonly ShareRecord[],
+    now: number,
+    durationMs: number,
+  ): RecordLock[] {
+    const locks = this.#of(partition)
+    this.#durationMs = durationMs
+    if (locks.undecided.size + locks.pending.length > 0) {
+      const offsets = new Set(records.map(({ offset }) => offset))
+      locks.lose(
+        () => new LockLost('the broker has delivered the record again'),
+        ({ offset }) => offsets.has(offset),
+      )
+    }
+    return records.map((record) => {
+      const lock = new RecordLock(record, partition, locks)
+      locks.undecided.set(lock.offset, lock)
+      this.#extend(lock, now)
+      return lock
+    })
+  }
+
+  /** Acknowledges offsets that no handler gets. */
+  skip(partition: PartitionId, ranges: readonly OffsetRange[], type: number): void {
+    for (const { firstOffset, lastOffset } of ranges)
+      this.#of(partition).pending.push({ firstOffset, lastOffset, type, lock: null })
+  }
+
+  /** Gives up expired locks: one of them in a request would make the broker refuse the others of its partition. */
+  expire(now: number): void {
+    if (now < this.checkAt) return
+    const why = this.canRenew
+      ? 'it was not renewed in time, because the broker was slow or the event loop was blocked'
+      : `it lasts ${this.#durationMs} ms, and the broker does not renew locks`
+    this.checkAt = Infinity
+    for (const [key, locks] of this.#partitions) {
+      locks.lose(
+        () => new LockLost(why),
+        ({ expiresAt }) => expiresAt <= now,
+      )
+      for (const { renewAt, expiresAt } of locks.undecided.values())
+        this.checkAt = Math.min(this.checkAt, this.canRenew ? renewAt : Infinity, expiresAt)
+      if (locks.undecided.size + locks.pending.length === 0) this.#partitions.delete(key)
+      for (const { lock } of locks.pending) this.checkAt = Math.min(this.checkAt, lock?.expiresAt ?? Infinity)
+    }
+  }
+
+  /** Returns the renewals that are due, with those that will be soon. Call `expire` first. */
+  takeRenewals(now: number): PartitionAcknowledgements[] {
+    if (now < this.checkAt || !this.canRenew) return []
+    const soon = now + (this.#durationMs * renewalShare) / 2
+    return [...this.#partitions.values()].flatMap(({ partition, undecided }) => {
+      const due = [...undecided.values()].filter(({ renewAt }) => renewAt <= soon)
+      for (const lock of due) lock.renewAt = Infinity
+      return due.length === 0 ? [] : { partition, items: due.map(acknowledgementOf) }
+    })
+  }
+
+  takePending(): PartitionAcknowledgements[] {
+    return [...this.#partitions.values()].flatMap((locks) => {
+      const { partition, pending: items } = locks
+      locks.pending = []
+      return items.length === 0 ? [] : { partition, items }
+    })
+  }
+
+  /** @param sentAt the locks last from this time at the earliest */
+  renewed({ items }: PartitionAcknowledgements, sentAt: number, durationMs: number): void {
+    if (durationMs > 0) this.#durationMs = durationMs
+    for (const { lock } of items) if (lock !== null) this.#extend(lock, sentAt)
+  }
+
+  notRenewed({ partition, items }: PartitionAcknowledgements, cause: KafkaError): void {
+    const refused = new Set(items.map(({ lock }) => lock))
+    this.#of(partition).lose(
+      () => new LockLost(cause.message, { cause }),
+      (lock) => refused.has(lock),
+    )
+  }
+
+  settle({ items }: PartitionAcknowledgements, error: KafkaError | null): void {
+    for (const { lock } of items) if (lock !== null) this.#listener.settled(lock, error)
+  }
+
+  /** Gives up the locks of one partition, or all. */
+  lose(cause: KafkaError, partition?: PartitionId): void {
+    const affected = partition === undefined ? this.#partitions.values() : [this.#of(partition)]
+    for (const locks of affected) locks.lose(() => new LockLost(cause.message, { cause }))
+  }
+
+  #extend(lock: RecordLock, from: number): void {
+    lock.renewAt = from + this.#durationMs * renewalShare
+    lock.expiresAt = from + this.#durationMs
+    this.checkAt = Math.min(this.checkAt, lock.renewAt)
+  }
+
+  #some(condition: (locks: PartitionLocks) => boolean): boolean {
+    for (const locks of this.#partitions.values()) if (condition(locks)) return true
+    return false
+  }
+
+  #of(partition: PartitionId): PartitionLocks {
+    const key = partitionKey(partition)
+    const locks = this.#partitions.get(key) ?? new PartitionLocks(partition, this.#listener)
+    this.#partitions.set(key, locks)
+    return locks
+  }
+}

@@ -1,0 +1,186 @@
+/**
+ * Works on the records of a share group as a queue of jobs: each record goes to one handler of one member at a time,
+ * in any order, until it is accepted, rejected, or has reached the group's delivery limit.
+ *
+ *     const worker = client.shareConsumer({ groupId: 'mailers', topics: ['mails'], concurrency: 10 })
+ *     await worker.run(async (record, { signal }) => send(record.value, { signal }))
+ *
+ * @source KIP-932
+ */
+import { alterConfigs } from '../admin/admin-configs.ts'
+import { CancellationScope } from '../base/cancellation-scope.ts'
+import { describeValue } from '../base/describe-value.ts'
+import { channels } from '../base/diagnostics.ts'
+import { asKafkaError, ClientClosed, InvalidArgument, type KafkaError } from '../base/errors.ts'
+import { checkOptions } from '../base/options.ts'
+import { partitionName, type TopicPartition, toTopicPartition } from '../base/partition.ts'
+import { checkMinimum } from '../base/settings.ts'
+import type { Cluster } from '../connection/cluster.ts'
+import { DeadLetters } from './dead-letters.ts'
+import { describeCause, type RecordLock, type ShareHandler } from './record-lock.ts'
+import { ShareFetcher } from './share-fetcher.ts'
+import { ShareMember } from './share-member.ts'
+import { type ShareConsumerOptions, type ShareSettings, shareSettingsOf } from './share-settings.ts'
+import { Workers } from './workers.ts'
+
+/** The end of `close` is kept for the last acknowledgements: a quarter of its time, at most this. */
+const goodbyeMsMax = 2_000
+
+export class ShareConsumer {
+  /** @internal Its handlers may use the client's producers, which must therefore stay open until they have finished. */
+  readonly closesFirst = true
+  readonly #cluster: Cluster
+  readonly #settings: ShareSettings
+  readonly #member: ShareMember
+  readonly #fetcher: ShareFetcher
+  /** null until the consumer has started. */
+  #workers: Workers | null = null
+  #hasRun = false
+  /** What `run` rejects with. */
+  #failure: { readonly error: unknown } | null = null
+  #closing: Promise<void> | null = null
+
+  /** Use `client.shareConsumer()`. */
+  constructor(parent: Cluster, options: ShareConsumerOptions) {
+    const settings = shareSettingsOf(options)
+    const scope = new CancellationScope(parent.clock)
+    const cluster = parent.within(scope)
+    const id = parent.nextId()
+    const [purpose, groupPurpose] = [`fetch-${id}`, `group-${id}`] as const
+    this.#cluster = cluster
+    this.#settings = settings
+    this.#member = new ShareMember(cluster, settings, groupPurpose)
+    this.#fetcher = new ShareFetcher(
+      { cluster, settings, purpose, member: this.#member },
+      {
+        demand: () => this.#workers?.demand ?? 0,
+        acquired: (locks) => this.#workers?.add(locks),
+        settled: (lock, error) => this.#report(lock, error),
+        failed: (error) => this.#fail(error),
+      },
+    )
+    const { signal } = settings
+    const close = (): void => void this.close()
+    const unregister = parent.register(this, (reason) => scope.cancel(reason))
+    signal?.addEventListener('abort', close)
+    scope.onCancel((reason) => {
+      unregister()
+      signal?.removeEventListener('abort', close)
+      parent.brokers.closeConnections(purpose, reason)
+      parent.brokers.closeConnections(groupPurpose, reason)
+    })
+    if (signal?.aborted === true) close()
+  }
+
+  /** The partitions that the consumer fetches from at present. Other members may have them as well. */
+  get assignment(): readonly TopicPartition[] {
+    return [...this.#fetcher.assignment].map(toTopicPartition)
+  }
+
+  /**
+   * Joins the group and calls the handler for each record. Resolves when the consumer is closed.
+   * @throws KafkaError when the consumer cannot continue, for example without authorization. It is closed then.
+   */
+  async run(handler: ShareHandler): Promise<void> {
+    if (typeof handler !== 'function')
+      throw new InvalidArgument(`run needs a function that handles a record, not ${describeValue(handler)}`)
+    if (this.#hasRun)
+      throw new InvalidArgument('run may be called only once; raise concurrency for more handlers')
+    this.#hasRun = true
+    if (this.#closing === null) {
+      this.#start(handler).catch((error: unknown) => {
+        if (this.#closing === null) this.#fail(asKafkaError(error))
+      })
+    }
+    await new Promise((resolve) => this.#cluster.scope.onCancel(resolve))
+    if (this.#failure !== null) throw this.#failure.error
+  }
+
+  /**
+   * Stops acquiring records, waits for the running handlers, sends their acknowledgements and leaves the group, all
+   * within `timeoutMs`. Handlers that take too long get their signal aborted, and their records are delivered again.
+   * @throws InvalidArgument for invalid options, and nothing else
+   */
+  async close(options: { timeoutMs?: number } = {}): Promise<void> {
+    checkOptions('close', options, ['timeoutMs'])
+    const { timeoutMs = this.#cluster.settings.requestTimeoutMs } = options
+    checkMinimum('timeoutMs', timeoutMs, 0)
+    this.#closing ??= this.#close(timeoutMs)
+    // A second call may be less patient than the first.
+    await this.#cluster.scope.withTimeout(this.#closing, timeoutMs, 'close').catch(() => this.#end())
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close()
+  }
+
+  async #start(handler: ShareHandler): Promise<void> {
+    const cluster = this.#cluster
+    const { groupId, topics, from, deadLetter } = this.#settings
+    if (from !== undefined) {
+      const reset = from === 'beginning' ? 'earliest' : 'latest'
+      await alterConfigs(cluster, { type: 'group', name: groupId }, { 'share.auto.offset.reset': reset }, {})
+    }
+    const { errors } = await cluster.retry(`topics of group ${groupId}`, () =>
+      cluster.metadata.refresh(topics),
+    )
+    for (const topic of topics.filter((name) => errors.get(name) === 'UNKNOWN_TOPIC_OR_PARTITION'))
+      cluster.settings.logger.warn({ topic }, `share consumer: topic ${topic} does not exist; waiting for it`)
+    const deadLetters = deadLetter === undefined ? null : await DeadLetters.open(cluster, groupId, deadLetter)
+    if (this.#closing !== null) return
+    this.#workers = new Workers(cluster, this.#settings, handler, deadLetters, {
+      workerFreed: () => this.#fetcher.wake(),
+      failed: (error) => this.#fail(error),
+    })
+    await this.#member.run((partitions) => {
+      if (this.#closing === null) this.#fetcher.assign(partitions)
+    })
+  }
+
+  async #close(timeoutMs: number): Promise<void> {
+    const { scope } = this.#cluster
+    const goodbyeMs = Math.min(timeoutMs / 4, goodbyeMsMax)
+    const stopped = this.#fetcher.stopFetching().then(() => this.#workers?.idle())
+    // Callbacks of the application that run from here on must find `#closing` set.
+    await Promise.resolve()
+    this.#workers?.stop()
+    await scope.withTimeout(stopped, timeoutMs - goodbyeMs, 'close').catch(() => {})
+    await scope.race(this.#fetcher.close()).catch(() => {})
+    await this.#member.leave(timeoutMs)
+    this.#end()
+  }
+
+  #end(): void {
+    this.#cluster.scope.cancel(new ClientClosed('share consumer'))
+  }
+
+  #fail(error: unknown): void {
+    this.#failure ??= { error }
+    void this.close()
+  }
+
+  #report({ record, offset, outcome, cause, isDelivered }: RecordLock, error: KafkaError | null): void {
+    if (!isDelivered || outcome === null) return
+    const { groupId, onAcknowledgement } = this.#settings
+    const { topic, partition, deliveryCount } = record
+    if (channels.acknowledged.hasSubscribers)
+      channels.acknowledged.publish({ groupId, topic, partition, offset, deliveryCount, outcome, error })
+    if (onAcknowledgement !== undefined) {
+      try {
+        onAcknowledgement({ record, outcome, cause, error })
+      } catch (thrown) {
+        this.#fail(thrown)
+      }
+    } else if (error !== null || outcome !== 'accepted') {
+      const what = `offset ${offset} of ${partitionName(record)} (delivery ${deliveryCount})`
+      const why =
+        error === null
+          ? `was ${outcome}: ${describeCause(cause)}`
+          : `may be delivered again: ${error.message}`
+      this.#cluster.settings.logger.warn(
+        { groupId, topic, partition, offset },
+        `share consumer: ${what} ${why}`,
+      )
+    }
+  }
+}

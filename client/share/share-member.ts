@@ -1,0 +1,73 @@
+/**
+ * A member of a share group. Its assignment only tells it where to fetch: members share partitions, and locks belong to
+ * share sessions, so nothing has to be revoked.
+ * @source KIP-932
+ */
+import { ShareGroupHeartbeat } from '../../src/protocol/apis/share-group-heartbeat.ts'
+import type { ConnectionPurpose } from '../connection/broker-pool.ts'
+import type { Cluster } from '../connection/cluster.ts'
+import {
+  type HeartbeatResponse,
+  type HeartbeatSender,
+  MemberSession,
+  memberEpochs,
+  type PartitionId,
+} from '../consumer/member-session.ts'
+import { type NamedPartition, nameTopics } from '../consumer/topic-names.ts'
+import type { ShareSettings } from './share-settings.ts'
+
+/** A coordinator assigns partitions only after it has initialized them, which usually takes a moment. */
+const firstHeartbeatMs = 50
+
+export class ShareMember implements HeartbeatSender {
+  readonly #cluster: Cluster
+  readonly #settings: ShareSettings
+  readonly #purpose: ConnectionPurpose
+  readonly #session: MemberSession
+
+  constructor(cluster: Cluster, settings: ShareSettings, purpose: ConnectionPurpose) {
+    this.#cluster = cluster
+    this.#settings = settings
+    this.#purpose = purpose
+    this.#session = new MemberSession(cluster, settings.groupId, this)
+  }
+
+  get memberId(): string {
+    return this.#session.memberId
+  }
+
+  /** Takes part in the group until `leave`. @throws KafkaError */
+  async run(assign: (partitions: readonly NamedPartition[]) => void): Promise<void> {
+    let target: readonly PartitionId[] = []
+    let named: readonly NamedPartition[] | null = []
+    let pauseMs = firstHeartbeatMs
+    while (!this.#session.isClosed) {
+      const outcome = await this.#session.heartbeat()
+      const assignment =
+        outcome.type === 'confirmed' ? outcome.assignment : outcome.type === 'fenced' ? [] : null
+      if (assignment !== null) [target, named] = [assignment, null]
+      if (named?.length !== target.length) {
+        named = await nameTopics(this.#cluster, target, this.#settings.topics)
+        assign(named)
+      }
+      // Until it has partitions, the member asks early, and then less and less often.
+      const isWaiting = named.length === 0 || named.length < target.length
+      await this.#session.pause(isWaiting ? pauseMs : Infinity)
+      pauseMs = isWaiting ? 2 * pauseMs : firstHeartbeatMs
+    }
+  }
+
+  /** Never rejects. */
+  leave(timeoutMs: number): Promise<void> {
+    return this.#session.close(memberEpochs.leave, timeoutMs)
+  }
+
+  sendHeartbeat(
+    member: { memberId: string; memberEpoch: number },
+    isFull: boolean,
+  ): Promise<HeartbeatResponse> {
+    const { groupId, topics } = this.#settings
+    const request = { groupId, ...member, subscribedTopicNames: isFull ? topics : null }
+    return this.#cluster.requestCoordinator(groupId, ShareGroupHeartbeat, request, { purpose: this.#purpose })
+  }
+}

@@ -1,0 +1,197 @@
+/** Runs the application's handler for acquired records, at most `concurrency` at a time, and decides their outcomes. */
+import { KafkaError, TimedOut } from '../base/errors.ts'
+import { partitionName } from '../base/partition.ts'
+import { ScheduledTask } from '../base/scheduled-task.ts'
+import type { Timer } from '../base/transport.ts'
+import type { Cluster } from '../connection/cluster.ts'
+import type { DeadLetters } from './dead-letters.ts'
+import { Prefetch } from './prefetch.ts'
+import { type RecordLock, RejectRecord, type ShareHandler } from './record-lock.ts'
+import { checkRetryDelay, type ShareSettings } from './share-settings.ts'
+
+export interface WorkersListener {
+  /** `demand` may have grown. */
+  workerFreed(): void
+  failed(error: unknown): void
+}
+
+/** A prefetched record that waits this long, because the handlers have become slow, is left to other members. */
+const waitingMsMax = 5_000
+/** With more records in their retry delay, the consumer acquires fewer new ones. */
+const delayedMax = 1_000
+
+export class Workers {
+  readonly #cluster: Cluster
+  readonly #settings: ShareSettings
+  readonly #handler: ShareHandler
+  readonly #deadLetters: DeadLetters | null
+  readonly #listener: WorkersListener
+  readonly #prefetch: Prefetch
+  readonly #watchdog: ScheduledTask
+  /** The values are monotonic deadlines, in ascending order. */
+  readonly #waiting = new Map<RecordLock, number>()
+  readonly #running = new Map<RecordLock, number>()
+  readonly #delayed = new Map<RecordLock, { readonly timer: Timer; readonly cause: unknown }>()
+  /** Handlers that have not returned, even after their timeout, and writes of dead letters. */
+  #active = 0
+  #isStopped = false
+  #onIdle: (() => void) | null = null
+
+  constructor(
+    cluster: Cluster,
+    settings: ShareSettings,
+    handler: ShareHandler,
+    deadLetters: DeadLetters | null,
+    listener: WorkersListener,
+  ) {
+    this.#cluster = cluster
+    this.#settings = settings
+    this.#handler = handler
+    this.#deadLetters = deadLetters
+    this.#listener = listener
+    this.#prefetch = new Prefetch(settings.concurrency, settings.prefetchMax)
+    this.#watchdog = new ScheduledTask(cluster.clock, cluster.scope, () => this.#checkDeadlines())
+  }
+
+  /** The number of further records to acquire. */
+  get demand(): number {
+    if (this.#isStopped) return 0
+    const taken = this.#active + this.#waiting.size + Math.max(0, this.#delayed.size - delayedMax)
+    return Math.max(0, this.#settings.concurrency + this.#prefetch.records - taken)
+  }
+
+  add(locks: readonly RecordLock[]): void {
+    const deadline = this.#cluster.clock.monotonic() + waitingMsMax
+    for (const lock of locks) if (!(this.#isStopped && giveBack(lock))) this.#waiting.set(lock, deadline)
+    this.#watchdog.runAt(deadline)
+    this.#startWaiting()
+  }
+
+  /** Asks for no more records, and releases those that need no handler before the consumer closes. */
+  stop(): void {
+    this.#isStopped = true
+    for (const lock of this.#delayed.keys()) this.#endDelay(lock)
+    for (const lock of this.#waiting.keys()) if (giveBack(lock)) this.#waiting.delete(lock)
+  }
+
+  idle(): Promise<void> {
+    return new Promise((resolve) => {
+      this.#onIdle = resolve
+      this.#startWaiting()
+    })
+  }
+
+  #startWaiting(): void {
+    for (const lock of this.#waiting.keys()) {
+      if (this.#active >= this.#settings.concurrency || this.#cluster.scope.isCancelled) break
+      this.#waiting.delete(lock)
+      // A handler that has blocked the event loop may have outlasted the lock.
+      if (lock.loss === null && lock.expiresAt > this.#cluster.clock.monotonic())
+        void this.#occupy(this.#work(lock))
+    }
+    if (this.#active === 0) this.#onIdle?.()
+  }
+
+  async #occupy(work: Promise<void>): Promise<void> {
+    this.#active++
+    await work
+    this.#active--
+    this.#startWaiting()
+    this.#listener.workerFreed()
+  }
+
+  async #work(lock: RecordLock): Promise<void> {
+    const { clock } = this.#cluster
+    const { deliveryCount } = lock.record
+    lock.isDelivered = true
+    if (deliveryCount > (this.#deadLetters?.deliveriesMax ?? Infinity))
+      return this.#reject(lock, new RejectRecord(`none of ${deliveryCount - 1} deliveries was acknowledged`))
+    const startedAt = clock.monotonic()
+    const deadline = startedAt + this.#settings.handlerTimeoutMs
+    this.#running.set(lock, deadline)
+    this.#watchdog.runAt(deadline)
+    let failure: { cause: unknown } | null = null
+    try {
+      await this.#handler(lock.record, lock)
+    } catch (cause) {
+      failure = { cause }
+    }
+    this.#prefetch.handled(clock.monotonic() - startedAt, deliveryCount)
+    // The timeout has decided the outcome otherwise.
+    if (!this.#running.delete(lock)) return
+    if (failure === null) lock.acknowledge('accepted')
+    else await this.#fail(lock, failure.cause)
+  }
+
+  async #fail(lock: RecordLock, cause: unknown): Promise<void> {
+    const { deliveryCount } = lock.record
+    const isRejected = cause instanceof KafkaError && cause.code === 'RECORD_REJECTED'
+    if (isRejected || deliveryCount >= (this.#deadLetters?.deliveriesMax ?? Infinity))
+      return this.#reject(lock, cause)
+    const delayMs = this.#isStopped || lock.loss !== null ? 0 : this.#retryDelayMs(deliveryCount)
+    if (delayMs === 0) return lock.acknowledge('released', cause)
+    this.#delayed.set(lock, {
+      cause,
+      timer: this.#cluster.scope.setTimer(delayMs, () => this.#endDelay(lock)),
+    })
+  }
+
+  async #reject(lock: RecordLock, cause: unknown): Promise<void> {
+    const isSafe = this.#deadLetters === null || (await this.#deadLetters.write(lock, cause))
+    lock.acknowledge(isSafe ? 'rejected' : 'released', cause)
+  }
+
+  #retryDelayMs(deliveryCount: number): number {
+    const { retryDelayMs } = this.#settings
+    if (typeof retryDelayMs === 'number') return retryDelayMs
+    try {
+      const delayMs = retryDelayMs(deliveryCount)
+      checkRetryDelay(delayMs)
+      return delayMs
+    } catch (error) {
+      this.#listener.failed(error)
+      return 0
+    }
+  }
+
+  #endDelay(lock: RecordLock): void {
+    const delay = this.#delayed.get(lock)
+    this.#delayed.delete(lock)
+    delay?.timer.cancel()
+    lock.acknowledge('released', delay?.cause)
+    this.#listener.workerFreed()
+  }
+
+  #checkDeadlines(): void {
+    const now = this.#cluster.clock.monotonic()
+    let next = Infinity
+    for (const [lock, deadline] of this.#running) {
+      if (deadline <= now) this.#timeOut(lock)
+      else next = Math.min(next, deadline)
+    }
+    for (const [lock, deadline] of this.#waiting) {
+      if (deadline > now) next = Math.min(next, deadline)
+      else if (lock.loss !== null || giveBack(lock)) {
+        this.#waiting.delete(lock)
+        this.#prefetch.reset()
+      }
+    }
+    this.#watchdog.runAt(next)
+  }
+
+  #timeOut(lock: RecordLock): void {
+    this.#running.delete(lock)
+    this.#prefetch.reset()
+    const what = `the handler of offset ${lock.offset} of ${partitionName(lock.record)} (handlerTimeoutMs)`
+    const error = new TimedOut(what, this.#settings.handlerTimeoutMs)
+    lock.abort(error)
+    void this.#occupy(this.#fail(lock, error))
+  }
+}
+
+/** Releases a record that no handler has seen, unless it has used up deliveries before: this one may be its last. */
+function giveBack(lock: RecordLock): boolean {
+  if (lock.record.deliveryCount > 1) return false
+  lock.acknowledge('released')
+  return true
+}
