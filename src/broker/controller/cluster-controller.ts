@@ -14,6 +14,7 @@ import type { ClusterState } from '../../machines/cluster/state.ts'
 import { snapshotsTopicOf } from '../../protocol/snapshot-format.ts'
 import type { ClusterPeers } from '../cluster/cluster-peers.ts'
 import { groupsTopicName, isInternalTopic, transactionsTopicName } from '../partitions/internal-topics.ts'
+import { checkSchemasTopicConfigs, refuseForSchemasTopic } from '../partitions/schemas-topic.ts'
 import type { Commands } from './commands.ts'
 import type { Controller } from './controller.ts'
 import type { HostedTopics } from './hosted-topics.ts'
@@ -56,6 +57,7 @@ export class ClusterController implements Controller {
   async createTopic(topic: Parameters<Controller['createTopic']>[0]): Promise<ClusterReplies['createTopic']> {
     const { commands, features, random, topics } = this.#options
     features.checkConfigs(topic.configs)
+    checkSchemasTopicConfigs(topic.name, topic.configs)
     try {
       const created = await commands.execute({
         type: 'createTopic',
@@ -86,6 +88,7 @@ export class ClusterController implements Controller {
     if (topic !== undefined && isInternalTopic(topic.name)) {
       throw new Refused('INVALID_TOPIC_EXCEPTION', `topic '${topic.name}' is internal and cannot be deleted`)
     }
+    if (topic !== undefined) refuseForSchemasTopic(topic.name, 'be deleted')
     const deleted = await commands.execute({ type: 'deleteTopic', id })
     await this.underWay(deleted.name)
     return deleted
@@ -110,6 +113,7 @@ export class ClusterController implements Controller {
 
   async alterTopicConfigs(change: Parameters<Controller['alterTopicConfigs']>[0]): Promise<void> {
     this.#options.features.checkConfigs(change.set)
+    checkSchemasTopicConfigs(change.topic, change.set)
     await this.#options.commands.execute({ type: 'alterTopicConfigs', ...change })
     await this.#inForce(change.topic)
   }

@@ -4,6 +4,7 @@
  */
 import { Faulted, Refused } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'
+import { schemasTopicName } from '../../base/schemas-topic.ts'
 import type { Settings } from '../../config/settings.ts'
 import type { EventLimiter } from '../../io/event-limiter.ts'
 import type { LoopBudget } from '../../io/loop-budget.ts'
@@ -28,9 +29,18 @@ export interface RetentionOptions {
   readonly onEvent: (event: BrokerEvent) => void
 }
 
-/** What retention does with the segments of a partition that this broker leads, when `limits` apply. */
+const unlimited: RetentionLimits = {
+  retentionMs: Number.POSITIVE_INFINITY,
+  retentionBytes: Number.POSITIVE_INFINITY,
+}
+
+/**
+ * What retention does with the segments of a partition that this broker leads, when `limits` apply. The registry's
+ * topic has no limits, even where it inherits them from the brokers.
+ */
 export function decideFor(partition: Partition, limits: RetentionLimits, nowMs: number): SegmentRetention[] {
-  return decideRetention(partition.replica.log.segmentSummaries, limits, nowMs, partition)
+  const effective = partition.topic.name === schemasTopicName ? unlimited : limits
+  return decideRetention(partition.replica.log.segmentSummaries, effective, nowMs, partition)
 }
 
 export class Retention {

@@ -1,6 +1,7 @@
 /** DeleteRecords: advances the log start offset by a replicated decision. @source KIP-107 */
 import { type ErrorName, errorCode } from '../../base/error-codes.ts'
 import { Refused } from '../../base/errors.ts'
+import { schemasTopicName } from '../../base/schemas-topic.ts'
 import type { Broker } from '../../broker/broker.ts'
 import { hasMachine } from '../../broker/partitions/internal-topics.ts'
 import type { Partition } from '../../broker/partitions/partition.ts'
@@ -40,6 +41,7 @@ export const deleteRecordsHandler = handler(
 function findServing(broker: Broker, topic: string, index: number): Partition | ErrorName {
   // Snapshots of applications may be deleted, to make room on a full disk.
   if (hasMachine(topic)) return 'INVALID_TOPIC_EXCEPTION'
+  if (topic === schemasTopicName) return 'POLICY_VIOLATION'
   const partition = findPartition(broker, topic, index)
   if (typeof partition === 'string') return partition
   const { isCompacted, cleanupPolicy } = partition.settings

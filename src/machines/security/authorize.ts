@@ -10,6 +10,7 @@ import {
   type Permission,
   wildcardPrincipal,
 } from '../../base/acl.ts'
+import { schemasTopicName } from '../../base/schemas-topic.ts'
 import { isSnapshotsTopic, topicOfSnapshots } from '../../protocol/snapshot-format.ts'
 import type { AclIndex, IndexedAcl } from './acl-index.ts'
 
@@ -27,8 +28,11 @@ export interface Requester {
 
 export type AccessVerdict =
   | { readonly isAllowed: boolean; readonly reason: 'acl'; readonly acl: Acl }
-  /** 'no-acls': the resource has none. 'no-match': it has some, and none of them applies to the request. */
-  | { readonly isAllowed: boolean; readonly reason: 'super-user' | 'no-acls' | 'no-match' }
+  /**
+   * 'no-acls': the resource has none. 'no-match': it has some, and none of them applies to the request.
+   * 'not-named': see `needsOwnAcl`.
+   */
+  | { readonly isAllowed: boolean; readonly reason: 'super-user' | 'no-acls' | 'no-match' | 'not-named' }
 
 /** An allowed operation also allows the one that it implies. A denied one denies nothing else. */
 const implied: { readonly [O in AclOperation]?: AclOperation } = {
@@ -58,6 +62,18 @@ export function authorize(
   return alternative.isAllowed ? alternative : verdict
 }
 
+/**
+ * The records of the registry's topic bypass the ACLs of subjects. So they are open only by an ACL with the topic's
+ * name, and not by a wildcard, a prefix or allow.everyone.if.no.acl.found.
+ */
+function needsOwnAcl({ operation, resourceType, resourceName }: Permission): boolean {
+  return (
+    resourceName === schemasTopicName &&
+    resourceType === 'Topic' &&
+    (operation === 'Read' || operation === 'Write')
+  )
+}
+
 function decide(
   acls: AclIndex,
   policy: AccessPolicy,
@@ -67,7 +83,8 @@ function decide(
   if (policy.superUsers.has(principal)) return { isAllowed: true, reason: 'super-user' }
   const { operation, resourceType } = permission
   const patterns = acls.patternsFor(resourceType, governingName(permission))
-  if (patterns.length === 0) return { isAllowed: policy.allowsWithoutAcls, reason: 'no-acls' }
+  const isGuarded = needsOwnAcl(permission)
+  if (patterns.length === 0 && !isGuarded) return { isAllowed: policy.allowsWithoutAcls, reason: 'no-acls' }
   let allowing: Acl | undefined
   for (const pattern of patterns) {
     for (const candidates of [pattern.get(principal), pattern.get(wildcardPrincipal)]) {
@@ -76,12 +93,14 @@ function decide(
         const { acl } = indexed
         if (acl.permissionType === 'Deny') {
           if (names(acl, operation)) return { isAllowed: false, reason: 'acl', acl }
-        } else if (names(acl, operation) || implied[acl.operation] === operation) allowing ??= acl
+        } else if (names(acl, operation) || implied[acl.operation] === operation) {
+          if (!isGuarded || acl.resourceName === schemasTopicName) allowing ??= acl
+        }
       }
     }
   }
   return allowing === undefined
-    ? { isAllowed: false, reason: 'no-match' }
+    ? { isAllowed: false, reason: isGuarded ? 'not-named' : 'no-match' }
     : { isAllowed: true, reason: 'acl', acl: allowing }
 }
 
@@ -138,6 +157,8 @@ export function explainVerdict(verdict: AccessVerdict): string {
       return 'the principal is in super.users'
     case 'no-acls':
       return `the resource has no ACLs, and allow.everyone.if.no.acl.found is ${verdict.isAllowed}`
+    case 'not-named':
+      return `the records of ${schemasTopicName} need an ACL that names this topic`
     case 'no-match':
       return 'no ACL of the resource allows this principal, host and operation'
   }

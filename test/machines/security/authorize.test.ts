@@ -31,6 +31,20 @@ t.test('literal, wildcard and prefixed patterns', async (t) => {
   t.equal(decide([{}], onGroup('Read', 'orders')), 'denied: no-acls')
 })
 
+t.test('the records of _schemas need an ACL that names the topic', async (t) => {
+  for (const operation of ['Read', 'Write'] as const) {
+    const permission = onTopic(operation, '_schemas')
+    t.equal(decide([{ operation, resourceName: '_schemas' }], permission), 'allowed: acl')
+    t.equal(decide([{ operation, resourceName: '*' }], permission), 'denied: not-named')
+    t.equal(
+      decide([{ operation, resourceName: '_', patternType: 'Prefixed' }], permission),
+      'denied: not-named',
+    )
+    t.equal(decide([], permission, lenient), 'denied: not-named')
+  }
+  t.equal(decide([{ resourceName: '*' }], onTopic('Describe', '_schemas')), 'allowed: acl')
+})
+
 t.test('principals and hosts', async (t) => {
   t.equal(decide([{ principal: 'User:*' }]), 'allowed: acl')
   t.equal(decide([{ principal: 'User:Ann' }]), 'denied: no-match')
