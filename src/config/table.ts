@@ -9,6 +9,7 @@
  */
 
 import { authorizerTable } from './authorizer-table.ts'
+import { groupTable } from './group-table.ts'
 import { httpTable } from './http-table.ts'
 import { listenerTable } from './listener-table.ts'
 import { boolean, int, long, type Row, row, text, unlimited } from './row.ts'
@@ -127,6 +128,7 @@ export const table = {
   ),
 
   // -- groups -----------------------------------------------------------------------------------------------
+  ...groupTable,
   'offsets.topic.num.partitions': int(
     4,
     'How many partitions the internal topic of consumer groups has. It is fixed when the topic is created.',

@@ -123,6 +123,10 @@ export class ClusterController implements Controller {
     await this.#options.commands.execute({ type: 'alterBrokerConfigs', ...change })
   }
 
+  async alterGroupConfigs(change: Parameters<Controller['alterGroupConfigs']>[0]): Promise<void> {
+    await this.#options.commands.execute({ type: 'alterGroupConfigs', ...change })
+  }
+
   async alterQuotas(change: Parameters<Controller['alterQuotas']>[0]): Promise<void> {
     await this.#options.commands.execute({ type: 'alterQuotas', ...change })
   }

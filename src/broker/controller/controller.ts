@@ -26,6 +26,7 @@ export interface Controller {
   ): Promise<ClusterReplies['createPartitions']>
   alterTopicConfigs(change: Without<Asked<'alterTopicConfigs'>, 'type'>): Promise<void>
   alterBrokerConfigs(change: Without<Asked<'alterBrokerConfigs'>, 'type'>): Promise<void>
+  alterGroupConfigs(change: Without<Asked<'alterGroupConfigs'>, 'type'>): Promise<void>
   alterQuotas(change: Without<Asked<'alterQuotas'>, 'type'>): Promise<void>
   /**
    * Resolves when this broker has opened or removed the partitions of a topic as the image says, or has

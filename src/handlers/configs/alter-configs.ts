@@ -1,8 +1,11 @@
 /** AlterConfigs, which resets settings that it does not name, and IncrementalAlterConfigs (KIP-339). */
 import { Refused } from '../../base/errors.ts'
+import type { Broker } from '../../broker/broker.ts'
 import { isInternalTopic } from '../../broker/partitions/internal-topics.ts'
+import { checkGroupConfigs } from '../../config/group-settings.ts'
 import { isSettingName } from '../../config/settings.ts'
 import { table, topicSettingDefaults } from '../../config/table.ts'
+import { checkEnabled } from '../../machines/cluster/features.ts'
 import { AlterConfigs } from '../../protocol/apis/alter-configs.ts'
 import { IncrementalAlterConfigs } from '../../protocol/apis/incremental-alter-configs.ts'
 import { handler, type RequestContext } from '../handler.ts'
@@ -74,6 +77,8 @@ async function alter(
           throw new Refused('INVALID_REQUEST', `topic '${resourceName}' is internal: its settings are fixed`)
         }
         await broker.controller.alterTopicConfigs({ topic: resourceName, ...alteration() })
+      } else if (type === resourceType.group) {
+        await alterGroup(broker, resourceName, alteration())
       } else {
         const change = { broker: brokerNameOf(resource, broker), ...alteration() }
         checkStores(broker, change)
@@ -83,6 +88,18 @@ async function alter(
     },
     (error) => ({ ...resourceFields, ...error }),
   )
+}
+
+async function alterGroup(broker: Broker, groupId: string, alteration: Alteration): Promise<void> {
+  const { image, settings } = broker
+  if (groupId === '') throw new Refused('INVALID_REQUEST', 'the group id is empty')
+  // The controller may run a release that does not know the command.
+  checkEnabled(image, 'groupConfigs', 'a group config', broker.features.level)
+  const kept = new Map(alteration.replace ? [] : image.groupConfigs.get(groupId))
+  for (const name of alteration.remove) kept.delete(name)
+  checkGroupConfigs(settings, kept, alteration.set)
+  const groupsMax = settings.get('lograft.groups.max')
+  await broker.controller.alterGroupConfigs({ groupId, ...alteration, groupsMax })
 }
 
 const operation = { set: 0, delete: 1, append: 2, subtract: 3 } as const

@@ -1,6 +1,7 @@
 /** Settings as DescribeConfigs returns them. @source KIP-133, KIP-226, KIP-569 */
 
 import type { Broker } from '../../broker/broker.ts'
+import { brokerDefaultOf, groupConfigRows } from '../../config/group-settings.ts'
 import { isKafkaTuning } from '../../config/kafka-settings.ts'
 import { formatListener } from '../../config/listeners.ts'
 import { type Row, type SettingType, text } from '../../config/row.ts'
@@ -14,11 +15,12 @@ const source = {
   topic: 1,
   dynamic: 2,
   'dynamic-default': 3,
+  group: 8,
   file: 4,
   environment: 4,
   flag: 4,
   default: 5,
-} as const satisfies { readonly [S in SettingSource | 'topic']: number }
+} as const satisfies { readonly [S in SettingSource | 'topic' | 'group']: number }
 
 /** Kafka's ConfigDef.Type. */
 const types: { readonly [T in SettingType]: number } = {
@@ -65,6 +67,26 @@ export function describeTopic(
       const synonyms =
         own === undefined ? inherited : [{ name, value: own, source: source.topic }, ...inherited]
       return entry(name, row, synonyms, false)
+    })
+}
+
+/** All configs of a group, or those in `keys`. */
+export function describeGroupConfigs(
+  settings: Settings,
+  configs: ReadonlyMap<string, string> | undefined,
+  keys: readonly string[] | null,
+): ConfigEntry[] {
+  return [...groupConfigRows]
+    .filter(([name]) => keys === null || keys.includes(name))
+    .map(([name, row]) => {
+      const value = configs?.get(name)
+      const broker = brokerDefaultOf(name)
+      const own = value === undefined ? [] : [{ name, value, source: source.group }]
+      const inherited =
+        broker === undefined
+          ? [{ name, value: String(row.default), source: source.default }]
+          : synonymsOf(settings, broker)
+      return entry(name, row, [...own, ...inherited], false)
     })
 }
 

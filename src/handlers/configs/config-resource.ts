@@ -1,7 +1,7 @@
 import { Refused } from '../../base/errors.ts'
 import type { Broker } from '../../broker/broker.ts'
 
-/** Kafka's ConfigResource.Type. Here only topics and brokers have settings. */
+/** Kafka's ConfigResource.Type. Here topics, brokers and groups have settings. */
 export const resourceType = { topic: 2, broker: 4, brokerLogger: 8, clientMetrics: 16, group: 32 } as const
 
 /**
@@ -28,8 +28,7 @@ export function brokerNameOf(
 }
 
 /**
- * Whether the resource exists in Kafka and has no settings here: the loggers of this broker, client metrics,
- * groups.
+ * Whether the resource exists in Kafka and has no settings here: the loggers of this broker, and client metrics.
  * @throws Refused INVALID_REQUEST for a name that Kafka refuses
  */
 export function isWithoutSettings(
@@ -39,7 +38,7 @@ export function isWithoutSettings(
   if (type === resourceType.brokerLogger && resourceName !== String(nodeId)) {
     throw new Refused('INVALID_REQUEST', `this is broker ${nodeId}, and not '${resourceName}'`)
   }
-  const isNamed = type === resourceType.group || type === resourceType.clientMetrics
+  const isNamed = type === resourceType.clientMetrics
   if (isNamed && resourceName === '') throw new Refused('INVALID_REQUEST', 'the name is empty')
   return isNamed || type === resourceType.brokerLogger
 }

@@ -1,4 +1,4 @@
-/** DescribeConfigs. Only topics and brokers have settings; Kafka's other resources have none here. */
+/** DescribeConfigs. Topics, brokers and groups have settings; Kafka's other resources have none here. */
 import { Refused } from '../../base/errors.ts'
 import { topicNameFault } from '../../machines/cluster/topic-name.ts'
 import { DescribeConfigs } from '../../protocol/apis/describe-configs.ts'
@@ -10,6 +10,7 @@ import {
   type ConfigEntry,
   describeBroker,
   describeBrokerDefaults,
+  describeGroupConfigs,
   describeListeners,
   describeTopic,
   describeTuning,
@@ -54,6 +55,10 @@ function entriesOf(requested: RequestedResource, { broker }: RequestContext): Co
       throw new Refused('UNKNOWN_TOPIC_OR_PARTITION', `there is no topic '${requested.resourceName}'`)
     }
     return describeTopic(broker.settings, topic.configs, keys)
+  }
+  if (requested.resourceType === resourceType.group) {
+    if (requested.resourceName === '') throw new Refused('INVALID_REQUEST', 'the group id is empty')
+    return describeGroupConfigs(broker.settings, broker.image.groupConfigs.get(requested.resourceName), keys)
   }
   if (isWithoutSettings(requested, broker)) return []
   const which = brokerNameOf(requested, broker)

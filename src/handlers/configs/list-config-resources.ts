@@ -1,4 +1,4 @@
-/** ListConfigResources: topics and brokers. Groups and client metrics have no settings of their own here. */
+/** ListConfigResources: topics, brokers, and the groups that have configs. There are no client metrics here. */
 import { errorCode } from '../../base/error-codes.ts'
 import type { Broker } from '../../broker/broker.ts'
 import { ListConfigResources } from '../../protocol/apis/list-config-resources.ts'
@@ -28,5 +28,6 @@ export const listConfigResourcesHandler = handler(
 function namesOf({ image }: Broker, type: number): string[] {
   if (type === topic) return [...image.topics.all()].map(({ name }) => name)
   if (type === brokerType || type === brokerLogger) return [...image.brokers.keys()].map(String)
+  if (type === group) return [...image.groupConfigs.keys()]
   return []
 }

@@ -52,6 +52,10 @@ export function applyClusterChange(state: ClusterState, change: ClusterChange): 
     case 'brokerConfigsChanged':
       state.brokerConfigs.set(change.broker, new Map(change.configs))
       return
+    case 'groupConfigsChanged':
+      if (change.configs.size === 0) state.groupConfigs.delete(change.groupId)
+      else state.groupConfigs.set(change.groupId, new Map(change.configs))
+      return
     case 'scramCredentialSet':
     case 'scramCredentialDeleted':
       state.scram = applyScramChange(state.scram, change)

@@ -47,6 +47,11 @@ export type ClusterChange =
       readonly broker: string
       readonly configs: ReadonlyMap<string, string>
     }
+  | {
+      readonly type: 'groupConfigsChanged'
+      readonly groupId: string
+      readonly configs: ReadonlyMap<string, string>
+    }
   | ScramChange
   | QuotasChanged
   | { readonly type: 'producerIdsAllocated'; readonly next: number }
@@ -141,6 +146,15 @@ export const clusterChanges = changeCodec<ClusterChange>({
     fromWire: (fields: { broker: string; configs: Pairs }) => ({
       broker: fields.broker,
       configs: configsOf(fields.configs),
+    }),
+  },
+  groupConfigsChanged: {
+    kind: 20,
+    layout: layout({ groupId: string, configs: configShape }, v0),
+    toWire: ({ groupId, configs }) => ({ groupId, configs: pairsOf(configs) }),
+    fromWire: ({ groupId, configs }: { groupId: string; configs: Pairs }) => ({
+      groupId,
+      configs: configsOf(configs),
     }),
   },
   producerIdsAllocated: { kind: 8, layout: layout({ next: int64 }, v0), toWire: same, fromWire: same },

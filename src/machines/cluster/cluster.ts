@@ -12,6 +12,7 @@ import { allocateProducerIds, alterBrokerConfigs, registerBroker, retireBroker }
 import { type ClusterChange, clusterChanges } from './changes.ts'
 import type { ClusterCommand, ClusterReplies } from './commands.ts'
 import { checkQuotasEnabled, finalizeLevel } from './features.ts'
+import { alterGroupConfigs } from './group-configs.ts'
 import { clusterImage } from './image.ts'
 import { finishReassignment, reassignPartition } from './reassignments.ts'
 import { deleteScramCredential, setScramCredentials } from './scram.ts'
@@ -56,6 +57,8 @@ function outcome(state: Readonly<ClusterState>, command: ClusterCommand): Outcom
       return alterTopicConfigs(state, command)
     case 'alterBrokerConfigs':
       return alterBrokerConfigs(state, command)
+    case 'alterGroupConfigs':
+      return alterGroupConfigs(state, command)
     case 'setScramCredentials':
       return setScramCredentials(state, command)
     case 'deleteScramCredential':

@@ -126,6 +126,12 @@ const commands = changeCodec<Exclude<ClusterCommand, { type: 'idle' }>>({
     toWire: setToWire,
     fromWire: setFromWire<Fields<'alterBrokerConfigs'>>,
   },
+  alterGroupConfigs: {
+    kind: 20,
+    layout: layout({ groupId: string, ...configChange, groupsMax: int32 }, v0),
+    toWire: setToWire,
+    fromWire: setFromWire<Fields<'alterGroupConfigs'>>,
+  },
   allocateProducerIds: { kind: 7, layout: layout({ count: int32 }, v0), toWire: same, fromWire: same },
   reassignPartition: {
     kind: 8,
@@ -177,6 +183,7 @@ const replies = {
   createPartitions: layout({ count: int32 }, v0),
   alterTopicConfigs: nothing,
   alterBrokerConfigs: nothing,
+  alterGroupConfigs: nothing,
   setScramCredentials: layout({ isApplied: bool }, v0),
   deleteScramCredential: nothing,
   alterQuotas: nothing,

@@ -79,6 +79,16 @@ export type ClusterCommand =
       readonly replace: boolean
       readonly validateOnly: boolean
     }
+  | {
+      readonly type: 'alterGroupConfigs'
+      readonly groupId: string
+      readonly set: ReadonlyMap<string, string>
+      readonly remove: readonly string[]
+      readonly replace: boolean
+      readonly validateOnly: boolean
+      /** Limit for the groups that have configs. */
+      readonly groupsMax: number
+    }
   | SetScramCredentials
   | DeleteScramCredential
   | AlterQuotas
@@ -118,6 +128,7 @@ export type ClusterReplies = {
   createPartitions: { readonly count: number }
   alterTopicConfigs: null
   alterBrokerConfigs: null
+  alterGroupConfigs: null
   setScramCredentials: { readonly isApplied: boolean }
   deleteScramCredential: null
   alterQuotas: null

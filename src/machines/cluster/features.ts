@@ -25,6 +25,8 @@ export const featureLevels = {
   markerConfirmation: 3,
   /** AlterConfigs changes the keystore and truststore of a listener. */
   dynamicStores: 3,
+  groupConfigs: 3,
+  shareGroups: 3,
 } as const
 
 export type Feature = keyof typeof featureLevels
@@ -43,10 +45,20 @@ export function levelTooLow(subject: string, needed: number, level: number): str
   )
 }
 
+/** @param subject as for `levelTooLow` @throws Refused UNSUPPORTED_VERSION */
+export function checkEnabled(
+  state: Readonly<ClusterState>,
+  feature: Feature,
+  subject: string,
+  level = state.finalizedLevel,
+): void {
+  if (isEnabled(state, feature)) return
+  throw new Refused('UNSUPPORTED_VERSION', levelTooLow(subject, featureLevels[feature], level))
+}
+
 /** @throws Refused UNSUPPORTED_VERSION */
 export function checkQuotasEnabled(state: Readonly<ClusterState>, level = state.finalizedLevel): void {
-  if (isEnabled(state, 'quotas')) return
-  throw new Refused('UNSUPPORTED_VERSION', levelTooLow('a quota', featureLevels.quotas, level))
+  checkEnabled(state, 'quotas', 'a quota', level)
 }
 
 export function finalizeLevel(

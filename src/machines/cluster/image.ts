@@ -38,6 +38,7 @@ const imageLayout = layout(
     scram: struct(scramImageShape).since(2).ignorable,
     quotas: array(entityQuotasShape).since(2),
     acls: aclsShape.since(2),
+    groupConfigs: array({ groupId: string, configs: configShape }).since(2),
   },
   { versions: [0, 2], flexible: 0, name: 'cluster image' },
 )
@@ -59,6 +60,10 @@ export const clusterImage = {
         })),
         brokerConfigs: [...state.brokerConfigs].map(([broker, configs]) => ({
           broker,
+          configs: pairsOf(configs),
+        })),
+        groupConfigs: [...state.groupConfigs].map(([groupId, configs]) => ({
+          groupId,
           configs: pairsOf(configs),
         })),
         scram: scramImageOf(state.scram),
@@ -92,6 +97,8 @@ export const clusterImage = {
     }
     for (const { broker, configs } of fields.brokerConfigs)
       state.brokerConfigs.set(broker, configsOf(configs))
+    for (const { groupId, configs } of fields.groupConfigs)
+      state.groupConfigs.set(groupId, configsOf(configs))
     state.scram = scramStateOf(fields.scram)
     state.quotas.replaceAll(fields.quotas)
     state.nextProducerId = fields.nextProducerId

@@ -16,6 +16,8 @@ export interface ClusterState {
   acls: AclIndex
   /** Dynamic settings by node id; '' holds the defaults of all brokers. */
   readonly brokerConfigs: Map<string, ReadonlyMap<string, string>>
+  /** By group id. A group without configs has no entry. */
+  readonly groupConfigs: Map<string, ReadonlyMap<string, string>>
   scram: ScramState
   readonly quotas: Quotas
   /** The first producer id that is not allocated. */
@@ -163,6 +165,7 @@ export function emptyClusterState(): ClusterState {
     topics: new Topics(),
     acls: new AclIndex(),
     brokerConfigs: new Map(),
+    groupConfigs: new Map(),
     scram: emptyScramState(),
     quotas: new Quotas(),
     nextProducerId: 0,
@@ -196,6 +199,8 @@ export function replaceClusterState(target: ClusterState, source: ClusterState):
   for (const [id, broker] of source.brokers) target.brokers.set(id, broker)
   target.brokerConfigs.clear()
   for (const [broker, configs] of source.brokerConfigs) target.brokerConfigs.set(broker, configs)
+  target.groupConfigs.clear()
+  for (const [groupId, configs] of source.groupConfigs) target.groupConfigs.set(groupId, configs)
   target.quotas.replaceAll(source.quotas.all())
   target.retired.clear()
   for (const id of source.retired) target.retired.add(id)

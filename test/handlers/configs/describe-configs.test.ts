@@ -19,11 +19,11 @@ t.test('DescribeConfigs', async (t) => {
       [brokerType, 'x', null, 'INVALID_REQUEST', 0],
       [1, 'x', null, 'INVALID_REQUEST', 0],
       [brokerType, '1', ['listeners', 'advertised.listeners'], 'NONE', 2],
-      // Loggers, client metrics and groups have no settings here.
+      // Loggers and client metrics have no settings here.
       [8, '1', null, 'NONE', 0],
       [8, '9', null, 'INVALID_REQUEST', 0],
       [16, 'metrics', null, 'NONE', 0],
-      [32, 'group', null, 'NONE', 0],
+      [32, 'group', null, 'NONE', 12],
       [32, '', null, 'INVALID_REQUEST', 0],
     ]
   for (const [resourceType, resourceName, configurationKeys, error, count] of cases) {

@@ -4,6 +4,7 @@ import t from 'tap'
 import type { Acl, AclFilter } from '../../../src/base/acl.ts'
 import { applyBrokerConfigs } from '../../../src/broker/controller/broker-configs.ts'
 import { logSettings, replicaSettings } from '../../../src/broker/partitions/component-settings.ts'
+import { groupConfigRows } from '../../../src/config/group-settings.ts'
 import { retiredSettings } from '../../../src/config/retired-settings.ts'
 import { Settings } from '../../../src/config/settings.ts'
 import { table, topicSettingDefaults } from '../../../src/config/table.ts'
@@ -294,6 +295,26 @@ t.test('the ACLs that the controller accepts apply on every broker and survive a
     runs: 20,
   })
 })
+
+t.test(
+  'the group configs that the controller accepts apply on every broker and survive an image',
+  async (t) => {
+    const names = [...groupConfigRows.keys()]
+    const alterations = command('alterGroupConfigs', {
+      groupId: textOf('g', 'h'),
+      set: configsOf(names),
+      ...altering(names),
+      groupsMax: numberOf(1, 2),
+    })
+    assertAlwaysApplies(t, {
+      ...subject,
+      setup: [registration(1, newestLevel)],
+      commands: fc.oneof(alterations, alterations.map(forwarded)),
+      changeTypes: ['clusterFormed', 'levelFinalized', 'brokerRegistered', 'groupConfigsChanged'],
+      runs: 20,
+    })
+  },
+)
 
 t.test('forwarding changes no command', async (t) => {
   const property = fc.property(mostly(commands, aclCommands), (command) => {

@@ -1,0 +1,81 @@
+/** Broker settings for consumer groups (KIP-848) and share groups (KIP-932). They are rows of table.ts. */
+import { int } from './row.ts'
+
+const positive = { min: 1 } as const
+const lowest = (config: string) => `The lowest value that a group may set for ${config}.`
+const highest = (config: string) => `The highest value that a group may set for ${config}.`
+
+export const groupTable = {
+  'group.consumer.session.timeout.ms': int(
+    45_000,
+    'How long a member of a consumer group may send no heartbeat before it is removed, in ms.',
+    positive,
+  ),
+  'group.consumer.min.session.timeout.ms': int(45_000, lowest('consumer.session.timeout.ms'), positive),
+  'group.consumer.max.session.timeout.ms': int(60_000, highest('consumer.session.timeout.ms'), positive),
+  'group.consumer.heartbeat.interval.ms': int(
+    5000,
+    'How often a member of a consumer group sends a heartbeat, in ms.',
+    positive,
+  ),
+  'group.consumer.min.heartbeat.interval.ms': int(5000, lowest('consumer.heartbeat.interval.ms'), positive),
+  'group.consumer.max.heartbeat.interval.ms': int(
+    15_000,
+    highest('consumer.heartbeat.interval.ms'),
+    positive,
+  ),
+
+  'group.share.session.timeout.ms': int(
+    45_000,
+    'How long a member of a share group may send no heartbeat before it is removed, in ms.',
+    positive,
+  ),
+  'group.share.min.session.timeout.ms': int(45_000, lowest('share.session.timeout.ms'), positive),
+  'group.share.max.session.timeout.ms': int(60_000, highest('share.session.timeout.ms'), positive),
+  'group.share.heartbeat.interval.ms': int(
+    5000,
+    'How often a member of a share group sends a heartbeat, in ms.',
+    positive,
+  ),
+  'group.share.min.heartbeat.interval.ms': int(5000, lowest('share.heartbeat.interval.ms'), positive),
+  'group.share.max.heartbeat.interval.ms': int(15_000, highest('share.heartbeat.interval.ms'), positive),
+
+  'group.share.record.lock.duration.ms': int(
+    30_000,
+    'How long a member of a share group holds an acquired record before it is delivered again, in ms.',
+    { min: 1000, max: 3_600_000 },
+  ),
+  'group.share.min.record.lock.duration.ms': int(15_000, lowest('share.record.lock.duration.ms'), {
+    min: 1000,
+    max: 30_000,
+  }),
+  'group.share.max.record.lock.duration.ms': int(60_000, highest('share.record.lock.duration.ms'), {
+    min: 30_000,
+    max: 3_600_000,
+  }),
+  'group.share.delivery.count.limit': int(
+    5,
+    'How often a record is delivered to a share group before it is archived.',
+    { min: 2, max: 10 },
+  ),
+  'group.share.min.delivery.count.limit': int(2, lowest('share.delivery.count.limit'), { min: 2, max: 5 }),
+  'group.share.max.delivery.count.limit': int(10, highest('share.delivery.count.limit'), { min: 5, max: 25 }),
+  'group.share.partition.max.record.locks': int(
+    2000,
+    'How many records of a partition a share group may have in flight: acquired, or waiting to be delivered again.',
+    { min: 100, max: 10_000 },
+  ),
+  'group.share.min.partition.max.record.locks': int(100, lowest('share.partition.max.record.locks'), {
+    min: 100,
+    max: 2000,
+  }),
+  'group.share.max.partition.max.record.locks': int(4000, highest('share.partition.max.record.locks'), {
+    min: 2000,
+    max: 10_000,
+  }),
+  'group.share.max.share.sessions': int(
+    2000,
+    'How many share sessions this broker keeps. A share consumer has one with each broker that it fetches from.',
+    positive,
+  ),
+} as const
