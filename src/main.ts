@@ -10,7 +10,9 @@ import { Faulted, Refused } from './base/errors.ts'
 import type { BrokerEvent } from './base/event.ts'
 import { type Figures, stallEvent } from './broker/figures.ts'
 import { LocalBroker } from './broker/local-broker.ts'
+import { Traffic } from './broker/partitions/traffic.ts'
 import { validationThreads } from './broker/partitions/validation-threads.ts'
+import { BrokerReports } from './broker/reports/broker-reports.ts'
 import { statusOf } from './broker/status-of.ts'
 import type { Voter } from './broker/storage/identity.ts'
 import { checkListener } from './config/exposure.ts'
@@ -44,6 +46,7 @@ import {
   runningListener,
 } from './server/open-listeners.ts'
 import { ConfiguredPeerPort } from './server/peer-port.ts'
+import { serverLoad } from './server/request-metrics.ts'
 import { Server } from './server/server.ts'
 import { TlsContexts } from './tls/tls-contexts.ts'
 
@@ -172,7 +175,9 @@ export async function startBroker(given: StartOptions): Promise<RunningBroker> {
   const schemas = new SharedSchemaStore(onEvent)
   const peer = new ConfiguredPeerPort(options, world, hostname())
   const tls = new TlsContexts(settings, world, onEvent)
+  const traffic = new Traffic(world.clock)
   const broker = await LocalBroker.open({
+    traffic,
     nodeId,
     world,
     loopBudget: new LoopBudget(world.clock, knobs.turnMsMax),
@@ -216,6 +221,7 @@ export async function startBroker(given: StartOptions): Promise<RunningBroker> {
       resources: { memoryBytes, connectionsMax: connections },
       authentication,
     })
+    const reports = new BrokerReports(broker, traffic, () => serverLoad(server, syncs))
     const join = async (advertised: readonly Listener[]): Promise<void> => {
       await broker.join(advertised)
       await users.apply(broker, authentication.requiresScram)
@@ -241,7 +247,8 @@ export async function startBroker(given: StartOptions): Promise<RunningBroker> {
         authentications: () => authentication.counts,
         authorizer: broker.authorizer,
         schemas,
-        status: statusOf(broker),
+        status: statusOf(broker, traffic),
+        reports,
         clock: world.clock,
         workers,
         figures,

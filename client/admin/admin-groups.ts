@@ -10,12 +10,13 @@ import { OffsetDelete } from '../../src/protocol/apis/offset-delete.ts'
 import {
   BrokerRefused,
   expectNoError,
+  InvalidArgument,
   type KafkaError,
   refused,
   throwErrors,
   UnsupportedVersion,
 } from '../base/errors.ts'
-import type { Position } from '../base/offsets.ts'
+import type { CommittedOffset, Position } from '../base/offsets.ts'
 import { checkOptions } from '../base/options.ts'
 import { distinctPartitions, groupByTopic, partitionName, type TopicPartition } from '../base/partition.ts'
 import type { Cluster } from '../connection/cluster.ts'
@@ -226,7 +227,7 @@ export async function resetOffsets(
   cluster: Cluster,
   groupId: string,
   options: {
-    to: Position
+    to: Position | { readonly shiftBy: number }
     topics?: readonly string[]
     partitions?: readonly TopicPartition[]
     dryRun?: boolean
@@ -243,7 +244,12 @@ export async function resetOffsets(
       cluster,
       partitions.map(({ topic, partition }) => ({ topic, partition, at })),
     )
-  const [targets, beginnings, ends] = await Promise.all([find(options.to), find('beginning'), find('end')])
+  const { to } = options
+  const wanted =
+    typeof to === 'object' && to !== null && 'shiftBy' in to
+      ? shifted(partitions, committed, to.shiftBy)
+      : find(to)
+  const [targets, beginnings, ends] = await Promise.all([wanted, find('beginning'), find('end')])
   const resets = targets.map(({ topic, partition, offset }, i) => ({
     topic,
     partition,
@@ -260,6 +266,17 @@ export async function resetOffsets(
     )
   }
   return resets
+}
+
+function shifted(partitions: readonly TopicPartition[], committed: readonly CommittedOffset[], by: number) {
+  if (!Number.isSafeInteger(by)) throw new InvalidArgument(`shiftBy must be a whole number, not ${by}`)
+  const offsets = new Map(committed.map((row) => [partitionName(row), row.offset]))
+  return partitions.map((partition) => {
+    const offset = offsets.get(partitionName(partition)) ?? -1
+    if (offset < 0)
+      throw new InvalidArgument(`the group has no offset in ${partitionName(partition)} to shift`)
+    return { ...partition, offset: offset + by }
+  })
 }
 
 async function expectEmpty(cluster: Cluster, groupId: string): Promise<void> {

@@ -14,6 +14,8 @@ export interface SegmentRetention {
   readonly bytes: number
   /** The time since the broker's last append to the segment, by which retention.ms goes. */
   readonly ageMs: number
+  /** The largest timestamp of its records. Absent without one, and from brokers of older releases. */
+  readonly maxTimestamp?: number
   /** The setting whose limit the segment exceeds, such as 'retention.ms'; null while it exceeds none. */
   readonly rule: string | null
   /** Why it stays although it exceeds a limit, such as 'high watermark'; null when the next check removes it. */
@@ -97,13 +99,16 @@ function toRetention({ topic, partition }: TopicPartition, row: Row, timeMs: num
     ...{ topic, partition },
     logStart: row.logStartOffset,
     highWatermark: row.highWatermark,
-    segments: row.segments.map(({ sizeBytes, lastAppendMs, expiresMs, bytesLeft, ...segment }) => ({
-      ...segment,
-      bytes: sizeBytes,
-      ageMs: timeMs - lastAppendMs,
-      expiresInMs: expiresMs < 0 ? null : Math.max(0, expiresMs - timeMs),
-      bytesLeft: bytesLeft < 0 ? null : bytesLeft,
-    })),
+    segments: row.segments.map(
+      ({ sizeBytes, lastAppendMs, expiresMs, bytesLeft, maxTimestamp, ...segment }) => ({
+        ...segment,
+        ...(maxTimestamp >= 0 && { maxTimestamp }),
+        bytes: sizeBytes,
+        ageMs: timeMs - lastAppendMs,
+        expiresInMs: expiresMs < 0 ? null : Math.max(0, expiresMs - timeMs),
+        bytesLeft: bytesLeft < 0 ? null : bytesLeft,
+      }),
+    ),
     ...(row.removalOffset < 0
       ? {}
       : { tombstones: { removalOffset: row.removalOffset, heldBy: row.removalHeldBy } }),

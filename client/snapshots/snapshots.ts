@@ -109,11 +109,16 @@ export class Snapshots {
     return used?.consumer.isReading === true ? used.topicId : undefined
   }
 
-  /** The snapshots of all partitions, each partition's oldest first. */
-  list(topic: string, options: CallOptions = {}): Promise<Snapshot[]> {
+  /** The snapshots of `partitions`, by default of all, each partition's oldest first. */
+  list(
+    topic: string,
+    options: CallOptions & { readonly partitions?: readonly number[]; readonly timeoutMs?: number } = {},
+  ): Promise<Snapshot[]> {
     return this.#cluster.runInScope('list', options, async (cluster) => {
-      const present = await findSnapshottedTopic(cluster, { topic, partition: 0 })
-      const found = await findSnapshots(cluster, present, [...Array(present.partitions).keys()])
+      const last = Math.max(0, ...(options.partitions ?? []))
+      const present = await findSnapshottedTopic(cluster, { topic, partition: last })
+      const partitions = options.partitions ?? [...Array(present.partitions).keys()]
+      const found = await findSnapshots(cluster, present, partitions)
       return found.map(toSnapshot)
     })
   }

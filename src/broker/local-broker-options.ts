@@ -7,6 +7,7 @@ import type { TlsContexts } from '../tls/tls-contexts.ts'
 import type { PeerPort } from './cluster/cluster-peers.ts'
 import type { RecompressionThread } from './partitions/log-cleaner.ts'
 import type { RegisteredSchemas } from './partitions/schema-validation.ts'
+import type { Traffic } from './partitions/traffic.ts'
 import type { ValidationThread } from './partitions/validation-threads.ts'
 import type { Voter } from './storage/identity.ts'
 
@@ -21,6 +22,8 @@ export interface LocalBrokerOptions {
   readonly memoryBytes: number
   readonly logMemory: LogMemory
   readonly schemas?: RegisteredSchemas
+  /** Absent: what producers write is not counted. */
+  readonly traffic?: Traffic
   /** Absent: everything is compressed on the event loop. */
   readonly recompressionThread?: RecompressionThread | undefined
   /** Absent: large batches are validated on the event loop. */

@@ -18,12 +18,13 @@ import { groupRoutes } from './admin/groups.ts'
 import { hasJsonValues } from './admin/record-json.ts'
 import { recordRoutes } from './admin/records.ts'
 import { retentionRoutes } from './admin/retention.ts'
+import { statsRoutes } from './admin/stats.ts'
 import { topicRoutes } from './admin/topics.ts'
 import { CallerClients } from './caller-clients.ts'
 import { consoleRoutes } from './console.ts'
 import type { HttpContext } from './context.ts'
 import { healthRoutes } from './health.ts'
-import { metricsText } from './metrics/metrics.ts'
+import { metricsScraper } from './metrics/metrics.ts'
 import { openApiOptions } from './openapi.ts'
 import { monitoringApi } from './operations/monitoring.ts'
 import { pathParameterLengthMax } from './operations/schemas.ts'
@@ -66,8 +67,8 @@ export async function httpApplication(
   const newClient = (origin: RequestOrigin): GatewayClient =>
     new GatewayClient(gateway, { origin, clientId: 'lograft-http', event: 'http.client', onEvent })
   const clients = new CallerClients(clock, newClient)
-  // Metrics cover all topics, whichever of them the user who scrapes them may describe.
-  const metricsClient = newClient({
+  // Metrics and totals cover all topics, whichever of them their reader may describe.
+  const brokerClient = newClient({
     listener: 'HTTP',
     principal: brokerPrincipal(gateway.nodeId),
     address: '127.0.0.1',
@@ -88,12 +89,14 @@ export async function httpApplication(
   serve(app, monitoringApi['GET /api/openapi.json'], 'authenticated', async () => app.swagger())
   healthRoutes(app, context)
   sessionRoutes(app, policy, authentication.sessions)
+  const scrape = metricsScraper(context, brokerClient)
   serve(app, monitoringApi['GET /metrics'], needsCluster('Describe'), async (_, reply) =>
-    reply.type('text/plain; version=0.0.4; charset=utf-8').send(await metricsText(context, metricsClient)),
+    reply.type('text/plain; version=0.0.4; charset=utf-8').send(await scrape()),
   )
   clusterRoutes(app, context)
-  topicRoutes(app)
-  retentionRoutes(app)
+  statsRoutes(app, context, brokerClient)
+  topicRoutes(app, context)
+  retentionRoutes(app, context, brokerClient)
   recordRoutes(app, context, new RegisteredValues(schemas), shutdown.scope)
   groupRoutes(app, context)
   registryRoutes(app, schemas)
@@ -106,7 +109,7 @@ export async function httpApplication(
     shutdown,
     close: async () => {
       await app.close()
-      await Promise.all([clients.close(), metricsClient.close()])
+      await Promise.all([clients.close(), brokerClient.close()])
     },
   }
 }

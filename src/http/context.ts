@@ -4,7 +4,7 @@ import type { AuthenticationCount, Authenticator } from '../authentication/authe
 import type { Authorizer } from '../base/authorizer.ts'
 import type { BrokerEvent } from '../base/event.ts'
 import type { Figures } from '../broker/figures.ts'
-import type { BrokerStatus } from '../broker/status.ts'
+import type { BrokerStatus, ClusterReports } from '../broker/status.ts'
 import type { DurationHistogram } from '../io/duration-histogram.ts'
 import type { EventCount } from '../io/event-counter.ts'
 import type { Workers } from '../io/workers.ts'
@@ -19,6 +19,8 @@ export interface HttpContext {
   readonly schemas: Pick<SharedSchemaStore, 'read' | 'readForId' | 'write'>
   /** For metrics and probes. */
   readonly status: BrokerStatus
+  /** For statistics. The routes filter them by what their caller may describe. */
+  readonly reports: ClusterReports
   readonly clock: Clock
   /** For work that would stall the event loop. */
   readonly workers: Workers

@@ -78,7 +78,8 @@ export function problemOf(error: unknown): Problem {
     return { type: 'about:blank', title, status, detail, ...(code === undefined ? {} : { code }) }
   }
   if (error instanceof KafkaError) {
-    const status = statusOfCode[error.code] ?? (error.code === 'INVALID_ARGUMENT' ? 400 : 409)
+    const status =
+      statusOfCode[error.code] ?? (error.code === 'INVALID_ARGUMENT' ? 400 : error.retriable ? 503 : 409)
     return {
       type: 'about:blank',
       title: status === 504 ? 'Timed out, outcome unknown' : 'Refused by the broker',

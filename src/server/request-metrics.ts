@@ -53,3 +53,17 @@ export class RequestMetrics {
     return [...this.#apis.values()]
   }
 }
+
+/** The server's part of the report that other brokers gather for their statistics. */
+export function serverLoad(
+  { requests, connections }: { readonly requests: readonly ApiMetrics[]; readonly connections: number },
+  syncs: DurationHistogram,
+) {
+  const of = (name: string) => requests.find(({ api }) => api === name)
+  return {
+    bytesOut: (of('Fetch')?.responseBytes ?? 0) + (of('ShareFetch')?.responseBytes ?? 0),
+    produceDurations: [...(of('Produce')?.durations.counts ?? [])],
+    syncDurations: [...syncs.counts],
+    connections,
+  }
+}

@@ -13,6 +13,7 @@ import type { DiskSpace } from '../storage/disk-space.ts'
 import { produceRules } from './produce-rules.ts'
 import { type ProducerSequence, producerSequence, type RefusedSequences } from './refused-sequences.ts'
 import { checkSchemas, type RegisteredSchemas } from './schema-validation.ts'
+import { type TrafficMeter, UncommittedBatches } from './traffic.ts'
 import { checkTransaction, type TransactionVerification } from './transactions.ts'
 
 export interface AppenderOptions {
@@ -20,6 +21,8 @@ export interface AppenderOptions {
   readonly space?: Pick<DiskSpace, 'refusal'>
   /** Absent: no topic asks for values with a registered schema. */
   readonly schemas?: RegisteredSchemas
+  /** Absent: batches are not counted. */
+  readonly meter?: TrafficMeter | undefined
   readonly onEvent: (event: BrokerEvent) => void
 }
 
@@ -61,10 +64,12 @@ interface AppendTarget {
 export class Appender {
   readonly #partition: AppendTarget
   readonly #options: AppenderOptions
+  readonly uncommitted: UncommittedBatches | undefined
 
   constructor(partition: AppendTarget, options: AppenderOptions) {
     this.#partition = partition
     this.#options = options
+    this.uncommitted = options.meter && new UncommittedBatches(options.meter)
   }
 
   /** See `Partition.append`. */
@@ -154,6 +159,7 @@ export class Appender {
         shortageRefusal(partition)
       if (refusal !== null) throw refusal
       const proposed = replica.propose(records)
+      this.uncommitted?.add(proposed, records.length)
       if (sequence !== null) refusedSequences.placed(sequence.producerId)
       return proposed
     } catch (error) {

@@ -22,6 +22,7 @@ import type { LocalReplicas } from './local-replicas.ts'
 import { Partition } from './partition.ts'
 import { keyOf, PartitionTable } from './partition-table.ts'
 import type { RegisteredSchemas } from './schema-validation.ts'
+import type { Traffic } from './traffic.ts'
 
 export interface HostedPartitionsOptions {
   readonly nodeId: number
@@ -33,6 +34,7 @@ export interface HostedPartitionsOptions {
   readonly replicas: LocalReplicas
   readonly space: Pick<DiskSpace, 'refusal'>
   readonly schemas?: RegisteredSchemas
+  readonly traffic?: Traffic
   readonly onEvent: (event: BrokerEvent) => void
 }
 
@@ -154,7 +156,8 @@ export class HostedPartitions {
       const onDamaged = (fault: Faulted) => {
         if (this.#listener?.partitionDamaged(topic, index, fault) === true) hosted.fault = fault
       }
-      const options = { topic, index, replica, settings: effective, space, onEvent, onDamaged }
+      const meter = this.#options.traffic?.open(topic.id)
+      const options = { topic, index, replica, settings: effective, space, meter, onEvent, onDamaged }
       const partition = new Partition(schemas === undefined ? options : { ...options, schemas })
       try {
         // With other voters, the leader may need an election and brokers that are not up yet.
@@ -260,6 +263,7 @@ export class HostedPartitions {
       'discard',
     )
     for (const index of indexes) this.#hosted.delete(topic.id, index)
+    if (this.#options.image.topics.byId(topic.id) === undefined) this.#options.traffic?.topicDeleted(topic.id)
     try {
       await this.#options.folder.delete(indexes.map((index) => keyOf(topic.id, index)))
     } catch (error) {

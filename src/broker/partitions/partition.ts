@@ -81,6 +81,7 @@ export class Partition {
     this.#readFaults = new ReadFaults(this, options.onEvent)
     this.#unsubscribe = options.replica.onChange(({ log, highWatermark }) => {
       log.producers.highWatermarkAdvanced(highWatermark)
+      this.#appender.uncommitted?.countCommitted(this.replica)
       this.#notifyWatchers()
     })
   }

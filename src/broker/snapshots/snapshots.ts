@@ -5,6 +5,7 @@
 
 import type { ErrorName } from '../../base/error-codes.ts'
 import { Faulted, Refused } from '../../base/errors.ts'
+import { snapshotLogStart } from '../../base/snapshot-retention.ts'
 import { type TopicSettings, topicSettings } from '../../config/topic-settings.ts'
 import { BackgroundLoop, Semaphore } from '../../io/waiting.ts'
 import type { ClusterState, Topic } from '../../machines/cluster/state.ts'
@@ -184,20 +185,19 @@ export class Snapshots {
     const { index } = partition
     const log = await SettledLog.of(partition, this.#options.clock)
     const kept = (await storedSnapshots(log)).slice(-settings.snapshotsKept)
-    const [oldest] = kept
-    if (oldest === undefined) return
-    const start = Math.min(oldest.offset, await this.#pinned(topic, index, settings))
+    if (kept.length === 0) return
+    const start = snapshotLogStart(kept, settings.snapshotsKept, await this.#pins(topic, index, settings))
     log.checkLeads()
     await this.#options.offsets.advanceLogStart({ topicId: topic.id, index }, start)
     await log.trim(Math.min(...kept.map(({ firstChunk }) => firstChunk)))
   }
 
-  /** The smallest offset that a group of `lograft.snapshot.pin.groups` still needs; Infinity without one. */
-  async #pinned(topic: Topic, index: number, { snapshotPinGroups }: TopicSettings): Promise<number> {
-    let pinned = Number.POSITIVE_INFINITY
+  /** The committed offsets of the groups in `lograft.snapshot.pin.groups`; -1 for none. */
+  async #pins(topic: Topic, index: number, { snapshotPinGroups }: TopicSettings): Promise<number[]> {
+    const pins: number[] = []
     for (const groupId of snapshotPinGroups) {
       const committed = await this.#options.offsets.committed(groupId, topic.name, index)
-      pinned = Math.min(pinned, Math.max(0, committed))
+      pins.push(committed)
       if (committed >= 0) continue
       this.#options.onEvent({
         level: 'warn',
@@ -209,7 +209,7 @@ export class Snapshots {
         group: groupId,
       })
     }
-    return pinned
+    return pins
   }
 
   /** The topic whose snapshots a partition holds. @throws Refused POLICY_VIOLATION if it keeps none now */

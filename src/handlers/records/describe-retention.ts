@@ -82,6 +82,7 @@ function toRow({ segment, rule, heldBy, expiresMs, bytesLeft }: ReturnType<typeo
   const orNever = (value: number) => (Number.isSafeInteger(value) ? value : -1)
   return {
     ...{ baseOffset, endOffset, sizeBytes, lastAppendMs, rule, heldBy },
+    maxTimestamp: orNever(segment.maxTimestamp),
     expiresMs: orNever(expiresMs),
     bytesLeft: orNever(bytesLeft),
   }

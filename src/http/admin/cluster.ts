@@ -5,10 +5,11 @@ import { needsCluster, needsTopic } from '../access/route-access.ts'
 import type { HttpContext } from '../context.ts'
 import { clusterApi } from '../operations/cluster.ts'
 import { serve } from '../serve.ts'
+import { fromLeaders, partitionsWithLeaders, readerOf, topicMetadataOf } from './leaders.ts'
 
 export function clusterRoutes(app: FastifyInstance, { status }: HttpContext): void {
   serve(app, clusterApi['GET /api/cluster'], needsCluster('Describe'), async (request) => {
-    const { clusterId, controllerId, brokers } = await callerOf(request).client.admin().describeCluster()
+    const { clusterId, controllerId, brokers } = await readerOf(request).describeCluster()
     return {
       clusterId,
       controllerId,
@@ -17,14 +18,13 @@ export function clusterRoutes(app: FastifyInstance, { status }: HttpContext): vo
   })
 
   serve(app, clusterApi['GET /api/cluster/quorum'], needsCluster('Describe'), (request) =>
-    callerOf(request).client.admin().describeQuorum(),
+    readerOf(request).describeQuorum(),
   )
 
   serve(app, clusterApi['GET /api/topics/:topic/quorums'], needsTopic('Describe'), async (request) => {
-    const { topic } = request.params
-    const admin = callerOf(request).client.admin()
-    const [found] = await admin.describeTopics([topic])
-    const led = (found?.partitions ?? []).filter(({ leader }) => leader >= 0)
-    return admin.describeQuorums(led.map(({ index }) => ({ topic, partition: index })))
+    const topic = await topicMetadataOf(readerOf(request), request.params.topic)
+    return await fromLeaders(callerOf(request).client, partitionsWithLeaders(topic), (admin, led) =>
+      admin.describeQuorums(led),
+    )
   })
 }

@@ -1,146 +1,143 @@
-/** /api/groups: consumer groups, their lag, and resets of their offsets. */
-
-import { type Static, Type } from '@sinclair/typebox'
-import type { FastifyInstance } from 'fastify'
-import { onTopic } from '../../base/acl.ts'
+/** /api/groups: groups of all types, their lag, and resets of their offsets. */
+import type { Static } from '@sinclair/typebox'
+import type { FastifyInstance, FastifyRequest } from 'fastify'
+import type { GroupDescription, TopicPartition } from '../../../client/client.ts'
+import { onGroup } from '../../base/acl.ts'
+import { groupBy } from '../../base/group-by.ts'
+import type { ClusterReports, GroupPosition } from '../../broker/status.ts'
 import { callerOf, type HttpCaller } from '../access/caller.ts'
-import { needsGroup } from '../access/route-access.ts'
+import { needsGroup, needsTopic } from '../access/route-access.ts'
 import type { HttpContext } from '../context.ts'
-import { GroupParams, PageQuery, pageOf, strict } from '../operations/schemas.ts'
+import { type GroupTypeName, groupApi } from '../operations/groups.ts'
 import { HttpProblem } from '../problem.ts'
-import { pageByName as page } from './paging.ts'
+import { serve } from '../serve.ts'
+import { lagSecondsOf } from './lag-seconds.ts'
+import { partitionsWithLeaders, readerOf, topicMetadataOf } from './leaders.ts'
+import { pageByName } from './paging.ts'
+import { lagAt, offsetsOf, sumIfKnown, type TopicOffsets } from './topic-offsets.ts'
 
-const tags = ['groups']
+export const groupTypeOf = ({ type }: { groupId: string; type?: string }): Static<typeof GroupTypeName> =>
+  type === 'consumer' || type === 'share' ? type : 'classic'
 
-const GroupListing = Type.Object({
-  groupId: Type.String(),
-  protocolType: Type.String(),
-  state: Type.String(),
-})
-const Member = Type.Object({
-  memberId: Type.String(),
-  groupInstanceId: Type.Union([Type.String(), Type.Null()]),
-  clientId: Type.String(),
-  host: Type.String(),
-})
-const Group = Type.Object({
-  groupId: Type.String(),
-  state: Type.String(),
-  protocol: Type.String(),
-  coordinator: Type.Integer(),
-  members: Type.Array(Member),
-  partitions: Type.Array(
-    Type.Object({
-      topic: Type.String(),
-      partition: Type.Integer(),
-      committed: Type.Integer({ description: '-1 when no offset is committed' }),
-      end: Type.Integer(),
-      lag: Type.Integer({ description: 'records; -1 when no offset is committed' }),
-      lagSeconds: Type.Union([Type.Number(), Type.Null()], {
-        description:
-          'the age of the next record to process; null when there is none, or without Read on the topic',
-      }),
-      memberId: Type.Union([Type.String(), Type.Null()]),
-    }),
-  ),
-})
-const Reset = strict({
-  to: Type.Union([Type.Literal('beginning'), Type.Literal('end'), Type.Integer({ minimum: 0 })]),
-  topics: Type.Optional(Type.Array(Type.String(), { minItems: 1 })),
-  dryRun: Type.Boolean({ default: false, description: 'return what would change, and change nothing' }),
-})
-const ResetOffset = Type.Object({
-  topic: Type.String(),
-  partition: Type.Integer(),
-  from: Type.Integer(),
-  to: Type.Integer(),
-})
+export function groupRoutes(app: FastifyInstance, { clock, reports }: HttpContext): void {
+  serve(app, groupApi['GET /api/groups'], 'per resource', async (request) => {
+    const groups = await readerOf(request).listGroups()
+    const { items, next } = pageByName(groups, ({ groupId }) => groupId, request.query)
+    return { items: items.map((group) => ({ ...group, type: groupTypeOf(group) })), next }
+  })
 
-export function groupRoutes(app: FastifyInstance, { clock }: HttpContext): void {
-  app.get<{ Querystring: Static<typeof PageQuery> }>(
-    '/api/groups',
-    {
-      config: { access: 'per resource' },
-      schema: { tags, querystring: PageQuery, response: { 200: pageOf(GroupListing) } },
-    },
-    async (request) =>
-      page(await callerOf(request).client.admin().listGroups(), ({ groupId }) => groupId, request.query),
-  )
+  serve(app, groupApi['GET /api/groups/:group'], needsGroup('Describe'), async (request) => {
+    const group = await readerOf(request).describeGroup(request.params.group)
+    const partitions = await progressOf(group, request, reports)
+    const seconds = await lagSecondsOf(partitions, callerOf(request), clock)
+    return {
+      ...group,
+      type: groupTypeOf(group),
+      groupEpoch: null,
+      assignmentEpoch: null,
+      members: group.members.map((member) => ({ ...member, memberEpoch: null })),
+      partitions: partitions.map((partition, i) => ({ ...partition, lagSeconds: seconds[i] ?? null })),
+    }
+  })
 
-  app.get<{ Params: Static<typeof GroupParams> }>(
-    '/api/groups/:group',
-    {
-      config: { access: needsGroup('Describe') },
-      schema: { tags, params: GroupParams, response: { 200: Group } },
-    },
-    async (request) => {
-      const { params } = request
-      const admin = callerOf(request).client.admin()
-      const group = await admin.describeGroup(params.group)
-      const offsets = await admin.groupOffsets(group)
-      if (group.state === 'Dead' && offsets.length === 0) {
-        throw new HttpProblem(
-          404,
-          'Unknown group',
-          `there is no group '${params.group}'`,
-          'GROUP_ID_NOT_FOUND',
-        )
-      }
-      const ages = await agesOf(callerOf(request), offsets)
+  serve(app, groupApi['POST /api/groups/:group/reset-offsets'], needsGroup('Read'), async (request) => {
+    const { params, body } = request
+    if (body.topics !== undefined && body.partitions !== undefined)
+      throw new HttpProblem(400, 'Invalid request', 'body has both topics and partitions: give one of them')
+    const admin = readerOf(request)
+    // The client would wait for an unknown partition to appear.
+    for (const [name, named] of groupBy(body.partitions ?? [], ({ topic }) => topic)) {
+      const topic = await topicMetadataOf(admin, name)
+      for (const { partition } of named) partitionsWithLeaders(topic, partition)
+    }
+    const resets = await admin.resetOffsets(params.group, body)
+    const topics = await topicOffsetsOf(resets, request, reports)
+    return resets.map((reset) => ({
+      ...reset,
+      end: topics.get(reset.topic)?.partitions[reset.partition]?.highWatermark ?? -1,
+    }))
+  })
+
+  serve(app, groupApi['DELETE /api/groups/:group'], needsGroup('Delete'), async (request, reply) => {
+    await callerOf(request).client.admin().deleteGroups([request.params.group])
+    return reply.code(204).send()
+  })
+
+  serve(app, groupApi['GET /api/topics/:topic/consumers'], needsTopic('Describe'), async (request) => {
+    const caller = callerOf(request)
+    const topic = await topicMetadataOf(readerOf(request), request.params.topic)
+    // The high watermarks are read last, so that no committed offset is beyond them.
+    const groups = await reports.groups([topic.topicId])
+    const offsets = (await offsetsOf([topic], reports, caller.client)).topics.get(topic.topicId)
+    const items = describable(groups.items, caller).map((group) => {
+      const positions = group.topics.flatMap(({ partitions }) => partitions).sort((a, b) => a.index - b.index)
       return {
         ...group,
-        partitions: offsets.map(({ member, ...offset }, i) => ({
-          ...offset,
-          lagSeconds: ages[i] ?? null,
-          memberId: member?.memberId ?? null,
-        })),
+        type: groupTypeOf(group),
+        lag: sumIfKnown(positions.map((position) => lagAt(position, offsets))),
+        partitions: positions.map((position) => progressAt(position, offsets)),
       }
-    },
-  )
+    })
+    return { items, unreportedBrokers: groups.unreported }
+  })
+}
 
-  /** The age of the first record that the group has not processed, by its timestamp. */
-  async function agesOf(
-    caller: HttpCaller,
-    offsets: readonly { topic: string; partition: number; committed: number; lag: number }[],
-  ): Promise<(number | null)[]> {
-    const now = clock.now()
-    return await Promise.all(
-      offsets.map(async ({ topic, partition, committed, lag }) => {
-        if (lag <= 0) return lag === 0 ? 0 : null
-        if (!caller.may(onTopic('Read', topic))) return null
-        const consumer = caller.client.consumer({
-          assignments: [{ topic, partition, from: committed }],
-          offsetReset: 'earliest',
-          stopAtEnd: true,
-          partitionBytesMax: 1,
-        })
-        try {
-          for await (const { timestamp } of consumer) return Math.max(0, now - timestamp) / 1000
-          return null
-        } finally {
-          await consumer.close()
-        }
-      }),
-    )
+/** In the order of ids, each once: two coordinators may report a group during a failover. */
+export function describable<Group extends { groupId: string }>(
+  groups: readonly Group[],
+  caller: HttpCaller,
+): Group[] {
+  return [...new Map(groups.map((group) => [group.groupId, group])).values()]
+    .filter(({ groupId }) => caller.may(onGroup('Describe', groupId)))
+    .sort((a, b) => (a.groupId < b.groupId ? -1 : 1))
+}
+
+function progressAt(position: GroupPosition, topic: TopicOffsets | undefined) {
+  const { index, offset } = position
+  const lag = offset < 0 ? null : lagAt(position, topic)
+  return {
+    partition: index,
+    committed: offset,
+    end: topic?.partitions[index]?.highWatermark ?? -1,
+    lag: lag ?? -1,
   }
+}
 
-  app.post<{ Params: Static<typeof GroupParams>; Body: Static<typeof Reset> }>(
-    '/api/groups/:group/reset-offsets',
-    {
-      config: { access: needsGroup('Read') },
-      schema: { tags, params: GroupParams, body: Reset, response: { 200: Type.Array(ResetOffset) } },
-    },
-    (request) => callerOf(request).client.admin().resetOffsets(request.params.group, request.body),
-  )
+/** By topic name. Topics that have been deleted, or that the caller may not describe, are left out. */
+async function topicOffsetsOf(
+  partitions: readonly TopicPartition[],
+  request: FastifyRequest,
+  reports: ClusterReports,
+): Promise<Map<string, TopicOffsets>> {
+  const names = new Set(partitions.map(({ topic }) => topic))
+  const all = names.size === 0 ? [] : await readerOf(request).listTopics({ internal: true })
+  const named = all.filter(({ name }) => names.has(name))
+  const { topics } = await offsetsOf(named, reports, callerOf(request).client)
+  return new Map([...topics.values()].map((topic) => [topic.metadata.name, topic]))
+}
 
-  app.delete<{ Params: Static<typeof GroupParams> }>(
-    '/api/groups/:group',
-    { config: { access: needsGroup('Delete') }, schema: { tags, params: GroupParams } },
-    async (request, reply) => {
-      const { params } = request
-      const admin = callerOf(request).client.admin()
-      await admin.deleteGroups([params.group])
-      return reply.code(204).send()
-    },
-  )
+/** Every partition that has a committed offset or an owner. */
+async function progressOf(
+  { groupId, members }: GroupDescription,
+  request: FastifyRequest,
+  reports: ClusterReports,
+) {
+  const rows = new Map<string, TopicPartition & { offset: number; memberId: string | null }>()
+  const rowOf = ({ topic, partition }: TopicPartition) => {
+    const row = rows.get(`${topic} ${partition}`) ?? { topic, partition, offset: -1, memberId: null }
+    rows.set(`${topic} ${partition}`, row)
+    return row
+  }
+  for (const committed of await readerOf(request).committedOffsets(groupId))
+    rowOf(committed).offset = committed.offset
+  for (const { memberId, assignment } of members)
+    for (const owned of assignment) rowOf(owned).memberId = memberId
+  const topics = await topicOffsetsOf([...rows.values()], request, reports)
+  return [...rows.values()]
+    .sort((a, b) => (a.topic === b.topic ? a.partition - b.partition : a.topic < b.topic ? -1 : 1))
+    .map(({ topic, partition, offset, memberId }) => ({
+      topic,
+      memberId,
+      ...progressAt({ index: partition, offset, completed: 0 }, topics.get(topic)),
+    }))
 }

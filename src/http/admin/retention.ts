@@ -1,101 +1,154 @@
-/** /api/topics/{topic}/retention: what removes each segment of a topic, when, and what holds it back. */
-
-import { type Static, Type } from '@sinclair/typebox'
+/** What removes each segment of a topic, when, and what holds it back; and what a changed policy would delete. */
 import type { FastifyInstance } from 'fastify'
+import { type Client, KafkaError, type PartitionRetention, type Snapshot } from '../../../client/client.ts'
+import { Refused } from '../../base/errors.ts'
+import { snapshotLogStart } from '../../base/snapshot-retention.ts'
+import type { GroupReport } from '../../broker/status.ts'
+import { topicConfigOf } from '../../config/topic-settings.ts'
+import { listItems } from '../../config/values.ts'
 import { callerOf } from '../access/caller.ts'
 import { needsTopic } from '../access/route-access.ts'
-import { strict, TopicParams } from '../operations/schemas.ts'
+import type { HttpContext } from '../context.ts'
+import { retentionApi } from '../operations/retention.ts'
 import { HttpProblem } from '../problem.ts'
+import { type OperationRequest, serve } from '../serve.ts'
+import { describable, groupTypeOf } from './groups.ts'
+import { fromLeaders, partitionsWithLeaders, readerOf, topicMetadataOf } from './leaders.ts'
+import { sumOf } from './topic-offsets.ts'
 
-const orNull = Type.Union([Type.Integer(), Type.Null()])
+type RetentionRequest = OperationRequest<(typeof retentionApi)['GET /api/topics/:topic/retention']>
+type Configs = Readonly<Record<string, string>>
 
-const RetentionQuery = strict({
-  set: Type.Optional(
-    Type.Union([Type.String(), Type.Array(Type.String())], {
-      description: 'NAME=VALUE: shows what retention would do with this config; may be repeated',
-    }),
-  ),
-})
+const snapshotsTimeoutMs = 10_000
 
-const PartitionRetention = Type.Object({
-  partition: Type.Integer(),
-  logStart: Type.Integer(),
-  highWatermark: Type.Integer(),
-  segments: Type.Array(
-    Type.Object({
-      baseOffset: Type.Integer(),
-      endOffset: Type.Integer({ description: 'exclusive' }),
-      bytes: Type.Integer(),
-      ageMs: Type.Integer({ description: "since the broker's last append" }),
-      rule: Type.Union([Type.String(), Type.Null()], {
-        description: 'the setting whose limit the segment exceeds; null while it exceeds none',
-      }),
-      heldBy: Type.Union([Type.String(), Type.Null()], {
-        description: 'why it stays nevertheless; null when the next check removes it',
-      }),
-      expiresInMs: { ...orNull, description: 'until retention.ms removes it; null: never' },
-      compaction: Type.Union([Type.String(), Type.Null()], {
-        description:
-          "with cleanup.policy=compact: 'compacted', 'due' for the next round, or what the segment waits for",
-      }),
-      bytesLeft: { ...orNull, description: 'to append until retention.bytes removes it; null: never' },
-    }),
-    { description: 'from oldest to newest; the last one is written to' },
-  ),
-  tombstones: Type.Optional(
-    Type.Object(
-      {
-        removalOffset: Type.Integer({
-          description: 'tombstones and transaction markers from this offset on stay for other replicas',
-        }),
-        heldBy: Type.Array(
-          Type.Object({
-            nodeId: Type.Integer(),
-            reason: Type.String({
-              description: "'offline', 'upgrade', 'replica unavailable', 'reassignment' or 'compaction'",
-            }),
-          }),
-          { description: 'the brokers that keep removalOffset from advancing' },
-        ),
-      },
-      { description: 'only with cleanup.policy=compact' },
-    ),
-  ),
-})
+/** `brokerClient` lists snapshots, which the preview needs whether or not the caller may read them. */
+export function retentionRoutes(
+  app: FastifyInstance,
+  { reports, clock }: HttpContext,
+  brokerClient: Client,
+): void {
+  const access = needsTopic('DescribeConfigs')
 
-export function retentionRoutes(app: FastifyInstance): void {
-  app.get<{ Params: Static<typeof TopicParams>; Querystring: Static<typeof RetentionQuery> }>(
-    '/api/topics/:topic/retention',
-    {
-      config: { access: needsTopic('DescribeConfigs') },
-      schema: {
-        tags: ['topics'],
-        params: TopicParams,
-        querystring: RetentionQuery,
-        response: { 200: Type.Array(PartitionRetention) },
-      },
-    },
-    async (request) => {
-      const {
-        params: { topic },
-        query,
-      } = request
-      const admin = callerOf(request).client.admin()
-      const [found] = await admin.describeTopics([topic])
-      // One without a leader would hold up the others until the time is over.
-      const led = (found?.partitions ?? []).filter(({ leader }) => leader >= 0)
-      const partitions = led.map(({ index: partition }) => ({ topic, partition }))
-      return admin.describeRetention(partitions, { settings: settingsOf([query.set ?? []].flat()) })
-    },
+  serve(app, retentionApi['GET /api/topics/:topic/retention'], access, async (request) =>
+    (await describeRetention(request)).described.map(withTimestamps),
   )
+
+  serve(app, retentionApi['GET /api/topics/:topic/timeline'], access, async (request) => {
+    const { topic, assumed, partitions, described } = await describeRetention(request)
+    const timeMs = Math.round(clock.now())
+    const [present, groups] = await Promise.all([
+      readerOf(request).describeConfigs({ type: 'topic', name: topic.name }),
+      reports.groups([topic.topicId]),
+    ])
+    const configs: Configs = {
+      ...Object.fromEntries(present.map(({ name, value }) => [name, value ?? ''])),
+      ...assumed,
+    }
+    const available = described.map(({ partition }) => partition)
+    const snapshots = await snapshotsOf(brokerClient, topic.name, available)
+    const visible = describable(groups.items, callerOf(request))
+    return {
+      timeMs,
+      partitions: described.map((retention) => {
+        const own = snapshots.filter(({ partition }) => partition === retention.partition)
+        const deletion = deletionOf(retention, logStartBySnapshots(own, configs, groups.items))
+        return {
+          ...withTimestamps(retention),
+          snapshots: own.map(({ offset, sizeBytes, savedAtMs }) => ({ offset, bytes: sizeBytes, savedAtMs })),
+          groups: visible.flatMap((group) => {
+            const offset = offsetOf(group, retention.partition)
+            const unreadDeleted = Math.max(0, deletion.logStart - Math.max(offset, retention.logStart))
+            return offset < 0
+              ? []
+              : { groupId: group.groupId, type: groupTypeOf(group), offset, unreadDeleted }
+          }),
+          deletion,
+        }
+      }),
+      unavailablePartitions: partitions
+        .map(({ partition }) => partition)
+        .filter((one) => !available.includes(one)),
+    }
+  })
 }
 
-function settingsOf(assumed: readonly string[]): Record<string, string> {
-  return Object.fromEntries(
-    assumed.map((text) => {
-      const at = text.indexOf('=')
-      if (at <= 0) throw new HttpProblem(400, 'Invalid request', `set must be NAME=VALUE, not '${text}'`)
-      return [text.slice(0, at).trim(), text.slice(at + 1)]
-    }),
+async function describeRetention(request: RetentionRequest) {
+  const { params, query } = request
+  const assumed = assumedConfigs(query.set ?? [])
+  const topic = await topicMetadataOf(readerOf(request), params.topic)
+  const partitions = partitionsWithLeaders(topic, query.partition)
+  const described = await fromLeaders(callerOf(request).client, partitions, (admin, led) =>
+    admin.describeRetention(led, { settings: assumed }),
   )
+  return { topic, assumed, partitions, described }
+}
+
+function assumedConfigs(set: readonly string[]): Configs {
+  const entries = set.map((text) => {
+    const at = text.indexOf('=')
+    if (at <= 0) throw new HttpProblem(400, 'Invalid request', `set must be NAME=VALUE, not '${text}'`)
+    const name = text.slice(0, at).trim()
+    try {
+      return [name, topicConfigOf(name, text.slice(at + 1))]
+    } catch (error) {
+      throw error instanceof Refused
+        ? new HttpProblem(400, 'Invalid request', error.detail, error.code)
+        : error
+    }
+  })
+  return Object.fromEntries(entries)
+}
+
+const withTimestamps = (retention: PartitionRetention) => ({
+  ...retention,
+  segments: retention.segments.map((segment) => ({ ...segment, maxTimestamp: segment.maxTimestamp ?? null })),
+})
+
+async function snapshotsOf(
+  client: Client,
+  topic: string,
+  partitions: readonly number[],
+): Promise<Snapshot[]> {
+  try {
+    return await client.snapshots.list(topic, { partitions, timeoutMs: snapshotsTimeoutMs })
+  } catch (error) {
+    // The topic keeps no snapshots.
+    if (error instanceof KafkaError && error.code === 'POLICY_VIOLATION') return []
+    throw error
+  }
+}
+
+/** -1 without a group or an offset. The report holds one topic. */
+const offsetOf = (group: GroupReport | undefined, partition: number): number =>
+  group?.topics[0]?.partitions.find(({ index }) => index === partition)?.offset ?? -1
+
+/** `snapshots` are those of one partition. */
+function logStartBySnapshots(
+  snapshots: readonly Snapshot[],
+  configs: Configs,
+  groups: readonly GroupReport[],
+): number {
+  const [first] = snapshots
+  if (first === undefined || configs['cleanup.policy'] !== 'snapshot') return 0
+  // The broker reads committed offsets, which a share group does not have.
+  const pinned = (id: string) => groups.find(({ groupId, type }) => groupId === id && type !== 'share')
+  const pins = listItems(configs['lograft.snapshot.pin.groups'] ?? '').map((id) =>
+    offsetOf(pinned(id), first.partition),
+  )
+  return snapshotLogStart(snapshots, Number(configs['lograft.snapshot.keep']), pins)
+}
+
+/** `rule` and `heldBy` are the leader's verdicts from `decideRetention`, on which retention itself acts. */
+function deletionOf({ logStart: before, segments }: PartitionRetention, bySnapshots: number) {
+  const byRules = segments.findLast(({ rule, heldBy }) => rule !== null && heldBy === null)?.endOffset ?? 0
+  const logStart = Math.max(before, byRules, bySnapshots)
+  const deleted = segments.filter(
+    ({ endOffset, bytes }) => logStart > before && bytes > 0 && endOffset <= logStart,
+  )
+  return {
+    logStart,
+    records: logStart - before,
+    segments: deleted.length,
+    bytes: sumOf(deleted, ({ bytes }) => bytes),
+  }
 }

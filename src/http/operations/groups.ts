@@ -93,9 +93,9 @@ const ResetOffset = Type.Object({
   end: Type.Integer({ description: 'the high watermark; the lag after the reset is `end - to`' }),
 })
 
-/** Brokers that are connected and have not reported: they run an earlier release, or have not responded in time. */
 export const unreportedBrokers = Type.Array(Type.Integer(), {
-  description: 'the brokers whose partitions and groups are missing from the statistics',
+  description:
+    'brokers that are down, have stalled or run an earlier release; what only they know is missing',
 })
 
 const TopicConsumers = Type.Object({

@@ -62,7 +62,7 @@ const PartitionTimeline = Type.Object({
   snapshots: Type.Array(
     Type.Object({ offset: Type.Integer(), bytes: Type.Integer(), savedAtMs: Type.Integer() }),
     {
-      description: 'with cleanup.policy=snapshot, for a caller who may read the topic; oldest first',
+      description: 'with cleanup.policy=snapshot; oldest first',
     },
   ),
   groups: Type.Array(

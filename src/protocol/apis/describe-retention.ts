@@ -47,6 +47,8 @@ export const DescribeRetention = api({
           compaction: string.nullable,
           /** The bytes that can be appended before retention.bytes removes the segment; -1: it never does. */
           bytesLeft: int64,
+          /** The largest timestamp of its records; -1: none. */
+          maxTimestamp: int64.or(-1).tag(0),
         }).or([]),
         /** In a compacted topic: tombstones and transaction markers from this offset on stay. Else -1. */
         removalOffset: int64.or(-1).tag(0),

@@ -19,6 +19,8 @@ const withoutCredentials = [...probes, '/', '/console/*', '/api/session/methods'
 const withoutRights: Readonly<Record<string, unknown>> = {
   'GET /api/topics': { items: [], next: null },
   'GET /api/groups': { items: [], next: null },
+  'GET /api/stats/topics': { items: [], total: 0, unreportedBrokers: [] },
+  'GET /api/stats/groups': { items: [], total: 0, unreportedBrokers: [] },
   'GET /subjects': [],
   'GET /schemas': [],
   'GET /schemas/types': ['AVRO', 'JSON', 'PROTOBUF'],

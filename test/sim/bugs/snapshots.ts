@@ -39,7 +39,9 @@ export const snapshotBugs: readonly Bug[] = [
     caughtBy: /follows a state at offset|^snapshots: /,
     seed: 1,
     scenario: saving(threeBrokers(...attackNewLeaders('kill', 700))),
-    edits: [edit('broker/snapshots/snapshots', 'Math.min(oldest.offset,', 'Math.min(oldest.offset + 1,')],
+    edits: [
+      edit('base/snapshot-retention', 'Math.min(oldest?.offset ?? 0,', 'Math.min((oldest?.offset ?? 0) + 1,'),
+    ],
   },
   {
     name: 'the newest snapshot is removed with the old ones',

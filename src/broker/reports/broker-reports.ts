@@ -1,0 +1,112 @@
+/** Serves this broker's reports to its peers, and gathers theirs (decision 42). */
+import { Refused } from '../../base/errors.ts'
+import type { Topic } from '../../machines/cluster/state.ts'
+import type { PeerCall } from '../../protocol/peer/peer-call.ts'
+import { reportCalls } from '../../protocol/peer/report-calls.ts'
+import type { Broker } from '../broker.ts'
+import type { Traffic } from '../partitions/traffic.ts'
+import type { ClusterReports, Gathered, GroupReport, LoadReport, TopicReport } from '../status.ts'
+import { groupReports } from './group-report.ts'
+
+/** What only the server and the disk know. */
+export type ServerLoad = Pick<LoadReport, 'bytesOut' | 'produceDurations' | 'syncDurations' | 'connections'>
+
+type TopicIds = readonly string[] | null
+
+export class BrokerReports implements ClusterReports {
+  readonly #broker: Broker
+  readonly #traffic: Traffic
+
+  constructor(broker: Broker, traffic: Traffic, serverLoad: () => ServerLoad) {
+    this.#broker = broker
+    this.#traffic = traffic
+    const startedMs = Math.round(broker.world.clock.now())
+    broker.calls.serve(reportCalls.topics, async ({ topicIds }) => ({ topics: await this.#topics(topicIds) }))
+    broker.calls.serve(reportCalls.groups, async ({ topicIds }) => ({
+      groups: await this.localGroups(topicIds),
+    }))
+    broker.calls.serve(reportCalls.load, () => {
+      const { records, bytes } = traffic.total
+      return { ...serverLoad(), startedMs, recordsIn: records, bytesIn: bytes, logBytes: this.#logBytes() }
+    })
+  }
+
+  topics(topicIds: TopicIds): Promise<Gathered<TopicReport>> {
+    return this.#gather(reportCalls.topics, { topicIds }, ({ topics }) => topics)
+  }
+
+  groups(topicIds: TopicIds): Promise<Gathered<GroupReport>> {
+    return this.#gather(reportCalls.groups, { topicIds }, ({ groups }) => groups)
+  }
+
+  loads(): Promise<Gathered<LoadReport>> {
+    return this.#gather(reportCalls.load, {}, (load, nodeId) => [{ ...load, nodeId }])
+  }
+
+  async localGroups(topicIds: TopicIds): Promise<GroupReport[]> {
+    const { coordinators, image, loopBudget } = this.#broker
+    const reports: GroupReport[][] = []
+    for (const coordinator of coordinators.all()) {
+      await loopBudget.yieldIfSpent()
+      if (coordinator.isReady) reports.push(coordinator.query((state) => groupReports(state, image.topics)))
+    }
+    if (topicIds === null) return reports.flat()
+    const wanted = new Set(topicIds)
+    return reports
+      .flat()
+      .map((group) => ({ ...group, topics: group.topics.filter(({ topicId }) => wanted.has(topicId)) }))
+      .filter(({ topics }) => topics.length > 0)
+  }
+
+  async #gather<Request, Response, Item>(
+    call: PeerCall<Request, Response>,
+    request: Request,
+    itemsOf: (response: Response, nodeId: number) => readonly Item[],
+  ): Promise<Gathered<Item>> {
+    const { image, calls } = this.#broker
+    const unreported: number[] = []
+    const lists = [...image.brokers.keys()].map(async (nodeId) => {
+      try {
+        if (this.#broker.isAlive(nodeId)) return itemsOf(await calls.call(nodeId, call, request), nodeId)
+      } catch (error) {
+        if (!(error instanceof Refused)) throw error
+      }
+      unreported.push(nodeId)
+      return []
+    })
+    return { items: (await Promise.all(lists)).flat(), unreported: unreported.sort((a, b) => a - b) }
+  }
+
+  async #topics(topicIds: TopicIds): Promise<TopicReport[]> {
+    const { image, loopBudget } = this.#broker
+    const reports: TopicReport[] = []
+    for (const topic of topicIds?.flatMap((id) => image.topics.byId(id) ?? []) ?? [...image.topics.all()]) {
+      if (loopBudget.isSpent) await loopBudget.yieldIfSpent()
+      const { records = 0, bytes = 0 } = this.#traffic.of(topic.id)?.perSecond ?? {}
+      const partitions = this.#replicasOf(topic)
+        .filter(({ replica }) => replica.isReady)
+        .map(({ index, replica: { epoch, highWatermark, log } }) => ({
+          index,
+          epoch,
+          logStart: log.start,
+          highWatermark,
+          bytes: log.sizeBytes,
+        }))
+      if (partitions.length > 0 || records > 0)
+        reports.push({ topicId: topic.id, recordsPerSecond: records, bytesPerSecond: bytes, partitions })
+    }
+    return reports
+  }
+
+  #logBytes(): number {
+    return [...this.#broker.image.topics.all()]
+      .flatMap((topic) => this.#replicasOf(topic))
+      .reduce((bytes, { replica }) => bytes + replica.log.sizeBytes, 0)
+  }
+
+  #replicasOf({ id, placements }: Topic) {
+    return placements
+      .flatMap((_, index) => this.#broker.partition(id, index) ?? [])
+      .filter(({ replica }) => replica.fault === null)
+  }
+}

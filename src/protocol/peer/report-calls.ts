@@ -1,0 +1,68 @@
+/** The calls by which a broker gathers statistics of the whole cluster for its HTTP port. They change nothing. */
+import { array, float64, int32, int64, string, uuid } from '../notation.ts'
+import { peerCall } from './peer-call.ts'
+
+/** A page of the console should not wait longer for a broker that has stalled. */
+const timeoutMs = 2000
+/** null: all topics. */
+const topics = { topicIds: array(uuid).nullable }
+
+export const reportCalls = {
+  /** The partitions that the receiver leads, and what producers write through it. */
+  topics: peerCall({
+    kind: 76,
+    timeoutMs,
+    request: topics,
+    response: {
+      topics: array({
+        topicId: uuid,
+        recordsPerSecond: float64,
+        bytesPerSecond: float64,
+        partitions: array({
+          index: int32,
+          epoch: int32,
+          logStart: int64,
+          highWatermark: int64,
+          bytes: int64,
+        }),
+      }),
+    },
+  }),
+
+  /** The groups that the receiver coordinates, with their offsets in these topics. */
+  groups: peerCall({
+    kind: 77,
+    timeoutMs,
+    request: topics,
+    response: {
+      groups: array({
+        groupId: string,
+        type: string,
+        state: string,
+        epoch: int32,
+        members: int32,
+        topics: array({
+          topicId: uuid,
+          partitions: array({ index: int32, offset: int64, completed: int64 }),
+        }),
+      }),
+    },
+  }),
+
+  /** The receiver's counters since its start. The histograms have the buckets of io/duration-histogram.ts. */
+  load: peerCall({
+    kind: 78,
+    timeoutMs,
+    request: {},
+    response: {
+      startedMs: int64,
+      recordsIn: int64,
+      bytesIn: int64,
+      bytesOut: int64,
+      produceDurations: array(int64),
+      syncDurations: array(int64),
+      connections: int32,
+      logBytes: int64,
+    },
+  }),
+} as const
