@@ -1,5 +1,5 @@
 /** Broker settings for consumer groups (KIP-848) and share groups (KIP-932). They are rows of table.ts. */
-import { int } from './row.ts'
+import { int, row, text } from './row.ts'
 
 const positive = { min: 1 } as const
 const lowest = (config: string) => `The lowest value that a group may set for ${config}.`
@@ -24,7 +24,25 @@ export const groupTable = {
     highest('consumer.heartbeat.interval.ms'),
     positive,
   ),
+  'group.consumer.max.size': int(2_147_483_647, 'How many members a consumer group may have.', positive),
+  'group.consumer.assignors': row(
+    'list',
+    'uniform,range',
+    'The assignors that the members of a consumer group may ask for. The first is the default.',
+    { oneOf: ['uniform,range', 'range,uniform', 'uniform', 'range'] },
+  ),
+  'group.consumer.migration.policy': text(
+    'bidirectional',
+    'In which directions a group with members may be converted between the classic and the consumer protocol.',
+    {
+      format: {
+        pattern: /^(bidirectional|upgrade|downgrade|disabled)$/i,
+        description: 'bidirectional, upgrade, downgrade or disabled',
+      },
+    },
+  ),
 
+  'group.share.max.size': int(200, 'How many members a share group may have.', { min: 1, max: 1000 }),
   'group.share.session.timeout.ms': int(
     45_000,
     'How long a member of a share group may send no heartbeat before it is removed, in ms.',

@@ -16,8 +16,10 @@ import { updateFeaturesHandler } from './cluster/update-features.ts'
 import { alterConfigsHandler, incrementalAlterConfigsHandler } from './configs/alter-configs.ts'
 import { describeConfigsHandler } from './configs/describe-configs.ts'
 import { listConfigResourcesHandler } from './configs/list-config-resources.ts'
+import { consumerGroupHeartbeatHandler } from './groups/consumer-group-heartbeat.ts'
 import { deleteGroupsHandler } from './groups/delete-groups.ts'
 import { describeGroupsHandler } from './groups/describe-groups.ts'
+import { consumerGroupDescribeHandler, shareGroupDescribeHandler } from './groups/describe-modern-groups.ts'
 import { findCoordinatorHandler } from './groups/find-coordinator.ts'
 import { heartbeatHandler } from './groups/heartbeat.ts'
 import { joinGroupHandler } from './groups/join-group.ts'
@@ -26,6 +28,7 @@ import { listGroupsHandler } from './groups/list-groups.ts'
 import { offsetCommitHandler } from './groups/offset-commit.ts'
 import { offsetDeleteHandler } from './groups/offset-delete.ts'
 import { offsetFetchHandler } from './groups/offset-fetch.ts'
+import { shareGroupHeartbeatHandler } from './groups/share-group-heartbeat.ts'
 import { syncGroupHandler } from './groups/sync-group.ts'
 import type { ApiHandler } from './handler.ts'
 import { conditionalProduceHandler } from './records/conditional-produce.ts'
@@ -109,6 +112,10 @@ export const apiHandlers: readonly ApiHandler[] = [
   describeGroupsHandler,
   listGroupsHandler,
   deleteGroupsHandler,
+  consumerGroupHeartbeatHandler,
+  consumerGroupDescribeHandler,
+  shareGroupHeartbeatHandler,
+  shareGroupDescribeHandler,
   // transactions
   addPartitionsToTxnHandler,
   addOffsetsToTxnHandler,

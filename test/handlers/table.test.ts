@@ -3,12 +3,9 @@ import { fileURLToPath } from 'node:url'
 import t from 'tap'
 import { apiHandlers } from '../../src/handlers/table.ts'
 
-/** The client describes groups of other brokers that use the consumer protocol (KIP-848). */
-const askedByClientOnly = ['consumer-group-describe.ts']
-
 t.test('every API that is defined has one handler', async (t) => {
   const folder = fileURLToPath(new URL('../../../src/protocol/apis', import.meta.url))
   const fileOf = (name: string): string => `${name.replace(/(?<!^)[A-Z]/g, '-$&').toLowerCase()}.ts`
-  const served = readdirSync(folder).filter((file) => !askedByClientOnly.includes(file))
+  const served = readdirSync(folder)
   t.strictSame(apiHandlers.map(({ api }) => fileOf(api.name)).sort(), served.sort())
 })

@@ -2,6 +2,7 @@
  * Finds the coordinator of a group. Groups are spread over the partitions of the internal topic
  * __consumer_offsets, and the leader of a partition coordinates its groups.
  */
+
 import { Refused } from '../../base/errors.ts'
 import type { FetchedOffsets, FetchOffsetsCommand } from '../../machines/groups/commands.ts'
 import type { ClusterController } from '../controller/cluster-controller.ts'
@@ -10,6 +11,7 @@ import { groupsTopicName } from '../partitions/internal-topics.ts'
 import { type ClusterMetadata, forgetDeletedTopics } from './deleted-topics.ts'
 import type { GroupExecutor } from './group-executor.ts'
 import type { GroupsTopic } from './groups-topic.ts'
+import { TargetAssignments } from './target-assignments.ts'
 
 export interface CoordinatorsOptions extends ClusterMetadata {
   readonly groups: Pick<GroupsTopic, 'executors'>
@@ -18,10 +20,12 @@ export interface CoordinatorsOptions extends ClusterMetadata {
 }
 
 export class Coordinators {
+  readonly targets: TargetAssignments
   readonly #options: CoordinatorsOptions
 
   constructor(options: CoordinatorsOptions) {
     this.#options = options
+    this.targets = new TargetAssignments(options)
   }
 
   /** Creates the groups' topic if there is none. @throws Refused COORDINATOR_NOT_AVAILABLE when that fails */

@@ -2,10 +2,13 @@
  * Runs a groups machine on each partition of the internal topic __consumer_offsets that is open here, leader
  * or follower.
  */
+
 import { Refused } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'
 import { zeroUuid } from '../../base/uuid.ts'
+import { groupConfigOf } from '../../config/group-settings.ts'
 import type { Settings } from '../../config/settings.ts'
+import { listItems } from '../../config/values.ts'
 import type { EventLimiter } from '../../io/event-limiter.ts'
 import { withTimeout } from '../../io/waiting.ts'
 import type { Topic } from '../../machines/cluster/state.ts'
@@ -52,7 +55,12 @@ export class GroupsTopic extends MachineTopic<
   protected override createMachine(partitions: number): GroupsMachine {
     const settings = groupSettings(this.#options.settings, partitions)
     this.#groupsMax = settings.groupsMax
-    return groupsMachine(settings)
+    const { image } = this.#options
+    return groupsMachine(settings, {
+      topics: image.topics,
+      timingOf: (groupId, type) =>
+        groupConfigOf(this.#options.settings, image.groupConfigs.get(groupId))[type],
+    })
   }
 
   /** Removes the committed offsets of a deleted topic from the groups that are coordinated here. */
@@ -131,6 +139,10 @@ function groupSettings(settings: Settings, partitions: number): GroupSettings {
     groupMinSessionTimeoutMs: settings.get('group.min.session.timeout.ms'),
     groupMaxSessionTimeoutMs: settings.get('group.max.session.timeout.ms'),
     groupMaxSize: settings.get('group.max.size'),
+    consumerGroupMaxSize: settings.get('group.consumer.max.size'),
+    shareGroupMaxSize: settings.get('group.share.max.size'),
+    consumerAssignors: listItems(settings.get('group.consumer.assignors')),
+    migrationPolicy: settings.get('group.consumer.migration.policy').toLowerCase(),
     groupsMax: Math.ceil(settings.get('lograft.groups.max') / partitions),
     offsetsRetentionMs: settings.get('offsets.retention.minutes') * 60_000,
     offsetsRetentionCheckIntervalMs: settings.get('offsets.retention.check.interval.ms'),

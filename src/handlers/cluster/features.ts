@@ -1,12 +1,15 @@
 /**
  * The features that clients and Kafka's tools see. `lograft.version` is the cluster's feature level. With
  * transaction.version 2 clients leave it to the leaders of partitions to add them to a transaction, and each
- * transaction has an epoch of its own (KIP-890); clients that do not know it are served as well. Kafka's other
+ * transaction has an epoch of its own (KIP-890); clients that do not know it are served as well.
+ * `group.version` and `share.version` announce consumer groups and share groups. Kafka's other
  * features are at level 0, which is the protocol without them.
  * @source KIP-584, KIP-1022
  */
+
 import type { FeatureLevels } from '../../broker/features/feature-levels.ts'
 import { transactionsLevel } from '../../broker/features/unfinalized-level.ts'
+import { featureLevels } from '../../machines/cluster/features.ts'
 import { levelFeatureName } from '../../protocol/apis/update-features.ts'
 
 export interface FeatureRange {
@@ -18,10 +21,17 @@ export interface FeatureRange {
 }
 
 export function featuresOf({ level, maxLevel }: Pick<FeatureLevels, 'level' | 'maxLevel'>): FeatureRange[] {
+  const switchedOnAt = (needed: number, name: string) => ({
+    name,
+    minVersion: 0,
+    maxVersion: maxLevel >= needed ? 1 : 0,
+    finalized: level >= needed ? 1 : 0,
+  })
   return [
-    { name: 'group.version', minVersion: 0, maxVersion: 0, finalized: 0 },
+    switchedOnAt(featureLevels.consumerGroups, 'group.version'),
     { name: 'kraft.version', minVersion: 0, maxVersion: 0, finalized: 0 },
     { name: levelFeatureName, minVersion: 1, maxVersion: maxLevel, finalized: level },
+    switchedOnAt(featureLevels.shareGroups, 'share.version'),
     {
       name: 'transaction.version',
       minVersion: 2,

@@ -1,8 +1,10 @@
 /** Requests to the coordinator of a group, and the errors that clients get from it. */
+
 import { type ErrorName, errorCode } from '../../base/error-codes.ts'
-import { Refused } from '../../base/errors.ts'
+import { boundedMessage, Refused } from '../../base/errors.ts'
 import type { GroupExecutor } from '../../broker/groups/group-executor.ts'
 import type { RequestContext } from '../handler.ts'
+import type { ErrorFields } from '../request-parts.ts'
 
 /**
  * Consumers fail on errors of a log, which they do not expect from a coordinator. COORDINATOR_NOT_AVAILABLE
@@ -23,6 +25,13 @@ const coordinatorErrors: { readonly [E in ErrorName]?: ErrorName } = {
 export function coordinatorError(error: unknown): ErrorName {
   if (!(error instanceof Refused)) throw error
   return coordinatorErrors[error.code] ?? error.code
+}
+
+/** As `coordinatorError`, for responses that have a message. */
+export function coordinatorErrorFields(error: unknown): ErrorFields {
+  const name = coordinatorError(error)
+  const detail = error instanceof Refused ? error.detail : ''
+  return { errorCode: errorCode(name), errorMessage: boundedMessage(detail === '' ? name : detail) }
 }
 
 /** Calls `ask` with the coordinator of a group. A refusal becomes the response that `onRefused` returns. */

@@ -10,6 +10,9 @@ export const heartbeatHandler = handler(Heartbeat, heartbeatAccess, async (reque
     groupId,
     async (coordinator) => {
       checkGroupId(groupId)
+      const { broker } = context
+      const updating = broker.coordinators.targets.update(coordinator, groupId, broker)
+      if (updating !== null) await updating
       await coordinator.execute({
         type: 'heartbeat',
         groupId,

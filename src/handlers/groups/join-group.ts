@@ -1,6 +1,8 @@
 /** JoinGroup: the response leaves when the members of the next generation have joined. */
+
 import { uuidOf } from '../../base/uuid.ts'
 import type { JoinCommand, JoinReply } from '../../machines/groups/commands.ts'
+import type { Deferred } from '../../machines/groups/modern/commands.ts'
 import { JoinGroup } from '../../protocol/apis/join-group.ts'
 import type { RequestOf, ResponseInput } from '../../protocol/notation.ts'
 import { handler, type RequestContext } from '../handler.ts'
@@ -9,6 +11,7 @@ import { askCoordinator, checkGroupId } from './group-coordinator.ts'
 
 type Request = RequestOf<typeof JoinGroup>
 type Response = ResponseInput<typeof JoinGroup>
+type Joined = Exclude<JoinReply, Deferred>
 
 const noErrorCode = 0
 const memberIdRequired = 79
@@ -32,7 +35,20 @@ export const joinGroupHandler = handler(JoinGroup, joinGroupAccess, async (reque
     groupId,
     async (coordinator) => {
       checkGroupId(groupId)
-      return responseOf(await coordinator.execute(commandOf(request, context)), context)
+      const { broker } = context
+      const command = commandOf(request, context)
+      const reply = await broker.coordinators.targets.executeMember<Joined>(
+        coordinator,
+        groupId,
+        broker,
+        (deferred) =>
+          coordinator.execute({
+            ...command,
+            memberId: deferred?.memberId ?? memberId,
+            canDefer: deferred === null,
+          }),
+      )
+      return responseOf(reply, context)
     },
     (errorCode, error): Response => ({
       ...emptyResponse(context),
@@ -69,7 +85,7 @@ function commandOf(request: Request, context: RequestContext): JoinCommand {
   }
 }
 
-function responseOf(reply: JoinReply, context: RequestContext): Response {
+function responseOf(reply: Joined, context: RequestContext): Response {
   if (reply.type === 'memberIdRequired') {
     return { ...emptyResponse(context), errorCode: memberIdRequired, memberId: reply.memberId }
   }

@@ -12,9 +12,6 @@ import { handler } from '../handler.ts'
 import { listGroupsAccess } from './access.ts'
 import { coordinatorError } from './group-coordinator.ts'
 
-/** The only type. Groups of KIP-848 and share groups are not supported. */
-const groupType = 'classic'
-
 export const listGroupsHandler = handler(ListGroups, listGroupsAccess, async (request, { broker }) => {
   if (!(await areCoordinatorsAvailable(broker, groupsTopicName, broker.coordinators)))
     return { errorCode: errorCode('COORDINATOR_NOT_AVAILABLE'), groups: [] }
@@ -25,8 +22,16 @@ export const listGroupsHandler = handler(ListGroups, listGroupsAccess, async (re
     filter.length === 0 || filter.some((accepted) => accepted.toLowerCase() === value.toLowerCase())
   const groups = (found as readonly (readonly GroupListing[])[])
     .flat()
-    .filter(({ phase }) => matches(phase, request.statesFilter) && matches(groupType, request.typesFilter))
-    .map(({ groupId, protocolType, phase }) => ({ groupId, protocolType, groupState: phase, groupType }))
+    .map(({ groupId, protocolType, phase, groupType }) => ({
+      groupId,
+      protocolType,
+      groupState: phase,
+      groupType: groupType ?? 'classic',
+    }))
+    .filter(
+      ({ groupState, groupType }) =>
+        matches(groupState, request.statesFilter) && matches(groupType, request.typesFilter),
+    )
   return { errorCode: 0, groups }
 })
 

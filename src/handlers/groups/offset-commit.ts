@@ -15,6 +15,7 @@ import { partitionErrors } from './partition-errors.ts'
 
 type Request = RequestOf<typeof OffsetCommit>
 
+const memberEpochsSince = 9
 const topicIdsSince = 10
 
 export const offsetCommitHandler = handler(OffsetCommit, offsetCommitAccess, async (request, context) => {
@@ -34,7 +35,7 @@ export const offsetCommitHandler = handler(OffsetCommit, offsetCommitAccess, asy
   return { topics: partitionErrors(requested, errors) }
 })
 
-function commandOf(request: Request, { broker }: RequestContext): CommitOffsetsCommand {
+function commandOf(request: Request, { broker, version }: RequestContext): CommitOffsetsCommand {
   return {
     type: 'commitOffsets',
     groupId: request.groupId,
@@ -42,11 +43,12 @@ function commandOf(request: Request, { broker }: RequestContext): CommitOffsetsC
     memberId: request.memberId,
     instanceId: request.groupInstanceId,
     retentionMs: request.retentionTimeMs < 0 ? null : request.retentionTimeMs,
+    predatesMemberEpochs: version < memberEpochsSince,
     topics: offsetsOfExisting(request.topics, broker),
   }
 }
 
 /** Before version 9 clients do not know GROUP_ID_NOT_FOUND, but can handle ILLEGAL_GENERATION. */
 function errorOf(error: ErrorName, { version }: RequestContext): ErrorName {
-  return error === 'GROUP_ID_NOT_FOUND' && version < 9 ? 'ILLEGAL_GENERATION' : error
+  return error === 'GROUP_ID_NOT_FOUND' && version < memberEpochsSince ? 'ILLEGAL_GENERATION' : error
 }

@@ -3,7 +3,7 @@
  * has -1 and no error, whether or not it exists.
  */
 import { errorCode } from '../../base/error-codes.ts'
-import type { FetchedOffsets } from '../../machines/groups/commands.ts'
+import type { FetchedOffsets, FetchOffsetsCommand } from '../../machines/groups/commands.ts'
 import { OffsetFetch } from '../../protocol/apis/offset-fetch.ts'
 import type { RequestOf, ResponseInput } from '../../protocol/notation.ts'
 import { handler, type RequestContext } from '../handler.ts'
@@ -18,6 +18,7 @@ type GroupResponse = NonNullable<Response['groups']>[number]
 interface Requested {
   readonly groupId: string
   readonly requireStable: boolean
+  readonly member?: FetchOffsetsCommand['member']
 }
 
 /** The offsets of a group, by the names of the topics. */
@@ -36,9 +37,11 @@ export const offsetFetchHandler = handler(
     const { requireStable } = request
     if (context.version >= 8) {
       const fetchGroup = context.version >= topicIdsSince ? fetchById : fetch
-      const groups = request.groups.map(({ groupId, topics }) =>
-        fetchGroup({ groupId, topics, requireStable }, context),
-      )
+      const groups = request.groups.map(({ groupId, topics, memberId, memberEpoch }) => {
+        const isMember = (memberId ?? '') !== '' || memberEpoch >= 0
+        const member = isMember ? { id: memberId ?? '', epoch: memberEpoch } : undefined
+        return fetchGroup({ groupId, topics, requireStable, member }, context)
+      })
       return { groups: await Promise.all(groups) }
     }
     const { topics, errorCode } = await fetch(request, context)
@@ -49,7 +52,7 @@ export const offsetFetchHandler = handler(
 
 /** Fetches the offsets of topics that have ids instead of names. */
 async function fetchById(
-  { groupId, topics: requested, requireStable }: Requested & { readonly topics: GroupTopics },
+  { groupId, topics: requested, requireStable, member }: Requested & { readonly topics: GroupTopics },
   context: RequestContext,
 ): Promise<GroupResponse> {
   const { topics } = context.broker.image
@@ -58,7 +61,7 @@ async function fetchById(
     ?.filter(isKnown)
     .map((topic) => ({ ...topic, name: topics.byId(topic.topicId)?.name ?? '' }))
   const unknown = requested?.filter((topic) => !isKnown(topic)) ?? []
-  const group = await fetch({ groupId, topics: known ?? null, requireStable }, context)
+  const group = await fetch({ groupId, topics: known ?? null, requireStable, member }, context)
   if (group.errorCode !== 0) return group
   return {
     ...group,
@@ -74,7 +77,7 @@ async function fetchById(
 }
 
 async function fetch(
-  { groupId, topics, requireStable }: Requested & { readonly topics: RequestedTopics },
+  { groupId, topics, requireStable, member }: Requested & { readonly topics: RequestedTopics },
   context: RequestContext,
 ): Promise<Group> {
   return await askCoordinator(
@@ -85,6 +88,7 @@ async function fetch(
       const found = await context.broker.coordinators.fetchOffsets({
         groupId,
         requireStable,
+        member,
         topics: requested ?? null,
       })
       return { groupId, topics: found.topics.map(topicOffsets), errorCode: 0 }

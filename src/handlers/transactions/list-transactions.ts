@@ -2,6 +2,7 @@
 import { errorCode } from '../../base/error-codes.ts'
 import { transactionsTopicName } from '../../broker/partitions/internal-topics.ts'
 import type { TransactionExecutor } from '../../broker/transactions/transaction-executor.ts'
+import { compilePattern } from '../../io/patterns.ts'
 import type { TransactionListing } from '../../machines/transactions/commands.ts'
 import { transactionPhases } from '../../machines/transactions/state.ts'
 import { ListTransactions } from '../../protocol/apis/list-transactions.ts'
@@ -10,7 +11,6 @@ import { areCoordinatorsAvailable } from '../coordinator-availability.ts'
 import { coordinatorError } from '../groups/group-coordinator.ts'
 import { handler } from '../handler.ts'
 import { listTransactionsAccess } from './access.ts'
-import { compileIdPattern } from './id-pattern.ts'
 
 /** Kafka's names of states in which no transaction here ever is. */
 const otherStates = ['Dead', 'PrepareEpochFence']
@@ -46,7 +46,7 @@ async function filterOf(
   { producerIdFilters, durationFilter, transactionalIdPattern }: RequestOf<typeof ListTransactions>,
   nowMs: number,
 ): Promise<(transaction: TransactionListing) => boolean> {
-  const pattern = transactionalIdPattern ? await compileIdPattern(transactionalIdPattern) : null
+  const pattern = transactionalIdPattern ? await compilePattern(transactionalIdPattern) : null
   return ({ transactionalId, producerId, startMs }) => {
     if (producerIdFilters.length > 0 && !producerIdFilters.includes(producerId)) return false
     if (durationFilter >= 0 && (startMs < 0 || nowMs - startMs <= durationFilter)) return false

@@ -27,6 +27,8 @@ export const featureLevels = {
   dynamicStores: 3,
   groupConfigs: 3,
   shareGroups: 3,
+  /** Groups of the consumer protocol (KIP-848). */
+  consumerGroups: 3,
 } as const
 
 export type Feature = keyof typeof featureLevels

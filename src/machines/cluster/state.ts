@@ -96,6 +96,7 @@ class Topics {
   readonly #byId = new Map<string, Topic>()
   readonly #byMetricName = new Map<string, Topic>()
   #partitions = 0
+  #version = 0
 
   byName(name: string): Topic | undefined {
     return this.#byName.get(name)
@@ -113,6 +114,10 @@ class Topics {
   get partitions(): number {
     return this.#partitions
   }
+  /** Grows when a topic is added or removed, or gets more partitions. */
+  get version(): number {
+    return this.#version
+  }
   /** The topic that has the same name in metrics as `name` would have. */
   withSameMetricName(name: string): Topic | undefined {
     return this.#byMetricName.get(metricName(name))
@@ -122,10 +127,12 @@ class Topics {
     this.#byId.set(topic.id, topic)
     this.#byMetricName.set(metricName(topic.name), topic)
     this.#partitions += topic.placements.length
+    this.#version++
   }
   addPartitions(topic: Topic, added: Topic['placements']): void {
     topic.placements = [...topic.placements, ...added]
     this.#partitions += added.length
+    this.#version++
   }
   startReassignment(topic: Topic, index: number, reassignment: Reassignment): void {
     const holders = topic.placements[index] ?? []
@@ -149,6 +156,7 @@ class Topics {
     this.#byId.delete(topic.id)
     this.#byMetricName.delete(metricName(topic.name))
     this.#partitions -= topic.placements.length
+    this.#version++
   }
 }
 

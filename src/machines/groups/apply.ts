@@ -2,9 +2,12 @@
  * Applies changes to the state of the groups machine: the replicated ones, and those that only
  * the leading member keeps.
  */
+
 import type { Token } from '../machine.ts'
 import type { GroupChange } from './changes.ts'
 import { deadlineOf, type Group } from './group.ts'
+import { applyModernChange } from './modern/apply.ts'
+import type { TimerChange } from './modern/timers.ts'
 import {
   child,
   commitPending,
@@ -24,8 +27,20 @@ import { removeTopics } from './topics.ts'
 
 export function applyGroupChange(state: GroupsState, change: GroupChange): void {
   switch (change.type) {
-    case 'groupStored':
-      recordOf(state, change.groupId).membership = change.membership
+    case 'groupStored': {
+      const record = recordOf(state, change.groupId)
+      record.membership = change.membership
+      record.modern = null
+      return
+    }
+    case 'modernGroupCreated':
+    case 'groupEpochBumped':
+    case 'memberStored':
+    case 'memberProgressed':
+    case 'memberTargeted':
+    case 'memberRemoved':
+    case 'targetCompleted':
+      applyModernChange(recordOf(state, change.groupId), change)
       return
     case 'groupDeleted':
       removingPending(state, change.groupId, () => state.groups.delete(change.groupId))
@@ -58,7 +73,7 @@ function recordOf(state: GroupsState, groupId: string): GroupRecord {
   const known = state.groups.get(groupId)
   if (known !== undefined) return known
   const membership: GroupMembership = simpleMembership
-  const record: GroupRecord = { membership, offsets: new Map(), pending: new Map() }
+  const record: GroupRecord = { membership, modern: null, offsets: new Map(), pending: new Map() }
   state.groups.set(groupId, record)
   return record
 }
@@ -92,6 +107,7 @@ function deleteOffsets(
 
 /** Changes of the volatile state, which only the leading member keeps. */
 export type GroupVolatile =
+  | TimerChange
   | { readonly type: 'groupChanged'; readonly group: Group }
   | {
       readonly type: 'sessionRenewed'
@@ -144,6 +160,12 @@ export function applyGroupVolatile(state: GroupsState, change: GroupVolatile): v
     case 'groupRemoved':
       state.live.delete(change.groupId)
       state.deadlines.delete(change.groupId)
+      return
+    case 'deadlinesSet':
+      state.timers.set(change.deadlines)
+      return
+    case 'deadlinesCleared':
+      state.timers.delete(change.groupId, change.memberId)
       return
     case 'sweepMoved':
       state.sweep = change.sweep

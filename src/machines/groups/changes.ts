@@ -2,6 +2,7 @@
  * The changes that the groups machine replicates, and their layouts. See
  * change-codec.ts for how they may evolve.
  */
+
 import {
   array,
   bool,
@@ -16,10 +17,12 @@ import {
 } from '../../protocol/notation.ts'
 import { changeCodec } from '../change-codec.ts'
 import type { TopicPartitions } from './commands.ts'
+import { type ModernChange, modernChangeKinds } from './modern/changes.ts'
 import type { GroupMembership, StoredMember } from './state.ts'
 
 export type GroupChange =
-  /** A generation got its assignment, or the group became Empty. */
+  | ModernChange
+  /** A generation got its assignment, or the group became Empty. A consumer group becomes a classic one. */
   | { readonly type: 'groupStored'; readonly groupId: string; readonly membership: GroupMembership }
   /** The group is deleted together with its offsets. */
   | { readonly type: 'groupDeleted'; readonly groupId: string }
@@ -117,6 +120,7 @@ const committedTopics = array({
 const same = <T>(fields: T): T => fields
 
 export const groupChanges = changeCodec<GroupChange>({
+  ...modernChangeKinds,
   groupStored: {
     kind: 1,
     layout: layout({ groupId: string, ...membershipShape }, { ...v0, name: 'groupStored' }),

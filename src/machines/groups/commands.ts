@@ -1,7 +1,10 @@
 /** The commands of a group coordinator, and its replies. Errors are Refused with Kafka's error code. */
+
 import type { ErrorName } from '../../base/error-codes.ts'
 import type { Phase } from './group.ts'
 import type { Offer } from './member.ts'
+import type { Deferred, ModernCommand, ModernReplies } from './modern/commands.ts'
+import type { ModernGroupType, ModernPhase } from './modern/group.ts'
 
 export interface JoinCommand extends Offer {
   readonly type: 'join'
@@ -18,6 +21,8 @@ export interface JoinCommand extends Offer {
   readonly canBeSentBack: boolean
   /** The client knows `skipAssignment` (KIP-814). */
   readonly canSkipAssignment: boolean
+  /** The caller can handle the reply `Deferred`, which only a consumer group gives. */
+  readonly canDefer?: boolean
 }
 
 export type JoinReply =
@@ -34,6 +39,7 @@ export type JoinReply =
     }
   /** The client is to join again with this id. */
   | { readonly type: 'memberIdRequired'; readonly memberId: string }
+  | Deferred
 
 export interface JoinedMember {
   readonly memberId: string
@@ -91,6 +97,8 @@ export interface CommitOffsetsCommand {
   readonly instanceId: string | null
   /** null applies the broker's `offsets.retention.minutes`. */
   readonly retentionMs: number | null
+  /** The request has a version before 9, which members of the consumer protocol must not use. */
+  readonly predatesMemberEpochs?: boolean
   readonly topics: readonly {
     readonly name: string
     readonly topicId: string
@@ -180,6 +188,8 @@ export interface FetchOffsetsCommand {
   readonly topics: TopicPartitions | null
   /** Returns an error for the partitions with pending offsets (KIP-447). */
   readonly requireStable: boolean
+  /** The member of a consumer group that asks. Other clients are not checked. */
+  readonly member?: { readonly id: string; readonly epoch: number } | undefined
 }
 
 export interface GroupDescription {
@@ -200,10 +210,13 @@ export interface GroupDescription {
 export interface GroupListing {
   readonly groupId: string
   readonly protocolType: string
-  readonly phase: Phase
+  readonly phase: Phase | ModernPhase
+  /** Absent for a classic group. */
+  readonly groupType?: ModernGroupType
 }
 
 export type GroupCommand =
+  | ModernCommand
   | JoinCommand
   | SyncCommand
   | HeartbeatCommand
@@ -223,7 +236,7 @@ export type GroupCommand =
   /** Takes the next step of the sweep for expired offsets now, whether it is due or not. */
   | { readonly type: 'expire' }
 
-export type GroupReplies = {
+export type GroupReplies = ModernReplies & {
   join: JoinReply
   sync: SyncReply
   heartbeat: null
@@ -233,7 +246,7 @@ export type GroupReplies = {
   endTransaction: null
   fetchOffsets: FetchedOffsets
   deleteOffsets: PartitionErrors
-  /** null when there is no such group. */
+  /** null when there is no classic group with the id. */
   describeGroup: GroupDescription | null
   listGroups: readonly GroupListing[]
   deleteGroup: null

@@ -1,10 +1,12 @@
 /** Answers DescribeGroups, ListGroups and DeleteGroups. */
+
 import { Refused } from '../../base/errors.ts'
 import type { Token } from '../machine.ts'
 import type { GroupDescription, GroupListing } from './commands.ts'
 import type { GroupDecision } from './draft.ts'
 import type { Group } from './group.ts'
 import { metadataOf, noAssignment } from './member.ts'
+import { phaseOf } from './modern/group.ts'
 import type { GroupsState } from './state.ts'
 
 /** Only a Stable group has a protocol that all members share, so only then is there metadata to show. */
@@ -28,9 +30,11 @@ export function describeGroup(group: Readonly<Group>): GroupDescription {
 
 export function listGroups(state: Readonly<GroupsState>): GroupListing[] {
   const listed: GroupListing[] = []
-  for (const [groupId, { membership }] of state.groups) {
-    if (state.live.has(groupId)) continue
-    listed.push({ groupId, protocolType: membership.protocolType ?? '', phase: 'Empty' })
+  for (const [groupId, { membership, modern }] of state.groups) {
+    const protocolType = membership.protocolType ?? ''
+    if (modern !== null)
+      listed.push({ groupId, protocolType, phase: phaseOf(modern), groupType: modern.type })
+    else if (!state.live.has(groupId)) listed.push({ groupId, protocolType, phase: 'Empty' })
   }
   for (const { id, protocolType, phase } of state.live.values()) {
     listed.push({ groupId: id, protocolType: protocolType ?? '', phase })
@@ -41,10 +45,7 @@ export function listGroups(state: Readonly<GroupsState>): GroupListing[] {
 /** @throws Refused NON_EMPTY_GROUP */
 export function deleteGroup(group: Readonly<Group>, token: Token): GroupDecision {
   if (group.phase !== 'Empty') {
-    throw new Refused(
-      'NON_EMPTY_GROUP',
-      `group '${group.id}' is ${group.phase} with ${group.members.size} members`,
-    )
+    throw new Refused('NON_EMPTY_GROUP', `group '${group.id}' has members`)
   }
   const groupId = group.id
   return {

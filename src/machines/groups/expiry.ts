@@ -8,13 +8,16 @@
  *     otherwise                      none
  *
  * A retention time that the client sent (OffsetCommit 2 to 4) replaces that of the broker,
- * under the same conditions. An offset that a transaction may still replace stays, and so does its group.
+ * under the same conditions. A consumer group with members counts as Stable. A share group never expires.
+ * An offset that a transaction may still replace stays, and so does its group.
  */
+
 import type { Now } from '../machine.ts'
 import type { GroupChange } from './changes.ts'
 import type { TopicPartitions } from './commands.ts'
 import type { GroupDecision } from './draft.ts'
-import { consumerProtocolType, emptyGroup, type Group, isSubscribedTo } from './group.ts'
+import { consumerProtocolType, type Group, isSubscribedTo } from './group.ts'
+import { groupOf } from './lookup.ts'
 import type { GroupSettings } from './settings.ts'
 import type { CommittedOffset, GroupRecord, GroupsState } from './state.ts'
 
@@ -42,7 +45,7 @@ export function sweep(state: Readonly<GroupsState>, now: Now, settings: GroupSet
     if (groupId === undefined || record === undefined) continue
     budget--
     for (const partitions of record.offsets.values()) budget -= partitions.size
-    const change = expire(groupId, record, state.live.get(groupId), now, settings)
+    const change = expire(state, groupId, record, now, settings)
     if (change !== null) changes.push(change)
   }
   const producerIds = position === groupIds.length ? expiredProducers(state, now) : []
@@ -64,13 +67,14 @@ function expiredProducers({ producers }: Readonly<GroupsState>, now: Now): numbe
 }
 
 function expire(
+  state: Readonly<GroupsState>,
   groupId: string,
   record: GroupRecord,
-  live: Group | undefined,
   now: Now,
   settings: GroupSettings,
 ): GroupChange | null {
-  const group = live ?? emptyGroup(groupId, record.membership)
+  const group = groupOf(state, groupId)
+  if (group === undefined || record.modern?.type === 'share') return null
   const isExpired = expiryOf(group, now, settings)
   const topics: TopicPartitions = [...record.offsets]
     .filter(([name]) => isExpired !== null && !isSubscribedTo(group, name))
@@ -85,7 +89,8 @@ function expire(
     ([name, all]) => topics.find((topic) => topic.name === name)?.partitions.length === all.size,
   )
   // A live group without members has pending ids, whose clients are about to join.
-  if (isBare && live === undefined && record.pending.size === 0) return { type: 'groupDeleted', groupId }
+  const isUnused = group.phase === 'Empty' && !state.live.has(groupId)
+  if (isBare && isUnused && record.pending.size === 0) return { type: 'groupDeleted', groupId }
   return topics.length > 0 ? { type: 'offsetsDeleted', groupId, topics } : null
 }
 

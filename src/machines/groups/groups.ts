@@ -1,6 +1,7 @@
 /**
  * The group coordinator as a replicated machine: the classic consumer group protocol (KIP-62, 134, 211, 345,
  * 394, 447, 496, 559, 814) and committed offsets. One machine coordinates the groups of one internal partition.
+ * Consumer groups and share groups, which have the same namespace and offsets, are in modern/.
  *
  * Replicated are the members and assignments of a generation once its group leader has synced, the fact that
  * a group became Empty, and offsets. Joining members, parked requests and sessions are volatile state. After
@@ -9,6 +10,7 @@
  *
  * Queries are commands too, so that their replies also wait until everything they saw is committed (R-40).
  */
+
 import { Refused } from '../../base/errors.ts'
 import type { Machine, Now, Token } from '../machine.ts'
 import { applyGroupChange, applyGroupVolatile, type GroupVolatile, putLive } from './apply.ts'
@@ -22,6 +24,10 @@ import { heartbeat } from './heartbeat.ts'
 import { groupsImage } from './image.ts'
 import { join } from './join.ts'
 import { leave } from './leave.ts'
+import { checkGroupLimit, groupOf } from './lookup.ts'
+import { type ClusterReader, type Context, emptyCluster } from './modern/context.ts'
+import { decideModern, interceptClassic } from './modern/decide.ts'
+import { expireMembers, startTimers } from './modern/removal.ts'
 import { commitOffsets, deleteOffsets, fetchOffsets } from './offsets.ts'
 import { openJoinPhase } from './rebalance.ts'
 import { applyTimeouts } from './sessions.ts'
@@ -36,13 +42,14 @@ export type GroupsMachine = Machine<GroupsState, GroupCommand, GroupChange, Grou
 /** The groups that one tick examines: after a pause of the process all may be due at once. */
 const groupsPerTick = 100
 
-export function groupsMachine(settings: GroupSettings): GroupsMachine {
+export function groupsMachine(settings: GroupSettings, cluster: ClusterReader = emptyCluster): GroupsMachine {
   return {
     name: 'groups',
     empty: emptyGroupsState,
     decide(state, command, now, token) {
       try {
-        return decide(state, command, timeOf(state, now), token, settings)
+        const context = { state, now: timeOf(state, now), token, settings, cluster }
+        return interceptClassic(context, command) ?? decide(context, command)
       } catch (error) {
         if (!(error instanceof Refused)) throw error
         const refused = { to: token, refused: error.code, detail: error.detail }
@@ -52,23 +59,27 @@ export function groupsMachine(settings: GroupSettings): GroupsMachine {
     apply: applyGroupChange,
     applyVolatile: applyGroupVolatile,
     deadline: (state) =>
-      Math.min(state.deadlines.min?.priority ?? Number.POSITIVE_INFINITY, state.sweep.nextMs),
+      Math.min(
+        state.deadlines.min?.priority ?? Number.POSITIVE_INFINITY,
+        state.timers.nextMs,
+        state.sweep.nextMs,
+      ),
     onDeadline: () => ({ type: 'tick' }),
-    onLead: (state, now) => lead(state, now, settings),
+    onLead: (state, now) => lead(state, now, settings, cluster),
     onResign: resign,
     changes: groupChanges,
     image: groupsImage,
   }
 }
 
-function decide(
-  state: Readonly<GroupsState>,
-  command: GroupCommand,
-  now: Now,
-  token: Token,
-  settings: GroupSettings,
-): GroupDecision {
+function decide(context: Context, command: GroupCommand): GroupDecision {
+  const { state, now, token, settings } = context
   switch (command.type) {
+    case 'consumerHeartbeat':
+    case 'shareHeartbeat':
+    case 'installTarget':
+    case 'describeModernGroup':
+      return decideModern(context, command)
     case 'join': {
       const group =
         command.memberId === '' ? groupOrNew(state, command.groupId, settings) : memberGroup(state, command)
@@ -111,17 +122,10 @@ function decide(
     case 'forgetTopics':
       return forgetTopics(state, command.topics, token)
     case 'tick':
-      return tick(state, now, token, settings)
+      return tick(context)
     case 'expire':
       return { ...sweep(state, now, settings), replies: [{ to: token, reply: null }] }
   }
-}
-
-function groupOf(state: Readonly<GroupsState>, groupId: string): Readonly<Group> | undefined {
-  const live = state.live.get(groupId)
-  if (live !== undefined) return live
-  const record = state.groups.get(groupId)
-  return record === undefined ? undefined : emptyGroup(groupId, record.membership)
 }
 
 const noGroup = (groupId: string): Group => emptyGroup(groupId, simpleMembership)
@@ -140,15 +144,8 @@ function memberGroup(state: Readonly<GroupsState>, { groupId }: { groupId: strin
 }
 
 function groupOrNew(state: Readonly<GroupsState>, groupId: string, settings: GroupSettings): Readonly<Group> {
-  const group = groupOf(state, groupId)
-  if (group !== undefined) return group
-  if (state.groups.size >= settings.groupsMax || state.live.size >= settings.groupsMax) {
-    throw new Refused(
-      'POLICY_VIOLATION',
-      `this coordinator already has ${settings.groupsMax} groups, its share of lograft.groups.max`,
-    )
-  }
-  return noGroup(groupId)
+  checkGroupLimit(state, groupId, settings)
+  return groupOf(state, groupId) ?? noGroup(groupId)
 }
 
 /** The group of a commit within a transaction. The oldest clients send no generation. */
@@ -179,11 +176,13 @@ function forgetTopics(
   return { ...answer(token, null), changes }
 }
 
-function tick(state: Readonly<GroupsState>, now: Now, token: Token, settings: GroupSettings): GroupDecision {
+function tick(context: Context): GroupDecision {
+  const { state, now, token, settings } = context
   const decisions: GroupDecision[] = state.deadlines
     .upTo(now.monotonicMs, groupsPerTick)
     .flatMap((groupId) => state.live.get(groupId) ?? [])
     .map((group) => applyTimeouts(group, now, settings))
+  decisions.push(...expireMembers(context))
   if (state.sweep.nextMs <= now.monotonicMs) decisions.push(sweep(state, now, settings))
   return {
     changes: decisions.flatMap(({ changes }) => changes),
@@ -197,11 +196,15 @@ function timeOf({ timeZeroMs }: Readonly<GroupsState>, { monotonicMs, wallMs, is
   return { monotonicMs, wallMs: Math.round(isAdvanced === true ? wallMs : timeZeroMs + monotonicMs) }
 }
 
-function lead(state: GroupsState, wallNow: Now, settings: GroupSettings): void {
+function lead(state: GroupsState, wallNow: Now, settings: GroupSettings, cluster: ClusterReader): void {
   const newest = newestMs(state)
   state.timeZeroMs = (newest < 0 ? wallNow.wallMs : newest) - wallNow.monotonicMs
   const now = timeOf(state, wallNow)
   for (const [groupId, record] of state.groups) {
+    if (record.modern !== null) {
+      const { volatile } = startTimers(record.modern, { state, now, token: 0, settings, cluster })
+      for (const change of volatile) applyGroupVolatile(state, change)
+    }
     if (record.membership.members.length === 0) continue
     const group = stableGroup(groupId, record, now.monotonicMs)
     // group.max.size was lowered: all members join again, and the last ones are refused.
@@ -223,6 +226,7 @@ function resign(state: GroupsState): Token[] {
   }
   state.live.clear()
   state.deadlines.clear()
+  state.timers.clear()
   state.sweep = noSweep
   return tokens
 }

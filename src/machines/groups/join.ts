@@ -25,8 +25,7 @@ export function join(
   token: Token,
   settings: GroupSettings,
 ): GroupDecision {
-  checkSession(command, settings)
-  checkStorableMember(command)
+  checkJoin(command, settings)
   const draft = new Draft(group, now, settings)
   if (!hasRoom(group, command, settings)) {
     refuseFullGroup(draft, command.memberId, token)
@@ -43,6 +42,12 @@ export function join(
     joinAgain(draft, command, memberOf(group, command.memberId, command.instanceId), token)
   }
   return draft.decision
+}
+
+/** @throws Refused INVALID_SESSION_TIMEOUT, INVALID_REQUEST */
+export function checkJoin(command: JoinCommand, settings: GroupSettings): void {
+  checkSession(command, settings)
+  checkStorableMember(command)
 }
 
 /** A member is stored later, by a decision that a different member or a timeout triggers, and must not spoil that. */

@@ -13,6 +13,12 @@ export interface GroupSettings {
   readonly groupNewMemberJoinTimeoutMs: number
   /** The limit for the groups of one machine. Further groups are refused. */
   readonly groupsMax: number
+  readonly consumerGroupMaxSize: number
+  readonly shareGroupMaxSize: number
+  /** `group.consumer.assignors`. The first is the default. */
+  readonly consumerAssignors: readonly string[]
+  /** `group.consumer.migration.policy`: 'bidirectional', 'upgrade', 'downgrade' or 'disabled'. */
+  readonly migrationPolicy: string
   readonly offsetsRetentionMs: number
   readonly offsetsRetentionCheckIntervalMs: number
   /** The longest metadata of a committed offset, in UTF-16 units, as Kafka counts it. */
@@ -27,6 +33,10 @@ export const groupSettingDefaults: GroupSettings = {
   groupMaxSize: 1000,
   groupNewMemberJoinTimeoutMs: 300_000,
   groupsMax: 25_000,
+  consumerGroupMaxSize: 2_147_483_647,
+  shareGroupMaxSize: 200,
+  consumerAssignors: ['uniform', 'range'],
+  migrationPolicy: 'bidirectional',
   offsetsRetentionMs: 604_800_000,
   offsetsRetentionCheckIntervalMs: 600_000,
   offsetMetadataMaxBytes: 4096,

@@ -4,8 +4,11 @@
  * sessions. `live` is derived from `groups` when the coordinator starts to lead, and changes `groups` only
  * through replicated changes.
  */
+
 import { KeyedHeap } from '../../base/heap.ts'
 import type { Group } from './group.ts'
+import type { ModernGroup } from './modern/group.ts'
+import { MemberTimers } from './modern/timers.ts'
 
 export interface GroupsState {
   readonly groups: Map<string, GroupRecord>
@@ -19,6 +22,7 @@ export interface GroupsState {
    * sessions without updating it.
    */
   readonly deadlines: KeyedHeap<string>
+  readonly timers: MemberTimers
   sweep: Sweep
   /**
    * The time of the coordinator at monotonic 0. Its time is what offsets age by. It goes on from the newest
@@ -29,6 +33,8 @@ export interface GroupsState {
 
 export interface GroupRecord {
   membership: GroupMembership
+  /** Set for a consumer group or share group. `membership` then has no members, and the group is never in `live`. */
+  modern: ModernGroup | null
   readonly offsets: Offsets
   readonly pending: PendingOffsets
 }
@@ -116,6 +122,7 @@ export function emptyGroupsState(): GroupsState {
     producers: new Map(),
     live: new Map(),
     deadlines: new KeyedHeap(),
+    timers: new MemberTimers(),
     sweep: noSweep,
     timeZeroMs: 0,
   }

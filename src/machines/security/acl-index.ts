@@ -43,6 +43,7 @@ export class AclIndex {
   readonly #byPrincipal: ByKey = new Map()
   readonly #byType = new Map<AclResourceType, TypeIndex>()
   #bytes = 0
+  #version = {}
 
   constructor(acls: Iterable<Acl> = []) {
     for (const acl of acls) this.add(acl)
@@ -55,6 +56,11 @@ export class AclIndex {
   /** The sum of `aclBytes`. */
   get bytes(): number {
     return this.#bytes
+  }
+
+  /** A new object after every change. A number could repeat in the index that replaces this one. */
+  get version(): object {
+    return this.#version
   }
 
   /** In the order of their creation. */
@@ -72,6 +78,7 @@ export class AclIndex {
     const indexed = { acl, address: comparableHost(acl.host) }
     this.#byKey.set(key, indexed)
     this.#bytes += aclBytes(acl)
+    this.#version = {}
     const type = ensure(this.#byType, acl.resourceType, () => new TypeIndex())
     const pattern = ensure(type.patterns[acl.patternType], acl.resourceName, (): ByKey => new Map())
     for (const index of [pattern, this.#byPrincipal])
@@ -87,6 +94,7 @@ export class AclIndex {
     if (indexed === undefined || type === undefined || pattern === undefined) return
     this.#byKey.delete(key)
     this.#bytes -= aclBytes(acl)
+    this.#version = {}
     for (const index of [pattern, this.#byPrincipal]) {
       const ofPrincipal = index.get(acl.principal)
       ofPrincipal?.delete(indexed)

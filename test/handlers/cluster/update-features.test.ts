@@ -28,7 +28,7 @@ t.test('ApiVersions lists the supported ranges and the finalized levels', async 
   ])
   t.strictSame(
     newest?.supportedFeatures.map(({ name }) => name),
-    ['group.version', 'kraft.version', 'lograft.version', 'transaction.version'],
+    ['group.version', 'kraft.version', 'lograft.version', 'share.version', 'transaction.version'],
   )
   t.strictSame(
     (await ask(ApiVersions, 3, names))?.supportedFeatures,

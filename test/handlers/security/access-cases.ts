@@ -1,4 +1,5 @@
 /** A request for every API, on which the tests of authorization run. */
+
 import { zeroUuid } from '../../../src/base/uuid.ts'
 import { encodeAcl, encodeAclFilter } from '../../../src/protocol/acl-codes.ts'
 import { AddOffsetsToTxn } from '../../../src/protocol/apis/add-offsets-to-txn.ts'
@@ -10,6 +11,8 @@ import { AlterReplicaLogDirs } from '../../../src/protocol/apis/alter-replica-lo
 import { AlterUserScramCredentials } from '../../../src/protocol/apis/alter-user-scram-credentials.ts'
 import { ApiVersions } from '../../../src/protocol/apis/api-versions.ts'
 import { ConditionalProduce } from '../../../src/protocol/apis/conditional-produce.ts'
+import { ConsumerGroupDescribe } from '../../../src/protocol/apis/consumer-group-describe.ts'
+import { ConsumerGroupHeartbeat } from '../../../src/protocol/apis/consumer-group-heartbeat.ts'
 import { CreateAcls } from '../../../src/protocol/apis/create-acls.ts'
 import { CreatePartitions } from '../../../src/protocol/apis/create-partitions.ts'
 import { CreateTopics } from '../../../src/protocol/apis/create-topics.ts'
@@ -49,6 +52,8 @@ import { OffsetDelete } from '../../../src/protocol/apis/offset-delete.ts'
 import { OffsetFetch } from '../../../src/protocol/apis/offset-fetch.ts'
 import { OffsetForLeaderEpoch } from '../../../src/protocol/apis/offset-for-leader-epoch.ts'
 import { Produce } from '../../../src/protocol/apis/produce.ts'
+import { ShareGroupDescribe } from '../../../src/protocol/apis/share-group-describe.ts'
+import { ShareGroupHeartbeat } from '../../../src/protocol/apis/share-group-heartbeat.ts'
 import { SyncGroup } from '../../../src/protocol/apis/sync-group.ts'
 import { TxnOffsetCommit } from '../../../src/protocol/apis/txn-offset-commit.ts'
 import { UnregisterBroker } from '../../../src/protocol/apis/unregister-broker.ts'
@@ -93,6 +98,11 @@ const timeoutMs = 30_000
 /** No such producer or member exists, so an authorized request fails at the coordinator. */
 const producer = { producerId: 987_654, producerEpoch: 0 }
 const member = ({ groups }: Targets) => ({ groupId: groups[0], memberId: 'stranger', generationId: 1 })
+const subscriber = (targets: Targets) => ({
+  ...member(targets),
+  memberEpoch: 1,
+  subscribedTopicNames: targets.topics.map(({ name }) => name),
+})
 const transaction = ({ transactionalIds }: Targets) => ({ transactionalId: transactionalIds[0], ...producer })
 const withPartitions = <P>({ topics }: Targets, partition: P) =>
   topics.map((topic) => ({
@@ -291,6 +301,10 @@ export const accessCases: readonly AccessCase[] = [
     minVersion: 2,
   }),
   of(DescribeGroups, ({ groups }, version) => ({ groups, includeAuthorizedOperations: version >= 3 })),
+  of(ConsumerGroupHeartbeat, subscriber),
+  of(ShareGroupHeartbeat, subscriber),
+  of(ConsumerGroupDescribe, ({ groups }) => ({ groupIds: groups, includeAuthorizedOperations: true })),
+  of(ShareGroupDescribe, ({ groups }) => ({ groupIds: groups, includeAuthorizedOperations: true })),
   of(ListGroups, () => ({}), { withoutRights: 'nothing' }),
   of(InitProducerId, () => ({ transactionalId: null, transactionTimeoutMs: timeoutMs })),
   of(

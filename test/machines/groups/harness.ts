@@ -1,9 +1,11 @@
 /** Runs a groups machine in virtual time as the executor does, and checks invariants after every step. */
+
 import assert from 'node:assert/strict'
 import type { ErrorName } from '../../../src/base/error-codes.ts'
 import type { GroupCommand, GroupReplies, JoinReply } from '../../../src/machines/groups/commands.ts'
 import type { Group } from '../../../src/machines/groups/group.ts'
 import { groupsMachine } from '../../../src/machines/groups/groups.ts'
+import type { ClusterReader } from '../../../src/machines/groups/modern/context.ts'
 import { type GroupSettings, groupSettingDefaults } from '../../../src/machines/groups/settings.ts'
 import { emptyGroupsState, type GroupsState } from '../../../src/machines/groups/state.ts'
 import type { Now, Token } from '../../../src/machines/machine.ts'
@@ -47,9 +49,9 @@ export class GroupsHarness {
   #tokens = 0
   #ids = 0
 
-  constructor(settings: Partial<GroupSettings> = {}) {
+  constructor(settings: Partial<GroupSettings> = {}, cluster?: ClusterReader) {
     this.settings = { ...groupSettingDefaults, ...settings }
-    this.machine = groupsMachine(this.settings)
+    this.machine = groupsMachine(this.settings, cluster)
     this.state = this.machine.empty()
     this.machine.onLead(this.state, this.now)
   }

@@ -1,6 +1,6 @@
 import t from 'tap'
-import { compileIdPattern } from '../../../src/handlers/transactions/id-pattern.ts'
-import { SeededRandom } from '../../../src/sim/seeded-random.ts'
+import { compilePattern } from '../../src/io/patterns.ts'
+import { SeededRandom } from '../../src/sim/seeded-random.ts'
 
 const random = new SeededRandom(7)
 const pick = <T>(items: readonly T[]): T => items[random.below(items.length)] as T
@@ -24,7 +24,7 @@ t.test("matches what JavaScript's expressions match", async (t) => {
   for (let n = 0; n < 1000; n++) {
     const pattern = patternOf(2)
     const expected = new RegExp(`^(?:${pattern})$`, 'su')
-    const compiled = await compileIdPattern(pattern)
+    const compiled = await compilePattern(pattern)
     for (let texts = 0; texts < 10; texts++) {
       const text = Array.from({ length: random.below(6) }, () =>
         pick(['a', 'b', 'c', '-', '.', '1', 'é', '😀']),
@@ -36,12 +36,12 @@ t.test("matches what JavaScript's expressions match", async (t) => {
 })
 
 t.test('takes time in proportion to the text', async (t) => {
-  t.notOk((await compileIdPattern('(a+)+b')).testExact('a'.repeat(10_000)))
-  t.ok((await compileIdPattern('(a|a)*(a|a)*')).testExact('a'.repeat(10_000)))
+  t.notOk((await compilePattern('(a+)+b')).testExact('a'.repeat(10_000)))
+  t.ok((await compilePattern('(a|a)*(a|a)*')).testExact('a'.repeat(10_000)))
 })
 
 t.test('supports the flags, word boundaries and Unicode classes of RE2', async (t) => {
-  const pattern = await compileIdPattern('(?i)sink\\b-\\pL+')
+  const pattern = await compilePattern('(?i)sink\\b-\\pL+')
   t.ok(pattern.testExact('SINK-é'))
   t.notOk(pattern.testExact('sink-1'))
 })
@@ -63,6 +63,6 @@ t.test('rejects invalid and oversized patterns', async (t) => {
     `${'('.repeat(30_000)}a${')'.repeat(30_000)}`,
   ]
   for (const pattern of wrong) {
-    await t.rejects(compileIdPattern(pattern), { code: 'INVALID_REGULAR_EXPRESSION' }, pattern.slice(0, 30))
+    await t.rejects(compilePattern(pattern), { code: 'INVALID_REGULAR_EXPRESSION' }, pattern.slice(0, 30))
   }
 })

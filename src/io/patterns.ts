@@ -1,21 +1,22 @@
 /**
- * Compiles the regular expression by which a client filters transactional ids (KIP-1152). JavaScript's own
- * engine can take exponential time for a pattern like (a+)+$. RE2, which Kafka uses too, takes at most the
+ * Compiles the regular expressions by which clients select topics (KIP-848) or transactional ids (KIP-1152).
+ * JavaScript's own engine can take exponential time for a pattern like (a+)+$. RE2, which Kafka uses too, takes at most the
  * length of the text times the size of the compiled pattern.
  */
-import { Refused } from '../../base/errors.ts'
+import { Refused } from '../base/errors.ts'
 
 const patternLengthMax = 2000
 /** Repetitions are unrolled, so a short pattern can compile to a long program. */
 const instructionsMax = 3000
 
-export interface IdPattern {
+export interface Pattern {
   /** Whether the pattern matches the whole text. */
   testExact(text: string): boolean
+  programSize(): number
 }
 
 /** @throws Refused INVALID_REGULAR_EXPRESSION */
-export async function compileIdPattern(pattern: string): Promise<IdPattern> {
+export async function compilePattern(pattern: string): Promise<Pattern> {
   if (pattern.length > patternLengthMax) {
     throw invalidPattern(`the pattern has ${pattern.length} characters, and the limit is ${patternLengthMax}`)
   }

@@ -1,0 +1,52 @@
+/** Finds the group that a command names. Groups of all types share one namespace. */
+import { Refused } from '../../base/errors.ts'
+import { emptyGroup, type Group } from './group.ts'
+import { type ModernGroup, type ModernGroupType, subscribedTopicsOf } from './modern/group.ts'
+import type { GroupSettings } from './settings.ts'
+import type { GroupsState } from './state.ts'
+
+export function groupExists(state: Readonly<GroupsState>, groupId: string): boolean {
+  return state.groups.has(groupId) || state.live.has(groupId)
+}
+
+/**
+ * A consumer group or share group appears as a classic group that lists no members. Its phase and topics are right,
+ * which is all that the deletion and expiry of groups and offsets depend on.
+ */
+export function groupOf(state: Readonly<GroupsState>, groupId: string): Readonly<Group> | undefined {
+  const live = state.live.get(groupId)
+  if (live !== undefined) return live
+  const record = state.groups.get(groupId)
+  if (record === undefined) return undefined
+  const group = emptyGroup(groupId, record.membership)
+  if (record.modern === null || record.modern.members.size === 0) return group
+  return { ...group, phase: 'Stable', subscribedTopics: subscribedTopicsOf(record.modern) }
+}
+
+/** @throws Refused GROUP_ID_NOT_FOUND, also for a group of a different type */
+export function modernGroupOf(
+  state: Readonly<GroupsState>,
+  groupId: string,
+  type: ModernGroupType,
+): Readonly<ModernGroup> {
+  const group = state.groups.get(groupId)?.modern
+  if (group?.type === type) return group
+  // Kafka's tools print these sentences.
+  const detail = groupExists(state, groupId)
+    ? `Group ${groupId} is not a ${type} group.`
+    : `Group ${groupId} not found.`
+  throw new Refused('GROUP_ID_NOT_FOUND', detail)
+}
+
+/** @throws Refused POLICY_VIOLATION when the group does not exist, and there is no room for it */
+export function checkGroupLimit(
+  state: Readonly<GroupsState>,
+  groupId: string,
+  { groupsMax }: GroupSettings,
+): void {
+  if (groupExists(state, groupId) || (state.groups.size < groupsMax && state.live.size < groupsMax)) return
+  throw new Refused(
+    'POLICY_VIOLATION',
+    `this coordinator already has ${groupsMax} groups, its share of lograft.groups.max`,
+  )
+}

@@ -1,0 +1,214 @@
+/**
+ * The replicated changes of consumer groups and share groups. Each concerns one member, or the epochs of the group,
+ * so its size does not depend on the number of members. They require feature level 3.
+ */
+import {
+  array,
+  bool,
+  bytes,
+  int32,
+  int64,
+  layout,
+  type Shape,
+  string,
+  struct,
+  uuid,
+} from '../../../protocol/notation.ts'
+import type { AssignedTopic, ModernGroup, ModernGroupType } from './group.ts'
+import { type MemberProgress, type ModernMember, type Profile, subscriptionOf } from './member.ts'
+import {
+  type Assignment,
+  assignmentOf,
+  type Holdings,
+  listAssignment,
+  type PartitionList,
+} from './partitions.ts'
+
+interface OfMember {
+  readonly groupId: string
+  readonly memberId: string
+}
+
+export type ModernChange =
+  /** Replaces the members of a classic group with the same id, and keeps its offsets. */
+  | {
+      readonly type: 'modernGroupCreated'
+      readonly groupId: string
+      readonly groupType: ModernGroupType
+      readonly epoch: number
+      readonly changedMs: number
+    }
+  | {
+      readonly type: 'groupEpochBumped'
+      readonly groupId: string
+      readonly epoch: number
+      readonly changedMs: number
+    }
+  /** Adds a member, or changes its profile. */
+  | (OfMember & { readonly type: 'memberStored'; readonly profile: Profile })
+  | (OfMember & { readonly type: 'memberProgressed'; readonly progress: MemberProgress })
+  | (OfMember & { readonly type: 'memberTargeted'; readonly target: Assignment })
+  | (OfMember & { readonly type: 'memberRemoved' })
+  /** Follows the `memberTargeted` changes of one assignment. */
+  | {
+      readonly type: 'targetCompleted'
+      readonly groupId: string
+      readonly assignmentEpoch: number
+      /** null when they are those of the previous assignment. */
+      readonly topics: readonly AssignedTopic[] | null
+    }
+
+type Change<T extends ModernChange['type']> = Extract<ModernChange, { type: T }>
+
+const define = (name: string, shape: Shape) => layout(shape, { versions: [0, 0], flexible: 0, name })
+const same = <T>(fields: T): T => fields
+
+const ofMember = { groupId: string, memberId: string }
+const holdings = array({ topicId: uuid, partitions: array(int32), epochs: array(int32) })
+type WireHoldings = (typeof holdings)['out']
+type WireProgress = Omit<MemberProgress, 'assigned' | 'revoking'> & {
+  assigned: WireHoldings
+  revoking: WireHoldings
+}
+type WireProfile = Omit<Profile, 'subscription'> & { topics: string[]; regex: string }
+
+function holdingsToWire(held: Holdings): WireHoldings {
+  return [...held].map(([topicId, epochs]) => ({
+    topicId,
+    partitions: [...epochs.keys()],
+    epochs: [...epochs.values()],
+  }))
+}
+
+function holdingsFromWire(held: WireHoldings): Holdings {
+  return new Map(
+    held.map(({ topicId, partitions, epochs }) => [
+      topicId,
+      new Map(partitions.map((index, at) => [index, epochs[at] ?? 0])),
+    ]),
+  )
+}
+
+export const modernChangeKinds = {
+  modernGroupCreated: {
+    kind: 9,
+    layout: define('modernGroupCreated', {
+      groupId: string,
+      groupType: string,
+      epoch: int32,
+      changedMs: int64,
+    }),
+    toWire: same,
+    fromWire: same,
+  },
+  groupEpochBumped: {
+    kind: 10,
+    layout: define('groupEpochBumped', { groupId: string, epoch: int32, changedMs: int64 }),
+    toWire: same,
+    fromWire: same,
+  },
+  memberStored: {
+    kind: 11,
+    layout: define('memberStored', {
+      ...ofMember,
+      instanceId: string.nullable,
+      rackId: string.nullable,
+      clientId: string,
+      clientHost: string,
+      principal: string,
+      rebalanceTimeoutMs: int32,
+      assignor: string.nullable,
+      topics: array(string),
+      regex: string,
+      classic: struct({ sessionTimeoutMs: int32, protocols: array({ name: string, metadata: bytes }) })
+        .nullable,
+    }),
+    toWire: ({ groupId, memberId, profile }: Change<'memberStored'>) => ({
+      ...{ groupId, memberId, ...profile },
+      topics: [...profile.subscription.topics],
+      regex: profile.subscription.regex,
+    }),
+    fromWire: ({ groupId, memberId, topics, regex, classic, ...profile }: OfMember & WireProfile) => ({
+      groupId,
+      memberId,
+      profile: {
+        ...profile,
+        subscription: subscriptionOf(topics, regex),
+        // A slice would keep the whole batch or image in memory.
+        classic: classic && {
+          ...classic,
+          protocols: classic.protocols.map(({ name, metadata }) => ({
+            name,
+            metadata: Buffer.from(metadata),
+          })),
+        },
+      },
+    }),
+  },
+  memberProgressed: {
+    kind: 12,
+    layout: define('memberProgressed', {
+      ...ofMember,
+      epoch: int32,
+      previousEpoch: int32,
+      assigned: holdings,
+      revoking: holdings,
+      isWaiting: bool,
+    }),
+    toWire: ({ groupId, memberId, progress }: Change<'memberProgressed'>) => ({
+      ...{ groupId, memberId, ...progress },
+      assigned: holdingsToWire(progress.assigned),
+      revoking: holdingsToWire(progress.revoking),
+    }),
+    fromWire: ({ groupId, memberId, assigned, revoking, ...progress }: OfMember & WireProgress) => ({
+      groupId,
+      memberId,
+      progress: { ...progress, assigned: holdingsFromWire(assigned), revoking: holdingsFromWire(revoking) },
+    }),
+  },
+  memberTargeted: {
+    kind: 13,
+    layout: define('memberTargeted', {
+      ...ofMember,
+      target: array({ topicId: uuid, partitions: array(int32) }),
+    }),
+    toWire: (change: Change<'memberTargeted'>) => ({ ...change, target: listAssignment(change.target) }),
+    fromWire: (fields: OfMember & { target: PartitionList }) => ({
+      ...fields,
+      target: assignmentOf(fields.target),
+    }),
+  },
+  memberRemoved: { kind: 14, layout: define('memberRemoved', ofMember), toWire: same, fromWire: same },
+  targetCompleted: {
+    kind: 15,
+    layout: define('targetCompleted', {
+      groupId: string,
+      assignmentEpoch: int32,
+      topics: array({ name: string, topicId: uuid, partitions: int32 }).nullable,
+    }),
+    toWire: same,
+    fromWire: same,
+  },
+}
+
+/** The changes that add a member as it is. */
+export function memberChanges(
+  groupId: string,
+  { id: memberId, profile, progress, target }: ModernMember,
+): ModernChange[] {
+  return [
+    { type: 'memberStored', groupId, memberId, profile },
+    { type: 'memberProgressed', groupId, memberId, progress },
+    { type: 'memberTargeted', groupId, memberId, target },
+  ]
+}
+
+/** The changes that create a group as it is. They stay valid when the group changes. */
+export function changesToRebuild(group: Readonly<ModernGroup>, changedMs: number): ModernChange[] {
+  const { id: groupId, type: groupType, epoch, assignmentEpoch } = group
+  return [
+    { type: 'modernGroupCreated', groupId, groupType, epoch, changedMs },
+    ...[...group.members.values()].flatMap((member) => memberChanges(groupId, member)),
+    { type: 'targetCompleted', groupId, assignmentEpoch, topics: [...group.topics.values()] },
+  ]
+}

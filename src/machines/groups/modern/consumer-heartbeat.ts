@@ -1,0 +1,89 @@
+/** ConsumerGroupHeartbeat: a member joins, reports its partitions and receives its next ones, or leaves. */
+import { Refused } from '../../../base/errors.ts'
+import type { GroupDecision } from '../draft.ts'
+import { modernGroupOf } from '../lookup.ts'
+import type { ConsumerHeartbeatCommand } from './commands.ts'
+import type { Context } from './context.ts'
+import { Edit } from './edit.ts'
+import { checkCapacity, type ModernGroup, modernMemberOf, staticMemberOf } from './group.ts'
+import { defer, fencedEpoch, replyToLeave, replyWithProgress, updatedProfile } from './heartbeat.ts'
+import { joinEpoch, type ModernMember, staticLeaveEpoch } from './member.ts'
+import { holdsAll, noPartitions } from './partitions.ts'
+import { reconcile } from './reconcile.ts'
+import { removeMembers } from './removal.ts'
+import { upgrade } from './upgrade.ts'
+
+/**
+ * @throws Refused GROUP_ID_NOT_FOUND, UNKNOWN_MEMBER_ID, FENCED_MEMBER_EPOCH, FENCED_INSTANCE_ID,
+ * UNRELEASED_INSTANCE_ID, GROUP_MAX_SIZE_REACHED, POLICY_VIOLATION, INVALID_REQUEST
+ */
+export function consumerHeartbeat(context: Context, command: ConsumerHeartbeatCommand): GroupDecision {
+  const { groupId, memberEpoch, owned } = command
+  const isJoin = memberEpoch === joinEpoch
+  const isNewGroup = isJoin && context.state.groups.get(groupId)?.modern == null
+  const edit = isNewGroup
+    ? upgrade(context, groupId)
+    : new Edit(modernGroupOf(context.state, groupId, 'consumer'), context)
+  if (memberEpoch < joinEpoch) return leave(edit, command)
+
+  const before = isJoin ? joiningMember(edit, command) : currentMember(edit.group, command)
+  // A join declares everything, so a successor does not inherit the subscription of its predecessor.
+  const member = edit.store(
+    command.memberId,
+    updatedProfile(isJoin ? undefined : before?.profile, command),
+    before,
+  )
+  if (edit.isBumped && command.canDefer) return defer(edit, member)
+
+  const progress = reconcile(edit.group, member, { epoch: memberEpoch, owned: isJoin ? [] : owned })
+  if (progress === member.progress) edit.renew(member, progress.revoking.size > 0 ? 'keep' : 'stop')
+  else edit.renew(member, progress.revoking.size > 0 ? 'restart' : 'stop')
+  const isFull =
+    isJoin ||
+    (command.rebalanceTimeoutMs !== null && (command.topics ?? command.regex) !== null && owned !== null)
+  return replyWithProgress(edit, member, progress, { memberEpoch, isFull })
+}
+
+/** The member that joins again, or the static member that is succeeded; undefined for a new member. */
+function joiningMember(
+  { group, context }: Edit,
+  { memberId, instanceId }: ConsumerHeartbeatCommand,
+): ModernMember | undefined {
+  const known = group.members.get(memberId)
+  const holder = staticMemberOf(group, instanceId)
+  if (holder === undefined || holder === known) {
+    if (known === undefined) checkCapacity(group, context.settings.consumerGroupMaxSize)
+    return known
+  }
+  // Members of the classic protocol do not announce that they shut down.
+  const isReleased = holder.progress.epoch === staticLeaveEpoch || holder.profile.classic !== null
+  if (isReleased && known === undefined) return holder
+  throw new Refused(
+    'UNRELEASED_INSTANCE_ID',
+    `instance '${instanceId}' still belongs to member '${holder.id}'`,
+  )
+}
+
+function currentMember(group: Readonly<ModernGroup>, command: ConsumerHeartbeatCommand): ModernMember {
+  const { memberEpoch, owned } = command
+  const member = modernMemberOf(group, command.memberId, command.instanceId)
+  const { epoch, previousEpoch, assigned, revoking } = member.progress
+  if (memberEpoch === epoch) return member
+  const hasMissedResponse =
+    memberEpoch < epoch &&
+    memberEpoch === previousEpoch &&
+    owned !== null &&
+    holdsAll([assigned, revoking], owned)
+  if (hasMissedResponse) return member
+  throw fencedEpoch(member, memberEpoch)
+}
+
+function leave(edit: Edit, command: ConsumerHeartbeatCommand): GroupDecision {
+  const member = modernMemberOf(edit.group, command.memberId, command.instanceId)
+  if (command.memberEpoch !== staticLeaveEpoch) removeMembers(edit, new Set([member.id]))
+  else if (member.progress.epoch !== staticLeaveEpoch) {
+    edit.setProgress(member, { ...member.progress, epoch: staticLeaveEpoch, revoking: noPartitions })
+    edit.renew(member, 'stop')
+  }
+  return replyToLeave(edit, command)
+}

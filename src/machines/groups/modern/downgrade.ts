@@ -1,0 +1,66 @@
+/** Converts a consumer group into a classic group when the last member of the consumer protocol is gone. */
+import { encodeSubscription } from '../../../protocol/consumer-protocol.ts'
+import { Draft } from '../draft.ts'
+import { consumerProtocolType, electProtocol, emptyGroup, type Group, subscribedTopics } from '../group.ts'
+import { type Member, noAssignment } from '../member.ts'
+import { openJoinPhase } from '../rebalance.ts'
+import { simpleMembership } from '../state.ts'
+import type { Edit } from './edit.ts'
+import { classicAssignment } from './embedded-protocol.ts'
+
+export function canDowngrade({ group, context }: Edit, leaving: ReadonlySet<string>): boolean {
+  const { migrationPolicy, groupMaxSize } = context.settings
+  if (migrationPolicy !== 'bidirectional' && migrationPolicy !== 'downgrade') return false
+  for (const { id, profile } of group.members.values())
+    if (profile.classic === null && !leaving.has(id)) return false
+  const remaining = group.members.size - leaving.size
+  return remaining > 0 && remaining <= groupMaxSize
+}
+
+/** The classic group begins with a rebalance, which elects a group leader and assigns the free partitions. */
+export function downgrade(edit: Edit, leaving: ReadonlySet<string>): Group {
+  const { now, settings } = edit.context
+  const draft = new Draft(classicGroup(edit, leaving), now, settings)
+  for (const member of draft.group.members.values()) draft.renew(member)
+  // A classic rebalance is not replicated. The members that left are therefore stored with sessions of 0 ms: if
+  // the coordinator fails before the next generation, their expiry makes its successor rebalance.
+  for (const id of leaving) draft.put(expiredMember(id, draft.group.protocol ?? ''))
+  draft.store()
+  for (const id of leaving) draft.remove(id)
+  openJoinPhase(draft)
+  for (const id of edit.group.members.keys()) edit.clearDeadlines(id)
+  edit.include(draft.decision)
+  return draft.group
+}
+
+function classicGroup({ group: modern, context }: Edit, leaving: ReadonlySet<string>): Group {
+  const group = emptyGroup(modern.id, { ...simpleMembership, protocolType: consumerProtocolType })
+  for (const { id, profile, progress } of modern.members.values()) {
+    const { classic, instanceId, clientId, clientHost, rebalanceTimeoutMs } = profile
+    if (classic === null || leaving.has(id)) continue
+    group.members.set(id, {
+      ...{ id, instanceId, clientId, clientHost, rebalanceTimeoutMs, ...classic },
+      assignment: classicAssignment(progress.assigned, classic.protocols, context.cluster.topics),
+      waiting: null,
+      isNew: false,
+    })
+    group.leader ??= id
+    // With the group epoch as the generation, members could not commit before they join again.
+    group.generation = Math.max(group.generation, progress.epoch)
+  }
+  group.phase = 'Stable'
+  group.changedMs = context.now.wallMs
+  group.protocol = electProtocol(group)
+  group.subscribedTopics = subscribedTopics(group)
+  return group
+}
+
+function expiredMember(id: string, protocol: string): Member {
+  return {
+    ...{ id, instanceId: null, clientId: '', clientHost: '', sessionTimeoutMs: 0, rebalanceTimeoutMs: 0 },
+    protocols: [{ name: protocol, metadata: encodeSubscription({ topics: [] }, 0) }],
+    assignment: noAssignment,
+    waiting: null,
+    isNew: false,
+  }
+}

@@ -1,0 +1,40 @@
+/** Removes members that leave or time out, and starts the timers of a new coordinator. */
+import { assert } from '../../../base/assert.ts'
+import { groupBy } from '../../../base/group-by.ts'
+import type { GroupDecision } from '../draft.ts'
+import type { Context } from './context.ts'
+import { canDowngrade, downgrade } from './downgrade.ts'
+import { Edit } from './edit.ts'
+import type { ModernGroup } from './group.ts'
+
+/** The members that one tick removes: after a pause of the process all may be due at once. */
+const membersPerTick = 1000
+
+export function removeMembers(edit: Edit, memberIds: ReadonlySet<string>): void {
+  if (canDowngrade(edit, memberIds)) {
+    downgrade(edit, memberIds)
+    return
+  }
+  for (const memberId of memberIds) edit.remove(memberId)
+  edit.bumpEpoch()
+}
+
+export function expireMembers(context: Context): GroupDecision[] {
+  const { state, now } = context
+  const expired = groupBy(state.timers.expired(now.monotonicMs, membersPerTick), ({ groupId }) => groupId)
+  return [...expired].map(([groupId, deadlines]) => {
+    const group = state.groups.get(groupId)?.modern
+    assert(group != null, 'only the members of a modern group have timers')
+    const edit = new Edit(group, context)
+    removeMembers(edit, new Set(deadlines.map(({ memberId }) => memberId)))
+    return edit.decision
+  })
+}
+
+/** Every member gets a whole session to find the new coordinator, and a whole timeout to revoke its partitions. */
+export function startTimers(group: Readonly<ModernGroup>, context: Context): GroupDecision {
+  const edit = new Edit(group, context)
+  for (const member of group.members.values())
+    edit.renew(member, member.progress.revoking.size > 0 ? 'restart' : 'stop')
+  return edit.decision
+}

@@ -1,0 +1,169 @@
+/**
+ * The target assignment of a group. It is computed outside `decide`, in steps and from a snapshot, so that a large
+ * group does not stall the event loop. A command then installs it.
+ */
+import { groupBy } from '../../../base/group-by.ts'
+import type { Steps } from '../../image-codec.ts'
+import type { Assignor, Cohort } from '../assignors/assignor.ts'
+import { rangeAssignor } from '../assignors/range.ts'
+import { shareAssignor } from '../assignors/share.ts'
+import { uniformAssignor } from '../assignors/uniform.ts'
+import type { GroupDecision } from '../draft.ts'
+import { WorkCounter } from '../work-counter.ts'
+import type { InstallTargetCommand } from './commands.ts'
+import type { Context, TopicCatalog } from './context.ts'
+import { Edit } from './edit.ts'
+import { type AssignedTopic, hasRegex, isTargetStale, type ModernGroup } from './group.ts'
+import type { ModernMember, Profile } from './member.ts'
+import { type Assignment, isSameAssignment, noPartitions } from './partitions.ts'
+
+export const shareAssignorName = 'simple'
+
+const assignors: ReadonlyMap<string, Assignor> = new Map([
+  ['uniform', uniformAssignor],
+  ['range', rangeAssignor],
+  [shareAssignorName, shareAssignor],
+])
+
+export interface GroupSnapshot extends Pick<Readonly<ModernGroup>, 'id' | 'type' | 'epoch' | 'topics'> {
+  readonly isStale: boolean
+  readonly hasRegex: boolean
+  readonly members: readonly ModernMember[]
+}
+
+export interface TargetInputs {
+  readonly topics: Pick<TopicCatalog, 'byName'>
+  /** `group.consumer.assignors`. The first is the default. */
+  readonly consumerAssignors: readonly string[]
+  /** The names of the topics that the member's regular expression matches, and that it may describe. */
+  matches(profile: Profile): Steps<readonly string[]>
+}
+
+export function snapshotOf(group: Readonly<ModernGroup>): GroupSnapshot {
+  const { id, type, epoch, topics } = group
+  return {
+    id,
+    type,
+    epoch,
+    topics,
+    isStale: isTargetStale(group),
+    hasRegex: hasRegex(group),
+    members: [...group.members.values()],
+  }
+}
+
+/** Returns null when the present target assignment is still right. */
+export function* computeTarget(
+  group: GroupSnapshot,
+  inputs: TargetInputs,
+): Steps<InstallTargetCommand | null> {
+  const { cohorts, topics } = yield* resolveSubscriptions(group.members, inputs)
+  const isUnchanged = !group.isStale && isSameTopics(group.topics, topics)
+  // ACLs can change what a member's regular expression matches while the topics of the whole group stay the same.
+  if (isUnchanged && !group.hasRegex) return null
+  const assignor =
+    group.type === 'share' ? shareAssignorName : preferredAssignor(group.members, inputs.consumerAssignors)
+  const computed = yield* (assignors.get(assignor) ?? uniformAssignor)(cohorts)
+  const targets = new Map<string, Assignment>()
+  for (const { id, target } of group.members) {
+    const next = computed.get(id) ?? noPartitions
+    targets.set(id, isSameAssignment(target, next) ? target : next)
+  }
+  if (isUnchanged && group.members.every(({ id, target }) => targets.get(id) === target)) return null
+  return { type: 'installTarget', groupId: group.id, epoch: group.epoch, topics, targets }
+}
+
+/**
+ * A target for an older epoch is installed too, or a group whose members change all the time would never get one.
+ * It is safe, because reconciliation checks the owner of each partition.
+ */
+export function installTarget(context: Context, command: InstallTargetCommand): GroupDecision {
+  const { groupId, epoch, targets } = command
+  const group = context.state.groups.get(groupId)?.modern
+  if (group == null || !isApplicable(group, command)) {
+    return { changes: [], volatile: [], replies: [{ to: context.token, reply: false }] }
+  }
+  const edit = new Edit(group, context)
+  // The members are the same, so the topics have changed.
+  if (!isTargetStale(group)) edit.bumpEpoch()
+  for (const [memberId, target] of targets) {
+    const member = group.members.get(memberId)
+    if (member !== undefined && member.target !== target)
+      edit.changes.push({ type: 'memberTargeted', groupId, memberId, target })
+  }
+  const topics = isSameTopics(group.topics, command.topics) ? null : command.topics
+  edit.changes.push({
+    type: 'targetCompleted',
+    groupId,
+    assignmentEpoch: edit.isBumped ? epoch + 1 : epoch,
+    topics,
+  })
+  return edit.reply(true)
+}
+
+function isApplicable(group: Readonly<ModernGroup>, { epoch, targets }: InstallTargetCommand): boolean {
+  if (epoch !== group.epoch) return group.assignmentEpoch < epoch && epoch < group.epoch
+  // The successor of a static member has a new id within the same epoch.
+  return targets.size === group.members.size && [...targets.keys()].every((id) => group.members.has(id))
+}
+
+function* resolveSubscriptions(
+  members: readonly ModernMember[],
+  inputs: TargetInputs,
+): Steps<{ cohorts: Cohort[]; topics: AssignedTopic[] }> {
+  const work = new WorkCounter()
+  const known = new Map<string, AssignedTopic>()
+  const cohorts: Cohort[] = []
+  for (const alike of groupBySubscription(members)) {
+    const { profile } = alike[0] as ModernMember
+    const matched = profile.subscription.regex === '' ? [] : yield* inputs.matches(profile)
+    const topics: AssignedTopic[] = []
+    for (const name of new Set([...profile.subscription.topics, ...matched])) {
+      if (work.isStepOver(1)) yield
+      // Each name is looked up once, because the catalog may change between two steps.
+      const topic = known.get(name) ?? lookUp(name, inputs.topics)
+      if (topic === undefined) continue
+      known.set(name, topic)
+      topics.push(topic)
+    }
+    cohorts.push({
+      topics,
+      members: alike.map(({ id, profile, target }) => ({ id, instanceId: profile.instanceId, target })),
+    })
+  }
+  return { cohorts, topics: [...known.values()] }
+}
+
+/** A regular expression may match different topics for each principal and host. */
+function groupBySubscription(members: readonly ModernMember[]): ModernMember[][] {
+  const originOf = ({ profile }: ModernMember) =>
+    profile.subscription.regex === '' ? '' : `${profile.clientHost} ${profile.principal}`
+  return [...groupBy(members, ({ profile }) => profile.subscription).values()].flatMap((alike) => [
+    ...groupBy(alike, originOf).values(),
+  ])
+}
+
+function lookUp(name: string, topics: TargetInputs['topics']): AssignedTopic | undefined {
+  const topic = topics.byName(name)
+  return topic && { name, topicId: topic.id, partitions: topic.placements.length }
+}
+
+function isSameTopics(before: ModernGroup['topics'], topics: readonly AssignedTopic[]): boolean {
+  return (
+    before.size === topics.length &&
+    topics.every(({ name, topicId, partitions }) => {
+      const known = before.get(name)
+      return known?.topicId === topicId && known.partitions === partitions
+    })
+  )
+}
+
+/** The assignor that most members ask for; on a tie, the earlier one of `offered`. */
+export function preferredAssignor(members: readonly ModernMember[], offered: readonly string[]): string {
+  const votes = groupBy(members, ({ profile }) => profile.assignor)
+  const countOf = (name: string) => votes.get(name)?.length ?? 0
+  return offered.reduce(
+    (best, name) => (countOf(name) > countOf(best) ? name : best),
+    offered[0] ?? 'uniform',
+  )
+}

@@ -1,0 +1,14 @@
+/** A unit is about one lookup in a map, so a step takes a few milliseconds at most. */
+const unitsPerStep = 10_000
+
+/** Tells long work when to yield. Pure code has no clock, so it counts. */
+export class WorkCounter {
+  #units = 0
+
+  isStepOver(units: number): boolean {
+    this.#units += units
+    if (this.#units < unitsPerStep) return false
+    this.#units = 0
+    return true
+  }
+}
