@@ -4,6 +4,7 @@ import { fileURLToPath } from 'node:url'
 import t from 'tap'
 import { apiHandlers } from '../src/handlers/table.ts'
 import { compatibilityTable } from './compatibility-table.ts'
+import { metricsPage } from './metrics-page.ts'
 import { settingsPage } from './settings-page.ts'
 
 const path = fileURLToPath(new URL('../../README.md', import.meta.url))
@@ -25,4 +26,10 @@ t.test('docs/settings.md has every setting', async (t) => {
   const page = fileURLToPath(new URL('../../docs/settings.md', import.meta.url))
   if (process.env.LOGRAFT_WRITE_README === '1') writeFileSync(page, settingsPage())
   t.equal(readFileSync(page, 'utf8'), settingsPage(), 'say `npm run docs` to write it anew')
+})
+
+t.test('docs/metrics.md has every metric', async (t) => {
+  const page = fileURLToPath(new URL('../../docs/metrics.md', import.meta.url))
+  if (process.env.LOGRAFT_WRITE_README === '1') writeFileSync(page, metricsPage())
+  t.equal(readFileSync(page, 'utf8'), metricsPage(), 'say `npm run docs` to write it anew')
 })

@@ -5,11 +5,12 @@
 #   kafka    Apache Kafka's jars; needs JDK 17 and Maven
 #   flink    Apache Flink's jars; needs JDK 17 and Maven
 #   python   Confluent's serializers in a virtual environment; needs Python 3
+#   openapi  schemathesis, in a virtual environment of its own; needs Python 3.10 or newer
 #   go       the Go clients, into Go's own caches; needs Go
 #   node     ts-jest, TypeScript 5, NestJS and the package linters, for the tests of the packed tarball
 #   releases builds of earlier releases, for the upgrade tests; needs the git history
 #
-# Jars, releases and the virtual environment go to $LOGRAFT_TEST_TOOLS, by default ~/.cache/lograft.
+# Jars, releases and the virtual environments go to $LOGRAFT_TEST_TOOLS, by default ~/.cache/lograft.
 set -euo pipefail
 cd "$(dirname "$0")"
 cache=${LOGRAFT_TEST_TOOLS:-${XDG_CACHE_HOME:-$HOME/.cache}/lograft}
@@ -60,13 +61,16 @@ install_jars() {
   mark_current "$1" "$1.pom.xml"
 }
 
-install_python() {
-  if is_current python requirements.txt && "$cache/python/bin/python" -c '' 2>/dev/null; then return; fi
+install_venv() {
+  if is_current "$1" "$2" && "$cache/$1/bin/python" -c '' 2>/dev/null; then return; fi
   need python3 'install Python 3'
-  python3 -m venv --clear "$cache/python"
-  "$cache/python/bin/python" -m pip install --quiet --disable-pip-version-check -r requirements.txt
-  mark_current python requirements.txt
+  python3 -m venv --clear "$cache/$1"
+  "$cache/$1/bin/python" -m pip install --quiet --disable-pip-version-check -r "$2"
+  mark_current "$1" "$2"
 }
+
+install_python() { install_venv python requirements.txt; }
+install_openapi() { install_venv openapi schemathesis.txt; }
 
 install_go() {
   need go 'install the version that test/wire/go/go.mod names'
@@ -94,12 +98,12 @@ install_releases() {
   done
 }
 
-[ $# -gt 0 ] || set -- debian kafka flink python go node releases
+[ $# -gt 0 ] || set -- debian kafka flink python openapi go node releases
 for part in "$@"; do
   echo "install: $part"
   case $part in
-    debian | python | go | node | releases) "install_$part" ;;
+    debian | python | openapi | go | node | releases) "install_$part" ;;
     kafka | flink) install_jars "$part" ;;
-    *) fail "there is no part $part: the parts are debian, kafka, flink, python, go, node and releases" ;;
+    *) fail "there is no part $part: the parts are debian, kafka, flink, python, openapi, go, node and releases" ;;
   esac
 done

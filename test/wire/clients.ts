@@ -58,6 +58,7 @@ export interface Finished {
 export interface RunOptions {
   input?: Buffer | string
   timeoutMs?: number
+  cwd?: string
 }
 
 /** Runs a program to its end. @throws when it fails or takes longer than `timeoutMs` (60 s). */
@@ -73,7 +74,7 @@ export async function run(program: string, args: string[], options: RunOptions =
 
 /** Runs a program to its end, whatever that is; killed (code null) after `timeoutMs` (60 s). */
 export async function attempt(program: string, args: string[], options: RunOptions = {}): Promise<Finished> {
-  const child = spawn(program, args, { env: environment(), stdio: 'pipe' })
+  const child = spawn(program, args, { env: environment(), stdio: 'pipe', cwd: options.cwd })
   const late = setTimeout(() => child.kill('SIGKILL'), options.timeoutMs ?? 60_000)
   const stdout: Buffer[] = []
   let stderr = ''

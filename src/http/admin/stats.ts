@@ -66,7 +66,10 @@ export function statsRoutes(
   })
 
   serve(app, statsApi['GET /api/stats/topics'], 'per resource', async (request) => {
-    const topics = await readerOf(request).listTopics({ internal: request.query.internal })
+    const { internal, name: only } = request.query
+    const topics = (await readerOf(request).listTopics({ internal })).filter(
+      ({ name }) => name === (only ?? name),
+    )
     const offsets = await offsetsOf(topics, reports, callerOf(request).client)
     const all = [...offsets.topics.values()].map(topicStats)
     return { ...sortedPage(all, ({ name }) => name, request.query), unreportedBrokers: offsets.unreported }

@@ -108,6 +108,7 @@ export const statsApi = operations('statistics', {
         'leaderlessPartitions',
         'underReplicatedPartitions',
       ]),
+      name: Type.Optional(Type.String({ description: 'only the topic with exactly this name' })),
       internal: Type.Boolean({ default: true, description: 'whether internal topics are listed' }),
     }),
     responses: { 200: sortedPageOf(TopicStats) },

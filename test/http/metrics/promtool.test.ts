@@ -1,18 +1,25 @@
 // @integration needs promtool
 import t from 'tap'
 import { attempt, missing } from '../../wire/clients.ts'
-import { startHttp } from '../fixture.ts'
+import { startHttpProcess } from '../process.ts'
+import { send } from '../send.ts'
 
 t.test("Prometheus's checker accepts /metrics", { skip: missing('promtool') }, async (t) => {
-  const { request, client } = await startHttp(t)
-  await client.admin().createTopics([{ name: 'orders', partitions: 1 }])
-  await client.producer().sendAll(['a', 'b', 'c'].map((value) => ({ topic: 'orders', value })))
-  const consumer = client.consumer({ topics: ['orders'], groupId: 'billing "1"\n', from: 'beginning' })
-  for await (const { offset } of consumer) if (offset === 1) break
-  await consumer.close()
+  // An embedded broker does not measure its event loop.
+  const { http } = await startHttpProcess(t, { 'offsets.topic.num.partitions': '1' })
+  await send(http, 'POST', '/api/topics/orders/records', { body: { value: 'a' } })
+  const groups = ['billing "1"\n', 'a\\n\r\0\x1b[2J\u2028é', '"} 1\nforged{a="']
+  const body = { to: 'beginning', topics: ['orders'] }
+  for (const group of groups)
+    await send(http, 'POST', `/api/groups/${encodeURIComponent(group)}/reset-offsets`, { body })
 
-  const input = String((await request('GET', '/metrics')).body)
-  t.match(input, /^lograft_group_lag_records\{/m, 'with labels that need escaping')
+  const input = (await send(http, 'GET', '/metrics')).text
+  t.equal(
+    input.match(/^lograft_group_lag_records\{/gm)?.length,
+    groups.length,
+    'with labels that need escaping',
+  )
+  t.match(input, /^lograft_event_loop_delay_seconds\{/m)
   const { code, stdout, stderr } = await attempt('promtool', ['check', 'metrics'], { input })
   t.strictSame({ code, complaints: `${stdout}${stderr}` }, { code: 0, complaints: '' })
 })

@@ -1,0 +1,70 @@
+// @integration needs schemathesis
+/**
+ * schemathesis generates valid and invalid requests from the OpenAPI document, and checks each response against it.
+ * LOGRAFT_LONG_RUN=1 adds boundary values, sequences of requests and a random seed.
+ */
+import { existsSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import t from 'tap'
+import { notInstalled, toolsFolder } from '../tools/cache.ts'
+import { attempt } from '../wire/clients.ts'
+import { newFolder } from '../wire/java.ts'
+import { startHttpProcess } from './process.ts'
+import { send } from './send.ts'
+
+const program = join(toolsFolder, 'openapi/bin/schemathesis')
+const skip = !existsSync(program) && notInstalled('schemathesis')
+const isLong = process.env.LOGRAFT_LONG_RUN === '1'
+const checks = [
+  'not_a_server_error',
+  'status_code_conformance',
+  'content_type_conformance',
+  'response_schema_conformance',
+]
+
+/** Random names would only ever get a 404. Deletions and modes keep them, so that the others find their data. */
+const config = `
+[[operations]]
+exclude-method = "DELETE"
+parameters = { "path.topic" = "orders", "path.group" = "billing", "path.subject" = "orders-value" }
+`
+
+t.test(
+  'no response has a status, media type or body that the document does not describe',
+  { skip },
+  async (t) => {
+    const node = await startHttpProcess(t, {
+      'offsets.topic.num.partitions': '1',
+      'lograft.partitions.max': '100',
+    })
+    const post = (path: string, body: object) => send(node.http, 'POST', path, { body })
+    await post('/api/topics/orders/records', { key: 'k', value: 'v' })
+    await post('/api/groups/billing/reset-offsets', { to: 'beginning', topics: ['orders'] })
+    await post('/subjects/orders-value/versions', { schema: '"string"' })
+    const folder = newFolder(t)
+    writeFileSync(join(folder, 'schemathesis.toml'), config)
+
+    const scope = isLong ? ['--max-examples=100'] : ['--max-examples=5', '--phases=fuzzing', '--seed=1']
+    const { code, stdout, stderr } = await attempt(
+      program,
+      [
+        ...[
+          '--no-color',
+          `--config-file=${join(folder, 'schemathesis.toml')}`,
+          'run',
+          `${node.http}/api/openapi.json`,
+        ],
+        ...[
+          `--checks=${checks.join()}`,
+          '--generation-database=none',
+          '--request-timeout=60',
+          '--continue-on-failure',
+          ...scope,
+        ],
+      ],
+      { timeoutMs: isLong ? 1_800_000 : 240_000, cwd: folder },
+    )
+    t.equal(code, 0, `${stdout}${stderr}`)
+    t.match(String(stdout), /Selected: (\d\d+)\/\1\s+Tested: \1/, 'every operation')
+  },
+)
