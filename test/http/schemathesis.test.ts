@@ -64,7 +64,7 @@ t.test(
       ],
       { timeoutMs: isLong ? 1_800_000 : 240_000, cwd: folder },
     )
-    t.equal(code, 0, `${stdout}${stderr}`)
+    t.equal(code, 0, 'no check has failed', { report: `${stdout}${stderr}` })
     t.match(String(stdout), /Selected: (\d\d+)\/\1\s+Tested: \1/, 'every operation')
   },
 )
