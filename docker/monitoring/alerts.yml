@@ -47,6 +47,13 @@ groups:
         annotations:
           summary: A replica of {{ $labels.topic }} is {{ $value }} records behind
           description: Its broker is down or too slow. The topic survives fewer failures until it has caught up.
+      - alert: LograftGroupLagUnknown
+        expr: lograft_group_lag_unknown_partitions > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: The lag of {{ $labels.group }} lacks {{ $value }} partitions of {{ $labels.topic }}
+          description: No leader responds for them. Check that their brokers are running and can be reached.
       - alert: LograftEventLoopDelay
         expr: lograft_event_loop_delay_seconds{quantile="0.99"} > 0.1
         for: 5m

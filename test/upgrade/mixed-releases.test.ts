@@ -49,6 +49,19 @@ t.test(
       })
     }
 
+    // The earlier release sends no reports, so its offsets and groups are listed with Kafka's APIs.
+    await admin.resetOffsets('billing', { topics: ['orders'], to: 'beginning' })
+    t.hasStrict((await request(one, '/api/stats/topics?name=orders')).body, {
+      items: [{ records: 18 }],
+      unreportedBrokers: [3],
+    })
+    t.hasStrict((await request(one, '/api/stats/groups')).body, {
+      items: [{ groupId: 'billing', type: 'classic' }],
+    })
+    t.hasStrict((await request(one, '/api/groups/billing')).body, {
+      partitions: partitions.map(() => ({ lag: 6 })),
+    })
+
     // The controller decides how a value is stored, and the earlier release has to apply it.
     await cluster.restart(old, builds.level2)
     t.not((await admin.describeCluster()).controllerId, old.id)

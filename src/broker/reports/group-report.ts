@@ -2,18 +2,20 @@
 import { zeroUuid } from '../../base/uuid.ts'
 import type { ClusterState } from '../../machines/cluster/state.ts'
 import { listGroups } from '../../machines/groups/describe.ts'
+import { subscribedTopicsOf } from '../../machines/groups/modern/group.ts'
 import type { GroupsState } from '../../machines/groups/state.ts'
 import type { GroupPosition, GroupReport } from '../status.ts'
 
 /** Offsets in topics that have been deleted are left out, also when a new topic has the name. */
 export function groupReports(state: Readonly<GroupsState>, topics: ClusterState['topics']): GroupReport[] {
-  return listGroups(state).map(({ groupId, phase }) => {
+  return listGroups(state).map(({ groupId, phase, groupType = 'classic' }) => {
     const live = state.live.get(groupId)
     const record = state.groups.get(groupId)
+    const modern = record?.modern ?? null
     const positions = new Map<string, GroupPosition[]>()
     const positionsIn = (topicId: string) =>
       positions.get(topicId) ?? positions.set(topicId, []).get(topicId) ?? []
-    for (const name of live?.subscribedTopics ?? []) {
+    for (const name of modern === null ? (live?.subscribedTopics ?? []) : subscribedTopicsOf(modern)) {
       const topic = topics.byName(name)
       if (topic !== undefined) positionsIn(topic.id)
     }
@@ -26,10 +28,10 @@ export function groupReports(state: Readonly<GroupsState>, topics: ClusterState[
     }
     return {
       groupId,
-      type: 'classic',
+      type: groupType,
       state: phase,
-      epoch: live?.generation ?? record?.membership.generation ?? 0,
-      members: live?.members.size ?? 0,
+      epoch: modern?.epoch ?? live?.generation ?? record?.membership.generation ?? 0,
+      members: (modern ?? live)?.members.size ?? 0,
       topics: [...positions].map(([topicId, partitions]) => ({ topicId, partitions })),
     }
   })
