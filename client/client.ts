@@ -39,7 +39,7 @@ export type { Admin, AdminOptions, ClusterDescription, LogDir } from './admin/ad
 export type { NewAcl } from './admin/admin-acls.ts'
 export type { ConfigEntry, ConfigResource } from './admin/admin-configs.ts'
 export type { FeatureDescription, UpdateFeaturesOptions } from './admin/admin-features.ts'
-export type { GroupDescription, GroupListing, GroupOffset, OffsetReset } from './admin/admin-groups.ts'
+export type { GroupOffset, OffsetReset, ResetOptions } from './admin/admin-groups.ts'
 export type { ElectionType } from './admin/admin-leaders.ts'
 export type { PartitionQuorum, QuorumDescription, QuorumReplica } from './admin/admin-quorum.ts'
 export type { EntityQuotas, QuotaChanges, QuotaEntity } from './admin/admin-quotas.ts'
@@ -59,6 +59,13 @@ export type {
 } from './admin/admin-transactions.ts'
 export type { NewScramCredential, ScramCredentialName, ScramUser } from './admin/admin-users.ts'
 export type { DecommissionOptions } from './admin/decommission.ts'
+export type {
+  GroupDescription,
+  GroupListing,
+  GroupType,
+  ListGroupsOptions,
+  MemberDescription,
+} from './admin/group-descriptions.ts'
 export type { WaitOptions } from './admin/polling.ts'
 export type { LeaderTransfer } from './admin/transfer-plan.ts'
 export * from './avro/schema-registry.ts'
@@ -146,6 +153,8 @@ export type {
   TypedConsumerOptions,
   TypedProducer,
   TypedRecord,
+  TypedShareConsumer,
+  TypedShareRecord,
   TypedTransaction,
 } from './typed.ts'
 

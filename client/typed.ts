@@ -15,6 +15,9 @@ import type { ConsumerOptions } from './consumer/consumer-settings.ts'
 import type { ConsumerRecord } from './consumer/partition-reader.ts'
 import type { Producer } from './producer/producer.ts'
 import type { ProducerOptions } from './producer/producer-settings.ts'
+import { RejectRecord, type ShareHandler, type ShareRecord } from './share/record-lock.ts'
+import type { ShareConsumer } from './share/share-consumer.ts'
+import type { ShareConsumerOptions } from './share/share-settings.ts'
 import type { Transaction } from './transactions/transaction.ts'
 
 export type TopicName<T extends TopicTypes> = keyof T & string
@@ -206,7 +209,8 @@ export class TypedConsumer<T extends TopicTypes, N extends TopicName<T>>
           const { value: record, done } = await records.next()
           if (done === true) return { value: undefined, done: true }
           try {
-            return { value: await this.#deserialize(record), done: false }
+            const typed = Object.assign(record, await deserialize(this.#topics, record))
+            return { value: typed as TypedRecord<T, N>, done: false }
           } catch (cause) {
             const error = toDeserializationError(record, cause)
             if (this.#onDeserializationError === undefined || !(error instanceof SerdeFailed)) {
@@ -234,23 +238,66 @@ export class TypedConsumer<T extends TopicTypes, N extends TopicName<T>>
   [Symbol.asyncDispose](): Promise<void> {
     return this.close()
   }
+}
 
-  async #deserialize(record: ConsumerRecord): Promise<TypedRecord<T, N>> {
-    const { topic } = record
-    const declared = declaredType(this.#topics, topic)
-    let key =
-      declared.key === undefined ? record.key : declared.key.deserialize(record.key, { topic, part: 'key' })
-    if (isPromise(key)) key = (await key) as unknown
-    let value = declared.value.deserialize(record.value, { topic, part: 'value' })
-    if (isPromise(value)) value = (await value) as unknown
-    return Object.assign(record, { key, value }) as unknown as TypedRecord<T, N>
+export type TypedShareRecord<T extends TopicTypes, N extends TopicName<T> = TopicName<T>> = TypedRecord<
+  T,
+  N
+> &
+  Pick<ShareRecord, 'deliveryCount'>
+
+export class TypedShareConsumer<T extends TopicTypes, N extends TopicName<T>> {
+  /** For everything that has no types, such as `assignment`. */
+  readonly consumer: ShareConsumer
+  readonly #topics: T
+
+  /** Use `client.typed(topics).shareConsumer()`. */
+  constructor(consumer: ShareConsumer, topics: T) {
+    this.consumer = consumer
+    this.#topics = topics
   }
+
+  /** Like `ShareConsumer.run`. A record that is not of its topic's type is rejected. */
+  run(handler: ShareHandler<TypedShareRecord<T, N>>): Promise<void> {
+    if (typeof handler !== 'function') return this.consumer.run(handler)
+    return this.consumer.run(async (record, context) => {
+      const parts = await deserialize(this.#topics, record).catch((cause: unknown) => {
+        const error = toDeserializationError(record, cause)
+        throw error instanceof SerdeFailed ? new RejectRecord(error.message, { cause: error }) : error
+      })
+      // A copy, because a dead letter needs the original bytes.
+      return handler({ ...record, ...parts } as TypedShareRecord<T, N>, context)
+    })
+  }
+
+  close(options: { timeoutMs?: number } = {}): Promise<void> {
+    return this.consumer.close(options)
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close()
+  }
+}
+
+async function deserialize(
+  topics: TopicTypes,
+  record: ConsumerRecord,
+): Promise<{ key: unknown; value: unknown }> {
+  const { topic } = record
+  const declared = declaredType(topics, topic)
+  let key =
+    declared.key === undefined ? record.key : declared.key.deserialize(record.key, { topic, part: 'key' })
+  if (isPromise(key)) key = (await key) as unknown
+  let value = declared.value.deserialize(record.value, { topic, part: 'value' })
+  if (isPromise(value)) value = (await value) as unknown
+  return { key, value }
 }
 
 /** The part of `Client` that is needed here. */
 interface ProducerConsumerFactory {
   producer(options: ProducerOptions): Producer
   consumer(options: ConsumerOptions): Consumer
+  shareConsumer(options: ShareConsumerOptions): ShareConsumer
 }
 
 /** A client that knows the types of some topics. */
@@ -272,6 +319,13 @@ export class TypedClient<T extends TopicTypes> {
     const { undecodable, onDeserializationError = undecodable, ...others } = options
     for (const topic of options.topics) declaredType(this.#topics, topic)
     return new TypedConsumer<T, N>(this.#client.consumer(others), this.#topics, onDeserializationError)
+  }
+
+  shareConsumer<N extends TopicName<T>>(
+    options: ShareConsumerOptions & { readonly topics: readonly N[] },
+  ): TypedShareConsumer<T, N> {
+    for (const topic of options.topics) declaredType(this.#topics, topic)
+    return new TypedShareConsumer<T, N>(this.#client.shareConsumer(options), this.#topics)
   }
 }
 

@@ -1,183 +1,69 @@
-/** Consumer groups and their committed offsets. */
-
-import { Malformed } from '../../src/base/bytes.ts'
-import { errorName } from '../../src/base/error-codes.ts'
-import { ConsumerGroupDescribe } from '../../src/protocol/apis/consumer-group-describe.ts'
+/** The offsets of groups: the committed ones of a consumer group, and the start offsets of a share group. */
 import { DeleteGroups } from '../../src/protocol/apis/delete-groups.ts'
-import { DescribeGroups } from '../../src/protocol/apis/describe-groups.ts'
-import { ListGroups } from '../../src/protocol/apis/list-groups.ts'
 import { OffsetDelete } from '../../src/protocol/apis/offset-delete.ts'
+import { describeValue } from '../base/describe-value.ts'
 import {
+  asKafkaError,
   BrokerRefused,
   expectNoError,
   InvalidArgument,
   type KafkaError,
   refused,
   throwErrors,
-  UnsupportedVersion,
 } from '../base/errors.ts'
-import type { CommittedOffset, Position } from '../base/offsets.ts'
+import type { Position } from '../base/offsets.ts'
 import { checkOptions } from '../base/options.ts'
 import { distinctPartitions, groupByTopic, partitionName, type TopicPartition } from '../base/partition.ts'
 import type { Cluster } from '../connection/cluster.ts'
 import { type PartitionMetadata, partitionsOf } from '../connection/metadata.ts'
 import { commitOffsets, committedOffsets, outsideGroup } from '../consumer/group-offsets.ts'
 import { listOffsets } from '../consumer/list-offsets.ts'
-import { decodeAssignedPartitions } from '../consumer/subscription.ts'
 import { describeTopics } from './admin-topics.ts'
+import {
+  checkGroupType,
+  describeGroup,
+  type GroupDescription,
+  type GroupType,
+  type MemberDescription,
+} from './group-descriptions.ts'
 import { type ItemResult, itemResult, retryFailedItems } from './item-results.ts'
+import { alterStartOffsets, deleteStartOffsets, startOffsets } from './share-group-offsets.ts'
 
-export interface GroupListing {
-  readonly groupId: string
-  readonly protocolType: string
-  /** Empty when the broker does not send it. */
-  readonly state: string
-}
-
-export interface GroupDescription {
-  readonly groupId: string
-  /** As Kafka names it: Stable, Empty, PreparingRebalance, or Reconciling, for example. */
-  readonly state: string
-  readonly protocolType: string
-  /** The name of the assignor on which the members agreed. */
-  readonly protocol: string
-  readonly coordinator: number
-  readonly members: readonly MemberDescription[]
-}
-
-export interface MemberDescription {
-  readonly memberId: string
-  readonly groupInstanceId: string | null
-  readonly clientId: string
-  readonly host: string
-  /** Empty when the group does not use the consumer protocol. */
-  readonly assignment: readonly TopicPartition[]
-}
+/** A description of a group, or the parts of it that its offsets need. Without a type, it is no share group. */
+export type DescribedGroup = Pick<GroupDescription, 'groupId' | 'members'> & { readonly type?: GroupType }
 
 /** The progress of a group in one partition. */
 export interface GroupOffset extends TopicPartition {
-  /** -1 when the group has committed no offset. */
+  /** The committed offset, or the start offset of a share group; -1 when the group has none. */
   readonly committed: number
   readonly end: number
-  /** -1 when the group has committed no offset. */
+  /** -1 when it is unknown. In a share group it leaves out the records after the start offset that are done. */
   readonly lag: number
-  /** The member that owns the partition at present. */
+  /** The member that owns the partition at present. Partitions of a share group have no owner. */
   readonly member: MemberDescription | null
 }
 
-export async function listGroups(cluster: Cluster): Promise<GroupListing[]> {
-  const brokers = await cluster.liveBrokers()
-  const lists = await Promise.all(
-    brokers.map(({ nodeId }) =>
-      cluster.retry(`groups of broker ${nodeId}`, async () => {
-        const response = await cluster.request(nodeId, ListGroups, {})
-        expectNoError(response.errorCode, `groups of broker ${nodeId}`)
-        return response.groups.map(({ groupId, protocolType, groupState: state }) => ({
-          groupId,
-          protocolType,
-          state,
-        }))
-      }),
-    ),
-  )
-  return lists.flat().sort((a, b) => (a.groupId < b.groupId ? -1 : 1))
-}
-
-/** @throws KafkaError GROUP_ID_NOT_FOUND */
-export async function describeGroup(cluster: Cluster, groupId: string): Promise<GroupDescription> {
-  return cluster.retry(`group ${groupId}`, async () => {
-    const coordinator = await cluster.coordinator(groupId)
-    const group =
-      (await describeClassicGroup(cluster, coordinator, groupId)) ??
-      (await describeConsumerGroup(cluster, coordinator, groupId))
-    if (group === null) throw new BrokerRefused('GROUP_ID_NOT_FOUND', `group ${groupId}`)
-    return group
-  })
-}
-
-/** Returns null when there is no such group, or when it uses the consumer protocol of KIP-848. */
-async function describeClassicGroup(
+function offsetsOf(
   cluster: Cluster,
-  coordinator: number,
   groupId: string,
-): Promise<GroupDescription | null> {
-  const response = await cluster.request(coordinator, DescribeGroups, { groups: [groupId] })
-  const [group] = response.groups
-  if (group === undefined) throw refused(-1, `group ${groupId}`)
-  if (errorName(group.errorCode) === 'GROUP_ID_NOT_FOUND' || group.groupState === 'Dead') return null
-  expectNoError(group.errorCode, `group ${groupId}`)
-  return {
-    groupId,
-    state: group.groupState,
-    protocolType: group.protocolType,
-    protocol: group.protocolData,
-    coordinator,
-    members: group.members.map((member) => ({
-      memberId: member.memberId,
-      groupInstanceId: member.groupInstanceId,
-      clientId: member.clientId,
-      host: member.clientHost,
-      assignment: decodeMemberAssignment(member.memberAssignment),
-    })),
-  }
+  type: GroupType | undefined,
+): Promise<(TopicPartition & { readonly offset: number; readonly lag?: number })[]> {
+  return type === 'share' ? startOffsets(cluster, groupId) : committedOffsets(cluster, groupId, null)
 }
 
-/** Returns null when there is no such group, or when the broker does not support KIP-848. */
-async function describeConsumerGroup(
-  cluster: Cluster,
-  coordinator: number,
-  groupId: string,
-): Promise<GroupDescription | null> {
-  const response = await cluster
-    .request(coordinator, ConsumerGroupDescribe, { groupIds: [groupId], includeAuthorizedOperations: false })
-    .catch((cause: unknown) => {
-      if (cause instanceof UnsupportedVersion) return null
-      throw cause
-    })
-  const group = response?.groups[0]
-  if (group === undefined || errorName(group.errorCode) === 'GROUP_ID_NOT_FOUND') return null
-  expectNoError(group.errorCode, `group ${groupId}`, group.errorMessage)
-  return {
-    groupId,
-    state: group.groupState,
-    protocolType: 'consumer',
-    protocol: group.assignorName,
-    coordinator,
-    members: group.members.map((member) => ({
-      memberId: member.memberId,
-      groupInstanceId: member.instanceId,
-      clientId: member.clientId,
-      host: member.clientHost,
-      assignment: member.assignment.topicPartitions.flatMap(({ topicName: topic, partitions }) =>
-        partitions.map((partition) => ({ topic, partition })),
-      ),
-    })),
-  }
-}
-
-function decodeMemberAssignment(bytes: Buffer): TopicPartition[] {
-  try {
-    return decodeAssignedPartitions(bytes)
-  } catch (cause) {
-    // Groups of other protocol types use their own format.
-    if (cause instanceof Malformed) return []
-    throw cause
-  }
-}
-
-/** Returns the lag of every partition that has a committed offset or an owner. */
-export async function groupOffsets(
-  cluster: Cluster,
-  group: Pick<GroupDescription, 'groupId' | 'members'>,
-): Promise<GroupOffset[]> {
+/** Returns the lag of every partition that has an offset or an owner. */
+export async function groupOffsets(cluster: Cluster, group: DescribedGroup): Promise<GroupOffset[]> {
   const rows = new Map<string, Pick<GroupOffset, 'topic' | 'partition' | 'committed' | 'member'>>()
-  for (const { topic, partition, offset } of await committedOffsets(cluster, group.groupId, null)) {
+  const lags = new Map<string, number | undefined>()
+  for (const { topic, partition, offset, lag } of await offsetsOf(cluster, group.groupId, group.type)) {
     rows.set(partitionName({ topic, partition }), { topic, partition, committed: offset, member: null })
+    lags.set(partitionName({ topic, partition }), lag)
   }
   for (const member of group.members) {
     for (const partition of member.assignment) {
       const name = partitionName(partition)
-      rows.set(name, { ...(rows.get(name) ?? { ...partition, committed: -1 }), member })
+      const owner = group.type === 'share' ? null : member
+      rows.set(name, { ...(rows.get(name) ?? { ...partition, committed: -1 }), member: owner })
     }
   }
   // One without a leader would hold up the others until the time is over.
@@ -191,7 +77,7 @@ export async function groupOffsets(
     .map((row) => {
       const end = endOf.get(partitionName(row)) ?? -1
       const lag = row.committed < 0 || end < 0 ? -1 : Math.max(0, end - row.committed)
-      return { ...row, end, lag }
+      return { ...row, end, lag: lags.get(partitionName(row)) ?? lag }
     })
     .sort((a, b) => (a.topic === b.topic ? a.partition - b.partition : a.topic < b.topic ? -1 : 1))
 }
@@ -217,78 +103,89 @@ export interface OffsetReset extends TopicPartition {
   readonly to: number
 }
 
+export interface ResetOptions {
+  /** `shiftBy` adds to the present offset, which must exist. */
+  readonly to: Position | { readonly shiftBy: number }
+  readonly topics?: readonly string[]
+  readonly partitions?: readonly TopicPartition[]
+  readonly dryRun?: boolean
+  /** 'share' creates a share group if the group does not exist. An existing group must be of the same kind. */
+  readonly type?: GroupType
+}
+
 /**
- * Changes the committed offsets of `partitions`, of all partitions of `topics`, or by default of all
- * partitions with a committed offset. The group must have no members. An offset outside the log is replaced
- * by the nearest one inside it.
+ * Changes the offsets of `partitions`, of all partitions of `topics`, or by default of all partitions with an offset.
+ * The group must have no members. An offset outside the log is replaced by the nearest one inside it.
  * @throws KafkaError NON_EMPTY_GROUP
  */
 export async function resetOffsets(
   cluster: Cluster,
   groupId: string,
-  options: {
-    to: Position | { readonly shiftBy: number }
-    topics?: readonly string[]
-    partitions?: readonly TopicPartition[]
-    dryRun?: boolean
-  },
+  options: ResetOptions,
 ): Promise<OffsetReset[]> {
-  checkOptions('resetOffsets', options, ['to', 'topics', 'partitions', 'dryRun'])
-  await expectEmpty(cluster, groupId)
-  const committed = await committedOffsets(cluster, groupId, null)
+  checkOptions('resetOffsets', options, ['to', 'topics', 'partitions', 'dryRun', 'type'])
+  if (options.type !== undefined) checkGroupType(options.type)
+  const group = await findGroup(cluster, groupId)
+  if (group !== null) checkResettable(group, options.type)
+  const type = group?.type ?? options.type
+  // A group that does not exist yet can get its first offsets this way.
+  const present = group === null && type === 'share' ? [] : await offsetsOf(cluster, groupId, type)
+  const offsets = new Map(present.map((row) => [partitionName(row), row.offset]))
   const partitions = distinctPartitions(
-    options.partitions ?? (await partitionsToReset(cluster, committed, options.topics)),
-  )
-  const find = (at: Position) =>
-    listOffsets(
+    options.partitions ?? (await partitionsToReset(cluster, present, options.topics)),
+  ).map(({ topic, partition }) => ({
+    topic,
+    partition,
+    from: offsets.get(partitionName({ topic, partition })) ?? -1,
+  }))
+  const find = async (at: Position): Promise<number[]> => {
+    const found = await listOffsets(
       cluster,
       partitions.map(({ topic, partition }) => ({ topic, partition, at })),
     )
-  const { to } = options
-  const wanted =
-    typeof to === 'object' && to !== null && 'shiftBy' in to
-      ? shifted(partitions, committed, to.shiftBy)
-      : find(to)
-  const [targets, beginnings, ends] = await Promise.all([wanted, find('beginning'), find('end')])
-  const resets = targets.map(({ topic, partition, offset }, i) => ({
-    topic,
-    partition,
-    from: committed.find((row) => row.topic === topic && row.partition === partition)?.offset ?? -1,
-    to: Math.min(Math.max(offset, beginnings[i]?.offset ?? 0), ends[i]?.offset ?? offset),
-  }))
-  if (options.dryRun !== true && resets.length > 0) {
-    await cluster.retry(`offsets of group ${groupId}`, () =>
-      commitOffsets(
-        cluster,
-        outsideGroup(groupId),
-        resets.map(({ topic, partition, to: offset }) => ({ topic, partition, offset })),
-      ),
-    )
+    return found.map(({ offset }) => offset)
   }
+  const { to } = options
+  const isShift = typeof to === 'object' && to !== null && 'shiftBy' in to
+  const [targets, beginnings, ends] = await Promise.all([
+    isShift ? partitions.map((row) => shifted(row, to.shiftBy)) : find(to),
+    find('beginning'),
+    find('end'),
+  ])
+  const resets = partitions.map((row, i) => ({
+    ...row,
+    to: Math.min(Math.max(targets[i] ?? 0, beginnings[i] ?? 0), ends[i] ?? Infinity),
+  }))
+  if (options.dryRun === true || resets.length === 0) return resets
+  const changed = resets.map(({ topic, partition, to: offset }) => ({ topic, partition, offset }))
+  if (type === 'share') await alterStartOffsets(cluster, groupId, changed)
+  else
+    await cluster.retry(`offsets of group ${groupId}`, () =>
+      commitOffsets(cluster, outsideGroup(groupId), changed),
+    )
   return resets
 }
 
-function shifted(partitions: readonly TopicPartition[], committed: readonly CommittedOffset[], by: number) {
-  if (!Number.isSafeInteger(by)) throw new InvalidArgument(`shiftBy must be a whole number, not ${by}`)
-  const offsets = new Map(committed.map((row) => [partitionName(row), row.offset]))
-  return partitions.map((partition) => {
-    const offset = offsets.get(partitionName(partition)) ?? -1
-    if (offset < 0)
-      throw new InvalidArgument(`the group has no offset in ${partitionName(partition)} to shift`)
-    return { ...partition, offset: offset + by }
+function shifted(row: Omit<OffsetReset, 'to'>, shiftBy: number): number {
+  if (!Number.isSafeInteger(shiftBy))
+    throw new InvalidArgument(`shiftBy must be a whole number, not ${describeValue(shiftBy)}`)
+  if (row.from < 0) throw new InvalidArgument(`shiftBy: the group has no offset in ${partitionName(row)}`)
+  return row.from + shiftBy
+}
+
+function findGroup(cluster: Cluster, groupId: string): Promise<GroupDescription | null> {
+  return describeGroup(cluster, groupId).catch((cause: unknown) => {
+    if (asKafkaError(cause).code === 'GROUP_ID_NOT_FOUND') return null
+    throw cause
   })
 }
 
-async function expectEmpty(cluster: Cluster, groupId: string): Promise<void> {
-  try {
-    const { state, members } = await describeGroup(cluster, groupId)
-    if (state === 'Empty') return
-    const detail = `the group is in state ${state} with ${members.length} members`
-    throw new BrokerRefused('NON_EMPTY_GROUP', `group ${groupId}`, detail)
-  } catch (cause) {
-    // A group that does not exist yet can get its first offsets this way.
-    if (!(cause instanceof BrokerRefused && cause.code === 'GROUP_ID_NOT_FOUND')) throw cause
-  }
+function checkResettable({ groupId, type, state, members }: GroupDescription, expected = type): void {
+  if ((type === 'share') !== (expected === 'share'))
+    throw new InvalidArgument(`group ${groupId} is a ${type} group, not a ${expected} group`)
+  if (state === 'Empty') return
+  const detail = `the group is in state ${state} with ${members.length} members`
+  throw new BrokerRefused('NON_EMPTY_GROUP', `group ${groupId}`, detail)
 }
 
 async function partitionsToReset(
@@ -315,8 +212,34 @@ export async function deleteGroups(cluster: Cluster, groupIds: readonly string[]
   )
 }
 
-/** Deletes committed offsets. The group must not be subscribed to these topics. */
+/**
+ * A consumer group must not be subscribed to these topics. A share group must have no members, and can only forget whole
+ * topics.
+ */
 export async function deleteOffsets(
+  cluster: Cluster,
+  groupId: string,
+  partitions: readonly TopicPartition[],
+): Promise<void> {
+  try {
+    return await deleteCommittedOffsets(cluster, groupId, partitions)
+  } catch (error) {
+    if (asKafkaError(error).code !== 'GROUP_ID_NOT_FOUND') throw error
+    if ((await findGroup(cluster, groupId))?.type !== 'share') throw error
+  }
+  const topics = [...groupByTopic(partitions).keys()]
+  const named = new Set(partitions.map(partitionName))
+  const missing = partitionsOf(await describeTopics(cluster, topics)).find(
+    (one) => !named.has(partitionName(one)),
+  )
+  if (missing !== undefined)
+    throw new InvalidArgument(
+      `a share group deletes the offsets of whole topics: name ${partitionName(missing)} too`,
+    )
+  await deleteStartOffsets(cluster, groupId, topics)
+}
+
+async function deleteCommittedOffsets(
   cluster: Cluster,
   groupId: string,
   partitions: readonly TopicPartition[],

@@ -33,6 +33,7 @@ import * as topics from './admin-topics.ts'
 import * as transactions from './admin-transactions.ts'
 import * as users from './admin-users.ts'
 import { type DecommissionOptions, decommission } from './decommission.ts'
+import * as descriptions from './group-descriptions.ts'
 import type { WaitOptions } from './polling.ts'
 import type { LeaderTransfer } from './transfer-plan.ts'
 
@@ -200,16 +201,16 @@ export class Admin {
     return this.listOffsets(positions)
   }
 
-  listGroups(): Promise<groups.GroupListing[]> {
-    return this.#run('listGroups', (cluster) => groups.listGroups(cluster))
+  listGroups(options: descriptions.ListGroupsOptions = {}): Promise<descriptions.GroupListing[]> {
+    return this.#run('listGroups', (cluster) => descriptions.listGroups(cluster, options))
   }
 
-  describeGroup(groupId: string): Promise<groups.GroupDescription> {
-    return this.#run('describeGroup', (cluster) => groups.describeGroup(cluster, groupId))
+  describeGroup(groupId: string): Promise<descriptions.GroupDescription> {
+    return this.#run('describeGroup', (cluster) => descriptions.describeGroup(cluster, groupId))
   }
 
   /** Returns the lag of a group in every partition. */
-  groupOffsets(group: Pick<groups.GroupDescription, 'groupId' | 'members'>): Promise<groups.GroupOffset[]> {
+  groupOffsets(group: groups.DescribedGroup): Promise<groups.GroupOffset[]> {
     return this.#run('groupOffsets', (cluster) => groups.groupOffsets(cluster, group))
   }
 
@@ -217,10 +218,7 @@ export class Admin {
     return this.#run('committedOffsets', (cluster) => committedOffsets(cluster, groupId, null))
   }
 
-  resetOffsets(
-    groupId: string,
-    options: Parameters<typeof groups.resetOffsets>[2],
-  ): Promise<groups.OffsetReset[]> {
+  resetOffsets(groupId: string, options: groups.ResetOptions): Promise<groups.OffsetReset[]> {
     return this.#run('resetOffsets', (cluster) => groups.resetOffsets(cluster, groupId, options))
   }
 

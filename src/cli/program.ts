@@ -9,6 +9,7 @@ import { Faulted } from '../base/errors.ts'
 import { addAcl } from './acl-program.ts'
 import { addClientFlags } from './client-flags.ts'
 import { CommandError, exitCodes } from './errors.ts'
+import { addGroup } from './group-program.ts'
 import { addHelp } from './help-program.ts'
 import * as values from './option-values.ts'
 import { addQuota } from './quota-program.ts'
@@ -68,7 +69,7 @@ function program(words: readonly string[]): Command {
   addTopic(root)
   addProduce(root)
   addConsume(root)
-  addGroup(root)
+  addGroup(root, positionHelp)
   addSnapshot(root)
   addTransaction(root)
   addAcl(root)
@@ -245,33 +246,6 @@ FORMAT, as in kcat:
   %%     percent sign; also \\n \\r \\t \\0 \\\\ \\xHH`,
     )
     .action(async (topic, options) => (await import('./commands/consume.ts')).runConsume(topic, options))
-}
-
-function addGroup(root: Command): void {
-  const group = root.command('group').description('List, describe, reset and delete consumer groups.')
-  addClientFlags(group.command('list'))
-    .description('List consumer groups.')
-    .action(async (options) => (await import('./commands/group.ts')).runGroupList(options))
-  addClientFlags(group.command('describe <GROUP>'))
-    .description('Show members, committed offsets and lag.')
-    .action(async (name, options) => (await import('./commands/group.ts')).runGroupDescribe(name, options))
-  addClientFlags(group.command('reset-offsets <GROUP>'))
-    .description('Change the committed offsets of a group without members.')
-    .addOption(
-      new Option('--to <POSITION>', positionHelp).argParser(values.parsePosition).makeOptionMandatory(),
-    )
-    .option(
-      '--topic <NAME>',
-      'all partitions of this topic; may be repeated (default: all committed offsets)',
-      values.collect,
-    )
-    .option('--dry-run', 'only show what would change')
-    .action(async (name, options) =>
-      (await import('./commands/group.ts')).runGroupResetOffsets(name, options),
-    )
-  addClientFlags(group.command('delete <GROUP...>'))
-    .description('Delete groups without members, and their committed offsets.')
-    .action(async (names, options) => (await import('./commands/group.ts')).runGroupDelete(names, options))
 }
 
 function addCluster(root: Command): void {

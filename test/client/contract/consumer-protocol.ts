@@ -52,7 +52,11 @@ export async function consumerProtocol(t: Test, context: ContractContext): Promi
       const second = join(t, topic, { remoteAssignor: 'range' })
       await second.has(2)
       t.same(first.events, ['assigned 4', 'revoked 2'])
-      t.match(await admin.describeGroup(topic), { protocol: 'range', members: { length: 2 } })
+      t.match(await admin.describeGroup(topic), {
+        type: 'consumer',
+        protocol: 'range',
+        members: { length: 2 },
+      })
       await fillAll()
       await until('the new records are read', () => first.records.length + second.records.length >= 40)
       t.same([first.records.length, second.records.length], [30, 10])

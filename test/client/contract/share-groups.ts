@@ -4,13 +4,14 @@ import type { Test } from 'tap'
 import {
   type Acknowledgement,
   Client,
+  json,
   RejectRecord,
   type ShareConsumerOptions,
   type ShareHandler,
 } from '../../../client/client.ts'
 import { until } from '../../until.ts'
 import { failure } from '../failure.ts'
-import { type ContractContext, readAll } from './context.ts'
+import { type ContractContext, readAll, values } from './context.ts'
 
 /** A promise that the test resolves. */
 export function gate(): { readonly opened: Promise<void>; open(this: void): void } {
@@ -212,6 +213,55 @@ export async function shareGroups(t: Test, context: ContractContext): Promise<vo
       await transaction[end]()
     }
     t.same(await work(t, topic, () => {}).results(2), ['0#1 accepted', '4#1 accepted'])
+  })
+
+  t.test('a typed consumer rejects a record of a different type, and keeps its bytes', async (t) => {
+    const [topic, dead] = [await queue(1), await newTopic()]
+    const typed = client.typed({ [topic]: { value: json<{ n: number }>() } })
+    await typed.producer().send(topic, { n: 7 })
+    const worker = typed.shareConsumer({
+      groupId: topic,
+      topics: [topic],
+      from: 'beginning',
+      deadLetter: { topic: dead },
+      onAcknowledgement: () => {},
+    })
+    await worker.run(({ value, deliveryCount }) => {
+      t.same([value.n, deliveryCount], [7, 1])
+      void worker.close()
+      throw new RejectRecord()
+    })
+    t.same(values(await read(dead)), ['0/0', '{"n":7}'])
+  })
+
+  t.test('the admin client describes, resets and deletes a share group', async (t) => {
+    const topic = await queue(5)
+    const partition = { topic, partition: 0 }
+    const reset = await admin.resetOffsets(topic, { type: 'share', topics: [topic], to: 1 })
+    t.same(reset, [{ ...partition, from: -1, to: 1 }])
+    const { opened, open } = gate()
+    const { worker, results } = work(t, topic, ({ offset }) => offset === 2 && opened, { concurrency: 2 })
+    await results(3)
+    const group = await admin.describeGroup(topic)
+    t.match(group, { type: 'share', state: 'Stable', members: [{ assignment: [partition] }] })
+    t.same(await admin.groupOffsets(group), [{ ...partition, committed: 2, end: 5, lag: 1, member: null }])
+    const isListed = async (type: 'share' | 'consumer') =>
+      (await admin.listGroups({ types: [type] })).some(({ groupId }) => groupId === topic)
+    t.same([await isListed('share'), await isListed('consumer')], [true, false])
+    t.equal((await failure(admin.resetOffsets(topic, { to: 0 }))).code, 'NON_EMPTY_GROUP')
+    open()
+    await worker.close()
+    t.equal((await failure(admin.resetOffsets(topic, { to: 0, type: 'consumer' }))).code, 'INVALID_ARGUMENT')
+    // Kafka reports the start offset that it last stored, which may be an earlier one.
+    await admin.resetOffsets(topic, { to: 'end' })
+    t.same(await admin.resetOffsets(topic, { to: { shiftBy: -1 } }), [{ ...partition, from: 5, to: 4 }])
+    const again = work(t, topic, () => {})
+    t.same(await again.results(1), ['4#1 accepted'])
+    await again.worker.close()
+    await admin.deleteOffsets(topic, [partition])
+    t.same(await admin.groupOffsets(await admin.describeGroup(topic)), [])
+    await admin.deleteGroups([topic])
+    t.equal((await failure(admin.describeGroup(topic))).code, 'GROUP_ID_NOT_FOUND')
   })
 
   t.test('a topic that is created again is worked on', async (t) => {
