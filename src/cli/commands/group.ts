@@ -118,14 +118,12 @@ interface ResetOffsetsFlags extends ClientFlags {
 export function runGroupResetOffsets(group: string, flags: ResetOffsetsFlags): Promise<void> {
   return withClient(flags, async (client) => {
     const { to, topic: topics, type, dryRun = false } = flags
-    const resets = await client
-      .admin()
-      .resetOffsets(group, {
-        to,
-        dryRun,
-        ...(topics !== undefined && { topics }),
-        ...(type !== undefined && { type }),
-      })
+    const resets = await client.admin().resetOffsets(group, {
+      to,
+      dryRun,
+      ...(topics !== undefined && { topics }),
+      ...(type !== undefined && { type }),
+    })
     if (flags.json === true) {
       for (const { topic, partition, from, to: offset } of resets) {
         await printJson({ group, topic, partition, from: nullIfUnknown(from), to: offset, dryRun })
