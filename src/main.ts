@@ -21,6 +21,7 @@ import type { Settings } from './config/settings.ts'
 import { Gateway } from './gateway/gateway.ts'
 import type { ApiHandler } from './handlers/handler.ts'
 import { serveAppendIf } from './handlers/records/conditional-produce.ts'
+import { BrokerTopics } from './handlers/topic-directory.ts'
 import type { HttpPort, HttpPortOptions } from './http/http-port.ts'
 import { DurationHistogram } from './io/duration-histogram.ts'
 import { EventCounter } from './io/event-counter.ts'
@@ -228,7 +229,7 @@ export async function startBroker(given: StartOptions): Promise<RunningBroker> {
     }
     const listeners = await openListeners(server, { join }, configured, hostname())
     const loop = options.world === undefined ? measureLoop(world, options) : null
-    const gateway = new Gateway(broker, server)
+    const gateway = new Gateway(broker, server, new BrokerTopics(broker))
     schemas.connect(gateway)
     const figures = (): Figures => ({
       connections: server.connections,

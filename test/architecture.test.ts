@@ -92,6 +92,7 @@ const mayImport: { readonly [folder: string]: readonly string[] } = {
     'src/io',
     'src/broker',
     'src/server',
+    'src/records',
     'src/gateway',
     'src/registry',
     'client',

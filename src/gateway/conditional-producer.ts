@@ -12,14 +12,17 @@ import { Metadata } from '../protocol/apis/metadata.ts'
 import { BatchBuilder } from '../records/records.ts'
 import { type Gateway, localAddress } from './gateway.ts'
 
-export interface ConditionalAppend {
+interface AppendCondition {
   readonly topic: string
   readonly partition: number
   /** The offset that the first record is to have. */
   readonly expectedEnd: number
-  readonly records: readonly ProducerRecord[]
   /** The topic has just been created, so this broker may not know it yet. */
   readonly awaitsTopic?: boolean
+}
+
+export interface ConditionalAppend extends AppendCondition {
+  readonly records: readonly ProducerRecord[]
 }
 
 /** For finding a leader, and again for the commit. */
@@ -60,12 +63,24 @@ export class ConditionalProducer {
    *   unknown; all other errors of Produce
    */
   async append(wanted: ConditionalAppend): Promise<RecordMetadata[]> {
-    const { topic, partition, expectedEnd, records, awaitsTopic = false } = wanted
+    const { topic, partition, expectedEnd, records } = wanted
     const { clock } = this.#settings.transport
     const contents = records.map((record) => toRecordContent(record, clock.now()))
     const builder = new BatchBuilder({ codec: 'none' })
     for (const content of contents) builder.append(content)
-    const batch = builder.build()
+    const appendedMs = await this.appendBatch(wanted, builder.build())
+    return contents.map(({ timestamp }, at) => ({
+      topic,
+      partition,
+      offset: expectedEnd + at,
+      timestamp: appendedMs < 0 ? timestamp : appendedMs,
+    }))
+  }
+
+  /** As `append`, for a finished batch. Resolves with its log append time, or -1. */
+  async appendBatch(wanted: AppendCondition, batch: Buffer): Promise<number> {
+    const { topic, partition, awaitsTopic = false } = wanted
+    const { clock } = this.#settings.transport
     const deadlineMs = clock.monotonic() + timeoutMs
     // The condition refers to one topic, and not to a later one with the same name.
     let topicId: string | undefined
@@ -73,13 +88,7 @@ export class ConditionalProducer {
       try {
         const leader = await this.#findLeader(topic, partition, topicId)
         topicId = leader.topicId
-        const appendedMs = await this.#send(await leader.connect(), topicId, wanted, batch)
-        return contents.map(({ timestamp }, at) => ({
-          topic,
-          partition,
-          offset: expectedEnd + at,
-          timestamp: appendedMs < 0 ? timestamp : appendedMs,
-        }))
+        return await this.#send(await leader.connect(), topicId, wanted, batch)
       } catch (error) {
         if (!(error instanceof KafkaError)) throw error
         const mayRetry =
@@ -122,7 +131,7 @@ export class ConditionalProducer {
   async #send(
     connection: Connection,
     topicId: string,
-    wanted: ConditionalAppend,
+    wanted: AppendCondition,
     records: Buffer,
   ): Promise<number> {
     const { topic, partition: index, expectedEnd } = wanted

@@ -1,15 +1,19 @@
 /** A Kafka client whose connections go through the gateway, for one origin. It can also append conditionally. */
 import { formatAddress } from '../../client/base/address.ts'
+import type { CancellationScope } from '../../client/base/cancellation-scope.ts'
 import { ConnectFailed } from '../../client/base/errors.ts'
-import { type Logger, settingsOf } from '../../client/base/settings.ts'
+import { type ClientSettings, type Logger, settingsOf } from '../../client/base/settings.ts'
 import { nodeTransport, type Stream, type Transport } from '../../client/base/transport.ts'
 import { Client } from '../../client/client.ts'
 import { Faulted, messageOf } from '../base/errors.ts'
 import type { BrokerEvent } from '../base/event.ts'
 import type { RequestOrigin } from '../base/request-origin.ts'
 import type { Connection } from '../io/world.ts'
+import { BatchProducer } from './batch-producer.ts'
 import { ConditionalProducer } from './conditional-producer.ts'
 import { type Gateway, localAddress } from './gateway.ts'
+import { LeaderRequests } from './leader-requests.ts'
+import { type Isolation, TopicReader } from './topic-reader.ts'
 
 export interface GatewayClientOptions {
   readonly origin: RequestOrigin
@@ -21,6 +25,9 @@ export interface GatewayClientOptions {
 
 export class GatewayClient extends Client {
   readonly conditional: ConditionalProducer
+  readonly batches: BatchProducer
+  readonly #gateway: Gateway
+  readonly #settings: ClientSettings
   readonly #throttle: { untilMs: number }
 
   constructor(gateway: Gateway, { origin, clientId, event, onEvent }: GatewayClientOptions) {
@@ -45,7 +52,10 @@ export class GatewayClient extends Client {
       transport: { ...transportOf(gateway, origin), onThrottled },
     }
     super(options)
-    this.conditional = new ConditionalProducer(gateway, settingsOf(options))
+    this.#gateway = gateway
+    this.#settings = settingsOf(options)
+    this.conditional = new ConditionalProducer(gateway, this.#settings)
+    this.batches = new BatchProducer(gateway, this.#settings)
     this.#throttle = throttle
   }
 
@@ -54,8 +64,15 @@ export class GatewayClient extends Client {
     return Math.max(0, this.#throttle.untilMs - nodeTransport.clock.monotonic())
   }
 
+  /** The reader lives until `scope` is cancelled. @throws KafkaError UNKNOWN_TOPIC_OR_PARTITION */
+  async openTopic(name: string, isolation: Isolation, scope: CancellationScope): Promise<TopicReader> {
+    const leaders = new LeaderRequests(this.#gateway, this.#settings, scope)
+    return new TopicReader(leaders, scope, await leaders.findTopic(name, false), isolation)
+  }
+
   override close(options: { timeoutMs?: number } = {}): Promise<void> {
     this.conditional.close()
+    this.batches.close()
     return super.close(options)
   }
 }

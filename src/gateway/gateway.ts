@@ -8,6 +8,7 @@ import { Faulted } from '../base/errors.ts'
 import type { RequestOrigin } from '../base/request-origin.ts'
 import { pipe } from '../io/pipe.ts'
 import type { Connection, World } from '../io/world.ts'
+import type { ProduceRules } from '../records/validate.ts'
 
 export interface BrokerAddress {
   readonly host: string
@@ -31,6 +32,21 @@ export interface GatewayBroker {
   } | null
 }
 
+export interface KnownTopic {
+  readonly name: string
+  readonly id: string
+  readonly partitionCount: number
+}
+
+/** This broker's view of the topics. It checks no ACL, so its user has to. */
+export interface TopicDirectory {
+  find(name: string): KnownTopic | undefined
+  /** -1 without a leader that can be reached. */
+  leaderOf(topicId: string, partition: number): number
+  /** What the topic requires of a batch that is produced now. */
+  rulesOf(topicId: string): ProduceRules | undefined
+}
+
 /** This broker's Kafka server. */
 export interface LocalServer {
   acceptLocal(connection: Connection, origin: RequestOrigin): void
@@ -40,10 +56,12 @@ export interface LocalServer {
 export const localAddress: BrokerAddress = { host: 'local.invalid', port: 9092 }
 
 export class Gateway {
+  readonly topics: TopicDirectory
   readonly #broker: GatewayBroker
   readonly #server: LocalServer
 
-  constructor(broker: GatewayBroker, server: LocalServer) {
+  constructor(broker: GatewayBroker, server: LocalServer, topics: TopicDirectory) {
+    this.topics = topics
     this.#broker = broker
     this.#server = server
   }
@@ -60,6 +78,11 @@ export class Gateway {
   /** Unlike a client, this does not wait for a topic that is missing. */
   hasTopic(name: string): boolean {
     return this.#broker.image.topics.byName(name) !== undefined
+  }
+
+  /** What `connect` takes for this broker of the cluster. */
+  addressOf(nodeId: number): BrokerAddress | undefined {
+    return this.#broker.endpoint(nodeId)
   }
 
   /** Whether the broker runs a release without forwarding, so that only its advertised address leads to its handlers. */

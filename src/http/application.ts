@@ -6,8 +6,6 @@ import { brokerPrincipal, type RequestOrigin } from '../base/request-origin.ts'
 import type { Gateway } from '../gateway/gateway.ts'
 import { GatewayClient } from '../gateway/gateway-client.ts'
 import { nextTurn } from '../io/waiting.ts'
-import { markNumbers } from '../registry/json-text.ts'
-import { RegisteredValues } from '../registry/registered-values.ts'
 import { HttpAuthentication } from './access/authentication.ts'
 import { guard } from './access/guard.ts'
 import { needsCluster } from './access/route-access.ts'
@@ -15,8 +13,6 @@ import type { HttpSecurity } from './access/security.ts'
 import { sessionRoutes } from './access/session-routes.ts'
 import { clusterRoutes } from './admin/cluster.ts'
 import { groupRoutes } from './admin/groups.ts'
-import { hasJsonValues } from './admin/record-json.ts'
-import { recordRoutes } from './admin/records.ts'
 import { retentionRoutes } from './admin/retention.ts'
 import { statsRoutes } from './admin/stats.ts'
 import { topicRoutes } from './admin/topics.ts'
@@ -29,6 +25,8 @@ import { openApiOptions } from './openapi.ts'
 import { monitoringApi } from './operations/monitoring.ts'
 import { pathParameterLengthMax } from './operations/schemas.ts'
 import { answerWithProblems, problemOf, sendProblem } from './problem.ts'
+import { produceRoute } from './records/produce-route.ts'
+import { readRoutes } from './records/read-routes.ts'
 import { registryRoutes } from './registry/routes.ts'
 import { routeCompilers } from './route-compilers.ts'
 import { serve } from './serve.ts'
@@ -81,7 +79,7 @@ export async function httpApplication(
   const parse = app.getDefaultJsonParser('error', 'ignore')
   for (const type of ['application/json', /^application\/[\w.-]+\+json/]) {
     app.addContentTypeParser(type, { parseAs: 'string' }, (request, body: string, done) =>
-      body === '' ? done(null) : parse(request, hasJsonValues(request) ? markNumbers(body) : body, done),
+      body === '' ? done(null) : parse(request, body, done),
     )
   }
   answerWithProblems(app, onEvent)
@@ -97,7 +95,8 @@ export async function httpApplication(
   statsRoutes(app, context, brokerClient)
   topicRoutes(app, context)
   retentionRoutes(app, context, brokerClient)
-  recordRoutes(app, context, new RegisteredValues(schemas), shutdown.scope)
+  readRoutes(app, context, shutdown.scope)
+  await produceRoute(app, context, gateway.topics)
   groupRoutes(app, context)
   registryRoutes(app, schemas)
   await nextTurn(clock)

@@ -2,7 +2,6 @@
  * One Kafka client for each principal and client address, because a connection has one origin and ACLs match hosts.
  * Callers therefore share no metadata, batch or connection.
  */
-import type { Producer } from '../../client/client.ts'
 import type { RequestOrigin } from '../base/request-origin.ts'
 import type { GatewayClient } from '../gateway/gateway-client.ts'
 import type { Clock, Timer } from '../io/world.ts'
@@ -10,14 +9,11 @@ import { HttpProblem, QuotaExceeded } from './problem.ts'
 
 export interface ClientLease {
   readonly client: GatewayClient
-  /** Concurrent requests of one caller share its batches. */
-  producer(): Producer
   release(): void
 }
 
 interface Entry {
   readonly client: GatewayClient
-  producer: Producer | null
   leases: number
   /** Runs while there is no lease. */
   expiry: Timer | null
@@ -56,10 +52,6 @@ export class CallerClients {
     entry.expiry?.cancel()
     return {
       client: entry.client,
-      producer: () => {
-        entry.producer ??= entry.client.producer()
-        return entry.producer
-      },
       release: () => {
         if (--entry.leases > 0 || this.#isClosed) return
         entry.expiry = this.#clock.setTimer(clientIdleMs, () => this.#remove(key, entry))
@@ -82,7 +74,7 @@ export class CallerClients {
       }
       this.#remove(...idle)
     }
-    return { client: this.#create(origin), producer: null, leases: 0, expiry: null }
+    return { client: this.#create(origin), leases: 0, expiry: null }
   }
 
   #remove(key: string, { client, expiry }: Entry): void {

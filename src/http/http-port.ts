@@ -28,6 +28,8 @@ export interface HttpPortOptions extends HttpSecurityOptions {
 
 /** Bounds what clients can make the broker hold before a route sees their requests. */
 const headersTimeoutMs = 10_000
+/** A cursor takes up to 6 bytes for each partition, and a topic may have 20,000. */
+const maxHeaderSize = 128 * 1024
 const connectionsMax = 1000
 /** The part of a shutdown's grace period in which requests may complete. The rest is for sending errors. */
 const completionShare = 0.75
@@ -76,7 +78,7 @@ export class HttpPort {
     const { closedBecause, warning } = security.policy
     if (closedBecause !== null && isOptional && !isLoopback(host))
       throw new Refused('INVALID_CONFIG', closedBecause)
-    const limits = { headersTimeout: headersTimeoutMs }
+    const limits = { headersTimeout: headersTimeoutMs, maxHeaderSize }
     const server =
       security.tls === null
         ? createServer(limits)

@@ -4,6 +4,8 @@ import type { FastifyInstance, FastifyReply } from 'fastify'
 import { KafkaError } from '../../client/client.ts'
 import { isError } from '../base/errors.ts'
 import type { BrokerEvent } from '../base/event.ts'
+import { TaskFailed } from '../io/workers.ts'
+import { RecordFault } from './records/record-fault.ts'
 
 interface Problem {
   /** 'about:blank' says that the status code is all there is to know about the kind of problem. */
@@ -24,6 +26,8 @@ export class HttpProblem extends Error {
     readonly title: string,
     readonly detail: string,
     readonly code?: string,
+    /** Further members of the document, which `ProblemDocument` declares. */
+    readonly extensions: object = {},
   ) {
     super(detail)
   }
@@ -74,9 +78,19 @@ const statusOfCode: Readonly<Record<string, number>> = {
 
 export function problemOf(error: unknown): Problem {
   if (error instanceof HttpProblem) {
-    const { status, title, detail, code } = error
-    return { type: 'about:blank', title, status, detail, ...(code === undefined ? {} : { code }) }
+    const { status, title, detail, code, extensions } = error
+    return {
+      type: 'about:blank',
+      title,
+      status,
+      detail,
+      ...(code === undefined ? {} : { code }),
+      ...extensions,
+    }
   }
+  if (error instanceof RecordFault)
+    return problemOf(new HttpProblem(error.status, 'Invalid record', error.message, error.code, error.place))
+  if (error instanceof TaskFailed) return problemOf(new HttpProblem(503, 'Worker unavailable', error.message))
   if (error instanceof KafkaError) {
     const status =
       statusOfCode[error.code] ?? (error.code === 'INVALID_ARGUMENT' ? 400 : error.retriable ? 503 : 409)

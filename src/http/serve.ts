@@ -41,7 +41,7 @@ export function serve<Declared extends HttpOperation>(
       querystring: query,
       ...(params && { params }),
       ...(headers && { headers }),
-      ...(body && { body }),
+      ...(body && !operation.isBodyRaw && { body }),
       response: Object.fromEntries(withBody),
     },
     ...(body === undefined && { preValidation: rejectBody }),

@@ -35,6 +35,12 @@ export function decodeText(bytes: Buffer): string {
   return new TextDecoder(markOf(bytes)?.encoding ?? unmarkedEncoding(bytes)).decode(bytes)
 }
 
+/** The encoding of text that begins with a byte-order mark or with an ASCII character in UTF-16. */
+export function encodingOf(bytes: Buffer): string | undefined {
+  const encoding = unmarkedEncoding(bytes.subarray(0, 2))
+  return markOf(bytes)?.encoding ?? (bytes.length === 0 || encoding === 'utf-8' ? undefined : encoding)
+}
+
 /** In UTF-16 every other byte of Latin text is zero, which no text in UTF-8 has. */
 function unmarkedEncoding(bytes: Buffer): string {
   const isZeroAt = (parity: number) => bytes.every((byte, at) => (byte === 0) === (at % 2 === parity))

@@ -1,7 +1,6 @@
 /** The sender of one request: who it is, what it may do, and its Kafka client. */
 
 import type { FastifyReply, FastifyRequest } from 'fastify'
-import type { Producer } from '../../../client/client.ts'
 import type { Permission } from '../../base/acl.ts'
 import type { Permissions } from '../../base/authorizer.ts'
 import type { RequestOrigin } from '../../base/request-origin.ts'
@@ -42,10 +41,6 @@ export class HttpCaller {
   /** The handlers of every broker see its requests as this caller's. It is valid until the response has ended. */
   get client(): GatewayClient {
     return this.#leased().client
-  }
-
-  get producer(): Producer {
-    return this.#leased().producer()
   }
 
   /** For filtering: a denial is not audited. */

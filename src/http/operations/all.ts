@@ -2,12 +2,14 @@
 import type { clusterApi } from './cluster.ts'
 import type { groupApi } from './groups.ts'
 import type { RequestPart, ResponseBody } from './operation.ts'
+import type { recordApi } from './records.ts'
 import type { retentionApi } from './retention.ts'
 import type { sessionApi } from './session.ts'
 import type { statsApi } from './stats.ts'
 import type { topicApi } from './topics.ts'
 
 type All = typeof clusterApi &
+  typeof recordApi &
   typeof groupApi &
   typeof retentionApi &
   typeof sessionApi &

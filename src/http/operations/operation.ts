@@ -16,6 +16,8 @@ export interface OperationDeclaration {
   readonly headers?: TObject
   /** Without it, a body is rejected. */
   readonly body?: TSchema
+  /** The handler gets the bytes of the body, and validates them itself. */
+  readonly isBodyRaw?: boolean
   /** The JSON responses by status; null for one without such a body. */
   readonly responses: { readonly [status: number]: TSchema | null }
   /** The statuses of errors, apart from those that openapi.ts adds to every operation. */

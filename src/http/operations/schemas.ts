@@ -62,6 +62,20 @@ export const ProblemDocument = Type.Object(
     code: Type.Optional(
       Type.String({ description: "Kafka's error code, where a broker rejected the request" }),
     ),
+    line: Type.Optional(Type.Integer({ description: 'of an invalid record in the request body, from 1' })),
+    record: Type.Optional(Type.Integer({ description: 'its number, from 1' })),
+    field: Type.Optional(Type.String({ description: 'its invalid field' })),
+    results: Type.Optional(
+      Type.Array(
+        Type.Object({
+          state: oneOfStrings(['stored', 'not stored', 'unknown']),
+          partition: Type.Integer(),
+          offset: Type.Optional(Type.Integer()),
+          timestamp: Type.Optional(Type.Integer()),
+        }),
+        { description: 'the outcome of each record of a request that failed while it was being stored' },
+      ),
+    ),
   },
   { description: 'RFC 9457' },
 )

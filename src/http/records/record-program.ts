@@ -1,0 +1,11 @@
+/** The work on records that runs off the event loop. */
+import type { TaskProgram } from '../../io/workers.ts'
+import { RecordFault } from './record-fault.ts'
+
+export const recordProgram: TaskProgram<typeof import('./worker/tasks.ts')> = {
+  name: 'lograft-records',
+  path: 'http/records/worker/record-thread.js',
+  errors: [RecordFault],
+  timeoutMs: 60_000,
+  load: () => import('./worker/tasks.ts'),
+}

@@ -1,0 +1,47 @@
+/** Has the worker thread scan batches, with the schemas that the caller may use. */
+import type { Workers } from '../../io/workers.ts'
+import type { CallerSchemas } from './caller-schemas.ts'
+import type { Order } from './positions.ts'
+import { recordProgram } from './record-program.ts'
+import type { RecordFormat, ScanRange, ScannedRange, SchemaName } from './scan-results.ts'
+
+const recentMax = 50
+
+export class Scanner {
+  readonly #workers: Workers
+  readonly #schemas: CallerSchemas
+  readonly #format: RecordFormat
+  /** The usable schemas of the last scan, which the next one probably needs too. */
+  #recent: SchemaName[] = []
+
+  constructor(workers: Workers, schemas: CallerSchemas, format: RecordFormat) {
+    this.#workers = workers
+    this.#schemas = schemas
+    this.#format = format
+  }
+
+  get isSearch(): boolean {
+    return this.#format.search !== undefined
+  }
+
+  /** There may be fewer results than ranges. */
+  async scan(ranges: readonly ScanRange[], order: Order): Promise<ScannedRange[]> {
+    if (ranges.length === 0) return []
+    const format = this.#format
+    const isRequired = format.key === 'schema' || format.value === 'schema'
+    // They are looked up for every scan, because ACLs and the registry change while a tail is open.
+    const schemas = await this.#schemas.toDecode(this.#recent, isRequired)
+    for (;;) {
+      const task = { ranges, isForward: order === 'oldest', format, schemas }
+      const outcome = await this.#workers.run(recordProgram, 'scan', task)
+      if ('results' in outcome) {
+        this.#recent = [...schemas.keys()]
+          .filter((name) => typeof schemas.get(name) === 'object')
+          .slice(-recentMax)
+        return outcome.results
+      }
+      for (const [name, schema] of await this.#schemas.toDecode(outcome.missingSchemas, isRequired))
+        schemas.set(name, schema)
+    }
+  }
+}

@@ -1,0 +1,174 @@
+/** Writes stored records as JSON. What cannot be decoded as asked is text, so that one odd record hides no others. */
+import { isUtf8 } from 'node:buffer'
+import { StringDecoder } from 'node:string_decoder'
+import { messageOf } from '../../../base/errors.ts'
+import type { RecordView } from '../../../records/records.ts'
+import { markAllNumbers, withNumbers } from '../../../registry/json-text.ts'
+import { schemaIdOf, type ValueCodec } from '../../../registry/value-codec.ts'
+import type { FieldDetails, ReadEncoding } from '../../operations/records.ts'
+import type { RecordFormat, SchemaName } from '../scan-results.ts'
+import { depthMax, isTooDeep } from './json-depth.ts'
+
+export interface Decoder {
+  readonly schemaId: number
+  readonly schemaType: string
+  /** A string says why there is none. */
+  readonly codec: ValueCodec | string
+}
+
+/** `text` is JSON for the encodings json and schema. */
+type Field = FieldDetails & { readonly text: string }
+
+const headerBytes = 5
+/** A magic byte and 16 bytes. */
+const guidBytes = 17
+/** Characters that text does not have, but binary data that is valid UTF-8 usually does. */
+const controlCharacter = /[^\P{Cc}\t\n\r]/u
+
+export class RecordRenderer {
+  /** The schemas that records have named and that are not in `decoders`. */
+  readonly missingSchemas = new Set<SchemaName>()
+  readonly #format: RecordFormat
+  readonly #decoders: ReadonlyMap<SchemaName, Decoder | string>
+
+  constructor(format: RecordFormat, decoders: ReadonlyMap<SchemaName, Decoder | string>) {
+    this.#format = format
+    this.#decoders = decoders
+  }
+
+  matches(record: RecordView): boolean {
+    const { search, searchIn, header } = this.#format
+    if (search === undefined) return true
+    const has = (text: string | undefined): boolean => text?.toLowerCase().includes(search) === true
+    const covers = (part: string): boolean => searchIn === 'all' || searchIn === part
+    const isIn = (side: 'key' | 'value'): boolean =>
+      covers(side) &&
+      has((this.#bySchema(record, side) ?? searchable(record[side], this.#format[side]))?.text)
+    return (
+      isIn('key') ||
+      isIn('value') ||
+      (covers('headers') &&
+        record.headers.some(({ key, value }) => has(key) || has(searchable(value, header)?.text)))
+    )
+  }
+
+  render(partition: number, record: RecordView): string {
+    const format = this.#format
+    const side = (name: 'key' | 'value') =>
+      this.#truncated(this.#bySchema(record, name) ?? plain(record[name], format[name]))
+    const [key, value] = [side('key'), side('value')]
+    const fields = record.headers.map((header) => this.#truncated(plain(header.value, format.header)))
+    const headers = record.headers.map(
+      (header, at) => `{"key":${JSON.stringify(header.key)},"value":${jsonOf(fields[at] ?? null)}}`,
+    )
+    const details = format.details
+      ? `,"details":${JSON.stringify({ key: detailsOf(key), value: detailsOf(value), headers: fields.map(detailsOf) })}`
+      : ''
+    return (
+      `{"partition":${partition},"offset":${record.offset},"timestamp":${record.timestamp},` +
+      `"key":${jsonOf(key)},"value":${jsonOf(value)},"headers":[${headers.join(',')}]${details}}`
+    )
+  }
+
+  /** null when no schema is asked for or named. */
+  #bySchema(record: RecordView, side: 'key' | 'value'): Field | null {
+    const encoding = this.#format[side]
+    const bytes = record[side]
+    if (bytes === null || (encoding !== 'schema' && encoding !== 'auto')) return null
+    const named = schemaOf(record, side, bytes)
+    if (named === null) return null
+    const failed = (error: string): Field => ({ ...decoded(bytes, encoding), error })
+    const decoder = this.#decoders.get(named.name)
+    if (decoder === undefined) this.missingSchemas.add(named.name)
+    if (typeof decoder !== 'object') return failed(decoder ?? '')
+    const { schemaId, schemaType, codec } = decoder
+    if (typeof codec === 'string') return failed(`schema ${schemaId} cannot be used: ${codec}`)
+    try {
+      const text = codec.decode(named.framed)
+      if (text.length > 2 * depthMax && isTooDeep(JSON.parse(text))) return failed(tooDeep)
+      return { encoding: 'schema', bytes: bytes.length, schemaId, schemaType, text }
+    } catch (error) {
+      // Other bytes may begin with a zero, too.
+      return failed(`schema ${schemaId} does not fit: ${messageOf(error)}`)
+    }
+  }
+
+  #truncated(field: Field | null): Field | null {
+    const { maxValueBytes } = this.#format
+    if (field === null || maxValueBytes === undefined || Buffer.byteLength(field.text) <= maxValueBytes)
+      return field
+    // The decoder holds back a character that is cut in two.
+    const start = Buffer.from(field.text.slice(0, maxValueBytes + 1)).subarray(0, maxValueBytes)
+    return { ...field, text: new StringDecoder().write(start), truncated: true }
+  }
+}
+
+const tooDeep = `nested deeper than ${depthMax} levels`
+
+/**
+ * Confluent's serializers name the schema at the start of the bytes or, since 8.0, in a header, which also has the
+ * message indexes of Protobuf. `framed` has the former layout.
+ */
+function schemaOf(
+  record: RecordView,
+  side: 'key' | 'value',
+  bytes: Buffer,
+): { name: SchemaName; framed: Buffer } | null {
+  const header = record.headers.findLast(({ key }) => key === `__${side}_schema_id`)?.value
+  if (header?.[0] === 1 && header.length >= guidBytes) {
+    const guid = header.toString('hex', 1, guidBytes).replace(/(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-')
+    const framed = Buffer.concat([Buffer.alloc(headerBytes), header.subarray(guidBytes), bytes])
+    return { name: `guid ${guid}`, framed }
+  }
+  const framed = header?.[0] === 0 ? Buffer.concat([header, bytes]) : bytes
+  const id = schemaIdOf(framed)
+  return id === null ? null : { name: `${side} ${id}`, framed }
+}
+
+const plain = (bytes: Buffer | null, encoding: ReadEncoding): Field | null =>
+  bytes === null ? null : decoded(bytes, encoding)
+
+/** JSON is parsed only where it has escapes that could hide a match. */
+function searchable(bytes: Buffer | null, encoding: ReadEncoding): { text: string } | null {
+  if (bytes === null) return null
+  if (encoding === 'base64') return decoded(bytes, encoding)
+  const text = bytes.toString()
+  const mayHide = (encoding === 'json' || encoding === 'auto') && text.includes('\\')
+  return { text: mayHide ? `${text}\n${decoded(bytes, encoding).text}` : text }
+}
+
+function decoded(bytes: Buffer, encoding: ReadEncoding): Field {
+  const field = (used: Field['encoding'], text: string, error?: string): Field => ({
+    encoding: used,
+    bytes: bytes.length,
+    text,
+    ...(error !== undefined && { error }),
+  })
+  const base64 = () => field('base64', bytes.toString('base64'))
+  if (encoding === 'base64') return base64()
+  const text = bytes.toString()
+  if (!isUtf8(bytes))
+    return encoding === 'auto' ? base64() : field('text', text, 'not UTF-8: read it as base64')
+  if (encoding === 'json' || (encoding === 'auto' && /^\s*[[{]/.test(text))) {
+    try {
+      const json: unknown = JSON.parse(markAllNumbers(text))
+      if (isTooDeep(json)) return field('text', text, tooDeep)
+      return field('json', withNumbers(JSON.stringify(json)))
+    } catch {
+      if (encoding === 'json') return field('text', text, 'not JSON')
+    }
+  }
+  return encoding === 'auto' && controlCharacter.test(text) ? base64() : field('text', text)
+}
+
+function jsonOf(field: Field | null): string {
+  if (field === null) return 'null'
+  const isJson = (field.encoding === 'json' || field.encoding === 'schema') && field.truncated !== true
+  return isJson ? field.text : JSON.stringify(field.text)
+}
+
+function detailsOf(field: Field | null): FieldDetails | null {
+  if (field === null) return null
+  const { text: _, ...details } = field
+  return details
+}
