@@ -6,7 +6,7 @@ import { nextOffset } from '../../records/batch.ts'
 import { batchPositions } from '../../records/scan.ts'
 import type { PageSource } from './page.ts'
 import type { Gap, Positions } from './positions.ts'
-import { renderedRecords, type ScanRange, type ScannedRange } from './scan-results.ts'
+import { renderedRecords, type ScannedRange, type ScanRange } from './scan-results.ts'
 
 export type TailEvent =
   | { readonly type: 'record'; readonly json: Uint8Array }

@@ -7,7 +7,7 @@ import type { FetchedBatches, FetchPart } from '../../gateway/topic-reader.ts'
 import { baseOffset, batchSize, nextOffset } from '../../records/batch.ts'
 import { batchPositions } from '../../records/scan.ts'
 import type { Order } from './positions.ts'
-import { type RenderedRecord, renderedRecords, type ScanRange, type ScannedRange } from './scan-results.ts'
+import { type RenderedRecord, renderedRecords, type ScannedRange, type ScanRange } from './scan-results.ts'
 
 const fetchBytesMin = 8 * 1024
 const fetchBytesMax = 1024 * 1024

@@ -35,7 +35,7 @@ export class Positions {
   constructor(topic: KnownTopic, partition: number | null, offsets: readonly number[] = []) {
     const { name, id, partitionCount } = topic
     if (partition !== null && partition >= partitionCount) {
-      const detail = `topic '${name}' has no partition ${partition}: its partitions are 0 to ${partitionCount - 1}`
+      const detail = `topic '${name}' has ${partitionCount} partitions, from 0 on`
       throw new HttpProblem(404, 'Unknown partition', detail)
     }
     this.partition = partition

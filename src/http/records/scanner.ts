@@ -3,7 +3,7 @@ import type { Workers } from '../../io/workers.ts'
 import type { CallerSchemas } from './caller-schemas.ts'
 import type { Order } from './positions.ts'
 import { recordProgram } from './record-program.ts'
-import type { RecordFormat, ScanRange, ScannedRange, SchemaName } from './scan-results.ts'
+import type { RecordFormat, ScannedRange, ScanRange, SchemaName } from './scan-results.ts'
 
 const recentMax = 50
 

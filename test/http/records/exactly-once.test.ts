@@ -35,7 +35,7 @@ for (let seed = 1; seed <= seeds; seed++) {
         if (kind > 1) await producer.sendAll(batch)
         else {
           const transaction = transactional.transaction()
-          await transaction.sendAll(batch)
+          await Promise.all(batch.map((record) => transaction.send(record)))
           await (kind === 0 ? transaction.abort() : transaction.commit())
         }
         if (kind !== 0) committed.push(...batch.map(({ value }) => value))
@@ -64,7 +64,11 @@ for (let seed = 1; seed <= seeds; seed++) {
     t.strictSame(valuesOf(seen).sort(), committed.toSorted())
     const offsets = (list: typeof seen) =>
       list.toSorted((a, b) => a.partition - b.partition).map(({ partition, offset }) => [partition, offset])
-    t.strictSame(offsets(seen), offsets(seen.toSorted((a, b) => a.offset - b.offset)), 'in the order of offsets')
+    t.strictSame(
+      offsets(seen),
+      offsets(seen.toSorted((a, b) => a.offset - b.offset)),
+      'in the order of offsets',
+    )
 
     const backwards: typeof seen = []
     for (let more = true; more; ) {

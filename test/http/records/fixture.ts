@@ -21,7 +21,10 @@ export interface ServerEvent {
 
 /** Resolves once the tail is positioned. `id` is what an EventSource would resume from. */
 export async function startTail(url: string, query: string, lastEventId?: string) {
-  const headers = { accept: 'text/event-stream', ...(lastEventId !== undefined && { 'last-event-id': lastEventId }) }
+  const headers = {
+    accept: 'text/event-stream',
+    ...(lastEventId !== undefined && { 'last-event-id': lastEventId }),
+  }
   const response = await fetch(`${url}${records}?${query}`, { headers })
   const reader = response.body?.pipeThrough(new TextDecoderStream()).getReader()
   if (!response.ok || reader === undefined) throw new Error(`status ${response.status}`)
@@ -34,7 +37,9 @@ export async function startTail(url: string, query: string, lastEventId?: string
     }
     const block = text.slice(0, text.indexOf('\n\n'))
     text = text.slice(block.length + 2)
-    const fields = new Map([...block.matchAll(/^(\w+): (.*)$/gm)].map(([, name = '', value = '']) => [name, value]))
+    const fields = new Map(
+      [...block.matchAll(/^(\w+): (.*)$/gm)].map(([, name = '', value = '']) => [name, value]),
+    )
     tail.id = fields.get('id') ?? tail.id
     return fields
   }
@@ -45,7 +50,8 @@ export async function startTail(url: string, query: string, lastEventId?: string
       for (;;) {
         const fields = waiting.pop() ?? (await nextBlock())
         const data = fields.get('data')
-        if (data !== undefined) return { type: fields.get('event') ?? 'record', id: tail.id, data: JSON.parse(data) }
+        if (data !== undefined)
+          return { type: fields.get('event') ?? 'record', id: tail.id, data: JSON.parse(data) }
       }
     },
     close: () => reader.cancel(),

@@ -1,7 +1,7 @@
 import t, { type Test } from 'tap'
+import { KafkaError } from '../../../client/client.ts'
 import { startCluster } from '../../../src/embedded/embedded.ts'
 import { resultsOf } from '../../../src/http/records/produce-results.ts'
-import { KafkaError } from '../../../client/client.ts'
 import { startHttp } from '../fixture.ts'
 import { records, valuesOf } from './fixture.ts'
 
@@ -11,7 +11,11 @@ async function start(t: Test, configs: Record<string, string> = {}, partitions =
   const http = await startHttp(t)
   await http.client.admin().createTopics([{ name: 'orders', partitions, configs }])
   const post = async (body: string | Buffer, type = 'application/json') => {
-    const init = { method: 'POST', headers: { 'content-type': type }, body: new Uint8Array(Buffer.from(body)) }
+    const init = {
+      method: 'POST',
+      headers: { 'content-type': type },
+      body: new Uint8Array(Buffer.from(body)),
+    }
     const response = await fetch(http.url + records, init)
     return { status: response.status, body: await response.json() }
   }
@@ -20,7 +24,9 @@ async function start(t: Test, configs: Record<string, string> = {}, partitions =
 
 t.test('null means that a field is not given', async (t) => {
   const { request } = await start(t, {}, 6)
-  const [plain]: [{ partition: number; timestamp: number }] = (await request('POST', records, { key: 'order-7', value: 'a' })).body
+  const [plain]: [{ partition: number; timestamp: number }] = (
+    await request('POST', records, { key: 'order-7', value: 'a' })
+  ).body
   const record = { key: 'order-7', value: 'b', partition: null, timestamp: null, headers: null }
   const [nulls]: [typeof plain] = (await request('POST', records, record)).body
   t.equal(nulls.partition, plain.partition)
@@ -42,7 +48,11 @@ t.test('a body is decoded by its byte-order mark or charset, or refused', async 
 })
 
 t.test('a refusal names the line and the field, and stores nothing', async (t) => {
-  const configs = { 'cleanup.policy': 'compact', 'max.message.bytes': '500', 'message.timestamp.before.max.ms': '9999' }
+  const configs = {
+    'cleanup.policy': 'compact',
+    'max.message.bytes': '500',
+    'message.timestamp.before.max.ms': '9999',
+  }
   const { post, stored } = await start(t, configs)
   const good = '{"key":"k","value":"a"}'
   const cases = [
@@ -73,7 +83,10 @@ t.test('a bad record does not fail the requests of others', async (t) => {
   const { request } = await start(t, { 'cleanup.policy': 'compact' })
   const bodies = Array.from({ length: 20 }, (_, n) => ({ key: n === 10 ? null : `k${n}`, value: 'v' }))
   const responses = await Promise.all(bodies.map((body) => request('POST', records, body)))
-  t.strictSame(responses.map(({ status }) => status), bodies.map(({ key }) => (key === null ? 400 : 200)))
+  t.strictSame(
+    responses.map(({ status }) => status),
+    bodies.map(({ key }) => (key === null ? 400 : 200)),
+  )
 })
 
 t.test("the size limit is the topic's, and applies to each record", async (t) => {
@@ -84,17 +97,25 @@ t.test("the size limit is the topic's, and applies to each record", async (t) =>
   })
 })
 
-t.test('values are serialized with a schema, and a validating topic names a record without one', async (t) => {
-  const { request, stored } = await start(t, { 'lograft.value.schema.validation': 'true' })
-  const schema = JSON.stringify({ type: 'record', name: 'Order', fields: [{ name: 'total', type: 'int' }] })
-  await request('POST', '/subjects/orders-value/versions', { schema })
-  t.match(await request('POST', records, [{ value: null }, { value: '\0\0\0\0\x09' }]), { body: { record: 2 } })
-  const path = `${records}?valueEncoding=json&valueSchemaId=1`
-  t.match(await request('POST', path, { value: { total: 'x' } }), { status: 400, body: { detail: /total/ } })
-  t.match(await request('POST', `${records}?valueSubject=other`, { value: '1' }), { status: 404 })
-  await request('POST', path, { value: { total: 3 }, headers: [{ key: 'h', value: 'v' }] })
-  t.strictSame(await stored(), ['\0\0\0\0\x01\x06'])
-})
+t.test(
+  'values are serialized with a schema, and a validating topic names a record without one',
+  async (t) => {
+    const { request, stored } = await start(t, { 'lograft.value.schema.validation': 'true' })
+    const schema = JSON.stringify({ type: 'record', name: 'Order', fields: [{ name: 'total', type: 'int' }] })
+    await request('POST', '/subjects/orders-value/versions', { schema })
+    t.match(await request('POST', records, [{ value: null }, { value: '\0\0\0\0\x09' }]), {
+      body: { record: 2 },
+    })
+    const path = `${records}?valueEncoding=json&valueSchemaId=1`
+    t.match(await request('POST', path, { value: { total: 'x' } }), {
+      status: 400,
+      body: { detail: /total/ },
+    })
+    t.match(await request('POST', `${records}?valueSubject=other`, { value: '1' }), { status: 404 })
+    await request('POST', path, { value: { total: 3 }, headers: [{ key: 'h', value: 'v' }] })
+    t.strictSame(await stored(), ['\0\0\0\0\x01\x06'])
+  },
+)
 
 t.test('a failure after some batches gives the outcome of every record', async (t) => {
   const batches = [0, 1, 2].map((partition) => ({ partition, start: 0, end: 0, records: [2 - partition] }))
@@ -105,17 +126,28 @@ t.test('a failure after some batches gives the outcome of every record', async (
     { state: 'unknown', error },
     { state: 'unsent' },
   ] as const
-  t.match(await Promise.resolve().then(() => resultsOf(encoded, outcomes)).catch((problem: unknown) => problem), {
-    status: 504,
-    extensions: { results: [{ state: 'not stored' }, { state: 'unknown' }, { state: 'stored', offset: 9 }] },
-  })
+  t.match(
+    await Promise.resolve()
+      .then(() => resultsOf(encoded, outcomes))
+      .catch((problem: unknown) => problem),
+    {
+      status: 504,
+      extensions: {
+        results: [{ state: 'not stored' }, { state: 'unknown' }, { state: 'stored', offset: 9 }],
+      },
+    },
+  )
 })
 
 t.test('requests make no Metadata request, and end at once when their topic is deleted', async (t) => {
   await using cluster = await startCluster({ http: true, settings: { 'auto.create.topics.enable': 'false' } })
   const url = cluster.brokers[0]?.http
   const post = (path: string, body: unknown) =>
-    fetch(url + path, { method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify(body) })
+    fetch(url + path, {
+      method: 'POST',
+      headers: { 'content-type': 'application/json' },
+      body: JSON.stringify(body),
+    })
   await post('/api/topics', { name: 'orders', configs: { 'max.message.bytes': '100' } })
   const metadataCount = async () =>
     /_count\{api="Metadata"\} (\d+)/.exec(await (await fetch(`${url}/metrics`)).text())?.[1]

@@ -6,7 +6,11 @@ import { getPage, records, startTail, valuesOf } from './fixture.ts'
 async function start(t: Test, partitions: number, count: number) {
   const http = await startHttp(t)
   await http.client.admin().createTopics([{ name: 'orders', partitions }])
-  const all = Array.from({ length: count }, (_, n) => ({ partition: n % partitions, value: `${n}`, timestamp: n }))
+  const all = Array.from({ length: count }, (_, n) => ({
+    partition: n % partitions,
+    value: `${n}`,
+    timestamp: n,
+  }))
   if (count > 0) await http.request('POST', records, all)
   return { ...http, values: valuesOf(all) }
 }
@@ -75,7 +79,11 @@ t.test('a resumed tail has the records of quiet and added partitions', async (t)
   const first = await startTail(url, 'from=end')
   await first.close()
   await client.admin().createPartitions('orders', 3)
-  await request('POST', records, [0, 1, 2].map((partition) => ({ partition, value: `meanwhile ${partition}` })))
+  await request(
+    'POST',
+    records,
+    [0, 1, 2].map((partition) => ({ partition, value: `meanwhile ${partition}` })),
+  )
   const second = await startTail(url, 'from=end', first.id)
   const events = [await second.next(), await second.next(), await second.next()]
   t.strictSame(events.map(({ data }) => data.value).sort(), ['meanwhile 0', 'meanwhile 1', 'meanwhile 2'])
@@ -107,7 +115,10 @@ t.test('a search looks at decoded keys, values and headers', async (t) => {
   const { url, request } = await start(t, 3, 600)
   await request('POST', '/subjects/orders-value/versions', { schema: '"long"' })
   await request('POST', `${records}?valueSubject=orders-value`, { value: '-987654321' })
-  await request('POST', records, [{ key: 'CAFÉ', value: '{"a":"caf\\u00e9"}' }, { value: null, headers: { h: 'café' } }])
+  await request('POST', records, [
+    { key: 'CAFÉ', value: '{"a":"caf\\u00e9"}' },
+    { value: null, headers: { h: 'café' } },
+  ])
   const search = (query: string) => getPage(url, `encoding=auto&order=newest&${query}`)
   t.match(await search('search=987654'), { records: { length: 1 }, scanned: 603, more: false })
   t.strictSame(valuesOf((await search('search=café&searchIn=value')).records), [{ a: 'café' }])
@@ -120,7 +131,10 @@ t.test('a search looks at decoded keys, values and headers', async (t) => {
 t.test('details say how each part was decoded, and numbers keep their digits', async (t) => {
   const { url, client } = await start(t, 1, 0)
   const value = '{"a":2.0,"b":1e400,"c":12345678901234567890}'
-  const headers = [['h', 'ééé'], ['h', null]] as const
+  const headers = [
+    ['h', 'ééé'],
+    ['h', null],
+  ] as const
   await client.producer().send({ topic: 'orders', key: Buffer.from([255, 0]), value, headers })
   t.match(await (await fetch(`${url}${records}?encoding=auto`)).text(), `"key":"/wA=","value":${value}`)
   t.match((await getPage(url, 'encoding=json&maxValueBytes=5')).records[0], {

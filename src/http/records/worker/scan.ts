@@ -5,7 +5,7 @@ import * as batch from '../../../records/batch.ts'
 import { type RecordView, readRecords } from '../../../records/records.ts'
 import { batchPositions } from '../../../records/scan.ts'
 import { RecordFault } from '../record-fault.ts'
-import type { ScanOutcome, ScanRange, ScannedRange, ScanTask, SchemaName } from '../scan-results.ts'
+import type { ScannedRange, ScanOutcome, ScanRange, ScanTask, SchemaName } from '../scan-results.ts'
 import { cachedCodec } from './codec-cache.ts'
 import { type Decoder, RecordRenderer } from './render.ts'
 
