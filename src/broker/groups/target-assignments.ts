@@ -56,8 +56,6 @@ export class TargetAssignments {
     host: AssignmentHost,
     execute: (deferred: Deferred | null) => Promise<Reply | Deferred>,
   ): Promise<Reply> {
-    const updating = this.update(coordinator, groupId, host)
-    if (updating !== null) await updating
     const first = await execute(null)
     if (!isDeferred(first)) return first
     await this.update(coordinator, groupId, host)

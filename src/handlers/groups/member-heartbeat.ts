@@ -25,12 +25,9 @@ export async function respondToHeartbeat(
     const coordinator = broker.coordinators.forGroup(groupId)
     const execute = (deferred: object | null) =>
       coordinator.execute<Heartbeat['type']>({ ...command, canDefer: deferred === null })
-    const status = await broker.coordinators.targets.executeMember<MemberStatus>(
-      coordinator,
-      groupId,
-      broker,
-      execute,
-    )
+    const { targets } = broker.coordinators
+    if (command.memberEpoch >= joinEpoch) await targets.update(coordinator, groupId, broker)
+    const status = await targets.executeMember<MemberStatus>(coordinator, groupId, broker, execute)
     const { memberId, memberEpoch, heartbeatIntervalMs, assignment } = status
     if (command.memberEpoch <= joinEpoch) {
       const isJoin = command.memberEpoch === joinEpoch

@@ -13,7 +13,7 @@ import { consumerProtocolType } from '../group.ts'
 import { checkJoin, join } from '../join.ts'
 import { noAssignment, type Protocol } from '../member.ts'
 import { classicProfile } from './classic-profile.ts'
-import { canDowngrade, downgrade } from './downgrade.ts'
+import { canDowngrade, downgrade, joinAsClassicGroup } from './downgrade.ts'
 import type { Edit } from './edit.ts'
 import { byTopicId, classicAssignment } from './embedded-protocol.ts'
 import { checkCapacity, type ModernGroup, modernMemberOf, staticMemberOf } from './group.ts'
@@ -34,8 +34,12 @@ export function classicJoin(edit: Edit, command: JoinCommand): GroupDecision {
   if (memberId === '' && instanceId === null && command.canBeSentBack) {
     return edit.reply({ type: 'memberIdRequired', memberId: freshMemberId })
   }
+  // The successor of the last member of the consumer protocol joins a classic group.
+  if (before?.profile.classic === null && group.members.size === 1) {
+    edit.remove(before.id)
+    return edit.include(joinAsClassicGroup(context, command))
+  }
   if (before?.profile.classic === null && canDowngrade(edit, new Set([before.id]))) {
-    // It succeeds the last member of the consumer protocol, so it joins a classic group.
     const classic = downgrade(edit, new Set([before.id]))
     return edit.include(join(classic, command, context.now, context.token, context.settings))
   }

@@ -1,9 +1,8 @@
 /** Routes the commands that concern a consumer group or share group. All others go to the classic coordinator. */
 import { Refused } from '../../../base/errors.ts'
-import type { GroupCommand, JoinCommand } from '../commands.ts'
+import type { GroupCommand } from '../commands.ts'
 import type { GroupDecision } from '../draft.ts'
 import { emptyGroup } from '../group.ts'
-import { join } from '../join.ts'
 import { modernGroupOf } from '../lookup.ts'
 import { commitOffsets } from '../offsets.ts'
 import { simpleMembership } from '../state.ts'
@@ -12,6 +11,7 @@ import { classicHeartbeat, classicJoin, classicLeave, classicSync } from './clas
 import type { ModernCommand, ModernGroupDescription } from './commands.ts'
 import { consumerHeartbeat } from './consumer-heartbeat.ts'
 import type { Context } from './context.ts'
+import { joinAsClassicGroup } from './downgrade.ts'
 import { Edit } from './edit.ts'
 import { type ModernGroup, phaseOf } from './group.ts'
 import { checkCommitter, checkFetcher } from './offset-fencing.ts'
@@ -106,15 +106,6 @@ function interceptForShareGroup(
     default:
       return null
   }
-}
-
-/** An empty consumer group becomes a classic group under any migration policy, and keeps its offsets. */
-function joinAsClassicGroup({ state, now, token, settings }: Context, command: JoinCommand): GroupDecision {
-  const { groupId } = command
-  const membership = state.groups.get(groupId)?.membership ?? simpleMembership
-  const group = emptyGroup(groupId, membership)
-  const { changes, ...rest } = join(group, command, now, token, settings)
-  return { ...rest, changes: [{ type: 'groupStored', groupId, membership }, ...changes] }
 }
 
 function describe(group: Readonly<ModernGroup>, { settings }: Context): ModernGroupDescription {

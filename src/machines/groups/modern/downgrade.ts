@@ -1,10 +1,14 @@
 /** Converts a consumer group into a classic group when the last member of the consumer protocol is gone. */
+
 import { encodeSubscription } from '../../../protocol/consumer-protocol.ts'
-import { Draft } from '../draft.ts'
+import type { JoinCommand } from '../commands.ts'
+import { Draft, type GroupDecision } from '../draft.ts'
 import { consumerProtocolType, electProtocol, emptyGroup, type Group, subscribedTopics } from '../group.ts'
+import { join } from '../join.ts'
 import { type Member, noAssignment } from '../member.ts'
 import { openJoinPhase } from '../rebalance.ts'
 import { simpleMembership } from '../state.ts'
+import type { Context } from './context.ts'
 import type { Edit } from './edit.ts'
 import { classicAssignment } from './embedded-protocol.ts'
 
@@ -31,6 +35,18 @@ export function downgrade(edit: Edit, leaving: ReadonlySet<string>): Group {
   for (const id of edit.group.members.keys()) edit.clearDeadlines(id)
   edit.include(draft.decision)
   return draft.group
+}
+
+/** An empty consumer group becomes a classic group under any migration policy, and keeps its offsets. */
+export function joinAsClassicGroup(
+  { state, now, token, settings }: Context,
+  command: JoinCommand,
+): GroupDecision {
+  const { groupId } = command
+  const membership = state.groups.get(groupId)?.membership ?? simpleMembership
+  const group = emptyGroup(groupId, membership)
+  const { changes, ...rest } = join(group, command, now, token, settings)
+  return { ...rest, changes: [{ type: 'groupStored', groupId, membership }, ...changes] }
 }
 
 function classicGroup({ group: modern, context }: Edit, leaving: ReadonlySet<string>): Group {

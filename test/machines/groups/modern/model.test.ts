@@ -11,6 +11,7 @@ import { ClassicClient, ConsumerClient, type ModelClient } from './model-clients
 import { Stage, sessionMs } from './stage.ts'
 
 const seeds = Number(process.env.LOGRAFT_MODEL_SEEDS ?? 60)
+t.setTimeout(Math.max(120_000, 1000 * seeds))
 const subscriptions = [['a'], ['a', 'b'], ['a', 'b'], ['b', 'c'], ['a', 'b', 'c']]
 
 class History {

@@ -1,0 +1,27 @@
+/** Records kafka.json from Apache Kafka: `node build/test/handlers/groups/conformance/record-kafka.js`. */
+import { writeFileSync } from 'node:fs'
+import t from 'tap'
+import { nodeWorld } from '../../../../src/io/node-world.ts'
+import { NodeClient } from '../../../broker/node.ts'
+import { Client } from '../../../server/fixture.ts'
+import { startApacheKafka } from '../../../wire/apache-kafka.ts'
+import { patienceMs } from '../../../wire/java.ts'
+import { runScenarios, scenarioSettings } from './scenarios.ts'
+
+t.setTimeout(patienceMs)
+t.test('record the responses of Apache Kafka', { timeout: patienceMs }, async (t) => {
+  const bootstrap = await startApacheKafka(t, 'PLAINTEXT', {
+    ...scenarioSettings,
+    'group.consumer.assignment.interval.ms': 0,
+    'share.coordinator.state.topic.replication.factor': 1,
+    'share.coordinator.state.topic.min.isr': 1,
+    'share.coordinator.state.topic.num.partitions': 1,
+  })
+  const [host = '', port] = bootstrap.split(':')
+  const connection = await nodeWorld().net.connect({ host, port: Number(port), timeoutMs: patienceMs })
+  t.teardown(() => connection.destroy())
+  const client = new NodeClient(new Client(connection))
+  const transcripts = await runScenarios(client)
+  const file = new URL('../../../../../test/handlers/groups/conformance/kafka.json', import.meta.url)
+  writeFileSync(file, `${JSON.stringify(transcripts, null, 2)}\n`)
+})
