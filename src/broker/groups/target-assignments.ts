@@ -64,10 +64,10 @@ export class TargetAssignments {
     return second
   }
 
-  /** Returns null, in constant time, when the target is up to date or the group has none. @throws Refused */
+  /** Returns null, in constant time, when the target is up to date or the group needs none. @throws Refused */
   update(coordinator: GroupExecutor, groupId: string, host: AssignmentHost): Promise<void> | null {
     const group = coordinator.query(({ groups }) => groups.get(groupId)?.modern)
-    if (group == null) return null
+    if (group == null || group.members.size === 0) return null
     const tracking = this.#trackingOf(group)
     if (!this.#isDue(group, tracking)) return null
     return withTimeout(
