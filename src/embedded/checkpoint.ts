@@ -13,8 +13,8 @@ import type { ClusterNode } from './cluster-node.ts'
 import type { ClusterView } from './cluster-view.ts'
 import { FaultState } from './faults/fault.ts'
 import type { Faults } from './faults/faults.ts'
-import { evictMembers } from './faults/forced-rebalances.ts'
 import { copyFolder, type FolderCopy, replaceFolder } from './folder-copy.ts'
+import { allMembers, evictMembers } from './group-members.ts'
 import type { KitContext } from './kit-context.ts'
 import type { Lifecycle } from './lifecycle.ts'
 import { pendingReplication } from './pending-work.ts'
@@ -148,8 +148,8 @@ async function forgetClients(view: ClusterView, nextProducerId: number): Promise
 
 async function forgetAt(broker: LocalBroker): Promise<void> {
   for (const coordinator of broker.coordinators.all()) {
-    for (const group of coordinator.query(({ live }) => [...live.values()]))
-      await evictMembers(coordinator, group)
+    for (const groupId of new Set(coordinator.query(allMembers).map(({ groupId }) => groupId)))
+      await evictMembers(coordinator, groupId)
   }
   for (const coordinator of broker.transactions.all()) {
     for (const [transactionalId, { phase, timeoutMs }] of coordinator.query(({ transactions }) => [

@@ -1,12 +1,16 @@
 /** The request handlers of an embedded broker: the ordinary ones, observed by the kit and subject to its faults. */
+import { errorCode } from '../base/error-codes.ts'
 import type { ApiHandler, RequestContext } from '../handlers/handler.ts'
 import { apiHandlers } from '../handlers/table.ts'
+import { joinEpoch } from '../machines/groups/modern/member.ts'
+import { ConsumerGroupHeartbeat } from '../protocol/apis/consumer-group-heartbeat.ts'
 import { Fetch } from '../protocol/apis/fetch.ts'
 import { Heartbeat } from '../protocol/apis/heartbeat.ts'
 import { JoinGroup } from '../protocol/apis/join-group.ts'
 import { LeaveGroup } from '../protocol/apis/leave-group.ts'
 import { OffsetCommit } from '../protocol/apis/offset-commit.ts'
 import { Produce } from '../protocol/apis/produce.ts'
+import { ShareGroupHeartbeat } from '../protocol/apis/share-group-heartbeat.ts'
 import { SyncGroup } from '../protocol/apis/sync-group.ts'
 import type { AnyApi, RequestOf } from '../protocol/notation.ts'
 import { batchHeaderSize, maxTimestamp } from '../records/batch.ts'
@@ -14,7 +18,8 @@ import type { BrokerProcess } from './broker-process.ts'
 import type { KitContext } from './kit-context.ts'
 import type { MemberRequest } from './stale-members.ts'
 
-type Observer = (request: never, context: RequestContext) => void
+/** Returns a response when the handler is not to be called. */
+type Observer = (request: never, context: RequestContext) => unknown
 
 export function kitHandlers(kit: KitContext, instance: BrokerProcess): ApiHandler[] {
   const { requestFaults, clock } = kit
@@ -22,7 +27,8 @@ export function kitHandlers(kit: KitContext, instance: BrokerProcess): ApiHandle
   return apiHandlers.map((handler) => {
     const observe = observers.get(handler.api)
     const handle: ApiHandler['handle'] = (request, context) => {
-      observe?.(request, context)
+      const response = observe?.(request, context)
+      if (response !== undefined) return response
       const isShifted = clock.isAdvanced && handler.api === Produce
       return handler.handle(
         request,
@@ -39,7 +45,21 @@ function observersOf({ fetches, staleMembers }: KitContext): Map<AnyApi, Observe
     for (const { memberId } of request.members.length > 0 ? request.members : [request])
       staleMembers.leaves(memberId)
   }
+  const heartbeat = (request: MemberRequest & { memberEpoch: number }, context: RequestContext) => {
+    if (request.memberEpoch < joinEpoch) staleMembers.leaves(request.memberId)
+    else if (request.memberEpoch === joinEpoch) {
+      staleMembers.joinsWithId(request, context.clientId ?? '')
+      fetches.assigned(context)
+    } else if (staleMembers.has(request.memberId)) {
+      heard(request)
+      // The checkpoint may not have the group, and clients give up after GROUP_ID_NOT_FOUND.
+      return { errorCode: errorCode('UNKNOWN_MEMBER_ID') }
+    }
+    return undefined
+  }
   return new Map<AnyApi, Observer>([
+    [ConsumerGroupHeartbeat, heartbeat],
+    [ShareGroupHeartbeat, heartbeat],
     [Fetch, (request, context) => fetches.fetched(request, context)],
     [JoinGroup, (request, { clientId }) => staleMembers.joins(request, clientId ?? '')],
     [SyncGroup, (_, context) => fetches.assigned(context)],

@@ -1,11 +1,15 @@
 /** Tells what keeps a cluster or a consumer group from being settled, one sentence each. */
+
 import { Malformed } from '../base/bytes.ts'
 import type { Topic } from '../machines/cluster/state.ts'
 import type { GroupDescription } from '../machines/groups/commands.ts'
 import { consumerProtocolType } from '../machines/groups/group.ts'
+import { withTopicNames } from '../machines/groups/modern/embedded-protocol.ts'
+import { listHoldings } from '../machines/groups/modern/partitions.ts'
 import { decodeAssignment } from '../protocol/consumer-protocol.ts'
 import { hintFor } from './check-options.ts'
 import type { ClusterView, GroupCoordinator } from './cluster-view.ts'
+import { allMembers } from './group-members.ts'
 import { recordsFrom } from './records.ts'
 
 /** Leaders, replication and transaction markers. Brokers that are down or isolated are not waited for. */
@@ -50,7 +54,10 @@ export function groupIds(view: ClusterView, which: 'active' | 'all'): string[] {
   const ids = view
     .groupCoordinators()
     .flatMap((coordinator) =>
-      coordinator.query(({ live, groups }) => [...live.keys(), ...(which === 'all' ? groups.keys() : [])]),
+      coordinator.query((state) => [
+        ...state.live.keys(),
+        ...(which === 'all' ? state.groups.keys() : allMembers(state).map(({ groupId }) => groupId)),
+      ]),
     )
   return [...new Set(ids)]
 }
@@ -69,7 +76,7 @@ export interface GroupProgress {
 export async function groupProgress(view: ClusterView, groupId: string): Promise<GroupProgress> {
   const waitingFor = (what: string): GroupProgress => ({ pending: [what], uncommitted: [] })
   const coordinator = view.coordinatorOf(groupId)
-  const group = await coordinator?.execute({ type: 'describeGroup', groupId })
+  const group = coordinator && (await summarize(view, coordinator, groupId))
   if (coordinator === undefined || group == null)
     return waitingFor(`there is no group '${groupId}'; ${hintFor(groupId, groupIds(view, 'all'))}`)
   if (group.phase !== 'Stable' && group.phase !== 'Empty')
@@ -91,7 +98,7 @@ export async function groupProgress(view: ClusterView, groupId: string): Promise
         ({ name }) =>
           view.topic(name)?.placements.map((_, index) => ({ clientId: '', topic: name, index })) ?? [],
       )
-    : assignedTo(group)
+    : group.assigned
   const pending: string[] = []
   const uncommitted: GroupProgress['uncommitted'][number][] = []
   for (const assigned of consumed) {
@@ -108,6 +115,23 @@ export async function groupProgress(view: ClusterView, groupId: string): Promise
     )
   }
   return { pending, uncommitted }
+}
+
+/** Returns null when there is no such group. A share group commits no offsets, so none of its partitions count. */
+async function summarize(view: ClusterView, coordinator: GroupCoordinator, groupId: string) {
+  const groupType = coordinator.query(({ groups }) => groups.get(groupId)?.modern?.type)
+  if (groupType === undefined) {
+    const group = await coordinator.execute({ type: 'describeGroup', groupId })
+    return group && { phase: group.phase, assigned: assignedTo(group) }
+  }
+  const { phase, members } = await coordinator.execute({ type: 'describeModernGroup', groupId, groupType })
+  const { topics } = view.informed.broker.image
+  const assigned = members.flatMap(({ profile: { clientId }, progress }) =>
+    withTopicNames(listHoldings(progress.assigned), topics).flatMap(({ topicName: topic, partitions }) =>
+      partitions.map((index) => ({ clientId, topic, index })),
+    ),
+  )
+  return { phase, assigned: groupType === 'share' ? [] : assigned }
 }
 
 /** A consumer that has crashed holds up a rebalance for longer than the default timeout of `settled`. */

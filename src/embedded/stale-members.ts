@@ -3,10 +3,12 @@
  * next heartbeat, and would process the wrong records until then, so its fetches fail until it joins again. A fetch
  * names neither group nor member, which leaves the client id to go by.
  */
+
 import type { Clock } from '../io/world.ts'
 import type { ClusterView } from './cluster-view.ts'
 import { FaultState } from './faults/fault.ts'
 import type { RequestFaults } from './faults/request-faults.ts'
+import { allMembers } from './group-members.ts'
 
 /**
  * A member that takes longer has gone. Most clients send a heartbeat every 3 s, and kafkajs may sleep for 5 s both
@@ -46,11 +48,14 @@ export class StaleMembers {
 
   /** Marks the present members of all groups. */
   markAll(view: ClusterView): void {
-    const groups = view.serving
+    const members = view.serving
       .flatMap(({ broker }) => broker.coordinators.all())
-      .flatMap((coordinator) => coordinator.query(({ live }) => [...live.values()]))
-    for (const group of groups)
-      for (const { id, clientId } of group.members.values()) this.#mark(id, group.id, clientId)
+      .flatMap((coordinator) => coordinator.query(allMembers))
+    for (const { memberId, groupId, clientId } of members) this.#mark(memberId, groupId, clientId)
+  }
+
+  has(memberId: string): boolean {
+    return this.#byId.has(memberId)
   }
 
   heardFrom({ memberId }: MemberRequest): void {
@@ -67,6 +72,12 @@ export class StaleMembers {
     )
     const member = alike.find(({ isInformed }) => isInformed) ?? alike[0]
     member?.block.undo()
+  }
+
+  /** A member of the newer protocols joins again with its old id, or with one that it has generated. */
+  joinsWithId(request: MemberRequest, clientId: string): void {
+    if (this.has(request.memberId)) this.leaves(request.memberId)
+    else this.joins({ ...request, memberId: '' }, clientId)
   }
 
   leaves(memberId: string): void {

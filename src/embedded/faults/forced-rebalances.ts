@@ -1,8 +1,12 @@
 /** Makes consumer groups rebalance, by the same commands that a joining or leaving member causes. */
+
 import { Refused } from '../../base/errors.ts'
 import type { Clock, Timer } from '../../io/world.ts'
 import type { Group } from '../../machines/groups/group.ts'
+import { type ModernGroup, phaseOf } from '../../machines/groups/modern/group.ts'
+import { joinEpoch, leaveEpoch } from '../../machines/groups/modern/member.ts'
 import type { ClusterView, GroupCoordinator } from '../cluster-view.ts'
+import { evictMembers, plainHeartbeat } from '../group-members.ts'
 import type { FaultState } from './fault.ts'
 
 const pollMs = 10
@@ -40,22 +44,21 @@ export class ForcedRebalances {
   #tryRebalance(groupId: string, evicts: boolean): boolean {
     try {
       const coordinator = this.#view.coordinatorOf(groupId)
-      const group = coordinator?.query(({ live }) => live.get(groupId))
-      if (coordinator === undefined || group?.phase !== 'Stable') return false
+      if (coordinator === undefined) return false
+      const group = coordinator.query(({ live, groups }) => live.get(groupId) ?? groups.get(groupId)?.modern)
+      if (group == null || ('phase' in group ? group.phase : phaseOf(group)) !== 'Stable') return false
       // The commands take effect at once. Only their replies may still fail, when the coordinator does.
-      void Promise.allSettled(evicts ? [evictMembers(coordinator, group)] : visit(coordinator, group))
+      if (evicts) void Promise.allSettled([evictMembers(coordinator, groupId)])
+      else
+        void Promise.allSettled(
+          'phase' in group ? visit(coordinator, group) : visitModern(coordinator, group),
+        )
       return true
     } catch (error) {
       if (error instanceof Refused) return false
       throw error
     }
   }
-}
-
-/** Removes all members, as if their sessions had expired. */
-export async function evictMembers(coordinator: GroupCoordinator, group: Readonly<Group>): Promise<void> {
-  const members = [...group.members.values()].map(({ id, instanceId }) => ({ memberId: id, instanceId }))
-  await coordinator.execute({ type: 'leave', groupId: group.id, members })
 }
 
 /** A member joins and leaves before the others have heard of it. */
@@ -79,4 +82,15 @@ function visit(coordinator: GroupCoordinator, group: Readonly<Group>): Promise<u
       members: [{ memberId: visitor, instanceId: null }],
     }),
   ]
+}
+
+/** The members advance to a new epoch. The assignors are sticky, so no partition moves. */
+function visitModern(coordinator: GroupCoordinator, group: Readonly<ModernGroup>): Promise<unknown>[] {
+  const common = { ...plainHeartbeat, groupId: group.id, memberId: visitor }
+  const consumer = { instanceId: null, rebalanceTimeoutMs: null, regex: null, assignor: null, owned: null }
+  return [joinEpoch, leaveEpoch].map((memberEpoch) =>
+    group.type === 'share'
+      ? coordinator.execute({ type: 'shareHeartbeat', ...common, memberEpoch })
+      : coordinator.execute({ type: 'consumerHeartbeat', ...common, ...consumer, memberEpoch }),
+  )
 }
