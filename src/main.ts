@@ -235,6 +235,7 @@ export async function startBroker(given: StartOptions): Promise<RunningBroker> {
       connections: server.connections,
       ...server.memory,
       fetchesParked: broker.purgatory.size,
+      shareGroups: broker.shareGroups.metrics,
       tailBytes: hot.bytes,
       aheadBytes: 0,
       ...(tls.expiries.length > 0 && { certificates: tls.expiries }),

@@ -1,4 +1,5 @@
 /** A broker as the request handlers see it. */
+
 import type { Authorizer } from '../base/authorizer.ts'
 import type { Faulted } from '../base/errors.ts'
 import type { BrokerEvent } from '../base/event.ts'
@@ -23,6 +24,7 @@ import type { LogCleaner } from './partitions/log-cleaner.ts'
 import type { Partition } from './partitions/partition.ts'
 import type { Purgatory } from './partitions/purgatory.ts'
 import type { RemovalOffsets } from './partitions/removal-offsets.ts'
+import type { ShareGroups } from './share/share-groups.ts'
 import type { Snapshots } from './snapshots/snapshots.ts'
 import type { Markers } from './transactions/markers.ts'
 import type { PartitionJoins } from './transactions/partition-joins.ts'
@@ -44,6 +46,7 @@ export interface Broker {
   readonly features: Pick<FeatureLevels, 'level' | 'maxLevel' | 'checkTransactions'>
   readonly finalization: Pick<Finalization, 'finalize'>
   readonly coordinators: Coordinators
+  readonly shareGroups: ShareGroups
   readonly transactions: TransactionCoordinators
   readonly partitionJoins: PartitionJoins
   /** Writes the markers of transactions in the partitions that this broker leads. */
@@ -56,7 +59,7 @@ export interface Broker {
   /** The fault for which a partition is offline on this broker. */
   fault(topicId: string, index: number): Faulted | undefined
   readonly leaders: Leaders
-  readonly calls: Pick<PeerCalls, 'call' | 'serve'>
+  readonly calls: Pick<PeerCalls, 'call' | 'callLeader' | 'serve'>
   /** null for a single broker. */
   readonly forwarding: Forwarding | null
   readonly snapshots: Pick<Snapshots, 'publish'>

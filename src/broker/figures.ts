@@ -2,6 +2,7 @@
 
 import type { CertificateExpiry } from '../base/certificate-expiry.ts'
 import type { BrokerEvent } from '../base/event.ts'
+import type { ShareMetrics } from '../base/share-metrics.ts'
 import type { Delay, LoopWindow } from '../io/loop-delay.ts'
 
 /** Sizes are in bytes, times in milliseconds. */
@@ -14,6 +15,8 @@ export interface Figures {
   readonly outboundBytes: number
   /** Fetches that wait for records. */
   readonly fetchesParked: number
+  /** Deliveries to share groups from the partitions that this broker leads. */
+  readonly shareGroups?: ShareMetrics
   /** The newest batches of all logs, which are served from memory. */
   readonly tailBytes: number
   /** @deprecated Always 0: the broker no longer reads ahead of consumers. */

@@ -51,6 +51,7 @@ import { Purgatory } from './partitions/purgatory.ts'
 import { RemovalOffsets } from './partitions/removal-offsets.ts'
 import { Retention } from './partitions/retention.ts'
 import { ClusterAuthorizer } from './security/cluster-authorizer.ts'
+import { ShareGroups } from './share/share-groups.ts'
 import { PeerOffsets } from './snapshots/peer-offsets.ts'
 import { Snapshots } from './snapshots/snapshots.ts'
 import { DataFolder } from './storage/data-folder.ts'
@@ -88,6 +89,7 @@ export class LocalBroker implements Broker {
   readonly validator: BatchValidator
   readonly producerIds: ProducerIds
   readonly coordinators: Coordinators
+  readonly shareGroups: ShareGroups
   readonly transactions: TransactionCoordinators
   readonly partitionJoins: PartitionJoins
   readonly markers: Markers
@@ -240,6 +242,7 @@ export class LocalBroker implements Broker {
     const offsets = new PeerOffsets({ image, partitions, calls, coordinators: this.coordinators })
     this.snapshots = new Snapshots({ ...options, clock, image, partitions, offsets, space: opened.space })
     const { coordinators, producerIds } = this
+    this.shareGroups = new ShareGroups({ clock, settings, image, calls, coordinators })
     const markers = new Markers({
       nodeId,
       clock,
@@ -347,9 +350,7 @@ export class LocalBroker implements Broker {
     this.#options.onEvent(event)
   }
 
-  /**
-   * Hands over everything that another broker can lead. Clients are still served, and told the new leaders.
-   */
+  /** Hands over everything that another broker can lead. Clients are still served, and told the new leaders. */
   async transferAllLeadership(timeoutMs: number): Promise<void> {
     await this.membership.transferAllLeadership(timeoutMs)
   }
@@ -360,6 +361,7 @@ export class LocalBroker implements Broker {
    */
   async releaseWaiting(): Promise<void> {
     this.purgatory.close()
+    this.shareGroups.close()
     // A coordinator that cannot commit has refused its requests already.
     await Promise.allSettled([this.#groups.settle()])
     this.#groups.close()
@@ -367,9 +369,7 @@ export class LocalBroker implements Broker {
     this.#transactionsTopic.close()
   }
 
-  /**
-   * When it resolves, everything that was acknowledged is on disk, and the next start has nothing to recover.
-   */
+  /** When it resolves, everything that was acknowledged is on disk, and the next start has nothing to recover. */
   close(): Promise<void> {
     this.#closing ??= this.#close()
     return this.#closing

@@ -44,6 +44,11 @@ import { alterUserScramCredentialsHandler } from './security/alter-user-scram-cr
 import { alterClientQuotasHandler, describeClientQuotasHandler } from './security/client-quotas.ts'
 import { describeUserScramCredentialsHandler } from './security/describe-user-scram-credentials.ts'
 import { saslAuthenticateHandler, saslHandshakeHandler } from './security/sasl.ts'
+import { alterShareGroupOffsetsHandler } from './share/alter-share-group-offsets.ts'
+import { deleteShareGroupOffsetsHandler } from './share/delete-share-group-offsets.ts'
+import { describeShareGroupOffsetsHandler } from './share/describe-share-group-offsets.ts'
+import { shareAcknowledgeHandler } from './share/share-acknowledge.ts'
+import { shareFetchHandler } from './share/share-fetch.ts'
 import { createPartitionsHandler } from './topics/create-partitions.ts'
 import { createTopicsHandler } from './topics/create-topics.ts'
 import { deleteTopicsHandler } from './topics/delete-topics.ts'
@@ -116,6 +121,12 @@ export const apiHandlers: readonly ApiHandler[] = [
   consumerGroupDescribeHandler,
   shareGroupHeartbeatHandler,
   shareGroupDescribeHandler,
+  // delivery to share groups
+  shareFetchHandler,
+  shareAcknowledgeHandler,
+  describeShareGroupOffsetsHandler,
+  alterShareGroupOffsetsHandler,
+  deleteShareGroupOffsetsHandler,
   // transactions
   addPartitionsToTxnHandler,
   addOffsetsToTxnHandler,

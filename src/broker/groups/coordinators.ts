@@ -5,6 +5,7 @@
 
 import { Refused } from '../../base/errors.ts'
 import type { FetchedOffsets, FetchOffsetsCommand } from '../../machines/groups/commands.ts'
+import type { ShareReplies } from '../../machines/share-state/commands.ts'
 import type { ClusterController } from '../controller/cluster-controller.ts'
 import type { HostedPartitions } from '../partitions/hosted-partitions.ts'
 import { groupsTopicName } from '../partitions/internal-topics.ts'
@@ -83,6 +84,18 @@ export class Coordinators {
     const found = await fetch()
     const isStale = await forgetDeletedTopics(coordinator, found.committedFor, this.#options)
     return isStale ? await fetch() : found
+  }
+
+  /** The latest delivery state of a share group, without that of deleted topics. @throws Refused */
+  async readShareState(groupId: string): Promise<ShareReplies['readShareState']['partitions']> {
+    const coordinator = this.forGroup(groupId)
+    await this.#confirm(groupId)
+    const read = async () => (await coordinator.execute({ type: 'readShareState', groupId })).partitions
+    const found = await read()
+    const topics = new Map(found.map(({ topic: name, topicId }) => [topicId, { name, topicId }]))
+    return (await forgetDeletedTopics(coordinator, [...topics.values()], this.#options))
+      ? await read()
+      : found
   }
 
   /**

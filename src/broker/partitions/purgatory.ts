@@ -17,7 +17,7 @@ import type { Partition, PartitionWatcher } from './partition.ts'
 export type WakeReason = 'due' | 'timeout' | 'abandoned'
 
 interface HasPartition {
-  readonly partition: Partition
+  readonly partition: Pick<Partition, 'watch' | 'unwatch'>
 }
 
 export interface DelayedFetch<Part extends HasPartition> {

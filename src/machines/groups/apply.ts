@@ -4,6 +4,7 @@
  */
 
 import type { Token } from '../machine.ts'
+import { applyShareChange, forgetSharedTopics } from '../share-state/changes.ts'
 import type { GroupChange } from './changes.ts'
 import { deadlineOf, type Group } from './group.ts'
 import { applyModernChange } from './modern/apply.ts'
@@ -42,8 +43,15 @@ export function applyGroupChange(state: GroupsState, change: GroupChange): void 
     case 'targetCompleted':
       applyModernChange(recordOf(state, change.groupId), change)
       return
+    case 'shareStateSet':
+    case 'shareProgressed':
+    case 'shareTopicsDeleted':
+    case 'shareEpochReached':
+      applyShareChange(state.delivery, change)
+      return
     case 'groupDeleted':
       removingPending(state, change.groupId, () => state.groups.delete(change.groupId))
+      state.delivery.groups.delete(change.groupId)
       return
     case 'offsetsCommitted':
       commitOffsets(recordOf(state, change.groupId), change)
@@ -55,6 +63,7 @@ export function applyGroupChange(state: GroupsState, change: GroupChange): void 
     }
     case 'topicsForgotten':
       removeTopics(state, change)
+      forgetSharedTopics(state.delivery, change.topicIds)
       return
     case 'transactionalOffsetsCommitted':
       commitPending(state, recordOf(state, change.groupId), change)

@@ -16,12 +16,14 @@ import {
   uuid,
 } from '../../protocol/notation.ts'
 import { changeCodec } from '../change-codec.ts'
+import { type ShareChange, shareChangeKinds } from '../share-state/changes.ts'
 import type { TopicPartitions } from './commands.ts'
 import { type ModernChange, modernChangeKinds } from './modern/changes.ts'
 import type { GroupMembership, StoredMember } from './state.ts'
 
 export type GroupChange =
   | ModernChange
+  | ShareChange
   /** A generation got its assignment, or the group became Empty. A consumer group becomes a classic one. */
   | { readonly type: 'groupStored'; readonly groupId: string; readonly membership: GroupMembership }
   /** The group is deleted together with its offsets. */
@@ -121,6 +123,7 @@ const same = <T>(fields: T): T => fields
 
 export const groupChanges = changeCodec<GroupChange>({
   ...modernChangeKinds,
+  ...shareChangeKinds,
   groupStored: {
     kind: 1,
     layout: layout({ groupId: string, ...membershipShape }, { ...v0, name: 'groupStored' }),

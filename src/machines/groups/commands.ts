@@ -1,6 +1,7 @@
 /** The commands of a group coordinator, and its replies. Errors are Refused with Kafka's error code. */
 
 import type { ErrorName } from '../../base/error-codes.ts'
+import type { ShareCommand, ShareReplies } from '../share-state/commands.ts'
 import type { Phase } from './group.ts'
 import type { Offer } from './member.ts'
 import type { Deferred, ModernCommand, ModernReplies } from './modern/commands.ts'
@@ -217,6 +218,7 @@ export interface GroupListing {
 
 export type GroupCommand =
   | ModernCommand
+  | ShareCommand
   | JoinCommand
   | SyncCommand
   | HeartbeatCommand
@@ -236,21 +238,22 @@ export type GroupCommand =
   /** Takes the next step of the sweep for expired offsets now, whether it is due or not. */
   | { readonly type: 'expire' }
 
-export type GroupReplies = ModernReplies & {
-  join: JoinReply
-  sync: SyncReply
-  heartbeat: null
-  leave: LeaveReply
-  commitOffsets: PartitionErrors
-  commitTransactionalOffsets: PartitionErrors
-  endTransaction: null
-  fetchOffsets: FetchedOffsets
-  deleteOffsets: PartitionErrors
-  /** null when there is no classic group with the id. */
-  describeGroup: GroupDescription | null
-  listGroups: readonly GroupListing[]
-  deleteGroup: null
-  forgetTopics: null
-  tick: null
-  expire: null
-}
+export type GroupReplies = ModernReplies &
+  ShareReplies & {
+    join: JoinReply
+    sync: SyncReply
+    heartbeat: null
+    leave: LeaveReply
+    commitOffsets: PartitionErrors
+    commitTransactionalOffsets: PartitionErrors
+    endTransaction: null
+    fetchOffsets: FetchedOffsets
+    deleteOffsets: PartitionErrors
+    /** null when there is no classic group with the id. */
+    describeGroup: GroupDescription | null
+    listGroups: readonly GroupListing[]
+    deleteGroup: null
+    forgetTopics: null
+    tick: null
+    expire: null
+  }

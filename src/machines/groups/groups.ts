@@ -16,6 +16,7 @@ import type { Machine, Now, Token } from '../machine.ts'
 import { applyGroupChange, applyGroupVolatile, type GroupVolatile, putLive } from './apply.ts'
 import { type GroupChange, groupChanges } from './changes.ts'
 import type { GroupCommand, GroupReplies, TopicIdentity } from './commands.ts'
+import { decideDelivery } from './delivery.ts'
 import { deleteGroup, describeGroup, listGroups } from './describe.ts'
 import { Draft, type GroupDecision, type GroupReply } from './draft.ts'
 import { sweep } from './expiry.ts'
@@ -80,6 +81,12 @@ function decide(context: Context, command: GroupCommand): GroupDecision {
     case 'installTarget':
     case 'describeModernGroup':
       return decideModern(context, command)
+    case 'openShareState':
+    case 'writeShareState':
+    case 'readShareState':
+    case 'alterShareOffsets':
+    case 'deleteShareOffsets':
+      return decideDelivery(context, command)
     case 'join': {
       const group =
         command.memberId === '' ? groupOrNew(state, command.groupId, settings) : memberGroup(state, command)

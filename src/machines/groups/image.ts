@@ -6,6 +6,7 @@
  * Version 1 adds transactions. Version 2 adds consumer groups and share groups, as the changes that rebuild them.
  * An image has the lowest version that can hold the state, so that earlier releases can read it.
  */
+
 import { Reader } from '../../base/bytes.ts'
 import { Writer } from '../../base/writer.ts'
 import {
@@ -21,6 +22,7 @@ import {
   type ValueOf,
 } from '../../protocol/notation.ts'
 import { imageVersion, runSteps, type Steps } from '../image-codec.ts'
+import { changesToRebuildShareState } from '../share-state/changes.ts'
 import { applyGroupChange } from './apply.ts'
 import {
   coordinatorEpochField,
@@ -101,6 +103,7 @@ function* encodeInSteps(state: Readonly<GroupsState>): Steps<Buffer> {
     if (record.modern === null) continue
     for (const change of changesToRebuild(record.modern, record.membership.changedMs)) changes.push(change)
   }
+  for (const change of changesToRebuildShareState(state.delivery)) changes.push(change)
   const producers = [...state.producers].map(([producerId, producer]) => ({ producerId, ...producer }))
   const version = changes.length > 0 ? changesSince : Math.min(producers.length, 1)
 

@@ -6,6 +6,7 @@
  */
 
 import { KeyedHeap } from '../../base/heap.ts'
+import { emptyShareState, type ShareState } from '../share-state/state.ts'
 import type { Group } from './group.ts'
 import type { ModernGroup } from './modern/group.ts'
 import { MemberTimers } from './modern/timers.ts'
@@ -14,6 +15,8 @@ export interface GroupsState {
   readonly groups: Map<string, GroupRecord>
   /** The producers whose transactions have committed offsets here, by producer id. Replicated. */
   readonly producers: Map<number, TransactionalProducer>
+  /** How far share groups have come in their partitions. Replicated. */
+  readonly delivery: ShareState
 
   /** The groups that have members or pending ids. For any other group the record is enough. */
   readonly live: Map<string, Group>
@@ -120,6 +123,7 @@ export function emptyGroupsState(): GroupsState {
   return {
     groups: new Map(),
     producers: new Map(),
+    delivery: emptyShareState(),
     live: new Map(),
     deadlines: new KeyedHeap(),
     timers: new MemberTimers(),

@@ -3,13 +3,14 @@
  * a new topic by the time that a coordinator learns of a deletion.
  * @source Kafka's OffsetMetadataManager.isMismatchedTopicId
  */
+import { sharedTopics } from '../share-state/state.ts'
 import type { GroupChange } from './changes.ts'
 import type { TopicIdentity } from './commands.ts'
 import { deletePending, removingPending } from './pending-offsets.ts'
 import type { CommittedOffset, GroupRecord, GroupsState } from './state.ts'
 
-/** The topics that have offsets in any group, pending ones included. */
-export function topicsWithOffsets({ groups }: Readonly<GroupsState>): TopicIdentity[] {
+/** The topics that have offsets in any group, pending ones and the delivery state of share groups included. */
+export function topicsWithOffsets({ groups, delivery }: Readonly<GroupsState>): TopicIdentity[] {
   const idsByName = new Map<string, Set<string>>()
   for (const record of groups.values()) {
     for (const name of [...record.offsets.keys(), ...record.pending.keys()]) {
@@ -18,6 +19,8 @@ export function topicsWithOffsets({ groups }: Readonly<GroupsState>): TopicIdent
       idsByName.set(name, ids)
     }
   }
+  for (const { name, topicId } of sharedTopics(delivery))
+    idsByName.set(name, (idsByName.get(name) ?? new Set<string>()).add(topicId))
   return [...idsByName].flatMap(([name, ids]) => [...ids].map((topicId) => ({ name, topicId })))
 }
 
@@ -26,11 +29,14 @@ export function distinctTopics(name: string, offsets: readonly { topicId: string
   return [...new Set(offsets.map(({ topicId }) => topicId))].map((topicId) => ({ name, topicId }))
 }
 
-export function hasOffsets({ groups }: Readonly<GroupsState>, { name, topicId }: TopicIdentity): boolean {
+export function hasOffsets(
+  { groups, delivery }: Readonly<GroupsState>,
+  { name, topicId }: TopicIdentity,
+): boolean {
   for (const record of groups.values()) {
     if (offsetsOf(record, name).some((offset) => offset.topicId === topicId)) return true
   }
-  return false
+  return [...delivery.groups.values()].some((group) => group.has(topicId))
 }
 
 export function removeTopics(

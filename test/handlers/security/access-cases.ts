@@ -8,6 +8,7 @@ import { AlterClientQuotas } from '../../../src/protocol/apis/alter-client-quota
 import { AlterConfigs } from '../../../src/protocol/apis/alter-configs.ts'
 import { AlterPartitionReassignments } from '../../../src/protocol/apis/alter-partition-reassignments.ts'
 import { AlterReplicaLogDirs } from '../../../src/protocol/apis/alter-replica-log-dirs.ts'
+import { AlterShareGroupOffsets } from '../../../src/protocol/apis/alter-share-group-offsets.ts'
 import { AlterUserScramCredentials } from '../../../src/protocol/apis/alter-user-scram-credentials.ts'
 import { ApiVersions } from '../../../src/protocol/apis/api-versions.ts'
 import { ConditionalProduce } from '../../../src/protocol/apis/conditional-produce.ts'
@@ -19,6 +20,7 @@ import { CreateTopics } from '../../../src/protocol/apis/create-topics.ts'
 import { DeleteAcls } from '../../../src/protocol/apis/delete-acls.ts'
 import { DeleteGroups } from '../../../src/protocol/apis/delete-groups.ts'
 import { DeleteRecords } from '../../../src/protocol/apis/delete-records.ts'
+import { DeleteShareGroupOffsets } from '../../../src/protocol/apis/delete-share-group-offsets.ts'
 import { DeleteTopics } from '../../../src/protocol/apis/delete-topics.ts'
 import { DescribeAcls } from '../../../src/protocol/apis/describe-acls.ts'
 import { DescribeClientQuotas } from '../../../src/protocol/apis/describe-client-quotas.ts'
@@ -29,6 +31,7 @@ import { DescribeLogDirs } from '../../../src/protocol/apis/describe-log-dirs.ts
 import { DescribeProducers } from '../../../src/protocol/apis/describe-producers.ts'
 import { DescribeQuorum } from '../../../src/protocol/apis/describe-quorum.ts'
 import { DescribeRetention } from '../../../src/protocol/apis/describe-retention.ts'
+import { DescribeShareGroupOffsets } from '../../../src/protocol/apis/describe-share-group-offsets.ts'
 import { DescribeTopicPartitions } from '../../../src/protocol/apis/describe-topic-partitions.ts'
 import { DescribeTransactions } from '../../../src/protocol/apis/describe-transactions.ts'
 import { DescribeUserScramCredentials } from '../../../src/protocol/apis/describe-user-scram-credentials.ts'
@@ -52,6 +55,8 @@ import { OffsetDelete } from '../../../src/protocol/apis/offset-delete.ts'
 import { OffsetFetch } from '../../../src/protocol/apis/offset-fetch.ts'
 import { OffsetForLeaderEpoch } from '../../../src/protocol/apis/offset-for-leader-epoch.ts'
 import { Produce } from '../../../src/protocol/apis/produce.ts'
+import { ShareAcknowledge } from '../../../src/protocol/apis/share-acknowledge.ts'
+import { ShareFetch } from '../../../src/protocol/apis/share-fetch.ts'
 import { ShareGroupDescribe } from '../../../src/protocol/apis/share-group-describe.ts'
 import { ShareGroupHeartbeat } from '../../../src/protocol/apis/share-group-heartbeat.ts'
 import { SyncGroup } from '../../../src/protocol/apis/sync-group.ts'
@@ -113,6 +118,10 @@ const withPartitions = <P>({ topics }: Targets, partition: P) =>
     partitionIndexes: [0],
   }))
 const commit = { partitionIndex: 0, committedOffset: 2, committedMetadata: null }
+const shareRequest = (targets: Targets) => ({
+  ...member(targets),
+  topics: withPartitions(targets, { partitionIndex: 0, acknowledgementBatches: [] }),
+})
 const topicResources = ({ topics }: Targets) =>
   topics.map(({ name }) => ({ resourceType: 2, resourceName: name }))
 const retention = { name: 'delete.retention.ms', value: '1234567', configOperation: 0 }
@@ -340,6 +349,23 @@ export const accessCases: readonly AccessCase[] = [
   of(DescribeTransactions, ({ transactionalIds }) => ({ transactionalIds })),
   of(ListTransactions, () => ({ stateFilters: [], producerIdFilters: [] }), { withoutRights: 'nothing' }),
   of(OffsetDelete, (targets) => ({ groupId: targets.groups[0], topics: withPartitions(targets, commit) })),
+  of(ShareFetch, (targets) => ({
+    ...shareRequest(targets),
+    ...{ maxWaitMs: 0, minBytes: 1, maxRecords: 1, batchSize: 1, forgottenTopicsData: [] },
+    shareSessionEpoch: 0,
+  })),
+  of(ShareAcknowledge, (targets) => ({ ...shareRequest(targets), shareSessionEpoch: -1 })),
+  of(AlterShareGroupOffsets, (targets) => ({
+    groupId: targets.groups[0],
+    topics: withPartitions(targets, { partitionIndex: 0, startOffset: 1 }),
+  })),
+  of(DescribeShareGroupOffsets, (targets) => ({
+    groups: targets.groups.map((groupId) => ({ groupId, topics: withPartitions(targets, 0) })),
+  })),
+  of(DeleteShareGroupOffsets, (targets) => ({
+    groupId: targets.groups[0],
+    topics: withPartitions(targets, 0),
+  })),
   of(DeleteGroups, ({ groups }) => ({ groupsNames: groups })),
   of(DeleteRecords, (targets) => ({
     topics: withPartitions(targets, { partitionIndex: 0, offset: 1 }),

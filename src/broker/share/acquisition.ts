@@ -1,0 +1,90 @@
+/** What one fetch acquires in one partition, and the limits that end it. Pure. */
+import type { DeliveryRange } from '../../machines/share-state/state.ts'
+
+export interface AcquisitionOptions {
+  readonly memberId: string
+  /** When the locks expire, in monotonic ms. */
+  readonly deadlineMs: number
+  readonly maxRecords: number
+  /** `maxRecords` is never exceeded (KIP-1206). Otherwise the acquisition ends at a batch boundary. */
+  readonly isRecordLimit: boolean
+  /** A new range of the response begins at the first batch boundary after this many records. */
+  readonly batchSize: number
+  readonly maxRecordLocks: number
+  readonly deliveryCountLimit: number
+}
+
+/** How far the rest of a batch may exceed the limits. This bounds the stored state, whatever producers write. */
+export const overshootMax = 10_000
+
+export class Acquisition {
+  readonly options: AcquisitionOptions
+  /** Ascending. */
+  readonly ranges: DeliveryRange[] = []
+  count = 0
+  /** A limit was reached before `maxRecords`. */
+  #isOver = false
+  /** Set once a record that has failed repeatedly is acquired: how many records the acquisition may have. */
+  #throttledMax: number | null = null
+
+  constructor(options: AcquisitionOptions) {
+    this.options = options
+  }
+
+  /** How many more records it may take, apart from the rest of a batch. */
+  get wanted(): number {
+    return this.#isOver
+      ? 0
+      : Math.max(0, Math.min(this.options.maxRecords, this.#throttledMax ?? Infinity) - this.count)
+  }
+
+  /** How many of `count` new records of one batch it takes while `inFlight` records are unfinished. */
+  admitNew(count: number, inFlight: number): number {
+    const free = this.options.maxRecordLocks - inFlight
+    if (free <= 0 || this.#throttledMax !== null) return this.#admit(count, 0)
+    return this.#admit(count, Math.min(this.options.maxRecords - this.count, free) + this.#overshoot)
+  }
+
+  /**
+   * How many of `count` records of one batch it takes again. As in Kafka, records that have used half of their
+   * attempts are delivered in ever smaller sets and, on the last attempt, alone. One record that crashes its consumer
+   * then does not take its neighbours to the delivery limit.
+   * @param setSize how many records were first acquired together with these
+   */
+  admitAgain(count: number, attempts: number, setSize: number): number {
+    const { deliveryCountLimit: limit, maxRecords } = this.options
+    const threshold = Math.max(2, Math.ceil(limit / 2))
+    if (attempts < threshold)
+      return this.#admit(count, this.#throttledMax === null ? maxRecords - this.count + this.#overshoot : 0)
+    const isLast = attempts >= limit - 1
+    if (this.count > 0 && (isLast || this.#throttledMax === null)) return this.#admit(count, 0)
+    this.#throttledMax ??= isLast ? 1 : Math.max(1, setSize >> (attempts - threshold + 1))
+    return this.#admit(count, Math.min(this.#throttledMax, maxRecords + this.#overshoot) - this.count)
+  }
+
+  add(firstOffset: number, lastOffset: number, deliveryCount: number): void {
+    const { batchSize, isRecordLimit } = this.options
+    const previous = this.ranges.at(-1)
+    const isJoined =
+      previous?.lastOffset === firstOffset - 1 &&
+      previous.deliveryCount === deliveryCount &&
+      (isRecordLimit || deliveryCount > 1 || firstOffset - previous.firstOffset < batchSize)
+    if (isJoined) this.ranges.pop()
+    this.ranges.push({
+      firstOffset: isJoined ? previous.firstOffset : firstOffset,
+      lastOffset,
+      deliveryCount,
+    })
+    this.count += lastOffset - firstOffset + 1
+  }
+
+  get #overshoot(): number {
+    return this.options.isRecordLimit ? 0 : overshootMax
+  }
+
+  #admit(count: number, most: number): number {
+    const admitted = this.#isOver ? 0 : Math.max(0, Math.min(count, most))
+    if (admitted < count) this.#isOver = true
+    return admitted
+  }
+}

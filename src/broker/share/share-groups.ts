@@ -1,0 +1,135 @@
+/** The share sessions of this broker, and the deliveries in the partitions that it leads. */
+import { Refused } from '../../base/errors.ts'
+import { type ShareMetrics, zeroCounters } from '../../base/share-metrics.ts'
+import { groupConfigOf, type ShareConfig } from '../../config/group-settings.ts'
+import type { Settings } from '../../config/settings.ts'
+import type { Clock } from '../../io/world.ts'
+import type { ClusterState } from '../../machines/cluster/state.ts'
+import type { Partition } from '../partitions/partition.ts'
+import { Delivery, type DeliveryHost } from './delivery.ts'
+import { type SessionKey, ShareSession } from './share-session.ts'
+import { StateStore, type StateStoreOptions } from './state-store.ts'
+
+export interface ShareGroupsOptions extends StateStoreOptions {
+  readonly clock: Clock
+  readonly settings: Settings
+}
+
+const noConfigs: ReadonlyMap<string, string> = new Map()
+const keyOf = ({ groupId, memberId }: SessionKey) => `${memberId.length} ${memberId}${groupId}`
+
+export class ShareGroups implements DeliveryHost {
+  readonly clock: Clock
+  readonly store: StateStore
+  readonly counters = zeroCounters()
+  readonly #settings: Settings
+  readonly #image: Readonly<ClusterState>
+  readonly #sessions = new Map<string, ShareSession>()
+  readonly #byConnection = new Map<string, Set<ShareSession>>()
+  /** By group id. */
+  readonly #deliveries = new Map<string, Map<Partition, Delivery>>()
+  /** The image replaces a group's configs when they change, and the broker's defaults are read at start only. */
+  readonly #configs = new WeakMap<ReadonlyMap<string, string>, ShareConfig>()
+  #isClosed = false
+
+  constructor(options: ShareGroupsOptions) {
+    this.clock = options.clock
+    this.store = new StateStore(options)
+    this.#settings = options.settings
+    this.#image = options.image
+  }
+
+  get metrics(): ShareMetrics {
+    const deliveries = this.#allDeliveries()
+    return {
+      ...this.counters,
+      acknowledgedRecords: { ...this.counters.acknowledgedRecords },
+      sessions: this.#sessions.size,
+      partitions: deliveries.length,
+      inFlightRecords: deliveries.reduce((sum, { inFlight }) => sum + inFlight, 0),
+    }
+  }
+
+  configOf(groupId: string): ShareConfig {
+    const configs = this.#image.groupConfigs.get(groupId) ?? noConfigs
+    const config = this.#configs.get(configs) ?? groupConfigOf(this.#settings, configs).share
+    this.#configs.set(configs, config)
+    return config
+  }
+
+  /** Replaces an earlier session of the member, which keeps its locks. @throws Refused SHARE_SESSION_LIMIT_REACHED */
+  openSession(key: SessionKey, connection: string): ShareSession {
+    const earlier = this.#sessions.get(keyOf(key))
+    const limit = this.#settings.get('group.share.max.share.sessions')
+    if (earlier !== undefined) this.#remove(earlier)
+    else if (this.#sessions.size >= limit) {
+      throw new Refused(
+        'SHARE_SESSION_LIMIT_REACHED',
+        `this broker has ${limit} share sessions (group.share.max.share.sessions)`,
+      )
+    }
+    const session = new ShareSession(key, connection)
+    this.#sessions.set(keyOf(key), session)
+    this.#byConnection.set(
+      connection,
+      (this.#byConnection.get(connection) ?? new Set<ShareSession>()).add(session),
+    )
+    return session
+  }
+
+  /** @throws Refused SHARE_SESSION_NOT_FOUND */
+  session(key: SessionKey): ShareSession {
+    const session = this.#sessions.get(keyOf(key))
+    if (session !== undefined) return session
+    throw new Refused('SHARE_SESSION_NOT_FOUND', 'this member has no share session on this broker')
+  }
+
+  /** Releases the records that the member holds. */
+  closeSession(session: ShareSession): void {
+    if (session.isClosed) return
+    // First, so that a waiting fetch of this session is not offered the released records.
+    this.#remove(session)
+    for (const delivery of this.#deliveries.get(session.groupId)?.values() ?? [])
+      delivery.release(session.memberId)
+  }
+
+  connectionClosed(connection: string): void {
+    for (const session of this.#byConnection.get(connection) ?? []) this.closeSession(session)
+  }
+
+  find(groupId: string, partition: Partition): Delivery | undefined {
+    return this.#deliveries.get(groupId)?.get(partition)
+  }
+
+  /** The caller attaches a session at once. @throws Refused NOT_LEADER_OR_FOLLOWER when the broker is stopping */
+  open(groupId: string, partition: Partition): Delivery {
+    if (this.#isClosed) throw new Refused('NOT_LEADER_OR_FOLLOWER', 'this broker is stopping')
+    const ofGroup = this.#deliveries.get(groupId) ?? new Map<Partition, Delivery>()
+    const delivery = ofGroup.get(partition) ?? new Delivery(this, groupId, partition)
+    this.#deliveries.set(groupId, ofGroup.set(partition, delivery))
+    return delivery
+  }
+
+  deliveryClosed({ groupId, partition }: Delivery): void {
+    const ofGroup = this.#deliveries.get(groupId)
+    ofGroup?.delete(partition)
+    if (ofGroup?.size === 0) this.#deliveries.delete(groupId)
+  }
+
+  close(): void {
+    this.#isClosed = true
+    for (const delivery of this.#allDeliveries()) delivery.close()
+  }
+
+  #allDeliveries(): Delivery[] {
+    return [...this.#deliveries.values()].flatMap((ofGroup) => [...ofGroup.values()])
+  }
+
+  #remove(session: ShareSession): void {
+    const ofConnection = this.#byConnection.get(session.connection)
+    ofConnection?.delete(session)
+    if (ofConnection?.size === 0) this.#byConnection.delete(session.connection)
+    this.#sessions.delete(keyOf(session))
+    session.close()
+  }
+}

@@ -1,0 +1,92 @@
+/**
+ * Takes ownership of a share partition's stored state. The leader learns the current state epoch, has a majority
+ * confirm that it still leads, and then replaces exactly that epoch. So a deposed leader can never take the state back
+ * from its successor, and every write of an earlier owner is either in the loaded state or fenced.
+ */
+import { Faulted, Refused } from '../../base/errors.ts'
+import type { ShareConfig } from '../../config/group-settings.ts'
+import { Pauses } from '../../io/waiting.ts'
+import type { Clock } from '../../io/world.ts'
+import type { OpenedShareState } from '../../machines/share-state/commands.ts'
+import { noStateEpoch } from '../../machines/share-state/state.ts'
+import type { Partition } from '../partitions/partition.ts'
+import { backoffMs, type StateStore } from './state-store.ts'
+
+export interface LoadedPartition {
+  readonly groupId: string
+  readonly partition: Partition
+  readonly config: ShareConfig
+}
+
+export class StateLoader {
+  /** Why the last attempt has failed, if waiting is unlikely to help. */
+  failure: Refused | null = null
+  readonly #clock: Clock
+  readonly #store: Pick<StateStore, 'open'>
+  readonly #pauses: Pauses
+  #isClosed = false
+
+  constructor(clock: Clock, store: Pick<StateStore, 'open'>) {
+    this.#clock = clock
+    this.#store = store
+    this.#pauses = new Pauses(clock)
+  }
+
+  /** Retries until it owns the state. Resolves with null when the loader is closed first. */
+  async load(target: LoadedPartition): Promise<OpenedShareState | null> {
+    for (let failures = 0; !this.#isClosed; failures++) {
+      const opened = target.partition.isReady ? await this.#attempt(target) : null
+      if (opened?.isOwned === true) return this.#isClosed ? null : opened
+      await this.#pauses.wait(backoffMs(failures))
+    }
+    return null
+  }
+
+  close(): void {
+    this.#isClosed = true
+    this.#pauses.close()
+  }
+
+  async #attempt({ groupId, partition, config }: LoadedPartition): Promise<OpenedShareState | null> {
+    const { topic, index, replica } = partition
+    try {
+      const initialOffset = await this.#initialOffset(partition, config)
+      const request = {
+        groupId,
+        topic: topic.name,
+        topicId: topic.id,
+        index,
+        leaderEpoch: replica.epoch,
+        initialOffset,
+      }
+      const found = await this.#store.open({ ...request, replaces: noStateEpoch })
+      this.failure = null
+      if (found.isOwned) return found
+      await replica.confirmLeadership()
+      return this.#isClosed ? null : await this.#store.open({ ...request, replaces: found.stateEpoch })
+    } catch (error) {
+      if (error instanceof Faulted) this.failure = new Refused('KAFKA_STORAGE_ERROR', error.description)
+      else if (!(error instanceof Refused)) throw error
+      // Kafka's code for a partition without state. Java's consumer retries it, and fails on GROUP_ID_NOT_FOUND.
+      else
+        this.failure =
+          error.code === 'GROUP_ID_NOT_FOUND' ? new Refused('UNKNOWN_SERVER_ERROR', error.detail) : null
+      return null
+    }
+  }
+
+  async #initialOffset(
+    partition: Partition,
+    { autoOffsetReset, isolationLevel }: ShareConfig,
+  ): Promise<number> {
+    // A transaction that is open now may still commit, and its records are new to a read_committed group.
+    const end = partition.readableEnd(isolationLevel)
+    if (autoOffsetReset === 'latest') return end
+    if (autoOffsetReset === 'earliest') return partition.start
+    const found = await partition.offsetForTime(
+      Math.max(0, this.#clock.now() - autoOffsetReset),
+      isolationLevel,
+    )
+    return found?.offset ?? end
+  }
+}

@@ -1,0 +1,79 @@
+/** The access that the APIs of share groups require. `ledPartition` authorizes the topics of a share session. */
+import { onGroup, onTopic } from '../../base/acl.ts'
+import { zeroUuid } from '../../base/uuid.ts'
+import { AlterShareGroupOffsets } from '../../protocol/apis/alter-share-group-offsets.ts'
+import { DeleteShareGroupOffsets } from '../../protocol/apis/delete-share-group-offsets.ts'
+import { DescribeShareGroupOffsets } from '../../protocol/apis/describe-share-group-offsets.ts'
+import { ShareAcknowledge } from '../../protocol/apis/share-acknowledge.ts'
+import { ShareFetch } from '../../protocol/apis/share-fetch.ts'
+import { accessTo, denialOf } from '../access.ts'
+
+const toConsume = ({ groupId }: { groupId: string | null }) =>
+  groupId === null ? 'INVALID_REQUEST' : onGroup('Read', groupId)
+
+export const shareFetchAccess = accessTo(ShareFetch).whole(toConsume, (error) => ({
+  ...error,
+  acquisitionLockTimeoutMs: 0,
+  responses: [],
+}))
+
+export const shareAcknowledgeAccess = accessTo(ShareAcknowledge).whole(toConsume, (error) => ({
+  ...error,
+  responses: [],
+}))
+
+/** A request for all topics gets those that the client may describe. A topic that it names gets an error otherwise. */
+export const describeShareGroupOffsetsAccess = accessTo(DescribeShareGroupOffsets)
+  .each(
+    'groups',
+    'groups',
+    ({ groupId }) => onGroup('Describe', groupId),
+    (error, { groupId }) => ({ ...error, groupId, topics: [] }),
+  )
+  .redact((response, context, request) => ({
+    ...response,
+    groups: response.groups.map((group, at) => ({
+      ...group,
+      topics: group.topics.flatMap((topic) => {
+        const permission = onTopic('Describe', topic.topicName)
+        if (request.groups[at]?.topics === null) return context.permissions.has(permission) ? topic : []
+        const error = denialOf(permission, context)
+        if (error === null) return topic
+        const partitions = topic.partitions.map(({ partitionIndex }) => ({
+          partitionIndex,
+          startOffset: -1,
+          leaderEpoch: 0,
+          ...error,
+        }))
+        return { topicName: topic.topicName, topicId: zeroUuid, partitions }
+      }),
+    })),
+  }))
+
+export const alterShareGroupOffsetsAccess = accessTo(AlterShareGroupOffsets)
+  .whole(
+    ({ groupId }) => onGroup('Read', groupId),
+    (error) => ({ ...error, responses: [] }),
+  )
+  .each(
+    'topics',
+    'responses',
+    ({ topicName }) => onTopic('Read', topicName),
+    (error, { topicName, partitions }) => ({
+      topicName,
+      topicId: zeroUuid,
+      partitions: partitions.map(({ partitionIndex }) => ({ partitionIndex, ...error })),
+    }),
+  )
+
+export const deleteShareGroupOffsetsAccess = accessTo(DeleteShareGroupOffsets)
+  .whole(
+    ({ groupId }) => onGroup('Delete', groupId),
+    (error) => ({ ...error, responses: [] }),
+  )
+  .each(
+    'topics',
+    'responses',
+    ({ topicName }) => onTopic('Read', topicName),
+    (error, { topicName }) => ({ topicName, topicId: zeroUuid, ...error }),
+  )

@@ -1,0 +1,41 @@
+/** ShareAcknowledge. A success is returned only when the acknowledgements are durable. */
+
+import { Refused } from '../../base/errors.ts'
+import { groupBy } from '../../base/group-by.ts'
+import { ShareAcknowledge, shareSessionEpoch } from '../../protocol/apis/share-acknowledge.ts'
+import type { ResponseInput } from '../../protocol/notation.ts'
+import { handler } from '../handler.ts'
+import { LeaderHints } from '../records/leader-hints.ts'
+import { catchRefused, noError } from '../request-parts.ts'
+import { shareAcknowledgeAccess } from './access.ts'
+import { acknowledgeAll, leaderHint, requestedPartitions, sessionKeyOf } from './share-request.ts'
+
+export const shareAcknowledgeHandler = handler(ShareAcknowledge, shareAcknowledgeAccess, (request, context) =>
+  catchRefused<ResponseInput<typeof ShareAcknowledge>>(
+    async () => {
+      const { shareGroups } = context.broker
+      const member = sessionKeyOf(request, context)
+      if (request.shareSessionEpoch === shareSessionEpoch.open)
+        throw new Refused('INVALID_SHARE_SESSION_EPOCH', 'only ShareFetch can open a share session')
+      const session = shareGroups.session(member)
+      const isLast = request.shareSessionEpoch === shareSessionEpoch.close
+      if (!isLast) session.advance(request.shareSessionEpoch)
+      const acknowledged = acknowledgeAll(requestedPartitions(request), member, request.isRenewAck, context)
+      if (isLast) shareGroups.closeSession(session)
+      const hints = new LeaderHints(context)
+      const responses = [...groupBy(await acknowledged, ({ topicId }) => topicId)].map(
+        ([topicId, results]) => ({
+          topicId,
+          partitions: results.map((result) => ({
+            partitionIndex: result.index,
+            ...result.error,
+            currentLeader: leaderHint(hints, result, result.error.errorCode),
+          })),
+        }),
+      )
+      const acquisitionLockTimeoutMs = shareGroups.configOf(member.groupId).recordLockDurationMs
+      return { ...noError, acquisitionLockTimeoutMs, responses, nodeEndpoints: hints.endpoints }
+    },
+    (error) => ({ ...error, responses: [] }),
+  ),
+)

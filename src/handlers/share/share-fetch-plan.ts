@@ -1,0 +1,207 @@
+/** The fetching half of one ShareFetch request: waits until a partition of the session has records, and acquires them. */
+import { Faulted, Refused } from '../../base/errors.ts'
+import { Acquisition } from '../../broker/share/acquisition.ts'
+import type { Delivery } from '../../broker/share/delivery.ts'
+import type { SessionPartition, ShareSession } from '../../broker/share/share-session.ts'
+import type { RequestContext } from '../handler.ts'
+import type { ShareFetchResults } from './share-fetch-results.ts'
+import { ledPartition } from './share-request.ts'
+
+export interface ShareFetchLimits {
+  readonly minBytes: number
+  readonly maxBytes: number
+  readonly maxRecords: number
+  readonly batchSize: number
+  readonly isRecordLimit: boolean
+  /** When the request stops waiting, in monotonic ms. */
+  readonly deadlineMs: number
+}
+
+/** Has the shape that the purgatory watches. */
+interface Source {
+  readonly entry: SessionPartition
+  readonly partition: Delivery
+}
+
+interface Acquired extends Source {
+  readonly acquisition: Acquisition
+  readonly records: readonly Buffer[]
+}
+
+export class ShareFetchPlan {
+  readonly #context: RequestContext
+  readonly #session: ShareSession
+  readonly #results: ShareFetchResults
+  readonly #limits: ShareFetchLimits
+  #sources: Source[] = []
+  /** The client has to act on an error, so the request does not wait. */
+  #isUrgent = false
+
+  constructor(
+    context: RequestContext,
+    session: ShareSession,
+    results: ShareFetchResults,
+    limits: ShareFetchLimits,
+  ) {
+    this.#context = context
+    this.#session = session
+    this.#results = results
+    this.#limits = limits
+  }
+
+  /**
+   * Resolves with false when the client has disconnected.
+   * @param written the deliveries whose state the request has just written
+   */
+  async run(written: ReadonlySet<Delivery>): Promise<boolean> {
+    const { broker } = this.#context
+    const { maxRecords, deadlineMs } = this.#limits
+    let proven = written
+    let isOver = false
+    try {
+      for (;;) {
+        this.#findSources()
+        const waitMs = Math.ceil(deadlineMs - broker.world.clock.monotonic())
+        if (this.#sources.length === 0 || maxRecords <= 0) return true
+        isOver ||= waitMs <= 0 || this.#isUrgent
+        const acquired = isOver || this.#hasMinBytes() ? await this.#acquire() : []
+        if (acquired.length > 0) await Promise.all(acquired.map((one) => this.#deliver(one, proven)))
+        if (acquired.length > 0 || isOver || this.#isUrgent) return true
+        const woken = await this.#wait(waitMs)
+        if (woken === 'abandoned') return false
+        isOver = woken === 'timeout'
+        proven = new Set()
+      }
+    } finally {
+      for (const { entry, partition } of this.#sources) {
+        partition.unclaim(this)
+        if (partition.failure !== null) this.#results.failed(entry, partition.failure)
+      }
+    }
+  }
+
+  /** Each request starts at a different partition, so that none is starved by the limits. */
+  #findSources(): void {
+    const { groupId, partitions, epoch } = this.#session
+    const before = this.#sources
+    const sources: Source[] = []
+    for (const entry of partitions.values()) {
+      try {
+        const partition = ledPartition(entry, this.#context)
+        const delivery =
+          entry.delivery ?? entry.attach(this.#context.broker.shareGroups.open(groupId, partition))
+        sources.push({ entry, partition: delivery })
+      } catch (error) {
+        if (!(error instanceof Refused)) throw error
+        this.#results.failed(entry, error)
+        // Other errors tend to last, and would turn the client's long polls into a busy loop.
+        this.#isUrgent ||= error.code === 'NOT_LEADER_OR_FOLLOWER'
+      }
+    }
+    const first = sources.length === 0 ? 0 : epoch % sources.length
+    this.#sources = [...sources.slice(first), ...sources.slice(0, first)]
+    const kept = new Set(sources.map(({ partition }) => partition))
+    for (const { partition } of before) if (!kept.has(partition)) partition.unclaim(this)
+  }
+
+  #hasMinBytes(): boolean {
+    const minBytes = Math.min(this.#limits.minBytes, this.#limits.maxBytes)
+    return (
+      minBytes <= 1 ||
+      this.#sources.reduce((sum, { partition }) => sum + partition.availableBytes(), 0) >= minBytes
+    )
+  }
+
+  #isDue({ entry, partition }: Source): boolean {
+    if (partition.isClosed || this.#session.isClosed) return true
+    return this.#hasMinBytes() && partition.claim(this, entry.attachedAt)
+  }
+
+  async #wait(maxWaitMs: number) {
+    const { broker, connection } = this.#context
+    // There is more to read after an acquisition that has only skipped records.
+    if (this.#sources.some((source) => this.#isDue(source))) {
+      await broker.loopBudget.nextTurn()
+      return 'due'
+    }
+    for (const { partition } of this.#sources) partition.unclaim(this)
+    return await broker.purgatory.park({
+      connection,
+      maxWaitMs,
+      partitions: this.#sources,
+      isDue: (source) => this.#isDue(source),
+    })
+  }
+
+  async #acquire(): Promise<Acquired[]> {
+    const acquired: Acquired[] = []
+    const left = { records: this.#limits.maxRecords, bytes: this.#limits.maxBytes }
+    for (const source of this.#sources) {
+      const { entry, partition } = source
+      const hasRoom = left.records > 0 && (left.bytes > 0 || acquired.length === 0)
+      if (hasRoom && !this.#session.isClosed && partition.claim(this, entry.attachedAt)) {
+        const one = await this.#acquireFrom(source, left, acquired.length === 0)
+        if (one !== null) acquired.push(one)
+      }
+      partition.unclaim(this)
+    }
+    return acquired
+  }
+
+  async #acquireFrom(
+    source: Source,
+    left: { records: number; bytes: number },
+    minOne: boolean,
+  ): Promise<Acquired | null> {
+    const { entry, partition } = source
+    const { broker, reserve, transfer } = this.#context
+    const { recordLockDurationMs, maxRecordLocks, deliveryCountLimit } = partition.config
+    const acquisition = new Acquisition({
+      memberId: this.#session.memberId,
+      deadlineMs: broker.world.clock.monotonic() + recordLockDurationMs,
+      maxRecords: left.records,
+      isRecordLimit: this.#limits.isRecordLimit,
+      batchSize: this.#limits.batchSize,
+      maxRecordLocks,
+      deliveryCountLimit,
+    })
+    try {
+      const { records, bytes } = await partition.acquire(acquisition, {
+        maxBytes: left.bytes,
+        minOne,
+        reserve,
+      })
+      transfer(records)
+      left.records -= acquisition.count
+      left.bytes -= bytes
+      return acquisition.count === 0 ? null : { ...source, acquisition, records }
+    } catch (error) {
+      if (!(error instanceof Refused || error instanceof Faulted)) throw error
+      this.#results.failed(entry, error instanceof Refused ? error : new Refused('KAFKA_STORAGE_ERROR'))
+      this.#isUrgent = true
+      return null
+    }
+  }
+
+  /**
+   * A leader that was deposed without noticing would deliver records that were since acknowledged to its successor.
+   * So records leave only after a majority has confirmed the leader, or after a write that was not fenced.
+   */
+  async #deliver(
+    { entry, partition, acquisition, records }: Acquired,
+    proven: ReadonlySet<Delivery>,
+  ): Promise<void> {
+    try {
+      if (!proven.has(partition)) await partition.partition.replica.confirmLeadership()
+    } catch (error) {
+      if (!(error instanceof Refused)) throw error
+      this.#results.failed(entry, error)
+      // The records were not delivered, so this attempt must not count.
+      partition.close()
+    }
+    if (partition.isClosed) return
+    // The session may have closed during a read, after its records were released.
+    if (this.#session.isClosed) partition.release(this.#session.memberId)
+    else this.#results.acquired(entry, records, acquisition.ranges)
+  }
+}

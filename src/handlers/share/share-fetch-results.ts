@@ -1,0 +1,73 @@
+/** The partitions of a ShareFetch response: those that the request names, and others that have records or an error. */
+import type { Refused } from '../../base/errors.ts'
+import { groupBy } from '../../base/group-by.ts'
+import type { PartitionId } from '../../broker/cluster/peer-calls.ts'
+import { partitionKey } from '../../broker/share/share-session.ts'
+import type { DeliveryRange } from '../../machines/share-state/state.ts'
+import type { RequestContext } from '../handler.ts'
+import { LeaderHints } from '../records/leader-hints.ts'
+import { type ErrorFields, errorFields, noError } from '../request-parts.ts'
+import { leaderHint } from './share-request.ts'
+
+interface Row extends PartitionId {
+  fetchError: ErrorFields
+  acknowledgeError: ErrorFields
+  records: readonly Buffer[]
+  acquiredRecords: readonly DeliveryRange[]
+}
+
+export class ShareFetchResults {
+  readonly #rows = new Map<string, Row>()
+
+  constructor(requested: readonly PartitionId[]) {
+    for (const id of requested) this.#row(id)
+  }
+
+  acknowledged(id: PartitionId, error: ErrorFields): void {
+    this.#row(id).acknowledgeError = error
+  }
+
+  acquired(id: PartitionId, records: readonly Buffer[], acquiredRecords: readonly DeliveryRange[]): void {
+    Object.assign(this.#row(id), { records, acquiredRecords, fetchError: noError })
+  }
+
+  failed(id: PartitionId, refused: Refused): void {
+    this.#row(id).fetchError = errorFields(refused)
+  }
+
+  response(context: RequestContext) {
+    const hints = new LeaderHints(context)
+    const responses = [...groupBy([...this.#rows.values()], ({ topicId }) => topicId)].map(
+      ([topicId, rows]) => ({
+        topicId,
+        partitions: rows.map((row) => ({
+          partitionIndex: row.index,
+          ...row.fetchError,
+          acknowledgeErrorCode: row.acknowledgeError.errorCode,
+          acknowledgeErrorMessage: row.acknowledgeError.errorMessage,
+          currentLeader: leaderHint(hints, row, row.fetchError.errorCode, row.acknowledgeError.errorCode),
+          records: row.records,
+          acquiredRecords: row.acquiredRecords,
+        })),
+      }),
+    )
+    return { responses, nodeEndpoints: hints.endpoints }
+  }
+
+  #row({ topicId, index }: PartitionId): Row {
+    const key = partitionKey({ topicId, index })
+    let row = this.#rows.get(key)
+    if (row === undefined) {
+      row = {
+        topicId,
+        index,
+        fetchError: noError,
+        acknowledgeError: noError,
+        records: [],
+        acquiredRecords: [],
+      }
+      this.#rows.set(key, row)
+    }
+    return row
+  }
+}

@@ -1,0 +1,105 @@
+/**
+ * ShareFetch: acknowledges, then acquires. The request acquires only after its acknowledgements are durable, so it
+ * holds no new locks while it waits for the disk, and other members can use the room that it has freed.
+ */
+import { Refused } from '../../base/errors.ts'
+import type { PartitionId } from '../../broker/cluster/peer-calls.ts'
+import type { ShareSession } from '../../broker/share/share-session.ts'
+import { shareSessionEpoch } from '../../protocol/apis/share-acknowledge.ts'
+import { ShareFetch, shareAcquireMode } from '../../protocol/apis/share-fetch.ts'
+import type { RequestOf, ResponseInput } from '../../protocol/notation.ts'
+import { handler, type NoResponse, noResponse, type RequestContext } from '../handler.ts'
+import { catchRefused, noError } from '../request-parts.ts'
+import { shareFetchAccess } from './access.ts'
+import { ShareFetchPlan } from './share-fetch-plan.ts'
+import { ShareFetchResults } from './share-fetch-results.ts'
+import { acknowledgeAll, requestedPartitions, sessionKeyOf } from './share-request.ts'
+
+type Request = RequestOf<typeof ShareFetch>
+type Response = ResponseInput<typeof ShareFetch> | NoResponse
+
+export const shareFetchHandler = handler(ShareFetch, shareFetchAccess, (request, context) =>
+  catchRefused<Response>(
+    () => shareFetch(request, context),
+    (error) => ({ ...error, acquisitionLockTimeoutMs: 0, responses: [] }),
+  ),
+)
+
+async function shareFetch(request: Request, context: RequestContext): Promise<Response> {
+  const { shareGroups, purgatory, world } = context.broker
+  const deadlineMs = world.clock.monotonic() + request.maxWaitMs
+  const member = sessionKeyOf(request, context)
+  const requested = requestedPartitions(request)
+  const acknowledging = requested.filter(({ batches }) => batches.length > 0)
+  checkRequest(request, acknowledging.length > 0)
+  const { shareSessionEpoch: epoch } = request
+  let session: ShareSession
+  try {
+    session =
+      epoch === shareSessionEpoch.open
+        ? shareGroups.openSession(member, context.connection)
+        : shareGroups.session(member)
+  } catch (error) {
+    // Clients retry at once, so Kafka delays this error as if the request had waited for records.
+    if (error instanceof Refused && error.code === 'SHARE_SESSION_LIMIT_REACHED' && request.maxWaitMs > 0)
+      await purgatory.park({
+        connection: context.connection,
+        maxWaitMs: request.maxWaitMs,
+        partitions: [],
+        isDue: () => false,
+      })
+    throw error
+  }
+  const isLast = epoch === shareSessionEpoch.close
+  if (!isLast) updateSession(session, request, requested, context)
+  const acknowledged = acknowledgeAll(acknowledging, member, request.isRenewAck, context)
+  if (isLast) shareGroups.closeSession(session)
+  const results = new ShareFetchResults(isLast ? acknowledging : requested)
+  const acknowledgements = await acknowledged
+  for (const result of acknowledgements) results.acknowledged(result, result.error)
+  const quotaBytes = isLast || request.isRenewAck ? null : context.quota.admitFetch()
+  if (quotaBytes !== null) {
+    const plan = new ShareFetchPlan(context, session, results, {
+      ...request,
+      maxBytes: Math.min(request.maxBytes, context.broker.settings.get('fetch.max.bytes'), quotaBytes),
+      isRecordLimit: request.shareAcquireMode === shareAcquireMode.recordLimit,
+      deadlineMs,
+    })
+    const isConnected = await plan.run(new Set(acknowledgements.flatMap(({ written }) => written ?? [])))
+    if (!isConnected) return noResponse
+  }
+  const acquisitionLockTimeoutMs = shareGroups.configOf(member.groupId).recordLockDurationMs
+  return { ...noError, acquisitionLockTimeoutMs, ...results.response(context) }
+}
+
+/** @throws Refused INVALID_REQUEST */
+function checkRequest(request: Request, hasAcknowledgements: boolean): void {
+  const { maxBytes, minBytes, maxRecords, maxWaitMs, shareAcquireMode: mode } = request
+  if (request.isRenewAck && [maxBytes, minBytes, maxRecords, maxWaitMs].some((value) => value !== 0))
+    throw new Refused(
+      'INVALID_REQUEST',
+      'with IsRenewAck, MaxBytes, MinBytes, MaxRecords and MaxWaitMs must be 0',
+    )
+  if (request.shareSessionEpoch === shareSessionEpoch.open && hasAcknowledgements)
+    throw new Refused('INVALID_REQUEST', 'the request that opens a share session cannot acknowledge records')
+  if (mode !== shareAcquireMode.batchOptimized && mode !== shareAcquireMode.recordLimit)
+    throw new Refused('INVALID_REQUEST', `there is no share acquire mode ${mode}`)
+}
+
+/** @throws Refused INVALID_SHARE_SESSION_EPOCH, INVALID_REQUEST */
+function updateSession(
+  session: ShareSession,
+  request: Request,
+  added: readonly PartitionId[],
+  { broker }: RequestContext,
+): void {
+  if (request.shareSessionEpoch !== shareSessionEpoch.open) session.advance(request.shareSessionEpoch)
+  const partitionsMax = Math.max(
+    broker.image.topics.partitions,
+    broker.settings.get('lograft.partitions.max'),
+  )
+  for (const id of added) session.add(id, partitionsMax)
+  for (const { topicId, partitions } of request.forgottenTopicsData) {
+    for (const index of partitions) session.forget({ topicId, index })
+  }
+}

@@ -1,0 +1,113 @@
+/** What ShareFetch and ShareAcknowledge have in common: the member, its partitions, and acknowledgements. */
+import { onTopic } from '../../base/acl.ts'
+import { errorCode } from '../../base/error-codes.ts'
+import { Refused } from '../../base/errors.ts'
+import type { PartitionId } from '../../broker/cluster/peer-calls.ts'
+import type { Partition } from '../../broker/partitions/partition.ts'
+import { type AcknowledgementBatch, parseAcknowledgements } from '../../broker/share/acknowledgements.ts'
+import { type Delivery, noLocks } from '../../broker/share/delivery.ts'
+import { partitionKey, type SessionKey } from '../../broker/share/share-session.ts'
+import { checkEnabled } from '../../machines/cluster/features.ts'
+import type { ShareAcknowledge } from '../../protocol/apis/share-acknowledge.ts'
+import type { RequestOf } from '../../protocol/notation.ts'
+import { findPartitionOf } from '../find-partition.ts'
+import type { RequestContext } from '../handler.ts'
+import type { LeaderHints } from '../records/leader-hints.ts'
+import { type ErrorFields, errorFields, noError } from '../request-parts.ts'
+
+type ShareRequest = RequestOf<typeof ShareAcknowledge>
+
+export interface RequestedPartition extends PartitionId {
+  readonly batches: readonly AcknowledgementBatch[]
+}
+
+export interface AcknowledgeResult extends PartitionId {
+  readonly error: ErrorFields
+  /** The delivery whose state this request has written, which proves that no other leader had taken it over. */
+  readonly written: Delivery | null
+}
+
+/** Kafka's limit, the length of a uuid. */
+const memberIdLengthMax = 36
+
+/** @throws Refused UNSUPPORTED_VERSION */
+export function checkShareGroupsEnabled({ broker }: RequestContext): void {
+  checkEnabled(broker.image, 'shareGroups', 'a share group', broker.features.level)
+}
+
+/** @throws Refused UNSUPPORTED_VERSION, INVALID_REQUEST */
+export function sessionKeyOf({ groupId, memberId }: ShareRequest, context: RequestContext): SessionKey {
+  checkShareGroupsEnabled(context)
+  if (groupId === null) throw new Refused('INVALID_REQUEST', 'the group id is null')
+  if (memberId === null || memberId === '' || memberId.length > memberIdLengthMax)
+    throw new Refused('INVALID_REQUEST', `the member id must have 1 to ${memberIdLengthMax} characters`)
+  return { groupId, memberId }
+}
+
+/** Each partition once, with all acknowledgements that the request has for it. */
+export function requestedPartitions({ topics }: ShareRequest): RequestedPartition[] {
+  const byKey = new Map<string, PartitionId & { batches: AcknowledgementBatch[] }>()
+  for (const { topicId, partitions } of topics) {
+    for (const { partitionIndex: index, acknowledgementBatches } of partitions) {
+      const key = partitionKey({ topicId, index })
+      const requested = byKey.get(key) ?? { topicId, index, batches: [] }
+      for (const batch of acknowledgementBatches) requested.batches.push(batch)
+      byKey.set(key, requested)
+    }
+  }
+  return [...byKey.values()]
+}
+
+/**
+ * Finds a partition that this broker leads and the client may read. Topics are authorized here and not by a guard,
+ * because a ShareFetch also covers the partitions of its session, which it does not name.
+ * @throws Refused
+ */
+export function ledPartition(
+  { topicId, index }: PartitionId,
+  { broker, permissions }: RequestContext,
+): Partition {
+  const topic = broker.image.topics.byId(topicId)
+  if (topic === undefined) throw new Refused('UNKNOWN_TOPIC_ID')
+  if (permissions?.check(onTopic('Read', topic.name)) === false)
+    throw new Refused(
+      'TOPIC_AUTHORIZATION_FAILED',
+      'authorization failed: the operation Read on this topic is not allowed',
+    )
+  const partition = findPartitionOf(broker, topic, index)
+  if (typeof partition === 'string') throw new Refused(partition)
+  const refusal = partition.refusal(-1)
+  if (refusal !== null) throw new Refused(refusal)
+  return partition
+}
+
+/** The acknowledgements take effect before the first await. Resolves when they are durable or have failed. */
+export function acknowledgeAll(
+  requested: readonly RequestedPartition[],
+  { groupId, memberId }: SessionKey,
+  isRenewAck: boolean,
+  context: RequestContext,
+): Promise<AcknowledgeResult[]> {
+  return Promise.all(
+    requested.map(async ({ batches, ...id }): Promise<AcknowledgeResult> => {
+      try {
+        const partition = ledPartition(id, context)
+        const acknowledgements = parseAcknowledgements(batches, isRenewAck)
+        if (acknowledgements.length === 0) return { ...id, error: noError, written: null }
+        const delivery = context.broker.shareGroups.find(groupId, partition)
+        if (delivery === undefined) throw noLocks()
+        const isWritten = await delivery.acknowledge(memberId, acknowledgements)
+        return { ...id, error: noError, written: isWritten ? delivery : null }
+      } catch (error) {
+        if (!(error instanceof Refused)) throw error
+        return { ...id, error: errorFields(error), written: null }
+      }
+    }),
+  )
+}
+
+/** The value of `currentLeader` for a partition with these errors. */
+export function leaderHint(hints: LeaderHints, { topicId, index }: PartitionId, ...codes: number[]) {
+  if (!codes.includes(errorCode('NOT_LEADER_OR_FOLLOWER'))) return undefined
+  return hints.of({ id: topicId }, index) ?? { leaderId: -1, leaderEpoch: -1 }
+}

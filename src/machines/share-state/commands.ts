@@ -1,0 +1,118 @@
+/** The commands that read and change the delivery state, and their decisions. The groups machine checks the group. */
+import { Refused } from '../../base/errors.ts'
+import type { ShareChange } from './changes.ts'
+import {
+  listProgress,
+  type SharePartitionId,
+  type ShareProgress,
+  type ShareState,
+  type StoredProgress,
+  storedProgress,
+} from './state.ts'
+
+export interface OpenShareState extends SharePartitionId {
+  readonly topic: string
+  readonly leaderEpoch: number
+  /** The state epoch that the caller replaces. Ownership is taken only if it is still the current one. */
+  readonly replaces: number
+  /** Where the group starts if it has no state. */
+  readonly initialOffset: number
+}
+
+export interface OpenedShareState extends ShareProgress {
+  /** When false, `stateEpoch` is that of the current owner. */
+  readonly isOwned: boolean
+  readonly stateEpoch: number
+  readonly version: number
+}
+
+export interface WriteShareState extends SharePartitionId, ShareProgress {
+  readonly stateEpoch: number
+  readonly version: number
+}
+
+export interface StartOffset {
+  readonly topic: string
+  readonly topicId: string
+  readonly index: number
+  readonly startOffset: number
+}
+
+export type ShareCommand =
+  | ({ readonly type: 'openShareState' } & OpenShareState)
+  | ({ readonly type: 'writeShareState' } & WriteShareState)
+  | { readonly type: 'readShareState'; readonly groupId: string }
+  | { readonly type: 'alterShareOffsets'; readonly groupId: string; readonly offsets: readonly StartOffset[] }
+  | { readonly type: 'deleteShareOffsets'; readonly groupId: string; readonly topicIds: readonly string[] }
+
+export type ShareReplies = {
+  openShareState: OpenedShareState
+  writeShareState: null
+  readShareState: { readonly partitions: readonly (SharePartitionId & StoredProgress)[] }
+  alterShareOffsets: null
+  /** The topics that had state. */
+  deleteShareOffsets: { readonly topicIds: readonly string[] }
+}
+
+interface Outcome {
+  readonly changes: readonly ShareChange[]
+  readonly reply: ShareReplies[keyof ShareReplies]
+}
+
+/** @throws Refused FENCED_STATE_EPOCH */
+export function decideShareCommand(state: Readonly<ShareState>, command: ShareCommand): Outcome {
+  const { groupId } = command
+  switch (command.type) {
+    case 'openShareState':
+      return open(state, command)
+    case 'writeShareState':
+      return write(state, command)
+    case 'readShareState':
+      return { changes: [], reply: { partitions: listProgress(groupId, state.groups.get(groupId)) } }
+    case 'alterShareOffsets': {
+      const reset = { groupId, stateEpoch: state.lastStateEpoch + 1, version: 0, unfinished: [] }
+      const changes = command.offsets.map(({ startOffset, ...partition }): ShareChange => {
+        const leaderEpoch = storedProgress(state, { groupId, ...partition })?.leaderEpoch ?? 0
+        return { type: 'shareStateSet', ...partition, ...reset, leaderEpoch, endOffset: startOffset }
+      })
+      return { changes, reply: null }
+    }
+    case 'deleteShareOffsets': {
+      const topicIds = command.topicIds.filter((topicId) => state.groups.get(groupId)?.has(topicId))
+      const changes: ShareChange[] =
+        topicIds.length > 0 ? [{ type: 'shareTopicsDeleted', groupId, topicIds }] : []
+      return { changes, reply: { topicIds } }
+    }
+  }
+}
+
+function open(state: Readonly<ShareState>, command: OpenShareState): Outcome {
+  const { groupId, topicId, index, topic, leaderEpoch } = command
+  const stored = storedProgress(state, command)
+  if (stored !== undefined && stored.stateEpoch !== command.replaces) {
+    return { changes: [], reply: { ...stored, unfinished: [], isOwned: false } }
+  }
+  const { endOffset = command.initialOffset, unfinished = [], version = 0 } = stored ?? {}
+  const owned = { endOffset, unfinished, version, stateEpoch: state.lastStateEpoch + 1 }
+  return {
+    changes: [{ type: 'shareStateSet', groupId, topicId, index, topic, leaderEpoch, ...owned }],
+    reply: { ...owned, isOwned: true },
+  }
+}
+
+function write(state: Readonly<ShareState>, command: WriteShareState): Outcome {
+  const { groupId, topicId, index, version, endOffset, unfinished } = command
+  const stored = storedProgress(state, command)
+  if (stored?.stateEpoch !== command.stateEpoch) {
+    throw new Refused(
+      'FENCED_STATE_EPOCH',
+      'the delivery state was reset, deleted, or loaded by a different leader',
+    )
+  }
+  // A write that has timed out may arrive after its successor.
+  if (version <= stored.version) return { changes: [], reply: null }
+  return {
+    changes: [{ type: 'shareProgressed', groupId, topicId, index, version, endOffset, unfinished }],
+    reply: null,
+  }
+}
