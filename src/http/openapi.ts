@@ -89,12 +89,13 @@ function declaredResponses({ responses, alsoProduces }: HttpOperation): object {
 }
 
 function errorResponses(
-  { method, errors = [], errorBody }: HttpOperation,
+  { method, params, errors = [], errorBody }: HttpOperation,
   access: RouteAccess | undefined,
 ): object {
   const statuses = [
     // Validation, the check of the Host header, and a bug.
     ...[400, 403, 500],
+    ...(params === undefined ? [] : [414]),
     ...(method === 'GET' ? [] : [413, 415]),
     // Authentication, quotas, and brokers that are unavailable or time out.
     ...(access === 'probe' || access === 'public' ? [] : [401, 429, 503, 504]),

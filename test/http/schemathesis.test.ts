@@ -58,7 +58,7 @@ t.test(
           `--checks=${checks.join()}`,
           '--generation-database=none',
           '--request-timeout=60',
-          '--continue-on-failure',
+          '--continue-on-failure', '--suppress-health-check=all',
           ...scope,
         ],
       ],

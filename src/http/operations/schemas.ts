@@ -35,9 +35,9 @@ export const int64From = (minimum: number, options: SchemaOptions = {}) =>
 
 export const TopicName = Type.String({ minLength: 1, maxLength: 249 })
 export const TopicParams = strict({ topic: TopicName })
-/** Node limits the head of a request to 16 KiB. */
+/** For the router, which counts percent-encoded characters. A schema's own limit is lower, and has a clearer error. */
 export const pathParameterLengthMax = 16_384
-export const GroupParams = strict({ group: Type.String({ minLength: 1, maxLength: pathParameterLengthMax }) })
+export const GroupParams = strict({ group: Type.String({ minLength: 1, maxLength: 1000 }) })
 
 export const listFilter = {
   search: Type.Optional(Type.String({ description: 'only names that contain this text, in any case' })),
