@@ -1,7 +1,7 @@
 /** The OpenAPI 3.1 document, built from the declared operations and their access. */
 import { STATUS_CODES } from 'node:http'
 import type { SwaggerOptions } from '@fastify/swagger'
-import type { TSchema } from '@sinclair/typebox'
+import { type TSchema, Type } from '@sinclair/typebox'
 import type { FastifySchema } from 'fastify'
 import type { HttpPolicy } from './access/policy.ts'
 import { permissionText, type RouteAccess } from './access/route-access.ts'
@@ -30,7 +30,10 @@ export function openApiOptions({ methods, allowsAnonymous }: HttpPolicy): Swagge
       openapi: '3.1.0',
       info: { title: 'lograft', version: '1' },
       // The plugin's types lack mutualTLS, which came with OpenAPI 3.1.
-      components: { securitySchemes: securitySchemes as never },
+      components: {
+        securitySchemes: securitySchemes as never,
+        schemas: { Problem: ProblemDocument as object },
+      },
       security,
     },
     transform: ({ schema, url, route: { config } }) => ({
@@ -104,7 +107,7 @@ function errorResponses(
   // The port rejects a malformed path before it knows the operation, so a problem document is always possible.
   const bodies = {
     ...(errorBody && { 'application/json': errorBody, 'application/vnd.schemaregistry.v1+json': errorBody }),
-    'application/problem+json': ProblemDocument,
+    'application/problem+json': Type.Ref('#/components/schemas/Problem'),
   }
   return Object.fromEntries(statuses.map((status) => responseOf(status, bodies)))
 }

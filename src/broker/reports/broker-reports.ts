@@ -4,6 +4,7 @@ import type { Topic } from '../../machines/cluster/state.ts'
 import type { PeerCall } from '../../protocol/peer/peer-call.ts'
 import { reportCalls } from '../../protocol/peer/report-calls.ts'
 import type { Broker } from '../broker.ts'
+import type { Partition } from '../partitions/partition.ts'
 import type { Traffic } from '../partitions/traffic.ts'
 import type { ClusterReports, Gathered, GroupReport, LoadReport, TopicReport } from '../status.ts'
 import { groupReports } from './group-report.ts'
@@ -106,7 +107,7 @@ export class BrokerReports implements ClusterReports {
 
   #replicasOf({ id, placements }: Topic) {
     return placements
-      .flatMap((_, index) => this.#broker.partition(id, index) ?? [])
-      .filter(({ replica }) => replica.fault === null)
+      .map((_, index) => this.#broker.partition(id, index))
+      .filter((partition): partition is Partition => partition?.replica.fault === null)
   }
 }

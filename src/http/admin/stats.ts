@@ -142,17 +142,16 @@ function groupStats(group: GroupReport, offsets: ClusterOffsets) {
   }
 }
 
+/** Runs for every topic of the cluster. Spreading the parts into the result would take half of a request's time. */
 function topicStats({ metadata, partitions, recordsInPerSecond, bytesInPerSecond }: TopicOffsets) {
-  return {
-    ...topicListing(metadata),
-    ...healthOf(metadata.partitions),
+  return Object.assign(topicListing(metadata), healthOf(metadata.partitions), {
     bytes: sumIfKnown(partitions.map((one) => one?.bytes ?? null)),
     records: sumIfKnown(
       partitions.map((one) => (one === undefined ? null : one.highWatermark - one.logStart)),
     ),
     recordsInPerSecond,
     bytesInPerSecond,
-  }
+  })
 }
 
 function healthOf(partitions: TopicMetadata['partitions']) {
