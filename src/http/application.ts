@@ -20,6 +20,7 @@ import { CallerClients } from './caller-clients.ts'
 import { consoleRoutes } from './console.ts'
 import type { HttpContext } from './context.ts'
 import { healthRoutes } from './health.ts'
+import { parseJsonBodies } from './json-body.ts'
 import { metricsScraper } from './metrics/metrics.ts'
 import { openApiOptions } from './openapi.ts'
 import { monitoringApi } from './operations/monitoring.ts'
@@ -75,13 +76,7 @@ export async function httpApplication(
   guard(app, policy, { clock, authorizer, authentication, clients })
   await app.register(swagger, openApiOptions(policy))
   await nextTurn(clock)
-  // Clients of schema registries have a JSON type of their own. Java's names it even where it sends no body.
-  const parse = app.getDefaultJsonParser('error', 'ignore')
-  for (const type of ['application/json', /^application\/[\w.-]+\+json/]) {
-    app.addContentTypeParser(type, { parseAs: 'string' }, (request, body: string, done) =>
-      body === '' ? done(null) : parse(request, body, done),
-    )
-  }
+  parseJsonBodies(app)
   answerWithProblems(app, onEvent)
   const shutdown = new HttpShutdown(app, clock)
   serve(app, monitoringApi['GET /api/openapi.json'], 'authenticated', async () => app.swagger())

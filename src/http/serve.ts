@@ -24,6 +24,7 @@ type Immutable<T> = unknown extends T ? T : { readonly [Key in keyof T]: Immutab
 type Result<Declared extends HttpOperation> = Immutable<ResponseBody<Declared>> | FastifyReply
 
 const noQuery = strict({})
+const unexpectedBodyBytesMax = 64 * 1024
 
 export function serve<Declared extends HttpOperation>(
   app: FastifyInstance,
@@ -44,7 +45,8 @@ export function serve<Declared extends HttpOperation>(
       ...(body && !operation.isBodyRaw && { body }),
       response: Object.fromEntries(withBody),
     },
-    ...(body === undefined && { preValidation: rejectBody }),
+    ...(operation.bodyBytesMax !== undefined && { bodyLimit: operation.bodyBytesMax }),
+    ...(body === undefined && { preValidation: rejectBody, bodyLimit: unexpectedBodyBytesMax }),
     handler: handler as RouteHandlerMethod,
   })
 }

@@ -19,7 +19,7 @@ interface Documented {
   readonly responses: Record<string, { readonly content?: Content }>
 }
 
-const { request } = await startHttp(t)
+const { request, url } = await startHttp(t)
 const { paths } = (await request('GET', '/api/openapi.json')).body as {
   paths: Record<string, Record<string, Documented>>
 }
@@ -122,4 +122,20 @@ t.test('a path may end with a slash', async (t) => {
 t.test('a malformed path gets a problem document', async (t) => {
   const { status, headers } = await request('GET', '/api/topics/%E0%A4%A')
   t.match([status, headers.get('content-type')], [400, /^application\/problem\+json/])
+})
+
+t.test('a body may have a byte-order mark or be UTF-16, and a different encoding is named', async (t) => {
+  const post = (body: Buffer) =>
+    fetch(`${url}/api/topics`, { method: 'POST', headers: { 'content-type': 'application/json' }, body })
+  const text = (name: string) => `\uFEFF${JSON.stringify({ name })}\r\n`
+  const bodies = [
+    Buffer.from(text('a')),
+    Buffer.from(text('b'), 'utf16le'),
+    Buffer.from(text('c'), 'utf16le').swap16(),
+  ]
+  for (const body of bodies) t.equal((await post(body)).status, 201)
+  t.match(await (await post(Buffer.from('{"name":"é"}', 'latin1'))).json(), {
+    status: 400,
+    detail: /not valid UTF-8/,
+  })
 })

@@ -16,7 +16,7 @@ import { partitionsWithLeaders, readerOf, topicMetadataOf } from './leaders.ts'
 import { pageByName } from './paging.ts'
 import { lagAt, offsetsOf, sumIfKnown, type TopicOffsets } from './topic-offsets.ts'
 
-export const groupTypeOf = ({ type }: { groupId: string; type?: string }): Static<typeof GroupTypeName> =>
+export const groupTypeOf = ({ type }: { type: string }): Static<typeof GroupTypeName> =>
   type === 'consumer' || type === 'share' ? type : 'classic'
 
 export function groupRoutes(app: FastifyInstance, { clock, reports }: HttpContext): void {
@@ -29,13 +29,17 @@ export function groupRoutes(app: FastifyInstance, { clock, reports }: HttpContex
   serve(app, groupApi['GET /api/groups/:group'], needsGroup('Describe'), async (request) => {
     const group = await readerOf(request).describeGroup(request.params.group)
     const partitions = await progressOf(group, request, reports)
+    const epochOf = (epoch: number) => (group.type === 'classic' ? null : epoch)
     const seconds = await lagSecondsOf(partitions, callerOf(request), clock)
     return {
       ...group,
-      type: groupTypeOf(group),
-      groupEpoch: null,
-      assignmentEpoch: null,
-      members: group.members.map((member) => ({ ...member, memberEpoch: null })),
+      groupEpoch: epochOf(group.groupEpoch),
+      assignmentEpoch: epochOf(group.assignmentEpoch),
+      members: group.members.map(({ memberEpoch, targetAssignment, ...member }) => ({
+        ...member,
+        memberEpoch: epochOf(memberEpoch),
+        ...(group.type === 'consumer' && { targetAssignment }),
+      })),
       partitions: partitions.map((partition, i) => ({ ...partition, lagSeconds: seconds[i] ?? null })),
     }
   })

@@ -2,6 +2,7 @@
 import { Type } from '@sinclair/typebox'
 import { operations } from './operation.ts'
 import {
+  adminBodyBytesMax,
   GroupParams,
   int32From,
   int64From,
@@ -17,7 +18,8 @@ import {
   TopicParams,
 } from './schemas.ts'
 
-export const GroupTypeName = oneOfStrings(['classic', 'consumer', 'share'], {
+const groupTypeNames = ['classic', 'consumer', 'share'] as const
+export const GroupTypeName = oneOfStrings(groupTypeNames, {
   description: 'classic: JoinGroup and SyncGroup; consumer: KIP-848; share: KIP-932',
 })
 
@@ -56,7 +58,7 @@ const Group = Type.Object({
         description: 'the age of the next record to process; null when unknown, or without Read on the topic',
       }),
       memberId: nullableString({
-        description: 'in a share group, one of the members that share the partition',
+        description: 'its owner; the partitions of a share group have none',
       }),
     }),
   ),
@@ -80,6 +82,11 @@ const Reset = strict({
   ),
   partitions: Type.Optional(
     Type.Array(strict({ topic: TopicName, partition: int32From(0) }), { minItems: 1 }),
+  ),
+  type: Type.Optional(
+    oneOfStrings(groupTypeNames, {
+      description: "'share' creates a share group where there is no group yet",
+    }),
   ),
   dryRun: Type.Optional(
     Type.Boolean({ default: false, description: 'return what would change, and change nothing' }),
@@ -136,6 +143,7 @@ export const groupApi = operations('groups', {
     summary: 'Reset the offsets of a group without members, or preview the reset',
     params: GroupParams,
     body: Reset,
+    bodyBytesMax: adminBodyBytesMax,
     responses: { 200: Type.Array(ResetOffset) },
     errors: [404, 409],
   },

@@ -18,6 +18,8 @@ export interface OperationDeclaration {
   readonly body?: TSchema
   /** The handler gets the bytes of the body, and validates them itself. */
   readonly isBodyRaw?: boolean
+  /** Where it is lower than the port's limit. A body is parsed on the event loop, so 16 MiB would stall the broker. */
+  readonly bodyBytesMax?: number
   /** The JSON responses by status; null for one without such a body. */
   readonly responses: { readonly [status: number]: TSchema | null }
   /** The statuses of errors, apart from those that openapi.ts adds to every operation. */

@@ -33,6 +33,8 @@ export const int32From = (minimum: number, options: SchemaOptions = {}) =>
 export const int64From = (minimum: number, options: SchemaOptions = {}) =>
   Type.Integer({ minimum, maximum: Number.MAX_SAFE_INTEGER, ...options })
 
+export const adminBodyBytesMax = 1024 * 1024
+
 export const TopicName = Type.String({ minLength: 1, maxLength: 249 })
 export const TopicParams = strict({ topic: TopicName })
 /** For the router, which counts percent-encoded characters. A schema's own limit is lower, and has a clearer error. */

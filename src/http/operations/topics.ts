@@ -2,6 +2,7 @@
 import { Type } from '@sinclair/typebox'
 import { operations } from './operation.ts'
 import {
+  adminBodyBytesMax,
   int32From,
   nullableInteger,
   PageQuery,
@@ -67,6 +68,7 @@ export const topicApi = operations('topics', {
     id: 'createTopic',
     summary: 'Create a topic',
     body: NewTopic,
+    bodyBytesMax: adminBodyBytesMax,
     responses: { 201: Type.Object({ ...identity, ...counts }) },
     errors: [409],
   },
@@ -96,6 +98,7 @@ export const topicApi = operations('topics', {
     summary: 'Change configs of a topic',
     params: TopicParams,
     body: ConfigChanges,
+    bodyBytesMax: adminBodyBytesMax,
     responses: { 204: null },
     errors: [404, 409],
   },

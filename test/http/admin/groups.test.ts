@@ -1,6 +1,7 @@
 /** Groups over HTTP and in the metrics. */
-import t from 'tap'
+import t, { type Test } from 'tap'
 import type { ResponseFrom } from '../../../src/http/operations/all.ts'
+import { until } from '../../until.ts'
 import { startHttp } from '../fixture.ts'
 
 const { request, client } = await startHttp(t, { 'offsets.topic.num.partitions': '2' })
@@ -25,6 +26,21 @@ const samples = async (pattern: RegExp) =>
     .split('\n')
     .filter((line) => pattern.test(line))
 
+async function resetAndDeleteAfter(t: Test, group: string, leave: () => Promise<void>): Promise<void> {
+  const remove = () => request('DELETE', `/api/groups/${group}`)
+  for (const { body } of [await reset(group, { to: 'end' }), await remove()])
+    t.match(body, { status: 409, code: 'NON_EMPTY_GROUP' })
+  await leave()
+  await reset(group, { to: 'end' })
+  t.hasStrict(
+    (await describe(group)).partitions,
+    [0, 1].map(() => ({ committed: 3, lag: 0, lagSeconds: 0 })),
+  )
+  t.equal((await remove()).status, 204)
+  t.match(await describe(group), { status: 404 })
+  t.strictSame(await samples(new RegExp(`"${group}"`)), [])
+}
+
 t.test('a reset goes to a time or shifts offsets, and its preview changes nothing', async (t) => {
   await reset('billing', { to: { timestamp: 1500 }, topics: ['orders'] })
   const shift = { to: { shiftBy: 5 }, partitions: [{ topic: 'orders', partition: 1 }] }
@@ -45,7 +61,7 @@ t.test('an invalid reset names its cause and changes nothing', async (t) => {
     [
       { to: 'end', dryrun: true },
       400,
-      /unknown field 'dryrun' \(it accepts to, topics, partitions, dryRun\)/,
+      /unknown field 'dryrun' \(it accepts to, topics, partitions, type, dryRun\)/,
     ],
     [{ to: 'end', topics: ['orders'], partitions }, 400, /both topics and partitions/],
     [{ to: 'end', partitions }, 404, /has 2 partitions/],
@@ -72,15 +88,36 @@ t.test('a topic that was created again has neither the lag nor the consumers of 
   t.strictSame(await samples(/^lograft_group_lag.*again/), [])
 })
 
-t.test('the metrics hold the lag of every one of many groups', async (t) => {
-  const partitions = [{ topic: 'orders', partition: 0 }]
-  for (let from = 0; from < 520; from += 40)
-    await Promise.all(
-      Array.from({ length: 40 }, (_, i) => admin.resetOffsets(`many${from + i}`, { partitions, to: 2 })),
-    )
-  t.equal((await samples(/^lograft_group_lag_records\{group="many\d+",topic="orders"\} 1$/)).length, 520)
-  t.match((await request('GET', '/api/stats/groups?search=many&offset=519')).body, {
-    total: 520,
-    items: { length: 1 },
-  })
-})
+t.test(
+  'a consumer group has epochs and assignments, and is reset and deleted once it is empty',
+  async (t) => {
+    await reset('modern', { to: 1, topics: ['orders'] })
+    const consumer = client.consumer({ groupId: 'modern', groupProtocol: 'consumer', topics: ['orders'] })
+    t.teardown(() => consumer.close())
+    await consumer[Symbol.asyncIterator]().next()
+    await until('the group is stable', async () => (await describe('modern')).state === 'Stable')
+    const group = await describe('modern')
+    const { groupEpoch, members } = group
+    const assignment = [0, 1].map((partition) => ({ topic: 'orders', partition }))
+    t.ok((groupEpoch ?? 0) > 0)
+    t.hasStrict(group, {
+      type: 'consumer',
+      assignmentEpoch: groupEpoch,
+      members: [{ memberEpoch: groupEpoch, assignment, targetAssignment: assignment }],
+      partitions: assignment.map(() => ({ committed: 1, lag: 2, memberId: members[0]?.memberId })),
+    })
+    t.hasStrict(await describe('billing'), { type: 'classic', groupEpoch: null })
+    t.hasStrict((await request('GET', '/api/groups?search=modern')).body, { items: [{ type: 'consumer' }] })
+    t.hasStrict((await request('GET', '/api/stats/groups?type=consumer')).body, {
+      total: 1,
+      items: [{ groupId: 'modern', state: 'Stable', members: 1, lag: 4 }],
+    })
+    t.strictSame(await samples(/"modern"|type="consumer"/), [
+      'lograft_group_lag_records{group="modern",topic="orders"} 4',
+      'lograft_groups{type="consumer",state="Stable"} 1',
+      'lograft_group_members{group="modern",type="consumer"} 1',
+      `lograft_group_epoch{group="modern",type="consumer"} ${groupEpoch}`,
+    ])
+    await resetAndDeleteAfter(t, 'modern', () => consumer.close())
+  },
+)

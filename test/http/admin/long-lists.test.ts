@@ -1,4 +1,4 @@
-// @integration creates 2,000 topics
+// @integration creates 2,000 topics and 520 groups
 import t from 'tap'
 import type { ResponseFrom } from '../../../src/http/operations/all.ts'
 import { startHttp } from '../fixture.ts'
@@ -24,4 +24,15 @@ t.test('each of 2,000 topics is found by search, by sorting and by paging', asyn
     String((await request('GET', '/metrics')).body),
     'lograft_records_committed_total{topic="(others)"} 1\n',
   )
+})
+
+t.test('the metrics hold the lag of each of 520 groups', async (t) => {
+  const { request, client } = await startHttp(t, { 'offsets.topic.num.partitions': '2' })
+  await client.producer().send({ topic: 'orders', value: 'x' })
+  const reset = (i: number) => client.admin().resetOffsets(`g${i}`, { topics: ['orders'], to: 'beginning' })
+  for (let from = 0; from < 520; from += 40)
+    await Promise.all(Array.from({ length: 40 }, (_, i) => reset(from + i)))
+  const metrics = String((await request('GET', '/metrics')).body)
+  t.equal(metrics.match(/^lograft_group_lag_records\{group="g\d+",topic="orders"\} 1$/gm)?.length, 520)
+  t.match((await request('GET', '/api/stats/groups?offset=519')).body, { total: 520, items: { length: 1 } })
 })
