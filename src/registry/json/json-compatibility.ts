@@ -5,70 +5,29 @@
  * sentence says so.
  * @source io.confluent.kafka.schemaregistry.json.diff, SchemaDiff and its like
  */
-
-import { type Json, type JsonObject, rewriteJson, sortedJson } from '../json-text.ts'
+import { type Json, rewriteJson, sortedJson } from '../json-text.ts'
 import type { SchemaType } from '../schema-type.ts'
 import {
-  isObject,
-  type JsonSchema,
-  type JsonShape,
-  ownValue,
-  parseJsonSchema,
-  type Subschema,
-  shapeOf,
-} from './json-schema.ts'
+  compareKeywords,
+  dependenciesOf,
+  itemsOf,
+  objectAt,
+  otherPropertiesOf,
+  type Problem,
+  problem,
+  requiredOf,
+} from './json-keywords.ts'
+import { isObject, type JsonSchema, ownValue, parseJsonSchema } from './json-schema.ts'
+import { type Combined, type JsonShape, type Simple, shapeOf } from './json-shapes.ts'
 import { jsonCodec } from './json-values.ts'
+import { matchParts } from './part-matching.ts'
 import { isCostly, matchingNames } from './pattern-match.ts'
+import { RecursiveCheck, TooLarge } from './recursive-check.ts'
 
-interface Problem {
-  /** Below the schemas that were compared, as a JSON pointer. */
-  readonly path: string
-  readonly text: string
-}
-
-type Typed = Extract<JsonShape, { keywords: JsonObject }>
-type Combined = Extract<JsonShape, { kind: 'combined' }>
-
-/** Comparing blocks the broker's event loop; this many pairs of schemas take some 10 ms. */
-const comparisonsMax = 20_000
-/** Of one pair of schemas. One that is used in many places would multiply them. */
+/** For one pair of schemas. A schema that is used in many places would multiply them. */
 const problemsMax = 100
-/** How many comparisons such a pattern stands for. */
-const costlyPattern = 500
-
-/** Keywords that limit a value from above or from below, by the type that they belong to. */
-const limits: Readonly<Record<string, readonly (readonly [string, 'max' | 'min'])[]>> = {
-  string: [
-    ['maxLength', 'max'],
-    ['minLength', 'min'],
-  ],
-  number: [
-    ['maximum', 'max'],
-    ['minimum', 'min'],
-    ['exclusiveMaximum', 'max'],
-    ['exclusiveMinimum', 'min'],
-  ],
-  object: [
-    ['maxProperties', 'max'],
-    ['minProperties', 'min'],
-  ],
-  array: [
-    ['maxItems', 'max'],
-    ['minItems', 'min'],
-  ],
-}
-
-/**
- * The reader may lack them or have the same; what another value means for old data is not decidable in
- * general.
- */
-const undecidable: Readonly<Record<string, readonly string[]>> = {
-  string: ['pattern'],
-  object: ['propertyNames', 'unevaluatedProperties'],
-  array: ['contains', 'minContains', 'maxContains', 'unevaluatedItems'],
-  if: ['if', 'then', 'else'],
-  const: ['const'],
-}
+/** The number of comparisons that a pattern with backtracking stands for. */
+const costlyPatternSteps = 2_000
 
 export const jsonSchema: SchemaType<JsonSchema> = {
   parse: parseJsonSchema,
@@ -77,307 +36,260 @@ export const jsonSchema: SchemaType<JsonSchema> = {
   fieldNames: ({ root: { json } }) =>
     isObject(json) && isObject(json.properties) ? Object.keys(json.properties) : [],
   incompatibilities(reader, writer) {
-    const problems = new Comparison(reader, writer).compare(reader.root, writer.root)
-    return problems.map(({ path, text }) => `${text} at '#${path || '/'}'`)
+    try {
+      const problems = new Comparison().run(
+        shapeOf(reader, reader.root.json),
+        shapeOf(writer, writer.root.json),
+      )
+      return problems.map(({ path, text }) => `${text} at '#${path || '/'}'`)
+    } catch (error) {
+      if (error instanceof TooLarge) return ['the schemas are too large to be compared']
+      throw error
+    }
   },
 }
 
 class Comparison {
-  readonly #reader: JsonSchema
-  readonly #writer: JsonSchema
-  /** Every pair is compared once. While that is under way it counts as compatible, so that recursion ends. */
-  readonly #compared = new Map<JsonShape, Map<JsonShape, readonly Problem[]>>()
-  #count = 0
-  /** The same schemas with their roles exchanged. */
-  #reverse: Comparison | null
+  readonly #check = new RecursiveCheck<JsonShape, Problem>((reader, writer) =>
+    this.#compareOnce(reader, writer).slice(0, problemsMax),
+  )
 
-  constructor(reader: JsonSchema, writer: JsonSchema, reverse: Comparison | null = null) {
-    this.#reader = reader
-    this.#writer = writer
-    this.#reverse = reverse
+  run(reader: JsonShape, writer: JsonShape): readonly Problem[] {
+    return this.#check.run(reader, writer)
   }
 
-  compare(reader: Subschema, writer: Subschema): readonly Problem[] {
-    return this.#compareShapes(shapeOf(this.#reader, reader), shapeOf(this.#writer, writer))
+  #compare(reader: JsonShape, writer: JsonShape): readonly Problem[] {
+    this.#check.spend(1)
+    // Remembering a pair of scalars would cost more than comparing it.
+    return isScalar(reader) && isScalar(writer)
+      ? this.#compareOnce(reader, writer)
+      : this.#check.pair(reader, writer)
   }
 
-  #compareShapes(reader: JsonShape, writer: JsonShape): readonly Problem[] {
-    const ofReader = this.#compared.get(reader) ?? new Map<JsonShape, readonly Problem[]>()
-    this.#compared.set(reader, ofReader)
-    const known = ofReader.get(writer)
-    if (known !== undefined) return known
-    if (++this.#count > comparisonsMax) return [problem('the schemas are too large to be compared')]
-    ofReader.set(writer, [])
-    const problems = this.#compareAnew(reader, writer).slice(0, problemsMax)
-    ofReader.set(writer, problems)
-    return problems
+  #fits(reader: JsonShape, writer: JsonShape): boolean {
+    return this.#compare(reader, writer).length === 0
   }
 
-  #compareAnew(reader: JsonShape, writer: JsonShape): readonly Problem[] {
+  /** Compares a subschema of each shape. */
+  #inner(
+    reader: Simple,
+    now: Json | undefined,
+    writer: Simple,
+    before: Json | undefined,
+  ): readonly Problem[] {
+    return this.#compare(shapeOf(reader.schema, now), shapeOf(writer.schema, before))
+  }
+
+  #keyword(name: string, reader: Simple, writer: Simple): readonly Problem[] {
+    return below(`/${name}`, this.#inner(reader, reader.keywords[name], writer, writer.keywords[name]))
+  }
+
+  #compareOnce(reader: JsonShape, writer: JsonShape): readonly Problem[] {
     if (reader.kind === 'anything' || writer.kind === 'nothing') return []
-    if (reader.kind === 'combined' && writer.kind === 'combined') return this.#compareCombined(reader, writer)
+    if (reader.kind === 'combined' && writer.kind === 'combined') {
+      const problems = this.#compareCombined(reader, writer)
+      return problems.length === 0 || this.#fitsAcrossLevels(reader, writer) ? [] : problems
+    }
     if (reader.kind === 'combined') {
-      const problems = reader.parts.map((part) => this.#compareShapes(part, writer))
-      if (reader.criterion === 'allOf' || reader.parts.length === 1) return problems.flat()
-      if (problems.some(({ length }) => length === 0)) return []
+      if (reader.criterion === 'allOf' || reader.parts.length === 1)
+        return reader.parts.flatMap((part) => this.#compare(part, writer))
+      if (reader.parts.some((part) => this.#fits(part, writer))) return []
       return [problem(`${reader.criterion} has no choice that allows ${nameOf(writer)}`)]
     }
     if (writer.kind === 'combined') {
-      const problems = writer.parts.map((part) => this.#compareShapes(reader, part))
-      // What meets all conditions of the writer meets each of them.
-      if (writer.criterion === 'allOf' && problems.some(({ length }) => length === 0)) return []
-      return problems.flat()
+      // A value that meets all conditions of the writer meets each of them.
+      if (writer.criterion === 'allOf' && writer.parts.some((part) => this.#fits(reader, part))) return []
+      return writer.parts.flatMap((part) => this.#compare(reader, part))
     }
-    if (reader.kind !== writer.kind || !('keywords' in reader && 'keywords' in writer)) {
-      return [problem(`the type has changed from ${nameOf(writer)} to ${nameOf(reader)}`)]
+    if ('keywords' in reader && 'keywords' in writer) {
+      if (reader.kind === writer.kind)
+        return [...compareKeywords(reader, writer), ...this.#compareInner(reader, writer)]
+      // Kafka Connect writes a decimal as a number or as base64, and reads both.
+      if ([reader, writer].every(({ keywords }) => keywords['connect.type'] === 'bytes')) return []
     }
-    return [...compareKeywords(reader, writer), ...this.#compareInner(reader, writer)]
+    return [problem(`the type has changed from ${nameOf(writer)} to ${nameOf(reader)}`)]
   }
 
-  #compareInner(reader: Typed, writer: Typed): readonly Problem[] {
+  #compareInner(reader: Simple, writer: Simple): readonly Problem[] {
     switch (reader.kind) {
       case 'object':
         return [
           ...this.#compareProperties(reader, writer),
           ...this.#compareDependencies(reader, writer),
-          ...this.#comparePatterns(reader, writer),
-          ...this.#compareAdditionalProperties(reader, writer),
+          ...this.#compareOtherProperties(reader, writer),
+          ...this.#keyword('propertyNames', reader, writer),
         ]
       case 'array':
-        return this.#compareItems(reader, writer)
-      case 'not': {
-        // What is forbidden may only shrink: here the reader's part must fit into the writer's.
-        this.#reverse ??= new Comparison(this.#writer, this.#reader, this)
-        const isNarrower = this.#reverse.compare(at(writer, 'not'), at(reader, 'not')).length === 0
-        return isNarrower ? [] : [problem("more values are forbidden by 'not'", '/not')]
-      }
+        return [...this.#compareItems(reader, writer), ...this.#compareContains(reader, writer)]
+      case 'not':
+        // What is forbidden may only shrink, so the roles are exchanged.
+        if (this.#keyword('not', writer, reader).length === 0) return []
+        return [problem("more values are forbidden by 'not'", '/not')]
+      case 'if':
+        if (this.#keyword('if', reader, writer).length + this.#keyword('if', writer, reader).length > 0)
+          return [problem('the condition has changed, which may reject old data (not decidable)', '/if')]
+        return [...this.#keyword('then', reader, writer), ...this.#keyword('else', reader, writer)]
       default:
         return []
     }
   }
 
   #compareCombined(reader: Combined, writer: Combined): readonly Problem[] {
-    const isSingle = (shape: Combined): boolean => shape.parts.length === 1
+    const [now, before] = [reader.parts.length, writer.parts.length]
     const isAllowed =
       reader.criterion === writer.criterion ||
       reader.criterion === 'anyOf' ||
-      (isSingle(writer) && (reader.criterion === 'oneOf' || isSingle(reader)))
+      (before === 1 && (reader.criterion === 'oneOf' || now === 1)) ||
+      (now === 1 && writer.criterion === 'allOf')
     if (!isAllowed) return [problem(`${writer.criterion} has changed to ${reader.criterion}`)]
-    const problems: Problem[] = []
-    const [more, fewer] = [
-      reader.parts.length > writer.parts.length,
-      reader.parts.length < writer.parts.length,
-    ]
-    if (more && reader.criterion === 'allOf') problems.push(problem('values must meet more conditions'))
-    if (fewer && reader.criterion !== 'allOf') problems.push(problem(`${reader.criterion} has fewer choices`))
-
-    const partnerOf = matchParts(
-      writer.parts,
-      reader.parts,
-      (writerPart, readerPart) => this.#compareShapes(readerPart, writerPart).length === 0,
+    if (now > before && reader.criterion === 'allOf') return [problem('values must meet more conditions')]
+    if (now < before && writer.criterion !== 'allOf')
+      return [problem(`${reader.criterion} has fewer choices`)]
+    const lostMax = Math.max(0, before - now)
+    const { lost, free } = matchParts(reader.parts, writer.parts, lostMax, (one, other) =>
+      this.#fits(one, other),
     )
-    if (partnerOf.size >= Math.min(reader.parts.length, writer.parts.length)) return problems
-    // Names the reason where there is one part that the other one must have become.
-    const taken = new Set(partnerOf.keys())
-    const left = reader.parts.filter((part) => !taken.has(part))
-    const lost = writer.parts.filter((part) => ![...partnerOf.values()].includes(part))
+    if (lost.length <= lostMax) return []
+    // The reason can be named where only one of the reader's parts can be the successor.
     const reasons = lost.flatMap((part) => {
-      const [same, other] = left.filter(({ kind }) => kind === part.kind)
-      return same === undefined || other !== undefined ? [] : this.#compareShapes(same, part)
+      const [same, other] = free.filter(({ kind }) => kind === part.kind)
+      return same === undefined || other !== undefined ? [] : this.#compare(same, part)
     })
-    return [...problems, ...(reasons.length > 0 ? reasons : [problem(`${reader.criterion} has other parts`)])]
+    return reasons.length > 0 ? reasons : [problem(`${reader.criterion} has other parts`)]
   }
 
-  #compareProperties(reader: Typed, writer: Typed): readonly Problem[] {
-    const [readerProperties, writerProperties] = [propertiesOf(reader), propertiesOf(writer)]
-    const names = new Set([...Object.keys(writerProperties), ...Object.keys(readerProperties)])
-    const patterns = [...Object.keys(patternsOf(reader)), ...Object.keys(patternsOf(writer))]
-    this.#count += patterns.filter(isCostly).length * costlyPattern
-    const [othersOfReader, othersOfWriter] = [othersOf(reader, [...names]), othersOf(writer, [...names])]
-    return [...names].flatMap((name) => {
-      const [inReader, inWriter] = [ownValue(readerProperties, name), ownValue(writerProperties, name)]
-      // Where a schema does not name the property, what it says about all others counts.
-      const now = { json: inReader ?? othersOfReader(name), base: reader.base }
-      const before = { json: inWriter ?? othersOfWriter(name), base: writer.base }
-      const inner = this.compare(now, before)
-      const path = `/properties/${name}`
-      const problems: Problem[] = []
+  /** Covers a combination that has moved into or out of another, as when an enum of strings becomes nullable. */
+  #fitsAcrossLevels(reader: Combined, writer: Combined): boolean {
+    if (reader.criterion === 'allOf' && writer.criterion !== 'allOf')
+      return reader.parts.every((part) => this.#fits(part, writer))
+    if (reader.criterion === 'allOf') return false
+    const isNested = (part: JsonShape): boolean =>
+      part.kind === 'combined' && part.criterion === writer.criterion
+    if (writer.criterion !== 'allOf')
+      return reader.parts.some((part) => isNested(part) && this.#fits(part, writer))
+    return (
+      reader.parts.some((part) => this.#fits(part, writer)) ||
+      writer.parts.some((part) => this.#fits(reader, part))
+    )
+  }
+
+  #compareProperties(reader: Simple, writer: Simple): readonly Problem[] {
+    const [readerProperties, writerProperties] = [
+      objectAt(reader, 'properties'),
+      objectAt(writer, 'properties'),
+    ]
+    const names = [...new Set([...Object.keys(writerProperties), ...Object.keys(readerProperties)])]
+    const [ofReader, ofWriter] = [this.#propertySchemas(reader, names), this.#propertySchemas(writer, names)]
+    const [required, wasRequired] = [requiredOf(reader), requiredOf(writer)]
+    return names.flatMap((name) => {
+      const [now, before] = [ofReader(name), ofWriter(name)]
+      const inner = this.#inner(reader, now, writer, before)
+      const at = (text: string): Problem[] => [
+        problem(`the property '${name}' ${text}`, `/properties/${name}`),
+      ]
       if (inner.length === 0) {
         const isNewlyRequired =
-          inReader !== undefined && isRequired(reader, name) && !isRequired(writer, name)
-        if (!isNewlyRequired || (isObject(inReader) && inReader.default !== undefined)) return []
-        problems.push(problem(`the property '${name}' has become required and has no default value`))
-      } else if (inWriter === undefined && before.json === true) {
-        problems.push(
-          problem(
-            `the property '${name}' is new, but the other schema already allows it with any value, ` +
-              "because its 'additionalProperties' is not false",
-          ),
+          Object.hasOwn(readerProperties, name) && required.has(name) && !wasRequired.has(name)
+        return isNewlyRequired && !hasDefault(reader, now)
+          ? at('has become required and has no default value')
+          : []
+      }
+      if (before === true && !Object.hasOwn(writerProperties, name))
+        return at(
+          "is new, but the other schema already allows it with any value, because its 'additionalProperties' is not false",
         )
-      } else if (now.json === false) {
-        problems.push(problem(`the property '${name}' is gone, and no others are allowed`))
-      } else problems.push(...inner)
-      return below(path, problems)
+      return now === false ? at('is gone, and no others are allowed') : below(`/properties/${name}`, inner)
     })
   }
 
-  #comparePatterns(reader: Typed, writer: Typed): readonly Problem[] {
-    const [ofReader, ofWriter] = [patternsOf(reader), patternsOf(writer)]
-    const patterns = new Set([...Object.keys(ofReader), ...Object.keys(ofWriter)])
-    return [...patterns].flatMap((pattern) => {
-      const now = { json: ownValue(ofReader, pattern) ?? restOf(reader), base: reader.base }
-      const before = { json: ownValue(ofWriter, pattern) ?? restOf(writer), base: writer.base }
-      return below(`/patternProperties/${pattern}`, this.compare(now, before))
+  /** Where a schema does not name a property, its patterns and its rule for all others apply. */
+  #propertySchemas(shape: Simple, names: readonly string[]): (name: string) => Json {
+    const properties = objectAt(shape, 'properties')
+    const unnamed = names.filter((name) => !Object.hasOwn(properties, name))
+    const patterns = unnamed.length === 0 ? [] : Object.entries(objectAt(shape, 'patternProperties'))
+    const matched = patterns.map(([pattern, json]) => {
+      this.#check.spend(unnamed.length + (isCostly(pattern) ? costlyPatternSteps : 0))
+      return { found: matchingNames(pattern, unnamed), json }
     })
+    return (name) =>
+      ownValue(properties, name) ??
+      matched.find(({ found }) => found.has(name))?.json ??
+      otherPropertiesOf(shape)
   }
 
-  #compareDependencies(reader: Typed, writer: Typed): readonly Problem[] {
-    const [readerDependencies, writerDependencies] = [dependenciesOf(reader), dependenciesOf(writer)]
-    return Object.entries(readerDependencies).flatMap(([name, json]) => {
+  #compareOtherProperties(reader: Simple, writer: Simple): readonly Problem[] {
+    const [now, before] = [otherPropertiesOf(reader), otherPropertiesOf(writer)]
+    const [ofReader, ofWriter] = [
+      objectAt(reader, 'patternProperties'),
+      objectAt(writer, 'patternProperties'),
+    ]
+    const patterns = Object.keys({ ...ofReader, ...ofWriter }).flatMap((pattern) =>
+      below(
+        `/patternProperties/${pattern}`,
+        this.#inner(
+          reader,
+          ownValue(ofReader, pattern) ?? now,
+          writer,
+          ownValue(ofWriter, pattern) ?? before,
+        ),
+      ),
+    )
+    const inner = this.#inner(reader, now, writer, before)
+    const others =
+      now === false && inner.length > 0 ? [problem('other properties are no longer allowed')] : inner
+    const keyword =
+      'additionalProperties' in reader.keywords ? 'additionalProperties' : 'unevaluatedProperties'
+    return [...patterns, ...below(`/${keyword}`, others)]
+  }
+
+  #compareDependencies(reader: Simple, writer: Simple): readonly Problem[] {
+    const written = dependenciesOf(writer)
+    const lists = new Map(written.filter(([, json]) => Array.isArray(json)))
+    const schemas = new Map(written.filter(([, json]) => !Array.isArray(json)))
+    return dependenciesOf(reader).flatMap(([name, json]) => {
       const path = `/dependencies/${name}`
-      const before = ownValue(writerDependencies, name)
       if (Array.isArray(json)) {
-        const known: readonly Json[] = Array.isArray(before) ? before : []
-        return json.every((other: Json) => known.includes(other))
+        const known = new Set([lists.get(name)].flat())
+        return json.every((other) => known.has(other))
           ? []
           : [problem(`'${name}' needs more properties beside it`, path)]
       }
-      if (before === undefined) return [problem(`'${name}' has a new condition`, path)]
-      return below(path, this.compare({ json, base: reader.base }, { json: before, base: writer.base }))
+      if (!schemas.has(name)) return [problem(`'${name}' has a new condition`, path)]
+      return below(path, this.#inner(reader, json, writer, schemas.get(name)))
     })
   }
 
-  #compareItems(reader: Typed, writer: Typed): readonly Problem[] {
-    const [readerItems, writerItems] = [itemsOf(reader), itemsOf(writer)]
+  #compareItems(reader: Simple, writer: Simple): readonly Problem[] {
+    const [now, before] = [itemsOf(reader), itemsOf(writer)]
     const compareAt = (index: number): readonly Problem[] =>
-      this.compare(
-        { json: readerItems.first[index] ?? readerItems.rest, base: reader.base },
-        { json: writerItems.first[index] ?? writerItems.rest, base: writer.base },
-      )
-    const count = Math.max(readerItems.first.length, writerItems.first.length)
+      this.#inner(reader, now.first[index] ?? now.rest, writer, before.first[index] ?? before.rest)
+    const count = Math.max(now.first.length, before.first.length)
     const listed = Array.from({ length: count }, (_, index) => below(`/items/${index}`, compareAt(index)))
-    const isUniqueNow = reader.keywords.uniqueItems === true && writer.keywords.uniqueItems !== true
-    return [
-      ...listed.flat(),
-      ...below('/items', compareAt(count)),
-      ...(isUniqueNow ? [problem('items must be unique now', '/uniqueItems')] : []),
-    ]
+    return [...listed.flat(), ...below('/items', compareAt(count))]
   }
 
-  #compareAdditionalProperties(reader: Typed, writer: Typed): readonly Problem[] {
-    const path = '/additionalProperties'
-    const inner = this.compare(at(reader, 'additionalProperties'), at(writer, 'additionalProperties'))
-    const isClosedNow = reader.keywords.additionalProperties === false && inner.length > 0
-    return isClosedNow ? [problem('other properties are no longer allowed', path)] : below(path, inner)
+  #compareContains(reader: Simple, writer: Simple): readonly Problem[] {
+    if (reader.keywords.contains === undefined) return []
+    const { contains, minContains } = writer.keywords
+    if (contains === undefined || (minContains === 0 && reader.keywords.minContains !== 0))
+      return [problem('an item of this kind is required now', '/contains')]
+    // More items may match a wider schema than `maxContains` allows.
+    const wider = reader.keywords.maxContains === undefined ? [] : this.#keyword('contains', writer, reader)
+    return [...this.#keyword('contains', reader, writer), ...wider]
   }
 }
 
-function compareKeywords(reader: Typed, writer: Typed): Problem[] {
-  const { kind } = reader
-  const [now, before] = [reader.keywords, writer.keywords]
-  const problems: Problem[] = []
-  for (const [name, side] of limits[kind] ?? []) {
-    const [limit, was] = [limitOf(now, name), limitOf(before, name)]
-    if (limit === undefined) continue
-    if (was === undefined) problems.push(problem(`${name} is new`, `/${name}`))
-    else if (side === 'max' ? limit < was : limit > was) {
-      problems.push(problem(`${name} has changed from ${was} to ${limit}`, `/${name}`))
-    }
-  }
-  for (const name of undecidable[kind] ?? []) {
-    if (now[name] === undefined || JSON.stringify(now[name]) === JSON.stringify(before[name])) continue
-    const text = `${name} ${before[name] === undefined ? 'is new' : 'has changed'}, which may refuse old data (not decidable)`
-    problems.push(problem(text, `/${name}`))
-  }
-  if (kind === 'number') {
-    if (reader.isInteger === true && writer.isInteger !== true) {
-      problems.push(problem('the type has changed from number to integer'))
-    }
-    const [step, was] = [now.multipleOf, before.multipleOf]
-    if (typeof step === 'number' && !(typeof was === 'number' && isMultiple(was, step))) {
-      problems.push(problem(`multipleOf has changed from ${was ?? 'none'} to ${step}`, '/multipleOf'))
-    }
-  }
-  if (kind === 'enum') {
-    const values = new Set((now.enum as readonly Json[]).map((value) => JSON.stringify(value)))
-    const missing = (before.enum as readonly Json[]).filter((value) => !values.has(JSON.stringify(value)))
-    if (missing.length > 0) {
-      problems.push(
-        problem(`the enum lacks ${missing.map((value) => JSON.stringify(value)).join(', ')}`, '/enum'),
-      )
-    }
-  }
-  return problems
-}
+const isScalar = ({ kind }: JsonShape): boolean =>
+  ['string', 'number', 'boolean', 'null', 'anything', 'nothing'].includes(kind)
 
-/** Pairs of parts that fit, as many as possible: augmenting paths. */
-function matchParts<Part>(
-  writers: readonly Part[],
-  readers: readonly Part[],
-  fits: (writer: Part, reader: Part) => boolean,
-): ReadonlyMap<Part, Part> {
-  const partnerOf = new Map<Part, Part>()
-  const place = (writer: Part, tried: Set<Part>): boolean =>
-    readers.some((reader) => {
-      if (tried.has(reader) || !fits(writer, reader)) return false
-      tried.add(reader)
-      const taken = partnerOf.get(reader)
-      if (taken !== undefined && !place(taken, tried)) return false
-      partnerOf.set(reader, writer)
-      return true
-    })
-  for (const writer of writers) place(writer, new Set())
-  return partnerOf
-}
-
-const problem = (text: string, path = ''): Problem => ({ path, text })
 const below = (path: string, problems: readonly Problem[]): Problem[] =>
   problems.map((inner) => ({ path: path + inner.path, text: inner.text }))
 
-/** A missing keyword allows anything. */
-const at = ({ keywords, base }: Typed, name: string): Subschema => ({ json: keywords[name] ?? true, base })
-
-const propertiesOf = ({ keywords }: Typed): JsonObject =>
-  isObject(keywords.properties) ? keywords.properties : {}
-
-const dependenciesOf = ({ keywords }: Typed): JsonObject => ({
-  ...(keywords.dependencies as JsonObject),
-  ...(keywords.dependentSchemas as JsonObject),
-  ...(keywords.dependentRequired as JsonObject),
-})
-
-const isRequired = ({ keywords }: Typed, name: string): boolean =>
-  Array.isArray(keywords.required) && keywords.required.includes(name)
-
-const patternsOf = ({ keywords }: Typed): JsonObject => (keywords.patternProperties as JsonObject) ?? {}
-
-const restOf = ({ keywords }: Typed): Json => keywords.additionalProperties ?? true
-
-/** What holds for each property that `properties` does not name. */
-function othersOf(shape: Typed, names: readonly string[]): (name: string) => Json {
-  const matched = Object.entries(patternsOf(shape)).map(
-    ([pattern, json]) => [matchingNames(pattern, names), json] as const,
+function hasDefault({ schema }: Simple, json: Json): boolean {
+  return (
+    isObject(json) &&
+    [json, schema.targets.get(json)].some((one) => isObject(one) && one.default !== undefined)
   )
-  return (name) => matched.find(([found]) => found.has(name))?.[1] ?? restOf(shape)
-}
-
-/** Until draft 2019-09 `items` was a list or a schema for all; since then the list is `prefixItems`. */
-function itemsOf({ keywords }: Typed): { first: readonly Json[]; rest: Json } {
-  const { items = true, prefixItems, additionalItems = true } = keywords
-  if (Array.isArray(items)) return { first: items, rest: additionalItems }
-  return { first: Array.isArray(prefixItems) ? prefixItems : [], rest: items }
-}
-
-/** In draft 4 `exclusiveMaximum: true` makes `maximum` exclusive. */
-function limitOf(keywords: JsonObject, name: string): number | undefined {
-  const inclusive = { exclusiveMaximum: 'maximum', exclusiveMinimum: 'minimum' }[name]
-  const value = keywords[name] === true && inclusive !== undefined ? keywords[inclusive] : keywords[name]
-  return typeof value === 'number' ? value : undefined
-}
-
-function isMultiple(value: number, step: number): boolean {
-  const ratio = value / step
-  return Math.abs(ratio - Math.round(ratio)) < 1e-9
 }
 
 function nameOf(shape: JsonShape): string {

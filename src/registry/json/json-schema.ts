@@ -1,7 +1,4 @@
-/**
- * JSON Schemas, read into shapes that can be compared: a schema of several keywords that each limit the value
- * is the combination of its parts.
- */
+/** Parses JSON Schemas and resolves their references. */
 import type { Ajv } from 'ajv'
 import { messageOf } from '../../base/errors.ts'
 import { invalidSchema } from '../errors.ts'
@@ -15,44 +12,21 @@ export interface Subschema {
   readonly base: string
 }
 
-type SimpleKind =
-  | 'string'
-  | 'number'
-  | 'boolean'
-  | 'null'
-  | 'object'
-  | 'array'
-  | 'enum'
-  | 'const'
-  | 'not'
-  | 'if'
-
-export type JsonShape =
-  | { readonly kind: 'anything' | 'nothing' }
-  | {
-      readonly kind: SimpleKind
-      readonly keywords: JsonObject
-      readonly base: string
-      readonly isInteger?: boolean
-    }
-  | {
-      readonly kind: 'combined'
-      readonly criterion: 'allOf' | 'anyOf' | 'oneOf'
-      readonly parts: readonly JsonShape[]
-    }
-
 export interface JsonSchema extends ParsedSchema {
   readonly root: Subschema
   /** All documents that references may lead to, and what `$id` and `$anchor` name in them, by address. */
   readonly documents: ReadonlyMap<string, Subschema>
-  /** Shapes by their schema, so that recursive schemas are recognized. */
-  readonly shapes: Map<Json, JsonShape>
+  /** The subschemas that have a reference, with its target. Those of referenced schemas are included. */
+  readonly targets: ReadonlyMap<Json, Json>
 }
 
 /** Deeper schemas are refused: a recursive reader of them could run out of stack. */
 const depthMax = 200
 /** Schemas need not have an address. What they call each other is relative to this one then. */
 const defaultBase = 'schema://registry/'
+
+export const withSchemasByName =
+  /^(properties|patternProperties|dependencies|dependentSchemas|definitions|\$defs)$/
 
 /** Each dialect's validator is created at its first use. */
 const validators = new Map<Dialect, Ajv>()
@@ -61,10 +35,12 @@ const validators = new Map<Dialect, Ajv>()
 export function parseJsonSchema(
   text: string,
   references: readonly ReferencedSchema<JsonSchema>[],
+  isNew = true,
 ): JsonSchema {
   try {
     const json = JSON.parse(text) as Json
     const documents = new Map<string, Subschema>()
+    const targets = new Map(references.flatMap(({ schema }) => [...schema.targets]))
     const base = baseOf(json, defaultBase)
     for (const { name, schema } of references) {
       for (const [address, document] of schema.documents) documents.set(address, document)
@@ -73,15 +49,16 @@ export function parseJsonSchema(
     const root = { json, base }
     documents.set(base, root)
     const links = collect(json, base, documents)
-    checkAgainstDialect(json)
-    const schema = {
-      root,
-      documents,
-      shapes: new Map<Json, JsonShape>(),
-      ...schemaTexts(text, (same) => same),
+    if (isNew) checkAgainstDialect(json)
+    for (const link of links) {
+      try {
+        targets.set(link.json, resolve(documents, referenceOf(link.json) ?? '', link.base).json)
+      } catch (error) {
+        // Other registries fetch what a reference names. In a schema that they have accepted, it allows anything.
+        if (isNew) throw error
+      }
     }
-    for (const { reference, from } of links) resolve(schema, reference, from)
-    return schema
+    return { root, documents, targets, ...schemaTexts(text, (same) => same) }
   } catch (error) {
     throw invalidSchema(messageOf(error))
   }
@@ -90,7 +67,8 @@ export function parseJsonSchema(
 function checkAgainstDialect(json: Json): void {
   const given = isObject(json) && typeof json.$schema === 'string' ? json.$schema : ''
   const dialect = dialectOf(json)
-  const validator = validators.get(dialect) ?? dialect.create()
+  // Confluent accepts duplicates in `enum` and `required`, and ajv takes quadratic time to find them.
+  const validator = validators.get(dialect) ?? dialect.create().removeKeyword('uniqueItems')
   validators.set(dialect, validator)
   const isDraft4 = /draft-04/.test(given)
   const schema = isObject(json)
@@ -110,19 +88,20 @@ function withoutBooleanLimits(json: JsonObject): JsonObject {
 
 /** Finds what has a name of its own, and all references, whose targets are known only afterwards. */
 function collect(root: Json, rootBase: string, documents: Map<string, Subschema>) {
-  const links: { readonly reference: string; readonly from: string }[] = []
+  const links: { readonly json: JsonObject; readonly base: string }[] = []
   const visit = (json: Json, base: string, depth: number): void => {
     if (depth > depthMax) throw new Error(`it is nested deeper than ${depthMax} levels`)
     if (Array.isArray(json)) for (const item of json as readonly Json[]) visit(item, base, depth + 1)
     if (!isObject(json)) return
-    const own = baseOf(json, base)
+    const own = json === root ? base : baseOf(json, base)
     if (own !== base) documents.set(own, { json, base: own })
     for (const anchor of [json.$anchor, json.$dynamicAnchor])
       if (typeof anchor === 'string') documents.set(`${own}#${anchor}`, { json, base: own })
-    if (typeof json.$ref === 'string') links.push({ reference: json.$ref, from: own })
+    if (referenceOf(json) !== null) links.push({ json, base: own })
     for (const [name, value] of Object.entries(json)) {
-      // Values, not schemas.
-      if (!['enum', 'const', 'default', 'examples'].includes(name)) visit(value, own, depth + 1)
+      // Users choose the names in these, and `default` is a property like any other.
+      if (withSchemasByName.test(name) && isObject(value)) visit(Object.values(value), own, depth + 1)
+      else if (!['enum', 'const', 'default', 'examples'].includes(name)) visit(value, own, depth + 1)
     }
   }
   visit(root, rootBase, 0)
@@ -130,14 +109,14 @@ function collect(root: Json, rootBase: string, documents: Map<string, Subschema>
 }
 
 /** `id` is what draft 4 calls `$id`. One that begins with # is an anchor in older drafts. */
-export function baseOf(json: Json, base: string): string {
+function baseOf(json: Json, base: string): string {
   if (!isObject(json)) return base
   const id = json.$id ?? json.id
   return typeof id === 'string' && URL.canParse(id, base) ? addressOf(id, base) : base
 }
 
 /** A dynamic reference is followed like a static one. */
-export function referenceOf({ $ref, $dynamicRef, $recursiveRef }: JsonObject): string | null {
+function referenceOf({ $ref, $dynamicRef, $recursiveRef }: JsonObject): string | null {
   const reference = $ref ?? $dynamicRef ?? $recursiveRef
   return typeof reference === 'string' ? reference : null
 }
@@ -146,7 +125,7 @@ export function referenceOf({ $ref, $dynamicRef, $recursiveRef }: JsonObject): s
 const addressOf = (reference: string, base: string): string => new URL(reference, base).href.replace(/#$/, '')
 
 /** @throws Error when the reference leads nowhere; nothing is ever fetched */
-export function resolve({ documents }: JsonSchema, reference: string, from: string): Subschema {
+function resolve(documents: JsonSchema['documents'], reference: string, from: string): Subschema {
   const { hash } = new URL(reference, from)
   const href = addressOf(reference, from)
   const named = documents.get(href)
@@ -165,88 +144,6 @@ export function resolve({ documents }: JsonSchema, reference: string, from: stri
   throw new Error(
     `the reference '${reference}' leads nowhere: what is in other schemas must be in 'references'`,
   )
-}
-
-const typeKeywords: readonly (readonly [SimpleKind, readonly string[]])[] = [
-  [
-    'object',
-    [
-      'properties',
-      'required',
-      'additionalProperties',
-      'patternProperties',
-      'minProperties',
-      'maxProperties',
-      'dependencies',
-      'dependentRequired',
-      'dependentSchemas',
-      'propertyNames',
-      'unevaluatedProperties',
-    ],
-  ],
-  [
-    'array',
-    [
-      'items',
-      'prefixItems',
-      'additionalItems',
-      'minItems',
-      'maxItems',
-      'uniqueItems',
-      'contains',
-      'unevaluatedItems',
-    ],
-  ],
-  ['number', ['minimum', 'maximum', 'exclusiveMinimum', 'exclusiveMaximum', 'multipleOf']],
-  ['string', ['minLength', 'maxLength', 'pattern']],
-]
-
-export function shapeOf(schema: JsonSchema, subschema: Subschema): JsonShape {
-  const { json } = subschema
-  if (!isObject(json)) return { kind: json === false ? 'nothing' : 'anything' }
-  const known = schema.shapes.get(json)
-  if (known !== undefined) return known
-  // A schema that only refers to itself says nothing; it must not be followed for ever.
-  schema.shapes.set(json, { kind: 'anything' })
-  const shape = readShape(schema, json, subschema.base)
-  schema.shapes.set(json, shape)
-  return shape
-}
-
-function readShape(schema: JsonSchema, keywords: JsonObject, outerBase: string): JsonShape {
-  const base = baseOf(keywords, outerBase)
-  const simple = (kind: SimpleKind): JsonShape => ({ kind, keywords, base })
-  const parts: JsonShape[] = []
-  if (typeof keywords.$ref === 'string') {
-    const target = shapeOf(schema, resolve(schema, keywords.$ref, base))
-    const { json } = schema.root
-    // Until draft 2019-09 a reference stands alone, whatever is beside it.
-    if (!isObject(json) || !/draft\/20/.test(String(json.$schema))) return target
-    parts.push(target)
-  }
-  for (const criterion of ['allOf', 'anyOf', 'oneOf'] as const) {
-    const given = keywords[criterion]
-    if (!Array.isArray(given)) continue
-    const unique = new Map((given as readonly Json[]).map((json) => [JSON.stringify(json), json]))
-    const shapes = [...unique.values()].map((json) => shapeOf(schema, { json, base }))
-    parts.push({ kind: 'combined', criterion, parts: shapes })
-  }
-  for (const kind of ['enum', 'const', 'not', 'if'] as const) {
-    if (keywords[kind] !== undefined) parts.push(simple(kind))
-  }
-  const typed = (type: Json): JsonShape =>
-    type === 'integer' ? { kind: 'number', keywords, base, isInteger: true } : simple(type as SimpleKind)
-  const { type } = keywords
-  if (Array.isArray(type)) parts.push({ kind: 'combined', criterion: 'anyOf', parts: type.map(typed) })
-  else if (type !== undefined) parts.push(typed(type))
-  else {
-    for (const [kind, names] of typeKeywords) {
-      if (names.some((name) => keywords[name] !== undefined)) parts.push(simple(kind))
-    }
-  }
-  const [first] = parts
-  if (first === undefined) return { kind: 'anything' }
-  return parts.length === 1 ? first : { kind: 'combined', criterion: 'allOf', parts }
 }
 
 /** Users choose the names: `constructor` is one that every object has. */

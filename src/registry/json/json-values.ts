@@ -4,7 +4,7 @@ import type { Ajv, ErrorObject, ValidateFunction } from 'ajv'
 import type { Json, JsonObject } from '../json-text.ts'
 import type { PayloadCodec } from '../schema-type.ts'
 import { dialectOf } from './json-dialects.ts'
-import { baseOf, isObject, type JsonSchema, referenceOf, resolve, type Subschema } from './json-schema.ts'
+import { isObject, type JsonSchema, withSchemasByName } from './json-schema.ts'
 
 export function jsonCodec(schema: JsonSchema): PayloadCodec {
   let validate: ValidateFunction | undefined
@@ -50,7 +50,6 @@ function createAjv({ root }: JsonSchema): Ajv {
   })
 }
 
-const withSchemasByName = /^(properties|patternProperties|dependencies|dependentSchemas)$/
 const withSchemas =
   /^(allOf|anyOf|oneOf|not|if|then|else|items|prefixItems|contains|propertyNames|(additional|unevaluated)(Items|Properties))$/
 /** Identifiers and references are resolved here. `nullable` and `$async` mean something to ajv only. */
@@ -59,31 +58,28 @@ const omitted = /^(\$.*|id|definitions|nullable)$/
 /** Returns one document without identifiers, so that ajv follows the same references as the registry. */
 function bundle(schema: JsonSchema): JsonObject {
   const { hasLoneReferences } = dialectOf(schema.root.json)
-  const targets = new Map<Json, Subschema & { readonly name: string }>()
-  const link = (target: Subschema): JsonObject => {
-    const known = targets.get(target.json) ?? { ...target, name: `n${targets.size}` }
-    targets.set(target.json, known)
-    return { $ref: `#/definitions/${known.name}` }
+  const names = new Map<Json, string>()
+  const link = (target: Json): JsonObject => {
+    if (!names.has(target)) names.set(target, `n${names.size}`)
+    return { $ref: `#/definitions/${names.get(target)}` }
   }
-  const convert = (json: Json, base: string): Json => {
-    const inner = (part: Json): Json => convert(part, baseOf(part, base))
-    if (Array.isArray(json)) return json.map(inner)
+  const convert = (json: Json): Json => {
+    if (Array.isArray(json)) return json.map(convert)
     if (!isObject(json)) return json
-    const reference = referenceOf(json)
-    const linked = reference === null ? {} : link(resolve(schema, reference, base))
-    if (reference !== null && hasLoneReferences) return linked
+    const target = schema.targets.get(json)
+    if (target !== undefined && hasLoneReferences) return link(target)
     const keywords = Object.entries(withNumericLimits(json)).flatMap(([name, value]): [string, Json][] => {
       if (omitted.test(name)) return []
       if (!withSchemasByName.test(name) || !isObject(value))
-        return [[name, withSchemas.test(name) ? inner(value) : value]]
-      return [[name, Object.fromEntries(Object.entries(value).map(([key, part]) => [key, inner(part)]))]]
+        return [[name, withSchemas.test(name) ? convert(value) : value]]
+      return [[name, Object.fromEntries(Object.entries(value).map(([key, part]) => [key, convert(part)]))]]
     })
-    return { ...Object.fromEntries(keywords), ...linked }
+    return { ...Object.fromEntries(keywords), ...(target !== undefined && link(target)) }
   }
-  const root = link(schema.root)
+  const root = link(schema.root.json)
   const definitions: Record<string, Json> = {}
   // The loop also visits the targets that it adds.
-  for (const { name, json, base } of targets.values()) definitions[name] = convert(json, base)
+  for (const [target, name] of names) definitions[name] = convert(target)
   return { ...root, definitions }
 }
 

@@ -32,7 +32,7 @@ export const protobufSchema: SchemaType<ProtobufSchema> = {
   incompatibilities: (reader, writer) => new Comparison(reader, writer).compare(),
 }
 
-type Field = protobuf.IField & { readonly keyType?: string }
+type Field = protobuf.IField & { readonly keyType?: string; readonly isInOneof?: boolean }
 /** A message of the reader's schema and the one of the writer's that it stands for. */
 type Pair = readonly [now: Definition, before: Definition]
 
@@ -53,7 +53,7 @@ class Comparison {
     const [now, before] = [this.#reader.packageName, this.#writer.packageName]
     const problems = now === before ? [] : [`the package has changed from '${before}' to '${now}'`]
     for (const [name, definition] of this.#writer.own) {
-      if (definition.message === null) continue
+      if (definition.message === null || isMapEntry(definition)) continue
       const successor = this.#reader.own.get(name)
       if (successor === undefined || successor.message === null) problems.push(`the message ${name} is gone`)
       else this.#add([successor, definition])
@@ -79,7 +79,11 @@ class Comparison {
         const change = current === undefined ? 'gone' : 'new'
         return (current ?? previous)?.field.rule === 'required' ? [`the required ${at} is ${change}`] : []
       }
-      const problem = this.#compareFields(current.field, previous.field, [reader, writer])
+      const problem = this.#compareFields(
+        asMap(current.field, this.#reader, reader),
+        asMap(previous.field, this.#writer, writer),
+        [reader, writer],
+      )
       return problem === null ? [] : [`${at} ${problem}`]
     })
     return [...fields, ...compareOneofs(reader.message, writer.message, reader.localName)]
@@ -114,6 +118,17 @@ class Comparison {
   }
 }
 
+const isMapEntry = (definition: Definition | undefined): boolean =>
+  definition?.message?.options?.map_entry === true
+
+/** Schemas that were generated from descriptors declare the entry of a map as a message. */
+function asMap(field: Field, schema: ProtobufSchema, scope: Definition): Field {
+  const entry = definitionOf(schema, field.type, scope.name)
+  const { key, value } = entry?.message?.fields ?? {}
+  if (!isMapEntry(entry) || key === undefined || value === undefined) return field
+  return { id: field.id, keyType: key.type, type: value.type }
+}
+
 /** undefined for messages. */
 function groupOf(type: string, definition: Definition | undefined): number | undefined {
   const name = definition?.message === null ? 'enum' : type
@@ -142,8 +157,15 @@ function compareOneofs(reader: protobuf.IType, writer: protobuf.IType, name: str
   return [...lost, ...joined]
 }
 
-function fieldsOf({ fields }: protobuf.IType): Map<number, { name: string; field: Field }> {
-  return new Map(Object.entries(fields).map(([name, field]) => [field.id, { name, field }]))
+function fieldsOf(message: protobuf.IType): Map<number, { name: string; field: Field }> {
+  const members = new Set([...oneofsOf(message).values()].flat())
+  const fields = Object.entries(message.fields)
+  return new Map(
+    fields.map(([name, field]) => [
+      field.id,
+      { name, field: { ...field, isInOneof: members.has(field.id) } },
+    ]),
+  )
 }
 
 /** The numbers of their fields by name, without those that stand for `optional` in proto3. */
@@ -155,7 +177,8 @@ function oneofsOf({ oneofs = {}, fields }: protobuf.IType): Map<string, number[]
 }
 
 /** null where the source has no label, as in proto3. */
-function labelOf({ rule, options }: Field, { syntax }: ProtobufSchema): string | null {
+function labelOf({ rule, options, isInOneof, keyType }: Field, { syntax }: ProtobufSchema): string | null {
+  if (isInOneof === true || keyType !== undefined) return null
   return rule ?? (options?.proto3_optional === true || syntax === 'proto2' ? 'optional' : null)
 }
 

@@ -1,11 +1,9 @@
 /**
- * Descriptors of Protobuf schemas, which Python's serializer sends, as text. Custom options are not carried
- * over.
+ * Descriptors of Protobuf schemas, which Python's serializer sends, as text. Of the custom options, only
+ * Confluent's are carried over: the names and types of others are unknown here.
  * @source google/protobuf/descriptor.proto
  */
-import descriptor from 'protobufjs/ext/descriptor/index.js'
-
-const { FileDescriptorProto } = descriptor
+import { FileDescriptorProto, isMetaOption, metaToText } from './protobuf-meta.ts'
 
 export type DescriptorOptions = Readonly<Record<string, unknown>>
 
@@ -190,8 +188,9 @@ const enumOptions = new Set(['optimizeFor', 'ctype', 'jstype'])
 
 function optionsText(options: DescriptorOptions = {}): string[] {
   return Object.entries(options)
-    .filter(([name, value]) => name !== 'mapEntry' && typeof value !== 'object')
+    .filter(([name, value]) => name !== 'mapEntry' && (typeof value !== 'object' || isMetaOption(name)))
     .map(([name, value]) => {
+      if (isMetaOption(name)) return `${name} = ${metaToText(value as object)}`
       const snake = name.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`)
       return `${snake} = ${typeof value === 'string' && !enumOptions.has(name) ? JSON.stringify(value) : value}`
     })

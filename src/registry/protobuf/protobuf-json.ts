@@ -15,8 +15,8 @@ import {
 
 type Fields = Readonly<Record<string, unknown>>
 
-/** Marks the message that stands for the entries of a map. */
-export const mapEntryOption = 'map_entry'
+/** Marks the message that stands for the entries of a `map`. An entry that the schema declares stays a message. */
+export const mapEntryOption = '(map)'
 
 const entryTypeOf = ({ resolvedType: type, repeated }: protobuf.Field): protobuf.Type | null =>
   repeated && type instanceof protobuf.Type && type.options?.[mapEntryOption] === true ? type : null

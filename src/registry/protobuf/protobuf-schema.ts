@@ -81,7 +81,7 @@ export function parseProtobuf(
       root,
     } = protobuf.parse(custom.source, { keepCase: true })
     const source = formatProtobuf(given)
-    const [, syntax = 'proto2'] = /^(?:syntax|edition) = ["'](\w+)["'];$/m.exec(source) ?? []
+    const [, syntax = 'proto2'] = /^(?:syntax|edition) = ["'](\w+)["'];/m.exec(source) ?? []
     if (!/^(proto[23]|\d{4})$/.test(syntax)) throw new Error(`the syntax ${syntax} is not known`)
     for (const file of imports) {
       if (knownFiles.test(file) || references.some(({ name }) => name === file)) continue

@@ -1,8 +1,8 @@
 /**
- * Protobuf schemas as descriptors, which Python's deserializer asks for. Custom options are not carried over.
+ * Protobuf schemas as descriptors, which Python's deserializer asks for. Of the custom options, only
+ * Confluent's are carried over.
  */
 import type protobuf from 'protobufjs'
-import descriptor from 'protobufjs/ext/descriptor/index.js'
 import type {
   DescriptorOptions,
   EnumDescriptor,
@@ -10,10 +10,9 @@ import type {
   MessageDescriptor,
   NumberRange,
 } from './protobuf-descriptor.ts'
+import { FileDescriptorProto, isMetaOption, metaOfOption } from './protobuf-meta.ts'
 import { mapEntryName } from './protobuf-order.ts'
 import { definitionOf, isMessage, isScalar, type ProtobufSchema } from './protobuf-schema.ts'
-
-const { FileDescriptorProto } = descriptor
 
 /** A FileDescriptorProto in base64. */
 export function descriptorOf(schema: ProtobufSchema): string {
@@ -23,6 +22,7 @@ export function descriptorOf(schema: ProtobufSchema): string {
     package: packageName,
     syntax,
     dependency: imports,
+    options: camelCase(schema.options),
     publicDependency: imports.flatMap((name, index) => (isPublic(name) ? [index] : [])),
     ...declared(schema, declarations, packageName),
   }
@@ -37,7 +37,13 @@ function declared(schema: ProtobufSchema, declarations: ProtobufSchema['declarat
   for (const [name, one] of Object.entries(declarations)) {
     if (isMessage(one)) messages.push(messageOf(schema, name, one, scope === '' ? name : `${scope}.${name}`))
     else if ('values' in one) {
-      const value = Object.entries(one.values).map(([name, number]) => ({ name, number }))
+      const value = Object.entries(one.values).map(([name, number]) => ({
+        name,
+        number,
+        options: camelCase(
+          (one as { valuesOptions?: Record<string, DescriptorOptions> }).valuesOptions?.[name],
+        ),
+      }))
       enums.push({ name, value, options: camelCase(one.options) })
     }
   }
@@ -138,9 +144,12 @@ function typeFields(
 
 function camelCase(options: DescriptorOptions = {}): DescriptorOptions {
   const known = Object.entries(options).filter(
-    ([name]) => /^[a-z_]+$/.test(name) && !['default', 'proto3_optional'].includes(name),
+    ([name, value]) =>
+      /^[a-z_]+$/.test(name) && typeof value !== 'object' && !['default', 'proto3_optional'].includes(name),
   )
-  return Object.fromEntries(
-    known.map(([name, value]) => [name.replace(/_([a-z])/g, (_, letter) => letter.toUpperCase()), value]),
-  )
+  const metas = Object.entries(options).filter(([name]) => isMetaOption(name))
+  return Object.fromEntries([
+    ...known.map(([name, value]) => [name.replace(/_([a-z])/g, (_, letter) => letter.toUpperCase()), value]),
+    ...metas.map(([name, values]) => [name, metaOfOption(values as object[])]),
+  ])
 }
