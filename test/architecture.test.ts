@@ -102,7 +102,7 @@ const mayImport: { readonly [folder: string]: readonly string[] } = {
   'src/console': ['src/http/operations'],
   'src/sim': ['src/base', 'src/io'],
   // The command line is an ordinary user of the client; `start` and `run` start brokers, `log` reads segments offline.
-  // `acl check` runs the broker's pure authorizer.
+  // `acl check` runs the broker's pure authorizer; `produce` and `consume` use the registry's value codecs.
   'src/cli': [
     'src/tls',
     'src/base',
@@ -112,6 +112,7 @@ const mayImport: { readonly [folder: string]: readonly string[] } = {
     'src/io',
     'src/main.ts',
     'src/embedded',
+    'src/registry',
     'client',
   ],
   'src/embedded': ['src', 'client'],

@@ -13,6 +13,9 @@ export class UsageError extends CommandError {
   override readonly exitCode = exitCodes.usage
 }
 
+/** A line of the input cannot become a record. The message does not have its number yet. */
+export class InvalidLine extends CommandError {}
+
 /** Returns the system error that caused the error. */
 export function systemErrorOf(error: unknown): NodeJS.ErrnoException | undefined {
   for (let cause = error; cause instanceof Error; cause = cause.cause) {

@@ -13,6 +13,7 @@ import { addGroup } from './group-program.ts'
 import { addHelp } from './help-program.ts'
 import * as values from './option-values.ts'
 import { addQuota } from './quota-program.ts'
+import { addInputFlags, addOutputFlags } from './record-flags.ts'
 import { addRun } from './run-program.ts'
 import { addSnapshot } from './snapshot-program.ts'
 import { OutputLost, outputFailure, printMessage, watchStdout } from './terminal.ts'
@@ -184,7 +185,7 @@ function addTopic(root: Command): void {
 }
 
 function addProduce(root: Command): void {
-  addClientFlags(root.command('produce <TOPIC>'))
+  addInputFlags(addClientFlags(root.command('produce <TOPIC>')))
     .description('Send each line of stdin or of a file as a record.')
     .option(
       '--key-separator <TEXT>',
@@ -218,7 +219,7 @@ Text may be UTF-8, or UTF-16 with a byte-order mark.`,
 }
 
 function addConsume(root: Command): void {
-  addClientFlags(root.command('consume <TOPIC>'))
+  addOutputFlags(addClientFlags(root.command('consume <TOPIC>')))
     .description('Print records.')
     .addOption(
       new Option('--from <POSITION>', positionHelp).argParser(values.parsePosition).default('beginning'),

@@ -1,7 +1,15 @@
 /** Runs a command with a client, closes the client, and converts its errors to messages for the terminal. */
-import { ConnectFailed, InvalidArgument, KafkaError, NotKafka } from '../../client/base/errors.ts'
+import {
+  ConnectFailed,
+  InvalidArgument,
+  KafkaError,
+  NotKafka,
+  RegistryFailed,
+} from '../../client/base/errors.ts'
 import { AuthenticationFailed, TlsFailed } from '../../client/base/security-errors.ts'
 import { Client, type ClientOptions } from '../../client/client.ts'
+import type { CommandConfig } from './command-config/command-config.ts'
+import type { RegistryConfig } from './command-config/registry-options.ts'
 import { CommandError, systemErrorCode, UsageError } from './errors.ts'
 import { printMessage } from './terminal.ts'
 
@@ -14,12 +22,15 @@ export interface ClientFlags {
 /** @throws CommandError in place of any KafkaError */
 export async function withClient(
   flags: ClientFlags,
-  command: (client: Client) => Promise<void>,
+  command: (client: Client, registry: RegistryConfig | undefined) => Promise<void>,
 ): Promise<void> {
   let client: Client | undefined
   try {
-    client = new Client(await clientOptionsOf(flags))
-    await command(client)
+    const path = flags.commandConfig
+    const config =
+      path === undefined ? null : (await import('./command-config/command-config.ts')).readCommandConfig(path)
+    client = new Client(clientOptionsOf(flags, config))
+    await command(client, config?.registry)
   } catch (error) {
     throw toCommandError(error)
   } finally {
@@ -27,12 +38,11 @@ export async function withClient(
   }
 }
 
-async function clientOptionsOf({ bootstrap, commandConfig }: ClientFlags): Promise<ClientOptions> {
+function clientOptionsOf(
+  { bootstrap, commandConfig }: ClientFlags,
+  config: CommandConfig | null,
+): ClientOptions {
   const warn = (_details: object, message: string): void => printMessage(`lograft: warning: ${message}`)
-  const config =
-    commandConfig === undefined
-      ? null
-      : (await import('./command-config/command-config.ts')).readCommandConfig(commandConfig)
   for (const warning of config?.warnings ?? []) warn({}, `${commandConfig}: ${warning}`)
   return {
     bootstrap: '127.0.0.1:9092',
@@ -80,6 +90,8 @@ function securityAdvice(error: KafkaError): string | undefined {
     return 'set security.protocol to SSL or SASL_SSL in a file for --command-config'
   if (error instanceof AuthenticationFailed && error.advice.includes('sasl option'))
     return 'set security.protocol, sasl.mechanism and sasl.jaas.config in a file for --command-config'
+  if (error instanceof RegistryFailed && error.status === 401)
+    return 'set basic.auth.user.info or bearer.auth.token in a file for --command-config'
   if (!(error instanceof TlsFailed)) return undefined
   return error.advice
     .replace('tls.ca', 'ssl.truststore.location')

@@ -50,6 +50,9 @@ export function parseMarked(text: string, markText = markAllNumbers): Json {
   }
 }
 
+/** Returns the text that remains of JSON after it has been parsed with exact numbers. */
+export const normalizeJson = (text: string): string => withNumbers(JSON.stringify(parseMarked(text)))
+
 /** Like JSON.parse, but integers beyond 2^53 are bigints. */
 export function parseWithBigints(text: string): unknown {
   const json: unknown = JSON.parse(text)

@@ -2,12 +2,12 @@
  * Converts keys and values that have the id of a registered schema to JSON text and back. Everything here depends on
  * its arguments alone, so it can run in a worker thread.
  */
-import { headerBytes, writeHeader } from '../../client/avro/wire-format.ts'
+import { headerBytes, schemaIdOf, writeHeader } from '../../client/avro/wire-format.ts'
 import { messageOf } from '../base/errors.ts'
 import { invalidSchema } from './errors.ts'
 import { loadSchemaType, type ParsedSchema, type PayloadCodec, type SchemaType } from './schema-type.ts'
 
-export { schemaIdOf } from '../../client/avro/wire-format.ts'
+export { schemaIdOf }
 
 /** A registered schema with all that it refers to. A schema that is referred to twice is one object. */
 export interface SchemaSource {
@@ -29,6 +29,11 @@ export class ValueCodec {
   constructor(id: number, payload: PayloadCodec) {
     this.#id = id
     this.#payload = payload
+  }
+
+  /** Whether the bytes have the id of this schema. */
+  owns(bytes: Buffer): boolean {
+    return schemaIdOf(bytes) === this.#id
   }
 
   /**

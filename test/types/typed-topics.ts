@@ -196,3 +196,12 @@ const checked = json((value): Payment => {
   return { amount: Number(value.amount) }
 })
 same<typeof checked, Serde<Payment>>()
+
+type Card = { type: 'record'; name: 'shop.Card'; fields: [{ name: 'id'; type: 'long' }] }
+type Bank = { type: 'record'; name: 'Bank'; fields: [{ name: 'iban'; type: 'string' }] }
+same<AvroValue<['null', Card, Bank]>, null | { Card: { id: number } } | { Bank: { iban: string } }>()
+same<AvroValue<['string', { type: 'enum'; name: 'E'; symbols: ['A'] }]>, { string: string } | { E: 'A' }>()
+same<AvroValue<['int', 'long', Bank]>, number | { iban: string }>()
+same<AvroValue<['int', { type: 'long'; logicalType: 'time-micros' }]>, { int: number } | { long: number }>()
+const ids = avro(registry, { type: 'array', items: { type: 'long' } }, { longs: 'bigint' })
+same<Awaited<ReturnType<typeof ids.deserialize>>, bigint[]>()

@@ -58,6 +58,14 @@ export class ClientProperties {
     this.#values = values
   }
 
+  /** Hands over the selected settings, without their prefix. They count as read. */
+  section(isSelected: (name: string) => boolean, prefix: string): ClientProperties {
+    const selected = [...this.#values].filter(([name]) => isSelected(name))
+    for (const [name] of selected) this.#read.add(name)
+    const unprefixed = (name: string): string => (name.startsWith(prefix) ? name.slice(prefix.length) : name)
+    return new ClientProperties(new Map(selected.map(([name, value]) => [unprefixed(name), value])))
+  }
+
   /** Whether the name is there, if only with an empty value. */
   has(name: string): boolean {
     return this.#values.has(name)

@@ -3,8 +3,9 @@ import type { Isolation, Position } from '../../../client/base/offsets.ts'
 import type { Client } from '../../../client/client.ts'
 import type { Consumer, ConsumerBatch } from '../../../client/consumer/consumer.ts'
 import type { ConsumerOptions } from '../../../client/consumer/consumer-settings.ts'
+import type { RegistryConfig } from '../command-config/registry-options.ts'
 import { UsageError } from '../errors.ts'
-import { type RecordFormatter, recordFormatter, recordToJson } from '../record-format.ts'
+import { jsonLine, type RecordFormatter, recordFormatter, type ShownRecord } from '../record-format.ts'
 import { interruptSignal, isOutputClosed, print, startProgressBar } from '../terminal.ts'
 import { type ClientFlags, withClient } from '../with-client.ts'
 
@@ -14,6 +15,9 @@ export interface ConsumeFlags extends ClientFlags {
   readonly partition?: number
   readonly count?: number
   readonly format?: string
+  readonly null?: string
+  readonly registry?: string
+  readonly decode?: boolean
   readonly exitAtEnd?: boolean
   readonly isolation: Isolation
 }
@@ -23,18 +27,21 @@ export async function runConsume(topic: string, flags: ConsumeFlags): Promise<vo
   if (flags.json === true && flags.format !== undefined) {
     throw new UsageError('--format cannot be used with --json')
   }
+  if (flags.json === true && flags.null !== undefined)
+    throw new UsageError('--null cannot be used with --json')
   if (flags.group !== undefined && flags.partition !== undefined) {
     throw new UsageError('--partition cannot be used with --group: the group assigns the partitions')
   }
-  const format = flags.json === true ? jsonLine : recordFormatter(flags.format ?? '%v\\n')
+  const format = flags.json === true ? jsonLine : recordFormatter(flags.format ?? '%v\\n', flags.null)
   const interrupted = interruptSignal()
-  await withClient(flags, async (client) => {
+  await withClient(flags, async (client, registry) => {
+    const render = await renderer(flags, format, registry)
     const options = await consumerOptions(client, topic, flags, interrupted)
     if (options === null) return
     const consumer = client.consumer(options)
     const stop = (): void => void consumer.close()
     interrupted.addEventListener('abort', stop)
-    await printRecords(consumer, flags, format)
+    await printRecords(consumer, flags, render)
     interrupted.removeEventListener('abort', stop)
   })
 }
@@ -70,7 +77,7 @@ async function consumerOptions(
   }
 }
 
-async function printRecords(consumer: Consumer, flags: ConsumeFlags, format: RecordFormatter): Promise<void> {
+async function printRecords(consumer: Consumer, flags: ConsumeFlags, render: Renderer): Promise<void> {
   const countMax = flags.count ?? Number.POSITIVE_INFINITY
   // No bar when the records themselves go to the terminal.
   const bar = await startProgressBar('consume', process.stdout.isTTY ? 0 : (flags.count ?? 0))
@@ -78,7 +85,7 @@ async function printRecords(consumer: Consumer, flags: ConsumeFlags, format: Rec
   try {
     for await (const batch of consumer.batches()) {
       const records = batch.records.slice(0, countMax - count)
-      await print(formatAll(records, format))
+      await print(await render(records))
       // Nobody has read these records, so they must not count as processed.
       if (isOutputClosed()) return
       count += records.length
@@ -92,7 +99,21 @@ async function printRecords(consumer: Consumer, flags: ConsumeFlags, format: Rec
   }
 }
 
-function formatAll(records: ConsumerBatch['records'], format: RecordFormatter): Buffer {
+type Renderer = (records: ConsumerBatch['records']) => Promise<Buffer>
+
+async function renderer(
+  flags: ConsumeFlags,
+  format: RecordFormatter,
+  config: RegistryConfig | undefined,
+): Promise<Renderer> {
+  if (flags.decode !== true && flags.registry === undefined)
+    return async (records) => formatAll(records, format)
+  const { RecordDecoder } = await import('../record-decoder.ts')
+  const decoder = new RecordDecoder(flags.registry, config)
+  return async (records) => formatAll(await decoder.decodeAll(records), format)
+}
+
+function formatAll(records: readonly ShownRecord[], format: RecordFormatter): Buffer {
   const parts: Buffer[] = []
   for (const record of records) format(record, parts)
   return Buffer.concat(parts)
@@ -103,8 +124,4 @@ async function commitPrinted(consumer: Consumer, printed: ConsumerBatch['records
   const last = printed.at(-1)
   if (last === undefined) return
   await consumer.commit([{ topic: last.topic, partition: last.partition, offset: last.offset + 1 }])
-}
-
-const jsonLine: RecordFormatter = (record, into) => {
-  into.push(Buffer.from(`${JSON.stringify(recordToJson(record))}\n`))
 }

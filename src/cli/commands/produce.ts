@@ -7,14 +7,19 @@ import type { Producer } from '../../../client/producer/producer.ts'
 import type { ProducerOptions } from '../../../client/producer/producer-settings.ts'
 import { messageOf } from '../../base/errors.ts'
 import { toUtf8 } from '../../io/text-encoding.ts'
-import { CommandError, UsageError } from '../errors.ts'
+import { CommandError, InvalidLine, UsageError } from '../errors.ts'
 import { decodeEscapes } from '../escapes.ts'
 import { count } from '../format.ts'
+import type { InputRecord } from '../json-records.ts'
 import { lineBytesMax, readLines } from '../line-reader.ts'
+import type { RecordEncoder, SchemaFlags } from '../record-encoder.ts'
 import { interruptSignal, isInteractive, printJson, printMessage, startProgressBar } from '../terminal.ts'
 import { type ClientFlags, toCommandError, withClient } from '../with-client.ts'
 
-export interface ProduceFlags extends ClientFlags {
+export interface ProduceFlags extends ClientFlags, SchemaFlags {
+  readonly input?: 'text' | 'json'
+  readonly repartition?: boolean
+  readonly null?: string
   readonly keySeparator?: string
   readonly file?: string
   readonly keepCr?: boolean
@@ -41,6 +46,8 @@ class DeliveryReport {
   failed = 0
   bytes = 0
   firstError: KafkaError | null = null
+  /** Why the last line that was read did not become a record. */
+  invalidLine: string | null = null
   readonly partitions = new Map<number, PartitionSummary>()
 
   /** The callback of all records: a closure for each would cost more than the record. */
@@ -68,6 +75,7 @@ const stillSending =
   'lograft: interrupted, and waiting until the brokers have stored what was read; a second signal ends that'
 
 export async function runProduce(topic: string, flags: ProduceFlags): Promise<void> {
+  checkFlags(flags)
   const separator = flags.keySeparator === undefined ? null : parseKeySeparator(flags.keySeparator)
   const input = openInput(flags.file)
   const interrupted = interruptSignal()
@@ -78,7 +86,12 @@ export async function runProduce(topic: string, flags: ProduceFlags): Promise<vo
     reminder = setTimeout(() => printMessage(stillSending), reminderMs)
   })
   try {
-    await withClient(flags, async (client) => {
+    await withClient(flags, async (client, registry) => {
+      const isJson = flags.input === 'json' || (flags.keySchema ?? flags.valueSchema) !== undefined
+      const encoder = isJson
+        ? await (await import('../record-encoder.ts')).RecordEncoder.open(flags, registry)
+        : null
+      const parse = lineParser(flags, separator, encoder, report)
       const producer = client.producer({
         acks: flags.acks === 'all' ? 'all' : flags.acks === '1' ? 1 : 0,
         compression: flags.compression,
@@ -86,7 +99,7 @@ export async function runProduce(topic: string, flags: ProduceFlags): Promise<vo
         // The broker decides by the topic's max.message.bytes.
         requestBytesMax: lineBytesMax * 2,
       })
-      await sendLines(topic, flags, separator, producer, input, report, interrupted)
+      await sendLines(topic, flags, parse, producer, input, report, interrupted)
       await producer.flush()
     })
   } finally {
@@ -97,28 +110,79 @@ export async function runProduce(topic: string, flags: ProduceFlags): Promise<vo
   await printReport(topic, flags, report, interrupted.aborted)
 }
 
+function checkFlags(flags: ProduceFlags): void {
+  const isJson = flags.input === 'json'
+  const hasSchema = (flags.keySchema ?? flags.valueSchema) !== undefined
+  const misuses: [isMisused: boolean, message: string][] = [
+    [isJson && flags.keySeparator !== undefined, '--key-separator cannot be used with --input json'],
+    [isJson && flags.null !== undefined, '--null cannot be used with --input json'],
+    [!isJson && flags.repartition === true, '--repartition needs --input json'],
+    [
+      !isJson && !hasSchema && flags.registry !== undefined,
+      '--registry needs --value-schema, --key-schema or --input json',
+    ],
+    [
+      !isJson && flags.keySchema !== undefined && flags.keySeparator === undefined,
+      '--key-schema needs --key-separator or --input json',
+    ],
+    [flags.keyMessage !== undefined && flags.keySchema === undefined, '--key-message needs --key-schema'],
+    [
+      flags.valueMessage !== undefined && flags.valueSchema === undefined,
+      '--value-message needs --value-schema',
+    ],
+  ]
+  for (const [isMisused, message] of misuses) if (isMisused) throw new UsageError(message)
+}
+
+/**
+ * Returns null for a line without a record.
+ * @throws InvalidLine
+ */
+type LineParser = (line: Buffer) => InputRecord | null | Promise<InputRecord | null>
+
+function lineParser(
+  flags: ProduceFlags,
+  separator: Buffer | null,
+  encoder: RecordEncoder | null,
+  report: DeliveryReport,
+): LineParser {
+  if (flags.input === 'json' && encoder !== null) return (line) => encoder.fromJson(line)
+  const nullText = flags.null === undefined ? null : Buffer.from(flags.null)
+  const orNull = (bytes: Buffer): Buffer | null => (nullText?.equals(bytes) === true ? null : bytes)
+  return (line) => {
+    const split = separator === null ? -1 : line.indexOf(separator)
+    const key = split < 0 ? null : orNull(line.subarray(0, split))
+    const value = orNull(split < 0 || separator === null ? line : line.subarray(split + separator.length))
+    const record = encoder === null ? { key, value } : encoder.fromText(key, value)
+    if (report.firstNotUtf8 === 0 && !isUtf8(line)) report.firstNotUtf8 = report.lines
+    if (split < 0 && separator !== null && record !== null) report.withoutSeparator++
+    return record
+  }
+}
+
 async function sendLines(
   topic: string,
   flags: ProduceFlags,
-  separator: Buffer | null,
+  parse: LineParser,
   producer: Producer,
   input: Input,
   report: DeliveryReport,
   interrupted: AbortSignal,
 ): Promise<void> {
-  const { partition, header: headers } = flags
+  const { header = [], repartition = false } = flags
   const bar = await startProgressBar(`produce ${topic}`, input.bytes)
   try {
     for await (const lines of readLines(toUtf8(input.stream as AsyncIterable<Buffer>), flags.keepCr)) {
       for (const line of lines) {
         report.lines++
-        if (report.firstNotUtf8 === 0 && !isUtf8(line)) report.firstNotUtf8 = report.lines
-        const split = separator === null ? -1 : line.indexOf(separator)
-        const key = split < 0 ? null : line.subarray(0, split)
-        const value = split < 0 || separator === null ? line : line.subarray(split + separator.length)
-        if (split < 0 && separator !== null) report.withoutSeparator++
-        const room = producer.enqueue({ topic, partition, key, value, headers }, report.add)
         report.bytes += line.length + 1
+        const parsed = parse(line)
+        const record = parsed instanceof Promise ? await parsed : parsed
+        if (record === null) continue
+        const { key, value, timestamp } = record
+        const partition = flags.partition ?? (repartition ? undefined : record.partition)
+        const headers = record.headers === undefined ? flags.header : [...record.headers, ...header]
+        const room = producer.enqueue({ topic, partition, key, value, headers, timestamp }, report.add)
         if (room !== undefined) await room
       }
       bar.update(report.bytes)
@@ -126,7 +190,9 @@ async function sendLines(
       if (report.failed > 0) return
     }
   } catch (error) {
-    if (!interrupted.aborted) throw input.toCommandError(error)
+    // The records before that line are still delivered and reported.
+    if (error instanceof InvalidLine) report.invalidLine = error.message
+    else if (!interrupted.aborted) throw input.toCommandError(error)
   } finally {
     bar.stop()
   }
@@ -174,8 +240,15 @@ async function printReport(
   }
   if (firstError !== null) {
     const reason = messageOf(toCommandError(firstError))
-    throw new CommandError(`${failed} of ${sent + failed} records were not stored: ${reason}`)
+    const isPlaced = flags.input === 'json' && flags.repartition !== true && flags.partition === undefined
+    const advice =
+      isPlaced && /partition/.test(reason) ? ' (--repartition ignores the partitions of the input)' : ''
+    throw new CommandError(`${failed} of ${sent + failed} records were not stored: ${reason}${advice}`)
   }
+  if (report.invalidLine !== null)
+    throw new CommandError(
+      `line ${report.lines}: ${report.invalidLine}; stopped after storing ${count(sent, 'record')}`,
+    )
   if (isInterrupted) throw new CommandError(`interrupted after ${count(sent, 'record')}`)
 }
 

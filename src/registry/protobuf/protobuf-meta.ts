@@ -41,11 +41,8 @@ export const FileDescriptorProto = ((): protobuf.Type => {
 
 export const isMetaOption = (name: string): boolean => Object.hasOwn(optionsTypes, name)
 
-/** Only these characters need an escape in a string. */
-const quote = (text: string): string =>
-  `"${text.replace(/["\\]/g, '\\$&').replace(/[^ -\uffff]|[\u2028\u2029]/g, (character) => octal(character))}"`
-const octal = (character: string): string =>
-  [...Buffer.from(character)].map((byte) => `\\${byte.toString(8).padStart(3, '0')}`).join('')
+/** JSON's escapes are valid in Protobuf, too. */
+const quote = (text: string): string => JSON.stringify(text)
 
 export function metaToText({ doc, params = {}, tags = [] }: Meta): string {
   const entries = Object.entries(params).map(

@@ -3,6 +3,7 @@
  * newer one.
  */
 import { Ajv } from 'ajv'
+import { Ajv2020 } from 'ajv/dist/2020.js'
 import t from 'tap'
 import { jsonSchema } from '../../../src/registry/json/json-compatibility.ts'
 import { parseJsonSchema } from '../../../src/registry/json/json-schema.ts'
@@ -17,6 +18,17 @@ const integer = { type: 'integer' }
 const properties = (named: object, more: object = {}) => ({ type: 'object', properties: named, ...more })
 const closed = { additionalProperties: false }
 const list = (items: unknown, more: object = {}) => ({ type: 'array', items, ...more })
+
+const modern = (schema: object) => ({ $schema: 'https://json-schema.org/draft/2020-12/schema', ...schema })
+const sealed = { unevaluatedProperties: false }
+const tuple = (prefixItems: object[], unevaluatedItems: unknown) =>
+  modern({ type: 'array', prefixItems, unevaluatedItems })
+const extending = (base: object, own: object) =>
+  modern({ $ref: '#/$defs/base', $defs: { base: properties(base) }, properties: own, ...sealed })
+const kind = (name: string, more: object = {}) =>
+  properties({ a: { const: name }, ...more }, { required: ['a'] })
+const conditional = (then: object) =>
+  JSON.parse(`{"if":{"type":"string"},"then":${JSON.stringify(then)}}`) as object
 
 /** Older schema, newer schema, and the reason why it is refused; null where it is accepted. */
 const changes: readonly [unknown, unknown, RegExp | null][] = [
@@ -87,6 +99,55 @@ const changes: readonly [unknown, unknown, RegExp | null][] = [
     list({ $ref: '#/definitions/x' }, { definitions: { x: number } }),
     /at '#\/items'/,
   ],
+  [modern(properties({ a: string }, sealed)), modern(properties({ a: string, b: number }, sealed)), null],
+  [
+    modern(properties({ a: string, b: number }, sealed)),
+    modern(properties({ a: string }, sealed)),
+    /'b' is gone/,
+  ],
+  [modern(properties({ a: string })), modern(properties({ a: string }, sealed)), /no longer allowed/],
+  [modern(properties({ a: string }, sealed)), modern(properties({ a: string }, closed)), null],
+  [modern(properties({ a: string }, closed)), modern(properties({ a: string }, sealed)), null],
+  [
+    modern(properties({}, { unevaluatedProperties: integer })),
+    modern(properties({}, { unevaluatedProperties: number })),
+    null,
+  ],
+  [properties({ a: string }, sealed), properties({ a: string, b: number }, sealed), /'b' is new/],
+  [extending({ a: string }, {}), extending({ a: string, b: number }, {}), null],
+  [extending({ a: string }, { b: number }), extending({ b: number }, { a: string }), null],
+  [extending({ a: string, b: number }, {}), extending({ a: string }, {}), /'b' is gone/],
+  [
+    modern({ oneOf: [kind('a', { b: number }), kind('b')], ...sealed }),
+    modern({ oneOf: [kind('a'), kind('b')], ...sealed }),
+    /'b' is gone/,
+  ],
+  [
+    modern({ oneOf: [kind('a')], ...sealed }),
+    modern({ oneOf: [kind('b'), kind('a', { b: number })], ...sealed }),
+    null,
+  ],
+  [tuple([number, number], string), tuple([number], string), /from number to string at '#\/items\/1'/],
+  [tuple([number], false), tuple([number, string], false), null],
+  [tuple([number], integer), tuple([number], number), null],
+  [tuple([number], true), tuple([number], false), /at '#\/items'/],
+  [{ const: 'a' }, { enum: ['b', 'a'] }, null],
+  [{ enum: ['a'] }, { const: 'a' }, null],
+  [{ const: 'a' }, { const: 'b' }, /lacks "a"/],
+  [{ enum: [{ a: 'a', b: 1 }] }, { enum: [{ b: 1, a: 'a' }] }, null],
+  [{ type: 'string', enum: ['a'] }, { oneOf: [{ type: 'null' }, { type: 'string', enum: ['a'] }] }, null],
+  [{ allOf: [string, { enum: ['a'] }] }, { oneOf: [string] }, null],
+  [{ allOf: [string, { enum: ['a'] }] }, { anyOf: [string] }, null],
+  [conditional({ maxLength: 1 }), conditional({ maxLength: 2, title: 'short' }), null],
+  [conditional({ maxLength: 2 }), conditional({ maxLength: 1 }), /at '#\/then\/maxLength'/],
+  [{ type: 'array', contains: integer }, { type: 'array', contains: number }, null],
+  [list(true), { type: 'array', contains: number }, /at '#\/contains'/],
+  [
+    properties({}, { propertyNames: { maxLength: 1 } }),
+    properties({}, { propertyNames: { maxLength: 5 } }),
+    null,
+  ],
+  [properties({}), properties({}, { propertyNames: { maxLength: 1 } }), /at '#\/propertyNames'/],
 ]
 
 t.test('the usual changes get the answers of Confluent, with a reason that names the place', async (t) => {
@@ -109,8 +170,10 @@ t.test('whatever fits the older schema fits a newer one that is accepted', async
     [],
   ]
   const fitting = (useDefaults: boolean) => {
-    const judge = new Ajv({ strict: false, useDefaults })
+    const options = { strict: false, useDefaults, validateSchema: false }
+    const [draft7, draft2020] = [new Ajv(options), new Ajv2020(options)]
     return schemas.map((schema) => {
+      const judge = '$schema' in (schema as object) ? draft2020 : draft7
       const validate = judge.compile(schema as object)
       return values.map((value) => validate(structuredClone(value)) === true)
     })
@@ -119,13 +182,14 @@ t.test('whatever fits the older schema fits a newer one that is accepted', async
   const [fitsWriter, fitsReader] = [fitting(false), fitting(true)]
   const wrong: string[] = []
   let accepted = 0
-  for (const [w, writer] of schemas.entries()) {
-    for (const [r, reader] of schemas.entries()) {
-      if (compare(writer, reader).length > 0) continue
+  const parsed = schemas.map(parse)
+  for (const [w, writer] of parsed.entries()) {
+    for (const [r, reader] of parsed.entries()) {
+      if (jsonSchema.incompatibilities(reader, writer).length > 0) continue
       accepted++
       const at = values.findIndex((_, n) => fitsWriter[w]?.[n] === true && fitsReader[r]?.[n] === false)
       if (at < 0) continue
-      wrong.push(`${JSON.stringify(writer)} to ${JSON.stringify(reader)}: ${JSON.stringify(values[at])}`)
+      wrong.push(`${writer.text} to ${reader.text}: ${JSON.stringify(values[at])}`)
     }
   }
   t.strictSame(wrong, [])
@@ -139,6 +203,69 @@ t.test('recursive schemas are compared once, and large ones end', async (t) => {
   t.match(compare(tree(string), tree(number)), [/from string to number/])
   const wide = { anyOf: Array.from({ length: 200 }, (_, n) => ({ type: 'string', maxLength: n })) }
   t.match(compare(wide, { anyOf: [...wide.anyOf].reverse().slice(1) }).join(), /too large|fewer choices/)
+})
+
+const times = <T>(length: number, make: (n: number) => T): T[] => Array.from({ length }, (_, n) => make(n))
+const wide = (count: number, more: object = {}) =>
+  properties(
+    { ...Object.fromEntries(times(count, (n) => [`c${n}`, { type: ['null', 'string'] }])), ...more },
+    closed,
+  )
+
+t.test('large schemas can evolve', async (t) => {
+  t.strictSame(compare(wide(5000), wide(5001)), [], 'one more property')
+  const events = (count: number, width: number) => times(count, (n) => wide(width, { kind: { const: n } }))
+  const before = { oneOf: events(500, 10) }
+  t.strictSame(
+    compare(before, { oneOf: events(501, 11).reverse() }),
+    [],
+    'one more event, and all others changed and moved',
+  )
+  t.match(compare(before, { oneOf: events(501, 10).slice(1) }), [/lacks 0/], 'an event that is replaced')
+  const symbols = (count: number) => ({ enum: times(count, (n) => `s${n}`) })
+  t.strictSame(compare(symbols(20_000), symbols(20_001)), [], 'one more symbol')
+})
+
+t.test('a chain of references may be longer than the stack', async (t) => {
+  const link = (n: number) => ({ oneOf: [{ type: 'null' }, { $ref: `#/definitions/D${n}` }] })
+  const chain = (last: object) => ({
+    ...link(0),
+    definitions: {
+      ...Object.fromEntries(times(1000, (n) => [`D${n}`, properties({ next: link(n + 1) })])),
+      D1000: last,
+    },
+  })
+  t.strictSame(compare(chain(integer), chain(number)), [])
+  t.match(compare(chain(number), chain(integer)), [/from number to integer/])
+})
+
+t.test('a choice that fails leaves no verdict that has relied on it', async (t) => {
+  const ref = (name: string) => ({ $ref: `#/definitions/${name}` })
+  const schema = (value: object, choice: object) => ({
+    ...properties({ first: choice, second: ref('B') }),
+    definitions: { A: properties({ b: ref('B'), value }), B: properties({ a: ref('A') }) },
+  })
+  const reader = schema(number, { anyOf: [ref('A'), { type: 'object' }] })
+  t.match(compare(schema(string, ref('A')), reader), [
+    /at '#\/properties\/second\/properties\/a\/properties\/value'/,
+  ])
+})
+
+t.test(
+  'a decimal of Kafka Connect may change its format, and a reference may have the default',
+  async (t) => {
+    t.strictSame(compare({ ...string, 'connect.type': 'bytes' }, { ...number, 'connect.type': 'bytes' }), [])
+    const reader = properties(
+      { a: { $ref: '#/definitions/a' } },
+      { required: ['a'], definitions: { a: { ...string, default: '' } } },
+    )
+    t.strictSame(compare(properties({ a: string }), reader), [])
+  },
+)
+
+t.test('numbers stay as they were written', async (t) => {
+  const text = '{"default":2.0,"maximum":1.10000000000000000001,"minimum":-1E3}'
+  t.match(parseJsonSchema(text, []), { text, earlierText: '{"default":2,"maximum":1.1,"minimum":-1000}' })
 })
 
 t.test('names and patterns of users do no harm', async (t) => {
@@ -172,6 +299,7 @@ t.test('what is no schema is refused with its reason', async (t) => {
     ['{"type":', /JSON/],
     ['{"properties":[]}', /'#\/properties' must be object/],
     ['{"$ref":"#/definitions/none"}', /'#\/definitions\/none' leads nowhere/],
+    ['{"properties":{"default":{"$ref":"#/none"}}}', /'#\/none' leads nowhere/],
     ['{"$ref":"https://example.org/other.json"}', /must be in 'references'/],
     ['{"$schema":"https://json-schema.org/draft/2020-12/schema","prefixItems":{}}', /prefixItems/],
     [nested, /deeper than 200 levels/],

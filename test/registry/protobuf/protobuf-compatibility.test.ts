@@ -13,6 +13,9 @@ import { descriptorOf } from '../../../src/registry/protobuf/protobuf-serialized
 const proto3 = (text: string) => parseProtobuf(`syntax = "proto3"; package shop; ${text}`, [])
 const proto2 = (text: string) => parseProtobuf(`syntax = "proto2"; package shop; ${text}`, [])
 
+const entry = (type: string) =>
+  `message AEntry { option map_entry = true; string key = 1; ${type} value = 2; }`
+
 /**
  * Body of the older message, body of the newer one, and the reason why it is refused; null where it is
  * accepted.
@@ -40,6 +43,24 @@ const changes: readonly [string, string, RegExp | null][] = [
   ['oneof o { string a = 1; } string b = 2;', 'oneof o { string a = 1; string b = 2; }', /2 of Order have/],
   ['oneof o { string a = 1; string b = 2; }', 'oneof o { string a = 1; }', /field 2 of Order has left/],
   ['oneof o { string a = 1; }', 'oneof o { string a = 1; string c = 3; }', null],
+  [
+    'oneof o { string a = 1; } oneof p { bytes b = 2; }',
+    'oneof o { string a = 1; bytes b = 2; }',
+    /1, 2 of Order have/,
+  ],
+  ['oneof o { string a = 1; bytes b = 2; }', 'oneof p { string a = 1; }', /field 2 of Order has left/],
+  ['oneof o { string a = 1; bytes b = 2; }', 'string a = 1;', /field 2 of Order has left/],
+  ['oneof o { string a = 1; }', 'oneof o { string c = 3; }', /field 1 of Order has left/],
+  ['oneof o { string a = 1; bytes b = 2; }', 'oneof o { string a = 1; } bytes b = 2;', null],
+  ['oneof o { string a = 1; bytes b = 2; }', 'oneof o { string a = 1; } oneof p { bytes b = 2; }', null],
+  ['oneof o { string a = 1; bytes b = 2; }', 'oneof p { string a = 1; bytes b = 2; }', null],
+  ['oneof o { string a = 1; bytes b = 2; }', '', null],
+  ['oneof o { string a = 1; }', 'oneof p { int32 a = 1; }', /from string to int32/],
+  ['optional string a = 1; optional string b = 2;', 'oneof o { string a = 1; string b = 2; }', /have moved/],
+  ['enum E { Z = 0; } repeated E a = 1;', 'enum E { Z = 0; } optional E a = 1;', /from repeated to optional/],
+  ['map<string, int32> a = 1;', `repeated AEntry a = 1; ${entry('int64')}`, null],
+  [`repeated AEntry a = 1; ${entry('int32')}`, 'map<string, int32> a = 1;', null],
+  [`repeated AEntry a = 1; ${entry('bytes')}`, 'map<string, int32> a = 1;', /from bytes to int32/],
   ['google.protobuf.Timestamp a = 1;', 'google.protobuf.Duration a = 1;', /to google.protobuf.Duration/],
   ['Order next = 1;', 'Order next = 1; Order other = 2;', null],
 ]

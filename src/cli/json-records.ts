@@ -1,0 +1,155 @@
+/** Reads the lines that `consume --json` writes. */
+import { isUtf8 } from 'node:buffer'
+import type { ProducerRecord } from '../../client/base/record.ts'
+import { messageOf } from '../base/errors.ts'
+import { bytesOfJson, describeJson, integerOfJson, isText } from '../registry/json-scalars.ts'
+import { type Json, type JsonObject, normalizeJson, parseMarked, withNumbers } from '../registry/json-text.ts'
+import { InvalidValue, type ValueCodec } from '../registry/value-codec.ts'
+import type { Part } from './record-format.ts'
+import type { RegistryCodecs } from './registry-codecs.ts'
+
+export type Header = readonly [name: string, value: Buffer | string | null]
+export type InputRecord = Omit<ProducerRecord, 'topic' | 'headers'> & { readonly headers?: readonly Header[] }
+
+/** The schema that a flag has chosen for all keys or all values. */
+export interface ChosenSchema {
+  readonly codec: ValueCodec
+  readonly message: string | undefined
+}
+export type ChosenSchemas = { readonly [P in Part]: ChosenSchema | null }
+
+const partProperties = (part: Part): string[] =>
+  ['', 'Base64', 'SchemaId', 'Message'].map((end) => part + end)
+/** The topic and the offset tell where a record came from, and are ignored. */
+const recordProperties = [
+  ...partProperties('key'),
+  ...partProperties('value'),
+  ...'headers timestamp partition topic offset'.split(' '),
+]
+
+/**
+ * Returns null for a blank line.
+ * @throws InvalidValue naming the property
+ */
+export async function parseJsonRecord(
+  line: Buffer,
+  schemas: ChosenSchemas,
+  codecs: RegistryCodecs,
+): Promise<InputRecord | null> {
+  const text = textOf(line).trim()
+  if (text === '') return null
+  const json = objectOf(parse(text), 'a record', recordProperties)
+  if (json.value === undefined && json.valueBase64 === undefined)
+    throw new InvalidValue('the record has no value: a tombstone needs "value":null')
+  const bytesOfPart = async (part: Part): Promise<Buffer | null> => {
+    const id = integerAt(json, `${part}SchemaId`, 0)
+    const chosen = schemas[part]
+    if (chosen === null && id === undefined && json[`${part}Message`] !== undefined)
+      throw new InvalidValue(`${part}Message needs ${part}SchemaId or --${part}-schema`)
+    // Only a line with an id has null as a value of its schema.
+    if (json[part] === undefined || (id === undefined && (chosen === null || json[part] === null)))
+      return plainBytes(json, part)
+    return encodePart(json, part, chosen ?? { codec: await codecs.byId(id ?? 0), message: undefined })
+  }
+  return {
+    key: await bytesOfPart('key'),
+    value: await bytesOfPart('value'),
+    headers: headersOf(json.headers ?? []),
+    // Records of old formats have the timestamp -1.
+    timestamp: integerAt(json, 'timestamp', -1),
+    partition: integerAt(json, 'partition', 0),
+  }
+}
+
+/** @throws InvalidValue */
+export function textOf(bytes: Buffer): string {
+  if (!isUtf8(bytes)) throw new InvalidValue('it is not UTF-8: convert the input with iconv')
+  return bytes.toString()
+}
+
+function parse(text: string): Json {
+  try {
+    return parseMarked(text)
+  } catch (error) {
+    throw new InvalidValue(`it is not JSON (${messageOf(error)}): each record must be one object on one line`)
+  }
+}
+
+function stringify(json: Json | undefined): string {
+  try {
+    return withNumbers(JSON.stringify(json))
+  } catch {
+    throw new InvalidValue('it is nested too deeply')
+  }
+}
+
+function objectOf(json: Json, what: string, known?: readonly string[]): JsonObject {
+  if (typeof json !== 'object' || json === null || Array.isArray(json))
+    throw new InvalidValue(`${what} must be a JSON object, not ${describeJson(json)}`)
+  const unknown = Object.keys(json).find((name) => known?.includes(name) === false)
+  if (unknown !== undefined)
+    throw new InvalidValue(
+      `${describeJson(unknown)} is not a property of ${what}, which has ${known?.join(', ')}`,
+    )
+  return json as JsonObject
+}
+
+/** null means absent. */
+function integerAt(json: JsonObject, name: string, least: number): number | undefined {
+  const given = json[name] ?? null
+  if (given === null) return undefined
+  const value = Number(isText(given) ? undefined : integerOfJson(given))
+  if (Number.isSafeInteger(value) && value >= least) return value
+  throw new InvalidValue(`${name} must be an integer of at least ${least}, not ${describeJson(given)}`)
+}
+
+function base64At(json: JsonObject, name: string): Buffer | undefined {
+  if (json[name] === undefined) return undefined
+  const bytes = bytesOfJson(json[name])
+  if (bytes === undefined) throw new InvalidValue(`${name} is not base64`)
+  return bytes
+}
+
+/** A string stands for its UTF-8, and any other value for its JSON text. */
+function plainBytes(json: JsonObject, part: Part): Buffer | null {
+  const [value, bytes] = [json[part], base64At(json, `${part}Base64`)]
+  if (value === undefined) return bytes ?? null
+  if (bytes !== undefined) throw new InvalidValue(`${part} and ${part}Base64 exclude each other`)
+  if (value === null) return null
+  return Buffer.from(isText(value) ? wellFormed(value, part) : stringify(value))
+}
+
+function wellFormed(text: string, what: string): string {
+  if (/\p{Surrogate}/u.test(text))
+    throw new InvalidValue(`${what} has half of a surrogate pair, which UTF-8 cannot hold`)
+  return text
+}
+
+/** The original bytes, where a line has them, are used unless its JSON was edited or a different schema was chosen. */
+function encodePart(json: JsonObject, part: Part, { codec, message }: ChosenSchema): Buffer {
+  const [text, original] = [stringify(json[part]), base64At(json, `${part}Base64`)]
+  const named = json[`${part}Message`] ?? undefined
+  if (named !== undefined && !isText(named)) throw new InvalidValue(`${part}Message must be a string`)
+  try {
+    if (original !== undefined && codec.owns(original) && normalizeJson(codec.decode(original)) === text)
+      return original
+    return codec.encode(text, message ?? named)
+  } catch (error) {
+    throw invalidPart(part, error)
+  }
+}
+
+export const invalidPart = (part: Part, error: unknown): InvalidValue =>
+  new InvalidValue(`the ${part} does not match its schema: ${messageOf(error)}`)
+
+function headersOf(json: Json): Header[] {
+  if (!Array.isArray(json))
+    return Object.entries(objectOf(json, 'headers')).flatMap(([name, value]) => headersOf([{ name, value }]))
+  return json.map((item: Json) => {
+    // The HTTP API calls the name of a header its key.
+    const header = objectOf(item, 'a header', ['name', 'key', 'value', 'valueBase64'])
+    const name = header.name ?? header.key
+    if (!isText(name)) throw new InvalidValue('a header must have a string as its name')
+    return [wellFormed(name, 'the name of a header'), plainBytes(header, 'value')]
+  })
+}

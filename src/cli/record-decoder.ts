@@ -1,0 +1,61 @@
+/** Decodes the keys and values of `consume` that have the id of a registered schema. */
+import type { ConsumerRecord } from '../../client/consumer/partition-reader.ts'
+import { normalizeJson } from '../registry/json-text.ts'
+import { InvalidValue, schemaIdOf, type ValueCodec } from '../registry/value-codec.ts'
+import type { RegistryConfig } from './command-config/registry-options.ts'
+import type { Decoded, Part, ShownRecord } from './record-format.ts'
+import { RegistryCodecs, UnusableSchema } from './registry-codecs.ts'
+import { printMessage } from './terminal.ts'
+
+export class RecordDecoder {
+  readonly #codecs: RegistryCodecs
+  readonly #warned = new Set<Part>()
+
+  /** @throws UsageError when the registry is not configured properly */
+  constructor(url: string | undefined, config: RegistryConfig | undefined) {
+    this.#codecs = new RegistryCodecs(url, config)
+    this.#codecs.connect()
+  }
+
+  /** @throws RegistryFailed when the registry does not respond, or denies access */
+  async decodeAll(records: readonly ConsumerRecord[]): Promise<ShownRecord[]> {
+    const shown: ShownRecord[] = []
+    for (const record of records) {
+      const decoded = { key: await this.#decode(record, 'key'), value: await this.#decode(record, 'value') }
+      const { topic, partition, offset, timestamp, key, value, headers } = record
+      shown.push({ topic, partition, offset, timestamp, key, value, headers, decoded })
+    }
+    return shown
+  }
+
+  async #decode(record: ConsumerRecord, part: Part): Promise<Decoded | null> {
+    const bytes = record[part]
+    const schemaId = bytes === null ? null : schemaIdOf(bytes)
+    if (bytes === null || schemaId === null) return null
+    try {
+      const codec = await this.#codecs.byId(schemaId)
+      const [json, message] = [codec.decode(bytes), codec.messageOf(bytes)]
+      return { schemaId, json, message, isExact: () => encodesTo(codec, json, message, bytes) }
+    } catch (error) {
+      if (!(error instanceof UnusableSchema || error instanceof InvalidValue)) throw error
+      if (!this.#warned.has(part)) {
+        const where = `offset ${record.offset} of partition ${record.partition}`
+        printMessage(
+          `lograft: warning: the ${part} at ${where} and any like it are printed undecoded: ${error.message}`,
+        )
+      }
+      this.#warned.add(part)
+      return null
+    }
+  }
+}
+
+/** JSON lacks unknown Protobuf fields, the blocks of an Avro array, and the branch of some unions. */
+function encodesTo(codec: ValueCodec, json: string, message: string | undefined, bytes: Buffer): boolean {
+  try {
+    return codec.encode(normalizeJson(json), message).equals(bytes)
+  } catch (error) {
+    if (error instanceof InvalidValue || error instanceof RangeError) return false
+    throw error
+  }
+}
