@@ -124,6 +124,7 @@ class Compiler {
     )
     const array = type.branches.findIndex(({ kind }) => kind === 'array')
     const wrapped = wrappers(type, this.#notation)
+    const plainScalars = scalars.filter(({ index }) => wrapped[index] === null)
     const objects = new ObjectBranches(type, wrapped)
     const expected = type.branches
       .map((branch, index) => {
@@ -143,7 +144,7 @@ class Compiler {
           return { index, value: base }
         }
       }
-      const branch = scalarBranch(scalars, value)
+      const branch = scalarBranch(plainScalars, value) ?? scalarBranch(scalars, value)
       if (branch === null) throw this.#mismatch(expected, value)
       return branch
     }
