@@ -22,8 +22,8 @@ export interface Scalar {
   fromBase(this: void, base: never): unknown
   /** Returns undefined when the value is invalid. */
   toBase(this: void, value: unknown): unknown
-  /** Whether a union should offer the value to its other branches first. */
-  isSecondChoice?(value: unknown): boolean
+  /** A union prefers the branch with the lowest penalty. It is 0 for a value that this branch reads back unchanged. */
+  penalty?(value: unknown): number
 }
 
 export interface Notation {
@@ -93,17 +93,18 @@ export function baseScalar(type: ScalarType, longs: Longs = 'auto'): Scalar {
       return scalar('boolean', (value) => typeof value === 'boolean')
     case 'int':
       return scalar('number', (value) => typeof value === 'number' && value === (value | 0), {
-        isSecondChoice: isNegativeZero,
+        penalty: (value) => Number(isNegativeZero(value)),
       })
     case 'long':
       return scalar('number', isLong, {
         expected: '"long" (a safe integer, or a bigint of 64 bits)',
         fromBase: longReaders[longs],
-        isSecondChoice: (value) => isNegativeZero(value) || (longs === 'bigint' && typeof value === 'number'),
+        penalty: (value) =>
+          Number(isNegativeZero(value) || (longs === 'bigint' && typeof value === 'number')),
       })
     case 'float':
       return scalar('number', (value) => typeof value === 'number', {
-        isSecondChoice: (value) => typeof value === 'number' && !Object.is(Math.fround(value), value),
+        penalty: (value) => Number(typeof value === 'number' && !Object.is(Math.fround(value), value)),
       })
     case 'double':
       return scalar('number', (value) => typeof value === 'number')

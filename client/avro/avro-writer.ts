@@ -155,16 +155,19 @@ class Compiler {
   }
 }
 
-/** Returns the first branch that holds the value as it is, or else the first that accepts it. */
+/** Returns the first branch with the lowest penalty among those that accept the value. */
 function scalarBranch(scalars: readonly { index: number; scalar: Scalar }[], value: unknown): Branch | null {
-  let second: Branch | null = null
+  let best: Branch | null = null
+  let lowest = Number.POSITIVE_INFINITY
   for (const { index, scalar } of scalars) {
     const base = scalar.toBase(value)
-    if (base === undefined) continue
-    if (scalar.isSecondChoice?.(value) !== true) return { index, value: base }
-    second ??= { index, value: base }
+    const penalty = base === undefined ? lowest : (scalar.penalty?.(value) ?? 0)
+    if (penalty === 0) return { index, value: base }
+    if (penalty >= lowest) continue
+    best = { index, value: base }
+    lowest = penalty
   }
-  return second
+  return best
 }
 
 /** Finds the branch of a union for an object, which may be a record, a map or a wrapper. */

@@ -61,7 +61,7 @@ function jsonScalar(type: ScalarType): Scalar {
           const integer = type.kind === 'int' && isText(value) ? undefined : integerOfJson(value)
           return integer === undefined ? undefined : base.toBase(toLong(integer))
         },
-        isSecondChoice: (value) => !/^(0|-?[1-9]\d*)$/.test(numberLiteral(value) ?? ''),
+        penalty: (value) => Number(!/^(0|-?[1-9]\d*)$/.test(numberLiteral(value) ?? '')),
       }
     case 'float':
     case 'double':
@@ -69,7 +69,7 @@ function jsonScalar(type: ScalarType): Scalar {
         ...base,
         fromBase: floatToJson,
         toBase: (value) => floatOfJson(value, type.kind === 'float'),
-        isSecondChoice: (value) => isText(value) || base.isSecondChoice?.(floatOfJson(value, false)) === true,
+        penalty: (value) => Number(isText(value) || base.penalty?.(floatOfJson(value, false)) === 1),
       }
     case 'bytes':
     case 'fixed':
@@ -78,7 +78,7 @@ function jsonScalar(type: ScalarType): Scalar {
         expected: `${type.kind === 'fixed' ? `${type.size} ` : ''}bytes in base64`,
         fromBase: (bytes: Buffer) => bytes.toString('base64'),
         toBase: (value) => base.toBase(bytesOfJson(value)),
-        isSecondChoice: () => true,
+        penalty: () => 1,
       }
     case 'string':
       return { ...base, toBase: (value) => (isText(value) ? base.toBase(value) : undefined) }
@@ -89,15 +89,20 @@ function jsonScalar(type: ScalarType): Scalar {
 
 function jsonLogical(type: ScalarType, codec: LogicalTypeCodec): Scalar {
   const logical = logicalScalar(codec)
-  const isSecondChoice = (value: unknown): boolean => !isText(value)
+  // Other branches may read a number or '5' back unchanged, whereas a decimal reads them as '5.00'.
+  const penalty = (value: unknown): number => {
+    if (codec.kind === 'date') return msOfJson(value) === undefined ? 2 : 0
+    const base = logical.toBase(value)
+    return base !== undefined && logical.fromBase(base as never) === value ? 0 : 2
+  }
   if (type.kind !== 'int' && type.kind !== 'long')
-    return { ...logical, isSecondChoice, toBase: (value) => logical.toBase(numberLiteral(value) ?? value) }
+    return { ...logical, penalty, toBase: (value) => logical.toBase(numberLiteral(value) ?? value) }
   const base = jsonScalar(type)
   const isTimestamp = codec.kind === 'date'
   return {
     ...logical,
     ...(isTimestamp && { expected: 'a time like "2026-11-21T18:05:04.321Z", or milliseconds since 1970' }),
-    isSecondChoice,
+    penalty,
     toBase: (value) => (isTimestamp ? msOfJson(value) : logical.toBase(value)) ?? base.toBase(value),
     fromBase(value) {
       try {

@@ -73,18 +73,16 @@ t.test('produce restores what consume prints, byte for byte', async (t) => {
     ['a', hex('ff')],
     ['', 'é'],
   ] as const
-  await client
-    .producer()
-    .sendAll(
-      values.map((value, n) => ({
-        topic: 'from',
-        partition: n % 2,
-        timestamp: Date.now() - n * 1000,
-        key: values.at(-n - 1),
-        value,
-        headers,
-      })),
-    )
+  await client.producer().sendAll(
+    values.map((value, n) => ({
+      topic: 'from',
+      partition: n % 2,
+      timestamp: Date.now() - n * 1000,
+      key: values.at(-n - 1),
+      value,
+      headers,
+    })),
+  )
   const raw = await run('consume', 'from', '--exit-at-end', '--json')
   const decoded = await run('consume', 'from', '--exit-at-end', '--json', '--registry', url)
   t.match(decoded.stdout, /"value":{"id":"-9223372036854775808"},"valueSchemaId":2,"headers"/)
