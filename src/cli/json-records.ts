@@ -36,7 +36,7 @@ export async function parseJsonRecord(
   schemas: ChosenSchemas,
   codecs: RegistryCodecs,
 ): Promise<InputRecord | null> {
-  const text = textOf(line).trim()
+  const text = utf8Text(line).trim()
   if (text === '') return null
   const json = objectOf(parse(text), 'a record', recordProperties)
   if (json.value === undefined && json.valueBase64 === undefined)
@@ -62,7 +62,7 @@ export async function parseJsonRecord(
 }
 
 /** @throws InvalidValue */
-export function textOf(bytes: Buffer): string {
+export function utf8Text(bytes: Buffer): string {
   if (!isUtf8(bytes)) throw new InvalidValue('it is not UTF-8: convert the input with iconv')
   return bytes.toString()
 }

@@ -2,8 +2,8 @@
 import type { ConsumerRecord } from '../../client/consumer/partition-reader.ts'
 import { normalizeJson } from '../registry/json-text.ts'
 import { InvalidValue, schemaIdOf, type ValueCodec } from '../registry/value-codec.ts'
-import type { RegistryConfig } from './command-config/registry-options.ts'
-import type { Decoded, Part, ShownRecord } from './record-format.ts'
+import type { RegistrySettings } from './command-config/registry-options.ts'
+import type { DecodedPart, Part, ShownRecord } from './record-format.ts'
 import { RegistryCodecs, UnusableSchema } from './registry-codecs.ts'
 import { printMessage } from './terminal.ts'
 
@@ -12,7 +12,7 @@ export class RecordDecoder {
   readonly #warned = new Set<Part>()
 
   /** @throws UsageError when the registry is not configured properly */
-  constructor(url: string | undefined, config: RegistryConfig | undefined) {
+  constructor(url: string | undefined, config: RegistrySettings | undefined) {
     this.#codecs = new RegistryCodecs(url, config)
     this.#codecs.connect()
   }
@@ -28,7 +28,7 @@ export class RecordDecoder {
     return shown
   }
 
-  async #decode(record: ConsumerRecord, part: Part): Promise<Decoded | null> {
+  async #decode(record: ConsumerRecord, part: Part): Promise<DecodedPart | null> {
     const bytes = record[part]
     const schemaId = bytes === null ? null : schemaIdOf(bytes)
     if (bytes === null || schemaId === null) return null

@@ -1,8 +1,14 @@
 /** Converts the input of `produce` where it is JSON: whole records, or keys and values with a schema. */
 import { InvalidValue } from '../registry/value-codec.ts'
-import type { RegistryConfig } from './command-config/registry-options.ts'
+import type { RegistrySettings } from './command-config/registry-options.ts'
 import { InvalidLine } from './errors.ts'
-import { type ChosenSchemas, type InputRecord, invalidPart, parseJsonRecord, textOf } from './json-records.ts'
+import {
+  type ChosenSchemas,
+  type InputRecord,
+  invalidPart,
+  parseJsonRecord,
+  utf8Text,
+} from './json-records.ts'
 import type { Part } from './record-format.ts'
 import { RegistryCodecs, UnusableSchema } from './registry-codecs.ts'
 
@@ -24,7 +30,7 @@ export class RecordEncoder {
   }
 
   /** Fetches the schemas that the flags name. */
-  static async open(flags: SchemaFlags, config: RegistryConfig | undefined): Promise<RecordEncoder> {
+  static async open(flags: SchemaFlags, config: RegistrySettings | undefined): Promise<RecordEncoder> {
     const codecs = new RegistryCodecs(flags.registry, config)
     const chosen = async (part: Part) => {
       const name = flags[`${part}Schema`]
@@ -62,7 +68,7 @@ export class RecordEncoder {
     const schema = this.#schemas[part]
     if (schema === null || text === null) return text
     try {
-      return schema.codec.encode(textOf(text).trim(), schema.message)
+      return schema.codec.encode(utf8Text(text).trim(), schema.message)
     } catch (error) {
       throw new InvalidLine(invalidPart(part, error).message)
     }

@@ -6,7 +6,7 @@ import { decodeEscapes } from './escapes.ts'
 export type Part = 'key' | 'value'
 
 /** A key or a value as its registered schema reads it. */
-export interface Decoded {
+export interface DecodedPart {
   readonly schemaId: number
   readonly json: string
   /** A Protobuf message other than the first. */
@@ -18,7 +18,7 @@ export interface Decoded {
 type StoredRecord = Pick<ConsumerRecord, 'offset' | 'timestamp' | 'key' | 'value' | 'headers'>
 
 export interface ShownRecord extends StoredRecord, Pick<ConsumerRecord, 'topic' | 'partition'> {
-  readonly decoded?: { readonly [P in Part]: Decoded | null }
+  readonly decoded?: { readonly [P in Part]: DecodedPart | null }
 }
 
 /** `nullText` stands for a null key, value or header value. */

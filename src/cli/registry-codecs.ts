@@ -4,7 +4,7 @@ import { RegistryFailed } from '../../client/base/errors.ts'
 import { Refused } from '../base/errors.ts'
 import { RegistryError } from '../registry/errors.ts'
 import { loadCodec, type SchemaSource, type ValueCodec } from '../registry/value-codec.ts'
-import type { RegistryConfig } from './command-config/registry-options.ts'
+import type { RegistrySettings } from './command-config/registry-options.ts'
 import { CommandError, UsageError } from './errors.ts'
 
 /** A schema does not exist or cannot be used. Other records may still have a usable one. */
@@ -14,12 +14,12 @@ const codecsMax = 1_000
 
 export class RegistryCodecs {
   readonly #url: string | undefined
-  readonly #config: RegistryConfig | undefined
+  readonly #config: RegistrySettings | undefined
   #registry: SchemaRegistry | undefined
   /** Failures are kept, too: binary keys that begin with a zero would otherwise cost a request each. */
   readonly #byId = new Map<number, Promise<ValueCodec>>()
 
-  constructor(url: string | undefined, config: RegistryConfig | undefined) {
+  constructor(url: string | undefined, config: RegistrySettings | undefined) {
     this.#url = url
     this.#config = config
   }

@@ -9,7 +9,7 @@ import {
 import { AuthenticationFailed, TlsFailed } from '../../client/base/security-errors.ts'
 import { Client, type ClientOptions } from '../../client/client.ts'
 import type { CommandConfig } from './command-config/command-config.ts'
-import type { RegistryConfig } from './command-config/registry-options.ts'
+import type { RegistrySettings } from './command-config/registry-options.ts'
 import { CommandError, systemErrorCode, UsageError } from './errors.ts'
 import { printMessage } from './terminal.ts'
 
@@ -22,7 +22,7 @@ export interface ClientFlags {
 /** @throws CommandError in place of any KafkaError */
 export async function withClient(
   flags: ClientFlags,
-  command: (client: Client, registry: RegistryConfig | undefined) => Promise<void>,
+  command: (client: Client, registry: RegistrySettings | undefined) => Promise<void>,
 ): Promise<void> {
   let client: Client | undefined
   try {

@@ -7,13 +7,13 @@ import { NodeDisk } from '../../io/node-disk.ts'
 import { decodeText } from '../../io/text-encoding.ts'
 import { UsageError } from '../errors.ts'
 import { ClientProperties } from './client-properties.ts'
-import { type RegistryConfig, registryConfigOf } from './registry-options.ts'
+import { type RegistrySettings, registrySettingsOf } from './registry-options.ts'
 import { saslOptionsOf } from './sasl-options.ts'
 import { tlsOptionsOf } from './tls-options.ts'
 
 export interface CommandConfig {
   readonly options: Partial<ClientOptions>
-  readonly registry: RegistryConfig
+  readonly registry: RegistrySettings
   readonly warnings: readonly string[]
 }
 
@@ -63,7 +63,7 @@ function parseCommandConfig(text: string): CommandConfig {
   if (tls?.rejectUnauthorized === false)
     warnings.push('certificates are not verified, so anyone can pose as a broker')
   const options = { ...connectionOptions(properties), ...(tls && { tls }), ...(sasl && { sasl }) }
-  const registry = registryConfigOf(properties, disk)
+  const registry = registrySettingsOf(properties, disk)
   return { options, registry, warnings: [...warnings, ...unusedWarnings(properties.unused(), protocol)] }
 }
 

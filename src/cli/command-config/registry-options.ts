@@ -6,12 +6,12 @@ import type { ClientProperties } from './client-properties.ts'
 import { tlsOptionsOf } from './tls-options.ts'
 
 /** @throws Refused INVALID_CONFIG */
-export type RegistryConfig = () => Partial<SchemaRegistryOptions>
+export type RegistrySettings = () => Partial<SchemaRegistryOptions>
 
 const prefix = 'schema.registry.'
 
 /** The settings are checked only by the commands that use a registry. */
-export function registryConfigOf(properties: ClientProperties, disk: Disk): RegistryConfig {
+export function registrySettingsOf(properties: ClientProperties, disk: Disk): RegistrySettings {
   const own = properties.section(
     (name) => name.startsWith(prefix) || /^(basic|bearer)\.auth\./.test(name),
     prefix,

@@ -3,7 +3,7 @@ import type { Isolation, Position } from '../../../client/base/offsets.ts'
 import type { Client } from '../../../client/client.ts'
 import type { Consumer, ConsumerBatch } from '../../../client/consumer/consumer.ts'
 import type { ConsumerOptions } from '../../../client/consumer/consumer-settings.ts'
-import type { RegistryConfig } from '../command-config/registry-options.ts'
+import type { RegistrySettings } from '../command-config/registry-options.ts'
 import { UsageError } from '../errors.ts'
 import { jsonLine, type RecordFormatter, recordFormatter, type ShownRecord } from '../record-format.ts'
 import { interruptSignal, isOutputClosed, print, startProgressBar } from '../terminal.ts'
@@ -104,7 +104,7 @@ type Renderer = (records: ConsumerBatch['records']) => Promise<Buffer>
 async function renderer(
   flags: ConsumeFlags,
   format: RecordFormatter,
-  config: RegistryConfig | undefined,
+  config: RegistrySettings | undefined,
 ): Promise<Renderer> {
   if (flags.decode !== true && flags.registry === undefined)
     return async (records) => formatAll(records, format)
