@@ -12,6 +12,7 @@ import { type Figures, stallEvent } from './broker/figures.ts'
 import { LocalBroker } from './broker/local-broker.ts'
 import { Traffic } from './broker/partitions/traffic.ts'
 import { validationThreads } from './broker/partitions/validation-threads.ts'
+import { RegistrySupport } from './broker/registry/registry-support.ts'
 import { BrokerReports } from './broker/reports/broker-reports.ts'
 import { statusOf } from './broker/status-of.ts'
 import type { Voter } from './broker/storage/identity.ts'
@@ -230,7 +231,7 @@ export async function startBroker(given: StartOptions): Promise<RunningBroker> {
     const listeners = await openListeners(server, { join }, configured, hostname())
     const loop = options.world === undefined ? measureLoop(world, options) : null
     const gateway = new Gateway(broker, server, new BrokerTopics(broker))
-    schemas.connect(gateway)
+    schemas.connect(new RegistrySupport(broker), gateway)
     const figures = (): Figures => ({
       connections: server.connections,
       ...server.memory,

@@ -28,6 +28,7 @@ import { pathParameterLengthMax } from './operations/schemas.ts'
 import { answerWithProblems, problemOf, sendProblem } from './problem.ts'
 import { produceRoute } from './records/produce-route.ts'
 import { readRoutes } from './records/read-routes.ts'
+import { withoutContextPath } from './registry/context-paths.ts'
 import { registryRoutes } from './registry/routes.ts'
 import { routeCompilers } from './route-compilers.ts'
 import { serve } from './serve.ts'
@@ -54,14 +55,14 @@ export async function httpApplication(
   const app = fastify({
     bodyLimit: bodyBytesMax,
     routerOptions: { maxParamLength: pathParameterLengthMax },
-    rewriteUrl: ({ url = '/' }) => withoutTrailingSlash(url),
+    rewriteUrl: ({ url = '/' }) => withoutContextPath(withoutTrailingSlash(url)),
     frameworkErrors: (error, _, reply) => void sendProblem(reply, problemOf(error)),
     // Fastify's default removes unknown fields in silence, and turns null into 0: see scalar-conversion.ts.
     ajv: { customOptions: { removeAdditional: false, coerceTypes: false, verbose: true } },
     schemaErrorFormatter: validationError,
     schemaController: { compilersFactory: routeCompilers },
   })
-  const { clock, schemas, authorizer, onEvent } = context
+  const { clock, authorizer, onEvent } = context
   const { policy } = security
   const newClient = (origin: RequestOrigin): GatewayClient =>
     new GatewayClient(gateway, { origin, clientId: 'lograft-http', event: 'http.client', onEvent })
@@ -93,7 +94,7 @@ export async function httpApplication(
   readRoutes(app, context, shutdown.scope)
   await produceRoute(app, context, gateway.topics)
   groupRoutes(app, context)
-  registryRoutes(app, schemas)
+  registryRoutes(app, context)
   await nextTurn(clock)
   await consoleRoutes(app)
   await nextTurn(clock)

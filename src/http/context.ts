@@ -16,7 +16,7 @@ export interface HttpContext {
   readonly authenticator: Authenticator
   /** null where every principal may do everything. */
   readonly authorizer: Authorizer | null
-  readonly schemas: Pick<SharedSchemaStore, 'read' | 'readForId' | 'write'>
+  readonly schemas: Pick<SharedSchemaStore, 'read' | 'readUnless' | 'write' | 'recordLevel'>
   /** For metrics and probes. */
   readonly status: BrokerStatus
   /** For statistics. The routes filter them by what their caller may describe. */

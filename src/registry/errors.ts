@@ -32,7 +32,7 @@ export const subjectNotFound = (subject: string) =>
   new RegistryError(40401, `Subject '${subject}' not found.`)
 export const versionNotFound = (version: number | string) =>
   new RegistryError(40402, `Version ${version} not found.`)
-export const schemaNotFound = (id?: number) =>
+export const schemaNotFound = (id?: number | string) =>
   new RegistryError(40403, id === undefined ? 'Schema not found' : `Schema ${id} not found`)
 export const notPermitted = (why: string) => new RegistryError(42205, why)
 export const invalidSchema = (why: string) => new RegistryError(42201, `Invalid schema: ${why}`)

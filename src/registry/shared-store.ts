@@ -4,13 +4,16 @@
  */
 import type { BrokerEvent } from '../base/event.ts'
 import type { Gateway } from '../gateway/gateway.ts'
+import type { RecordLevel, RegistryHost } from './host.ts'
 import type { RegistryState } from './state.ts'
-import type { RegistryDecision, SchemaStore } from './store.ts'
+import type { Decide, SchemaStore } from './store.ts'
+
+type StateTest = (state: RegistryState) => boolean
 
 export class SharedSchemaStore {
   readonly #onEvent: (event: BrokerEvent) => void
   /** null before `connect` and after `close`. */
-  #gateway: Gateway | null = null
+  #connected: { readonly host: RegistryHost; readonly gateway: Gateway } | null = null
   #store: SchemaStore | null = null
 
   constructor(onEvent: (event: BrokerEvent) => void) {
@@ -18,8 +21,14 @@ export class SharedSchemaStore {
   }
 
   /** To be called when the broker serves requests. */
-  connect(gateway: Gateway): void {
-    this.#gateway = gateway
+  connect(host: RegistryHost, gateway: Gateway): void {
+    this.#connected = { host, gateway }
+  }
+
+  get recordLevel(): RecordLevel {
+    return (
+      this.#connected?.host.recordLevel ?? { isExtended: false, refusalOf: () => 'this broker is stopping' }
+    )
   }
 
   /** See `SchemaStore.read`. */
@@ -27,13 +36,13 @@ export class SharedSchemaStore {
     return await (this.#store ?? (await this.#load())).read()
   }
 
-  /** See `SchemaStore.readForId`. */
-  async readForId(id: number): Promise<RegistryState> {
-    return await (this.#store ?? (await this.#load())).readForId(id)
+  /** See `SchemaStore.readUnless`. */
+  async readUnless(isKnown: StateTest, isUsable?: StateTest): Promise<RegistryState> {
+    return await (this.#store ?? (await this.#load())).readUnless(isKnown, isUsable)
   }
 
   /** See `SchemaStore.write`. */
-  async write<Reply>(decide: (state: RegistryState) => RegistryDecision<Reply>): Promise<Reply> {
+  async write<Reply>(decide: Decide<Reply>): Promise<Reply> {
     return await (this.#store ?? (await this.#load())).write(decide)
   }
 
@@ -43,18 +52,24 @@ export class SharedSchemaStore {
   }
 
   async isRegistered(id: number, subject: string): Promise<boolean> {
-    return (await this.read()).hasId(subject, id)
+    return (await this.readUnless((state) => state.hasId(subject, id))).hasId(subject, id)
   }
 
   async close(): Promise<void> {
-    this.#gateway = null
+    this.#connected?.host.close()
+    this.#connected = null
     await this.#store?.close()
   }
 
   async #load(): Promise<SchemaStore> {
-    const { SchemaStore } = await import('./store.ts')
-    if (this.#gateway === null) throw new Error('this broker is starting or stopping')
-    this.#store ??= new SchemaStore(this.#gateway, this.#onEvent)
+    const [{ SchemaStore }, { SchemasLog }] = await Promise.all([
+      import('./store.ts'),
+      import('./schemas-log.ts'),
+    ])
+    if (this.#connected === null) throw new Error('this broker is starting or stopping')
+    const { host, gateway } = this.#connected
+    const onEvent = this.#onEvent
+    this.#store ??= new SchemaStore({ host, log: new SchemasLog(gateway, onEvent), onEvent })
     return this.#store
   }
 }

@@ -1,182 +1,278 @@
 /**
- * What a schema registry knows, as its topic `_schemas` says: an object that only `apply` changes, record by
- * record. The records have Confluent's format, so that a registry can be moved in and out.
- * @source io.confluent.kafka.schemaregistry.storage, the Key and Value classes
+ * What a schema registry knows, as its topic `_schemas` says: an object that only `apply` changes, record by record.
+ * It is indexed so that no lookup visits other subjects.
  */
-export interface SchemaReference {
-  readonly name: string
-  readonly subject: string
-  readonly version: number
-}
+import type { RecordValue, RegistryRecord } from './records.ts'
+import { type Mode, type RegistryConfig, storedConfigOf, storedModeOf } from './setting-values.ts'
+import { type SchemaReference, type StoredSchema, storedSchemaOf } from './stored-schema.ts'
+import { contextOf, defaultContext, joinSubject, qualifySubject, splitSubject } from './subject-names.ts'
 
-export interface StoredSchema {
-  readonly subject: string
-  readonly version: number
-  readonly id: number
-  readonly schemaType: string
-  readonly references: readonly SchemaReference[]
-  readonly schema: string
-  /** Soft-deleted: its id can still be resolved, and it can be registered again. */
-  readonly deleted: boolean
-}
+/** Versions by a key that several may share, each set in the order of registration. */
+class SchemaIndex {
+  readonly #sets = new Map<string, Set<StoredSchema>>()
+  readonly #keysOf: (schema: StoredSchema) => readonly string[]
 
-export const compatibilityLevels = [
-  'NONE',
-  'BACKWARD',
-  'BACKWARD_TRANSITIVE',
-  'FORWARD',
-  'FORWARD_TRANSITIVE',
-  'FULL',
-  'FULL_TRANSITIVE',
-] as const
-export type CompatibilityLevel = (typeof compatibilityLevels)[number]
-
-/** The config of a subject or of the whole registry, which also holds for subjects without a value of their own. */
-export interface RegistryConfig {
-  readonly compatibilityLevel?: CompatibilityLevel
-  /** Whether all schemas are normalized, not only those whose clients ask for it. */
-  readonly normalize?: boolean
-}
-
-export const modes = ['READWRITE', 'READONLY', 'READONLY_OVERRIDE', 'IMPORT'] as const
-export type Mode = (typeof modes)[number]
-
-export interface RegistryRecord {
-  readonly key: {
-    readonly keytype: string
-    readonly subject?: string | null
-    readonly version?: number
-    readonly magic: number
+  constructor(keysOf: (schema: StoredSchema) => readonly string[]) {
+    this.#keysOf = keysOf
   }
-  /** null removes what the key stands for. */
-  readonly value: Readonly<Record<string, unknown>> | null
+
+  all(key: string): StoredSchema[] {
+    return [...(this.#sets.get(key) ?? [])]
+  }
+
+  first(key: string): StoredSchema | undefined {
+    const [first] = this.#sets.get(key) ?? []
+    return first
+  }
+
+  add(schema: StoredSchema): void {
+    for (const key of this.#keysOf(schema))
+      this.#sets.set(key, (this.#sets.get(key) ?? new Set()).add(schema))
+  }
+
+  delete(schema: StoredSchema): void {
+    for (const key of this.#keysOf(schema)) {
+      const set = this.#sets.get(key)
+      if (set?.delete(schema) === true && set.size === 0) this.#sets.delete(key)
+    }
+  }
+
+  clear(): void {
+    this.#sets.clear()
+  }
 }
+
+const keyOf = (item: number | string, scope: string): string => `${item} ${scope}`
 
 export class RegistryState {
-  readonly #subjects = new Map<string, Map<number, StoredSchema>>()
-  /** The subjects that have or once had each id. */
-  readonly #subjectsById = new Map<number, Set<string>>()
-  /** By subject, '' for the whole registry. */
+  /** In the order of their versions, and never empty. */
+  readonly #subjects = new Map<string, StoredSchema[]>()
+  readonly #byId = new SchemaIndex(({ id, idContext }) => [keyOf(id, idContext)])
+  readonly #byContent = new SchemaIndex(({ fingerprint, idContext }) => [keyOf(fingerprint, idContext)])
+  readonly #byGuid = new SchemaIndex(({ guid }) => [guid])
+  readonly #byTarget = new SchemaIndex(({ targets }) =>
+    targets.map(({ subject, version }) => keyOf(version, subject)),
+  )
+  readonly #indexes = [this.#byId, this.#byContent, this.#byGuid, this.#byTarget]
+  /**
+   * The named contexts. One that got a schema before a CONTEXT record was started by a release without contexts. It
+   * shares the ids of the default context for good, because its consumers look them up there.
+   */
+  readonly #contexts = new Map<string, 'own ids' | 'shared ids'>()
+  readonly #lastIds = new Map<string, number>()
+  /** By subject or context; '' is the default context. */
   readonly configs = new Map<string, RegistryConfig>()
   readonly modes = new Map<string, Mode>()
-  #lastId = 0
 
   /** Ids never come back, not even when their schema is gone. */
-  get nextId(): number {
-    return this.#lastId + 1
+  lastId(idContext = defaultContext): number {
+    return this.#lastIds.get(idContext) ?? 0
+  }
+
+  /** The default context comes first. */
+  contexts(): string[] {
+    return [defaultContext, ...[...this.#contexts.keys()].sort()]
+  }
+
+  hasContext(context: string): boolean {
+    return context === defaultContext || this.#contexts.has(context)
+  }
+
+  /** The context in which the ids of this one are looked up. */
+  idContextOf(context: string): string {
+    return this.#contexts.get(context) === 'shared ids' ? defaultContext : context
+  }
+
+  /** The full name of a subject that is named from within `context`. */
+  qualify(context: string, subject: string): string {
+    // For a release without contexts, `:.:name` was a subject of its own.
+    return subject.startsWith(':.:') && this.#subjects.has(subject)
+      ? subject
+      : qualifySubject(context, subject)
+  }
+
+  /** The subject, and for one in the default context also its namesakes in the others, in the order of lookup. */
+  namesakes(subject: string): string[] {
+    if (contextOf(subject) !== defaultContext) return [subject]
+    const others = this.contexts().filter((context) => this.#contexts.get(context) === 'own ids')
+    return [subject, ...others.map((context) => joinSubject(context, subject))]
   }
 
   subjects(withDeleted: boolean): string[] {
-    return [...this.#subjects.keys()]
-      .filter((subject) => this.versions(subject, withDeleted).length > 0)
-      .sort()
+    const all = [...this.#subjects.keys()]
+    return (withDeleted ? all : all.filter((subject) => this.latest(subject) !== undefined)).sort()
   }
 
   /** In the order of their versions. */
-  versions(subject: string, withDeleted = false): StoredSchema[] {
-    const all = [...(this.#subjects.get(subject)?.values() ?? [])].sort((a, b) => a.version - b.version)
+  versions(subject: string, withDeleted = false): readonly StoredSchema[] {
+    const all = this.#subjects.get(subject) ?? []
     return withDeleted ? all : all.filter(({ deleted }) => !deleted)
+  }
+
+  latest(subject: string): StoredSchema | undefined {
+    return this.#subjects.get(subject)?.findLast(({ deleted }) => !deleted)
+  }
+
+  /** It may be soft-deleted. Version -1 is the latest one that is not. */
+  version(subject: string, version: number): StoredSchema | undefined {
+    if (version === -1) return this.latest(subject)
+    const versions = this.#subjects.get(subject) ?? []
+    const found = versions[positionOf(versions, version)]
+    return found?.version === version ? found : undefined
+  }
+
+  /** The target of an alias, or else the subject itself. An alias of an alias is not followed. */
+  resolveAlias(subject: string): string {
+    const { context, name } = splitSubject(subject)
+    const alias = name === '' ? undefined : this.configs.get(subject)?.alias
+    return alias === undefined ? subject : this.qualify(context, alias)
   }
 
   /** Soft-deleted schemas count, because their records can still be read. */
   hasId(subject: string, id: number): boolean {
-    for (const schema of this.#subjects.get(subject)?.values() ?? []) if (schema.id === id) return true
-    return false
+    return this.#inSubject(this.resolveAlias(subject), id) !== undefined
   }
 
-  all(): StoredSchema[] {
-    return [...this.#subjects.values()].flatMap((versions) => [...versions.values()])
-  }
-
-  byId(id: number): StoredSchema | undefined {
-    return this.all().find((schema) => schema.id === id)
+  byId(id: number, idContext = defaultContext): StoredSchema | undefined {
+    return this.#byId.first(keyOf(id, idContext))
   }
 
   /** The versions of all subjects that have this id, soft-deleted ones included. */
-  withId(id: number): StoredSchema[] {
-    const subjects = [...(this.#subjectsById.get(id) ?? [])]
-    return subjects.flatMap((subject) => this.versions(subject, true).filter((schema) => schema.id === id))
+  withId(id: number, idContext = defaultContext): StoredSchema[] {
+    return this.#byId.all(keyOf(id, idContext))
   }
 
-  /** The subjects that these references lead to, directly or through other schemas. Version -1 is the latest. */
-  referencedSubjects(references: readonly SchemaReference[]): string[] {
-    const reached = new Set(references)
+  /**
+   * The schema that an id stands for, where `hint` is a context or the subject that it is expected in. A subject
+   * that has the id, in whichever context, takes precedence over the hint's context.
+   */
+  findId(id: number, hint = ''): StoredSchema | undefined {
+    const subject = this.resolveAlias(this.qualify(defaultContext, hint))
+    for (const namesake of this.namesakes(subject)) {
+      const found = this.#inSubject(namesake, id)
+      if (found !== undefined) return found
+    }
+    return this.byId(id, this.idContextOf(contextOf(subject)))
+  }
+
+  /** Whether `findId` has a result that no registration which this state has yet to apply can change. */
+  isSettled(id: number, hint: string): boolean {
+    const found = this.findId(id, hint)
+    if (found === undefined) return false
+    const subject = this.resolveAlias(this.qualify(defaultContext, hint))
+    const { context, name } = splitSubject(subject)
+    return name === '' || context !== defaultContext || splitSubject(found.subject).name === name
+  }
+
+  byContent(fingerprint: string, idContext: string): StoredSchema | undefined {
+    return this.#byContent.first(keyOf(fingerprint, idContext))
+  }
+
+  byGuid(guid: string): StoredSchema | undefined {
+    return this.#byGuid.first(guid)
+  }
+
+  withGuid(guid: string): StoredSchema[] {
+    return this.#byGuid.all(guid)
+  }
+
+  /** The versions that refer to this one, soft-deleted ones included. */
+  referrersOf({ subject, version }: StoredSchema): StoredSchema[] {
+    return this.#byTarget.all(keyOf(version, subject))
+  }
+
+  /** The subjects that references with full names lead to, directly or through other schemas. */
+  referencedSubjects(targets: readonly SchemaReference[]): string[] {
+    const reached = new Set(targets)
     // The loop also visits what it adds.
     for (const { subject, version } of reached) {
-      const target =
-        version === -1 ? this.versions(subject).at(-1) : this.#subjects.get(subject)?.get(version)
-      for (const next of target?.references ?? []) reached.add(next)
+      for (const next of this.version(subject, version)?.targets ?? []) reached.add(next)
     }
     return [...new Set([...reached].map(({ subject }) => subject))]
   }
 
-  apply({ key, value }: RegistryRecord): void {
+  /** @throws MalformedRecord, and then changes nothing */
+  apply({ key, value }: RegistryRecord, timestamp = 0): void {
     const subject = key.subject ?? ''
     switch (key.keytype) {
-      case 'SCHEMA': {
-        const versions = this.#subjects.get(subject) ?? new Map<number, StoredSchema>()
-        this.#subjects.set(subject, versions)
-        const version = key.version ?? 0
-        if (value === null) versions.delete(version)
-        else versions.set(version, schemaOf(subject, version, value))
-        const id = Number(value?.id ?? 0)
-        this.#subjectsById.set(id, (this.#subjectsById.get(id) ?? new Set<string>()).add(subject))
-        this.#lastId = Math.max(this.#lastId, id)
+      case 'SCHEMA':
+        if (value === null) this.#remove(subject, key.version ?? 0)
+        else this.#put(subject, key.version ?? 0, value, timestamp)
         return
-      }
       case 'CONFIG':
         if (value === null) this.configs.delete(subject)
-        else this.configs.set(subject, value)
+        else this.configs.set(subject, storedConfigOf(value))
         return
       case 'MODE':
         if (value === null) this.modes.delete(subject)
-        else this.modes.set(subject, value.mode as Mode)
+        else this.modes.set(subject, storedModeOf(value))
+        return
+      case 'CONTEXT':
+        if (key.context === undefined || key.context === defaultContext) return
+        if (value === null) this.#contexts.delete(key.context)
+        else if (!this.#contexts.has(key.context)) this.#contexts.set(key.context, 'own ids')
         return
       case 'DELETE_SUBJECT':
         for (const schema of this.versions(subject)) {
-          if (schema.version <= Number(value?.version ?? 0)) {
-            this.#subjects.get(subject)?.set(schema.version, { ...schema, deleted: true })
-          }
+          if (schema.version <= Number(value?.version ?? 0)) Object.assign(schema, { deleted: true })
         }
         return
       default:
       // NOOP, and what newer registries have added: nothing that is asked for here.
     }
   }
-}
 
-function schemaOf(subject: string, version: number, value: Readonly<Record<string, unknown>>): StoredSchema {
-  return {
-    subject,
-    version,
-    id: Number(value.id),
-    schemaType: String(value.schemaType ?? 'AVRO'),
-    references: (value.references as readonly SchemaReference[] | undefined) ?? [],
-    schema: String(value.schema),
-    deleted: value.deleted === true,
+  /** For a topic that has been replaced. */
+  clear(): void {
+    const maps = [this.#subjects, this.#contexts, this.#lastIds, this.configs, this.modes]
+    for (const collection of [...maps, ...this.#indexes]) collection.clear()
+  }
+
+  #inSubject(subject: string, id: number): StoredSchema | undefined {
+    return this.#subjects.get(subject)?.findLast((schema) => schema.id === id)
+  }
+
+  #put(subject: string, version: number, value: RecordValue, timestamp: number): void {
+    const context = contextOf(subject)
+    const idContext = this.hasContext(context) ? this.idContextOf(context) : defaultContext
+    const qualify = (referenced: string): string => this.qualify(idContext, referenced)
+    const schema = storedSchemaOf(value, { subject, version, idContext, timestamp, qualify })
+    if (!this.hasContext(context)) this.#contexts.set(context, 'shared ids')
+    const before = this.version(subject, version)
+    if (
+      before?.id === schema.id &&
+      before.fingerprint === schema.fingerprint &&
+      before.guid === schema.guid
+    ) {
+      Object.assign(before, { deleted: schema.deleted })
+      return
+    }
+    this.#remove(subject, version)
+    const versions = this.#subjects.get(subject) ?? []
+    versions.splice(positionOf(versions, version), 0, schema)
+    this.#subjects.set(subject, versions)
+    for (const index of this.#indexes) index.add(schema)
+    this.#lastIds.set(idContext, Math.max(this.lastId(idContext), schema.id))
+  }
+
+  #remove(subject: string, version: number): void {
+    const versions = this.#subjects.get(subject) ?? []
+    const position = positionOf(versions, version)
+    const schema = versions[position]
+    if (schema?.version !== version) return
+    versions.splice(position, 1)
+    if (versions.length === 0) this.#subjects.delete(subject)
+    for (const index of this.#indexes) index.delete(schema)
   }
 }
 
-/** `schemaType` and `references` are left out where they say nothing, as Confluent's registry does. */
-export function schemaRecord({
-  subject,
-  version,
-  id,
-  schemaType,
-  references,
-  schema,
-  deleted,
-}: StoredSchema): RegistryRecord {
-  return {
-    key: { keytype: 'SCHEMA', subject, version, magic: 1 },
-    value: {
-      subject,
-      version,
-      id,
-      ...(schemaType === 'AVRO' ? {} : { schemaType }),
-      ...(references.length === 0 ? {} : { references }),
-      schema,
-      deleted,
-    },
+/** The position of the first version that is not below this one. */
+function positionOf(versions: readonly StoredSchema[], version: number): number {
+  let [low, high] = [0, versions.length]
+  while (low < high) {
+    const middle = (low + high) >>> 1
+    if ((versions[middle]?.version ?? 0) < version) low = middle + 1
+    else high = middle
   }
+  return low
 }

@@ -1,56 +1,51 @@
 /**
- * The topic `_schemas`, read to its end before each answer and written only at the end that was read. So
- * every broker can serve the registry, and of two that write at once one reads again and decides anew.
+ * The state of the registry on one broker. Its topic is read to the end before each response, and written only at the
+ * end that was read. So every broker can serve the registry, and of two that write at once one reads and decides again.
  */
-import { CancellationScope } from '../../client/base/cancellation-scope.ts'
-import { nodeTransport } from '../../client/base/transport.ts'
 import { KafkaError } from '../../client/client.ts'
 import type { BrokerEvent } from '../base/event.ts'
-import { brokerPrincipal } from '../base/request-origin.ts'
-import type { Gateway } from '../gateway/gateway.ts'
-import { GatewayClient } from '../gateway/gateway-client.ts'
+import { schemasTopicName } from '../base/schemas-topic.ts'
 import { RegistryError, storeFailed } from './errors.ts'
-import { type RegistryRecord, RegistryState } from './state.ts'
+import type { RawRecord, RegistryHost } from './host.ts'
+import { MalformedRecord, parseRecord, type RegistryDecision } from './records.ts'
+import { settle } from './schema-analysis.ts'
+import type { SchemasLog } from './schemas-log.ts'
+import { RegistryState } from './state.ts'
 
-const topic = '_schemas'
-const partition = 0
-const replicasMax = 3
-const attemptsMax = 20
-/** How long a read waits for a leader, and then for each batch of records. */
-const leaderWaitMs = 5000
-const createTimeoutMs = 10_000
+/** Only writers that take no turns make an append fail: brokers of earlier releases, and direct producers. */
+const contentionMsMax = 30_000
+const queuedWritesMax = 10_000
 
-/** The changes that a request causes, and its response. */
-export interface RegistryDecision<Reply> {
-  readonly records: readonly RegistryRecord[]
-  readonly reply: Reply
+export interface SchemaStoreOptions {
+  readonly host: RegistryHost
+  readonly log: SchemasLog
+  readonly onEvent: (event: BrokerEvent) => void
+}
+
+/** It only reads the state, and runs again when that has changed or when it lacked a result of `SchemaAnalysis`. */
+export type Decide<Reply> = (state: RegistryState) => RegistryDecision<Reply>
+
+/** How far one incarnation of the topic has been applied. */
+interface Progress {
+  readonly topicId: string | undefined
+  offset: number
 }
 
 export class SchemaStore {
   /** As of the last read. */
   readonly state = new RegistryState()
-  readonly #gateway: Gateway
-  readonly #client: GatewayClient
-  readonly #onEvent: (event: BrokerEvent) => void
-  #position = 0
+  readonly #options: SchemaStoreOptions
+  #progress: Progress = { topicId: undefined, offset: 0 }
   #reading: Promise<void> | null = null
+  #readingLocal: Promise<void> | null = null
   /** Writes of this broker follow each other, instead of competing. */
   #writing: Promise<unknown> = Promise.resolve()
+  #queuedWrites = 0
   /** The last failure to create or read the topic. */
   #failure: KafkaError | null = null
-  readonly #scope = new CancellationScope(nodeTransport.clock)
 
-  constructor(gateway: Gateway, onEvent: (event: BrokerEvent) => void) {
-    // The store serves all users of the registry, so it acts on the broker's own behalf.
-    const origin = { listener: 'REGISTRY', principal: brokerPrincipal(gateway.nodeId), address: '127.0.0.1' }
-    this.#gateway = gateway
-    this.#client = new GatewayClient(gateway, {
-      origin,
-      clientId: 'lograft-schemas',
-      event: 'registry.client',
-      onEvent,
-    })
-    this.#onEvent = onEvent
+  constructor(options: SchemaStoreOptions) {
+    this.#options = options
   }
 
   /** The state after everything that was written before the call. */
@@ -62,29 +57,78 @@ export class SchemaStore {
   }
 
   /**
-   * A state in which to look up the id. An id never passes to a different schema, so a known one needs no leader. A
-   * read in the background notices if another broker has deleted it permanently.
+   * A state in which to look up an id or a GUID. Neither passes to a different schema, so one that this broker or its
+   * replica knows needs no leader. A read in the background notices if another broker has deleted it permanently.
+   * @param isKnown whether the state has the answer
+   * @param isUsable whether it has one that will do while there is no leader
    */
-  async readForId(id: number): Promise<RegistryState> {
-    if (this.state.byId(id) === undefined) return await this.read()
-    this.#startReading().catch(() => {})
-    return this.state
+  async readUnless(isKnown: (state: RegistryState) => boolean, isUsable = isKnown): Promise<RegistryState> {
+    const { state } = this
+    this.#checkTopic()
+    if (!isKnown(state)) await this.#readLocal()
+    if (isKnown(state)) {
+      this.#startReading().catch(() => {})
+      return state
+    }
+    return await this.read().catch((error: unknown) => {
+      if (error instanceof KafkaError && isUsable(state)) return state
+      throw error
+    })
   }
 
-  /** `decide` only reads the state. It is called again when another broker has written meanwhile. */
-  write<Reply>(decide: (state: RegistryState) => RegistryDecision<Reply>): Promise<Reply> {
+  async write<Reply>(decide: Decide<Reply>): Promise<Reply> {
+    // Parsing, refusals and repeated registrations do not hold up the queue.
+    const state = await this.read()
+    const { records, reply } = await settle(() => decide(state))
+    if (records.length === 0) return reply
+    if (this.#queuedWrites === queuedWritesMax)
+      throw new RegistryError(42901, `${queuedWritesMax} changes of the registry are waiting: try again`)
     const earlierFailure = this.#failure
-    const outcome = this.#writing.then(() => {
+    this.#queuedWrites++
+    const outcome = this.#writing.then(async () => {
       // Queued writes fail together, instead of each after its own timeout.
       if (this.#failure !== earlierFailure) throw this.#failure
-      return this.#write(decide)
+      await this.#options.log.create().catch((error: unknown) => this.#fail(error))
+      return await this.#options.host.inTurn(() => this.#write(decide))
     })
-    this.#writing = outcome.catch(() => {})
-    return outcome
+    this.#writing = outcome.catch(() => {}).finally(() => this.#queuedWrites--)
+    return await outcome
   }
 
   close(): Promise<void> {
-    return this.#client.close()
+    return this.#options.log.close()
+  }
+
+  async #write<Reply>(decide: Decide<Reply>): Promise<Reply> {
+    const { host, log } = this.#options
+    const { clock } = host
+    const deadlineMs = clock.monotonic() + contentionMsMax
+    do {
+      const state = await this.read()
+      const { records, reply, progress, end } = await settle(() => ({
+        ...decide(state),
+        progress: this.#progress,
+        end: this.#progress.offset,
+      }))
+      if (records.length === 0) return reply
+      const encoded = records.map(({ key, value }) => ({
+        key: Buffer.from(JSON.stringify(key)),
+        value: value && Buffer.from(JSON.stringify(value)),
+      }))
+      if (!(await log.append(end, encoded).catch(appendFailed))) {
+        // The log is shorter after an operator has accepted the loss of records.
+        if ((await log.end()) < end) this.#startOver()
+        continue
+      }
+      // `readUnless` does not read first, yet has to see the changes of this broker.
+      const timestamp = clock.now()
+      await this.#applyAll(
+        progress,
+        encoded.map((record, at) => ({ ...record, offset: end + at, timestamp })),
+      )
+      return reply
+    } while (clock.monotonic() < deadlineMs)
+    throw new RegistryError(50002, `Other writers keep appending to ${schemasTopicName}: try again`)
   }
 
   #startReading(): Promise<void> {
@@ -101,98 +145,80 @@ export class SchemaStore {
     throw error
   }
 
-  async #write<Reply>(decide: (state: RegistryState) => RegistryDecision<Reply>): Promise<Reply> {
-    await this.#createTopic()
-    for (let attempt = 0; attempt < attemptsMax; attempt++) {
-      const { records, reply } = decide(await this.read())
-      if (records.length === 0) return reply
-      if (await this.#append(records)) return reply
-    }
-    throw new RegistryError(50001, 'Other brokers keep writing to the registry: try again')
-  }
-
-  /** false when the topic ends elsewhere by now. */
-  async #append(records: readonly RegistryRecord[]): Promise<boolean> {
-    const expectedEnd = this.#position
-    const texts = records.map(({ key, value }) => ({
-      topic,
-      key: JSON.stringify(key),
-      value: value === null ? null : JSON.stringify(value),
-    }))
-    try {
-      await this.#client.conditional.append({
-        topic,
-        partition,
-        expectedEnd,
-        records: texts,
-        awaitsTopic: true,
-      })
-      // `readForId` does not read first, yet has to see the changes of this broker.
-      for (const [at, { key, value }] of texts.entries()) this.#advance(expectedEnd + at, key, value)
-      return true
-    } catch (error) {
-      if (!(error instanceof KafkaError)) throw error
-      if (error.code === 'OFFSET_OUT_OF_RANGE') return false
-      throw storeFailed(error, `Register operation failed: ${error.message}`)
-    }
-  }
-
-  async #createTopic(): Promise<void> {
-    if (this.#gateway.hasTopic(topic)) return
-    const replicationFactor = Math.min(replicasMax, this.#gateway.brokerCount)
-    try {
-      const configs = { 'retention.ms': '-1', 'retention.bytes': '-1' }
-      await this.#client
-        .admin({ timeoutMs: createTimeoutMs })
-        .createTopics([{ name: topic, partitions: 1, replicationFactor, configs }])
-    } catch (error) {
-      if (!(error instanceof KafkaError) || error.code !== 'TOPIC_ALREADY_EXISTS') this.#fail(error)
-    }
+  #readLocal(): Promise<void> {
+    const progress = this.#progress
+    this.#readingLocal ??= this.#applyAll(progress, this.#options.host.readLocal(progress.offset)).finally(
+      () => {
+        this.#readingLocal = null
+      },
+    )
+    return this.#readingLocal
   }
 
   async #readToEnd(): Promise<void> {
-    if (!this.#gateway.hasTopic(topic)) return
-    const [end] = await this.#client
-      .admin({ timeoutMs: leaderWaitMs })
-      .listOffsets([{ topic, partition, at: 'end' }])
-    if (end === undefined || end.offset <= this.#position) return
-    const consumer = this.#client.consumer({
-      assignments: [{ topic, partition, from: this.#position }],
-      offsetReset: 'earliest',
-      stopAtEnd: true,
-    })
-    try {
-      const batches = consumer.batches()
-      for (;;) {
-        const next = await this.#scope.withTimeout(batches.next(), leaderWaitMs, `reading ${topic}`)
-        if (next.done === true) break
-        for (const { offset, key, value } of next.value.records)
-          this.#advance(offset, key?.toString() ?? null, value?.toString() ?? null)
-      }
-      // The last offsets may belong to no record: those of a transaction's marker, for one.
-      this.#position = Math.max(this.#position, end.offset)
-    } finally {
-      await consumer.close()
+    const { host, log } = this.#options
+    this.#checkTopic()
+    if (host.topicId === undefined) return
+    const progress = this.#progress
+    const end = await log.end()
+    if (end <= progress.offset) return
+    await this.#applyAll(progress, log.read(progress.offset))
+    // The last offsets may belong to no record: those of a transaction's marker, for one.
+    progress.offset = Math.max(progress.offset, end)
+  }
+
+  /** A broker of an earlier release may have deleted the topic. */
+  #checkTopic(): void {
+    if (this.#options.host.topicId !== this.#progress.topicId) this.#startOver()
+  }
+
+  #startOver(): void {
+    const { host, onEvent } = this.#options
+    if (this.#progress.topicId !== undefined) {
+      onEvent({
+        level: 'warn',
+        event: 'registry.reloaded',
+        message: `${schemasTopicName} was deleted or has lost records, so the registry reads it again. Import any missing schemas with their ids before new ones are registered`,
+      })
+    }
+    this.state.clear()
+    this.#progress = { topicId: host.topicId, offset: 0 }
+  }
+
+  /** Skips the records that a different read or an append has applied meanwhile. */
+  async #applyAll(
+    progress: Progress,
+    records: AsyncIterable<RawRecord> | Iterable<RawRecord>,
+  ): Promise<void> {
+    for await (const record of records) {
+      if (progress !== this.#progress) return
+      if (record.offset < progress.offset) continue
+      this.#apply(record)
+      progress.offset = record.offset + 1
+      await this.#options.host.loopBudget.yieldIfSpent()
     }
   }
 
-  /** Applies the record at this offset, unless a read or an append has done so. */
-  #advance(offset: number, key: string | null, value: string | null): void {
-    if (offset < this.#position) return
-    if (key !== null) this.#apply(key, value)
-    this.#position = offset + 1
-  }
-
-  #apply(key: string, value: string | null): void {
+  #apply({ offset, timestamp, key, value }: RawRecord): void {
     try {
-      this.state.apply({ key: JSON.parse(key), value: value === null ? null : JSON.parse(value) })
+      if (key !== null) this.state.apply(parseRecord(key.toString(), value?.toString() ?? null), timestamp)
     } catch (error) {
-      if (!(error instanceof SyntaxError)) throw error
-      this.#onEvent({
+      if (!(error instanceof MalformedRecord)) throw error
+      this.#options.onEvent({
         level: 'warn',
         event: 'registry.record.ignored',
-        message: `a record in ${topic} is not JSON and is ignored: it was not written by a schema registry`,
+        message: `the record at offset ${offset} of ${schemasTopicName} is ignored, because ${error.message}: only a schema registry should write to this topic`,
       })
     }
   }
+}
+
+function appendFailed(error: unknown): never {
+  if (!(error instanceof KafkaError)) throw error
+  if (error.code === 'MESSAGE_TOO_LARGE' || error.code === 'RECORD_LIST_TOO_LARGE')
+    throw new RegistryError(
+      42209,
+      `The schema is too large for max.message.bytes of ${schemasTopicName}: ${error.message}`,
+    )
+  throw storeFailed(error, `Register operation failed: ${error.message}`)
 }

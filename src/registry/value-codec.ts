@@ -82,7 +82,8 @@ export async function loadCodec(id: number, source: SchemaSource): Promise<Value
   }
 }
 
-function parseSource(
+/** @param parsed the schemas that have been parsed, since one that is referred to twice must stay one */
+export function parseSource(
   type: SchemaType,
   source: SchemaSource,
   parsed: Map<SchemaSource, ParsedSchema>,

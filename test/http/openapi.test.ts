@@ -25,7 +25,7 @@ const { paths } = (await request('GET', '/api/openapi.json')).body as {
 }
 
 /** Routes that are not declared as operations yet. */
-const undeclared = /^\/(subjects|schemas|config|mode|compatibility|contexts|api\/topics\/.*\/records)/
+const undeclared = /^\/(api\/topics\/.*\/records)/
 
 const all = Object.entries(paths)
   .flatMap(([path, methods]) =>

@@ -3,6 +3,8 @@ import type { clusterApi } from './cluster.ts'
 import type { groupApi } from './groups.ts'
 import type { RequestPart, ResponseBody } from './operation.ts'
 import type { recordApi } from './records.ts'
+import type { schemaApi, subjectApi } from './registry.ts'
+import type { registrySettingApi } from './registry-settings.ts'
 import type { retentionApi } from './retention.ts'
 import type { sessionApi } from './session.ts'
 import type { statsApi } from './stats.ts'
@@ -11,6 +13,9 @@ import type { topicApi } from './topics.ts'
 type All = typeof clusterApi &
   typeof recordApi &
   typeof groupApi &
+  typeof registrySettingApi &
+  typeof schemaApi &
+  typeof subjectApi &
   typeof retentionApi &
   typeof sessionApi &
   typeof statsApi &

@@ -1,7 +1,10 @@
 /** The registered schemas with which one caller may decode and serialize the records of one topic. */
 import { messageOf } from '../../base/errors.ts'
-import type { RegistryState, StoredSchema } from '../../registry/state.ts'
-import type { SchemaSource } from '../../registry/value-codec.ts'
+import { RegistryError } from '../../registry/errors.ts'
+import { sourceOf } from '../../registry/references.ts'
+import type { RegistryState } from '../../registry/state.ts'
+import type { StoredSchema } from '../../registry/stored-schema.ts'
+import { defaultContext } from '../../registry/subject-names.ts'
 import type { HttpCaller } from '../access/caller.ts'
 import type { HttpContext } from '../context.ts'
 import { HttpProblem } from '../problem.ts'
@@ -23,20 +26,20 @@ export class CallerSchemas {
   }
 
   /**
-   * Reads the registry at most twice, however many names binary data may seem to have.
+   * Reads the registry at most once, however many names binary data may seem to have.
    * @param isRequired fails when the registry cannot be read, instead of giving that as the reason
    */
   async toDecode(
     names: readonly SchemaName[],
     isRequired: boolean,
   ): Promise<Map<SchemaName, UsableSchema | string>> {
-    const [first] = names
-    if (first === undefined) return new Map()
+    if (names.length === 0) return new Map()
     try {
-      let state = await (first.startsWith('guid') ? this.#store.read() : this.#store.readForId(idOf(first)))
       // A schema may have been registered, or given one more subject, since the last read.
-      if (names.some((name) => this.#find(state, name) === undefined))
-        state = await this.#store.read().catch(() => state)
+      const state = await this.#store.readUnless(
+        (last) => names.every((name) => this.#isSettled(last, name) && this.#find(last, name) !== undefined),
+        (last) => names.some((name) => this.#find(last, name) !== undefined),
+      )
       return new Map(
         names.map((name) => [name, this.#find(state, name) ?? unusable(`schema ${name.split(' ')[1]}`)]),
       )
@@ -58,22 +61,24 @@ export class CallerSchemas {
     }
     if (subject === undefined) return undefined
     const state = await this.#read()
-    const latest = mayReadSubject(this.#caller, subject) ? state.versions(subject).at(-1) : undefined
-    if (latest !== undefined && mayDecodeWith(this.#caller, state, [latest])) return usable(state, latest)
-    throw new HttpProblem(404, 'Unknown schema', unusable(`subject '${subject}'`))
+    const target = state.resolveAlias(state.qualify(defaultContext, subject))
+    const latest = mayReadSubject(this.#caller, subject) ? state.latest(target) : undefined
+    const isReadable = latest !== undefined && mayDecodeWith(this.#caller, state, [latest])
+    const schema = isReadable ? usable(state, latest) : unusable(`subject '${subject}'`)
+    if (typeof schema === 'string') throw new HttpProblem(404, 'Unknown schema', schema)
+    return schema
   }
 
   /** Those of the ids that a topic with schema validation refuses. */
   async unregistered(ids: readonly number[]): Promise<number[]> {
-    const [first] = ids
-    if (first === undefined) return []
+    if (ids.length === 0) return []
     const missing = (state: RegistryState) => ids.filter((id) => !state.hasId(`${this.#topic}-value`, id))
-    const known = await this.#store.readForId(first).catch(() => null)
-    return known !== null && missing(known).length === 0 ? [] : missing(await this.#read())
+    return missing(await this.#read((last) => missing(last).length === 0))
   }
 
-  #read(): Promise<RegistryState> {
-    return this.#store.read().catch((error: unknown) => {
+  #read(isKnown?: (state: RegistryState) => boolean): Promise<RegistryState> {
+    const reading = isKnown === undefined ? this.#store.read() : this.#store.readUnless(isKnown)
+    return reading.catch((error: unknown) => {
       throw new HttpProblem(
         503,
         'Registry unavailable',
@@ -82,29 +87,36 @@ export class CallerSchemas {
     })
   }
 
-  #find(state: RegistryState, name: SchemaName): UsableSchema | undefined {
-    const holders = state.withId(idOf(name))
-    const [stored] = holders
-    return stored !== undefined && mayDecodeWith(this.#caller, state, holders)
-      ? usable(state, stored)
-      : undefined
+  #isSettled(state: RegistryState, name: SchemaName): boolean {
+    const [side, id] = name.split(' ')
+    return side === 'guid' || state.isSettled(Number(id), `${this.#topic}-${side}`)
+  }
+
+  /** An id is looked up in the context in which the topic's subject has it. */
+  #find(state: RegistryState, name: SchemaName): UsableSchema | string | undefined {
+    const [side, id = ''] = name.split(' ')
+    const found = side === 'guid' ? undefined : state.findId(Number(id), `${this.#topic}-${side}`)
+    const holders = found === undefined ? state.withGuid(id) : state.withId(found.id, found.idContext)
+    const stored = holders.find((holder) => mayDecodeWith(this.#caller, state, [holder]))
+    return stored === undefined ? undefined : usable(state, stored)
   }
 }
-
-const idOf = (name: SchemaName): number => Number(name.split(' ')[1])
 
 const known = new WeakMap<StoredSchema, UsableSchema>()
 let serial = 0
 
-function usable(state: RegistryState, stored: StoredSchema): UsableSchema {
-  const found = known.get(stored)
-  if (found !== undefined) return found
-  const references = stored.references.flatMap(({ name, subject, version }) => {
-    const target = state.versions(subject, true).find((one) => one.version === version)
-    return target === undefined ? [] : [{ name, source: usable(state, target).source }]
-  })
-  const source: SchemaSource = { schemaType: stored.schemaType, schema: stored.schema, references }
-  const schema = { id: stored.id, fingerprint: `${serial++}`, source }
-  known.set(stored, schema)
-  return schema
+/** Returns the reason instead when a reference of the schema leads nowhere. */
+function usable(state: RegistryState, stored: StoredSchema): UsableSchema | string {
+  try {
+    const schema = known.get(stored) ?? {
+      id: stored.id,
+      fingerprint: `${serial++}`,
+      source: sourceOf(state, stored),
+    }
+    known.set(stored, schema)
+    return schema
+  } catch (error) {
+    if (error instanceof RegistryError) return error.message
+    throw error
+  }
 }

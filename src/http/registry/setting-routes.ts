@@ -1,133 +1,121 @@
-/**
- * /config and /mode: the settings of the registry and of single subjects.
- * @source https://docs.confluent.io/platform/current/schema-registry/develop/api.html
- */
-
-import { type Static, type TSchema, Type } from '@sinclair/typebox'
+/** /config, /mode and /contexts. They name an alias itself, and not its target. */
+import type { FastifyInstance, FastifyRequest } from 'fastify'
 import { onCluster } from '../../base/acl.ts'
+import { checkRuleSet, parseRuleSet } from '../../registry/contract.ts'
+import { deleteContext } from '../../registry/deletion.ts'
 import { RegistryError } from '../../registry/errors.ts'
-import * as registry from '../../registry/registry.ts'
-import { compatibilityLevels, modes, type RegistryRecord } from '../../registry/state.ts'
-import type { SchemaStore } from '../../registry/store.ts'
-import type { HttpCaller } from '../access/caller.ts'
-import { needsCluster, type RouteAccess } from '../access/route-access.ts'
+import type { RecordValue, RegistryDecision } from '../../registry/records.ts'
+import type { RegistryView } from '../../registry/schema-request.ts'
+import { parseLevel, parseMode } from '../../registry/setting-values.ts'
+import {
+  changeConfig,
+  changeMode,
+  deleteConfig,
+  deleteMode,
+  readConfig,
+  readMode,
+} from '../../registry/settings.ts'
+import { contextOf, defaultContext, parseContext } from '../../registry/subject-names.ts'
+import { callerOf } from '../access/caller.ts'
+import { needsCluster } from '../access/route-access.ts'
+import { registrySettingApi as api } from '../operations/registry-settings.ts'
+import { type OperationRequest, serve } from '../serve.ts'
+import { RegistryCall, type RegistryContext } from './registry-call.ts'
+import { paged } from './schema-json.ts'
 import { needsSubject } from './subject-access.ts'
 
-interface Asked {
-  readonly caller: HttpCaller
-  readonly write: SchemaStore['write']
-  /** '' for the whole registry. */
-  readonly subject: string
-  readonly flags: { readonly defaultToGlobal: boolean }
-  readonly body: never
-}
+export function settingRoutes(app: FastifyInstance, context: RegistryContext): void {
+  const read = <Result>(request: FastifyRequest, query: (view: RegistryView, subject: string) => Result) => {
+    const call = new RegistryCall(context, request)
+    return call.read((view) => query(view, call.named(view.state)))
+  }
+  const write = <Reply>(
+    request: FastifyRequest,
+    decide: (view: RegistryView, subject: string) => RegistryDecision<Reply>,
+  ) => {
+    const call = new RegistryCall(context, request)
+    return call.write((view) => decide(view, call.named(view.state)))
+  }
 
-type Route = (
-  method: 'GET' | 'PUT' | 'DELETE',
-  url: string,
-  access: RouteAccess,
-  body: TSchema | null,
-  answer: (asked: Asked) => unknown,
-) => void
-
-type Store = Pick<SchemaStore, 'read'>
-
-/** A setting of the whole registry belongs to the cluster. */
-const scopesOf = (path: string) =>
-  [
-    [path, needsCluster],
-    [`${path}/:subject`, needsSubject],
-  ] as const
-
-const ConfigChange = Type.Object({
-  compatibility: Type.Optional(Type.String()),
-  normalize: Type.Optional(Type.Boolean()),
-})
-const ModeChange = Type.Object({ mode: Type.String() })
-
-export function configRoutes(route: Route, store: Store): void {
-  const missing = (subject: string) =>
-    new RegistryError(40408, `Subject '${subject}' does not have subject-level compatibility configured`)
-  for (const [url, access] of scopesOf('/config')) {
-    route('GET', url, access('DescribeConfigs'), null, async ({ subject, flags }) => {
-      const state = await store.read()
-      if (subject !== '' && !state.configs.has(subject) && !flags.defaultToGlobal) throw missing(subject)
-      return registry.configOf(state, subject)
-    })
-    route('PUT', url, access('AlterConfigs'), ConfigChange, ({ write, subject, body }) => {
-      const { compatibility: given, normalize }: Static<typeof ConfigChange> = body
-      if (given === undefined && normalize === undefined)
-        throw new RegistryError(
-          42201,
-          "A config needs 'compatibility' or 'normalize': no other setting is supported",
-        )
-      const compatibility =
-        given === undefined ? undefined : valueIn(compatibilityLevels, given, 42203, 'compatibility level')
-      return write((state) => {
-        registry.checkWritable(state, subject)
-        const before = state.configs.get(subject)
-        const value = {
-          ...before,
-          compatibilityLevel: compatibility ?? before?.compatibilityLevel,
-          normalize: normalize ?? before?.normalize,
-        }
-        return { records: [settingRecord('CONFIG', subject, value)], reply: { compatibility, normalize } }
-      })
-    })
-    route('DELETE', url, access('AlterConfigs'), null, ({ write, subject }) =>
-      write((state) => {
-        registry.checkWritable(state, subject)
-        if (subject !== '' && !state.configs.has(subject)) throw missing(subject)
-        return {
-          records: [settingRecord('CONFIG', subject, null)],
-          reply: registry.configOf(state, subject),
-        }
-      }),
+  for (const [scope, needs] of [
+    ['', needsCluster],
+    ['/:subject', needsSubject],
+  ] as const) {
+    serve(app, api[`GET /config${scope}`], needs('DescribeConfigs'), (request) =>
+      read(request, ({ state }, subject) => readConfig(state, subject, request.query.defaultToGlobal)),
     )
-  }
-}
-
-export function modeRoutes(route: Route, store: Store): void {
-  const missing = (subject: string) =>
-    new RegistryError(40409, `Subject '${subject}' does not have subject-level mode configured`)
-  for (const [url, access] of scopesOf('/mode')) {
-    route('GET', url, access('DescribeConfigs'), null, async ({ subject, flags }) => {
-      const state = await store.read()
-      if (subject !== '' && !state.modes.has(subject) && !flags.defaultToGlobal) throw missing(subject)
-      return { mode: registry.modeOf(state, subject) }
+    serve(app, api[`PUT /config${scope}`], needs('AlterConfigs'), async (request) => {
+      const change = configChangeOf(request.body)
+      const { compatibilityLevel, ...others } = await write(request, ({ state, recordLevel }, subject) =>
+        changeConfig(state, recordLevel, subject, change),
+      )
+      return { ...(compatibilityLevel && { compatibility: compatibilityLevel }), ...others }
     })
-    route('PUT', url, access('AlterConfigs'), ModeChange, ({ caller, write, subject, body }) => {
-      const change: Static<typeof ModeChange> = body
-      const mode = valueIn(modes, change.mode, 42204, 'mode')
+    serve(app, api[`DELETE /config${scope}`], needs('AlterConfigs'), (request) =>
+      write(request, ({ state }, subject) => deleteConfig(state, subject)),
+    )
+    serve(app, api[`GET /mode${scope}`], needs('DescribeConfigs'), async (request) => ({
+      mode: await read(request, ({ state }, subject) =>
+        readMode(state, subject, request.query.defaultToGlobal),
+      ),
+    }))
+    serve(app, api[`PUT /mode${scope}`], needs('AlterConfigs'), async (request) => {
+      const change = { mode: parseMode(request.body.mode), force: request.query.force }
       // An import chooses ids, which all subjects share.
-      if (mode === 'IMPORT') caller.require(onCluster('AlterConfigs'))
-      return write(() => ({ records: [settingRecord('MODE', subject, { mode })], reply: { mode } }))
+      if (change.mode === 'IMPORT') callerOf(request).require(onCluster('AlterConfigs'))
+      return {
+        mode: await write(request, ({ state, recordLevel }, subject) =>
+          changeMode(state, recordLevel, subject, change),
+        ),
+      }
     })
+    serve(app, api[`DELETE /mode${scope}`], needs('AlterConfigs'), async (request) => ({
+      mode: await write(request, ({ state }, subject) => deleteMode(state, subject, request.query.recursive)),
+    }))
   }
-  route('DELETE', '/mode/:subject', needsSubject('AlterConfigs'), null, ({ write, subject }) =>
-    write((state) => {
-      const mode = state.modes.get(subject)
-      if (mode === undefined) throw missing(subject)
-      return { records: [settingRecord('MODE', subject, null)], reply: { mode } }
+
+  serve(app, api['GET /contexts'], 'per resource', (request) =>
+    read(request, ({ state, access }) => {
+      const visible = callerOf(request).may(onCluster('Describe'))
+        ? new Set(state.contexts())
+        : new Set([
+            defaultContext,
+            ...state
+              .subjects(true)
+              .filter((one) => access.mayDescribe(one))
+              .map(contextOf),
+          ])
+      const listed = state
+        .contexts()
+        .filter((name) => visible.has(name) && name.startsWith(request.query.contextPrefix))
+      return paged(listed, request.query)
     }),
   )
+
+  serve(app, api['DELETE /contexts/:context'], needsCluster('AlterConfigs'), async (request, reply) => {
+    const name = parseContext(request.params.context)
+    if (name === null) throw new RegistryError(42208, 'The name of a context cannot contain a colon')
+    await write(request, (view) => deleteContext(view, name))
+    return reply.code(204).send()
+  })
+
+  serve(app, api['GET /v1/metadata/id'], needsCluster('Describe'), async (request) => {
+    const { clusterId } = await callerOf(request).client.admin().describeCluster()
+    const clusters = { 'kafka-cluster': clusterId ?? '', 'schema-registry-cluster': 'schema-registry' }
+    return { id: '', scope: { path: [], clusters } }
+  })
 }
 
-/** Clients write the names of levels and modes in any case. */
-function valueIn<Value extends string>(
-  values: readonly Value[],
-  given: string,
-  errorCode: number,
-  what: string,
-): Value {
-  const value = given.toUpperCase()
-  const found = values.find((one) => one === value)
-  if (found !== undefined) return found
-  throw new RegistryError(errorCode, `Invalid ${what} '${value}'. Valid values are ${values.join(', ')}`)
+/** @throws RegistryError */
+function configChangeOf(body: OperationRequest<(typeof api)['PUT /config']>['body']): RecordValue {
+  if (Object.keys(body).length === 0)
+    throw new RegistryError(42201, "A config needs a field, for example 'compatibility'")
+  const { compatibility, compatibilityLevel, compatibilityPolicy: _, ...others } = body
+  const levels = [compatibility, compatibilityLevel].filter((given) => given !== undefined)
+  const [level = null, other] = new Set(
+    levels.flatMap((given) => (given === null ? [] : [parseLevel(given)])),
+  )
+  if (other !== undefined) throw new RegistryError(42203, 'compatibility and compatibilityLevel differ')
+  for (const ruleSet of [body.defaultRuleSet, body.overrideRuleSet]) checkRuleSet(parseRuleSet(ruleSet))
+  return { ...others, ...(levels.length > 0 && { compatibilityLevel: level }) }
 }
-
-const settingRecord = (
-  keytype: 'CONFIG' | 'MODE',
-  subject: string,
-  value: RegistryRecord['value'],
-): RegistryRecord => ({ key: { keytype, subject: subject === '' ? null : subject, magic: 0 }, value })

@@ -4,13 +4,21 @@
  */
 
 import { type AclOperation, onCluster, onTopic, type Permission } from '../../base/acl.ts'
-import type { RegistryState, SchemaReference, StoredSchema } from '../../registry/state.ts'
+import type { SubjectAccess } from '../../registry/schema-request.ts'
+import type { RegistryState } from '../../registry/state.ts'
+import type { StoredSchema } from '../../registry/stored-schema.ts'
+import { splitSubject } from '../../registry/subject-names.ts'
 import type { HttpCaller } from '../access/caller.ts'
-import type { RouteAccess } from '../access/route-access.ts'
+import type { PathParams } from '../access/route-access.ts'
 
-/** A subject that is not named after a topic is treated as a topic of its own name. */
-const onSubject = (operation: AclOperation, subject: string): Permission =>
-  onTopic(operation, subject.replace(/(?<=.)-(key|value)$/s, ''))
+/**
+ * A subject has the same ACLs in every context. One that is not named after a topic is treated as a topic of its own
+ * name. A context itself belongs to the cluster.
+ */
+function onSubject(operation: AclOperation, subject: string): Permission {
+  const { name } = splitSubject(subject)
+  return name === '' ? onCluster(operation) : onTopic(operation, name.replace(/(?<=.)-(key|value)$/s, ''))
+}
 
 /** Serializers read schemas as well as deserializers do. */
 const toRead = (subject: string): Permission => ({
@@ -18,10 +26,13 @@ const toRead = (subject: string): Permission => ({
   or: onSubject('Write', subject),
 })
 
-export const needsSchemaRead: RouteAccess = ({ subject = '' }) => toRead(subject)
+/** What a route needs on its subject; on the cluster when it has none. */
+export type SubjectPermission = (params: PathParams) => Permission
+
+export const needsSchemaRead: SubjectPermission = ({ subject = '' }) => toRead(subject)
 
 export const needsSubject =
-  (operation: AclOperation): RouteAccess =>
+  (operation: AclOperation): SubjectPermission =>
   ({ subject = '' }) =>
     onSubject(operation, subject)
 
@@ -31,25 +42,32 @@ export const mayDescribeSubject = (caller: HttpCaller, subject: string): boolean
 export const mayReadSubject = (caller: HttpCaller, subject: string): boolean => caller.may(toRead(subject))
 
 /**
- * An id may be read through any subject that has it. The error is the same for an id that does not exist, except for
- * a caller who may describe the cluster. @throws HttpProblem 403
+ * An id or a GUID may be read through any subject that has it: returns the first such version. The error is the same
+ * for one that does not exist, except for a caller who may describe the cluster.
+ * @throws HttpProblem 403
  */
-export function requireSchemaId(caller: HttpCaller, state: RegistryState, id: number): void {
-  const holders = state.withId(id)
-  if (holders.some(({ subject }) => mayReadSubject(caller, subject))) return
+export function readableHolder(
+  caller: HttpCaller,
+  holders: readonly StoredSchema[],
+  name: string,
+): StoredSchema | undefined {
+  const readable = holders.find(({ subject }) => mayReadSubject(caller, subject))
+  if (readable !== undefined) return readable
   const [first] = holders
-  const needed = `Read or Write on the topic of a subject that has the schema ${id}`
+  const needed = `Read or Write on the topic of a subject that has the schema ${name}`
   caller.require(first === undefined ? onCluster('Describe') : onSubject('Read', first.subject), needed)
+  return undefined
 }
 
-/** The content of a referenced schema shows in error messages. @throws HttpProblem 403 */
-export function requireReferences(
-  caller: HttpCaller,
-  state: RegistryState,
-  references: readonly SchemaReference[],
-): void {
+export function subjectAccessOf(caller: HttpCaller): SubjectAccess {
   const needed = 'Read or Write on the topics of all subjects that the schema refers to, directly or not'
-  for (const subject of state.referencedSubjects(references)) caller.require(toRead(subject), needed)
+  return {
+    mayDescribe: (subject) => mayDescribeSubject(caller, subject),
+    // The content of a referenced schema shows in error messages.
+    requireReferenced: (subjects) => {
+      for (const subject of subjects) caller.require(toRead(subject), needed)
+    },
+  }
 }
 
 /** Anyone who may write a record may put any id into it, and its decoded form shows the schema. */
@@ -60,6 +78,6 @@ export function mayDecodeWith(
 ): boolean {
   const mayRead = (subject: string): boolean => mayReadSubject(caller, subject)
   return holders.some(
-    ({ subject, references }) => mayRead(subject) && state.referencedSubjects(references).every(mayRead),
+    ({ subject, targets }) => mayRead(subject) && state.referencedSubjects(targets).every(mayRead),
   )
 }

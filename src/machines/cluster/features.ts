@@ -29,6 +29,8 @@ export const featureLevels = {
   shareGroups: 3,
   /** Groups of the consumer protocol (KIP-848). */
   consumerGroups: 3,
+  /** The schema registry has contexts, aliases, metadata and rules. */
+  extendedRegistry: 3,
 } as const
 
 export type Feature = keyof typeof featureLevels

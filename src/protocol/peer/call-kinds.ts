@@ -155,6 +155,12 @@ export const peerCalls = {
     response: { offsets: array(int64) },
   }),
 
+  /** To the leader of `_schemas`: responds when it is the caller's turn to write to the schema registry. */
+  takeRegistryTurn: peerCall({ kind: 74, timeoutMs: 3000, request: {} }),
+
+  /** To the same broker: the caller's turn is over, or it no longer waits for one. */
+  endRegistryTurn: peerCall({ kind: 75, timeoutMs: 3000, request: {} }),
+
   /** To the leader of a partition: its offsets, after a majority has confirmed that it leads. */
   partitionOffsets: peerCall({
     kind: 55,

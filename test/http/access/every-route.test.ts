@@ -2,6 +2,7 @@
 import { subscribe } from 'node:diagnostics_channel'
 import type { FastifyInstance } from 'fastify'
 import t from 'tap'
+import { guidOf } from '../../../src/registry/stored-schema.ts'
 import { startHttp } from '../fixture.ts'
 import { basic, send } from '../send.ts'
 import { SecuredBrokers } from './secured.ts'
@@ -26,17 +27,32 @@ const withoutRights: Readonly<Record<string, unknown>> = {
   'GET /schemas/types': ['AVRO', 'JSON', 'PROTOBUF'],
   'GET /contexts': ['.'],
 }
-const aboutNothing = ['/api/session', '/api/openapi.json', '/contexts/*']
+const aboutNothing = ['/api/session', '/api/openapi.json', '/dek-registry/*']
 
 const schema = JSON.stringify({ type: 'record', name: 'R', fields: [{ name: 'hidden_field', type: 'int' }] })
-const existing = { topic: 'payroll', group: 'auditors', subject: 'payroll-value', version: '1', id: '1' }
-const absent = { topic: 'lottery', group: 'gamblers', subject: 'lottery-value', version: '1', id: '9' }
+const guid = guidOf({ schemaType: 'AVRO', schema, targets: [] })
+const existing = {
+  topic: 'payroll',
+  group: 'auditors',
+  subject: 'payroll-value',
+  version: '1',
+  id: '1',
+  guid,
+}
+const absent = {
+  topic: 'lottery',
+  group: 'gamblers',
+  subject: 'lottery-value',
+  version: '1',
+  id: '9',
+  guid: 'none',
+}
 
 function requestOf(route: string, names: Readonly<Record<string, string>>): [string, string, unknown] {
   const [method = '', url = ''] = route.split(' ')
   const path = url
     .replace(/:(\w+)/g, (_, name) => names[name] ?? 'x')
-    .replace('/contexts/*', '/contexts/x')
+    .replace('/dek-registry/*', '/dek-registry/x')
     .replace('*', '')
   const bodies: [RegExp, unknown][] = [
     [/^POST \/api\/topics$/, { name: names.topic }],
@@ -52,7 +68,7 @@ function requestOf(route: string, names: Readonly<Record<string, string>>): [str
 
 const urlOf = (route: string): string => route.split(' ')[1] ?? ''
 const isRegistry = (route: string): boolean =>
-  /^\/(subjects|schemas|config|mode|compatibility|contexts)/.test(urlOf(route))
+  /^\/(subjects|schemas|config|mode|compatibility|contexts|v1|dek-registry)/.test(urlOf(route))
 
 const secured = await SecuredBrokers.start(t)
 const admin = secured.as('admin')
@@ -110,6 +126,7 @@ t.test(
         .replaceAll('lottery', 'payroll')
         .replaceAll('gamblers', 'auditors')
         .replace('schema 9', 'schema 1')
+        .replace('schema none', `schema ${guid}`)
       t.strictSame([other.status, renamed], [status, text], route)
       const empty = withoutRights[route.replace('HEAD', 'GET')]
       t.equal(status, empty === undefined ? 403 : 200, route)
@@ -125,7 +142,7 @@ t.test(
 
 t.test('the same requests are valid for a super user', async (t) => {
   const isRead = (route: string): boolean => /^(GET|HEAD)/.test(route)
-  const all = [...routes].filter((route) => urlOf(route) !== '/contexts/*')
+  const all = [...routes].filter((route) => urlOf(route) !== '/dek-registry/*')
   for (const route of all.filter(isRead))
     t.equal((await admin(...requestOf(route, existing))).status, 200, route)
   const deletions = all.filter((route) => route.startsWith('DELETE'))

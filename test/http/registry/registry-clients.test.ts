@@ -5,6 +5,9 @@ import { KafkaError } from '../../../client/client.ts'
 import type { HttpIdentity } from '../../../src/http/access/authentication.ts'
 import { type CallerEnvironment, HttpCaller, setCaller } from '../../../src/http/access/caller.ts'
 import { registryRoutes } from '../../../src/http/registry/routes.ts'
+import { nodeWorld } from '../../../src/io/node-world.ts'
+import { Workers } from '../../../src/io/workers.ts'
+import { levelOf } from '../../registry/memory-registry.ts'
 import { startHttp } from '../fixture.ts'
 
 t.test('a content type without a body is no mistake, and null is as good as nothing', async (t) => {
@@ -19,11 +22,11 @@ t.test('a content type without a body is no mistake, and null is as good as noth
   })
 })
 
-t.test('a config without a supported setting is refused with the settings that exist', async (t) => {
+t.test('a config with an unknown setting is refused with the settings that exist', async (t) => {
   const { request } = await startHttp(t)
-  t.match(await request('PUT', '/config/a', { alias: 'b' }), {
+  t.match(await request('PUT', '/config/a', { level: 'FULL' }), {
     status: 422,
-    body: { error_code: 42201, message: /'compatibility' or 'normalize'/ },
+    body: { error_code: 42201, message: /'level'.*compatibility.*normalize/ },
   })
 })
 
@@ -48,14 +51,14 @@ t.test('in import mode schemas keep the ids and versions that records refer to',
   t.match(await request('POST', versions, { schema: '"int"', id: 70, version: 3 }), refused)
   await request('PUT', '/mode', { mode: 'IMPORT' })
   t.match(await request('POST', versions, { schema: '"int"' }), refused, 'its id could be that of another')
-  t.strictSame((await request('POST', versions, { schema: '"int"', id: 70, version: 3 })).body, { id: 70 })
-  t.strictSame((await request('POST', versions, { schema: '"int"', id: 70, version: 3 })).body, { id: 70 })
+  t.match((await request('POST', versions, { schema: '"int"', id: 70, version: 3 })).body, { id: 70 })
+  t.match((await request('POST', versions, { schema: '"int"', id: 70, version: 3 })).body, { id: 70 })
   t.match(await request('POST', versions, { schema: '"string"', id: 70, version: 4 }), refused)
   t.match(await request('POST', versions, { schema: '"string"', id: 71, version: 3 }), refused)
-  t.strictSame((await request('POST', versions, { schema: '"string"', id: 9, version: 1 })).body, { id: 9 })
+  t.match((await request('POST', versions, { schema: '"string"', id: 9, version: 1 })).body, { id: 9 })
   t.strictSame((await request('GET', versions)).body, [1, 3])
   await request('PUT', '/mode', { mode: 'READWRITE' })
-  t.strictSame((await request('POST', '/subjects/new/versions', { schema: '"long"' })).body, { id: 71 })
+  t.match((await request('POST', '/subjects/new/versions', { schema: '"long"' })).body, { id: 71 })
 })
 
 t.test('read-only mode keeps what there is, and a deleted subject leaves no settings', async (t) => {
@@ -90,20 +93,14 @@ t.test('lists come in pages, by prefix in all contexts, and with what is deleted
     ['/subjects?subjectPrefix=a-v', ['a-value']],
     ['/subjects?offset=1&limit=1', ['a-key']],
     ['/subjects?offset=3&limit=-1', []],
-    ['/schemas/ids/1/subjects', names.slice(0, 3)],
-    ['/schemas/ids/1/subjects?deleted=true', names],
+    ['/schemas/ids/1/subjects', ['a-key', 'a-value']],
+    ['/schemas/ids/1/subjects?deleted=true', ['a-key', 'a-value', 'b-value']],
+    ['/subjects?deletedOnly=true', ['b-value']],
+    ['/subjects?deleted=False&deleted_only=True', ['b-value']],
   ]
   for (const [path, expected] of lists) t.strictSame((await request('GET', path)).body, expected, path)
-  t.match((await request('GET', '/schemas?offset=2&limit=5')).body, [{ subject: 'a-value' }])
-  t.strictSame((await request('GET', '/schemas?offset=3&limit=5')).body, [], 'a client that pages has an end')
-})
-
-t.test('paths of a context are refused in words that clients show', async (t) => {
-  const { request } = await startHttp(t)
-  t.strictSame((await request('GET', '/contexts')).body, ['.'])
-  const refused = { status: 404, body: { error_code: 404, message: /contexts are not supported/i } }
-  t.match(await request('GET', '/contexts/.shop/schemas/ids/1'), refused)
-  t.match(await request('POST', '/contexts/.shop/subjects/a/versions', { schema: '"int"' }), refused)
+  t.match((await request('GET', '/schemas?offset=1&limit=5')).body, [{ subject: 'a-value' }])
+  t.strictSame((await request('GET', '/schemas?offset=2&limit=5')).body, [], 'a client that pages has an end')
 })
 
 t.test('a first schema is compatible, and a mistake of the broker is none of the client', async (t) => {
@@ -123,7 +120,9 @@ t.test('a first schema is compatible, and a mistake of the broker is none of the
     )
   })
   const fail = () => Promise.reject(new KafkaError('NOT_LEADER_OR_FOLLOWER', 'the partition has no leader'))
-  registryRoutes(app, { read: fail, readForId: fail, write: fail })
+  const schemas = { read: fail, readUnless: fail, write: fail, recordLevel: levelOf(true) }
+  const { clock } = nodeWorld()
+  registryRoutes(app, { schemas, clock, workers: new Workers({ clock }) })
   const answer = await app.inject({ method: 'POST', url: '/subjects/a/versions', payload: body })
   t.equal(answer.statusCode, 500)
   t.match(answer.json(), { error_code: 50001, message: /no leader/ })

@@ -17,14 +17,14 @@ t.test('schemas get ids that never change, and versions by subject', async (t) =
   const { request } = await startHttp(t)
   const versions = '/subjects/orders-value/versions'
   t.strictSame((await request('GET', '/subjects')).body, [])
-  t.strictSame((await request('POST', versions, { schema: first })).body, { id: 1 })
-  t.strictSame((await request('POST', versions, { schema: first.replace(/,/g, ' , ') })).body, { id: 1 })
-  t.strictSame((await request('POST', versions, { schema: second })).body, { id: 2 })
-  t.strictSame((await request('POST', '/subjects/copy/versions', { schema: first })).body, { id: 1 })
+  t.match((await request('POST', versions, { schema: first })).body, { id: 1 })
+  t.match((await request('POST', versions, { schema: first.replace(/,/g, ' , ') })).body, { id: 1 })
+  t.match((await request('POST', versions, { schema: second })).body, { id: 2 })
+  t.match((await request('POST', '/subjects/copy/versions', { schema: first })).body, { id: 1 })
   t.strictSame((await request('GET', versions)).body, [1, 2])
   t.match((await request('GET', `${versions}/latest`)).body, { subject: 'orders-value', version: 2, id: 2 })
   t.match((await request('POST', '/subjects/orders-value', { schema: first })).body, { version: 1, id: 1 })
-  t.strictSame((await request('GET', '/schemas/ids/1')).body, { schema: first })
+  t.hasStrict((await request('GET', '/schemas/ids/1')).body, { schema: first, schemaType: undefined })
   t.strictSame((await request('GET', '/schemas/ids/1/versions')).body, [
     { subject: 'orders-value', version: 1 },
     { subject: 'copy', version: 1 },
@@ -68,13 +68,16 @@ t.test('a subject or the whole registry normalizes schemas, whoever registers th
   const register = async (subject: string, ...names: string[]) =>
     (await request('POST', `/subjects/${subject}/versions`, schema(...names))).body
   await request('PUT', '/config', { compatibility: 'NONE' })
-  t.strictSame(await register('orders', 'a', 'b'), { id: 1 })
-  t.strictSame(await register('orders', 'b', 'a'), { id: 2 })
+  t.match(await register('orders', 'a', 'b'), { id: 1 })
+  t.match(await register('orders', 'b', 'a'), { id: 2 })
 
-  t.strictSame((await request('PUT', '/config', { normalize: true })).body, { normalize: true })
+  t.strictSame((await request('PUT', '/config', { normalize: true })).body, {
+    compatibility: 'NONE',
+    normalize: true,
+  })
   t.strictSame((await request('GET', '/config')).body, { compatibilityLevel: 'NONE', normalize: true })
-  t.strictSame(await register('customers', 'a', 'b'), { id: 1 })
-  t.strictSame(await register('customers', 'b', 'a'), { id: 1 })
+  t.match(await register('customers', 'a', 'b'), { id: 1 })
+  t.match(await register('customers', 'b', 'a'), { id: 1 })
   t.match(await request('POST', '/subjects/customers', schema('b', 'a')), { status: 200, body: { id: 1 } })
 
   await request('PUT', '/config/customers', { normalize: false })
@@ -82,7 +85,7 @@ t.test('a subject or the whole registry normalizes schemas, whoever registers th
     compatibilityLevel: 'NONE',
     normalize: false,
   })
-  t.strictSame(await register('customers', 'b', 'a'), { id: 2 })
+  t.match(await register('customers', 'b', 'a'), { id: 2 })
   t.match(await request('PUT', '/config', {}), { status: 422 })
 
   const deleted = { compatibilityLevel: 'NONE', normalize: true }
@@ -214,7 +217,7 @@ t.test('wrong requests get the errors of a registry', async (t) => {
     ['POST', '/subjects/a/versions', { schema: 'message A {', schemaType: 'PROTOBUF' }, 422, 42201],
     ['POST', '/subjects/a/versions', { schema: '{}', schemaType: 'XML' }, 422, 42201],
     ['POST', '/subjects/a/versions', {}, 422, 42201],
-    ['POST', '/subjects/a/versions', { schema: `"${'x'.repeat(1e6)}"` }, 422, 42201],
+    ['POST', '/subjects/a/versions', { schema: `"${'x'.repeat(1e6)}"` }, 422, 42209],
     ['POST', '/subjects/a/versions', '{"schema":', 422, 42201],
   ]
   for (const [method, path, body, status, code] of cases) {

@@ -117,6 +117,46 @@ t.test(
   },
 )
 
+t.test('contexts, aliases and GUIDs lead to no subject that the caller may not use', async (t) => {
+  const salary = record('Salary', 'hidden_field')
+  const secret = { schema: salary, metadata: { properties: { key: 'hidden_value' } } }
+  const { guid } = (await admin('POST', '/subjects/:.hr:payroll-value/versions', secret)).body as {
+    guid: string
+  }
+  t.notMatch(JSON.stringify(secured.brokers.eventsOf(1, 'audit.change')), /hidden_/)
+  await admin('PUT', '/config/orders-value', { alias: 'payroll-value' })
+  const requests: [string, string, unknown?][] = [
+    ['GET', '/subjects/:.hr:payroll-value/versions/1'],
+    ['GET', '/subjects/:.:payroll-value/versions/1'],
+    ['GET', '/contexts/.hr/subjects/payroll-value/versions/1'],
+    ['GET', '/contexts/.hr/schemas/ids/1'],
+    ['GET', '/schemas/ids/1?subject=:.hr:orders-value'],
+    ['GET', `/schemas/guids/${guid}`],
+    ['GET', `/schemas/guids/${guid}/ids`],
+    ['GET', '/subjects/orders-value/versions/1'],
+    ['POST', '/subjects/orders-value/versions', { schema: salary }],
+    ['POST', '/compatibility/subjects/orders-value/versions?verbose=true', { schema: order }],
+    ['PUT', '/contexts/.hr/config', { compatibility: 'NONE' }],
+    ['PUT', '/mode/:.__GLOBAL:', { mode: 'READONLY' }],
+  ]
+  for (const request of requests) {
+    const { status, text } = await alice(...request)
+    t.equal(status, 403, request[1])
+    t.notMatch(text, /hidden/)
+  }
+  t.notMatch(
+    (await alice('GET', '/schemas?aliases=true&subjectPrefix=:*:')).text,
+    /hidden|"subject":"[^"]*payroll-value","version":1,"id"/,
+  )
+  await admin('DELETE', '/config/orders-value')
+  t.equal(
+    (await alice('POST', '/contexts/.lab/subjects/orders-value/versions', { schema: order })).status,
+    200,
+  )
+  t.strictSame((await alice('GET', '/contexts')).body, ['.', '.lab'])
+  t.equal((await alice('GET', '/subjects/shared.Wrapper/versions/1?format=resolved')).status, 403)
+})
+
 t.test('@kafkajs/confluent-schema-registry with Basic authentication', async (t) => {
   const registryOf = (username: string, password = passwordOf(username)) =>
     new library.SchemaRegistry({ host: secured.url(), auth: { username, password }, retry: { retries: 0 } })

@@ -1,0 +1,155 @@
+/** The configs, modes and contexts of the registry. */
+import { Type } from '@sinclair/typebox'
+import { operations } from './operation.ts'
+import {
+  flag,
+  inRegistry,
+  MetadataBody,
+  optional,
+  paging,
+  RuleSetBody,
+  StoredMetadata,
+  StoredRuleSet,
+  SubjectInPath,
+  SubjectParams,
+} from './registry-schemas.ts'
+import { oneOfStrings, StringOrNull, strict } from './schemas.ts'
+
+const levels = 'NONE, BACKWARD, FORWARD or FULL, the last three also with _TRANSITIVE'
+
+const ConfigChange = strict(
+  {
+    compatibility: optional(Type.String({ description: levels })),
+    compatibilityLevel: optional(Type.String({ description: 'the same as compatibility' })),
+    compatibilityPolicy: optional(oneOfStrings(['STRICT'], { description: 'the only policy' })),
+    compatibilityGroup: optional(Type.String()),
+    normalize: optional(Type.Boolean()),
+    alias: optional(Type.String()),
+    validateFields: optional(Type.Boolean()),
+    validateNewSchemas: optional(Type.Boolean()),
+    defaultMetadata: optional(MetadataBody),
+    overrideMetadata: optional(MetadataBody),
+    defaultRuleSet: optional(RuleSetBody),
+    overrideRuleSet: optional(RuleSetBody),
+  },
+  { description: 'An absent field keeps its value, and null removes it.' },
+)
+
+const config = {
+  compatibilityGroup: Type.Optional(Type.String()),
+  normalize: Type.Optional(Type.Boolean()),
+  alias: Type.Optional(Type.String()),
+  validateFields: Type.Optional(Type.Boolean()),
+  validateNewSchemas: Type.Optional(Type.Boolean()),
+  defaultMetadata: Type.Optional(StoredMetadata),
+  overrideMetadata: Type.Optional(StoredMetadata),
+  defaultRuleSet: Type.Optional(StoredRuleSet),
+  overrideRuleSet: Type.Optional(StoredRuleSet),
+}
+const EffectiveConfig = {
+  200: Type.Object({ compatibilityLevel: Type.String({ description: levels }), ...config }),
+}
+const OwnConfig = { 200: Type.Object({ compatibility: Type.Optional(Type.String()), ...config }) }
+
+const Mode = strict({
+  mode: Type.String({ description: 'READWRITE, READONLY, READONLY_OVERRIDE or IMPORT' }),
+})
+const Inheriting = strict({ defaultToGlobal: flag('return what is inherited when nothing is set') })
+
+const getConfig = { query: Inheriting, responses: EffectiveConfig }
+const putConfig = { body: ConfigChange, responses: OwnConfig }
+const getMode = { query: Inheriting, responses: { 200: Mode } }
+const putMode = {
+  query: strict({ force: flag('allow IMPORT although there are schemas') }),
+  body: Mode,
+  responses: { 200: Mode },
+}
+const deleteMode = {
+  query: strict({ recursive: flag('for a context: also remove the modes of its subjects') }),
+  responses: { 200: Type.Object({ mode: StringOrNull }) },
+}
+const params = SubjectParams
+
+export const registrySettingApi = operations('schema registry', {
+  'GET /config': inRegistry({ id: 'getRegistryConfig', summary: "Get the registry's config", ...getConfig }),
+  'PUT /config': inRegistry({
+    id: 'changeRegistryConfig',
+    summary: "Change the registry's config",
+    ...putConfig,
+  }),
+  'DELETE /config': inRegistry({
+    id: 'deleteRegistryConfig',
+    summary: "Reset the registry's config",
+    responses: EffectiveConfig,
+  }),
+  'GET /config/:subject': inRegistry({
+    id: 'getSubjectConfig',
+    summary: 'Get the config of a subject or context',
+    params,
+    ...getConfig,
+  }),
+  'PUT /config/:subject': inRegistry({
+    id: 'changeSubjectConfig',
+    summary: 'Change the config of a subject or context',
+    params,
+    ...putConfig,
+  }),
+  'DELETE /config/:subject': inRegistry({
+    id: 'deleteSubjectConfig',
+    summary: 'Remove the config of a subject or context',
+    params,
+    responses: EffectiveConfig,
+  }),
+  'GET /mode': inRegistry({ id: 'getRegistryMode', summary: "Get the registry's mode", ...getMode }),
+  'PUT /mode': inRegistry({ id: 'changeRegistryMode', summary: "Change the registry's mode", ...putMode }),
+  'DELETE /mode': inRegistry({
+    id: 'deleteRegistryMode',
+    summary: "Reset the registry's mode",
+    ...deleteMode,
+  }),
+  'GET /mode/:subject': inRegistry({
+    id: 'getSubjectMode',
+    summary: 'Get the mode of a subject or context',
+    params,
+    ...getMode,
+  }),
+  'PUT /mode/:subject': inRegistry({
+    id: 'changeSubjectMode',
+    summary: 'Change the mode of a subject or context',
+    params,
+    ...putMode,
+  }),
+  'DELETE /mode/:subject': inRegistry({
+    id: 'deleteSubjectMode',
+    summary: 'Remove the mode of a subject or context',
+    params,
+    ...deleteMode,
+  }),
+  'GET /contexts': inRegistry({
+    id: 'listContexts',
+    summary: 'List contexts',
+    description:
+      'Every path of the registry is also served below /contexts/{context}, for the subjects of that context.',
+    query: strict({ contextPrefix: Type.String({ default: '' }), ...paging }),
+    responses: { 200: Type.Array(Type.String()) },
+  }),
+  'DELETE /contexts/:context': inRegistry({
+    id: 'deleteContext',
+    summary: 'Delete an empty context',
+    params: strict({ context: SubjectInPath }),
+    responses: { 204: null },
+  }),
+  'GET /v1/metadata/id': inRegistry({
+    id: 'getRegistryClusterId',
+    summary: 'Get the id of the cluster that holds the registry',
+    responses: {
+      200: Type.Object({
+        id: Type.String(),
+        scope: Type.Object({
+          path: Type.Array(Type.String()),
+          clusters: Type.Object({ 'kafka-cluster': Type.String(), 'schema-registry-cluster': Type.String() }),
+        }),
+      }),
+    },
+  }),
+})

@@ -1,0 +1,89 @@
+/** Schemas as the registry's clients send and expect them. */
+import type { Static } from '@sinclair/typebox'
+import type { FastifyReply } from 'fastify'
+import { parseMetadata, parseRuleSet } from '../../registry/contract.ts'
+import { invalidSchema, notPermitted, RegistryError } from '../../registry/errors.ts'
+import type { SchemaRegistration } from '../../registry/registration.ts'
+import type { SchemaRequest } from '../../registry/schema-request.ts'
+import type { StoredSchema } from '../../registry/stored-schema.ts'
+import type { SchemaBody } from '../operations/registry-schemas.ts'
+
+type Body = Static<typeof SchemaBody>
+
+/** About what a record of the registry's topic can hold. */
+const schemaCharactersMax = 1_000_000
+
+/**
+ * A lookup or a compatibility check also accepts a version as the registry returns it. Its id, GUID, time and subject
+ * say where it comes from, and are no part of the schema.
+ * @throws RegistryError
+ */
+export function schemaRequestOf(body: Body, normalize: boolean): SchemaRequest {
+  // Editors on Windows start a file with a byte order mark.
+  const schema = (body.schema ?? '').replace(/^\uFEFF/, '')
+  const references = body.references ?? []
+  const version = body.version ?? 0
+  const contract = { metadata: parseMetadata(body.metadata), ruleSet: parseRuleSet(body.ruleSet) }
+  const isEmpty = schema.trim() === ''
+  if (schema.length > schemaCharactersMax)
+    throw new RegistryError(42209, `The schema is too large: it may have ${schemaCharactersMax} characters`)
+  if (
+    isEmpty &&
+    (references.length > 0 || (contract.metadata ?? contract.ruleSet ?? body.version ?? null) === null)
+  )
+    throw invalidSchema('it is empty')
+  if (version < -1)
+    throw new RegistryError(42202, `The specified version '${version}' is not a valid version id`)
+  if (body.schemaTagsToAdd?.length || body.schemaTagsToRemove?.length || body.propagateSchemaTags === true)
+    throw notPermitted('Editing tags is not supported: write them into the schema, or into metadata.tags')
+  const schemaType = body.schemaType?.toUpperCase() ?? 'AVRO'
+  return { schema: isEmpty ? null : schema, schemaType, references, normalize, version, ...contract }
+}
+
+/** @throws RegistryError */
+export function registrationOf(
+  body: Body,
+  normalize: boolean,
+  subject: string,
+  nowMs: number,
+): SchemaRegistration {
+  const request = { ...schemaRequestOf(body, normalize), registeredMs: body.ts ?? nowMs }
+  const [id, guid, deleted] = [body.id ?? -1, body.guid?.toLowerCase() || null, body.deleted === true]
+  if (guid !== null && !/^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/.test(guid))
+    throw invalidSchema('its guid is not a UUID')
+  if (id >= 0) return { ...request, origin: { id, guid, deleted } }
+  if (guid !== null || deleted || typeof body.ts === 'number')
+    throw notPermitted('guid, ts and deleted can only be imported, together with an id')
+  if ((body.subject || subject) !== subject && !subject.endsWith(`:${body.subject}`))
+    throw new RegistryError(42208, `The body names the subject '${body.subject}', and the path '${subject}'`)
+  return { ...request, origin: null }
+}
+
+/** What says nothing is left out, as older clients expect. */
+export function contentJson(stored: StoredSchema, isQualified = false) {
+  const { schemaType, metadata, ruleSet, schema } = stored
+  const references = isQualified ? stored.targets : stored.references
+  return {
+    ...(schemaType !== 'AVRO' && { schemaType }),
+    ...(references.length > 0 && { references }),
+    ...(metadata && { metadata }),
+    ...(ruleSet && { ruleSet }),
+    schema,
+  }
+}
+
+export function versionJson(stored: StoredSchema, isQualified = false) {
+  const { subject, version, id, guid, registeredMs, deleted } = stored
+  return { subject, version, id, guid, ...contentJson(stored, isQualified), ts: registeredMs, deleted }
+}
+
+export const wantsQualified = (query: { referenceFormat?: string; reference_format?: string }): boolean =>
+  (query.referenceFormat ?? query.reference_format) === 'qualified'
+
+export const sendText = (reply: FastifyReply, { schemaType }: StoredSchema, text: string): FastifyReply =>
+  (schemaType === 'PROTOBUF' ? reply.type('text/plain; charset=utf-8') : reply).send(text)
+
+export const paged = <Item>(
+  items: readonly Item[],
+  { offset, limit }: { offset: number; limit: number },
+): Item[] => items.slice(offset, limit < 0 ? undefined : offset + limit)

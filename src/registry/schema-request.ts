@@ -1,0 +1,189 @@
+/** A schema that a client has sent, and how it is matched with the versions of a subject. @throws RegistryError */
+import {
+  type Contract,
+  contractText,
+  mergeContracts,
+  versionPropertyOf,
+  withoutVersionProperty,
+} from './contract.ts'
+import { invalidSchema, RegistryError, schemaNotFound, subjectNotFound } from './errors.ts'
+import type { RecordLevel } from './host.ts'
+import { missingReference } from './references.ts'
+import type { AnalyzedSchema, SchemaAnalysis } from './schema-analysis.ts'
+import { configOf, type EffectiveConfig } from './settings.ts'
+import type { RegistryState } from './state.ts'
+import { referencesText, type SchemaReference, type StoredSchema } from './stored-schema.ts'
+import { contextOf, defaultContext } from './subject-names.ts'
+
+export interface SchemaRequest extends Contract {
+  /** null for the text, the type and the references of the latest version. */
+  readonly schema: string | null
+  readonly schemaType: string
+  readonly references: readonly SchemaReference[]
+  /** A JSON Schema of the same meaning is the same one. */
+  readonly normalize: boolean
+  /** 0 for any; -1 for the latest or else the next one. */
+  readonly version: number
+}
+
+/** What the sender of a request may do with other subjects than the one that it names. */
+export interface SubjectAccess {
+  mayDescribe(subject: string): boolean
+  /** Throws unless it may read the schemas of all these referenced subjects. */
+  requireReferenced(subjects: readonly string[]): void
+}
+
+/** Everything that a decision about a schema depends on. */
+export interface RegistryView {
+  readonly state: RegistryState
+  readonly recordLevel: RecordLevel
+  readonly analysis: SchemaAnalysis
+  readonly access: SubjectAccess
+}
+
+/** The schema of a request, parsed in the context of a subject. */
+export interface SchemaCandidate {
+  readonly subject: string
+  readonly idContext: string
+  readonly config: EffectiveConfig
+  readonly analyzed: AnalyzedSchema
+  readonly schemaType: string
+  readonly references: readonly SchemaReference[]
+  readonly targets: readonly SchemaReference[]
+  readonly matchesByMeaning: boolean
+}
+
+/** @param isNew whether the schema is validated, and must not refer to deleted versions */
+export function candidateOf(
+  view: RegistryView,
+  subject: string,
+  request: SchemaRequest,
+  isNew: boolean,
+): SchemaCandidate {
+  const { state, analysis } = view
+  const context = contextOf(subject)
+  const hasIds = state.hasContext(context) || view.recordLevel.isExtended
+  const idContext = hasIds ? state.idContextOf(context) : defaultContext
+  const given = request.schema === null ? state.latest(subject) : { ...request, schema: request.schema }
+  if (given === undefined) throw invalidSchema('it is empty, and the subject has no version to take it from')
+  const qualified = (reference: SchemaReference) => ({
+    ...reference,
+    subject: state.qualify(idContext, reference.subject),
+  })
+  view.access.requireReferenced(state.referencedSubjects(given.references.map(qualified)))
+  // Version -1 is stored as the latest version of this moment, so that the schema keeps its meaning.
+  const references = given.references.map((reference) => {
+    const { name, subject, version } = qualified(reference)
+    const target = state.version(subject, version)
+    if (target === undefined || (isNew && target.deleted)) throw missingReference(name, subject, version)
+    return { name, subject: reference.subject, version: target.version }
+  })
+  const { schemaType, schema } = given
+  const targets = references.map(qualified)
+  const config = configOf(state, subject)
+  const validates = isNew && config.validateNewSchemas !== false
+  const analyzed = analysis.analyze(state, { schemaType, schema, targets }, validates)
+  // Other types have one form in Confluent's registry whether clients ask for it or not.
+  const matchesByMeaning = schemaType !== 'JSON' || request.normalize || config.normalize === true
+  return { subject, idContext, config, analyzed, schemaType, references, targets, matchesByMeaning }
+}
+
+/** The contract between the defaults and the overrides of a config. */
+export function configured(config: EffectiveConfig, contract: Contract): Contract {
+  return mergeContracts({ metadata: config.defaultMetadata, ruleSet: config.defaultRuleSet }, contract, {
+    metadata: config.overrideMetadata,
+    ruleSet: config.overrideRuleSet,
+  })
+}
+
+/** Takes what the request leaves out from the latest version. */
+export const inherited = (request: Contract, latest: Contract | undefined): Contract => ({
+  metadata: request.metadata ?? latest?.metadata,
+  ruleSet: request.ruleSet ?? latest?.ruleSet,
+})
+
+/** The contracts under which a registration finds that its schema exists already, the preferred one first. */
+export function equivalentContracts(
+  state: RegistryState,
+  { subject, config }: SchemaCandidate,
+  request: Contract,
+): Contract[] {
+  const latest = withoutVersionProperty(state.latest(subject) ?? {})
+  return [configured(config, request), configured(config, inherited(request, latest))]
+}
+
+export const hasSameText = (
+  stored: StoredSchema,
+  { schemaType, analyzed, targets }: SchemaCandidate,
+): boolean =>
+  (stored.schema === analyzed.text || stored.schema === analyzed.earlierText) &&
+  stored.schemaType === schemaType &&
+  referencesText(stored.targets) === referencesText(targets)
+
+/** The newest of the versions that has one of the contracts and the same text, or else the same meaning. */
+export function findSame(
+  { state, analysis }: RegistryView,
+  candidate: SchemaCandidate,
+  contracts: readonly Contract[],
+  versions: readonly StoredSchema[],
+): StoredSchema | undefined {
+  const sameText = versions.filter((stored) => hasSameText(stored, candidate))
+  const references = referencesText(candidate.targets)
+  const sameMeaning = (): StoredSchema[] =>
+    analysis
+      .withSameMeaning(state, candidate.analyzed, versions)
+      // Java's classes have everything in one schema, whatever it was composed of.
+      .filter(({ targets }) => candidate.targets.length === 0 || referencesText(targets) === references)
+  for (const contract of contracts) {
+    const found =
+      withContract(sameText, contract) ??
+      (candidate.matchesByMeaning ? withContract(sameMeaning(), contract) : undefined)
+    if (found !== undefined) return found
+  }
+  return undefined
+}
+
+/** The property `confluent:version` may be absent on either side. */
+function withContract(versions: readonly StoredSchema[], wanted: Contract): StoredSchema | undefined {
+  const [exact, unversioned] = [contractText(wanted), contractText(withoutVersionProperty(wanted))]
+  const version = versionPropertyOf(wanted)
+  return (
+    versions.findLast((stored) => contractText(stored) === exact) ??
+    versions.findLast(
+      (stored) =>
+        (version === undefined || version === String(stored.version)) &&
+        contractText(withoutVersionProperty(stored)) === unversioned,
+    )
+  )
+}
+
+/** Finds a schema under a subject, or under its namesake in another context. */
+export function lookUp(
+  view: RegistryView,
+  subject: string,
+  request: SchemaRequest,
+  withDeleted: boolean,
+): StoredSchema {
+  const { state } = view
+  const existing = state
+    .namesakes(subject)
+    .filter((namesake) => state.versions(namesake, withDeleted).length > 0)
+  for (const namesake of existing) {
+    try {
+      const candidate = candidateOf(view, namesake, request, false)
+      const versions = state.versions(namesake, withDeleted)
+      const contracts = [request, ...equivalentContracts(state, candidate, request)]
+      const found = findSame(
+        view,
+        candidate,
+        contracts,
+        request.version === -1 ? versions.slice(-1) : versions,
+      )
+      if (found !== undefined) return found
+    } catch (error) {
+      // The references of the schema need not exist in other contexts.
+      if (namesake === subject || !(error instanceof RegistryError)) throw error
+    }
+  }
+  throw existing.includes(subject) ? schemaNotFound() : subjectNotFound(subject)
+}

@@ -1,0 +1,126 @@
+/** Every field and query parameter of the registry is honoured or refused, with Confluent's error codes. */
+import t from 'tap'
+import { recordWith } from '../../registry/memory-registry.ts'
+import { startHttp } from '../fixture.ts'
+
+const { request } = await startHttp(t)
+const send = async (method: string, path: string, body?: unknown): Promise<Record<string, unknown>> =>
+  (await request(method, path, body)).body
+const schema = recordWith('owner')
+const rule = {
+  name: 'hide',
+  kind: 'TRANSFORM',
+  mode: 'WRITEREAD',
+  type: 'ENCRYPT',
+  tags: ['PRIVATE'],
+  params: { key: 'k' },
+}
+const contract = {
+  ruleSet: { domainRules: [rule] },
+  metadata: { tags: { '**.owner': ['PRIVATE'] }, properties: { team: 'depot' }, sensitive: ['team'] },
+}
+
+t.test('metadata and rules are returned wherever the schema is', async (t) => {
+  const { id, guid } = await send('POST', '/subjects/a/versions', { schema, ...contract })
+  const responses = await Promise.all([
+    ...[`/schemas/ids/${String(id)}`, `/schemas/guids/${String(guid)}`].map((path) => send('GET', path)),
+    ...['versions/1', 'metadata?key=team&value=depot'].map((path) => send('GET', `/subjects/a/${path}`)),
+    ...['/subjects/a', '/subjects/a/versions'].map((path) => send('POST', path, { schema, metadata: null })),
+    send('GET', '/schemas?ruleType=ENCRYPT').then((list) => list[0] as Record<string, unknown>),
+  ])
+  for (const { ruleSet, metadata } of responses) t.strictSame({ ruleSet, metadata }, contract)
+  t.strictSame(await send('GET', '/schemas?ruleType=CEL'), [])
+  t.match(await send('GET', '/subjects/a/metadata?key=team&value=other'), { error_code: 40403 })
+})
+
+t.test('a config returns all its fields, and null removes one', async (t) => {
+  const config = {
+    ...{ compatibilityGroup: 'major', validateFields: true, validateNewSchemas: true, normalize: true },
+    ...{ defaultMetadata: contract.metadata, overrideRuleSet: contract.ruleSet },
+  }
+  t.strictSame(await send('PUT', '/config/b', { compatibilityLevel: 'FULL', ...config }), {
+    compatibility: 'FULL',
+    ...config,
+  })
+  t.strictSame(await send('GET', '/config/b'), { compatibilityLevel: 'FULL', ...config })
+  t.match(await send('POST', '/subjects/b/versions', { schema }), { schema, ...contract })
+  t.hasStrict(await send('PUT', '/config/b', { compatibilityGroup: null }), {
+    compatibilityGroup: undefined,
+    normalize: true,
+  })
+})
+
+t.test('what the registry does not do is refused by name', async (t) => {
+  const refusals: [string, string, unknown, RegExp][] = [
+    ['POST', '/subjects/c/versions', { schema, rules: {} }, /unknown field 'rules'/],
+    ['POST', '/subjects/c/versions', { schema, metadata: { labels: {} } }, /unknown field 'labels'/],
+    [
+      'POST',
+      '/subjects/c/versions',
+      { schema, ruleSet: { domainRules: [{ ...rule, mode: 'X' }] } },
+      /mode must be one of/,
+    ],
+    ['POST', '/subjects/c/versions', { schema, schemaTagsToAdd: [{}] }, /tags is not supported/],
+    ['POST', '/subjects/c/versions', { schema, propagateSchemaTags: true }, /tags is not supported/],
+    ['POST', '/subjects/c/versions', { schema, deleted: true }, /only be imported/],
+    ['POST', '/subjects/c/versions', { schema, subject: 'd' }, /names the subject 'd'/],
+    ['POST', '/subjects/c/versions?dryRun=true', { schema }, /unknown parameter 'dryRun'/],
+    ['GET', '/subjects/a/versions/1?findTags=*', undefined, /unknown parameter 'findTags'/],
+    ['GET', '/subjects/a/versions/1?format=pretty', undefined, /format must be one of/],
+    ['PUT', '/config/c', { compatibilityPolicy: 'LENIENT' }, /must be one of STRICT/],
+    ['PUT', '/config/c', { aliasForDeks: 'a' }, /unknown field 'aliasForDeks'/],
+    ['PUT', '/config/c', { defaultRuleSet: { migrationRules: [rule] } }, /cannot have the mode/],
+    ['PUT', '/mode/c', { mode: 'READONLY', force: true }, /unknown field 'force'/],
+  ]
+  for (const [method, path, body, message] of refusals)
+    t.match(await request(method, path, body), { status: 422, body: { message } }, String(message))
+  t.match(await send('GET', '/subjects/c/versions'), { error_code: 40401 })
+})
+
+t.test("errors have Confluent's codes", async (t) => {
+  for (const type of ['int', 'long']) await send('POST', '/subjects/e/versions', { schema: `"${type}"` })
+  await send('DELETE', '/subjects/e/versions/1')
+  const large = (length: number) => ({
+    schema: JSON.stringify({ type: 'fixed', name: 'F', size: 1, doc: 'é'.repeat(length) }),
+  })
+  const errors: [string, string, unknown, number][] = [
+    ['DELETE', '/subjects/e/versions/1', undefined, 40406],
+    ['DELETE', '/subjects/e/versions/2?permanent=true', undefined, 40407],
+    ['GET', '/subjects/e/versions/1', undefined, 40402],
+    ['GET', '/subjects/e/versions/2147483648', undefined, 42202],
+    ['GET', '/schemas/ids/first', undefined, 40403],
+    ['POST', '/subjects/e/versions', { schema: '"double"', version: 9 }, 42201],
+    ['PUT', '/mode/e', { mode: 'IMPORT' }, 42205],
+    ['PUT', '/mode', { mode: 'IMPORT' }, 42205],
+    ['POST', '/subjects/bad%0Aname/versions', { schema }, 42208],
+    ['POST', '/subjects/large/versions', large(600_000), 42209],
+    ['POST', '/subjects/large/versions', large(2_200_000), 42209],
+  ]
+  for (const [method, path, body, code] of errors)
+    t.match(
+      await request(method, path, body),
+      { status: Math.floor(code / 100), body: { error_code: code } },
+      `${method} ${path}`,
+    )
+  t.match(await send('GET', '/subjects/e/versions/1?deleted=true'), { deleted: true })
+  t.strictSame(await send('GET', '/subjects/e/versions?deletedOnly=true'), [1])
+  t.match(await send('POST', '/compatibility/subjects/e/versions/?verbose=true', { schema: '"none"' }), {
+    is_compatible: false,
+    messages: [/^Invalid schema/],
+  })
+})
+
+t.test('what GET /schemas returns can be imported as it is', async (t) => {
+  const exported = (await request('GET', '/schemas?deleted=true')).body as { subject: string }[]
+  const copy = await startHttp(t)
+  await copy.request('PUT', '/mode', { mode: 'IMPORT' })
+  for (const version of exported) await copy.request('POST', `/subjects/${version.subject}/versions`, version)
+  t.equal(exported.length, 4)
+  t.strictSame((await copy.request('GET', '/schemas?deleted=true')).body, exported)
+  t.strictSame(await send('PUT', '/mode/e?force=true', { mode: 'IMPORT' }), { mode: 'IMPORT' })
+})
+
+t.test('a schema from a file with a byte order mark and CRLF is the same one', async (t) => {
+  const saved = `\uFEFF${JSON.stringify(JSON.parse(schema), null, 2).replaceAll('\n', '\r\n')}\r\n`
+  t.match(await send('POST', '/subjects/a', { schema: saved }), { version: 1 })
+})
