@@ -95,6 +95,7 @@ const mayImport: { readonly [folder: string]: readonly string[] } = {
     'src/records',
     'src/gateway',
     'src/registry',
+    'src/machines/share-state',
     'client',
   ],
   'src/registry': ['src/base', 'src/io', 'src/gateway', 'client'],
@@ -268,11 +269,12 @@ t.test('the files of src/broker have no import cycle', async (t) => {
   )
 })
 
-/** Types of plain values for metrics and probes. */
+/** Plain values for metrics and probes, and pure functions of them. */
 const readOnlyViews = [
   'src/authentication/authenticator.ts',
   'src/broker/figures.ts',
   'src/broker/status.ts',
+  'src/machines/share-state/state.ts',
   'src/server/request-metrics.ts',
 ]
 

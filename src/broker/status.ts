@@ -1,5 +1,6 @@
 /** What the HTTP port may know of the brokers: values only, and nothing through which a partition could be reached. */
 import type { DenialCount } from '../base/authorizer.ts'
+import type { ShareProgress } from '../machines/share-state/state.ts'
 
 /** The replicas of one topic on this broker. */
 export interface TopicStatus {
@@ -33,12 +34,9 @@ export interface TopicReport {
   readonly partitions: readonly PartitionReport[]
 }
 
-export interface GroupPosition {
+/** In a group that commits offsets, `endOffset` is the committed offset and nothing is unfinished. */
+export interface GroupPosition extends ShareProgress {
   readonly index: number
-  /** The committed offset, or the start offset of a share group. */
-  readonly offset: number
-  /** The records from `offset` on that a share group has finished out of order. */
-  readonly completed: number
 }
 
 export interface GroupReport {
@@ -75,9 +73,9 @@ export interface Gathered<Item> {
 /** Nothing is authorized here. `topicIds` null stands for all topics, and includes groups without any. */
 export interface ClusterReports {
   topics(topicIds: readonly string[] | null): Promise<Gathered<TopicReport>>
-  groups(topicIds: readonly string[] | null): Promise<Gathered<GroupReport>>
+  groups(topicIds: readonly string[] | null, groupId?: string): Promise<Gathered<GroupReport>>
   /** The groups that this broker coordinates. */
-  localGroups(topicIds: readonly string[] | null): Promise<readonly GroupReport[]>
+  localGroups(): Promise<readonly GroupReport[]>
   loads(): Promise<Gathered<LoadReport>>
 }
 

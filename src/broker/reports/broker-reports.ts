@@ -23,8 +23,8 @@ export class BrokerReports implements ClusterReports {
     this.#traffic = traffic
     const startedMs = Math.round(broker.world.clock.now())
     broker.calls.serve(reportCalls.topics, async ({ topicIds }) => ({ topics: await this.#topics(topicIds) }))
-    broker.calls.serve(reportCalls.groups, async ({ topicIds }) => ({
-      groups: await this.localGroups(topicIds),
+    broker.calls.serve(reportCalls.groups, async ({ topicIds, groupId }) => ({
+      groups: inTopics(await this.localGroups(groupId), topicIds),
     }))
     broker.calls.serve(reportCalls.load, () => {
       const { records, bytes } = traffic.total
@@ -36,27 +36,23 @@ export class BrokerReports implements ClusterReports {
     return this.#gather(reportCalls.topics, { topicIds }, ({ topics }) => topics)
   }
 
-  groups(topicIds: TopicIds): Promise<Gathered<GroupReport>> {
-    return this.#gather(reportCalls.groups, { topicIds }, ({ groups }) => groups)
+  groups(topicIds: TopicIds, groupId: string | null = null): Promise<Gathered<GroupReport>> {
+    return this.#gather(reportCalls.groups, { topicIds, groupId }, ({ groups }) => groups)
   }
 
   loads(): Promise<Gathered<LoadReport>> {
     return this.#gather(reportCalls.load, {}, (load, nodeId) => [{ ...load, nodeId }])
   }
 
-  async localGroups(topicIds: TopicIds): Promise<GroupReport[]> {
+  async localGroups(groupId: string | null = null): Promise<GroupReport[]> {
     const { coordinators, image, loopBudget } = this.#broker
     const reports: GroupReport[][] = []
     for (const coordinator of coordinators.all()) {
       await loopBudget.yieldIfSpent()
-      if (coordinator.isReady) reports.push(coordinator.query((state) => groupReports(state, image.topics)))
+      if (coordinator.isReady)
+        reports.push(coordinator.query((state) => groupReports(state, image.topics, groupId)))
     }
-    if (topicIds === null) return reports.flat()
-    const wanted = new Set(topicIds)
-    return reports
-      .flat()
-      .map((group) => ({ ...group, topics: group.topics.filter(({ topicId }) => wanted.has(topicId)) }))
-      .filter(({ topics }) => topics.length > 0)
+    return reports.flat()
   }
 
   async #gather<Request, Response, Item>(
@@ -110,4 +106,12 @@ export class BrokerReports implements ClusterReports {
       .map((_, index) => this.#broker.partition(id, index))
       .filter((partition): partition is Partition => partition?.replica.fault === null)
   }
+}
+
+function inTopics(groups: GroupReport[], topicIds: TopicIds): GroupReport[] {
+  if (topicIds === null) return groups
+  const wanted = new Set(topicIds)
+  return groups
+    .map((group) => ({ ...group, topics: group.topics.filter(({ topicId }) => wanted.has(topicId)) }))
+    .filter(({ topics }) => topics.length > 0)
 }

@@ -4,35 +4,59 @@ import type { ClusterState } from '../../machines/cluster/state.ts'
 import { listGroups } from '../../machines/groups/describe.ts'
 import { subscribedTopicsOf } from '../../machines/groups/modern/group.ts'
 import type { GroupsState } from '../../machines/groups/state.ts'
+import { listProgress } from '../../machines/share-state/state.ts'
 import type { GroupPosition, GroupReport } from '../status.ts'
 
-/** Offsets in topics that have been deleted are left out, also when a new topic has the name. */
-export function groupReports(state: Readonly<GroupsState>, topics: ClusterState['topics']): GroupReport[] {
-  return listGroups(state).map(({ groupId, phase, groupType = 'classic' }) => {
-    const live = state.live.get(groupId)
-    const record = state.groups.get(groupId)
-    const modern = record?.modern ?? null
-    const positions = new Map<string, GroupPosition[]>()
-    const positionsIn = (topicId: string) =>
-      positions.get(topicId) ?? positions.set(topicId, []).get(topicId) ?? []
-    for (const name of modern === null ? (live?.subscribedTopics ?? []) : subscribedTopicsOf(modern)) {
-      const topic = topics.byName(name)
-      if (topic !== undefined) positionsIn(topic.id)
-    }
-    for (const [name, offsets] of record?.offsets ?? []) {
-      const id = topics.byName(name)?.id
-      for (const [index, { topicId, offset }] of offsets) {
-        if (id !== undefined && offset >= 0 && (topicId === id || topicId === zeroUuid))
-          positionsIn(id).push({ index, offset, completed: 0 })
+type Topics = ClusterState['topics']
+
+/** Of all groups, or of `only` one. */
+export function groupReports(
+  state: Readonly<GroupsState>,
+  topics: Topics,
+  only: string | null,
+): GroupReport[] {
+  return listGroups(state)
+    .filter(({ groupId }) => groupId === (only ?? groupId))
+    .map(({ groupId, phase, groupType = 'classic' }) => {
+      const record = state.groups.get(groupId)
+      const live = state.live.get(groupId)
+      return {
+        groupId,
+        type: groupType,
+        state: phase,
+        epoch: record?.modern?.epoch ?? live?.generation ?? record?.membership.generation ?? 0,
+        members: (record?.modern ?? live)?.members.size ?? 0,
+        topics: [...positionsOf(state, groupId, topics)].map(([topicId, partitions]) => ({
+          topicId,
+          partitions,
+        })),
       }
-    }
-    return {
-      groupId,
-      type: groupType,
-      state: phase,
-      epoch: modern?.epoch ?? live?.generation ?? record?.membership.generation ?? 0,
-      members: (modern ?? live)?.members.size ?? 0,
-      topics: [...positions].map(([topicId, partitions]) => ({ topicId, partitions })),
-    }
-  })
+    })
+}
+
+/** By topic id. Positions in a deleted topic are left out, also when a new topic has its name. */
+function positionsOf(
+  state: Readonly<GroupsState>,
+  groupId: string,
+  topics: Topics,
+): Map<string, GroupPosition[]> {
+  const positions = new Map<string, GroupPosition[]>()
+  const add = (name: string, topicId: string, ...position: GroupPosition[]): void => {
+    const id = topics.byName(name)?.id
+    if (id === undefined || (topicId !== id && topicId !== zeroUuid)) return
+    const list = positions.get(id) ?? []
+    list.push(...position)
+    positions.set(id, list)
+  }
+  const { modern = null, offsets = [] } = state.groups.get(groupId) ?? {}
+  const subscribed = modern === null ? state.live.get(groupId)?.subscribedTopics : subscribedTopicsOf(modern)
+  for (const name of subscribed ?? []) add(name, zeroUuid)
+  for (const [name, partitions] of offsets) {
+    for (const [index, { topicId, offset }] of partitions)
+      if (offset >= 0) add(name, topicId, { index, endOffset: offset, unfinished: [] })
+  }
+  const shared = listProgress(groupId, state.delivery.groups.get(groupId))
+  for (const { topic, topicId, index, endOffset, unfinished } of shared)
+    add(topic, topicId, { index, endOffset, unfinished })
+  return positions
 }

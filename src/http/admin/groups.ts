@@ -5,6 +5,7 @@ import type { GroupDescription, TopicPartition } from '../../../client/client.ts
 import { onGroup } from '../../base/acl.ts'
 import { groupBy } from '../../base/group-by.ts'
 import type { ClusterReports, GroupPosition } from '../../broker/status.ts'
+import { startOffsetOf } from '../../machines/share-state/state.ts'
 import { callerOf, type HttpCaller } from '../access/caller.ts'
 import { needsGroup, needsTopic } from '../access/route-access.ts'
 import type { HttpContext } from '../context.ts'
@@ -78,8 +79,8 @@ export function groupRoutes(app: FastifyInstance, { clock, reports }: HttpContex
       return {
         ...group,
         type: groupTypeOf(group),
-        lag: sumIfKnown(positions.map((position) => lagAt(position, offsets))),
-        partitions: positions.map((position) => progressAt(position, offsets)),
+        lag: sumIfKnown(positions.map((position) => lagAt(group.type, position, offsets))),
+        partitions: positions.map((position) => progressAt(group.type, position, offsets)),
       }
     })
     return { items, unreportedBrokers: groups.unreported }
@@ -96,9 +97,10 @@ export function describable<Group extends { groupId: string }>(
     .sort((a, b) => (a.groupId < b.groupId ? -1 : 1))
 }
 
-function progressAt(position: GroupPosition, topic: TopicOffsets | undefined) {
-  const { index, offset } = position
-  const lag = offset < 0 ? null : lagAt(position, topic)
+function progressAt(groupType: string, position: GroupPosition, topic: TopicOffsets | undefined) {
+  const { index } = position
+  const offset = startOffsetOf(position)
+  const lag = offset < 0 ? null : lagAt(groupType, position, topic)
   return {
     partition: index,
     committed: offset,
@@ -120,28 +122,61 @@ async function topicOffsetsOf(
   return new Map([...topics.values()].map((topic) => [topic.metadata.name, topic]))
 }
 
-/** Every partition that has a committed offset or an owner. */
-async function progressOf(
-  { groupId, members }: GroupDescription,
+const committedAt = (index: number, offset: number): GroupPosition => ({
+  index,
+  endOffset: offset,
+  unfinished: [],
+})
+
+/** A share group's come from the coordinator's report, which does not wait for the leaders of its partitions. */
+async function positionsOf(
+  { groupId, type }: GroupDescription,
   request: FastifyRequest,
   reports: ClusterReports,
-) {
-  const rows = new Map<string, TopicPartition & { offset: number; memberId: string | null }>()
-  const rowOf = ({ topic, partition }: TopicPartition) => {
-    const row = rows.get(`${topic} ${partition}`) ?? { topic, partition, offset: -1, memberId: null }
-    rows.set(`${topic} ${partition}`, row)
+): Promise<{ topic: string; position: GroupPosition }[]> {
+  const admin = readerOf(request)
+  if (type !== 'share') {
+    const offsets = await admin.committedOffsets(groupId)
+    return offsets.map(({ topic, partition, offset }) => ({
+      topic,
+      position: committedAt(partition, offset),
+    }))
+  }
+  const [visible, { items }] = await Promise.all([
+    admin.listTopics({ internal: true }),
+    reports.groups(null, groupId),
+  ])
+  if (items[0] === undefined) {
+    const detail = `the coordinator of group '${groupId}' has not responded: try again`
+    throw new HttpProblem(503, 'Coordinator unavailable', detail, 'COORDINATOR_NOT_AVAILABLE')
+  }
+  const positions = new Map(items[0].topics.map(({ topicId, partitions }) => [topicId, partitions]))
+  return visible.flatMap(
+    ({ name, topicId }) => positions.get(topicId)?.map((position) => ({ topic: name, position })) ?? [],
+  )
+}
+
+/** Every partition that has a position or is assigned. */
+async function progressOf(group: GroupDescription, request: FastifyRequest, reports: ClusterReports) {
+  const rows = new Map<string, TopicPartition & { position: GroupPosition; memberId: string | null }>()
+  const rowOf = (topic: string, partition: number) => {
+    const key = `${topic} ${partition}`
+    const row = rows.get(key) ?? { topic, partition, position: committedAt(partition, -1), memberId: null }
+    rows.set(key, row)
     return row
   }
-  for (const committed of await readerOf(request).committedOffsets(groupId))
-    rowOf(committed).offset = committed.offset
-  for (const { memberId, assignment } of members)
-    for (const owned of assignment) rowOf(owned).memberId = memberId
+  for (const { topic, position } of await positionsOf(group, request, reports))
+    rowOf(topic, position.index).position = position
+  for (const { memberId, assignment } of group.members) {
+    for (const { topic, partition } of assignment)
+      rowOf(topic, partition).memberId = group.type === 'share' ? null : memberId
+  }
   const topics = await topicOffsetsOf([...rows.values()], request, reports)
   return [...rows.values()]
     .sort((a, b) => (a.topic === b.topic ? a.partition - b.partition : a.topic < b.topic ? -1 : 1))
-    .map(({ topic, partition, offset, memberId }) => ({
+    .map(({ topic, position, memberId }) => ({
       topic,
       memberId,
-      ...progressAt({ index: partition, offset, completed: 0 }, topics.get(topic)),
+      ...progressAt(group.type, position, topics.get(topic)),
     }))
 }

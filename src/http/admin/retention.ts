@@ -3,9 +3,10 @@ import type { FastifyInstance } from 'fastify'
 import { type Client, KafkaError, type PartitionRetention, type Snapshot } from '../../../client/client.ts'
 import { Refused } from '../../base/errors.ts'
 import { snapshotLogStart } from '../../base/snapshot-retention.ts'
-import type { GroupReport } from '../../broker/status.ts'
+import type { GroupPosition, GroupReport } from '../../broker/status.ts'
 import { topicConfigOf } from '../../config/topic-settings.ts'
 import { listItems } from '../../config/values.ts'
+import { lagOf, startOffsetOf } from '../../machines/share-state/state.ts'
 import { callerOf } from '../access/caller.ts'
 import { needsTopic } from '../access/route-access.ts'
 import type { HttpContext } from '../context.ts'
@@ -56,11 +57,18 @@ export function retentionRoutes(
           ...withTimestamps(retention),
           snapshots: own.map(({ offset, sizeBytes, savedAtMs }) => ({ offset, bytes: sizeBytes, savedAtMs })),
           groups: visible.flatMap((group) => {
-            const offset = offsetOf(group, retention.partition)
-            const unreadDeleted = Math.max(0, deletion.logStart - Math.max(offset, retention.logStart))
-            return offset < 0
-              ? []
-              : { groupId: group.groupId, type: groupTypeOf(group), offset, unreadDeleted }
+            const position = positionOf(group, retention.partition)
+            if (position === undefined) return []
+            const unreadDeleted = lagOf(position, {
+              logStart: retention.logStart,
+              highWatermark: deletion.logStart,
+            })
+            return {
+              groupId: group.groupId,
+              type: groupTypeOf(group),
+              offset: startOffsetOf(position),
+              unreadDeleted,
+            }
           }),
           deletion,
         }
@@ -118,9 +126,9 @@ async function snapshotsOf(
   }
 }
 
-/** -1 without a group or an offset. The report holds one topic. */
-const offsetOf = (group: GroupReport | undefined, partition: number): number =>
-  group?.topics[0]?.partitions.find(({ index }) => index === partition)?.offset ?? -1
+/** The report holds one topic. */
+const positionOf = (group: GroupReport | undefined, partition: number): GroupPosition | undefined =>
+  group?.topics[0]?.partitions.find(({ index }) => index === partition)
 
 /** `snapshots` are those of one partition. */
 function logStartBySnapshots(
@@ -132,8 +140,8 @@ function logStartBySnapshots(
   if (first === undefined || configs['cleanup.policy'] !== 'snapshot') return 0
   // The broker reads committed offsets, which a share group does not have.
   const pinned = (id: string) => groups.find(({ groupId, type }) => groupId === id && type !== 'share')
-  const pins = listItems(configs['lograft.snapshot.pin.groups'] ?? '').map((id) =>
-    offsetOf(pinned(id), first.partition),
+  const pins = listItems(configs['lograft.snapshot.pin.groups'] ?? '').map(
+    (id) => positionOf(pinned(id), first.partition)?.endOffset ?? -1,
   )
   return snapshotLogStart(snapshots, Number(configs['lograft.snapshot.keep']), pins)
 }

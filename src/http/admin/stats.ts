@@ -120,10 +120,10 @@ export function consumedBy(
 }
 
 /** Topics that the caller may not describe are not in `offsets`, and are left out. */
-function lagsOf({ topics }: GroupReport, offsets: ClusterOffsets): (number | null)[] {
+function lagsOf({ type, topics }: GroupReport, offsets: ClusterOffsets): (number | null)[] {
   return topics.flatMap(({ topicId, partitions }) => {
     const topic = offsets.topics.get(topicId)
-    return topic === undefined ? [] : partitions.map((position) => lagAt(position, topic))
+    return topic === undefined ? [] : partitions.map((position) => lagAt(type, position, topic))
   })
 }
 

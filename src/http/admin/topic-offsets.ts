@@ -2,6 +2,7 @@
 import type { Client, TopicMetadata } from '../../../client/client.ts'
 import { groupBy } from '../../base/group-by.ts'
 import type { ClusterReports, GroupPosition, TopicReport } from '../../broker/status.ts'
+import { lagOf } from '../../machines/share-state/state.ts'
 import { fromLeaders } from './leaders.ts'
 
 export interface LogExtent {
@@ -70,13 +71,15 @@ async function listMissing(topics: readonly TopicOffsets[], client: Client): Pro
   }
 }
 
-/** null while the high watermark is unknown. */
+/** null while the high watermark is unknown. As in Kafka, only a share group's lag leaves out deleted records. */
 export function lagAt(
-  { index, offset, completed }: GroupPosition,
+  groupType: string,
+  position: GroupPosition,
   topic: TopicOffsets | undefined,
 ): number | null {
-  const end = topic?.partitions[index]?.highWatermark
-  return end === undefined ? null : Math.max(0, end - offset - completed)
+  const log = topic?.partitions[position.index]
+  if (log === undefined) return null
+  return lagOf(position, groupType === 'share' ? log : { logStart: 0, highWatermark: log.highWatermark })
 }
 
 export const sumOf = <Item>(items: readonly Item[], numberOf: (item: Item) => number): number =>

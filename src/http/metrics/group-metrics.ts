@@ -25,14 +25,14 @@ export interface GroupTotals {
 }
 
 export async function groupTotals(reports: ClusterReports, client: Client): Promise<GroupTotals> {
-  const groups = await reports.localGroups(null)
+  const groups = await reports.localGroups()
   const admin = client.admin({ timeoutMs: leaderTimeoutMs })
   const all = groups.length === 0 ? [] : await admin.listTopics({ internal: true }).catch(noneIfUnavailable)
   const offsets = await offsetsOf(consumedBy(groups, all), reports, client)
-  const lags = groups.flatMap(({ groupId, topics }) =>
+  const lags = groups.flatMap(({ groupId, type, topics }) =>
     topics.map(({ topicId, partitions }) => {
       const topic = offsets.topics.get(topicId)
-      const known = partitions.flatMap((position) => lagAt(position, topic) ?? [])
+      const known = partitions.flatMap((position) => lagAt(type, position, topic) ?? [])
       return {
         group: groupId,
         topic: topic?.metadata.name ?? topicId,

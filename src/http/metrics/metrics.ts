@@ -4,6 +4,7 @@ import type { HttpContext } from '../context.ts'
 import { processMetrics, requestMetrics, securityMetrics, storageMetrics } from './broker-metrics.ts'
 import { type GroupTotals, groupMetrics, groupTotals } from './group-metrics.ts'
 import { exposition, type Metric } from './metric.ts'
+import { shareGroupMetrics } from './share-metrics.ts'
 import { TopicSeries, type TopicTotals, topicMetrics } from './topic-metrics.ts'
 
 type Scrape = HttpContext & GroupTotals & { readonly topics: TopicTotals }
@@ -13,6 +14,7 @@ export const metricSections: Readonly<Record<string, readonly Metric<Scrape>[]>>
   Requests: requestMetrics,
   Topics: topicMetrics,
   Groups: groupMetrics,
+  'Share groups': shareGroupMetrics,
   Storage: storageMetrics,
   Security: securityMetrics,
   'Broker and process': processMetrics,

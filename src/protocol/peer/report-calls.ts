@@ -29,11 +29,11 @@ export const reportCalls = {
     },
   }),
 
-  /** The groups that the receiver coordinates, with their offsets in these topics. */
+  /** The groups that the receiver coordinates, or only one, with their progress in these topics. */
   groups: peerCall({
     kind: 77,
     timeoutMs,
-    request: topics,
+    request: { ...topics, groupId: string.nullable },
     response: {
       groups: array({
         groupId: string,
@@ -43,7 +43,11 @@ export const reportCalls = {
         members: int32,
         topics: array({
           topicId: uuid,
-          partitions: array({ index: int32, offset: int64, completed: int64 }),
+          partitions: array({
+            index: int32,
+            endOffset: int64,
+            unfinished: array({ firstOffset: int64, lastOffset: int64, deliveryCount: int32 }),
+          }),
         }),
       }),
     },

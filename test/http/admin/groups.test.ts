@@ -121,3 +121,81 @@ t.test(
     await resetAndDeleteAfter(t, 'modern', () => consumer.close())
   },
 )
+
+t.test(
+  "a share group's lag leaves out what is acknowledged, and the group is reset and deleted",
+  async (t) => {
+    const created = await reset('queue', { to: 'beginning', topics: ['orders'], type: 'share' })
+    t.hasStrict(
+      created.body,
+      [0, 1].map((partition) => ({ partition, from: -1, to: 0 })),
+    )
+    const worker = client.shareConsumer({
+      groupId: 'queue',
+      topics: ['orders'],
+      concurrency: 6,
+      fetchWaitMs: 50,
+    })
+    t.teardown(() => worker.close())
+    let finish = (): void => {}
+    const finished = new Promise<void>((resolve) => {
+      finish = resolve
+    })
+    // One record stays in flight, while the one after it is accepted.
+    const running = worker.run(({ partition, offset }) =>
+      partition === 0 && offset === 1 ? finished : undefined,
+    )
+    await until(
+      'five records are acknowledged',
+      async () => (await describe('queue')).partitions.map(({ lag }) => lag).join() === '1,0',
+    )
+    const group = await describe('queue')
+    const assignment = [0, 1].map((partition) => ({ topic: 'orders', partition }))
+    t.hasStrict(group, {
+      type: 'share',
+      state: 'Stable',
+      members: [{ memberEpoch: group.groupEpoch, assignment }],
+      partitions: [{ committed: 1, end: 3, memberId: null }, { committed: 3 }],
+    })
+    t.ok((group.partitions[0]?.lagSeconds ?? 0) > 0)
+    t.hasStrict((await request('GET', '/api/stats/groups?type=share')).body, {
+      total: 1,
+      items: [{ members: 1, lag: 1 }],
+    })
+    t.hasStrict((await request('GET', '/api/topics/orders/consumers')).body, {
+      items: [{}, { groupId: 'queue', type: 'share', lag: 1 }],
+    })
+    t.hasStrict(
+      (await request('GET', '/api/topics/orders/timeline?partition=0&set=retention.bytes=0')).body,
+      {
+        partitions: [
+          {
+            groups: [
+              { groupId: 'billing', unreadDeleted: 3 },
+              { groupId: 'queue', offset: 1, unreadDeleted: 1 },
+            ],
+          },
+        ],
+      },
+    )
+    t.strictSame(
+      await samples(
+        /^lograft_(group_lag.*"queue"|group_members.*"queue"|share_acquired|share_ack.*"accept")/,
+      ),
+      [
+        'lograft_group_lag_records{group="queue",topic="orders"} 1',
+        'lograft_group_members{group="queue",type="share"} 1',
+        'lograft_share_acquired_records_total 6',
+        'lograft_share_acknowledged_records_total{type="accept"} 5',
+      ],
+    )
+    t.match((await reset('billing', { to: 'end', type: 'share' })).body, {
+      status: 400,
+      detail: /is a classic group/,
+    })
+    await resetAndDeleteAfter(t, 'queue', async () => {
+      finish()
+      await Promise.all([worker.close(), running])
+    })
+  },
+)
