@@ -1,7 +1,7 @@
 /** Declares `lograft group ...`. */
 import { type Command, Option } from 'commander'
 import { addClientFlags } from './client-flags.ts'
-import { collect, parsePosition } from './option-values.ts'
+import { collect, collectNameValue, parsePosition } from './option-values.ts'
 
 const typeOption = (help: string): Option =>
   new Option('--type <TYPE>', help).choices(['classic', 'consumer', 'share'])
@@ -19,6 +19,13 @@ export function addGroup(root: Command, positionHelp: string): void {
     .description('Show members, offsets and lag.')
     .option('--members', 'show the members and their partitions instead of the offsets')
     .action(async (name, options) => (await command()).runGroupDescribe(name, options))
+  addClientFlags(group.command('config <GROUP>'))
+    .description('Show or change the configs of a group, which need not exist yet.')
+    .option('--config <NAME=VALUE>', 'set a config; may be repeated', collectNameValue)
+    .option('--delete-config <NAME>', 'restore the default of a config; may be repeated', collect)
+    .action(async (name, options) =>
+      (await import('./commands/group-config.ts')).runGroupConfig(name, options),
+    )
   addClientFlags(group.command('reset-offsets <GROUP>'))
     .description('Change the offsets of a group without members.')
     .addOption(new Option('--to <POSITION>', positionHelp).argParser(parsePosition).makeOptionMandatory())

@@ -54,6 +54,7 @@ export async function startServer(
     image,
     features: { level: newestLevel, maxLevel: newestLevel },
     purgatory: new Purgatory(world.clock, loopBudget, held.knobs),
+    shareGroups: { connectionClosed: () => {} },
     event: (event: BrokerEvent) => void events.push(event),
   } as unknown as Broker
   const protocol = held.get('sasl.enabled.mechanisms') === '' ? 'PLAINTEXT' : 'SASL_PLAINTEXT'

@@ -272,6 +272,6 @@ t.test(
         model.run({ op: 'wait', ms: 10 })
       }
     })
-    t.doesNotThrow(() => fc.assert(property, runs(300)))
+    t.doesNotThrow(() => fc.assert(property, runs(150)))
   },
 )

@@ -46,3 +46,15 @@ t.test('groups', async (t) => {
   t.equal(gone.code, 1)
   t.match(gone.stderr, `lograft: group ${group}: `)
 })
+
+t.test('group config shows, sets and deletes configs', async (t) => {
+  const name = 'share.auto.offset.reset'
+  const config = (...words: string[]) =>
+    lograft(['group', 'config', 'jobs', ...words, '--bootstrap', address])
+  t.match(await config('--config', `${name}=earliest`), { code: 0, stdout: 'group jobs altered\n' })
+  t.match(await config(), { stdout: /\nshare.auto.offset.reset +earliest +group\n/ })
+  t.match(await config('--config', 'share.delivery.count.limit=99'), { code: 1, stderr: /at most 10/ })
+  t.match(await config('--delete-config', 'share.offset.reset'), { code: 2, stderr: /groups have no config/ })
+  t.match(await config('--delete-config', name), { code: 0 })
+  t.match(await config('--json'), { stdout: `{"name":"${name}","value":"latest","source":"default"}` })
+})

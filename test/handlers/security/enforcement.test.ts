@@ -3,17 +3,21 @@ import t from 'tap'
 import { errorName } from '../../../src/base/error-codes.ts'
 import { encodeAclFilter } from '../../../src/protocol/acl-codes.ts'
 import { AddPartitionsToTxn } from '../../../src/protocol/apis/add-partitions-to-txn.ts'
+import { AlterShareGroupOffsets } from '../../../src/protocol/apis/alter-share-group-offsets.ts'
 import { ConditionalProduce } from '../../../src/protocol/apis/conditional-produce.ts'
 import { DeleteAcls } from '../../../src/protocol/apis/delete-acls.ts'
 import { DeleteRecords } from '../../../src/protocol/apis/delete-records.ts'
 import { DescribeRetention } from '../../../src/protocol/apis/describe-retention.ts'
+import { DescribeShareGroupOffsets } from '../../../src/protocol/apis/describe-share-group-offsets.ts'
 import { DescribeTopicPartitions } from '../../../src/protocol/apis/describe-topic-partitions.ts'
 import { DescribeTransactions } from '../../../src/protocol/apis/describe-transactions.ts'
+import { FindCoordinator } from '../../../src/protocol/apis/find-coordinator.ts'
 import { InitProducerId } from '../../../src/protocol/apis/init-producer-id.ts'
 import { Metadata } from '../../../src/protocol/apis/metadata.ts'
 import { Produce } from '../../../src/protocol/apis/produce.ts'
 import { turns } from '../../server/world.ts'
 import { batchOf } from '../fixture.ts'
+import { Member } from '../share/member.ts'
 import { populate } from './populate.ts'
 import { errorsOf, grant, startSecured } from './secured.ts'
 
@@ -184,3 +188,30 @@ t.test('ACLs outlast a re-created topic and a power failure', async (t) => {
   const again = await as('ann')
   t.strictSame([await again.produce('mine', ['a']), await again.produce('theirs', ['a'])], [0, denied])
 })
+
+t.test(
+  'the topics of a share session are authorized at each fetch, also when it does not name them',
+  async (t) => {
+    const topicId = await admin.createTopic('queue')
+    await admin.ask(FindCoordinator, { keyType: 0, coordinatorKeys: ['workers'] })
+    const topics = [{ topicName: 'queue', partitions: [{ partitionIndex: 0, startOffset: 0 }] }]
+    await admin.ask(AlterShareGroupOffsets, { groupId: 'workers', topics })
+    await grant(admin, { resourceName: 'queue' })
+    await grant(admin, { resourceType: 'Group', resourceName: 'workers' })
+    await admin.produce('queue', ['a'])
+    const member = new Member(ann, { groupId: 'workers', memberId: 'a' }, topicId)
+    t.equal(await node.inTime(member.fetch()), '0-0#1')
+    member.partitions = []
+    const parked = member.fetch({ maxWaitMs: 3_600_000 })
+    await turns()
+    await admin.ask(DeleteAcls, { filters: [encodeAclFilter({ resourceName: 'queue' })] })
+    await admin.produce('queue', ['after the revocation'])
+    t.equal(await node.inTime(parked), denied)
+    member.partitions = [0]
+    t.equal(await member.acknowledge('accept 0'), denied)
+    const described = await ann.ask(DescribeShareGroupOffsets, {
+      groups: [{ groupId: 'workers', topics: null }],
+    })
+    t.match(described.groups, [{ errorCode: 0, topics: { length: 0 } }])
+  },
+)

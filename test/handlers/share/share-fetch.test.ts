@@ -1,4 +1,5 @@
 import t from 'tap'
+import { AlterClientQuotas } from '../../../src/protocol/apis/alter-client-quotas.ts'
 import { ShareFetch } from '../../../src/protocol/apis/share-fetch.ts'
 import { baseOffset } from '../../../src/records/batch.ts'
 import { batchPositions } from '../../../src/records/scan.ts'
@@ -208,4 +209,17 @@ t.test('version 1 has neither acquire modes nor renewals', async (t) => {
   )
   t.equal(await queue.node.inTime(old.fetch(exactly(1))), '0-2#1')
   t.equal(await old.acknowledge('renew 0', { isRenewAck: false }), 'INVALID_REQUEST')
+})
+
+t.test('a fetch beyond the byte quota acquires nothing, and still acknowledges', async (t) => {
+  const queue = await startQueue(t)
+  await queue.produce(500, 1)
+  const ops = [{ key: 'consumer_byte_rate', value: 1000, remove: false }]
+  const entries = [{ entity: [{ entityType: 'client-id', entityName: null }], ops }]
+  await queue.node.ask(AlterClientQuotas, { entries, validateOnly: false })
+  const a = await queue.member('a')
+  t.equal(await a.fetch(), '0-499#1')
+  t.equal(await a.fetch({ acknowledge: 'accept 0-499' }), '')
+  t.ok((a.response?.throttleTimeMs ?? 0) > 0)
+  t.equal(await queue.offsets(), 'start 500 lag 1')
 })

@@ -1,0 +1,83 @@
+import assert from 'node:assert/strict'
+import fc from 'fast-check'
+import t from 'tap'
+import type { GroupCommand } from '../../../src/machines/groups/commands.ts'
+import { groupsMachine } from '../../../src/machines/groups/groups.ts'
+import { groupSettingDefaults } from '../../../src/machines/groups/settings.ts'
+import { listProgress, storedProgress } from '../../../src/machines/share-state/state.ts'
+import { assertAlwaysApplies } from './always-applies.ts'
+import { command, fields, listOf, numberOf, textOf } from './hostile.ts'
+
+const current = 7
+const groupId = textOf('g', 'h')
+const topicId = fc.constantFrom(
+  '11111111-1111-4111-8111-111111111111',
+  '22222222-2222-4222-8222-222222222222',
+)
+const partition = { topicId, index: numberOf(0, 1) }
+const offset = numberOf(0, 5, 2 ** 40)
+const topic = fc.constant('jobs')
+
+const commands: fc.Arbitrary<GroupCommand> = fc.oneof(
+  command('alterShareOffsets', {
+    groupId,
+    offsets: listOf(fields({ ...partition, topic, startOffset: offset })),
+  }),
+  command('openShareState', {
+    groupId,
+    ...partition,
+    topic,
+    leaderEpoch: numberOf(1),
+    replaces: numberOf(0, current),
+    initialOffset: offset,
+  }),
+  command('writeShareState', {
+    groupId,
+    ...partition,
+    stateEpoch: numberOf(current),
+    version: numberOf(1, 2, 3),
+    endOffset: offset,
+    unfinished: listOf(fields({ firstOffset: offset, lastOffset: offset, deliveryCount: numberOf(0, 4) })),
+  }),
+  fc.oneof(
+    command('deleteShareOffsets', { groupId, topicIds: listOf(topicId) }),
+    command('deleteGroup', { groupId }),
+    command('forgetTopics', { topics: listOf(fields({ name: topic, topicId })) }),
+    command('readShareState', { groupId }),
+    command('expire', {}),
+  ),
+)
+
+t.test(
+  'the delivery state that the coordinator accepts applies on a follower and survives an image',
+  async (t) => {
+    assertAlwaysApplies(t, {
+      machine: groupsMachine(groupSettingDefaults),
+      commands,
+      resolve(command, { delivery }) {
+        if (command.type !== 'openShareState' && command.type !== 'writeShareState') return command
+        const stateEpoch = storedProgress(delivery, command)?.stateEpoch ?? 0
+        if (command.type === 'openShareState')
+          return command.replaces === current ? { ...command, replaces: stateEpoch } : command
+        return command.stateEpoch === current ? { ...command, stateEpoch } : command
+      },
+      replicated: ({ delivery }) => delivery,
+      check({ delivery, groups }) {
+        for (const [id, topics] of delivery.groups) {
+          assert.equal(groups.get(id)?.modern?.type, 'share', 'state belongs to a share group')
+          for (const { stateEpoch } of listProgress(id, topics))
+            assert.ok(stateEpoch <= delivery.lastStateEpoch)
+        }
+      },
+      changeTypes: [
+        'modernGroupCreated',
+        'groupDeleted',
+        'topicsForgotten',
+        'shareStateSet',
+        'shareProgressed',
+        'shareTopicsDeleted',
+      ],
+      runs: 40,
+    })
+  },
+)
