@@ -160,6 +160,22 @@ t.test('a token file opens HTTP off loopback', async (t) => {
   t.match(await send(url, 'GET', '/api/session', { headers }), { body: { principal: 'User:http-token' } })
 })
 
+t.test('large bodies, their errors and reads pass through the worker thread', async (t) => {
+  const { url } = await start(t)
+  const path = `${url}/api/topics/orders/records`
+  const post = (body: unknown) =>
+    fetch(path, {
+      method: 'POST',
+      headers: { 'content-type': 'application/json' },
+      body: JSON.stringify(body),
+    })
+  const large = Array.from({ length: 3 }, (_, n) => ({ value: `${n}`.repeat(600_000) }))
+  t.match(await (await post([...large, { vlaue: '' }])).json(), { status: 400, record: 4, field: 'vlaue' })
+  t.equal((await post(large)).status, 200)
+  const stored = (await (await fetch(path)).json()) as typeof large
+  t.ok(stored.length === 3 && stored.every(({ value }, at) => value === large[at]?.value))
+})
+
 t.test('a shutdown ends a live tail with a problem event', async (t) => {
   const { broker, url } = await start(t)
   const headers = { 'content-type': 'application/json' }

@@ -12,6 +12,8 @@ import { type RenderedRecord, renderedRecords, type ScannedRange, type ScanRange
 const fetchBytesMin = 8 * 1024
 const fetchBytesMax = 1024 * 1024
 const growth = 4
+/** Where compaction has left no record. */
+const holeGrowth = 32
 
 export class Lane implements FetchPart {
   readonly partition: number
@@ -122,7 +124,8 @@ export class Lane implements FetchPart {
       this.#span = Math.min(covered - offset, to - covered)
       return null
     }
-    this.#span = (to - offset) * Math.min(growth, Math.floor(fetchBytesMax / (usedBytes + 1)) || 1)
+    const factor = usedBytes === 0 ? holeGrowth : Math.min(growth, Math.floor(fetchBytesMax / usedBytes) || 1)
+    this.#span = (to - offset) * factor
     // The first batch may begin before the fetch offset.
     return { ...range(), from: Math.max(this.#bound, Math.min(offset, baseOffset(bytes, 0))), to }
   }

@@ -30,6 +30,8 @@ const heldBytesMax = 32 * 1024 * 1024
 const pageMs = 10_000
 /** A search returns what it has after this time, so that its user sees progress. */
 const searchMs = 2000
+/** What a lane has learned of batch sizes and holes ends with the page, so the next one would fare no better. */
+const firstRecordMs = 60_000
 const lanesPerFetch = 250
 const idleMs = 20
 
@@ -79,7 +81,8 @@ class PageMerge {
         this.#requeue()
         continue
       }
-      const allowedMs = scanner.isSearch && !lane.isUnseen && this.#scanned > 0 ? searchMs : pageMs
+      const usualMs = scanner.isSearch && !lane.isUnseen ? searchMs : pageMs
+      const allowedMs = this.#scanned === 0 ? firstRecordMs : usualMs
       if (clock.monotonic() - startedMs < allowedMs) await this.#load()
       else if (!lane.isUnseen && ordered) break
       else {

@@ -170,6 +170,14 @@ t.test(
   },
 )
 
+t.test('producing to a missing topic needs Create, and the 403 says so', async (t) => {
+  await secured.allow('alice', [onTopic('Write', 'unborn')])
+  t.match(await secured.as('alice')('POST', '/api/topics/unborn/records', { value: 'x' }), {
+    status: 403,
+    body: { detail: /does not exist.*needs Create on topic 'unborn'/ },
+  })
+})
+
 t.test('a caller far beyond its quota gets 429 with Retry-After, and others are served', async (t) => {
   await topicWithRecord('metered')
   await secured.allow('alice', [onTopic('Write', 'metered')])

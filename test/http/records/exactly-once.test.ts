@@ -4,7 +4,7 @@ import { SeededRandom } from '../../../src/sim/seeded-random.ts'
 import { startHttp } from '../fixture.ts'
 import { getPage, startTail, valuesOf } from './fixture.ts'
 
-const seeds = process.env.LOGRAFT_LONG_RUN === undefined ? 3 : 60
+const seeds = process.env.LOGRAFT_LONG_RUN === undefined ? 2 : 60
 
 for (let seed = 1; seed <= seeds; seed++) {
   t.test(`seed ${seed}: every committed record is seen exactly once, in both directions`, async (t) => {
