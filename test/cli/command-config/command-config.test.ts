@@ -44,14 +44,16 @@ t.test("a hosted cluster's file, however an editor saves it", async (t) => {
     Buffer.from(`\ufeff${text}`, 'utf16le'),
   ]) {
     writeFileSync(file, bytes)
-    t.strictSame(readCommandConfig(file), {
+    const { registry, ...config } = readCommandConfig(file)
+    t.ok(registry().auth)
+    t.strictSame(config, {
       options: {
         bootstrap: 'a.example.com:9092',
         requestTimeoutMs: 20_000,
         tls: { minVersion: 'TLSv1.2', maxVersion: 'TLSv1.3' },
         sasl: { mechanism: 'PLAIN', username: 'KEY', password: 'sé+s/a=me' },
       },
-      warnings: ["these settings have no effect on lograft's commands: acks, basic.auth.user.info"],
+      warnings: ["these settings have no effect on lograft's commands: acks"],
     })
   }
   writeFileSync(file, text, 'latin1')
