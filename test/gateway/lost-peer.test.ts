@@ -29,6 +29,8 @@ async function start(t: Test) {
   const leader = (body.partitions as { leader: number }[])[0]?.leader ?? -1
   const other = (leader % cluster.brokers.length) + 1
   await until('the expected response', async () => (await request(other, '/schemas/ids/1')).status === 200)
+  // A known id is served from the broker's own replica, so only this request waits for the leader.
+  await until('the expected response', async () => (await request(other, '/subjects')).status === 200)
   return { cluster, logged, request, register, leader, other }
 }
 

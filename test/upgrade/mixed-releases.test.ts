@@ -49,6 +49,24 @@ t.test(
       })
     }
 
+    const withMetadata = { schema: '"int"', metadata: { properties: { team: 'depot' } } }
+    t.match((await request(one, '/subjects/s/versions', withMetadata)).body, {
+      error_code: 42205,
+      message: /requires feature level 3/,
+    })
+    for (const [writer, reader, id] of [
+      [old, one, 4],
+      [one, old, 5],
+    ] as const) {
+      const schema = JSON.stringify({ type: 'fixed', name: 'Id', size: id })
+      t.match((await request(writer, `/subjects/:.shop:s${id}/versions`, { schema })).body, { id })
+      t.match(
+        (await request(reader, `/schemas/ids/${id}`)).body,
+        { schema: `"size":${id}` },
+        'ids stay shared',
+      )
+    }
+
     // The earlier release sends no reports, so its offsets and groups are listed with Kafka's APIs.
     await admin.resetOffsets('billing', { topics: ['orders'], to: 'beginning' })
     t.hasStrict((await request(one, '/api/stats/topics?name=orders')).body, {

@@ -25,3 +25,21 @@ t.test('each registers, writes, reads, evolves and is refused', { skip }, async 
     protobuf: { read: { id: 7, customer: 'Ada' }, versions: [1, 2], refused: 409 },
   })
 })
+
+t.test(
+  'serializers get the rules of a schema, find it by a GUID in a header, and use contexts',
+  { skip },
+  async (t) => {
+    const { url } = await startHttp(t)
+    const { stdout } = await run(python, [script.replace('serializers.py', 'contracts.py'), url])
+    const plain = { isHidden: false, headers: [], read: { owner: 'Grace' } }
+    const [hidden, headers] = [{ ...plain, isHidden: true }, ['__value_schema_id']]
+    t.strictSame(JSON.parse(stdout.toString()), {
+      ...{ latest: hidden, byMetadata: hidden, configured: hidden },
+      guid: { ...hidden, headers },
+      registeredGuid: { ...plain, headers },
+      context: plain,
+      contexts: ['.', '.shop'],
+    })
+  },
+)
