@@ -80,7 +80,10 @@ class Compiler {
     if (type.kind === 'array') {
       return (value) => {
         if (!Array.isArray(value)) throw this.#mismatch('an array', value)
-        return Array.from(value, (one, index) => convertAt(index, item, one))
+        // Unlike `map`, the loop does not skip holes.
+        const items: unknown[] = []
+        for (let index = 0; index < value.length; index++) items.push(convertAt(index, item, value[index]))
+        return items
       }
     }
     return (value) => {
@@ -92,7 +95,8 @@ class Compiler {
   }
 
   #record(type: RecordType): Convert {
-    const fields: { name: string; key: string; convert: Convert; fallback: unknown }[] = []
+    const fields: { name: string; key: string; convert: Convert; fallback: unknown; isInherited: boolean }[] =
+      []
     const names = new Set(type.fields.map(({ name }) => name))
     const convertRecord: Convert = (value) => {
       if (!isAttributes(value)) throw this.#mismatch(`a record ${type.name}`, value)
@@ -102,8 +106,8 @@ class Compiler {
           `has the property ${this.#notation.describe(unknown)}, which is not a field of ${type.name}`,
         )
       const base: Record<string, unknown> = {}
-      for (const { name, key, convert, fallback } of fields) {
-        const given = propertyOf(value, name)
+      for (const { name, key, convert, fallback, isInherited } of fields) {
+        const given = isInherited ? propertyOf(value, name) : value[name]
         base[key] = given === undefined && fallback !== undefined ? fallback : convertAt(name, convert, given)
       }
       return base
@@ -111,7 +115,13 @@ class Compiler {
     this.#records.set(type, convertRecord)
     for (const [index, field] of type.fields.entries()) {
       const convert = this.compile(field.type)
-      fields.push({ name: field.name, key: fieldKey(index), convert, fallback: defaultOf(field) })
+      fields.push({
+        name: field.name,
+        key: fieldKey(index),
+        convert,
+        fallback: defaultOf(field),
+        isInherited: field.name in Object.prototype,
+      })
     }
     return convertRecord
   }
