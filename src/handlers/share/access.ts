@@ -50,7 +50,13 @@ export const describeShareGroupOffsetsAccess = accessTo(DescribeShareGroupOffset
     })),
   }))
 
+/** As in Kafka, an error of the group replaces the results of all topics, including the denied ones. */
+function withoutTopicsOnError<R extends { errorCode: number }>(response: R): R {
+  return response.errorCode === 0 ? response : { ...response, responses: [] }
+}
+
 export const alterShareGroupOffsetsAccess = accessTo(AlterShareGroupOffsets)
+  .redact(withoutTopicsOnError)
   .whole(
     ({ groupId }) => onGroup('Read', groupId),
     (error) => ({ ...error, responses: [] }),
@@ -67,6 +73,7 @@ export const alterShareGroupOffsetsAccess = accessTo(AlterShareGroupOffsets)
   )
 
 export const deleteShareGroupOffsetsAccess = accessTo(DeleteShareGroupOffsets)
+  .redact(withoutTopicsOnError)
   .whole(
     ({ groupId }) => onGroup('Delete', groupId),
     (error) => ({ ...error, responses: [] }),

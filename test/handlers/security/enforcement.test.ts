@@ -52,6 +52,33 @@ t.test('a parked fetch gets no records that are written after its access is revo
   t.equal(valuesOf(await node.inTime(parked)), denied)
 })
 
+t.test(
+  'the topics of a share session are authorized at each fetch, also when it does not name them',
+  async (t) => {
+    const topicId = await admin.createTopic('queue')
+    await admin.ask(FindCoordinator, { keyType: 0, coordinatorKeys: ['workers'] })
+    const topics = [{ topicName: 'queue', partitions: [{ partitionIndex: 0, startOffset: 0 }] }]
+    await admin.ask(AlterShareGroupOffsets, { groupId: 'workers', topics })
+    await grant(admin, { resourceName: 'queue' })
+    await grant(admin, { resourceType: 'Group', resourceName: 'workers' })
+    await admin.produce('queue', ['a'])
+    const member = new Member(ann, { groupId: 'workers', memberId: 'a' }, topicId)
+    t.equal(await node.inTime(member.fetch()), '0-0#1')
+    member.partitions = []
+    const parked = member.fetch({ maxWaitMs: 3_600_000 })
+    await turns()
+    await admin.ask(DeleteAcls, { filters: [encodeAclFilter({ resourceName: 'queue' })] })
+    await admin.produce('queue', ['after the revocation'])
+    t.equal(await node.inTime(parked), denied)
+    member.partitions = [0]
+    t.equal(await member.acknowledge('accept 0'), denied)
+    const described = await ann.ask(DescribeShareGroupOffsets, {
+      groups: [{ groupId: 'workers', topics: null }],
+    })
+    t.match(described.groups, [{ errorCode: 0, topics: { length: 0 } }])
+  },
+)
+
 t.test('auto-creation needs Describe, and Create on the topic or the cluster', async (t) => {
   const create = async (name: string) =>
     errorName((await ann.metadata([name], true)).topics[0]?.errorCode ?? -1)
@@ -188,30 +215,3 @@ t.test('ACLs outlast a re-created topic and a power failure', async (t) => {
   const again = await as('ann')
   t.strictSame([await again.produce('mine', ['a']), await again.produce('theirs', ['a'])], [0, denied])
 })
-
-t.test(
-  'the topics of a share session are authorized at each fetch, also when it does not name them',
-  async (t) => {
-    const topicId = await admin.createTopic('queue')
-    await admin.ask(FindCoordinator, { keyType: 0, coordinatorKeys: ['workers'] })
-    const topics = [{ topicName: 'queue', partitions: [{ partitionIndex: 0, startOffset: 0 }] }]
-    await admin.ask(AlterShareGroupOffsets, { groupId: 'workers', topics })
-    await grant(admin, { resourceName: 'queue' })
-    await grant(admin, { resourceType: 'Group', resourceName: 'workers' })
-    await admin.produce('queue', ['a'])
-    const member = new Member(ann, { groupId: 'workers', memberId: 'a' }, topicId)
-    t.equal(await node.inTime(member.fetch()), '0-0#1')
-    member.partitions = []
-    const parked = member.fetch({ maxWaitMs: 3_600_000 })
-    await turns()
-    await admin.ask(DeleteAcls, { filters: [encodeAclFilter({ resourceName: 'queue' })] })
-    await admin.produce('queue', ['after the revocation'])
-    t.equal(await node.inTime(parked), denied)
-    member.partitions = [0]
-    t.equal(await member.acknowledge('accept 0'), denied)
-    const described = await ann.ask(DescribeShareGroupOffsets, {
-      groups: [{ groupId: 'workers', topics: null }],
-    })
-    t.match(described.groups, [{ errorCode: 0, topics: { length: 0 } }])
-  },
-)

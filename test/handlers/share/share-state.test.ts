@@ -36,6 +36,27 @@ t.test(
   },
 )
 
+t.test(
+  'while the disk is full no acknowledgement is confirmed, and other members still get records',
+  async (t) => {
+    const queue = await startQueue(t)
+    const { node } = queue
+    await queue.produce(1, 1, 1)
+    const [a, b] = [await queue.member('a', { isPatient: true }), await queue.member('b')]
+    t.equal(await node.inTime(a.fetch({ maxRecords: 1 })), '0-0#1')
+    t.equal(await b.fetch({ maxRecords: 1 }), '1-1#1')
+    node.onDisk = ({ kind }) => (kind === 'write' ? { code: 'ENOSPC' } : undefined)
+    const acknowledged = a.acknowledge('accept 0')
+    await node.clock.advance(1)
+    t.equal(await b.fetch(), '2-2#1')
+    await node.clock.advance(10_000)
+    t.equal(await acknowledged, 'REQUEST_TIMED_OUT')
+    node.onDisk = null
+    t.equal(await b.acknowledge('accept 1-2'), 'NONE')
+    t.equal(await queue.offsets(), 'start 3 lag 0')
+  },
+)
+
 t.test('concurrent acknowledgements share a write', async (t) => {
   const queue = await startQueue(t)
   await queue.produce(20)

@@ -1,0 +1,47 @@
+// @integration needs Kafka's jars
+/**
+ * KafkaShareConsumer and kafka-share-groups against one broker. java/ShareGroups.txt is what the same program prints
+ * with Apache Kafka 4.3.1; LOGRAFT_RECORD_KAFKA=1 records it again.
+ */
+import { readFileSync, writeFileSync } from 'node:fs'
+import { fileURLToPath } from 'node:url'
+import t, { type Test } from 'tap'
+import { startCluster } from '../../src/embedded/embedded.ts'
+import { startApacheKafka } from './apache-kafka.ts'
+import { kafkaJars, patienceMs } from './java.ts'
+
+t.setTimeout(3 * patienceMs)
+t.comment(`timeout=${3 * patienceMs}`)
+
+const source = (name: string) => fileURLToPath(new URL(`../../../test/wire/java/${name}`, import.meta.url))
+const settings = {
+  'group.share.min.record.lock.duration.ms': 1000,
+  'group.share.min.heartbeat.interval.ms': 200,
+  'group.share.heartbeat.interval.ms': 200,
+}
+
+async function transcript(bootstrap: string): Promise<string> {
+  const { code, stdout, stderr } = await kafkaJars.run(source('ShareGroups.java'), [bootstrap])
+  if (code !== 0) throw new Error(`ShareGroups.java exited with ${code}:\n${stdout}${stderr}`)
+  return stdout.toString()
+}
+
+async function record(t: Test): Promise<void> {
+  const bootstrap = await startApacheKafka(t, 'PLAINTEXT', {
+    ...settings,
+    'offsets.topic.num.partitions': 1,
+    'transaction.state.log.num.partitions': 1,
+  })
+  writeFileSync(source('ShareGroups.txt'), await transcript(bootstrap))
+}
+
+t.test(
+  'KafkaShareConsumer and kafka-share-groups behave as on Apache Kafka',
+  { skip: kafkaJars.skip, timeout: 3 * patienceMs },
+  async (t) => {
+    if (process.env.LOGRAFT_RECORD_KAFKA !== undefined) await record(t)
+    const cluster = await startCluster({ settings })
+    t.teardown(() => cluster.stop())
+    t.equal(await transcript(cluster.bootstrap.join(',')), readFileSync(source('ShareGroups.txt'), 'utf8'))
+  },
+)
