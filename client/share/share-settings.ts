@@ -60,6 +60,14 @@ const defaults = {
   expandedBytesMax: 128 * 1024 * 1024,
 }
 
+/** Options of `client.consumer` that are group configs here. */
+const groupConfigs = {
+  isolation: 'share.isolation.level',
+  offsetReset: 'share.auto.offset.reset',
+  sessionTimeoutMs: 'share.session.timeout.ms',
+  heartbeatIntervalMs: 'share.heartbeat.interval.ms',
+}
+
 /** The smallest and the largest value of the settings that requests carry as integers. */
 const ranges = {
   concurrency: [1, 100_000],
@@ -71,6 +79,12 @@ const ranges = {
 /** @throws InvalidArgument naming the setting */
 export function shareSettingsOf(options: ShareConsumerOptions): ShareSettings {
   const names = ['groupId', 'topics', 'retryDelayMs', ...Object.keys(defaults), ...optional]
+  for (const [name, config] of Object.entries(groupConfigs)) {
+    if (Object.hasOwn(options ?? {}, name))
+      throw new InvalidArgument(
+        `${name} is the same for all members of a share group: set the group config ${config}`,
+      )
+  }
   checkOptions('shareConsumer', options, names)
   checkTypes(defaults, options)
   const { groupId, topics, from, deadLetter, onAcknowledgement, retryDelayMs = 0 } = options

@@ -4,12 +4,12 @@ import { Malformed } from '../base/bytes.ts'
 import type { Topic } from '../machines/cluster/state.ts'
 import type { GroupDescription } from '../machines/groups/commands.ts'
 import { consumerProtocolType } from '../machines/groups/group.ts'
-import { withTopicNames } from '../machines/groups/modern/embedded-protocol.ts'
-import { listHoldings } from '../machines/groups/modern/partitions.ts'
+import { phaseOf } from '../machines/groups/modern/group.ts'
 import { decodeAssignment } from '../protocol/consumer-protocol.ts'
 import { hintFor } from './check-options.ts'
 import type { ClusterView, GroupCoordinator } from './cluster-view.ts'
 import { allMembers } from './group-members.ts'
+import { assignedPartitions, pendingAssignment, pendingDeliveries } from './modern-groups.ts'
 import { recordsFrom } from './records.ts'
 
 /** Leaders, replication and transaction markers. Brokers that are down or isolated are not waited for. */
@@ -81,6 +81,11 @@ export async function groupProgress(view: ClusterView, groupId: string): Promise
     return waitingFor(`there is no group '${groupId}'; ${hintFor(groupId, groupIds(view, 'all'))}`)
   if (group.phase !== 'Stable' && group.phase !== 'Empty')
     return waitingFor(`group '${groupId}' is in ${group.phase}${awaitedMember(coordinator, groupId)}`)
+  const { modern } = group
+  const unassigned = modern && pendingAssignment(view, modern)
+  if (unassigned !== null) return waitingFor(unassigned)
+  if (modern?.type === 'share')
+    return { pending: await pendingDeliveries(view, coordinator, modern), uncommitted: [] }
   const { topics } = await coordinator.execute({
     type: 'fetchOffsets',
     groupId,
@@ -117,21 +122,12 @@ export async function groupProgress(view: ClusterView, groupId: string): Promise
   return { pending, uncommitted }
 }
 
-/** Returns null when there is no such group. A share group commits no offsets, so none of its partitions count. */
+/** Returns null when there is no such group. */
 async function summarize(view: ClusterView, coordinator: GroupCoordinator, groupId: string) {
-  const groupType = coordinator.query(({ groups }) => groups.get(groupId)?.modern?.type)
-  if (groupType === undefined) {
-    const group = await coordinator.execute({ type: 'describeGroup', groupId })
-    return group && { phase: group.phase, assigned: assignedTo(group) }
-  }
-  const { phase, members } = await coordinator.execute({ type: 'describeModernGroup', groupId, groupType })
-  const { topics } = view.informed.broker.image
-  const assigned = members.flatMap(({ profile: { clientId }, progress }) =>
-    withTopicNames(listHoldings(progress.assigned), topics).flatMap(({ topicName: topic, partitions }) =>
-      partitions.map((index) => ({ clientId, topic, index })),
-    ),
-  )
-  return { phase, assigned: groupType === 'share' ? [] : assigned }
+  const modern = coordinator.query(({ groups }) => groups.get(groupId)?.modern ?? null)
+  if (modern !== null) return { modern, phase: phaseOf(modern), assigned: assignedPartitions(view, modern) }
+  const group = await coordinator.execute({ type: 'describeGroup', groupId })
+  return group && { modern, phase: group.phase, assigned: assignedTo(group) }
 }
 
 /** A consumer that has crashed holds up a rebalance for longer than the default timeout of `settled`. */

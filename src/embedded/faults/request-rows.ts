@@ -50,6 +50,11 @@ export const rowLists = {
   SyncGroup: [],
   Heartbeat: [],
   LeaveGroup: [],
+  ConsumerGroupHeartbeat: [],
+  ShareGroupHeartbeat: [],
+  // A fault fails these as a whole, which ends the share session.
+  ShareFetch: [],
+  ShareAcknowledge: [],
   OffsetCommit: [usual],
   OffsetFetch: [byIndexes, groups('groups', 'groups', byIndexes)],
   OffsetDelete: [usual],

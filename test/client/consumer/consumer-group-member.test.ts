@@ -1,0 +1,94 @@
+/** A member of the consumer protocol under faults. contract/consumer-protocol.ts has the ordinary cases. */
+import t from 'tap'
+import type { Client, ConsumerOptions, ConsumerRecord } from '../../../client/client.ts'
+import { collect } from '../contract/context.ts'
+import { simulated } from '../simulated.ts'
+
+const topics = [{ name: 'jobs', partitions: 4 }]
+
+function join(client: Client, options: Partial<ConsumerOptions> = {}) {
+  return client.consumer({
+    topics: ['jobs'],
+    groupId: 'g',
+    groupProtocol: 'consumer',
+    from: 'beginning',
+    ...options,
+  })
+}
+
+t.test('a fenced member loses its partitions, joins again, and keeps its pauses', async (t) => {
+  await simulated({ topics }, async ({ cluster, client, send, until }) => {
+    const events: string[] = []
+    const note = (event: string) => () => void events.push(event)
+    const consumer = join(client, { rebalance: { assigned: note('assigned'), lost: note('lost') } })
+    const records: ConsumerRecord[] = []
+    void collect(consumer, records)
+    await until(() => consumer.assignment.length === 4)
+    consumer.pause([{ topic: 'jobs', partition: 0 }])
+    cluster.faults.forceRebalance({ group: 'g', evict: true })
+    await until(() => events.length === 3)
+    await send(4, 4)
+    await until(() => records.length >= 3)
+    t.same(events, ['assigned', 'lost', 'assigned'])
+    t.same(records.map(({ partition }) => partition).sort(), [1, 2, 3])
+  })
+})
+
+for (const api of ['OffsetCommit', 'TxnOffsetCommit'] as const) {
+  t.test(`${api} is repeated when the member epoch has advanced meanwhile`, async (t) => {
+    await simulated({ topics }, async ({ cluster, client, send }) => {
+      await send(1)
+      const consumer = join(client, { autoCommit: false })
+      await consumer.batches().next()
+      const producer = client.producer({ transactionalId: 'p' })
+      const commit = () =>
+        api === 'OffsetCommit'
+          ? consumer.commit()
+          : producer.transaction((one) => one.commitOffsets(consumer))
+      // Kafka before 4.3 rejects every earlier epoch in this way.
+      const error = api === 'OffsetCommit' ? 'STALE_MEMBER_EPOCH' : 'ILLEGAL_GENERATION'
+      cluster.faults.failRequests({ api, error, times: 1 })
+      await t.rejects(commit(), { code: error }, 'not with the same epoch')
+      cluster.faults.forceRebalance({ group: 'g' })
+      const stale = cluster.faults.failRequests({ api, error, times: 1 })
+      await commit()
+      t.equal(stale.fired, 1)
+      t.match(await client.admin().committedOffsets('g'), [{ partition: 0, offset: 1 }])
+    })
+  })
+}
+
+t.test('no partition has two readers while members come and go and responses are lost', async (t) => {
+  await simulated({ topics }, async ({ cluster, connect, send, sleep, until }) => {
+    const owners = new Set<number>()
+    const problems: string[] = []
+    const rebalance: ConsumerOptions['rebalance'] = {
+      assigned(partitions) {
+        for (const { partition } of partitions) {
+          if (owners.has(partition)) problems.push(`${partition} has two readers`)
+          owners.add(partition)
+        }
+      },
+      async revoked(partitions) {
+        await sleep(7000)
+        for (const { partition } of partitions) owners.delete(partition)
+      },
+      lost: () => void problems.push('a member was fenced'),
+    }
+    const records: ConsumerRecord[] = []
+    const members = []
+    for (let round = 0; round < 6; round++) {
+      const member = join(connect(), { rebalance, fetchWaitMs: 5000 })
+      members.push(member)
+      void collect(member, records)
+      cluster.faults.dropResponses({ api: 'ConsumerGroupHeartbeat', times: 2 })
+      await send(8, 4)
+      await sleep(6000)
+      if (round % 2 === 1) await members.shift()?.close()
+    }
+    await until(() => records.length >= 48)
+    await cluster.settled()
+    t.same(problems, [])
+    t.equal(records.length, 48)
+  })
+})

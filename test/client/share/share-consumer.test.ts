@@ -1,0 +1,208 @@
+/** The share consumer on virtual time and under faults. contract/share-groups.ts has the ordinary cases. */
+import { once } from 'node:events'
+import t from 'tap'
+import {
+  type Acknowledgement,
+  type Client,
+  RejectRecord,
+  type ShareConsumerOptions,
+  type ShareHandler,
+} from '../../../client/client.ts'
+import { summary } from '../contract/share-groups.ts'
+import { simulated } from '../simulated.ts'
+import { watch } from '../watch.ts'
+
+function work(client: Client, handler: ShareHandler, options: Partial<ShareConsumerOptions> = {}) {
+  const results: string[] = []
+  const onAcknowledgement = (one: Acknowledgement) => results.push(summary(one))
+  const worker = client.shareConsumer({
+    groupId: 'g',
+    topics: ['jobs'],
+    from: 'beginning',
+    onAcknowledgement,
+    ...options,
+  })
+  return { worker, results, running: worker.run(handler) }
+}
+
+const threeLeaders = { nodes: 3, topics: [{ name: 'jobs', partitions: 3 }] }
+
+t.test('a member with one slow handler holds one record, although three brokers have some', async (t) => {
+  await simulated(threeLeaders, async ({ client, connect, send, sleep, until }) => {
+    await send(9, 3)
+    let started = 0
+    const slow = work(client, () => {
+      started++
+      return sleep('1m')
+    })
+    await until(() => started > 0)
+    await sleep('1s')
+    const closed = slow.worker.close({ timeoutMs: 90_000 })
+    const quick = work(connect(), () => {})
+    await closed
+    await until(() => quick.results.length === 8)
+    t.match([...slow.results, ...quick.results], Array(9).fill(/#1 accepted$/))
+  })
+})
+
+t.test('quick handlers get many records with each request', async (t) => {
+  const requests = watch(t, 'request')
+  await simulated({}, async ({ client, send, until }) => {
+    await send(3000)
+    const { results } = work(client, () => {})
+    await until(() => results.length === 3000)
+  })
+  const { length } = requests.filter(({ api }) => api === 'ShareFetch' || api === 'ShareAcknowledge')
+  t.ok(length < 50, `${length} requests`)
+})
+
+t.test('prefetched records go to other members when the handler becomes slow', async (t) => {
+  await simulated({}, async ({ client, connect, send, sleep, until }) => {
+    await send(100)
+    const first = work(client, ({ offset }) => offset === 40 && sleep('4m'))
+    await until(() => first.results.length === 40)
+    const second = work(connect(), () => {})
+    await until(() => second.results.length === 59)
+    t.equal(first.results.length, 40)
+  })
+})
+
+t.test('the signal is aborted as soon as the broker is gone, and the record comes again', async (t) => {
+  await simulated({}, async ({ cluster, client, send, until }) => {
+    await send(1)
+    const signals: AbortSignal[] = []
+    const { results } = work(client, (_, { signal }) => signals.push(signal) === 1 && once(signal, 'abort'))
+    await until(() => signals.length === 1)
+    await cluster.brokers[0]?.kill()
+    await until(() => results.length === 1)
+    t.match(signals[0]?.reason, { code: 'LOCK_LOST', cause: { code: 'NETWORK_EXCEPTION' } })
+    await cluster.brokers[0]?.restart()
+    await until(() => results.length === 2)
+    t.match(results, ['0#1 accepted LOCK_LOST', /accepted$/])
+  })
+})
+
+t.test('an acknowledgement whose response is lost is reported as failed', async (t) => {
+  await simulated({}, async ({ cluster, client, send, until }) => {
+    await send(1)
+    const { results } = work(client, () => cluster.faults.dropResponses({ api: 'ShareFetch', times: 1 }))
+    await until(() => results.length === 1)
+    t.same(results, ['0#1 accepted NETWORK_EXCEPTION'])
+  })
+})
+
+t.test(
+  'a failed record waits for retryDelayMs, longer than its lock, without occupying the handler',
+  async (t) => {
+    await simulated({}, async ({ client, send, until }) => {
+      await send(2)
+      const startedAt: number[] = []
+      const handler: ShareHandler = ({ offset, deliveryCount }) => {
+        if (offset === 0 && startedAt.push(Date.now()) && deliveryCount === 1) throw new Error('later')
+      }
+      const { results } = work(client, handler, { retryDelayMs: 70_000 })
+      await until(() => results.length === 3)
+      t.same(results, ['1#1 accepted', '0#1 released', '0#2 accepted'])
+      t.equal(Math.round(((startedAt[1] ?? 0) - (startedAt[0] ?? 0)) / 1000), 70)
+    })
+  },
+)
+
+t.test('a rejected record stays locked while the dead-letter topic cannot be written', async (t) => {
+  await simulated({ topics: ['jobs', 'dead'] }, async ({ cluster, client, logged, send, sleep, until }) => {
+    await send(1)
+    const outage = cluster.faults.failRequests({
+      api: 'Produce',
+      topic: 'dead',
+      error: 'TOPIC_AUTHORIZATION_FAILED',
+    })
+    const { results } = work(client, () => Promise.reject(new RejectRecord()), {
+      deadLetter: { topic: 'dead' },
+    })
+    await sleep('3m')
+    t.same(results, [])
+    t.match(logged[0], /offset 0 of jobs-0 stays locked .* dead-letter topic dead/)
+    outage.undo()
+    await until(() => results.length === 1)
+    t.same(results, ['0#1 rejected'])
+    t.equal((await cluster.records('dead')).length, 1)
+  })
+})
+
+t.test('close waits for handlers no longer than its timeout, and then aborts them', async (t) => {
+  await simulated({}, async ({ client, connect, send, sleep, until }) => {
+    await send(2)
+    const signals: AbortSignal[] = []
+    const handler: ShareHandler = ({ offset }, { signal }) => {
+      signals.push(signal)
+      return sleep(offset === 0 ? '5s' : '9m')
+    }
+    const { worker, results, running } = work(client, handler, { concurrency: 2 })
+    await until(() => signals.length === 2)
+    const start = Date.now()
+    await Promise.all([worker.close({ timeoutMs: 10_000 }), running])
+    t.ok(Date.now() - start <= 10_000)
+    t.same(results, ['0#1 accepted'])
+    t.same(
+      signals.map(({ aborted }) => aborted),
+      [false, true],
+    )
+    t.match(await client.admin().describeGroup('g'), { state: 'Empty' })
+    const next = work(connect(), () => {})
+    await until(() => next.results.length === 1)
+    t.same(next.results, ['1#2 accepted'])
+  })
+})
+
+t.test('run rejects when the consumer cannot continue', async (t) => {
+  await simulated({}, async ({ cluster, client, send }) => {
+    await send(1)
+    const error = 'GROUP_AUTHORIZATION_FAILED'
+    for (const api of ['ShareGroupHeartbeat', 'ShareFetch'] as const) {
+      using _ = cluster.faults.failRequests({ api, error })
+      await t.rejects(work(client, () => {}).running, { code: error })
+    }
+    const onAcknowledgement = () => {
+      throw new RangeError('of the application')
+    }
+    await t.rejects(work(client, () => {}, { onAcknowledgement }).running, RangeError)
+  })
+})
+
+t.test(
+  'under random faults no record is lost or comes again after its confirmation, and a seed repeats',
+  async (t) => {
+    const faults = ['kill', 'stop', 'isolateBroker', 'disconnect', 'dropResponses', 'forceRebalance'] as const
+    const run = (seed: number) =>
+      simulated(
+        { ...threeLeaders, topics: [...threeLeaders.topics, 'dead'], faults, seed },
+        async (stage) => {
+          const { cluster, connect, send, sleep } = stage
+          const [handled, confirmed, repeated] = [new Set<string>(), new Set<string>(), [] as string[]]
+          const nameOf = ({ partition, offset }: { partition: number; offset: number }) =>
+            `${partition}/${offset}`
+          const handler: ShareHandler = async (record) => {
+            if (confirmed.has(nameOf(record))) repeated.push(nameOf(record))
+            await sleep(300)
+            if (record.offset % 7 === 0) throw new Error('always')
+            handled.add(nameOf(record))
+          }
+          const onAcknowledgement = ({ record, outcome, error }: Acknowledgement) => {
+            if (error === null && outcome !== 'released') confirmed.add(nameOf(record))
+          }
+          for (const concurrency of [1, 4])
+            work(connect(), handler, { concurrency, onAcknowledgement, deadLetter: { topic: 'dead' } })
+          for (let round = 0; round < 5; round++) await Promise.all([send(12, 3), sleep('3s')])
+          await stage.stopFaults()
+          await cluster.settled({ groups: ['g'] })
+          for (const { headers } of await cluster.records('dead'))
+            handled.add(`${headers[1]?.value}/${headers[2]?.value}`)
+          return { done: handled.size, repeated }
+        },
+      )
+    const first = Number(process.env.SHARE_SEEDS ?? 1)
+    for (let seed = 1; seed <= first; seed++)
+      t.same((await run(seed)).value, { done: 60, repeated: [] }, `seed ${seed}`)
+    t.equal((await run(1)).traceHash, (await run(1)).traceHash)
+  },
+)
