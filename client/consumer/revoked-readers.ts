@@ -38,7 +38,10 @@ export class RevokedReaders {
     }
   }
 
-  /** Passes the state on to the readers of a new assignment. The other partitions have moved to other members. */
+  /**
+   * Passes the state on to the readers of a new assignment. The other partitions have moved to other members, and
+   * are forgotten: `resume(consumer.assignment)` would miss a pause that returned much later.
+   */
   carryOver(assignment: readonly PartitionReader[]): void {
     for (const reader of assignment) {
       const former = this.#undecided.get(reader.name)

@@ -10,12 +10,15 @@ import { settingsOf } from '../../client/base/settings.ts'
 import { Client } from '../../client/client.ts'
 import { consumerSettingsOf } from '../../client/consumer/consumer-settings.ts'
 import { producerSettingsOf } from '../../client/producer/producer-settings.ts'
+import { shareSettingsOf } from '../../client/share/share-settings.ts'
+import { until } from '../until.ts'
 import { environment, startBroker } from '../wire/broker.ts'
 import { RegistryServer } from './schema-registry-server.ts'
 
 const run = promisify(execFile)
 const root = fileURLToPath(new URL('../../../', import.meta.url))
 const page = readFileSync(join(root, 'docs/client.md'), 'utf8')
+const queues = readFileSync(join(root, 'docs/queues.md'), 'utf8')
 const examples = [...page.matchAll(/^```(js|ts)\n([\s\S]*?)^```$/gm)].map(([, language = '', code = '']) => ({
   language,
   code,
@@ -86,9 +89,22 @@ t.test('the examples in docs/client.md', async (t) => {
   }
 })
 
+t.test('the job queue in docs/queues.md prints what the page says, and ends on SIGINT', async (t) => {
+  const { bootstrap } = await startBroker(t)
+  const [code = '', expected = ''] = ['js', 'text'].map((type) => queues.split(`\`\`\`${type}\n`)[1]?.split('```')[0])
+  const args = ['--input-type=module', '--eval', code.replaceAll('127.0.0.1:9092', bootstrap)]
+  const ended = run(process.execPath, args, { cwd: root, env: environment(), timeout: 60_000 })
+  const lines = (text: string) => text.split('\n').sort()
+  let printed = ''
+  ended.child.stdout?.on('data', (text) => (printed += text))
+  await until(() => `all jobs are done: ${printed}`, () => printed.length >= expected.length)
+  ended.child.kill('SIGINT')
+  t.same(lines((await ended).stdout), lines(expected))
+})
+
 /** The rows of the table under a heading: the names of settings, and the default if it is a literal. */
 function settingsUnder(heading: string): Map<string, string | undefined> {
-  const table = page.split(`# ${heading}\n`)[1]?.split(/^#/m)[0] ?? ''
+  const table = `${page}${queues}`.split(`# ${heading}\n`)[1]?.split(/^#/m)[0] ?? ''
   const rows = table.split('\n').filter((line) => /^\| `/.test(line))
   return new Map(
     rows.flatMap((row) => {
@@ -107,6 +123,10 @@ t.test('the tables of settings have every setting and its default', async (t) =>
     'Settings of a client': { ...client, signal: undefined },
     'Settings of a producer': { ...producerSettingsOf({}, 30_000), acks: 'all' },
     'Settings of a consumer': { ...consumer, ...hooks },
+    'Settings of a share consumer': {
+...shareSettingsOf({ groupId: 'g', topics: ['jobs'] }),
+...{ from: undefined, deadLetter: undefined, onAcknowledgement: undefined, signal: undefined },
+},
   }
   for (const [heading, settings] of Object.entries(tables)) {
     const documented = settingsUnder(heading)
