@@ -6,8 +6,8 @@
 export interface FetchCandidate {
   /** Its last fetch has acquired nothing. */
   readonly isDrained: boolean
-  /** Handlers work on its records. Their acknowledgements have to wait for the fetch. */
-  readonly hasLocks: boolean
+  /** How long acknowledgements and renewals may have to wait for the fetch; Infinity when there will be none. */
+  readonly patienceMs: number
 }
 
 export interface FetchPlan {
@@ -25,7 +25,7 @@ export interface Demand {
   readonly fetchWaitMs: number
 }
 
-/** The wait of a fetch that holds up acknowledgements, or the fetches of other brokers. */
+/** The wait of a fetch that holds up the fetches of other brokers. */
 const shortWaitMs = 50
 
 /**
@@ -35,20 +35,21 @@ const shortWaitMs = 50
 export function planFetches(candidates: readonly FetchCandidate[], demand: Demand): FetchPlan[] {
   const { wanted, reserved, brokers, fetchWaitMs } = demand
   const shortMs = Math.min(shortWaitMs, fetchWaitMs)
+  const waitMs = (patienceMs: number) => Math.floor(Math.min(Math.max(patienceMs, shortMs), fetchWaitMs))
   const free = Math.max(0, wanted - reserved)
   if (brokers === 1)
     return candidates
       .slice(0, free)
-      .map(({ hasLocks }) => ({ maxRecords: free, maxWaitMs: hasLocks ? shortMs : fetchWaitMs }))
+      .map(({ patienceMs }) => ({ maxRecords: free, maxWaitMs: waitMs(patienceMs) }))
   const served = candidates.slice(0, free)
   // A drained broker is asked for one record, which leaves the rest to those that have a backlog.
   const backlogs = served.filter(({ isDrained }) => !isDrained).length
   const share = 1 + Math.floor((free - served.length) / Math.max(1, backlogs))
   const hasBacklog = candidates.some(({ isDrained }) => !isDrained)
-  return served.map(({ isDrained, hasLocks }) => {
+  return served.map(({ isDrained, patienceMs }) => {
     const maxRecords = isDrained ? 1 : share
     // The brokers take turns.
     if (wanted < brokers) return { maxRecords, maxWaitMs: hasBacklog ? 0 : shortMs }
-    return { maxRecords, maxWaitMs: isDrained && !hasLocks ? fetchWaitMs : shortMs }
+    return { maxRecords, maxWaitMs: isDrained ? waitMs(patienceMs) : shortMs }
   })
 }

@@ -68,6 +68,7 @@ export class HeldLocks {
   readonly #listener: LockListener
   readonly #partitions = new Map<string, PartitionLocks>()
   #durationMs = 0
+  #acquiredAt = 0
 
   constructor(listener: LockListener) {
     this.#listener = listener
@@ -79,6 +80,13 @@ export class HeldLocks {
 
   get hasPending(): boolean {
     return this.#some(({ pending }) => pending.length > 0)
+  }
+
+  /** How long a fetch may hold up the next request. A handler that has run for long can afford a later confirmation. */
+  patienceMs(now: number): number {
+    if (this.hasPending) return 0
+    if (!this.hasUndecided) return Infinity
+    return Math.min((now - this.#acquiredAt) / 4, (this.#durationMs * renewalShare) / 2)
   }
 
   /** Whether all unsent acknowledgements belong to these partitions, which are given by key. */
@@ -96,6 +104,7 @@ export class HeldLocks {
   ): RecordLock[] {
     const locks = this.#of(partition)
     this.#durationMs = durationMs
+    this.#acquiredAt = now
     if (locks.undecided.size + locks.pending.length > 0) {
       const offsets = new Set(records.map(({ offset }) => offset))
       locks.lose(

@@ -132,7 +132,7 @@ export class ShareFetcher implements SessionListener {
     const plans = planFetches(
       candidates.map(({ isDrained, locks }) => ({
         isDrained,
-        hasLocks: locks.hasUndecided || locks.hasPending,
+        patienceMs: locks.patienceMs(now),
       })),
       {
         wanted: this.#listener.demand(),

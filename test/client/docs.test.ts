@@ -91,13 +91,18 @@ t.test('the examples in docs/client.md', async (t) => {
 
 t.test('the job queue in docs/queues.md prints what the page says, and ends on SIGINT', async (t) => {
   const { bootstrap } = await startBroker(t)
-  const [code = '', expected = ''] = ['js', 'text'].map((type) => queues.split(`\`\`\`${type}\n`)[1]?.split('```')[0])
+  const [code = '', expected = ''] = ['js', 'text'].map(
+    (type) => queues.split(`\`\`\`${type}\n`)[1]?.split('```')[0],
+  )
   const args = ['--input-type=module', '--eval', code.replaceAll('127.0.0.1:9092', bootstrap)]
   const ended = run(process.execPath, args, { cwd: root, env: environment(), timeout: 60_000 })
   const lines = (text: string) => text.split('\n').sort()
   let printed = ''
   ended.child.stdout?.on('data', (text) => (printed += text))
-  await until(() => `all jobs are done: ${printed}`, () => printed.length >= expected.length)
+  await until(
+    () => `all jobs are done: ${printed}`,
+    () => printed.length >= expected.length,
+  )
   ended.child.kill('SIGINT')
   t.same(lines((await ended).stdout), lines(expected))
 })
@@ -124,9 +129,9 @@ t.test('the tables of settings have every setting and its default', async (t) =>
     'Settings of a producer': { ...producerSettingsOf({}, 30_000), acks: 'all' },
     'Settings of a consumer': { ...consumer, ...hooks },
     'Settings of a share consumer': {
-...shareSettingsOf({ groupId: 'g', topics: ['jobs'] }),
-...{ from: undefined, deadLetter: undefined, onAcknowledgement: undefined, signal: undefined },
-},
+      ...shareSettingsOf({ groupId: 'g', topics: ['jobs'] }),
+      ...{ from: undefined, deadLetter: undefined, onAcknowledgement: undefined, signal: undefined },
+    },
   }
   for (const [heading, settings] of Object.entries(tables)) {
     const documented = settingsUnder(heading)

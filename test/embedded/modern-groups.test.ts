@@ -30,6 +30,7 @@ t.test('settled waits for the unfinished records of a share group', async (t) =>
     await cluster.settled({ groups: ['g'] })
     await send(3)
     await t.rejects(cluster.settled({ timeoutMs: 1000 }), {
+      name: 'ClusterTimeout',
       pending: ["group 'g' has a lag of 1 in jobs-0 (start offset 3)"],
     })
     open()

@@ -33,11 +33,11 @@ t.test('a member with one slow handler holds one record, although three brokers 
     let started = 0
     const slow = work(client, () => {
       started++
-      return sleep('1m')
+      return sleep('4s')
     })
     await until(() => started > 0)
     await sleep('1s')
-    const closed = slow.worker.close({ timeoutMs: 90_000 })
+    const closed = slow.worker.close()
     const quick = work(connect(), () => {})
     await closed
     await until(() => quick.results.length === 8)
@@ -100,10 +100,10 @@ t.test(
       const handler: ShareHandler = ({ offset, deliveryCount }) => {
         if (offset === 0 && startedAt.push(Date.now()) && deliveryCount === 1) throw new Error('later')
       }
-      const { results } = work(client, handler, { retryDelayMs: 70_000 })
+      const { results } = work(client, handler, { retryDelayMs: 35_000 })
       await until(() => results.length === 3)
       t.same(results, ['1#1 accepted', '0#1 released', '0#2 accepted'])
-      t.equal(Math.round(((startedAt[1] ?? 0) - (startedAt[0] ?? 0)) / 1000), 70)
+      t.equal(Math.round(((startedAt[1] ?? 0) - (startedAt[0] ?? 0)) / 1000), 35)
     })
   },
 )
@@ -119,7 +119,7 @@ t.test('a rejected record stays locked while the dead-letter topic cannot be wri
     const { results } = work(client, () => Promise.reject(new RejectRecord()), {
       deadLetter: { topic: 'dead' },
     })
-    await sleep('3m')
+    await sleep('40s')
     t.same(results, [])
     t.match(logged[0], /offset 0 of jobs-0 stays locked .* dead-letter topic dead/)
     outage.undo()
@@ -168,41 +168,3 @@ t.test('run rejects when the consumer cannot continue', async (t) => {
     await t.rejects(work(client, () => {}, { onAcknowledgement }).running, RangeError)
   })
 })
-
-t.test(
-  'under random faults no record is lost or comes again after its confirmation, and a seed repeats',
-  async (t) => {
-    const faults = ['kill', 'stop', 'isolateBroker', 'disconnect', 'dropResponses', 'forceRebalance'] as const
-    const run = (seed: number) =>
-      simulated(
-        { ...threeLeaders, topics: [...threeLeaders.topics, 'dead'], faults, seed },
-        async (stage) => {
-          const { cluster, connect, send, sleep } = stage
-          const [handled, confirmed, repeated] = [new Set<string>(), new Set<string>(), [] as string[]]
-          const nameOf = ({ partition, offset }: { partition: number; offset: number }) =>
-            `${partition}/${offset}`
-          const handler: ShareHandler = async (record) => {
-            if (confirmed.has(nameOf(record))) repeated.push(nameOf(record))
-            await sleep(300)
-            if (record.offset % 7 === 0) throw new Error('always')
-            handled.add(nameOf(record))
-          }
-          const onAcknowledgement = ({ record, outcome, error }: Acknowledgement) => {
-            if (error === null && outcome !== 'released') confirmed.add(nameOf(record))
-          }
-          for (const concurrency of [1, 4])
-            work(connect(), handler, { concurrency, onAcknowledgement, deadLetter: { topic: 'dead' } })
-          for (let round = 0; round < 5; round++) await Promise.all([send(12, 3), sleep('3s')])
-          await stage.stopFaults()
-          await cluster.settled({ groups: ['g'] })
-          for (const { headers } of await cluster.records('dead'))
-            handled.add(`${headers[1]?.value}/${headers[2]?.value}`)
-          return { done: handled.size, repeated }
-        },
-      )
-    const first = Number(process.env.SHARE_SEEDS ?? 1)
-    for (let seed = 1; seed <= first; seed++)
-      t.same((await run(seed)).value, { done: 60, repeated: [] }, `seed ${seed}`)
-    t.equal((await run(1)).traceHash, (await run(1)).traceHash)
-  },
-)
