@@ -48,7 +48,7 @@ export class PartitionReader {
   /** Where to start; null once `position` is known. */
   start: Position | 'committed' | null
   /** Where `start` is 'committed' and the group has committed nothing; null: at the consumer's `from`. */
-  uncommittedStart: number | null = null
+  uncommittedStart: Position | null = null
   /** The offset that `start` stood for; null until it is known. */
   startedAt: number | null = null
   /** The target of the application's `seek`, until a record is delivered from there. */

@@ -17,6 +17,15 @@ function describePosition(position: Position): string {
   return typeof position === 'number' ? `offset ${position}` : `timestamp ${position.timestamp}`
 }
 
+/** Where to continue in a topic that was deleted and created again; null when that is an error. */
+export function startInNewTopic(reader: PartitionReader, settings: ConsumerSettings): Position | null {
+  const { offsetReset, hasOffsetReset, from } = settings
+  if (hasOffsetReset) return offsetReset === 'none' ? null : toPosition(offsetReset)
+  const first = reader.firstStart === 'committed' ? from : reader.firstStart
+  // An offset of the deleted log means nothing in the new one.
+  return typeof first === 'number' ? 'beginning' : first
+}
+
 export class PositionResets {
   readonly #cluster: Cluster
   readonly #settings: ConsumerSettings
@@ -50,19 +59,15 @@ export class PositionResets {
    */
   checkTopicIds(readers: readonly PartitionReader[]): boolean {
     const { metadata, settings } = this.#cluster
-    const { offsetReset, hasOffsetReset, from } = this.#settings
     for (const reader of readers) {
       reader.topicId ??= metadata.cachedTopic(reader.topic)?.topicId ?? null
       if (!isOfDeletedTopic(reader, metadata)) continue
       const what = `topic ${reader.topic} was deleted and created again`
-      if (hasOffsetReset && offsetReset === 'none') {
+      const position = startInNewTopic(reader, this.#settings)
+      if (position === null) {
         this.#fail(new NoOffset(`${what}, so the position in ${reader.name} belongs to a log that is gone`))
         return false
       }
-      const first = reader.firstStart === 'committed' ? from : reader.firstStart
-      // An offset of the deleted log means nothing in the new one.
-      const start = typeof first === 'number' ? 'beginning' : first
-      const position = hasOffsetReset && offsetReset !== 'none' ? toPosition(offsetReset) : start
       settings.logger.warn(
         { topic: reader.topic, partition: reader.partition, position: reader.position },
         `consumer: ${what}, so it reads ${reader.name} from ${describePosition(position)}`,

@@ -168,7 +168,7 @@ export class RecordDelivery implements FetcherListener, MemberListener {
           }),
       ),
     )
-    this.revoked.carryOver(this.readers)
+    this.revoked.carryOver(this.readers, before)
     if (groupId !== null && channels.assigned.hasSubscribers) {
       channels.assigned.publish({ groupId, partitions: added })
     }
@@ -187,9 +187,11 @@ export class RecordDelivery implements FetcherListener, MemberListener {
     }
     const isInUse = (): boolean => this.#current !== null && names.has(this.#current.name)
     if (isInUse()) await this.#waitForLoop()
+    // `close` runs the hook, commits and leaves the group. Nothing may be released before that.
+    if (this.isClosing) return new Promise((resolve) => this.#scope.onCancel(() => resolve()))
     // The membership may have ended meanwhile.
     const hasLost = isLost || revoked.some((reader) => reader.isLost)
-    if (!this.isClosing) await this.reportRevoked(revoked.map(toTopicPartition), hasLost)
+    await this.reportRevoked(revoked.map(toTopicPartition), hasLost)
     if (!hasLost) await this.committer.commitProcessed()
     if (isInUse()) this.#current = null
     const kept = this.readers.filter((reader) => !names.has(reader.name))

@@ -5,17 +5,19 @@
 import type { Metadata } from '../connection/metadata.ts'
 import type { ConsumerSettings } from './consumer-settings.ts'
 import { isOfDeletedTopic, type PartitionReader } from './partition-reader.ts'
+import { startInNewTopic } from './position-resets.ts'
 
 export class RevokedReaders {
   readonly #metadata: Metadata
-  readonly #from: ConsumerSettings['from']
+  readonly #settings: ConsumerSettings
   /** The partitions that may still return, by name. */
   readonly #undecided = new Map<string, PartitionReader>()
-  readonly #everRevoked = new Set<string>()
+  /** The topic id that each partition had when it was last revoked. */
+  readonly #everRevoked = new Map<string, string | null>()
 
-  constructor(metadata: Metadata, { from }: ConsumerSettings) {
+  constructor(metadata: Metadata, settings: ConsumerSettings) {
     this.#metadata = metadata
-    this.#from = from
+    this.#settings = settings
   }
 
   get undecided(): Iterable<PartitionReader> {
@@ -34,7 +36,7 @@ export class RevokedReaders {
     for (const reader of readers) {
       reader.dropFetched()
       this.#undecided.set(reader.name, reader)
-      this.#everRevoked.add(reader.name)
+      this.#everRevoked.set(reader.name, reader.topicId)
     }
   }
 
@@ -42,8 +44,9 @@ export class RevokedReaders {
    * Passes the state on to the readers of a new assignment. The other partitions have moved to other members, and
    * are forgotten: `resume(consumer.assignment)` would miss a pause that returned much later.
    */
-  carryOver(assignment: readonly PartitionReader[]): void {
+  carryOver(assignment: readonly PartitionReader[], kept: ReadonlyMap<string, unknown>): void {
     for (const reader of assignment) {
+      if (!kept.has(reader.name)) this.#checkTopicId(reader)
       const former = this.#undecided.get(reader.name)
       if (former !== undefined) this.#inherit(reader, former)
     }
@@ -53,12 +56,24 @@ export class RevokedReaders {
     }
   }
 
+  /** With the consumer protocol, a topic that was created again is revoked and assigned as a different one. */
+  #checkTopicId(reader: PartitionReader): void {
+    const before = this.#everRevoked.get(reader.name) ?? null
+    const present = this.#metadata.cachedTopic(reader.topic)?.topicId
+    if (before === null || present === undefined || present === before) return
+    const start = startInNewTopic(reader, this.#settings)
+    // The fetcher then finds a position in a deleted topic, and fails.
+    if (start === null) reader.topicId = before
+    else reader.uncommittedStart = start
+  }
+
   #inherit(reader: PartitionReader, former: PartitionReader): void {
     reader.isPaused = former.isPaused
     if (isOfDeletedTopic(former, this.#metadata)) return
     if (former.soughtTo !== null) reader.seekForApplication(former.soughtTo)
     // Looking up the end again would skip the records that have arrived since.
-    else if (this.#from !== 'beginning') reader.uncommittedStart = former.startedAt ?? former.uncommittedStart
+    else if (this.#settings.from !== 'beginning')
+      reader.uncommittedStart = former.startedAt ?? former.uncommittedStart
     reader.stopAt = former.stopAt
   }
 }

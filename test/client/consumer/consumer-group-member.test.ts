@@ -92,3 +92,40 @@ t.test('no partition has two readers while members come and go and responses are
     t.equal(records.length, 48)
   })
 })
+
+t.test(
+  'offsetReset applies to a topic that is created again, although its partitions are assigned anew',
+  async (t) => {
+    await simulated({}, async ({ cluster, client, send, until }) => {
+      const records: ConsumerRecord[] = []
+      const members = (['earliest', 'none'] as const).map((offsetReset) =>
+        join(client, { groupId: offsetReset, from: 'end', offsetReset }),
+      )
+      const loops = members.map((member) => collect(member, records).catch((error: unknown) => error))
+      await cluster.settled({ groups: ['earliest', 'none'] })
+      for (const member of members) member.pause(member.assignment)
+      await client.admin().deleteTopics(['jobs'])
+      await until(() => members.every(({ assignment }) => assignment.length === 0))
+      await client.admin().createTopics([{ name: 'jobs', partitions: 1 }])
+      await send(2)
+      await until(() => members.every(({ assignment }) => assignment.length === 1))
+      await cluster.settled({ groups: ['earliest'], timeoutMs: 10_000 })
+      t.equal(records.length, 2)
+      t.match(await loops[1], { code: 'NO_OFFSET' })
+    })
+  },
+)
+
+t.test('a member that is closing keeps its partitions until its revoked hook has finished', async (t) => {
+  await simulated({ topics }, async ({ client, connect, sleep, until }) => {
+    const events: string[] = []
+    const revoked = () => sleep('15s').then(() => void events.push('revoked'))
+    const first = join(client, { rebalance: { revoked } })
+    void collect(first, [])
+    await until(() => first.assignment.length === 4)
+    void collect(join(connect(), { rebalance: { assigned: () => void events.push('assigned') } }), [])
+    await first.close()
+    await until(() => events.length >= 2)
+    t.same(events, ['revoked', 'assigned'])
+  })
+})
