@@ -228,6 +228,12 @@ function addConsume(root: Command): void {
       '--group <GROUP>',
       'join this consumer group and commit offsets; --from applies where it has none',
     )
+    .addOption(
+      new Option(
+        '--group-protocol <PROTOCOL>',
+        'with share, the group is a queue, and each printed record is acknowledged (default: classic)',
+      ).choices(['classic', 'consumer', 'share']),
+    )
     .option('--partition <N>', 'read only this partition', values.once(values.integer('A partition', 0)))
     .option('--count <N>', 'stop after this number of records', values.integer('The count', 1))
     .option('--format <FORMAT>', 'the format of a record, see below (default: %v\\n)')

@@ -12,6 +12,7 @@ import { type ClientFlags, withClient } from '../with-client.ts'
 export interface ConsumeFlags extends ClientFlags {
   readonly from: Position
   readonly group?: string
+  readonly groupProtocol?: 'classic' | 'consumer' | 'share'
   readonly partition?: number
   readonly count?: number
   readonly format?: string
@@ -32,18 +33,43 @@ export async function runConsume(topic: string, flags: ConsumeFlags): Promise<vo
   if (flags.group !== undefined && flags.partition !== undefined) {
     throw new UsageError('--partition cannot be used with --group: the group assigns the partitions')
   }
+  checkGroupProtocol(flags)
   const format = flags.json === true ? jsonLine : recordFormatter(flags.format ?? '%v\\n', flags.null)
   const interrupted = interruptSignal()
   await withClient(flags, async (client, registry) => {
     const render = await renderer(flags, format, registry)
     const options = await consumerOptions(client, topic, flags, interrupted)
     if (options === null) return
+    if (flags.groupProtocol === 'share') {
+      const read = {
+        groupId: flags.group ?? '',
+        topic,
+        from: flags.from,
+        count: flags.count,
+        signal: interrupted,
+      }
+      return (await import('./consume-shared.ts')).printShared(client, read, render)
+    }
     const consumer = client.consumer(options)
     const stop = (): void => void consumer.close()
     interrupted.addEventListener('abort', stop)
     await printRecords(consumer, flags, render)
     interrupted.removeEventListener('abort', stop)
   })
+}
+
+function checkGroupProtocol({ group, groupProtocol, exitAtEnd, isolation }: ConsumeFlags): void {
+  if (groupProtocol !== undefined && group === undefined)
+    throw new UsageError('--group-protocol needs --group')
+  if (groupProtocol !== 'share') return
+  if (exitAtEnd === true)
+    throw new UsageError(
+      '--exit-at-end cannot be used with a share group, whose records may come again: use --count',
+    )
+  if (isolation === 'read_committed')
+    throw new UsageError(
+      '--isolation cannot be used with a share group: set its config share.isolation.level',
+    )
 }
 
 /** Returns null when it is interrupted. */
@@ -72,6 +98,7 @@ async function consumerOptions(
     from: flags.from,
     ...(partition === undefined ? { topics: [topic] } : { assignments: [{ topic, partition }] }),
     ...(flags.group !== undefined && { groupId: flags.group }),
+    ...(flags.groupProtocol === 'consumer' && { groupProtocol: 'consumer' }),
     stopAtEnd: flags.exitAtEnd === true,
     isolation: flags.isolation,
   }
@@ -91,7 +118,9 @@ async function printRecords(consumer: Consumer, flags: ConsumeFlags, render: Ren
       count += records.length
       bar.update(count)
       if (count < countMax) continue
-      if (flags.group !== undefined) await commitPrinted(consumer, records)
+      if (flags.group === undefined) return
+      // The position after a whole batch also passes the transaction markers that follow it.
+      await (records.length === batch.records.length ? consumer.commit() : commitPrinted(consumer, records))
       return
     }
   } finally {

@@ -58,3 +58,39 @@ t.test('group config shows, sets and deletes configs', async (t) => {
   t.match(await config('--delete-config', name), { code: 0 })
   t.match(await config('--json'), { stdout: `{"name":"${name}","value":"latest","source":"default"}` })
 })
+
+t.test('consumer groups and share groups', async (t) => {
+  const [topic, stream, queue] = [newName('topic'), newName('stream'), newName('queue')]
+  await run('topic', 'create', topic)
+  await runWithInput('1\n2\n3\n4\n5\n', 'produce', topic)
+  const consume = async (group: string, protocol: string, ...flags: string[]) =>
+    (await run('consume', topic, '--group', group, '--group-protocol', protocol, ...flags)).stdout
+  t.equal(await consume(stream, 'consumer', '--exit-at-end'), '1\n2\n3\n4\n5\n')
+  t.match(await json('group', 'describe', stream), [
+    { type: 'consumer', partitions: [{ committed: 5, lag: 0 }] },
+  ])
+  t.equal(await consume(queue, 'share', '--count', '2', '--from', '1'), '2\n3\n')
+  t.equal(await consume(queue, 'share', '--count', '1'), '4\n')
+  t.match(
+    (await run('group', 'describe', queue)).stdout,
+    /share group.*\n.*START +END +LAG +MEMBERS\n.* 0 +4 +5 +1 +0\n$/,
+  )
+  const listed = await json('group', 'list', '--type', 'share')
+  t.same(
+    [queue, stream].map((name) => listed.some(({ group }) => group === name)),
+    [true, false],
+  )
+  t.match(await json('group', 'reset-offsets', queue, '--to', 'beginning'), [{ from: 4, to: 0 }])
+  t.same(await json('group', 'delete-offsets', queue, topic), [{ group: queue, topic, deleted: true }])
+  const mismatch = await lograft([
+    'consume',
+    topic,
+    '--group',
+    stream,
+    '--group-protocol',
+    'share',
+    '--bootstrap',
+    address,
+  ])
+  t.match(mismatch, { code: /^[12]$/, stderr: /is a consumer group, not a share group/ })
+})
