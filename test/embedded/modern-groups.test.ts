@@ -1,3 +1,4 @@
+// @integration simulates minutes of virtual time
 /** The kit with consumer groups of KIP-848 and share groups. */
 import t from 'tap'
 import type { ConsumerRecord } from '../../client/client.ts'

@@ -7,7 +7,7 @@ import { partitionsOf } from '../../../client/connection/metadata.ts'
 import type { ConsumerRecord } from '../../../client/consumer/partition-reader.ts'
 import { isOutputClosed, print } from '../terminal.ts'
 
-export interface SharedRead {
+export interface ShareGroupRead {
   readonly groupId: string
   readonly topic: string
   readonly from: Position
@@ -18,7 +18,7 @@ export interface SharedRead {
 /** Accepts each record after printing it. */
 export async function printShared(
   client: Client,
-  { groupId, topic, from, count = Infinity, signal }: SharedRead,
+  { groupId, topic, from, count = Infinity, signal }: ShareGroupRead,
   render: (records: readonly ConsumerRecord[]) => Promise<Buffer>,
 ): Promise<void> {
   await setMissingOffsets(client.admin(), groupId, topic, from)

@@ -1,3 +1,4 @@
+// @integration simulates minutes of virtual time
 /** A member of the consumer protocol under faults. contract/consumer-protocol.ts has the ordinary cases. */
 import t from 'tap'
 import type { Client, ConsumerOptions, ConsumerRecord } from '../../../client/client.ts'
