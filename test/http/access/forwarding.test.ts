@@ -85,9 +85,9 @@ t.test(
       await brokers.until(
         async () => (await secured.as('bob', id)('GET', '/api/topics/orders')).status === 200,
       )
-      t.strictSame(
+      t.hasStrict(
         (await secured.as('bob', id)('POST', '/subjects/orders-value/versions', { schema: '"int"' })).body,
-        { id: 1 },
+        { id: 1, version: 1 },
       )
       t.equal((await secured.as('carol', id)('GET', '/schemas/ids/1')).status, 403)
     }
