@@ -1,11 +1,11 @@
 /** Signing in and out. The pages are shown only while the broker accepts the caller. */
 import { useEffect, useState } from 'preact/hooks'
-import { ApiError, api, request, token, unauthorized, useApi } from './api.ts'
+import { call, type ResponseFrom, useRoute } from './api/call.ts'
+import { ApiError, request, token, unauthorized } from './api/request.ts'
+import { visibleText } from './text/visible.ts'
+import { Message, Notice } from './ui/states.tsx'
 
-export interface Identity {
-  readonly principal: string
-  readonly method: 'password' | 'token' | 'certificate' | 'anonymous'
-}
+type Identity = ResponseFrom<'GET /api/session'>
 
 export type Session =
   | { readonly state: 'loading' }
@@ -24,7 +24,7 @@ export function useSession(): SessionControls {
   const [session, setSession] = useState<Session>({ state: 'loading' })
   const refresh = async (): Promise<void> => {
     try {
-      setSession({ state: 'signed in', identity: await api<Identity>('/api/session') })
+      setSession({ state: 'signed in', identity: await call('GET /api/session', {}) })
     } catch (error) {
       // The listener below has handled a 401.
       if (error instanceof ApiError && error.status === 401) return
@@ -52,22 +52,24 @@ export function useSession(): SessionControls {
   return { session, refresh, signOut, showSignIn: () => setSession({ state: 'signed out', notice: '' }) }
 }
 
-const useMethods = () => useApi<{ methods: readonly string[] }>('/api/session/methods').value?.methods ?? null
+const useMethods = () => useRoute('GET /api/session/methods', {}).value?.methods ?? null
 
 export function Account({ identity, controls }: { identity: Identity; controls: SessionControls }) {
   const canSignIn = useMethods()?.some((method) => method !== 'certificate') === true
   if (identity.method === 'anonymous' && !canSignIn) return null
   return (
     <div class="account">
-      <span title={identity.principal}>{identity.principal.replace(/^User:/, '')}</span>
+      <span title={visibleText(identity.principal)}>
+        {visibleText(identity.principal.replace(/^User:/, ''))}
+      </span>
       {token.get() === null ? (
         canSignIn && (
-          <button type="button" onClick={controls.showSignIn}>
+          <button type="button" class="small" onClick={controls.showSignIn}>
             Sign in
           </button>
         )
       ) : (
-        <button type="button" onClick={() => void controls.signOut()}>
+        <button type="button" class="small" onClick={() => void controls.signOut()}>
           Sign out
         </button>
       )}
@@ -102,12 +104,12 @@ export function SignIn({ notice, onSignedIn }: { notice: string; onSignedIn: () 
 
   const message = failure || notice
   return (
-    <section class="sign-in">
+    <section class="card">
       <h1>Sign in</h1>
       {message !== '' && (
-        <p class="warning" role="alert">
-          {message}
-        </p>
+        <Notice tone="bad">
+          <Message text={message} />
+        </Notice>
       )}
       {methods?.length === 0 && notice === '' && (
         <p>This broker needs a client certificate. Install one in your browser, and reload.</p>
@@ -116,17 +118,17 @@ export function SignIn({ notice, onSignedIn }: { notice: string; onSignedIn: () 
         <form key={method} onSubmit={(event) => void submit(event)}>
           {method === 'password' ? (
             <>
-              <label>
+              <label class="field">
                 User
                 <input name="user" autocomplete="username" autocapitalize="none" required />
               </label>
-              <label>
+              <label class="field">
                 Password
                 <input name="password" type="password" autocomplete="current-password" required />
               </label>
             </>
           ) : (
-            <label>
+            <label class="field">
               Token
               <input name="token" type="password" autocomplete="off" required />
             </label>
@@ -149,7 +151,7 @@ export function SignIn({ notice, onSignedIn }: { notice: string; onSignedIn: () 
 async function openSession(form: FormData): Promise<string> {
   const authorization = `Basic ${btoa(utf8Bytes(`${String(form.get('user')).trim()}:${form.get('password')}`))}`
   const response = await request('/api/session', { method: 'POST', headers: { authorization } })
-  return ((await response.json()) as { token: string }).token
+  return ((await response.json()) as ResponseFrom<'POST /api/session'>).token
 }
 
 async function verifiedToken(form: FormData): Promise<string> {

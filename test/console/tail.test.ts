@@ -1,19 +1,13 @@
-/** The parts of the console that need no browser, against a broker. test/http/console.test.ts has the pages. */
-import { fileURLToPath } from 'node:url'
-import { build } from 'esbuild'
+/** The console's live tail against a broker, without a browser. */
 import t from 'tap'
 import { startHttp } from '../http/fixture.ts'
+import { importConsole } from './import-console.ts'
 
 interface Tail {
-  followTail(url: string, signal: AbortSignal, onRecord: (record: object) => void): Promise<never>
+  followTail(url: string, signal: AbortSignal, onRecord: (json: string) => void): Promise<never>
 }
 
-// The compiler only checks the console's types, so there is no compiled module to import.
-const source = fileURLToPath(new URL('../../../src/console/tail.ts', import.meta.url))
-const { outputFiles } = await build({ entryPoints: [source], bundle: true, format: 'esm', write: false })
-const { followTail } = (await import(
-  `data:text/javascript,${encodeURIComponent(outputFiles[0]?.text ?? '')}`
-)) as Tail
+const { followTail } = await importConsole<Tail>('api/tail.ts')
 Object.defineProperty(globalThis, 'sessionStorage', { value: { getItem: () => null } })
 
 const { url, client } = await startHttp(t)
@@ -25,7 +19,7 @@ t.test('a live tail delivers records, also one that spans many reads', async (t)
   const records: object[] = []
   const stop = new AbortController()
   const following = followTail(`${url}/api/topics/orders/records?from=beginning`, stop.signal, (record) => {
-    if (records.push(record) === values.length) stop.abort()
+    if (records.push(JSON.parse(record)) === values.length) stop.abort()
   })
   await t.rejects(following, { name: 'AbortError' })
   t.match(

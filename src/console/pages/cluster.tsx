@@ -1,61 +1,127 @@
-import { useApi } from '../api.ts'
-import { Page, Table } from '../parts.tsx'
-import type { Quorum } from './quorum.tsx'
+/** The brokers, and the quorum of the controllers. */
+import { useRoute } from '../api/call.ts'
+import { defaultPollMs } from '../api/use-query.ts'
+import { formatCount, unknownValue } from '../text/format.ts'
+import { Card, Page } from '../ui/page.tsx'
+import { Badge, Loaded } from '../ui/states.tsx'
+import { Table } from '../ui/table.tsx'
+import { Count, Size, Text } from '../ui/text.tsx'
 
-interface ClusterDetails {
-  readonly clusterId: string
-  readonly controllerId: number
-  readonly brokers: readonly {
-    nodeId: number
-    host: string
-    port: number
-    rack: string | null
-    isReachable: boolean
-  }[]
-}
-export function Cluster() {
-  const quorum = useApi<Quorum>('/api/cluster/quorum', 3000)
+const polled = { pollMs: defaultPollMs }
+
+export function ClusterPage() {
+  const cluster = useRoute('GET /api/cluster', {}, polled)
+  const stats = useRoute('GET /api/stats/cluster', {}, polled).value
+  const statsOf = (id: number) => stats?.brokers.find(({ nodeId }) => nodeId === id)
+  const id = cluster.value?.clusterId
+  // As in Kafka, the description of the cluster leaves out brokers that are down.
+  const down = (stats?.brokers ?? [])
+    .filter(({ nodeId }) => !cluster.value?.brokers.some((broker) => broker.nodeId === nodeId))
+    .map(({ nodeId, isReachable }) => ({ nodeId, isReachable, host: null, port: null, rack: null }))
   return (
-    <Page title="Cluster" loaded={useApi<ClusterDetails>('/api/cluster', 3000)}>
-      {({ clusterId, controllerId, brokers }) => (
-        <>
-          <p class="muted">{clusterId}</p>
-          <Table
-            head={['Broker', 'Address', 'Rack', 'State']}
-            rows={brokers.map(({ nodeId, host, port, rack, isReachable }) => [
-              `${nodeId}`,
-              `${host}:${port}`,
-              rack ?? '–',
-              isReachable ? (
-                nodeId === controllerId ? (
-                  'controller'
-                ) : (
-                  'up'
-                )
-              ) : (
-                <span class="warning">not reachable</span>
-              ),
-            ])}
-          />
-          {quorum.value !== null && (
-            <>
-              <h2>Quorum of the controllers, epoch {quorum.value.epoch}</h2>
+    <Page
+      title="Cluster"
+      badges={
+        id && (
+          <code class="muted">
+            <Text value={id} />
+          </code>
+        )
+      }
+    >
+      <Loaded query={cluster}>
+        {({ brokers, controllerId }) => (
+          <>
+            <Card title="Brokers">
               <Table
-                head={['Broker', 'Role', 'Log end', 'Lag']}
-                rows={[
-                  ...quorum.value.voters.map((one) => [
-                    `${one.nodeId}`,
-                    one.nodeId === quorum.value?.leader ? 'leader' : 'voter',
-                    one.logEnd,
-                    one.lag,
-                  ]),
-                  ...quorum.value.observers.map((one) => [`${one.nodeId}`, 'observer', one.logEnd, one.lag]),
+                label="Brokers"
+                rows={[...brokers, ...down].sort((a, b) => a.nodeId - b.nodeId)}
+                keyOf={({ nodeId }) => nodeId}
+                columns={[
+                  { title: 'Broker', cell: ({ nodeId }) => <b>{nodeId}</b> },
+                  {
+                    title: 'State',
+                    cell: ({ nodeId, isReachable }) => (
+                      <>
+                        <Badge tone={isReachable ? 'good' : 'bad'}>
+                          {isReachable ? 'Up' : 'Unreachable'}
+                        </Badge>
+                        {nodeId === controllerId && <Badge tone="info">Controller</Badge>}
+                      </>
+                    ),
+                  },
+                  {
+                    title: 'Address',
+                    layout: 'fill',
+                    cell: ({ host, port }) => (
+                      <Text value={host === null ? unknownValue : `${host}:${port}`} />
+                    ),
+                  },
+                  {
+                    title: 'Rack',
+                    isOptional: true,
+                    cell: ({ rack }) => <Text value={rack ?? unknownValue} />,
+                  },
+                  {
+                    title: 'Leaders',
+                    layout: 'number',
+                    isOptional: true,
+                    cell: ({ nodeId }) => formatCount(statsOf(nodeId)?.leaders),
+                  },
+                  {
+                    title: 'Replicas',
+                    layout: 'number',
+                    isOptional: true,
+                    cell: ({ nodeId }) => formatCount(statsOf(nodeId)?.replicas),
+                  },
+                  {
+                    title: 'Connections',
+                    layout: 'number',
+                    isOptional: true,
+                    cell: ({ nodeId }) => formatCount(statsOf(nodeId)?.connections),
+                  },
+                  {
+                    title: 'Size',
+                    layout: 'number',
+                    isOptional: true,
+                    cell: ({ nodeId }) => <Size bytes={statsOf(nodeId)?.bytes} />,
+                  },
                 ]}
               />
-            </>
-          )}
-        </>
-      )}
+            </Card>
+            <ControllerQuorum />
+          </>
+        )}
+      </Loaded>
     </Page>
+  )
+}
+
+function ControllerQuorum() {
+  const quorum = useRoute('GET /api/cluster/quorum', {}, polled)
+  return (
+    <Card
+      title="Quorum of the controllers"
+      aside={quorum.value && <span class="muted">Epoch {formatCount(quorum.value.epoch)}</span>}
+    >
+      <Loaded query={quorum}>
+        {({ leader, voters, observers }) => (
+          <Table
+            label="Quorum of the controllers"
+            rows={[
+              ...voters.map((voter) => ({ ...voter, role: voter.nodeId === leader ? 'Leader' : 'Voter' })),
+              ...observers.map((observer) => ({ ...observer, role: 'Observer' })),
+            ]}
+            keyOf={({ nodeId }) => nodeId}
+            columns={[
+              { title: 'Broker', cell: ({ nodeId }) => <b>{nodeId}</b> },
+              { title: 'Role', layout: 'wrap', cell: ({ role }) => role },
+              { title: 'Log end', layout: 'number', cell: ({ logEnd }) => formatCount(logEnd) },
+              { title: 'Lag', layout: 'number', cell: ({ lag }) => <Count value={lag} /> },
+            ]}
+          />
+        )}
+      </Loaded>
+    </Card>
   )
 }

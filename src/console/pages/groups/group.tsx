@@ -1,0 +1,248 @@
+/** One group of any type: its offsets, its lag and its members. */
+import { choiceParameter, linkTo, navigate } from '../../address.ts'
+import { call, type ResponseFrom, useRoute } from '../../api/call.ts'
+import { defaultPollMs } from '../../api/use-query.ts'
+import { formatCount, formatDuration, isKnown, sum, unknownValue } from '../../text/format.ts'
+import { visibleText } from '../../text/visible.ts'
+import { DeleteButton } from '../../ui/delete-button.tsx'
+import { DialogButton } from '../../ui/dialog.tsx'
+import { Page, Stat, Stats, Tabs } from '../../ui/page.tsx'
+import { Badge, Empty, Loaded } from '../../ui/states.tsx'
+import { type Column, currentPaging, PagedTable } from '../../ui/table.tsx'
+import { Count, NameLink, Text } from '../../ui/text.tsx'
+import { showToast } from '../../ui/toast.tsx'
+import { GroupState, groupTypes } from './group-badges.tsx'
+import { ResetOffsets } from './reset-offsets.tsx'
+
+type Group = ResponseFrom<'GET /api/groups/:group'>
+type Member = Group['members'][number]
+
+const tabs = ['offsets', 'members'] as const
+
+export function GroupPage({ group }: { group: string }) {
+  const details = useRoute('GET /api/groups/:group', { params: { group } }, { pollMs: defaultPollMs })
+  const tab = choiceParameter('tab', tabs)
+  const { value } = details
+  const badges = value && (
+    <>
+      <GroupState state={value.state} />
+      <Badge tone="info">{groupTypes[value.type]} group</Badge>
+    </>
+  )
+  return (
+    <Page title={group} parent="Groups" badges={badges} actions={value && <Actions group={value} />}>
+      <Loaded query={details}>
+        {(loaded) => (
+          <>
+            <Totals group={loaded} />
+            <Tabs ids={tabs} current={tab} />
+            <div class="card">
+              {tab === 'offsets' ? <Offsets group={loaded} /> : <Members group={loaded} />}
+            </div>
+          </>
+        )}
+      </Loaded>
+    </Page>
+  )
+}
+
+function Actions({ group }: { group: Group }) {
+  const remove = async (): Promise<void> => {
+    await call('DELETE /api/groups/:group', { params: { group: group.groupId } })
+    showToast(`Deleted group ${group.groupId}.`)
+    navigate(linkTo('groups'))
+  }
+  return (
+    <>
+      <DeleteButton kind="group" onDelete={remove}>
+        This deletes{' '}
+        <b>
+          <Text value={group.groupId} />
+        </b>{' '}
+        and its {group.type === 'share' ? 'delivery state' : 'committed offsets'}. Consumers that join it
+        later start where their reset policy says. It cannot be undone, and works only while the group has no
+        members.
+      </DeleteButton>
+      <DialogButton label="Reset offsets" icon="refresh">
+        {(close) => <ResetOffsets group={group} onClose={close} />}
+      </DialogButton>
+    </>
+  )
+}
+
+function Totals({ group }: { group: Group }) {
+  const { partitions } = group
+  const ages = partitions.map(({ lagSeconds }) => lagSeconds).filter(isKnown)
+  const isIncomplete = partitions.some(({ committed, lag }) => isKnown(committed) && !isKnown(lag))
+  return (
+    <Stats>
+      <Stat label="Lag">
+        {isIncomplete && <small>at least </small>}
+        {formatCount(sum(partitions.map(({ lag }) => lag)))}
+      </Stat>
+      <Stat label="Time behind">
+        {formatDuration(ages.length === 0 ? null : ages.reduce((a, b) => Math.max(a, b)) * 1000)}
+      </Stat>
+      <Stat label="Members">{formatCount(group.members.length)}</Stat>
+      {group.groupEpoch !== null && <Stat label="Epoch">{formatCount(group.groupEpoch)}</Stat>}
+      <Stat label="Assignor">
+        <Text value={group.protocol || unknownValue} lengthMax={24} />
+      </Stat>
+      <Stat label="Coordinator">Broker {group.coordinator}</Stat>
+    </Stats>
+  )
+}
+
+function Offsets({ group: { type, partitions, members } }: { group: Group }) {
+  const owners = new Map<string, Member[]>()
+  for (const member of members) {
+    for (const { topic, partition } of member.assignment) {
+      const key = `${topic}/${partition}`
+      owners.set(key, [...(owners.get(key) ?? []), member])
+    }
+  }
+  const ownerOf = (key: string) => {
+    const [first, ...more] = owners.get(key) ?? []
+    if (first === undefined) return <span class="muted">{unknownValue}</span>
+    return (
+      <span class="clip" title={visibleText(first.memberId)}>
+        <Text value={first.clientId} />
+        {more.length > 0 && <span class="muted"> and {formatCount(more.length)} more</span>}
+      </span>
+    )
+  }
+  return (
+    <PagedTable
+      label="Offsets"
+      rows={partitions}
+      keyOf={({ topic, partition }) => `${topic}/${partition}`}
+      paging={currentPaging({ defaultSort: 'topic' })}
+      empty={
+        <Empty title="No offsets yet">They appear when a member is assigned a partition or commits.</Empty>
+      }
+      columns={[
+        {
+          title: 'Topic',
+          layout: 'fill',
+          sortBy: 'topic',
+          cell: ({ topic }) => <NameLink section="topics" name={topic} />,
+        },
+        {
+          title: 'Client',
+          isOptional: true,
+          cell: ({ topic, partition }) => ownerOf(`${topic}/${partition}`),
+        },
+        { title: 'Partition', layout: 'number', sortBy: 'partition', cell: ({ partition }) => partition },
+        {
+          title: type === 'share' ? 'Start offset' : 'Committed',
+          layout: 'number',
+          sortBy: 'committed',
+          cell: ({ topic, partition, committed }) =>
+            isKnown(committed) ? (
+              <a
+                href={linkTo('topics', topic, { partition, start: 'offset', offset: committed })}
+                title="Show the records from here on"
+              >
+                {formatCount(committed)}
+              </a>
+            ) : (
+              unknownValue
+            ),
+        },
+        {
+          title: 'High watermark',
+          layout: 'number',
+          isOptional: true,
+          sortBy: 'end',
+          cell: ({ end }) => formatCount(end),
+        },
+        { title: 'Lag', layout: 'number', sortBy: 'lag', cell: ({ lag }) => <Count value={lag} /> },
+        {
+          title: 'Time behind',
+          layout: 'number',
+          isOptional: true,
+          sortBy: 'lagSeconds',
+          cell: ({ lagSeconds }) => formatDuration(lagSeconds && lagSeconds * 1000),
+        },
+      ]}
+    />
+  )
+}
+
+/** `orders: 0, 1; payments: 4` */
+function assignmentText(assignment: Member['assignment']): string {
+  const byTopic = new Map<string, number[]>()
+  for (const { topic, partition } of assignment)
+    byTopic.set(topic, [...(byTopic.get(topic) ?? []), partition])
+  return [...byTopic.keys()]
+    .sort()
+    .map(
+      (topic) =>
+        `${topic}: ${byTopic
+          .get(topic)
+          ?.sort((a, b) => a - b)
+          .join(', ')}`,
+    )
+    .join('; ')
+}
+
+function Assignment({ member: { assignment, targetAssignment = assignment } }: { member: Member }) {
+  const [current, target] = [assignmentText(assignment), assignmentText(targetAssignment)]
+  return (
+    <>
+      <Text value={current || 'None'} lengthMax={1000} />
+      {target !== current && (
+        <p>
+          <Badge tone="warning">Target</Badge> <Text value={target || 'None'} lengthMax={1000} />
+        </p>
+      )}
+    </>
+  )
+}
+
+function Members({ group: { type, members } }: { group: Group }) {
+  const epoch: Column<Member> = {
+    title: 'Epoch',
+    layout: 'number',
+    isOptional: true,
+    sortBy: 'memberEpoch',
+    cell: ({ memberEpoch }) => formatCount(memberEpoch),
+  }
+  return (
+    <PagedTable
+      label="Members"
+      rows={members}
+      keyOf={({ memberId }) => memberId}
+      paging={currentPaging({ defaultSort: 'client' })}
+      empty={
+        <Empty title="No members" icon="groups">
+          No consumer of this group is running.
+        </Empty>
+      }
+      columns={[
+        {
+          title: 'Client',
+          sortBy: 'clientId',
+          cell: ({ clientId, memberId, groupInstanceId }) => (
+            <>
+              <b class="clip">
+                <Text value={clientId} />
+              </b>
+              <span class="clip muted" title={visibleText(memberId)}>
+                <Text value={memberId} />
+              </span>
+              {groupInstanceId !== null && (
+                <span class="clip muted">
+                  Static: <Text value={groupInstanceId} />
+                </span>
+              )}
+            </>
+          ),
+        },
+        { title: 'Host', isOptional: true, sortBy: 'host', cell: ({ host }) => <Text value={host} /> },
+        { title: 'Assignment', layout: 'wrap', cell: (member) => <Assignment member={member} /> },
+        ...(type === 'classic' ? [] : [epoch]),
+      ]}
+    />
+  )
+}

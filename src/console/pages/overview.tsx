@@ -1,0 +1,198 @@
+/** The health of the cluster, its throughput, latency and lag, and what contributes most to them. */
+import { linkTo } from '../address.ts'
+import { type ResponseFrom, useRoute } from '../api/call.ts'
+import { defaultPollMs } from '../api/use-query.ts'
+import { formatCompact, formatCount, formatDuration, formatRate, formatSize, plural } from '../text/format.ts'
+import { Chart } from '../ui/chart.tsx'
+import { Card, Page, Stat, Stats } from '../ui/page.tsx'
+import { Badge, Empty, Loaded, Notice, Unreported } from '../ui/states.tsx'
+import { Table } from '../ui/table.tsx'
+import { Count, NameLink, Size } from '../ui/text.tsx'
+import { GroupState } from './groups/group-badges.tsx'
+
+type ClusterStats = ResponseFrom<'GET /api/stats/cluster'>
+
+const chartPollMs = 2000
+const topRows = 5
+
+export function OverviewPage() {
+  const stats = useRoute('GET /api/stats/cluster', {}, { pollMs: chartPollMs })
+  const health = stats.value === null ? null : healthOf(stats.value)
+  const badge = stats.error === null ? health && <Badge tone={health.tone}>{health.title}</Badge> : null
+  return (
+    <Page title="Overview" badges={badge}>
+      <Loaded query={stats}>
+        {(value) => (
+          <>
+            {health !== null && health.problems.length > 0 && (
+              <Notice tone={health.tone}>
+                {health.problems.map(({ text, link }) => (
+                  <p key={text}>
+                    {text} <a href={link}>Show</a>
+                  </p>
+                ))}
+              </Notice>
+            )}
+            <Unreported brokers={value.unreportedBrokers} />
+            <Totals stats={value} />
+            <Charts history={value.history} />
+          </>
+        )}
+      </Loaded>
+      <div class="columns">
+        <BusiestTopics />
+        <SlowestGroups />
+      </div>
+    </Page>
+  )
+}
+
+function healthOf({ brokers, controllerId, leaderlessPartitions, underReplicatedPartitions }: ClusterStats) {
+  const unreachable = brokers.filter(({ isReachable }) => !isReachable)
+  const problems = [
+    controllerId < 0 && {
+      text: 'There is no controller, so topics and configs cannot be changed.',
+      link: linkTo('cluster'),
+    },
+    leaderlessPartitions > 0 && {
+      text: `${plural(leaderlessPartitions, 'partition')} without a leader cannot be read or written.`,
+      link: linkTo('topics', null, { sort: '-leaderless', internal: 'true' }),
+    },
+    unreachable.length > 0 && {
+      text: `${plural(unreachable.length, 'broker')} cannot be reached: ${unreachable.map(({ nodeId }) => nodeId).join(', ')}.`,
+      link: linkTo('cluster'),
+    },
+    underReplicatedPartitions > 0 && {
+      text: `A replica is out of sync in ${plural(underReplicatedPartitions, 'partition')}.`,
+      link: linkTo('topics', null, { sort: '-under-replicated', internal: 'true' }),
+    },
+  ].filter((problem) => problem !== false)
+  if (controllerId < 0 || leaderlessPartitions > 0)
+    return { tone: 'bad', title: 'Unhealthy', problems } as const
+  if (problems.length > 0) return { tone: 'warning', title: 'Degraded', problems } as const
+  return { tone: 'good', title: 'Healthy', problems } as const
+}
+
+function Totals({ stats }: { stats: ClusterStats }) {
+  return (
+    <Stats>
+      <Stat label="Brokers">
+        {stats.brokers.filter(({ isReachable }) => isReachable).length}{' '}
+        <small>of {stats.brokers.length} up</small>
+      </Stat>
+      <Stat label="Topics">{formatCount(stats.topics)}</Stat>
+      <Stat label="Partitions">{formatCount(stats.partitions)}</Stat>
+      <Stat label="Size on disks">
+        <Size bytes={stats.bytes} />
+      </Stat>
+      <Stat label="Groups">{formatCount(stats.groups)}</Stat>
+      <Stat label="Total lag">{formatCount(stats.lag)}</Stat>
+    </Stats>
+  )
+}
+
+function Charts({ history }: Pick<ClusterStats, 'history'>) {
+  const times = history.map(({ timeMs }) => timeMs)
+  const series = (label: string, field: keyof ClusterStats['history'][number]) => ({
+    label,
+    values: history.map((point) => point[field]),
+  })
+  return (
+    <div class="columns">
+      <Chart
+        title="Throughput"
+        times={times}
+        series={[series('In', 'bytesInPerSecond'), series('Out', 'bytesOutPerSecond')]}
+        format={(bytes) => `${formatSize(bytes)}/s`}
+        formatAxis={formatSize}
+        isBinary
+      />
+      <Chart
+        title="Records"
+        times={times}
+        series={[series('In', 'recordsInPerSecond')]}
+        format={(rate) => `${formatRate(rate)}/s`}
+        formatAxis={formatCompact}
+      />
+      <Chart
+        title="Produce latency"
+        times={times}
+        series={[
+          series('p50', 'produceP50Ms'),
+          series('p99', 'produceP99Ms'),
+          series('Sync p99', 'syncP99Ms'),
+        ]}
+        format={formatDuration}
+      />
+      <Chart
+        title="Lag"
+        times={times}
+        series={[series('Records', 'lag')]}
+        format={formatCount}
+        formatAxis={formatCompact}
+      />
+    </div>
+  )
+}
+
+function BusiestTopics() {
+  const query = { sort: 'recordsInPerSecond', order: 'desc', limit: topRows, internal: false } as const
+  const topics = useRoute('GET /api/stats/topics', { query }, { pollMs: defaultPollMs })
+  return (
+    <Card
+      title="Busiest topics"
+      aside={<a href={linkTo('topics', null, { sort: '-records-s' })}>All topics</a>}
+    >
+      <Loaded query={topics}>
+        {({ items }) => (
+          <Table
+            label="Busiest topics"
+            rows={items}
+            keyOf={({ name }) => name}
+            empty={<Empty title="No topics yet" />}
+            columns={[
+              {
+                title: 'Topic',
+                layout: 'fill',
+                cell: ({ name }) => <NameLink section="topics" name={name} />,
+              },
+              { title: 'Size', layout: 'number', cell: ({ bytes }) => <Size bytes={bytes} /> },
+              { title: 'Records/s', layout: 'number', cell: (topic) => formatRate(topic.recordsInPerSecond) },
+            ]}
+          />
+        )}
+      </Loaded>
+    </Card>
+  )
+}
+
+function SlowestGroups() {
+  const query = { sort: 'lag', order: 'desc', limit: topRows } as const
+  const groups = useRoute('GET /api/stats/groups', { query }, { pollMs: defaultPollMs })
+  return (
+    <Card
+      title="Groups with the most lag"
+      aside={<a href={linkTo('groups', null, { sort: '-lag' })}>All groups</a>}
+    >
+      <Loaded query={groups}>
+        {({ items }) => (
+          <Table
+            label="Groups with the most lag"
+            rows={items}
+            keyOf={({ groupId }) => groupId}
+            empty={<Empty title="No groups yet" />}
+            columns={[
+              {
+                title: 'Group',
+                layout: 'fill',
+                cell: ({ groupId }) => <NameLink section="groups" name={groupId} />,
+              },
+              { title: 'State', cell: ({ state }) => <GroupState state={state} /> },
+              { title: 'Lag', layout: 'number', cell: ({ lag }) => <Count value={lag} /> },
+            ]}
+          />
+        )}
+      </Loaded>
+    </Card>
+  )
+}

@@ -1,0 +1,231 @@
+/** Produces one record. Keys and values are sent as the text that was typed, so that no number is rounded. */
+import { useState } from 'preact/hooks'
+import { call, useRoute } from '../../api/call.ts'
+import { reloadQueries } from '../../api/use-query.ts'
+import { formatCount } from '../../text/format.ts'
+import { jsonSyntaxError } from '../../text/json.ts'
+import { visibleText } from '../../text/visible.ts'
+import { FormDialog } from '../../ui/dialog.tsx'
+import { Checkbox, CodeField, NumberField, SelectField, TextField } from '../../ui/fields.tsx'
+import { Icon } from '../../ui/icon.tsx'
+import { Notice } from '../../ui/states.tsx'
+import { showToast } from '../../ui/toast.tsx'
+
+const formats = [
+  ['text', 'Text'],
+  ['json', 'JSON'],
+  ['schema', 'Schema'],
+  ['base64', 'Base64'],
+  ['null', 'Null'],
+] as const
+
+interface Draft {
+  readonly format: (typeof formats)[number][0]
+  readonly text: string
+  readonly subject: string
+  /** Of a Protobuf schema; empty for its first message. */
+  readonly message: string
+}
+
+interface Header {
+  readonly id: number
+  readonly key: string
+  readonly value: string
+}
+
+function contentOf(name: string, { format, text }: Draft): string | null {
+  const error = format === 'json' || format === 'schema' ? jsonSyntaxError(text) : null
+  if (error !== null) throw new Error(`The ${name} is not valid JSON: ${error}`)
+  if (format === 'base64') return text.replace(/\s/g, '')
+  return format === 'null' ? null : text
+}
+
+const encodingOf = ({ format }: Draft) => (format === 'base64' ? 'base64' : 'text')
+
+export function ProduceDialog({
+  topic,
+  partitions,
+  onClose,
+}: {
+  topic: string
+  partitions: number
+  onClose: () => void
+}) {
+  const [key, setKey] = useState<Draft>({ format: 'text', text: '', subject: `${topic}-key`, message: '' })
+  const [value, setValue] = useState<Draft>({
+    format: 'text',
+    text: '',
+    subject: `${topic}-value`,
+    message: '',
+  })
+  const [headers, setHeaders] = useState<readonly Header[]>([])
+  const [partition, setPartition] = useState('')
+  const [staysOpen, setStaysOpen] = useState(false)
+  const [outcome, setOutcome] = useState('')
+  const produce = async (): Promise<'stay open' | undefined> => {
+    setOutcome('')
+    const query = {
+      keyEncoding: encodingOf(key),
+      valueEncoding: encodingOf(value),
+      ...(key.format === 'schema' && {
+        keySubject: key.subject,
+        ...(key.message && { keyMessage: key.message }),
+      }),
+      ...(value.format === 'schema' && {
+        valueSubject: value.subject,
+        ...(value.message && { valueMessage: value.message }),
+      }),
+    } as const
+    const body = {
+      key: key.text === '' ? null : contentOf('key', key),
+      value: contentOf('value', value),
+      headers: headers.map((header) => ({ key: header.key, value: header.value })),
+      ...(partition === '' ? {} : { partition: Number(partition) }),
+    }
+    const [stored] = await call('POST /api/topics/:topic/records', { params: { topic }, query, body })
+    const message = `Stored in partition ${stored?.partition} at offset ${formatCount(stored?.offset)}.`
+    reloadQueries()
+    if (staysOpen) setOutcome(message)
+    else showToast(message)
+    return staysOpen ? 'stay open' : undefined
+  }
+  return (
+    <FormDialog
+      title="Produce a record"
+      shape="wide"
+      submit="Produce"
+      isDestructive={value.format === 'null'}
+      onSubmit={produce}
+      onClose={onClose}
+    >
+      <ContentFields name="Key" rows={1} placeholder="No key" draft={key} onChange={setKey} />
+      <ContentFields name="Value" rows={7} draft={value} onChange={setValue} />
+      {value.format === 'null' && (
+        <Notice tone="warning">This is a tombstone. In a compacted topic it deletes the key.</Notice>
+      )}
+      <HeaderFields headers={headers} onChange={setHeaders} />
+      <div class="toolbar">
+        <NumberField
+          label="Partition"
+          min={0}
+          max={partitions - 1}
+          placeholder="By key"
+          value={partition}
+          onChange={setPartition}
+        />
+        <Checkbox label="Keep this dialog open" value={staysOpen} onChange={setStaysOpen} />
+      </div>
+      {outcome !== '' && <Notice tone="good">{outcome}</Notice>}
+    </FormDialog>
+  )
+}
+
+interface ContentProps {
+  readonly name: string
+  readonly rows: number
+  readonly placeholder?: string
+  readonly draft: Draft
+  readonly onChange: (draft: Draft) => void
+}
+
+function ContentFields({ name, draft, onChange, ...editor }: ContentProps) {
+  return (
+    <div class="content-fields">
+      <div>
+        {draft.format !== 'null' && (
+          <CodeField
+            label={name}
+            {...editor}
+            value={draft.text}
+            onChange={(text) => onChange({ ...draft, text })}
+          />
+        )}
+      </div>
+      <div>
+        <SelectField
+          label={`${name} format`}
+          choices={formats}
+          value={draft.format}
+          onChange={(format) => onChange({ ...draft, format })}
+        />
+        {draft.format === 'schema' && <SchemaFields name={name} draft={draft} onChange={onChange} />}
+      </div>
+    </div>
+  )
+}
+
+function SchemaFields({ name, draft, onChange }: Omit<ContentProps, 'rows'>) {
+  const { subject } = draft
+  const subjects = useRoute('GET /subjects', {}).value ?? []
+  const latest = useRoute('GET /subjects/:subject/versions/:version', {
+    params: { subject, version: 'latest' },
+  })
+  const hint =
+    latest.value === null
+      ? visibleText(latest.error?.message ?? '')
+      : `Version ${latest.value.version}. Write the ${name.toLowerCase()} as JSON.`
+  return (
+    <>
+      <SelectField
+        label={`${name} subject`}
+        hint={hint}
+        choices={[...new Set([subject, ...subjects])].sort().map((one) => [one, visibleText(one)])}
+        value={subject}
+        onChange={(chosen) => onChange({ ...draft, subject: chosen, message: '' })}
+      />
+      {latest.value?.schemaType === 'PROTOBUF' && (
+        <TextField
+          label={`${name} message`}
+          placeholder="The first one"
+          value={draft.message}
+          onChange={(message) => onChange({ ...draft, message })}
+        />
+      )}
+    </>
+  )
+}
+
+function HeaderFields({
+  headers,
+  onChange,
+}: {
+  headers: readonly Header[]
+  onChange: (headers: readonly Header[]) => void
+}) {
+  const add = (): void => onChange([...headers, { id: (headers.at(-1)?.id ?? 0) + 1, key: '', value: '' }])
+  return (
+    <fieldset>
+      <legend>Headers</legend>
+      {headers.map((header, at) => (
+        <div key={header.id} class="header-row">
+          <TextField
+            label={`Name of header ${at + 1}`}
+            isLabelHidden
+            placeholder="Name"
+            required
+            value={header.key}
+            onChange={(key) => onChange(headers.with(at, { ...header, key }))}
+          />
+          <TextField
+            label={`Value of header ${at + 1}`}
+            isLabelHidden
+            placeholder="Value"
+            value={header.value}
+            onChange={(value) => onChange(headers.with(at, { ...header, value }))}
+          />
+          <button
+            type="button"
+            class="quiet"
+            aria-label={`Remove header ${at + 1}`}
+            onClick={() => onChange(headers.toSpliced(at, 1))}
+          >
+            <Icon name="close" />
+          </button>
+        </div>
+      ))}
+      <button type="button" class="small" onClick={add}>
+        <Icon name="plus" /> Add header
+      </button>
+    </fieldset>
+  )
+}

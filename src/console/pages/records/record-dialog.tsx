@@ -1,0 +1,158 @@
+/** One whole record. Its address is the link that can be shared. */
+import { linkTo, linkWith, navigate, parameter } from '../../address.ts'
+import { callForText } from '../../api/call.ts'
+import { useQuery } from '../../api/use-query.ts'
+import { formatCount, formatTime, plural } from '../../text/format.ts'
+import { CopyButton } from '../../ui/copy-button.tsx'
+import { Dialog } from '../../ui/dialog.tsx'
+import { Badge, Loaded, Message, Notice } from '../../ui/states.tsx'
+import { currentPaging, PagedTable } from '../../ui/table.tsx'
+import { CodeBlock, Text } from '../../ui/text.tsx'
+import { schemaTypeTitle } from '../schemas/schema.ts'
+import { currentDecoding, DecodingField } from './record-options.tsx'
+import { nullContent } from './record-table.tsx'
+import { type Content, parseRecord, recordId, type ShownRecord } from './shown-record.ts'
+
+const route = 'GET /api/topics/:topic/partitions/:partition/records/:offset'
+
+export function RecordDialog(params: { topic: string; partition: number; offset: number }) {
+  const { topic, partition, offset } = params
+  const sent = { params: { topic, partition, offset }, query: currentDecoding() }
+  const record = useQuery(async (signal) => parseRecord(await callForText(route, sent, signal)), [sent], {
+    keepsValue: true,
+  })
+  const link = linkTo('topics', topic, {
+    record: recordId(params),
+    key: parameter('key'),
+    value: parameter('value'),
+  })
+  return (
+    <Dialog
+      title="Record"
+      shape="drawer"
+      onClose={() => navigate(linkWith({ record: null, 'header-page': null }))}
+    >
+      <div class="dialog-body">
+        <Loaded query={record}>
+          {({ timestamp, key, value, headers }) => (
+            <>
+              <div class="part-head">
+                <dl class="facts">
+                  <div>
+                    <dt>Partition</dt>
+                    <dd>{partition}</dd>
+                  </div>
+                  <div>
+                    <dt>Offset</dt>
+                    <dd>{formatCount(offset)}</dd>
+                  </div>
+                  <div>
+                    <dt>Local time</dt>
+                    <dd>{formatTime(timestamp)}</dd>
+                  </div>
+                  <div>
+                    <dt>Timestamp</dt>
+                    <dd>{timestamp}</dd>
+                  </div>
+                </dl>
+                <div class="actions">
+                  <CopyButton label="Copy link" icon="link" text={new URL(link, location.href).href} />
+                </div>
+              </div>
+              <Part part="key" title="Key" content={key} />
+              <Part part="value" title="Value" content={value} />
+              <Headers headers={headers} />
+            </>
+          )}
+        </Loaded>
+      </div>
+    </Dialog>
+  )
+}
+
+function encodingTitle({ encoding, schemaType, schemaId }: Content): string {
+  if (encoding === 'schema') return `${schemaTypeTitle(schemaType)}, id ${schemaId}`
+  return { text: 'Text', json: 'JSON', base64: 'Base64' }[encoding]
+}
+
+function Part({ part, title, content }: { part: 'key' | 'value'; title: string; content: Content | null }) {
+  if (content === null) {
+    return (
+      <div class="part-head">
+        <h3>{title}</h3>
+        {part === 'key' ? nullContent : <Badge>Tombstone</Badge>}
+      </div>
+    )
+  }
+  return (
+    <div class="part">
+      <div class="part-head">
+        <h3>{title}</h3>
+        <Badge tone="info">{encodingTitle(content)}</Badge>
+        <span class="muted">{plural(content.bytes, 'byte')}</span>
+        <div class="actions">
+          <DecodingField part={part} label={`Decode ${part} as`} isLabelHidden />
+          <CopyButton label={`Copy ${part}`} text={content.text} />
+        </div>
+      </div>
+      {content.error !== undefined && (
+        <Notice tone="warning">
+          <Message text={content.error} />
+        </Notice>
+      )}
+      <CodeBlock label={title} text={content.text} isJson={content.isJson} />
+    </div>
+  )
+}
+
+const headerLengthMax = 10_000
+
+function Headers({ headers }: Pick<ShownRecord, 'headers'>) {
+  return (
+    <div class="part">
+      <div class="part-head">
+        <h3>Headers</h3>
+        <span class="muted">{headers.length === 0 ? 'none' : formatCount(headers.length)}</span>
+      </div>
+      {headers.length > 0 && (
+        <div class="card">
+          <PagedTable
+            label="Headers"
+            rows={headers.map((header, at) => ({ ...header, at }))}
+            keyOf={({ at }) => at}
+            paging={currentPaging({ prefix: 'header-' })}
+            columns={[
+              {
+                title: 'Name',
+                cell: ({ key }) => (
+                  <code class="header-name">
+                    <Text value={key} />
+                  </code>
+                ),
+              },
+              {
+                title: 'Value',
+                layout: 'wrap',
+                cell: ({ value }) =>
+                  value === null ? (
+                    nullContent
+                  ) : (
+                    <>
+                      {value.encoding === 'base64' && (
+                        <>
+                          <Badge>Base64</Badge>{' '}
+                        </>
+                      )}
+                      <code>
+                        <Text value={value.text} lengthMax={headerLengthMax} />
+                      </code>
+                    </>
+                  ),
+              },
+            ]}
+          />
+        </div>
+      )}
+    </div>
+  )
+}

@@ -1,0 +1,157 @@
+/** Which records the tab shows, and how it decodes them. All of it is in the address. */
+import {
+  choiceParameter,
+  integerParameter,
+  linkWith,
+  navigate,
+  type ParameterChanges,
+  parameter,
+} from '../../address.ts'
+import type { RequestTo } from '../../api/call.ts'
+import { formatTime } from '../../text/format.ts'
+import { Checkbox, NumberField, SearchBox, SelectField, TimeField, useDraft } from '../../ui/fields.tsx'
+import type { pageRoute } from './shown-record.ts'
+
+export type PageQuery = NonNullable<RequestTo<typeof pageRoute>['query']>
+
+const decodings = [
+  ['auto', 'Automatic'],
+  ['text', 'Text'],
+  ['json', 'JSON'],
+  ['schema', 'Schema'],
+  ['base64', 'Base64'],
+] as const
+const starts = [
+  ['newest', 'Newest'],
+  ['oldest', 'Oldest'],
+  ['offset', 'Offset'],
+  ['time', 'Time'],
+] as const
+
+const decodingOf = (part: 'key' | 'value') =>
+  choiceParameter(part, ['auto', 'text', 'json', 'schema', 'base64'])
+const currentStart = () => choiceParameter('start', ['newest', 'oldest', 'offset', 'time'])
+
+export const currentDecoding = () =>
+  ({
+    keyEncoding: decodingOf('key'),
+    valueEncoding: decodingOf('value'),
+    headerEncoding: 'auto',
+    details: true,
+  }) as const
+
+/** What a page and a live tail have in common. */
+export function currentSelection() {
+  const partition = integerParameter('partition')
+  const search = parameter('search')
+  return {
+    ...currentDecoding(),
+    ...(partition === null ? {} : { partition }),
+    ...(search === '' ? {} : { search }),
+    isolation: parameter('committed') === 'true' ? 'read_committed' : 'read_uncommitted',
+    maxValueBytes: 500,
+  } as const
+}
+
+export function currentPosition(): PageQuery {
+  const start = currentStart()
+  const order = start === 'newest' ? 'newest' : 'oldest'
+  if (parameter('cursor') !== '') return { order, cursor: parameter('cursor') }
+  if (start === 'offset') return { order, from: integerParameter('offset') ?? 0 }
+  if (start === 'time') return { order, since: integerParameter('time') ?? 0 }
+  return { order }
+}
+
+export function DecodingField({
+  part,
+  label,
+  isLabelHidden = false,
+}: {
+  part: 'key' | 'value'
+  label: string
+  isLabelHidden?: boolean
+}) {
+  const choose = (decoding: string): void =>
+    navigate(linkWith({ [part]: decoding === 'auto' ? null : decoding }))
+  return (
+    <SelectField
+      label={label}
+      isLabelHidden={isLabelHidden}
+      choices={decodings}
+      value={decodingOf(part)}
+      onChange={choose}
+    />
+  )
+}
+
+const localTime = (timestamp: number): string => formatTime(timestamp).replace(' ', 'T').slice(0, 19)
+const hourMs = 3_600_000
+
+export function RecordOptions({ partitions }: { partitions: number }) {
+  const start = currentStart()
+  const time = integerParameter('time')
+  const [draft, setDraft] = useDraft({
+    search: parameter('search'),
+    offset: parameter('offset'),
+    time: time === null ? '' : localTime(time),
+  })
+  const apply = (changes: ParameterChanges = {}): void =>
+    navigate(
+      linkWith({
+        search: draft.search,
+        offset: draft.offset,
+        time: Date.parse(draft.time) || null,
+        cursor: null,
+        ...changes,
+      }),
+    )
+  const submit = (event: SubmitEvent): void => {
+    event.preventDefault()
+    apply()
+  }
+  const startAt = (chosen: string): void =>
+    apply({
+      start: chosen === 'newest' ? null : chosen,
+      offset: null,
+      time: chosen === 'time' ? Date.parse(localTime(Date.now() - hourMs)) : null,
+      live: null,
+    })
+  const search = (text: string): void =>
+    text === '' && parameter('search') !== '' ? apply({ search: null }) : setDraft({ ...draft, search: text })
+  return (
+    <form class="toolbar record-options" onSubmit={submit}>
+      <SelectField label="Start at" choices={starts} value={start} onChange={startAt} />
+      {start === 'offset' && (
+        <NumberField
+          label="Offset"
+          min={0}
+          placeholder="0"
+          value={draft.offset}
+          onChange={(offset) => setDraft({ ...draft, offset })}
+        />
+      )}
+      {start === 'time' && (
+        <TimeField
+          label="Local time"
+          value={draft.time}
+          onChange={(chosen) => setDraft({ ...draft, time: chosen })}
+        />
+      )}
+      <SelectField
+        label="Partition"
+        choices={[['', 'All'], ...Array.from({ length: partitions }, (_, at) => [`${at}`, `${at}`] as const)]}
+        value={parameter('partition')}
+        onChange={(partition) => apply({ partition })}
+      />
+      <DecodingField part="key" label="Key as" />
+      <DecodingField part="value" label="Value as" />
+      <SearchBox label="Search keys, values and headers" value={draft.search} onChange={search} />
+      <button type="submit">Search</button>
+      <Checkbox
+        label="Committed only"
+        value={parameter('committed') === 'true'}
+        onChange={(isOn) => apply({ committed: isOn ? 'true' : null })}
+      />
+    </form>
+  )
+}

@@ -1,0 +1,112 @@
+/** Edits a retention policy. The changes become parameters of the address, which the tab previews. */
+import type { ComponentChildren } from 'preact'
+import { linkWith, navigate } from '../../address.ts'
+import { sizeUnits, timeUnits } from '../../text/format.ts'
+import { SelectField, TextField, useDraft } from '../../ui/fields.tsx'
+import {
+  amountPattern,
+  cleanupPolicies,
+  type Limit,
+  limitOf,
+  limitValue,
+  type PolicyConfig,
+  policyConfigs,
+  type Units,
+} from './policy.ts'
+
+export type Policy = Readonly<Record<PolicyConfig, string>>
+
+interface PolicyFormProps {
+  readonly current: Policy
+  readonly proposed: Policy
+  /** The preview of `proposed`, which is hidden while the form says something else. */
+  readonly children: ComponentChildren
+}
+
+export function PolicyForm({ current, proposed, children }: PolicyFormProps) {
+  const [draft, setDraft] = useDraft({
+    cleanup: proposed['cleanup.policy'],
+    time: limitOf(proposed['retention.ms'], timeUnits, 'd'),
+    size: limitOf(proposed['retention.bytes'], sizeUnits, 'GiB'),
+  })
+  const edited: Policy = {
+    'cleanup.policy': draft.cleanup,
+    'retention.ms': limitValue(draft.time, timeUnits),
+    'retention.bytes': limitValue(draft.size, sizeUnits),
+  }
+  const preview = (event: SubmitEvent): void => {
+    event.preventDefault()
+    const changes = policyConfigs.map((name) => [name, edited[name] === current[name] ? null : edited[name]])
+    navigate(linkWith(Object.fromEntries(changes)))
+  }
+  const isListed = cleanupPolicies.some(([value]) => value === draft.cleanup)
+  const isEdited = policyConfigs.some((name) => edited[name] !== proposed[name])
+  const hasLimits = draft.cleanup.includes('delete')
+  return (
+    <>
+      <form class="toolbar policy" onSubmit={preview}>
+        <SelectField
+          label="Cleanup policy"
+          choices={
+            isListed ? cleanupPolicies : [...cleanupPolicies, [draft.cleanup, draft.cleanup || 'None']]
+          }
+          value={draft.cleanup}
+          onChange={(cleanup) => setDraft({ ...draft, cleanup })}
+        />
+        {hasLimits && (
+          <>
+            <LimitField
+              label="Keep for"
+              units={timeUnits}
+              limit={draft.time}
+              onChange={(time) => setDraft({ ...draft, time })}
+            />
+            <LimitField
+              label="Keep per partition"
+              units={sizeUnits}
+              limit={draft.size}
+              onChange={(size) => setDraft({ ...draft, size })}
+            />
+          </>
+        )}
+        <button type="submit" class={isEdited ? 'primary' : ''}>
+          Preview
+        </button>
+      </form>
+      {!isEdited && children}
+    </>
+  )
+}
+
+const unitTitles: Readonly<Record<string, string>> = { s: 'seconds', min: 'minutes', h: 'hours', d: 'days' }
+
+function LimitField({
+  label,
+  units,
+  limit,
+  onChange,
+}: {
+  label: string
+  units: Units
+  limit: Limit
+  onChange: (limit: Limit) => void
+}) {
+  return (
+    <div class="limit">
+      <TextField
+        label={label}
+        placeholder="No limit"
+        pattern={amountPattern}
+        value={limit.amount}
+        onChange={(amount) => onChange({ ...limit, amount })}
+      />
+      <SelectField
+        label={`Unit of “${label}”`}
+        isLabelHidden
+        choices={Object.keys(units).map((unit) => [unit, unitTitles[unit] ?? unit])}
+        value={limit.unit}
+        onChange={(unit) => onChange({ ...limit, unit })}
+      />
+    </div>
+  )
+}

@@ -1,0 +1,41 @@
+/** A retention policy as the user edits it: limits are an amount and a unit. */
+
+export const policyConfigs = ['cleanup.policy', 'retention.ms', 'retention.bytes'] as const
+
+export type PolicyConfig = (typeof policyConfigs)[number]
+
+export const cleanupPolicies = [
+  ['delete', 'Delete old segments'],
+  ['compact', 'Compact by key'],
+  ['compact,delete', 'Compact and delete'],
+  ['snapshot', 'Delete before snapshots'],
+] as const
+
+export type Units = Readonly<Record<string, number>>
+
+export interface Limit {
+  /** Empty for no limit. */
+  readonly amount: string
+  readonly unit: string
+}
+
+/** In the largest unit that divides the config's value. A 64-bit value keeps all its digits. */
+export function limitOf(value: string, units: Units, defaultUnit: string): Limit {
+  if (!/^\d+$/.test(value)) return { amount: '', unit: defaultUnit }
+  if (BigInt(value) === 0n) return { amount: '0', unit: defaultUnit }
+  const [unit, factor] = Object.entries(units).findLast(([, one]) => BigInt(value) % BigInt(one) === 0n) ?? [
+    '',
+    1,
+  ]
+  return { amount: String(BigInt(value) / BigInt(factor)), unit }
+}
+
+/** What a field for an amount accepts. */
+export const amountPattern = String.raw`\s*\d+(\.\d+)?\s*`
+
+/** The value of the config, rounded down. */
+export function limitValue({ amount, unit }: Limit, units: Units): string {
+  const [, whole, fraction = ''] = /^(\d+)(?:\.(\d+))?$/.exec(amount.trim()) ?? []
+  if (whole === undefined) return '-1'
+  return String((BigInt(whole + fraction) * BigInt(units[unit] ?? 1)) / 10n ** BigInt(fraction.length))
+}

@@ -1,0 +1,166 @@
+/** The retention policy of a topic, what it deletes, and what a different one would delete. */
+import { linkWith, navigate, parameter } from '../../address.ts'
+import { call, type ResponseFrom, useRoute } from '../../api/call.ts'
+import { defaultPollMs, reloadQueries } from '../../api/use-query.ts'
+import { formatCount, formatSize, plural, sum } from '../../text/format.ts'
+import { DialogButton, FormDialog } from '../../ui/dialog.tsx'
+import { Card } from '../../ui/page.tsx'
+import { Loaded, Notice } from '../../ui/states.tsx'
+import { Text } from '../../ui/text.tsx'
+import { showToast } from '../../ui/toast.tsx'
+import { type PolicyConfig, policyConfigs } from './policy.ts'
+import { type Policy, PolicyForm } from './policy-form.tsx'
+import { Timelines } from './timeline.tsx'
+
+type Timeline = ResponseFrom<'GET /api/topics/:topic/timeline'>
+type Change = readonly [name: PolicyConfig, value: string]
+
+export function RetentionTab({ topic }: { topic: string }) {
+  const configs = useRoute('GET /api/topics/:topic/configs', { params: { topic } })
+  return (
+    <Loaded query={configs}>
+      {(all) => (
+        <Retention
+          topic={topic}
+          current={Object.fromEntries(all.map(({ name, value }) => [name, value ?? ''])) as Policy}
+        />
+      )}
+    </Loaded>
+  )
+}
+
+function Retention({ topic, current }: { topic: string; current: Policy }) {
+  const changes = policyConfigs
+    .map((name): Change => [name, parameter(name)])
+    .filter(([, value]) => value !== '')
+  const timeline = useRoute(
+    'GET /api/topics/:topic/timeline',
+    { params: { topic }, query: { set: changes.map((change) => change.join('=')) } },
+    { pollMs: defaultPollMs, keepsValue: true },
+  )
+  const previewed = changes.length > 0 && !timeline.isLoading ? timeline.value : null
+  return (
+    <>
+      <Card title="Policy">
+        <div class="card-body">
+          <PolicyForm current={current} proposed={{ ...current, ...Object.fromEntries(changes) }}>
+            {previewed !== null && (
+              <>
+                <Consequences timeline={previewed} changes={changes} />
+                <div class="actions">
+                  <DialogButton label="Apply policy" class="primary">
+                    {(close) => (
+                      <ApplyPolicy
+                        topic={topic}
+                        current={current}
+                        changes={changes}
+                        timeline={previewed}
+                        onClose={close}
+                      />
+                    )}
+                  </DialogButton>
+                  <button type="button" onClick={endPreview}>
+                    Discard
+                  </button>
+                  <span class="muted">Nothing has changed yet.</span>
+                </div>
+              </>
+            )}
+          </PolicyForm>
+        </div>
+      </Card>
+      <Loaded query={timeline}>
+        {({ partitions, unavailablePartitions }) => (
+          <>
+            {unavailablePartitions.length > 0 && (
+              <Notice tone="warning">
+                No leader has responded for {plural(unavailablePartitions.length, 'partition')}:{' '}
+                <Text value={unavailablePartitions.join(', ')} />.
+              </Notice>
+            )}
+            <Timelines partitions={partitions} isPreview={changes.length > 0} />
+          </>
+        )}
+      </Loaded>
+    </>
+  )
+}
+
+const endPreview = (): void =>
+  navigate(linkWith(Object.fromEntries(policyConfigs.map((name) => [name, null]))))
+
+const groupsListedMax = 10
+
+function Consequences({ timeline, changes }: { timeline: Timeline; changes: readonly Change[] }) {
+  const { partitions, unavailablePartitions } = timeline
+  const total = (field: 'records' | 'bytes' | 'segments'): number =>
+    sum(partitions.map(({ deletion }) => deletion[field]))
+  const unread = new Map<string, number>()
+  for (const { groupId, unreadDeleted } of partitions.flatMap(({ groups }) => groups))
+    if (unreadDeleted > 0) unread.set(groupId, (unread.get(groupId) ?? 0) + unreadDeleted)
+  const compacts = changes.some(([name, value]) => name === 'cleanup.policy' && value.includes('compact'))
+  return (
+    <Notice tone={total('records') > 0 || compacts ? 'warning' : 'info'}>
+      {total('records') === 0 ? (
+        <p>This policy would delete no segment now.</p>
+      ) : (
+        <p>
+          This policy would delete <b>{plural(total('records'), 'record')}</b> now:{' '}
+          {formatSize(total('bytes'))} in {plural(total('segments'), 'segment')}.
+        </p>
+      )}
+      {compacts && (
+        <p>Compaction removes every record whose key has a newer one. Those are not counted here.</p>
+      )}
+      {unavailablePartitions.length > 0 && <p>Partitions without a leader are not counted.</p>}
+      {[...unread].slice(0, groupsListedMax).map(([groupId, records]) => (
+        <p key={groupId}>
+          Group{' '}
+          <b>
+            <Text value={groupId} lengthMax={80} />
+          </b>{' '}
+          has not read {formatCount(records)} of them.
+        </p>
+      ))}
+      {unread.size > groupsListedMax && (
+        <p>{formatCount(unread.size - groupsListedMax)} more groups would lose unread records.</p>
+      )}
+    </Notice>
+  )
+}
+
+interface ApplyProps {
+  readonly topic: string
+  readonly current: Policy
+  readonly changes: readonly Change[]
+  readonly timeline: Timeline
+  readonly onClose: () => void
+}
+
+function ApplyPolicy({ topic, current, changes, timeline, onClose }: ApplyProps) {
+  const apply = async (): Promise<void> => {
+    await call('PATCH /api/topics/:topic/configs', { params: { topic }, body: Object.fromEntries(changes) })
+    showToast('Applied the policy. The next retention check enforces it.')
+    endPreview()
+    reloadQueries()
+  }
+  return (
+    <FormDialog title="Apply this policy?" submit="Apply" isDestructive onSubmit={apply} onClose={onClose}>
+      <div>
+        {changes.map(([name, value]) => (
+          <p key={name}>
+            <code>{name}</code> changes from <code>{current[name]}</code> to{' '}
+            <code>
+              <b>
+                <Text value={value} />
+              </b>
+            </code>
+            .
+          </p>
+        ))}
+      </div>
+      <Consequences timeline={timeline} changes={changes} />
+      <p>Deleted records cannot be restored.</p>
+    </FormDialog>
+  )
+}

@@ -1,0 +1,51 @@
+import type { ComponentChildren } from 'preact'
+import { useState } from 'preact/hooks'
+import { DialogButton, FormDialog } from './dialog.tsx'
+import { TextField } from './fields.tsx'
+
+interface DeleteProps {
+  /** What is deleted: 'topic'. */
+  readonly kind: string
+  /** For a deletion that destroys records: the user has to type this. */
+  readonly typedName?: string
+  readonly onDelete: () => Promise<void>
+  /** The consequences. */
+  readonly children: ComponentChildren
+}
+
+export function DeleteButton({ isSmall, ...props }: DeleteProps & { isSmall?: boolean }) {
+  return (
+    <DialogButton
+      label={`Delete ${props.kind}`}
+      icon="trash"
+      class={isSmall ? 'destructive small' : 'destructive'}
+    >
+      {(close) => <DeleteDialog {...props} onClose={close} />}
+    </DialogButton>
+  )
+}
+
+function DeleteDialog({
+  kind,
+  typedName,
+  onDelete,
+  onClose,
+  children,
+}: DeleteProps & { onClose: () => void }) {
+  const [typed, setTyped] = useState('')
+  return (
+    <FormDialog
+      title={`Delete this ${kind}?`}
+      submit="Delete"
+      isDestructive
+      canSubmit={typedName === undefined || typed.trim() === typedName}
+      onSubmit={onDelete}
+      onClose={onClose}
+    >
+      <p>{children}</p>
+      {typedName !== undefined && (
+        <TextField label="Type its name to confirm" autofocus value={typed} onChange={setTyped} />
+      )}
+    </FormDialog>
+  )
+}

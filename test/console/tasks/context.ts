@@ -1,0 +1,26 @@
+import type { Browser, BrowserContextOptions } from 'playwright-core'
+import type { Test } from 'tap'
+import type { HttpFixture } from '../../http/fixture.ts'
+import { ConsoleTab } from '../browser.ts'
+
+/** What the tests of browser.test.ts share. Their broker has the sample shop. */
+export interface TaskContext extends HttpFixture {
+  readonly browser: Browser
+  readonly firstOrderAtMs: number
+}
+
+/** Opens a tab for one test, which fails if the console throws or violates its Content-Security-Policy. */
+export async function openTab(
+  t: Test,
+  { browser, url }: Pick<TaskContext, 'browser' | 'url'>,
+  options: BrowserContextOptions = {},
+): Promise<ConsoleTab> {
+  const tab = await ConsoleTab.open(browser, url, options)
+  t.teardown(async () => {
+    await tab.page.close()
+    if (tab.errors.length > 0) throw new Error(`errors in the page: ${tab.errors.join('; ')}`)
+  })
+  return tab
+}
+
+export const markup = '<img src=x onerror=alert(1)>'
