@@ -120,6 +120,10 @@ export class Peer<Event extends { event: string }> {
     this.child.stdin.on('error', () => {})
   }
 
+  static start<E extends { event: string }>(program: string, args: string[]): Peer<E> {
+    return new Peer<E>(program, args)
+  }
+
   static python<E extends { event: string }>(script: string, args: object): Peer<E> {
     return new Peer<E>(PYTHON, ['-u', `${scripts}${script}.py`, JSON.stringify(args)])
   }

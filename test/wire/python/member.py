@@ -1,6 +1,6 @@
 """A member of a consumer group that tells what happens to it, one JSON value per line of stdout, until SIGTERM.
 
-Arguments, one JSON value: library (confluent_kafka | kafka), bootstrap, group, topic, strategy, instance (optional).
+Arguments, one JSON value: library (confluent_kafka | kafka), bootstrap, group, topic, strategy; optional: instance, protocol, session.
 Events: assigned and revoked {partitions}; records {partition, offset (of the first), values}, told before their commit;
 committed {partition, offset}; failed {error}.
 """
@@ -26,9 +26,13 @@ def tell(event, **fields):
 
 def with_confluent():
     from confluent_kafka import Consumer, KafkaException, TopicPartition
-    config = {'bootstrap.servers': args['bootstrap'], 'group.id': args['group'], 'session.timeout.ms': 6000,
+    config = {'bootstrap.servers': args['bootstrap'], 'group.id': args['group'], 'session.timeout.ms': args.get('session', 6000),
               'heartbeat.interval.ms': 500, 'auto.offset.reset': 'earliest', 'enable.auto.commit': False,
               'partition.assignment.strategy': args['strategy'], 'topic.metadata.refresh.interval.ms': 1000}
+    if args.get('protocol') == 'consumer':
+        config['group.protocol'] = 'consumer'
+        for decided_by_broker in ('session.timeout.ms', 'heartbeat.interval.ms', 'partition.assignment.strategy'):
+            del config[decided_by_broker]
     if 'instance' in args:
         config['group.instance.id'] = args['instance']
     consumer = Consumer(config, logger=None)

@@ -12,13 +12,20 @@ import type { Context } from './context.ts'
 import type { Edit } from './edit.ts'
 import { classicAssignment } from './embedded-protocol.ts'
 
+/** A classic group is stored in one change. A larger group stays a consumer group, which serves its members too. */
+const metadataBytesMax = 64 * 1024 * 1024
+
 export function canDowngrade({ group, context }: Edit, leaving: ReadonlySet<string>): boolean {
   const { migrationPolicy, groupMaxSize } = context.settings
   if (migrationPolicy !== 'bidirectional' && migrationPolicy !== 'downgrade') return false
-  for (const { id, profile } of group.members.values())
-    if (profile.classic === null && !leaving.has(id)) return false
+  let metadataBytes = 0
+  for (const { id, profile } of group.members.values()) {
+    if (leaving.has(id)) continue
+    if (profile.classic === null) return false
+    for (const { metadata } of profile.classic.protocols) metadataBytes += metadata.length
+  }
   const remaining = group.members.size - leaving.size
-  return remaining > 0 && remaining <= groupMaxSize
+  return remaining > 0 && remaining <= groupMaxSize && metadataBytes <= metadataBytesMax
 }
 
 /** The classic group begins with a rebalance, which elects a group leader and assigns the free partitions. */

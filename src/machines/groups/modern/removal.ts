@@ -22,13 +22,17 @@ export function removeMembers(edit: Edit, memberIds: ReadonlySet<string>): void 
 export function expireMembers(context: Context): GroupDecision[] {
   const { state, now } = context
   const expired = groupBy(state.timers.expired(now.monotonicMs, membersPerTick), ({ groupId }) => groupId)
-  return [...expired].map(([groupId, deadlines]) => {
+  const decisions: GroupDecision[] = []
+  for (const [groupId, deadlines] of expired) {
     const group = state.groups.get(groupId)?.modern
     assert(group != null, 'only the members of a modern group have timers')
     const edit = new Edit(group, context)
     removeMembers(edit, new Set(deadlines.map(({ memberId }) => memberId)))
-    return edit.decision
-  })
+    decisions.push(edit.decision)
+    // Several downgrades could exceed the size of a decision, and a tick must not be rejected.
+    if (edit.changes.some(({ type }) => type === 'groupStored')) break
+  }
+  return decisions
 }
 
 /** Every member gets a whole session to find the new coordinator, and a whole timeout to revoke its partitions. */

@@ -206,6 +206,15 @@ t.test('the migration policy decides in which directions a group with members is
   ])
 })
 
+t.test('a group that is too large for one change is not downgraded', async (t) => {
+  const stage = new Stage({ a: 1 })
+  const metadata = encodeSubscription({ topics: ['a'], userData: Buffer.alloc(33 * 1024 * 1024) }, 1)
+  stage.heartbeat('x', 0)
+  for (const memberId of ['y', 'z']) stage.join({ memberId, protocols: [{ name: 'range', metadata }] })
+  stage.heartbeat('x', -1)
+  t.strictSame(memberIds(stage), ['y', 'z'])
+})
+
 t.test('a downgraded group rebalances even if its coordinator fails first', async (t) => {
   const { stage, member } = classicGroup()
   stage.heartbeat('x', 0)
