@@ -1,7 +1,7 @@
 /** Reads the log where a share partition has available records, until an acquisition has what it wants. */
 import { releaseAll, retainAll } from '../../base/buffer-pool.ts'
 import { Faulted, Refused } from '../../base/errors.ts'
-import { baseOffset } from '../../records/batch.ts'
+import { baseOffset, batchSize } from '../../records/batch.ts'
 import type { IsolationLevel, Partition } from '../partitions/partition.ts'
 import { acquireBatches } from './acquire-batches.ts'
 import type { Acquisition } from './acquisition.ts'
@@ -30,6 +30,8 @@ export class BatchReader {
   readonly #partition: Partition
   /** The log is read by bytes and acquired by offsets. This estimate from the last read relates the two. */
   #bytesPerOffset = 256
+  /** A read returns only whole batches, so it needs room for one more to cover the wanted offsets. */
+  #bytesPerBatch = 0
   /** A read from `offset` has found no batch below `end`, so there is no point in repeating it. */
   #emptyRead = { offset: -1, end: -1 }
 
@@ -57,7 +59,8 @@ export class BatchReader {
       const offset = share.nextOffset(Math.max(from, partition.start), acquisition.options.maxRecordLocks)
       if (!this.canRead(offset, isolation)) break
       // Reads grow with the bytes that were skipped, to pass aborted records quickly.
-      const estimate = Math.ceil(acquisition.wanted * this.#bytesPerOffset) + totalBytes - result.bytes
+      const estimate =
+        Math.ceil(acquisition.wanted * this.#bytesPerOffset) + this.#bytesPerBatch + totalBytes - result.bytes
       const room = budget.minOne && result.bytes === 0 ? Infinity : budget.maxBytes - result.bytes
       const wantedBytes = Math.max(1, Math.min(estimate, readBytesMax, budget.maxBytes - result.bytes))
       const maxBytes = budget.reserve(wantedBytes)
@@ -92,6 +95,7 @@ export class BatchReader {
         return null
       }
       this.#bytesPerOffset = read.bytes / (read.nextOffset - baseOffset(first, 0))
+      this.#bytesPerBatch = batchSize(first, 0)
       const aborted =
         isolation === 'read_committed' ? await partition.abortedTransactions(offset, read.nextOffset) : []
       return { read, aborted }

@@ -1,3 +1,4 @@
+// @integration waits for real elections
 /** Share groups where they meet replication, transactions and compaction. */
 import t, { type Test } from 'tap'
 import { settingsOf } from '../../../client/base/settings.ts'
