@@ -57,7 +57,7 @@ t.test('every broker serves the registry, and validates records against it', asy
   const { other } = await createTopic('checked', { 'lograft.value.schema.validation': 'true' })
   for (const id of ids) {
     const schema = JSON.stringify({ type: 'fixed', name: 'Id', size: id })
-    t.strictSame(await request(id, `/subjects/s${id}/versions`, { schema }), { id })
+    t.hasStrict(await request(id, `/subjects/s${id}/versions`, { schema }), { id, version: 1 })
   }
   await request(other, '/subjects/checked-value/versions', { schema: '"null"' })
   t.match(await request(other, '/api/topics/checked/records', { value: '\0\0\0\0\x04' }), [{ offset: 0 }])
