@@ -87,6 +87,24 @@ export async function consumerProtocol(t: Test, context: ContractContext): Promi
     t.same(first.paused, [{ topic, partition: 0 }])
   })
 
+  await t.test('a classic group switches to the consumer protocol one member at a time', async (t) => {
+    const topic = await newTopic(2)
+    const fillBoth = () => Promise.all([fill(topic, 3, 0), fill(topic, 3, 1)])
+    const old = join(t, topic, { groupProtocol: 'classic', heartbeatIntervalMs: 20 })
+    await fillBoth()
+    await until('the classic member has read all', () => old.records.length === 6)
+    const modern = join(t, topic)
+    await Promise.all([old.has(1), modern.has(1)])
+    await fillBoth()
+    await until('both have read', () => old.records.length >= 9 && modern.records.length >= 3)
+    await old.consumer.close()
+    await modern.has(2)
+    await fillBoth()
+    await until('the rest is read', () => modern.records.length >= 9)
+    t.same([old.records.length, modern.records.length], [9, 9])
+    t.match(await admin.describeGroup(topic), { type: 'consumer' })
+  })
+
   await t.test('a static member keeps its partitions across a restart', async (t) => {
     const topic = await newTopic(2)
     const other = join(t, topic)
