@@ -24,19 +24,14 @@ const { paths } = (await request('GET', '/api/openapi.json')).body as {
   paths: Record<string, Record<string, Documented>>
 }
 
-/** Routes that are not declared as operations yet. */
-const undeclared = /^\/(api\/topics\/.*\/records)/
-
-const all = Object.entries(paths)
-  .flatMap(([path, methods]) =>
-    Object.entries(methods).map(([method, one]) => ({
-      parameters: [],
-      ...one,
-      method: method.toUpperCase(),
-      path,
-    })),
-  )
-  .filter(({ path, operationId }) => operationId !== undefined || !undeclared.test(path))
+const all = Object.entries(paths).flatMap(([path, methods]) =>
+  Object.entries(methods).map(([method, one]) => ({
+    parameters: [],
+    ...one,
+    method: method.toUpperCase(),
+    path,
+  })),
+)
 const failing = (holds: (one: (typeof all)[number]) => boolean): string[] =>
   all.filter((one) => !holds(one)).map(({ method, path }) => `${method} ${path}`)
 
