@@ -13,6 +13,7 @@ import { nextTurn } from '../io/waiting.ts'
 import { isLoopback } from './access/host-names.ts'
 import { type HttpSecurity, type HttpSecurityOptions, httpSecurity } from './access/security.ts'
 import type { HttpApplication } from './application.ts'
+import { respondToClientErrors } from './client-errors.ts'
 import type { HttpContext } from './context.ts'
 
 export interface HttpPortOptions extends HttpSecurityOptions {
@@ -83,6 +84,7 @@ export class HttpPort {
       security.tls === null
         ? createServer(limits)
         : (await import('./https-server.ts')).httpsServer(limits, security.tls, options.context)
+    respondToClientErrors(server, options.context.clock)
     server.maxConnections = connectionsMax
     await new Promise<void>((resolve, reject) => {
       server.once('error', (error) =>

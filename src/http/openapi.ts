@@ -96,8 +96,8 @@ function errorResponses(
   access: RouteAccess | undefined,
 ): object {
   const statuses = [
-    // Validation, the check of the Host header, and a bug.
-    ...[400, 403, 500],
+    // Validation, the check of the Host header, the limit on headers, and a bug.
+    ...[400, 403, 431, 500],
     ...(params === undefined ? [] : [414]),
     ...(method === 'GET' ? [] : [413, 415]),
     // Authentication, quotas, and brokers that are unavailable or time out.

@@ -119,6 +119,13 @@ t.test('a malformed path gets a problem document', async (t) => {
   t.match([status, headers.get('content-type')], [400, /^application\/problem\+json/])
 })
 
+t.test('a path that is too long for the parser gets a problem document', async (t) => {
+  t.match((await request('DELETE', `/api/groups/${'x'.repeat(500_000)}`)).body, {
+    status: 431,
+    detail: /too long/,
+  })
+})
+
 t.test('a body may have a byte-order mark or be UTF-16, and a different encoding is named', async (t) => {
   const post = (body: Buffer) =>
     fetch(`${url}/api/topics`, { method: 'POST', headers: { 'content-type': 'application/json' }, body })

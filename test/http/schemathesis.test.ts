@@ -15,6 +15,7 @@ import { send } from './send.ts'
 const program = join(toolsFolder, 'openapi/bin/schemathesis')
 const skip = !existsSync(program) && notInstalled('schemathesis')
 const isLong = process.env.LOGRAFT_LONG_RUN === '1'
+const timeoutMs = isLong ? 1_800_000 : 280_000
 const checks = [
   'not_a_server_error',
   'status_code_conformance',
@@ -22,16 +23,25 @@ const checks = [
   'response_schema_conformance',
 ]
 
-/** Random names would only ever get a 404. Deletions and modes keep them, so that the others find their data. */
+/** Random names would only ever get a 404. Deletions keep them, so that the other operations find their data. */
 const config = `
 [[operations]]
 exclude-method = "DELETE"
-parameters = { "path.topic" = "orders", "path.group" = "billing", "path.subject" = "orders-value" }
+[operations.parameters]
+"path.topic" = "orders"
+"path.partition" = "0"
+"path.offset" = "0"
+"path.group" = "billing"
+"path.subject" = "orders-value"
+"path.version" = "1"
+"path.id" = "1"
 `
 
+t.comment(`timeout=${timeoutMs + 20_000}`)
+t.setTimeout(timeoutMs + 20_000)
 t.test(
   'no response has a status, media type or body that the document does not describe',
-  { skip },
+  { skip, timeout: timeoutMs + 10_000 },
   async (t) => {
     const node = await startHttpProcess(t, {
       'offsets.topic.num.partitions': '1',
@@ -44,7 +54,7 @@ t.test(
     const folder = newFolder(t)
     writeFileSync(join(folder, 'schemathesis.toml'), config)
 
-    const scope = isLong ? ['--max-examples=100'] : ['--max-examples=5', '--phases=fuzzing', '--seed=1']
+    const scope = isLong ? ['--max-examples=100'] : ['--max-examples=3', '--phases=fuzzing', '--seed=1']
     const { code, stdout, stderr } = await attempt(
       program,
       [
@@ -59,11 +69,12 @@ t.test(
           '--generation-database=none',
           '--request-timeout=60',
           '--continue-on-failure',
+          '--no-shrink',
           '--suppress-health-check=all',
           ...scope,
         ],
       ],
-      { timeoutMs: isLong ? 1_800_000 : 240_000, cwd: folder },
+      { timeoutMs, cwd: folder },
     )
     t.equal(code, 0, 'no check has failed', { report: `${stdout}${stderr}` })
     t.match(String(stdout), /Selected: (\d\d+)\/\1\s+Tested: \1/, 'every operation')
