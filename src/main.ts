@@ -8,6 +8,7 @@ import { BrokerAuthentication } from './authentication/broker-authentication.ts'
 import { ConfiguredUsers } from './authentication/configured-users.ts'
 import { Faulted, Refused } from './base/errors.ts'
 import type { BrokerEvent } from './base/event.ts'
+import { Admitted } from './broker/admission/admission.ts'
 import { type Figures, stallEvent } from './broker/figures.ts'
 import { LocalBroker } from './broker/local-broker.ts'
 import { Traffic } from './broker/partitions/traffic.ts'
@@ -82,6 +83,8 @@ export interface StartOptions {
    * joins them.
    */
   readonly voters?: readonly Voter[]
+  /** Instead of `voters`: where any brokers of an existing cluster listen for other brokers. */
+  readonly join?: readonly { readonly host: string; readonly port: number }[]
   /**
    * The port for HTTP, on `host`; 0 picks a free one. Without it there is none. `isOptional`: the broker
    * starts without HTTP when another program uses the port.
@@ -150,7 +153,17 @@ const handOverShare = 0.5
  */
 export async function startBroker(given: StartOptions): Promise<RunningBroker> {
   const events = new EventCounter(given.onEvent)
-  const options: StartOptions = { ...given, onEvent: events.report }
+  for (;;) {
+    try {
+      return await start({ ...given, onEvent: events.report }, events)
+    } catch (error) {
+      if (!(error instanceof Admitted)) throw error
+      given.signal?.throwIfAborted()
+    }
+  }
+}
+
+async function start(options: StartOptions, events: EventCounter): Promise<RunningBroker> {
   const { nodeId, dataDir, host, settings, onEvent } = options
   const configured = listenersOf(options)
   const { knobs } = settings
@@ -198,6 +211,7 @@ export async function startBroker(given: StartOptions): Promise<RunningBroker> {
         ? validationThreads({ cores: availableParallelism(), memoryBytes }, onEvent)
         : [],
     voters: options.voters ?? [],
+    join: options.join ?? [],
     peer,
     tls,
     onEvent,

@@ -60,6 +60,20 @@ const mayImport: { readonly [folder: string]: readonly string[] } = {
     'src/peers',
     'src/executor',
   ],
+  // Changes the data folders of stopped brokers.
+  'src/recovery': [
+    'src/base',
+    'src/io',
+    'src/config',
+    'src/protocol',
+    'src/records',
+    'src/raft',
+    'src/log',
+    'src/machines',
+    'src/replica',
+    'src/executor',
+    'src/broker',
+  ],
   // Handlers speak the protocol and ask the broker; settings they only show and check.
   'src/handlers': [
     'src/base',
@@ -113,6 +127,7 @@ const mayImport: { readonly [folder: string]: readonly string[] } = {
     'src/io',
     'src/main.ts',
     'src/embedded',
+    'src/recovery',
     'src/registry',
     'client',
   ],

@@ -12,6 +12,9 @@ import type { World } from '../io/world.ts'
 import { retireBroker } from '../machines/cluster/brokers.ts'
 import type { ClusterState, Topic } from '../machines/cluster/state.ts'
 import type { PeerNetwork } from '../peers/peer-network.ts'
+import { Admission } from './admission/admission.ts'
+import { AdmissionDesk } from './admission/admission-desk.ts'
+import { Promotion } from './admission/promotion.ts'
 import { ClusterPeers, type PeerPort } from './cluster/cluster-peers.ts'
 import type { Leaders } from './cluster/leaders.ts'
 import type { PeerCalls } from './cluster/peer-calls.ts'
@@ -22,6 +25,7 @@ import { serveControllerCalls } from './controller/controller-calls.ts'
 import type { HostedTopics } from './controller/hosted-topics.ts'
 import type { FeatureLevels } from './features/feature-levels.ts'
 import { Finalization } from './features/finalization.ts'
+import { serveContinueAlone } from './leaders/continue-alone.ts'
 import { LeadershipBroadcast } from './leaders/leadership-broadcast.ts'
 import { LeadershipTransfers } from './leaders/leadership-transfers.ts'
 import { LeftoverReplicas } from './leaders/leftover-replicas.ts'
@@ -60,10 +64,12 @@ export interface ClusterMembershipOptions {
 export class ClusterMembership implements PartitionListener {
   readonly peers: ClusterPeers
   readonly commands: Commands
+  readonly admission: Admission
   readonly finalization: Finalization
   readonly leadership: LeadershipTransfers
   readonly #options: ClusterMembershipOptions
   readonly #registration: Registration
+  readonly #promotion: Promotion
   readonly #quorum: ClusterQuorum
   readonly #broadcast: LeadershipBroadcast
   readonly #reassignments: Reassignments
@@ -82,7 +88,9 @@ export class ClusterMembership implements PartitionListener {
     const commands = new Commands({ ...options, clock, peers })
     this.peers = peers
     this.commands = commands
-    this.#registration = new Registration({ ...options, commands, peers })
+    this.admission = new Admission({ ...options, peers })
+    this.#registration = new Registration({ ...options, commands, peers, admission: this.admission })
+    this.#promotion = new Promotion({ ...options, clock })
     this.finalization = new Finalization({ ...options, commands, registration: this.#registration })
     this.#quorum = new ClusterQuorum({ ...options, clock, replica, peers })
     this.#broadcast = new LeadershipBroadcast({ ...options, clock, peers })
@@ -97,12 +105,15 @@ export class ClusterMembership implements PartitionListener {
       ...options,
       inventory: folder.inventory,
       clock,
+      commands,
       lostReplicas,
       acceptedLosses,
     })
     this.#upgradeCheck = new UpgradeCheck({ ...options, clock })
     this.#scrubber = new Scrubber({ ...options, clock })
     serveControllerCalls(calls, { image, clusterLog, quorum: this.#quorum, membership: this })
+    new AdmissionDesk({ ...options, peers, quorum: this.#quorum })
+    serveContinueAlone(options)
     replica.onChange(() => this.#quorum.reconcileObservers())
     partitions.listen(this)
   }
@@ -122,6 +133,7 @@ export class ClusterMembership implements PartitionListener {
   /** To be called when all partitions that are placed here are open. */
   start(): void {
     this.leadership.start()
+    if (!this.peers.isAlone) void this.#promotion.run()
     this.#scrubber.start()
     this.#upgradeCheck.start()
   }
@@ -206,6 +218,8 @@ export class ClusterMembership implements PartitionListener {
   /** Begins nothing new. The connections stay open until `close`, because what is under way may need them. */
   async stop(): Promise<void> {
     this.#registration.close()
+    this.admission.close()
+    this.#promotion.close()
     this.leadership.close()
     this.#reassignments.close()
     this.#repairs.close()

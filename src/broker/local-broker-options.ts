@@ -4,7 +4,7 @@ import type { LoopBudget } from '../io/loop-budget.ts'
 import type { World } from '../io/world.ts'
 import type { LogMemory } from '../log/segmented-log.ts'
 import type { TlsContexts } from '../tls/tls-contexts.ts'
-import type { PeerPort } from './cluster/cluster-peers.ts'
+import type { Address, PeerPort } from './cluster/cluster-peers.ts'
 import type { RecompressionThread } from './partitions/log-cleaner.ts'
 import type { RegisteredSchemas } from './partitions/schema-validation.ts'
 import type { Traffic } from './partitions/traffic.ts'
@@ -32,6 +32,8 @@ export interface LocalBrokerOptions {
    * The controllers that the cluster begins with; [] for a single broker, or when the data folder knows them.
    */
   readonly voters: readonly Voter[]
+  /** Where a broker with an empty data folder finds any broker of the cluster that it is to join. */
+  readonly join?: readonly Address[]
   readonly peer: PeerPort
   readonly tls: TlsContexts
   readonly onEvent: (event: BrokerEvent) => void

@@ -56,6 +56,7 @@ import { PeerOffsets } from './snapshots/peer-offsets.ts'
 import { Snapshots } from './snapshots/snapshots.ts'
 import { DataFolder } from './storage/data-folder.ts'
 import { DiskSpace } from './storage/disk-space.ts'
+import { checkStartable } from './storage/fence.ts'
 import { withDisks } from './storage/identity.ts'
 import { Completions } from './transactions/completions.ts'
 import { Markers } from './transactions/markers.ts'
@@ -118,8 +119,10 @@ export class LocalBroker implements Broker {
   static async open(options: LocalBrokerOptions): Promise<LocalBroker> {
     const { world, nodeId, dataDir, settings, onEvent, openFilesMax, voters, peer } = options
     const { clock, disk } = world
-    const folder = await DataFolder.open(world, dataDir, nodeId, () => uuidOf(world.random.bytes(16)), voters)
-    const { diskId } = folder.identity
+    checkStartable(disk, dataDir)
+    const freshUuid = () => uuidOf(world.random.bytes(16))
+    const folder = await DataFolder.open(world, dataDir, nodeId, freshUuid, voters, options.join)
+    const { diskId, seeds } = folder.identity
     let network: PeerNetwork | null = null
     let broker: LocalBroker | null = null
     const image = emptyClusterState()
@@ -133,22 +136,22 @@ export class LocalBroker implements Broker {
       settings: hostSettings(settings),
       onEvent,
     })
-    const isAlone = peer.port === null && folder.identity.voters.length === 0
-    if (!isAlone) {
+    if (peer.port !== null || folder.identity.voters.length > 0 || seeds.length > 0) {
       const electionTimeoutMs = settings.get('lograft.election.timeout.ms')
       const founding = new Founding({ clock, disk, folder, electionTimeoutMs, onEvent })
       network = new PeerNetwork({
         world: { ...world, net: peer.net },
-        nodeId,
-        diskId,
-        clusterId: () => folder.identity.clusterId,
+        folder,
         levels: features,
         secret: peer.secret,
         settings: peerSettingsOf(settings),
         inbox: peerInbox(host, folder, founding, features, onEvent),
         onEvent,
         onConnected: (id) => broker?.membership.peerConnected(id),
-        onDialed: (id, outcome) => founding.dialed(id, outcome),
+        onDialed: (id, outcome) => {
+          founding.dialed(id, outcome)
+          broker?.membership.admission.dialed(outcome)
+        },
       })
     }
     try {

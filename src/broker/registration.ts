@@ -1,10 +1,13 @@
 /** Registers this broker with the controller. The registration of the first broker forms the cluster. */
-import { Refused } from '../base/errors.ts'
+import { OutOfResources, Refused } from '../base/errors.ts'
 import type { BrokerEvent } from '../base/event.ts'
 import { uuidOf } from '../base/uuid.ts'
 import { type Listener, primaryOf } from '../config/listeners.ts'
 import type { Settings } from '../config/settings.ts'
 import type { World } from '../io/world.ts'
+import { isEnabled } from '../machines/cluster/features.ts'
+import type { ClusterState } from '../machines/cluster/state.ts'
+import type { Admission } from './admission/admission.ts'
 import type { ClusterPeers } from './cluster/cluster-peers.ts'
 import type { ClusterLog } from './controller/cluster-log.ts'
 import type { Commands } from './controller/commands.ts'
@@ -19,7 +22,9 @@ export interface RegistrationOptions {
   readonly features: Pick<FeatureLevels, 'maxLevel'>
   readonly clusterLog: Pick<ClusterLog, 'replica'>
   readonly commands: Pick<Commands, 'execute'>
-  readonly peers: Pick<ClusterPeers, 'address' | 'describeMissingController'>
+  readonly image: Readonly<ClusterState>
+  readonly admission: Pick<Admission, 'guard'>
+  readonly peers: Pick<ClusterPeers, 'address' | 'describeMissingController' | 'reconnect'>
   readonly onEvent: (event: BrokerEvent) => void
   /** Called when the cluster has removed this broker, which then has to stop. */
   readonly onRetired: () => void
@@ -44,15 +49,15 @@ export class Registration {
    * Registers the broker under the addresses that are advertised to clients. Waits for as long as no controller
    * can be reached.
    * @throws DataFolderRefused when the cluster does not accept this broker with its data folder; Faulted;
-   *   Refused when it is closed
+   *   Refused when it is closed; Admitted
    */
   async register(endpoints: readonly Listener[]): Promise<void> {
-    const { folder, clusterLog, commands } = this.#options
+    const { folder, clusterLog, admission } = this.#options
     const reports = this.#reportWaiting()
     try {
-      const { clusterId } = await commands.execute(this.#command(endpoints), Infinity)
+      await admission.guard(this.#register(endpoints))
+      if (await this.#advanceDiskEpoch()) await this.#register(endpoints)
       this.#registered = endpoints
-      await folder.joinCluster(clusterId)
     } catch (error) {
       const { fault } = clusterLog.replica
       if (fault !== null) throw fault
@@ -60,6 +65,34 @@ export class Registration {
       throw new DataFolderRefused(`the cluster does not take the data folder ${folder.path}: ${error.detail}`)
     } finally {
       reports.cancel()
+    }
+  }
+
+  async #register(endpoints: readonly Listener[]): Promise<void> {
+    const { folder, commands, peers } = this.#options
+    for (;;) {
+      try {
+        const { clusterId } = await commands.execute(this.#command(endpoints), Infinity)
+        return await folder.joinCluster(clusterId)
+      } catch (error) {
+        if (!(error instanceof Refused) || error.code !== 'STALE_BROKER_EPOCH' || this.#isClosed) throw error
+        // The controller accepted this disk before its image had caught up. Its refusal leads to an admission.
+        peers.reconnect()
+      }
+    }
+  }
+
+  /** Makes every copy of the data folder from before this start recognizable. Returns whether it did. */
+  async #advanceDiskEpoch(): Promise<boolean> {
+    const { folder, image, peers } = this.#options
+    if (peers.address === null || !isEnabled(image, 'diskReplacement')) return false
+    try {
+      await folder.storeIdentity({ diskEpoch: folder.identity.diskEpoch + 1 })
+      return true
+    } catch (error) {
+      // A broker must start on a full disk, so that topics can be deleted.
+      if (error instanceof OutOfResources) return false
+      throw error
     }
   }
 
@@ -103,11 +136,12 @@ export class Registration {
   #command(endpoints: readonly Listener[]) {
     const { host, port } = primaryOf(endpoints)
     const { folder, features, settings, peers, world } = this.#options
-    const { nodeId, diskId } = folder.identity
+    const { nodeId, diskId, diskEpoch } = folder.identity
     return {
       type: 'registerBroker',
       id: nodeId,
       diskId,
+      diskEpoch,
       host,
       port,
       endpoints,

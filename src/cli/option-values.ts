@@ -140,6 +140,10 @@ export interface VoterAddress extends HostPort {
   readonly nodeId: number
 }
 
+export function parseHostPorts(text: string): HostPort[] {
+  return text.split(',').map((address) => parseHostPort(address.trim()))
+}
+
 export function parseVoters(text: string): VoterAddress[] {
   const voters = text.split(',').map((part) => {
     const match = /^(\d+)@(.+)$/.exec(part.trim())

@@ -14,6 +14,7 @@ import { addHelp } from './help-program.ts'
 import * as values from './option-values.ts'
 import { addQuota } from './quota-program.ts'
 import { addInputFlags, addOutputFlags } from './record-flags.ts'
+import { addClusterRecover, addLogRepair } from './recovery-program.ts'
 import { addRun } from './run-program.ts'
 import { addSnapshot } from './snapshot-program.ts'
 import { OutputLost, outputFailure, printMessage, watchStdout } from './terminal.ts'
@@ -122,6 +123,11 @@ function addStart(root: Command): void {
       '--voters <ID@HOST:PORT,...>',
       'the controllers of the cluster, the same for every broker (default: this broker alone)',
       values.parseVoters,
+    )
+    .option(
+      '--join <HOST:PORT,...>',
+      'join the cluster of the broker with this peer port, instead of --voters',
+      values.parseHostPorts,
     )
     .option('--http-port <PORT>', 'the port for HTTP (default: 8081)', values.parsePort)
     .option('--no-http', 'do not serve HTTP')
@@ -339,10 +345,11 @@ All brokers must be running. Until the level is finalized, the cluster can be ro
 previous release. Afterwards, older releases refuse the data folders; this cannot be undone.`,
     )
     .action(async (options) => (await import('./commands/cluster-upgrade.ts')).runClusterUpgrade(options))
+  addClusterRecover(cluster)
 }
 
 function addLog(root: Command): void {
-  const log = root.command('log').description('Read log segments without a broker.')
+  const log = root.command('log').description('Read, verify and repair logs without a broker.')
   log
     .command('dump <PATH>')
     .description('Print the batches of a segment, or of all segments in a folder.')
@@ -354,4 +361,5 @@ function addLog(root: Command): void {
     .description('Check every batch of a segment, or of all segments in a folder.')
     .option('--json', 'print JSON, one value per line')
     .action(async (path, options) => (await import('./commands/log.ts')).runLogVerify(path, options))
+  addLogRepair(log)
 }

@@ -29,6 +29,7 @@ export interface StartFlags {
   readonly advertised?: HostPort
   readonly peerPort?: number
   readonly voters?: readonly VoterAddress[]
+  readonly join?: readonly HostPort[]
   /** false with --no-http. */
   readonly http?: boolean
   readonly httpPort?: number
@@ -47,6 +48,7 @@ export interface BrokerOptions {
   readonly peerHost: string | undefined
   readonly peerPort: number | null
   readonly voters: readonly { readonly id: number; readonly host: string; readonly port: number }[]
+  readonly join: readonly HostPort[]
   readonly http: { readonly port: number; readonly isOptional: boolean } | undefined
   readonly settings: Settings
   /** What the operator should know about the configuration, in full sentences. */
@@ -124,6 +126,7 @@ export function brokerOptions(flags: StartFlags, environment: Environment): Brok
     peerHost: flags.host,
     peerPort: flags.peerPort ?? null,
     voters: votersOf(flags, values, problems),
+    join: flags.join ?? [],
     http: httpOf(flags),
     settings,
     warnings,
@@ -194,6 +197,8 @@ function checkRoles(values: FlagSettings, problems: string[]): void {
 
 function votersOf(flags: StartFlags, values: FlagSettings, problems: string[]): BrokerOptions['voters'] {
   const voters = flags.voters ?? parseVoterSetting(values['controller.quorum.voters'], problems)
+  if (flags.join !== undefined && voters.length > 0)
+    problems.push('--join takes the controllers from the cluster: omit --voters and controller.quorum.voters')
   const withoutPort = voters.find(({ port }) => port === 0)
   if (withoutPort !== undefined) {
     problems.push(

@@ -68,7 +68,7 @@ class ForwardingDialer implements ChannelOwner {
     const { clock } = world
     this.#outcome = outcome
     this.#origin = origin
-    this.#dialer = new Dialer(local, peer, 'forwarded')
+    this.#dialer = new Dialer(local, peer, 'forwarded', connection.sessionKey)
     this.#channel = new Channel(connection, { owner: this, clock, queueBytesMax: 0 })
     this.#timer = clock.setTimer(timeoutMs, () =>
       this.#channel.destroy('the handshake was not completed in time'),

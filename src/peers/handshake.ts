@@ -34,6 +34,11 @@ export interface BrokerIdentity {
   readonly nodeId: number
   readonly clusterId: string
   readonly diskId: string
+  /** Rises with each start of the broker and with each new disk, so an older copy of a disk has a lower one. */
+  readonly diskEpoch: number
+  /** How often `lograft cluster recover` has rebuilt the cluster, and the id of the last recovery. */
+  readonly recoveries: number
+  readonly recoveryId: string
   /** The feature level of the broker's cluster, as far as it knows. */
   readonly level: number
   /** The highest feature level that the broker supports. */
@@ -132,7 +137,7 @@ export class Dialer {
     const welcome = wire.welcome.decode(reader, 0)
     reader.expectEnd('welcome')
     const { nodeId, version, frameBytesMax, acceptsForwarded } = welcome
-    if (nodeId !== this.#to) {
+    if (nodeId !== this.#to && this.#to !== wire.anyNode) {
       throw new HandshakeRefused(
         'address',
         `node ${nodeId} answers at the address of node ${this.#to}: check the addresses in --voters`,
@@ -140,7 +145,7 @@ export class Dialer {
     }
     if (version < peerVersions[0] || version > peerVersions[1]) throw wrongVersion(version, version)
     const identity = identityOf(welcome, version)
-    this.#local.check(identity)
+    this.#local.check(identity, this.#kind)
     return { identity, kind: this.#kind, version, frameBytesMax, address: null, acceptsForwarded }
   }
 }
@@ -185,7 +190,8 @@ export class Acceptor {
       throw wrongVersion(hello.minVersion, hello.maxVersion)
     }
     const { identity } = local
-    if (hello.to !== identity.nodeId) {
+    const kind = connectionKindOf(hello.connectionKind)
+    if (hello.to !== identity.nodeId && kind !== 'admission') {
       throw new HandshakeRefused(
         'address',
         `node ${hello.nodeId} looks for node ${hello.to}, and this is ${identity.nodeId}: ` +
@@ -193,8 +199,7 @@ export class Acceptor {
       )
     }
     const peer = identityOf(hello, version)
-    local.check(peer)
-    const kind = connectionKindOf(hello.connectionKind)
+    local.check(peer, kind)
     const { frameBytesMax, host, port } = hello
     const writer = beginFrame(frameKinds.welcome)
     wire.welcome.encode(
@@ -227,11 +232,10 @@ export class Acceptor {
 }
 
 /** A release that sends no feature levels has the level of its protocol version. */
-function identityOf(
-  { nodeId, clusterId, diskId, level, maxLevel }: BrokerIdentity,
-  version: number,
-): BrokerIdentity {
-  return { nodeId, clusterId, diskId, level: level || version, maxLevel: maxLevel || version }
+function identityOf(sent: BrokerIdentity, version: number): BrokerIdentity {
+  const { nodeId, clusterId, diskId, diskEpoch, recoveries, recoveryId } = sent
+  const levels = { level: sent.level || version, maxLevel: sent.maxLevel || version }
+  return { nodeId, clusterId, diskId, diskEpoch, recoveries, recoveryId, ...levels }
 }
 
 export function refusalFrame({ reason }: HandshakeRefused): Frame {
@@ -258,6 +262,7 @@ function connectionKindOf(number: number): ConnectionKind {
   if (number === wire.connectionKinds.control) return 'control'
   if (number === wire.connectionKinds.data) return 'data'
   if (number === wire.connectionKinds.forwarded) return 'forwarded'
+  if (number === wire.connectionKinds.admission) return 'admission'
   throw new Malformed(`a connection of unknown kind ${number}`)
 }
 
@@ -281,7 +286,7 @@ const refusalsByPeer: { readonly [R in RefusalReason]: string } = {
     'its release and that of this broker have no protocol version or feature level in common: upgrade the older one',
   cluster: 'it belongs to another cluster: check --voters on both',
   node: 'it has the node id of this broker: give each broker an id of its own',
-  disk: 'it knows this broker with another disk: a broker that lost its data needs a new id',
+  disk: 'it knows this broker with another disk, with newer data, or from before a recovery of the cluster',
   address: 'it is not the broker that should be at this address: check the addresses in --voters',
   secret: 'it has another secret: lograft.peer.secret.file must hold the same on all brokers',
 }

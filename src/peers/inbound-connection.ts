@@ -4,6 +4,7 @@ import { type ErrorName, errorCode } from '../base/error-codes.ts'
 import { type Faulted, Refused } from '../base/errors.ts'
 import type { Clock, Connection } from '../io/world.ts'
 import { brokerHeartbeat } from '../protocol/peer/broker-heartbeat.ts'
+import { peerCalls } from '../protocol/peer/call-kinds.ts'
 import * as wire from '../protocol/peer/calls.ts'
 import { envelope } from '../protocol/peer/envelope.ts'
 import { frameKinds } from '../protocol/peer/frame.ts'
@@ -106,6 +107,7 @@ export class InboundConnection implements ChannelOwner {
   frameReceived(frame: ReceivedFrame): void {
     if (this.#result === null) this.#continueHandshake(frame)
     else if (this.#result.kind === 'forwarded') this.#envelopeReceived(frame, this.#result)
+    else if (this.#result.kind === 'admission') this.#admissionReceived(frame, this.#result)
     else this.#received(frame, this.#result)
   }
 
@@ -122,7 +124,7 @@ export class InboundConnection implements ChannelOwner {
       if (result.kind === 'forwarded') return
       this.#decoder = new MessageDecoder(result.version)
       this.#channel.frameBytesMax = this.#options.settings.frameBytesMax
-      this.#options.owner.connectionOpened(this, result)
+      if (result.kind !== 'admission') this.#options.owner.connectionOpened(this, result)
     } catch (error) {
       if (!(error instanceof HandshakeRefused)) throw error
       this.#channel.end(error.explanation, error, error.isByPeer ? null : refusalFrame(error))
@@ -179,11 +181,20 @@ export class InboundConnection implements ChannelOwner {
     target.acceptForwarded(this.#channel.detach(), origin)
   }
 
+  /** @throws Malformed */
+  #admissionReceived({ head }: ReceivedFrame, { identity, version }: HandshakeResult): void {
+    const reader = new Reader(head)
+    const kind = reader.int8('kind of frame')
+    if (kind !== frameKinds.request) throw new Malformed(`frame ${kind} where a request was due`)
+    this.#requestReceived(reader, identity.nodeId, version)
+  }
+
   #requestReceived(reader: Reader, from: number, version: number): void {
     const { id, kind, payload } = wire.request.decode(reader, version)
     reader.expectEnd('request')
     const { owner, settings } = this.#options
-    const handler = owner.handlerOf(from, kind)
+    const isAllowed = this.#result?.kind !== 'admission' || kind === peerCalls.admit.kind
+    const handler = isAllowed ? owner.handlerOf(from, kind) : undefined
     if (handler === undefined) {
       const { code, detail } = new UnsupportedCall(kind)
       this.#refuse(id, code, detail)

@@ -9,31 +9,35 @@ export interface Peer {
   readonly port: number
   /** null: unknown. The disk with which the broker connects first is then taken as its own. */
   readonly diskId: string | null
+  /** The lowest epoch with which that disk is accepted. */
+  readonly diskEpoch?: number
 }
+
+type PeerDisk = Pick<BrokerIdentity, 'diskId' | 'diskEpoch'>
 
 /** The other brokers of the cluster, and the disk by which each is recognised (R-32). */
 export class KnownPeers {
   readonly #inbox: Pick<PeerInbox, 'identify'>
   readonly #peers = new Map<number, Peer>()
-  /** The disks of peers whose disk the cluster has not told yet. */
-  readonly #learnedDisks = new Map<number, string>()
+  /** The disks that peers have connected with, and that the cluster's image does not name yet. */
+  readonly #learnedDisks = new Map<number, PeerDisk>()
 
   constructor(inbox: Pick<PeerInbox, 'identify'>) {
     this.#inbox = inbox
   }
 
-  /** The disk that `peers` names for a broker replaces the one that was learned. */
+  /** The disk that `peers` names for a broker replaces the one that was learned, unless it is older. */
   set(peers: readonly Peer[]): void {
     this.#peers.clear()
     for (const peer of peers) this.#peers.set(peer.id, peer)
     for (const id of this.#learnedDisks.keys()) {
       const peer = this.#peers.get(id)
-      if (peer === undefined || peer.diskId !== null) this.#learnedDisks.delete(id)
+      if (peer === undefined || !this.#knowsBetter(peer)) this.#learnedDisks.delete(id)
     }
   }
 
   diskIdOf(id: number): string | null {
-    return this.#peers.get(id)?.diskId ?? this.#learnedDisks.get(id) ?? null
+    return this.#diskOf(id)?.diskId ?? null
   }
 
   /** An unknown peer may ask to join the cluster, and nothing else. */
@@ -42,39 +46,65 @@ export class KnownPeers {
   }
 
   /** Whether `peer` has another disk than the broker that is known by its id. */
-  hasOtherDisk({ id, diskId }: Peer): boolean {
-    const known = this.diskIdOf(id)
-    return known !== null && diskId !== null && known !== diskId
+  hasOtherDisk(peer: Peer): boolean {
+    const known = this.diskIdOf(peer.id)
+    return known !== null && known !== peer.diskId && peer.diskId !== null && !this.#knowsBetter(peer)
   }
 
-  /**
-   * @throws HandshakeRefused when the peer is of another cluster, or is not the broker that is known by its
-   * id
-   */
-  check({ nodeId, clusterId, diskId }: BrokerIdentity, own: BrokerIdentity): void {
+  /** @throws HandshakeRefused when the peer is of another cluster, or has the id of this broker */
+  checkCluster({ nodeId, clusterId, recoveries, recoveryId }: BrokerIdentity, own: BrokerIdentity): void {
     if (clusterId !== '' && own.clusterId !== '' && clusterId !== own.clusterId) {
       throw new HandshakeRefused(
         'cluster',
         `it belongs to cluster ${clusterId}, and this broker to ${own.clusterId}: check --voters on both`,
       )
     }
+    if (recoveries === own.recoveries && recoveryId !== own.recoveryId) {
+      throw new HandshakeRefused(
+        'cluster',
+        'it was recovered separately from this broker, so their logs differ: empty the data folders of one side',
+      )
+    }
     if (nodeId === own.nodeId) {
       throw new HandshakeRefused('node', `it has node id ${nodeId}, too: give each broker an id of its own`)
     }
-    const known = this.diskIdOf(nodeId)
-    if (known !== null && known !== diskId) {
-      throw new HandshakeRefused(
-        'disk',
-        `it comes with disk ${diskId}, and is known with disk ${known}: ` +
-          'a broker that lost its data needs a new id',
-      )
-    }
+  }
+
+  /**
+   * Only the controller gives a new disk an epoch above that of the old one, so such a disk is accepted before the
+   * image names it.
+   * @throws HandshakeRefused when the peer may have lost what it has promised, or has missed a recovery
+   */
+  checkDisk({ nodeId, diskId, diskEpoch, recoveries }: BrokerIdentity, own: BrokerIdentity): void {
+    const refuse = (problem: string) =>
+      new HandshakeRefused('disk', `${problem}; its own log says how it continues`)
+    if (recoveries < own.recoveries)
+      throw refuse('it has not taken part in the last recovery of this cluster')
+    if (recoveries > own.recoveries) throw refuse('its cluster was recovered without this broker')
+    const known = this.#diskOf(nodeId)
+    if (known === null) return
+    if (known.diskId !== diskId && diskEpoch <= known.diskEpoch)
+      throw refuse(`it comes with disk ${diskId}, and is known with disk ${known.diskId}`)
+    if (diskEpoch < known.diskEpoch) throw refuse('its data folder is an older copy')
   }
 
   /** The peer has completed a handshake. Before this, none of its messages is delivered. */
-  identified({ nodeId, diskId, level }: BrokerIdentity): void {
+  identified({ nodeId, diskId, diskEpoch, level }: BrokerIdentity): void {
     if (!this.isKnown(nodeId)) return
-    if (this.diskIdOf(nodeId) === null) this.#learnedDisks.set(nodeId, diskId)
-    this.#inbox.identify(nodeId, diskId, level)
+    const known = this.#diskOf(nodeId)
+    if (known === null || (known.diskId !== diskId && known.diskEpoch < diskEpoch))
+      this.#learnedDisks.set(nodeId, { diskId, diskEpoch })
+    if (this.diskIdOf(nodeId) === diskId) this.#inbox.identify(nodeId, diskId, level)
+  }
+
+  #diskOf(id: number): PeerDisk | null {
+    const { diskId = null, diskEpoch = 0 } = this.#peers.get(id) ?? {}
+    return this.#learnedDisks.get(id) ?? (diskId === null ? null : { diskId, diskEpoch })
+  }
+
+  /** Whether the learned disk is newer than what the cluster's image says of this peer. */
+  #knowsBetter({ id, diskId, diskEpoch = 0 }: Peer): boolean {
+    const learned = this.#learnedDisks.get(id)
+    return learned !== undefined && (diskId === null || learned.diskEpoch > diskEpoch)
   }
 }

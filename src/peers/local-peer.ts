@@ -1,6 +1,6 @@
 import type { PeerSecret } from '../io/secret-file.ts'
 import type { Random } from '../io/world.ts'
-import { type BrokerIdentity, HandshakeRefused, type PeerAddress } from './handshake.ts'
+import { type BrokerIdentity, type ConnectionKind, HandshakeRefused, type PeerAddress } from './handshake.ts'
 import type { KnownPeers } from './known-peers.ts'
 
 /** The feature levels of this broker (machines/cluster/features.ts). */
@@ -13,12 +13,13 @@ export interface LocalLevels {
   readonly requiredLevel: number
 }
 
+/** The data folder, whose identity changes when the broker joins a cluster and when it starts. */
+export interface LocalFolder {
+  readonly identity: Omit<BrokerIdentity, 'level' | 'maxLevel'>
+}
+
 export interface LocalPeerOptions {
-  readonly nodeId: number
-  /** A uuid that was created with the data folder. */
-  readonly diskId: string
-  /** '' until the cluster has formed. */
-  readonly clusterId: () => string
+  readonly folder: LocalFolder
   readonly levels: LocalLevels
   /** The secret that all brokers of the cluster share; null for none. */
   readonly secret: PeerSecret | null
@@ -43,13 +44,17 @@ export class LocalPeer {
   }
 
   get identity(): BrokerIdentity {
-    const { nodeId, diskId, clusterId, levels } = this.#options
-    return { nodeId, diskId, clusterId: clusterId(), level: levels.level, maxLevel: levels.maxLevel }
+    const { folder, levels } = this.#options
+    const { nodeId, clusterId, diskId, diskEpoch, recoveries, recoveryId } = folder.identity
+    const { level, maxLevel } = levels
+    return { nodeId, clusterId, diskId, diskEpoch, recoveries, recoveryId, level, maxLevel }
   }
 
   /** @throws HandshakeRefused when a broker with this identity may not connect */
-  check(peer: BrokerIdentity): void {
-    this.#options.knownPeers.check(peer, this.identity)
+  check(peer: BrokerIdentity, kind: ConnectionKind): void {
+    const { knownPeers } = this.#options
+    knownPeers.checkCluster(peer, this.identity)
+    if (kind !== 'admission') knownPeers.checkDisk(peer, this.identity)
     const { requiredLevel } = this.#options.levels
     if (peer.maxLevel >= requiredLevel) return
     throw new HandshakeRefused(

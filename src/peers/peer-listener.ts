@@ -90,19 +90,17 @@ export class PeerListener implements InboundConnectionOwner {
   /** Peers that connected while they were unknown may be known now. */
   identifyPeers(): void {
     for (const { handshake } of this.#connections) {
-      if (handshake !== null) this.#options.knownPeers.identified(handshake.identity)
+      if (handshake !== null && handshake.kind !== 'admission')
+        this.#options.knownPeers.identified(handshake.identity)
     }
   }
 
   hasConnectionFrom(peer: number): boolean {
-    for (const { handshake } of this.#connections) if (handshake?.identity.nodeId === peer) return true
-    return false
+    return this.#connectionsOf(peer).length > 0
   }
 
   disconnect(peer: number, reason: string): void {
-    for (const connection of this.#connections) {
-      if (connection.handshake?.identity.nodeId === peer) connection.destroy(reason)
-    }
+    for (const connection of this.#connectionsOf(peer)) connection.destroy(reason)
   }
 
   restartTimeouts(nowMs: number): void {
@@ -131,9 +129,10 @@ export class PeerListener implements InboundConnectionOwner {
     knownPeers.identified(identity)
     // A peer opens a connection again only when the one before is broken, whether this side has noticed that
     // or not.
-    for (const other of this.#connections) {
-      if (other === connection || other.handshake?.identity.nodeId !== nodeId) continue
-      if (other.handshake.kind === kind) other.destroy('the peer has connected again')
+    for (const other of this.#connectionsOf(nodeId)) {
+      const isReplaced =
+        other.handshake?.kind === kind || other.handshake?.identity.diskId !== identity.diskId
+      if (other !== connection && isReplaced) other.destroy('the peer has connected again')
     }
     owner.peerHeard(nodeId, address)
   }
@@ -191,6 +190,13 @@ export class PeerListener implements InboundConnectionOwner {
       const level = isExpectedElsewhere ? 'error' : 'warn'
       events.reportLimited(subject, { level, event: 'peer.refused', message, remote })
     }
+  }
+
+  /** A broker that asks for admission is not the peer with its id. */
+  #connectionsOf(peer: number): InboundConnection[] {
+    return [...this.#connections].filter(
+      ({ handshake }) => handshake?.identity.nodeId === peer && handshake.kind !== 'admission',
+    )
   }
 
   #accept(connection: Connection): void {

@@ -8,6 +8,7 @@
  *   message-codec.ts, message-sections.ts                  Raft messages as frames
  *   handshake.ts, proof.ts, local-peer.ts, known-peers.ts  who may connect
  *   forwarding.ts        further connections, which carry Kafka requests
+ *   admission-call.ts    a connection for one request of a broker that is no peer yet
  *   forwarded-connections.ts  closes those when the peer is lost
  *
  * A connection carries the messages and requests of the broker that has opened it, and the responses to them.
@@ -38,12 +39,13 @@ import type { PeerSecret } from '../io/secret-file.ts'
 import type { Connection, Timer, World } from '../io/world.ts'
 import type { BrokerHeartbeat } from '../replica/broker-heartbeats.ts'
 import type { Outbox, PeerMessage } from '../replica/outbox.ts'
+import { callForAdmission } from './admission-call.ts'
 import type { DialOutcome } from './dial-outcome.ts'
 import { beginForwarded, type Forwarding, type ForwardingTarget } from './forwarding.ts'
 import type { PeerAddress } from './handshake.ts'
 import type { PeerRequestHandler } from './inbound-connection.ts'
 import { KnownPeers, type Peer } from './known-peers.ts'
-import { type LocalLevels, LocalPeer } from './local-peer.ts'
+import { type LocalFolder, type LocalLevels, LocalPeer } from './local-peer.ts'
 import { PeerConnections, type PeerConnectionsOwner } from './peer-connections.ts'
 import { eventIntervalMs, type PeerEvent } from './peer-event.ts'
 import type { PeerInbox } from './peer-inbox.ts'
@@ -52,11 +54,7 @@ import type { PeerSettings } from './settings.ts'
 
 export interface PeerNetworkOptions {
   readonly world: Pick<World, 'clock' | 'net' | 'random' | 'buffers'>
-  readonly nodeId: number
-  /** A uuid that was created with the data folder. */
-  readonly diskId: string
-  /** '' until the cluster has formed. */
-  readonly clusterId: () => string
+  readonly folder: LocalFolder
   readonly levels: LocalLevels
   /** The secret that all brokers of the cluster share; null for none. */
   readonly secret: PeerSecret | null
@@ -90,22 +88,21 @@ export class PeerNetwork implements Outbox, Forwarding, PeerConnectionsOwner, Pe
   readonly #local: LocalPeer
   readonly #listener: PeerListener
   readonly #connections = new Map<number, PeerConnections>()
+  readonly #admissionCalls = new AbortController()
   readonly #checkMs: number
   #timer: Timer | null = null
   #checkDueMs = 0
   #isClosed = false
 
   constructor(options: PeerNetworkOptions) {
-    const { world, nodeId, diskId, clusterId, levels, secret, settings, inbox, onEvent } = options
+    const { world, folder, levels, secret, settings, inbox, onEvent } = options
     const { clock, random } = world
     this.#options = options
     this.#events = new EventLimiter({ clock, onEvent, countMax: 1, intervalMs: eventIntervalMs })
     this.#knownPeers = new KnownPeers(inbox)
     const knownPeers = this.#knownPeers
     this.#local = new LocalPeer({
-      nodeId,
-      diskId,
-      clusterId,
+      folder,
       levels,
       secret,
       frameBytesMax: settings.frameBytesMax,
@@ -139,7 +136,7 @@ export class PeerNetwork implements Outbox, Forwarding, PeerConnectionsOwner, Pe
   /** Connects to these peers, and disconnects from all others. */
   setPeers(peers: readonly Peer[]): void {
     assert(!this.#isClosed, 'peers are set before the network closes')
-    const others = peers.filter(({ id }) => id !== this.#options.nodeId)
+    const others = peers.filter(({ id }) => id !== this.#options.folder.identity.nodeId)
     const unchanged = others.filter((peer) => !this.#knownPeers.hasOtherDisk(peer)).map(({ id }) => id)
     for (const id of this.#connections.keys()) if (!unchanged.includes(id)) this.#disconnect(id)
     this.#knownPeers.set(others)
@@ -177,6 +174,22 @@ export class PeerNetwork implements Outbox, Forwarding, PeerConnectionsOwner, Pe
    */
   handle(kind: number, handler: PeerRequestHandler, { allowUnknownPeers = false } = {}): void {
     this.#listener.handle(kind, handler, allowUnknownPeers)
+  }
+
+  /**
+   * Sends `peerCalls.admit` to whichever broker has this address.
+   * @throws Refused with the error of that broker; Faulted('net')
+   */
+  async callForAdmission(address: PeerAddress, payload: Buffer): Promise<Buffer> {
+    const { world, settings } = this.#options
+    const { host, port } = address
+    const connection = await world.net.connect({ host, port, timeoutMs: settings.connectTimeoutMs })
+    return await callForAdmission(connection, {
+      world,
+      local: this.#local,
+      payload,
+      signal: this.#admissionCalls.signal,
+    })
   }
 
   isUnsupportedBy(peer: number): boolean {
@@ -234,6 +247,7 @@ export class PeerNetwork implements Outbox, Forwarding, PeerConnectionsOwner, Pe
     if (this.#isClosed) return
     this.#isClosed = true
     this.#timer?.cancel()
+    this.#admissionCalls.abort()
     await this.#listener.stopListening()
     const closing = [...this.#connections.values()].map((connections) => connections.close())
     await Promise.all([...closing, this.#listener.closeConnections()])

@@ -293,15 +293,16 @@ export class Leader<Entries> implements Role<Entries> {
     // to.
     this.#catchUp?.advanced(from, reply.durable, this.#state.log.end, nowMs)
     if (!hasAdvanced) return
+    if (reply.durable >= (this.#state.catchingUp.get(from) ?? Infinity)) this.#state.catchingUp.delete(from)
     this.#maybeCommit()
     this.#transfer.advanced(from)
   }
 
   #conflict(from: number, reply: Conflict, nowMs: number): void {
     if (!this.#replication.conflict(from, reply, nowMs)) return
-    // The follower has lost entries that it had reported as durable. If it votes, it is no longer counted
-    // . If it does not, nothing relied on it: its replica may have been removed and created again.
-    if (isVoter(this.#state.membership, from)) this.#state.setDiskMismatch(from, true)
+    // The follower has lost entries that it had reported as durable. If it votes, it counts again when it
+    // has caught up. If it does not, nothing relied on it: its replica may have been created again.
+    if (isVoter(this.#state.membership, from)) this.#state.catchingUp.set(from, this.#state.log.end)
     this.diskMismatchChanged(from)
   }
 

@@ -199,7 +199,7 @@ export class Raft<Entries> implements Transitions {
         if (role instanceof Leader) role.setObservers(event.observers, event.nowMs)
         break
       case 'diskMismatch':
-        if (this.#state.hasDiskMismatch(event.peer) === event.hasDiskMismatch) break
+        if (!event.hasDiskMismatch && !this.#state.hasDiskMismatch(event.peer)) break
         this.#state.setDiskMismatch(event.peer, event.hasDiskMismatch)
         if (role instanceof Leader) role.diskMismatchChanged(event.peer)
         break
@@ -347,6 +347,7 @@ export class Raft<Entries> implements Transitions {
   #become(role: Role<Entries>): void {
     // A quiesce promise is about one role in one epoch.
     if (this.hasQuiescePromise) this.#state.endSession()
+    this.#state.catchingUp.clear()
     this.#role = role
   }
 }

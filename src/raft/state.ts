@@ -34,6 +34,8 @@ export class State<Entries> {
    * not campaign.
    */
   isInstalling = false
+  /** On the leader: the voters that have lost entries, and the position at which each counts again. */
+  readonly catchingUp = new Map<number, number>()
   readonly #hasLostLog: boolean
   readonly #areBallotsDelayed: () => boolean
   readonly #membershipsIn: (entries: Entries) => readonly PlacedMembership[]
@@ -120,10 +122,11 @@ export class State<Entries> {
    * counted (R-32).
    */
   hasDiskMismatch(peer: number): boolean {
-    return this.#diskMismatches.has(peer)
+    return this.#diskMismatches.has(peer) || this.catchingUp.has(peer)
   }
 
   setDiskMismatch(peer: number, hasDiskMismatch: boolean): void {
+    this.catchingUp.delete(peer)
     if (hasDiskMismatch) this.#diskMismatches.add(peer)
     else this.#diskMismatches.delete(peer)
   }

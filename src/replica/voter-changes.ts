@@ -93,8 +93,9 @@ export class VoterChanges {
     for (const { peer, hasDiskMismatch } of this.#disks.changes()) {
       this.#driver.step({ type: 'diskMismatch', peer, hasDiskMismatch })
       if (!hasDiskMismatch) continue
-      const message = `voter ${peer} has another disk than it had, so its votes and copies do not count`
-      member.report('error', 'replica.voter.estranged', message)
+      const message = `voter ${peer} has a new disk, so it does not count until it is added again`
+      // The controller has reported the disk once for all quorums.
+      member.report('debug', 'replica.voter.estranged', message)
     }
   }
 
@@ -106,7 +107,11 @@ export class VoterChanges {
       member.report('warn', 'replica.voter.estranged', `${loss}, which flush.messages above 1 allows`)
       this.#driver.step({ type: 'diskMismatch', peer, hasDiskMismatch: false })
     } else {
-      member.report('error', 'replica.voter.estranged', `${loss}, so its votes and copies do not count`)
+      member.report(
+        'error',
+        'replica.voter.estranged',
+        `${loss}: check its disk, and whether its data folder is an older copy. It counts again when it has caught up`,
+      )
     }
   }
 }

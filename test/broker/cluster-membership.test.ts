@@ -127,7 +127,7 @@ t.test('a cluster keeps its id and its records when all brokers restart', async 
   }
 })
 
-t.test('a broker with a wiped disk is refused under its old id, and no record is lost', async (t) => {
+t.test('a broker with a wiped disk waits for a majority with its data, and no record is lost', async (t) => {
   const brokers = await Brokers.start(t, 3)
   await brokers
     .client()
@@ -137,11 +137,10 @@ t.test('a broker with a wiped disk is refused under its old id, and no record is
   await brokers.client().producer().send({ topic: 'orders', value: 'held by one and two' })
   await brokers.stopOne(2)
   brokers.wipe(2)
-  const giveUp = new AbortController()
-  const starting = brokers.start(2, { signal: giveUp.signal })
+  const starting = brokers.start(2)
   await brokers.until(() => brokers.eventsOf(1, 'peer.refused').length > 0)
   t.match(brokers.eventsOf(1, 'peer.refused')[0], {
-    message: /is known with disk .* a broker that lost its data needs a new id/,
+    message: /is known with disk/,
   })
   await brokers.start(3)
   const read: string[] = []
@@ -150,8 +149,7 @@ t.test('a broker with a wiped disk is refused under its old id, and no record is
     break
   }
   t.same(read, ['held by one and two'])
-  giveUp.abort()
-  await t.rejects(starting, { name: 'Refused' })
+  await t.resolves(starting)
 })
 
 t.test('a controller with a wiped disk is refused even by one that has lost the cluster log', async (t) => {

@@ -42,6 +42,7 @@ t.test('the help texts', async (t) => {
     ['cluster', 'transfer-leadership'],
     ['cluster', 'decommission'],
     ['cluster', 'upgrade'],
+    ['cluster', 'recover'],
     ['log'],
   ]
   const texts: string[] = []

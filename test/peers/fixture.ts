@@ -1,4 +1,5 @@
 /** The part of a broker that talks to others: its network, and a replica host where a test needs one. */
+import { type FolderIdentity, newIdentity } from '../../src/broker/storage/identity.ts'
 import { Settings } from '../../src/config/settings.ts'
 import type { Clock, Net } from '../../src/io/world.ts'
 import { FilePool } from '../../src/log/files/file-pool.ts'
@@ -67,6 +68,7 @@ export interface NodeOptions {
   readonly net: Net
   readonly address?: string
   readonly diskId?: string
+  readonly standing?: Partial<Pick<FolderIdentity, 'diskEpoch' | 'recoveries' | 'recoveryId'>>
   readonly clusterId?: string
   readonly secret?: string
   /** What an earlier release makes of the secret's file; `secret` by default. */
@@ -97,10 +99,14 @@ export class Node {
     this.diskId = options.diskId ?? diskIdOf(id)
     this.network = new PeerNetwork({
       world: { clock, net, random: new SeededRandom(id), buffers: new PoisonedBuffers() },
-      nodeId: id,
-      diskId: this.diskId,
+      folder: {
+        identity: {
+          ...newIdentity(id, this.diskId, []),
+          clusterId: options.clusterId ?? clusterId,
+          ...options.standing,
+        },
+      },
       levels: { level: maxLevel, maxLevel, requiredLevel: 1 },
-      clusterId: () => options.clusterId ?? clusterId,
       secret:
         secret === undefined
           ? null

@@ -19,6 +19,8 @@ export const peerPort = 9093
 
 export interface MachineOptions {
   readonly nodeId: number
+  /** That of the node id by default. */
+  readonly host?: string
   /** The ids of the brokers that are the initial controllers. */
   readonly voters: readonly number[]
   readonly clock: VirtualClock
@@ -43,6 +45,8 @@ export class Machine {
   syncMaxMs = 4
   /** The newest feature level that the next process supports. */
   featureLevelMax = Infinity
+  /** The next process starts with `--join` and these brokers, instead of `--voters`. */
+  join: readonly number[] = []
   /** When the process went on after its last pause, whose time does not count for elections. */
   resumedMs = -Infinity
   /** Replaces operations of the disk by faults while it is set. */
@@ -62,7 +66,7 @@ export class Machine {
     this.#options = options
     this.#device = new PausableQueue(options.clock)
     this.nodeId = options.nodeId
-    this.host = hostOf(options.nodeId)
+    this.host = options.host ?? hostOf(options.nodeId)
     this.dataDir = `/srv/${this.host}/data`
     this.#deviceRandom = options.random.fork('device')
     this.#disk = this.#newDisk()
@@ -113,12 +117,14 @@ export class Machine {
         buffers: new PoisonedBuffers(),
       },
       peer: { host: this.host, port: peerPort },
-      voters: voters.map((id) => ({ id, host: hostOf(id), port: peerPort })),
+      voters: (this.join.length > 0 ? [] : voters).map((id) => ({ id, host: hostOf(id), port: peerPort })),
+      join: this.join.map((id) => ({ host: hostOf(id), port: peerPort })),
     }
     try {
       const broker = await startBroker(options)
       if (!isAlive()) return await never()
       this.#broker = broker
+      void broker.retired.then(() => isAlive() && this.kill())
       onStateChange(`n${this.nodeId} serves`)
       return null
     } catch (error) {
@@ -182,6 +188,11 @@ export class Machine {
   /** Other programs leave so much of the disk; null: they remove their files. */
   fillDisk(leftBytes: number | null): void {
     this.#disk.fill(leftBytes)
+  }
+
+  /** Makes durable what a test has written to the disk. */
+  syncDisk(): void {
+    this.#disk.syncAll()
   }
 
   get freeBytes(): number {

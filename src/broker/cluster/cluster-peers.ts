@@ -7,9 +7,11 @@ import { Refused } from '../../base/errors.ts'
 import type { PeerSecret } from '../../io/secret-file.ts'
 import type { Net } from '../../io/world.ts'
 import type { ClusterState } from '../../machines/cluster/state.ts'
+import type { Peer } from '../../peers/known-peers.ts'
 import type { PeerNetwork } from '../../peers/peer-network.ts'
 import { peerCalls } from '../../protocol/peer/call-kinds.ts'
 import type { Replica } from '../../replica/replica.ts'
+import type { DataFolder } from '../storage/data-folder.ts'
 import type { Voter } from '../storage/identity.ts'
 import type { PeerCalls } from './peer-calls.ts'
 
@@ -47,6 +49,7 @@ export interface ClusterPeersOptions {
   readonly network: PeerNetwork | null
   /** The controllers that the cluster began with, at their present addresses. */
   readonly voters: readonly Voter[]
+  readonly folder: Pick<DataFolder, 'identity'>
   readonly image: Readonly<ClusterState>
   /** The replica of the cluster's log. */
   readonly replica: Replica
@@ -93,14 +96,19 @@ export class ClusterPeers {
 
   /** The brokers that may lead the cluster. */
   controllers(): readonly number[] {
-    const { replica, voters } = this.#options
-    return replica.voters.length > 0 ? replica.voters : voters.map(({ id }) => id)
+    const { replica, voters, folder, nodeId } = this.#options
+    if (replica.voters.some((id) => id !== nodeId && this.isAlive(id))) return replica.voters
+    // A log that has not caught up may name only controllers that are gone.
+    const named = [...voters, ...folder.identity.seeds].map(({ id }) => id).filter((id) => id >= 0)
+    const connected = this.addresses().flatMap(({ id }) => (id !== nodeId && this.isAlive(id) ? [id] : []))
+    return [...new Set([...(replica.voters.length > 0 ? replica.voters : named), ...connected])]
   }
 
   /** Says why this broker finds no leader of the cluster, as far as it can tell. */
   describeMissingController(): string {
     const controllers = this.controllers().filter((id) => id !== this.#options.nodeId)
     const unreachable = controllers.filter((id) => !this.isAlive(id))
+    if (controllers.length === 0) return 'it knows none yet (see cluster.admission.waits)'
     if (unreachable.length === 0)
       return `it is connected to controllers ${controllers.join(', ')}, and none of them leads yet`
     return `there is no connection to controllers ${unreachable.join(', ')} (see peer.unreachable and peer.refused above)`
@@ -130,19 +138,30 @@ export class ClusterPeers {
    * Connects to the brokers that the image names, and to no others. Returns the ids of the registered ones.
    */
   reconcile(): number[] {
-    const { network, image, nodeId, voters } = this.#options
+    const { network, image, nodeId } = this.#options
     if (network === null) return []
-    const peers = new Map<number, { id: number; host: string; port: number; diskId: string | null }>()
-    for (const { id, host, port, diskId = null } of voters) {
-      if (!image.retired.has(id)) peers.set(id, { id, host, port, diskId })
-    }
-    for (const { id, peerHost, peerPort, diskId } of image.brokers.values()) {
-      const voter = peers.get(id)
-      if (voter !== undefined) peers.set(id, { ...voter, diskId })
-      else if (peerHost !== null) peers.set(id, { id, host: peerHost, port: peerPort, diskId })
-    }
-    network.setPeers([...peers.values()])
+    network.setPeers(this.addresses())
     return [...image.brokers.keys()].filter((id) => id !== nodeId)
+  }
+
+  /** Repeats all handshakes. */
+  reconnect(): void {
+    this.#options.network?.setPeers([])
+    this.reconcile()
+  }
+
+  /** All brokers that are known, this one included. The address in `voters` comes first, then the registered one. */
+  addresses(): Peer[] {
+    const { image, voters, folder } = this.#options
+    const peers = new Map<number, Peer>()
+    for (const { id, host, port, diskId = null } of [...folder.identity.seeds, ...voters]) {
+      if (id >= 0 && !image.retired.has(id)) peers.set(id, { id, host, port, diskId })
+    }
+    for (const { id, peerHost, peerPort, diskId, diskEpoch = 0 } of image.brokers.values()) {
+      const { host, port } = voters.find((voter) => voter.id === id) ?? { host: peerHost, port: peerPort }
+      if (host !== null) peers.set(id, { id, host, port, diskId, diskEpoch })
+    }
+    return [...peers.values()]
   }
 
   /** Announces to all others that this broker stops. One that is not reached notices by itself. */

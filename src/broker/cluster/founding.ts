@@ -90,13 +90,12 @@ export class Founding {
   #reportRefusal(peer: number): void {
     const { folder, onEvent } = this.#options
     onEvent({
-      level: 'error',
+      level: 'warn',
       event: 'cluster.founding.refused',
       message:
         `controller ${peer} knows this broker with another disk, so the cluster exists and ${folder.path} has lost ` +
-        'its content. This broker does not found a new cluster: give it its data folder back. A broker with a new id ' +
-        'can replace it only while a majority of the controllers have their data (see "No recovery yet" in ' +
-        'docs/operations.md). To start over instead, empty the data folders of all controllers',
+        'its content. This broker founds no new cluster. It rejoins when a majority of the controllers with their data ' +
+        'have admitted it; without such a majority, see docs/recovery.md',
       peer,
     })
   }

@@ -76,7 +76,8 @@ export async function openClusterLog(options: ClusterLogOptions): Promise<Cluste
 function remedyFor(folder: DataFolder): string {
   const path = folder.partitionFolder(clusterLogName)
   const advice = folder.acceptedLosses.advice(clusterLogName)
-  if (!isOnlyController(folder)) return `restore ${path} from a backup. ${advice}`
+  if (!isOnlyController(folder))
+    return `move the whole data folder away and start with an empty one, which the other brokers fill. ${advice}`
   const remedy =
     `put the original files of ${path} back, restore the whole data folder from a backup, or move it away and ` +
     'start with a new one'
@@ -86,11 +87,15 @@ function remedyFor(folder: DataFolder): string {
 
 async function open(options: ClusterLogOptions): Promise<ClusterLog> {
   const { clock, folder, settings, nodeId, replicas, follower, onEvent } = options
+  if (folder.inventory.wasOnReplacedDisk(clusterLogName)) {
+    if (folder.hasFiles(clusterLogName)) await folder.setAside(clusterLogName, clock.now())
+    await folder.inventory.replace(clusterLogName)
+  }
   checkPresence(folder)
-  const { voters } = folder.identity
+  const { voters, seeds } = folder.identity
   const replica = await replicas.open({
     name: clusterLogName,
-    voters: voters.length === 0 ? [nodeId] : voters.map(({ id }) => id),
+    voters: voters.length + seeds.length === 0 ? [nodeId] : voters.map(({ id }) => id),
     disks: new Map(
       voters.flatMap(({ id, diskId }): [number, string][] => (diskId === undefined ? [] : [[id, diskId]])),
     ),
@@ -100,7 +105,7 @@ async function open(options: ClusterLogOptions): Promise<ClusterLog> {
     reservedBytes,
   })
   replica.onChange(reportFault(options))
-  if (replica.voters.length > 1) replica.onChange(reportLeader(options))
+  if (!isOnlyController(folder) || replica.voters.length > 1) replica.onChange(reportLeader(options))
   const executor = await Executor.open({
     machine: cluster,
     replica,
@@ -125,17 +130,19 @@ async function open(options: ClusterLogOptions): Promise<ClusterLog> {
 function checkPresence(folder: DataFolder): void {
   const { clusterId } = folder.identity
   if (clusterId === '' || folder.hasFiles(clusterLogName)) return
+  // The inventory knows whether the log of an admitted broker has had files.
+  if (folder.inventory.isRejoining(clusterLogName)) return
   const mayRefetch = !isOnlyController(folder)
   if (mayRefetch && folder.acceptedLosses.endOffsetMin(clusterLogName) !== undefined) return
   throw new DataFolderRefused(
     `the data folder ${folder.path} belongs to cluster ${clusterId}, and the cluster's own log is missing: ` +
       `restore ${folder.partitionFolder(clusterLogName)}, or move the whole folder away and start with a new one` +
-      (mayRefetch ? ` under a new node id. ${folder.acceptedLosses.advice(clusterLogName)}` : ''),
+      (mayRefetch ? `. ${folder.acceptedLosses.advice(clusterLogName)}` : ''),
   )
 }
 
 function isOnlyController({ identity }: DataFolder): boolean {
-  return identity.voters.every(({ id }) => id === identity.nodeId)
+  return identity.seeds.length === 0 && identity.voters.every(({ id }) => id === identity.nodeId)
 }
 
 /** Reports each leader of the cluster, because topics and brokers cannot change without one. */

@@ -7,6 +7,7 @@ import type { Clock } from '../../io/world.ts'
 import type { ClusterState } from '../../machines/cluster/state.ts'
 import type { Replica } from '../../replica/replica.ts'
 import type { ClusterPeers } from '../cluster/cluster-peers.ts'
+import type { DataFolder } from '../storage/data-folder.ts'
 
 /** One replica of a log as its leader knows it. Times are of the wall clock; -1 means never. */
 export interface QuorumReplicaState {
@@ -30,7 +31,11 @@ export interface ClusterQuorumOptions {
   readonly replica: Replica
   readonly image: Readonly<ClusterState>
   readonly peers: Pick<ClusterPeers, 'isAlive'>
+  readonly folder: Pick<DataFolder, 'identity'>
 }
+
+/** A broker that asks to be promoted has the whole log already. */
+const promotionMs = 5000
 
 export class ClusterQuorum {
   readonly #options: ClusterQuorumOptions
@@ -53,13 +58,14 @@ export class ClusterQuorum {
   }
 
   /**
-   * Removes a broker from the voters. Another broker that is alive takes its place, if there is one.
+   * Removes a broker from the voters, or gives up the place that was kept for it. Another broker that is alive takes
+   * that place, if there is one.
    * @throws Refused as Replica.changeVoters; INVALID_REQUEST when no voter would be left
    */
   async removeVoter(id: number): Promise<void> {
     const { replica, image, peers } = this.#options
     const { voters } = replica
-    if (!voters.includes(id)) return
+    if (!voters.includes(id) && !this.#keptPlaces().includes(id)) return
     const others = voters.filter((voter) => voter !== id)
     const successor = [...image.brokers.keys()].find(
       (broker) => broker !== id && !voters.includes(broker) && peers.isAlive(broker),
@@ -68,6 +74,37 @@ export class ClusterQuorum {
     if (wanted.length === 0)
       throw new Refused('INVALID_REQUEST', `broker ${id} is the last one of its cluster`)
     await replica.changeVoters(wanted)
+  }
+
+  /** Removes a broker from the voters until it asks to be promoted. @throws Refused as Replica.changeVoters */
+  async demote(id: number): Promise<void> {
+    const { replica } = this.#options
+    // A promotion that waits for the old disk would never end.
+    replica.cancelVoterChange()
+    await replica.changeVoters(replica.voters.filter((voter) => voter !== id))
+  }
+
+  /**
+   * Adds a broker to the voters when it has caught up, if there are fewer than the cluster began with.
+   * @throws Refused as Replica.changeVoters
+   */
+  async promote(id: number): Promise<void> {
+    const { replica, image, folder, clock } = this.#options
+    await replica.confirmLeadership()
+    const voters = replica.voters.filter((voter) => voter !== id && !image.retired.has(voter))
+    const taken = voters.length + this.#keptPlaces().filter((kept) => kept !== id).length
+    if (!replica.voters.includes(id) && taken >= folder.identity.voters.length) return
+    // A broker that fails meanwhile must not block all later changes.
+    const timer = clock.setTimer(promotionMs, () => replica.cancelVoterChange())
+    await replica.changeVoters([...voters, id]).finally(() => timer.cancel())
+  }
+
+  /** The first controllers that are registered and do not vote, as far as the voters are too few. */
+  #keptPlaces(): number[] {
+    const { replica, image, folder } = this.#options
+    const first = folder.identity.voters.map(({ id }) => id)
+    const missing = first.filter((id) => image.brokers.has(id) && !replica.voters.includes(id))
+    return missing.slice(0, Math.max(0, first.length - replica.voters.length))
   }
 
   /** @throws Refused NOT_LEADER_OR_FOLLOWER unless this broker leads the cluster */

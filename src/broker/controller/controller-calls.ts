@@ -46,7 +46,7 @@ export const commandCall: PeerCall<ForwardedCommand, CommandResponse> = {
 export interface ControllerCallTargets {
   readonly image: Readonly<ClusterState>
   readonly clusterLog: ClusterLog
-  readonly quorum: Pick<ClusterQuorum, 'describe'>
+  readonly quorum: Pick<ClusterQuorum, 'describe' | 'promote'>
   readonly membership: Pick<Controller, 'unregisterBroker'>
 }
 
@@ -69,6 +69,7 @@ export function serveControllerCalls(calls: Pick<PeerCalls, 'serve'>, targets: C
     await replica.confirmLeadership()
     return quorum.describe()
   })
+  calls.serve(peerCalls.promote, (_request, from) => quorum.promote(from))
   calls.serve(peerCalls.unregister, async ({ id }) => {
     await membership.unregisterBroker(id)
     return { offset: replica.highWatermark }

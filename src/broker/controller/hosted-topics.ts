@@ -148,6 +148,17 @@ export class HostedTopics {
     })
   }
 
+  /** Opens a replica again, as the only voter of its quorum. */
+  continueAlone(partition: Partition): Promise<void> {
+    const { topic, index } = partition
+    return this.#enqueue(topic.name, async () => {
+      if (partition.isClosed) return
+      this.#closeMachine(topic, index)
+      await this.#options.partitions.reopenAsOnlyVoter(partition)
+      await this.#open(topic)
+    })
+  }
+
   /** Opens all partitions again that went offline because the disk was full. */
   diskHasRoom(): void {
     const { partitions } = this.#options

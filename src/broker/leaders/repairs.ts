@@ -13,7 +13,7 @@
  * Until the voters are changed, the replica answers no message of the quorum: it has forgotten its votes and
  * acknowledgements, and must neither repeat nor contradict them. The other voters must be a majority without
  * it, so a partition of fewer than three replicas cannot be repaired this way, and its damaged replica stays
- * offline.
+ * offline, unless its whole disk was replaced (continue-alone.ts).
  *
  * The removal takes precedence over a reassignment, which may be waiting for this very replica. The reassignment
  * then copies the log to it as to any new replica.
@@ -28,6 +28,7 @@ import { haveSameMembers } from '../../raft/membership.ts'
 import type { Replica } from '../../replica/replica.ts'
 import type { Leaders } from '../cluster/leaders.ts'
 import type { PeerCalls } from '../cluster/peer-calls.ts'
+import type { Commands } from '../controller/commands.ts'
 import type { HostedTopics } from '../controller/hosted-topics.ts'
 import type { HostedPartitions } from '../partitions/hosted-partitions.ts'
 import type { Partition } from '../partitions/partition.ts'
@@ -43,10 +44,11 @@ export interface RepairsOptions {
   readonly partitions: Pick<HostedPartitions, 'get'>
   readonly topics: Pick<HostedTopics, 'quarantine' | 'recreate'>
   readonly lostReplicas: Pick<LostReplicas, 'of' | 'clear'>
-  readonly inventory: Pick<Inventory, 'isRejoining'>
+  readonly inventory: Pick<Inventory, 'isRejoining' | 'wasOnReplacedDisk'>
   readonly acceptedLosses: Pick<AcceptedLosses, 'advice'>
   readonly leaders: Pick<Leaders, 'leaderOf'>
   readonly calls: Pick<PeerCalls, 'serve' | 'call'>
+  readonly commands: Pick<Commands, 'catchUp'>
   readonly onEvent: (event: BrokerEvent) => void
 }
 
@@ -86,8 +88,9 @@ export class Repairs {
    * for that.
    */
   repair(topic: Topic, index: number, fault: Faulted): boolean {
-    if ((topic.placements[index]?.length ?? 0) < repairableReplicasMin) return false
     const key = keyOf(topic.id, index)
+    const replicasMin = this.#options.inventory.wasOnReplacedDisk(key) ? 2 : repairableReplicasMin
+    if ((topic.placements[index]?.length ?? 0) < replicasMin) return false
     if (this.#rejoining.has(key)) this.#rejoining.set(key, fault)
     else this.#begin(topic, index, () => this.#repair(topic, index, fault))
     return true
@@ -137,7 +140,13 @@ export class Repairs {
    * @throws Refused when this broker does not lead, when another change of the voters is under way, or when
    *   `from` should have no replica
    */
-  async restore(from: number, topicId: string, index: number, isLost: boolean): Promise<void> {
+  async restore(
+    from: number,
+    topicId: string,
+    index: number,
+    isLost: boolean,
+    isImageCurrent = false,
+  ): Promise<void> {
     const topic = this.#options.image.topics.byId(topicId)
     if (topic === undefined) throw new Refused('UNKNOWN_TOPIC_ID')
     const replica = this.#options.partitions.get(topicId, index)?.replica
@@ -159,10 +168,18 @@ export class Repairs {
       replica.cancelVoterChange()
       await replica.changeVoters(voters.filter((id) => id !== from))
     } else if (!voters.includes(from)) {
-      // Either another replica is missing too, or the image is older than the quorum.
-      if (!haveSameMembers(others, voters))
+      if (!voters.every((id) => others.includes(id)))
         throw new Refused('REASSIGNMENT_IN_PROGRESS', 'the voters are others than planned')
-      this.#add(topic, index, replica, placement)
+      if (isImageCurrent || haveSameMembers(others, voters))
+        return this.#add(
+          topic,
+          index,
+          replica,
+          placement.filter((id) => id === from || voters.includes(id)),
+        )
+      // Either another replica is missing too, or the image is older than the quorum.
+      await this.#options.commands.catchUp()
+      await this.restore(from, topicId, index, isLost, true)
     }
   }
 
@@ -212,13 +229,15 @@ export class Repairs {
   }
 
   async #repair(topic: Topic, index: number, fault: Faulted): Promise<void> {
-    const { topics, acceptedLosses, onEvent } = this.#options
+    const { topics, inventory, acceptedLosses, onEvent } = this.#options
     const partition = `${topic.name}-${index}`
     await this.#transferLeadership(topic, index)
     const path = await this.#retryOnShortage(topic, index, () => topics.quarantine(topic, index))
     if (path === undefined) return
+    const isDiskReplaced = inventory.wasOnReplacedDisk(keyOf(topic.id, index))
     onEvent({
-      level: 'error',
+      // One event has reported the disk as a whole.
+      level: isDiskReplaced ? 'debug' : 'error',
       event: 'partition.quarantined',
       message:
         `${partition} is damaged or incomplete here, and does not vote until it is restored from a majority of ` +
@@ -231,6 +250,7 @@ export class Repairs {
     for (;;) {
       if (this.#isClosed || !this.#isPlaced(topic, index)) return
       if (await this.#request(topic, index, true)) break
+      if (isDiskReplaced) await this.#releaseOtherHalf(topic, index)
       await this.#pauses.wait(retryMs)
     }
     await this.#retryOnShortage(topic, index, () => topics.recreate(topic, index))
@@ -310,6 +330,15 @@ export class Repairs {
     }
   }
 
+  async #releaseOtherHalf({ id: topicId, placements }: Topic, index: number): Promise<void> {
+    const { nodeId, calls } = this.#options
+    const [other, ...more] = placements[index]?.filter((id) => id !== nodeId) ?? []
+    if (other === undefined || more.length > 0) return
+    await calls.call(other, peerCalls.continueAlone, { topicId, index }).catch((error: unknown) => {
+      if (!(error instanceof Refused)) throw error
+    })
+  }
+
   #isPlaced({ id }: Topic, index: number): boolean {
     const { image, nodeId } = this.#options
     return image.topics.byId(id)?.placements[index]?.includes(nodeId) === true
@@ -344,14 +373,14 @@ export class Repairs {
     while (replica.isReady && clock.monotonic() < endMs) await this.#pauses.wait(transferPollMs)
   }
 
-  #add(topic: Topic, index: number, replica: Replica, placement: readonly number[]): void {
+  #add(topic: Topic, index: number, replica: Replica, voters: readonly number[]): void {
     const key = keyOf(topic.id, index)
     if (this.#adding.get(key) === replica) return
     this.#adding.set(key, replica)
     const done = (): void => void this.#adding.delete(key)
     // After a refusal (leadership was lost, or a reassignment has begun) the missing replica sends its
     // request again.
-    replica.changeVoters(placement).then(done, (error: unknown) => {
+    replica.changeVoters(voters).then(done, (error: unknown) => {
       done()
       if (!(error instanceof Refused)) throw error
     })

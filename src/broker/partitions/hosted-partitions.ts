@@ -54,6 +54,8 @@ interface Hosted {
   partition: Partition | null
   /** The reason for which it is offline. */
   fault: Faulted | null
+  /** See `ReplicaOptions`. */
+  readonly onlyVoterEpoch?: number | undefined
 }
 
 /**
@@ -131,10 +133,17 @@ export class HostedPartitions {
     return opened.flatMap((partition) => partition ?? [])
   }
 
-  #openOnce(topic: Topic, index: number): Promise<Partition | null> {
+  #openOnce(topic: Topic, index: number, onlyVoterEpoch?: number): Promise<Partition | null> {
     const found = this.#hosted.get(topic.id, index)
     if (found !== undefined) return found.opening
-    const hosted: Hosted = { topic, index, opening: Promise.resolve(null), partition: null, fault: null }
+    const hosted: Hosted = {
+      topic,
+      index,
+      opening: Promise.resolve(null),
+      partition: null,
+      fault: null,
+      onlyVoterEpoch,
+    }
     this.#hosted.set(topic.id, index, hosted)
     hosted.opening = this.#open(hosted).catch((error: unknown) => {
       this.#failed(hosted, error)
@@ -181,7 +190,7 @@ export class HostedPartitions {
     }
   }
 
-  async #openReplica({ topic, index }: Hosted, settings: TopicSettings): Promise<Replica> {
+  async #openReplica({ topic, index, onlyVoterEpoch }: Hosted, settings: TopicSettings): Promise<Replica> {
     const { nodeId, image, replicas } = this.#options
     assert(topic.placements[index] !== undefined, 'a partition that is opened has a placement')
     const voters = votersAtOpen(topic, index, nodeId)
@@ -194,6 +203,7 @@ export class HostedPartitions {
       wasReassigned: !haveSameMembers(voters, topic.placements[index]),
       settings,
       hasMachine: hasMachine(topic.name),
+      onlyVoterEpoch,
     })
   }
 
@@ -248,6 +258,11 @@ export class HostedPartitions {
   async reset(topic: Topic, index: number): Promise<void> {
     await this.takeOffline(topic, index)
     this.#hosted.delete(topic.id, index)
+  }
+
+  async reopenAsOnlyVoter({ topic, index, replica }: Partition): Promise<void> {
+    await this.reset(topic, index)
+    await this.#openOnce(topic, index, replica.epoch + 1)
   }
 
   /**

@@ -14,6 +14,7 @@ import { requireImage } from '../../log/recovery/missing-files.ts'
 import { hasHiddenDamage, type SalvageOptions, salvageLog } from '../../log/recovery/salvage.ts'
 import { type LogMemory, openLog } from '../../log/segmented-log.ts'
 import { WriteOffload } from '../../log/write-offload.ts'
+import { forceOnlyVoter } from '../../replica/force-voters.ts'
 import type { Replica } from '../../replica/replica.ts'
 import type { ReplicaHost } from '../../replica/replica-host.ts'
 import type { DataFolder } from '../storage/data-folder.ts'
@@ -50,6 +51,8 @@ export interface ReplicaOptions {
   readonly hasMachine: boolean
   /** Room on the disk that the log keeps for itself, so that it can be written when the disk is full. */
   readonly reservedBytes?: number
+  /** This broker becomes the only voter, from this epoch on. */
+  readonly onlyVoterEpoch?: number | undefined
 }
 
 export class LocalReplicas {
@@ -194,6 +197,8 @@ export class LocalReplicas {
     const isFounder = !isReplacement && !(options.wasReassigned === true && inventory.hasLostLog(name))
     try {
       if (hasMachine) requireImage({ disk: this.#options.world.disk, folder }, log.start)
+      const epoch = options.onlyVoterEpoch
+      if (epoch !== undefined) await forceOnlyVoter(log, { ...this.#options.folder.identity, epoch })
       await inventory.adopt(name)
       return await this.#options.host.open({
         name,

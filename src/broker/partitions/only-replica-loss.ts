@@ -22,8 +22,8 @@ export function checkAcceptable(
   if (settings.cleanupPolicy === 'snapshot' && !isEndKnown && endOffsetMin === 0) {
     throw new Faulted(
       'bytes',
-      'the end of the log is unknown, and new records below the offset of a snapshot would be deleted. Write the ' +
-        "next offset into the accept-loss file: at least 1, and at least the newest snapshot's (lograft snapshot list)",
+      'the end of the log is unknown, and new records below the offset of a snapshot would be deleted. Name the ' +
+        "next offset with --next-offset of `lograft log repair`, or in the accept-loss file: at least 1, and at least the newest snapshot's (lograft snapshot list)",
     )
   }
 }

@@ -10,15 +10,19 @@
  *     damaged/                         folders of damaged replicas: moved aside for an operator to examine
  *     forgotten/                       one file for each replica that has lost its log (lost-replicas.ts)
  *     refused-by-<node id>             that controller knows this broker with a different disk (cluster/founding.ts)
+ *     fenced                           the cluster was recovered without this broker (admission/admission.ts)
+ *     recovery.json                    `lograft cluster recover` has not finished here (recovery/cluster-recovery.ts)
  *     accept-loss-<topic id>-<index>   created by an operator (accepted-losses.ts)
  */
 import type { Disk, World } from '../../io/world.ts'
+import { anyNode } from '../../protocol/peer/handshake.ts'
 import { AcceptedLosses } from './accepted-losses.ts'
+import { fenceFolder } from './fence.ts'
 import {
   DataFolderRefused,
   type FolderIdentity,
+  newIdentity,
   readIdentity,
-  unrecordedLevel,
   type Voter,
   writeIdentity,
 } from './identity.ts'
@@ -56,6 +60,7 @@ export class DataFolder {
 
   /**
    * @param voters the controllers that a new folder remembers
+   * @param join the addresses of `--join`, with which a new folder founds no cluster
    * @throws DataFolderRefused when the folder is in use, damaged, or belongs to another node or version;
    *   Faulted
    */
@@ -65,6 +70,7 @@ export class DataFolder {
     nodeId: number,
     freshUuid: () => string,
     voters: readonly Voter[] = [],
+    join: readonly Omit<Voter, 'id'>[] = [],
   ): Promise<DataFolder> {
     const { disk } = world
     await makeFolder(disk, `${path}/partitions`)
@@ -82,8 +88,13 @@ export class DataFolder {
           `the data folder ${path} belongs to node ${found.nodeId}, and this broker was started as node ${nodeId}`,
         )
       }
-      const founders = found?.voters ?? []
-      const isAlone = founders.length === 0 && found !== null && found.clusterId !== ''
+      const isAlone =
+        found !== null && found.clusterId !== '' && found.voters.length + found.seeds.length === 0
+      if (isAlone && join.length > 0) {
+        throw new DataFolderRefused(
+          `the data folder ${path} holds a cluster of its own, and cannot join another: omit --join, or start with an empty folder`,
+        )
+      }
       if (isAlone && voters.some(({ id }) => id !== nodeId)) {
         throw new DataFolderRefused(
           `the data folder ${path} was begun by a broker on its own, and --voters names others: let those join this one ` +
@@ -104,17 +115,15 @@ export class DataFolder {
             'this folder, or write it again (see "Missing files" in docs/operations.md)',
         )
       }
-      const identity = found ?? {
-        nodeId,
-        diskId: freshUuid(),
-        clusterId: '',
-        voters,
-        featureLevel: unrecordedLevel,
-      }
-      if (found === null) {
-        await inventory.create()
-        await writeIdentity(disk, path, identity)
-      }
+      let identity = found ?? newIdentity(nodeId, freshUuid(), voters)
+      if (identity.clusterId === '' && join.length > 0)
+        identity = {
+          ...identity,
+          voters: [],
+          seeds: join.map(({ host, port }) => ({ id: anyNode, host, port })),
+        }
+      if (found === null) await inventory.create()
+      if (identity !== found) await writeIdentity(disk, path, identity)
       disk.mkdir(`${path}/deleted`)
       return new DataFolder(world, path, lock, identity, inventory)
     } catch (error) {
@@ -154,6 +163,19 @@ export class DataFolder {
     await this.#changeIdentity({ ...this.#identity, featureLevel })
   }
 
+  /** Unlike the other changes, this one is visible only when it is durable. @throws Faulted */
+  async storeIdentity(change: Partial<FolderIdentity>): Promise<void> {
+    const write = async (): Promise<void> => {
+      const before = this.#identity
+      await writeIdentity(this.#disk, this.path, { ...before, ...change })
+      const isCurrent = this.#identity === before
+      this.#identity = { ...this.#identity, ...change }
+      if (isCurrent) this.#stored = this.#identity
+    }
+    this.#writing = this.#writing.then(write, write)
+    await this.#writing
+  }
+
   async #changeIdentity(identity: FolderIdentity): Promise<void> {
     this.#identity = identity
     const write = async (): Promise<void> => {
@@ -166,8 +188,21 @@ export class DataFolder {
     await this.#writing
   }
 
+  /** Makes every later start fail. Resolves with the error of these starts. @throws Faulted */
+  fence(): Promise<DataFolderRefused> {
+    return fenceFolder(this.#disk, this.path)
+  }
+
   partitionFolder(name: string): string {
     return `${this.path}/partitions/${name}`
+  }
+
+  /** The replicas that have a folder here, or should have one. @throws Faulted */
+  replicaNames(): string[] {
+    const isFolder = (name: string) => this.#disk.stat(this.partitionFolder(name))?.isFolder === true
+    return [
+      ...new Set([...this.#disk.list(`${this.path}/partitions`).filter(isFolder), ...this.inventory.names()]),
+    ].sort()
   }
 
   hasPartition(name: string): boolean {

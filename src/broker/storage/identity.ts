@@ -1,7 +1,7 @@
 /**
  * identity.json says to which node, disk and cluster a data folder belongs, as Kafka's meta.properties does.
  * It is written when the folder is created, when the broker joins its cluster, when it first meets the other
- * controllers, and when the feature level changes.
+ * controllers, when the feature level changes, and at each start in a cluster.
  */
 import { putUuid } from '../../base/uuid.ts'
 import type { Disk } from '../../io/world.ts'
@@ -19,6 +19,10 @@ export interface FolderIdentity {
    * (R-32).
    */
   readonly diskId: string
+  /** See `BrokerIdentity` in peers/handshake.ts for these three. */
+  readonly diskEpoch: number
+  readonly recoveries: number
+  readonly recoveryId: string
   /** '' until this broker has joined a cluster for the first time. */
   readonly clusterId: string
   /**
@@ -26,6 +30,8 @@ export interface FolderIdentity {
    * broker.
    */
   readonly voters: readonly Voter[]
+  /** The brokers of the cluster when it admitted this one, which needs them until its image has caught up. */
+  readonly seeds: readonly Voter[]
   /** The feature level of the data in the folder. From level 3 on, releases that do not support it refuse it. */
   readonly featureLevel: number
 }
@@ -80,8 +86,31 @@ export function readIdentity(disk: Disk, folder: string): FolderIdentity | null 
   if (typeof diskId !== 'string' || !putUuid(Buffer.alloc(16), 0, diskId))
     throw damaged(path, "its 'diskId' is no uuid")
   if (typeof clusterId !== 'string') throw damaged(path, "its 'clusterId' is missing")
-  return { nodeId: nodeId as number, diskId, clusterId, voters: votersIn(fields.voters, path), featureLevel }
+  const { diskEpoch = 0, recoveries = 0, recoveryId = '' } = fields
+  if (!isCount(diskEpoch)) throw damaged(path, "its 'diskEpoch' is not an integer")
+  if (!isCount(recoveries) || typeof recoveryId !== 'string')
+    throw damaged(path, "its 'recoveries' or 'recoveryId' is invalid")
+  const addresses = { voters: votersIn(fields.voters, path), seeds: votersIn(fields.seeds, path) }
+  return {
+    nodeId: nodeId as number,
+    diskId,
+    diskEpoch,
+    recoveries,
+    recoveryId,
+    clusterId,
+    featureLevel,
+    ...addresses,
+  }
 }
+
+/** The identity of a new data folder. */
+export function newIdentity(nodeId: number, diskId: string, voters: readonly Voter[]): FolderIdentity {
+  const standing = { diskEpoch: 0, recoveries: 0, recoveryId: '' }
+  return { nodeId, diskId, ...standing, clusterId: '', voters, seeds: [], featureLevel: unrecordedLevel }
+}
+
+const isCount = (field: unknown): field is number =>
+  typeof field === 'number' && Number.isInteger(field) && field >= 0 && field < 2 ** 31
 
 function votersIn(field: unknown, path: string): Voter[] {
   if (field === undefined) return []
@@ -98,9 +127,15 @@ function votersIn(field: unknown, path: string): Voter[] {
 
 /** Durable when it resolves. A crash before that leaves the earlier file. @throws Faulted */
 export async function writeIdentity(disk: Disk, folder: string, identity: FolderIdentity): Promise<void> {
-  const { nodeId, diskId, clusterId, voters, featureLevel } = identity
-  const version = versionAt(featureLevel)
-  const text = `${JSON.stringify({ version, featureLevel, nodeId, diskId, clusterId, voters }, null, 2)}\n`
+  const { nodeId, diskId, diskEpoch, recoveries, recoveryId, clusterId, voters, seeds, featureLevel } =
+    identity
+  const fields = {
+    ...{ version: versionAt(featureLevel), featureLevel, nodeId, diskId, clusterId, voters },
+    ...(diskEpoch > 0 && { diskEpoch }),
+    ...(recoveries > 0 && { recoveries, recoveryId }),
+    ...(seeds.length > 0 && { seeds }),
+  }
+  const text = `${JSON.stringify(fields, null, 2)}\n`
   const temporary = `${pathIn(folder)}.new`
   disk.remove(temporary)
   const file = disk.open(temporary, 'create')

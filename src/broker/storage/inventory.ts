@@ -6,6 +6,7 @@
  *     <topic id>-<index> vote      it has stored a ballot
  *     <topic id>-<index> rejoin    it replaces a lost replica, and is no founding voter
  *     <topic id>-<index> lost      an operator has accepted its loss: it is no candidate while its log is empty
+ *     <topic id>-<index> replaced  it was on a disk that has been replaced: any files here are outdated
  *     complete                     no line above is missing
  *
  * A line is added after its file is durable, and deleted before the file is. So no crash leaves a line without
@@ -31,6 +32,7 @@ export interface PlacedReplica {
 export const rollbackSentinel = 'inventory-is-current'
 
 const complete = 'complete'
+const words = [...requirableFiles, 'rejoin', 'lost', 'replaced']
 
 export class Inventory {
   readonly path: string
@@ -47,7 +49,7 @@ export class Inventory {
   }
 
   get isEmpty(): boolean {
-    return this.#names().size === 0
+    return this.names().size === 0
   }
 
   /** Begins the inventory of a new data folder. @throws Faulted */
@@ -66,8 +68,22 @@ export class Inventory {
     }
   }
 
+  lists(name: string): boolean {
+    return words.some((word) => this.#lines.has(`${name} ${word}`))
+  }
+
   isRejoining(name: string): boolean {
     return this.#lines.has(`${name} rejoin`)
+  }
+
+  wasOnReplacedDisk(name: string): boolean {
+    return this.#lines.has(`${name} replaced`)
+  }
+
+  /** @throws Faulted */
+  async replaceDisk(lost: readonly string[]): Promise<void> {
+    for (const name of lost) this.#lines.add(`${name} replaced`)
+    await this.#lines.flush()
   }
 
   hasLostLog(name: string): boolean {
@@ -79,6 +95,8 @@ export class Inventory {
    * @throws Faulted 'bytes' when the folder or the ballot of a replica is missing
    */
   check(name: string): void {
+    if (this.wasOnReplacedDisk(name))
+      throw new Faulted('bytes', 'this broker has started with an empty disk or an older copy of its data')
     const required = this.requiredFiles(name)
     if (!requirableFiles.some((file) => required.has(file))) return
     const folder = this.#folderOf(name)
@@ -107,7 +125,7 @@ export class Inventory {
   async replace(name: string): Promise<void> {
     this.#lines.add(`${name} rejoin`)
     await this.#lines.flush()
-    for (const file of requirableFiles) this.#lines.delete(`${name} ${file}`)
+    for (const word of [...requirableFiles, 'replaced']) this.#lines.delete(`${name} ${word}`)
     await this.#lines.flush()
   }
 
@@ -115,7 +133,7 @@ export class Inventory {
   async acceptLoss(name: string): Promise<void> {
     this.#lines.add(`${name} lost`)
     await this.#lines.flush()
-    for (const word of [...requirableFiles, 'rejoin']) this.#lines.delete(`${name} ${word}`)
+    for (const word of [...requirableFiles, 'rejoin', 'replaced']) this.#lines.delete(`${name} ${word}`)
     await this.#lines.flush()
   }
 
@@ -143,7 +161,7 @@ export class Inventory {
     const sentinel = `${this.#dataFolder}/deleted/${rollbackSentinel}`
     const isCurrent = !mayRollBack || this.#disk.stat(sentinel) !== null
     const wasLost = isCurrent && !this.#lines.has(complete)
-    for (const name of this.#names()) {
+    for (const name of this.names()) {
       const replica = placed.get(name)
       // An older release does not delete the lines of a replica that it removes.
       if (replica === undefined || (!isCurrent && replica.mayBeReplacement)) this.#delete(name)
@@ -171,13 +189,10 @@ export class Inventory {
 
   /** Returns whether the replica had any line. */
   #delete(name: string): boolean {
-    return (
-      [...requirableFiles, 'rejoin', 'lost'].filter((word) => this.#lines.delete(`${name} ${word}`)).length >
-      0
-    )
+    return words.filter((word) => this.#lines.delete(`${name} ${word}`)).length > 0
   }
 
-  #names(): Set<string> {
+  names(): Set<string> {
     const lines = this.#lines.values().filter((line) => line !== complete)
     return new Set(lines.map((line) => line.slice(0, line.indexOf(' '))))
   }

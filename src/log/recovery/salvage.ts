@@ -60,6 +60,11 @@ export async function hasHiddenDamage(options: SalvageOptions): Promise<boolean>
   return await withSalvage(options, (salvage) => salvage.hasHiddenDamage())
 }
 
+/** What `salvageLog` would give up. The log must not be open. @throws Faulted */
+export async function planSalvage(options: SalvageOptions): Promise<Loss> {
+  return await withSalvage(options, (salvage) => salvage.plan())
+}
+
 /**
  * The log must not be open.
  * @param check is called before anything is given up, and throws to prevent that

@@ -14,13 +14,15 @@ type Command<T extends ClusterCommand['type']> = Extract<ClusterCommand, { type:
 
 export function registerBroker(state: Readonly<ClusterState>, command: Command<'registerBroker'>) {
   const { type, freshClusterId, ...broker } = command
-  const { id, diskId, maxLevel } = broker
+  const { id, maxLevel } = broker
   if (id < 0) throw new Refused('INVALID_REQUEST', `the node id ${id} is negative`)
   const known = state.brokers.get(id)
-  if (known !== undefined && known.diskId !== diskId) {
+  if (known !== undefined && isOutdated(known, broker)) {
+    const problem = `broker ${id} is registered with another disk (${known.diskId}), or with newer data`
+    if (isEnabled(state, 'diskReplacement')) throw new Refused('STALE_BROKER_EPOCH', problem)
     throw new Refused(
       'DUPLICATE_BROKER_REGISTRATION',
-      `broker ${id} is registered with another disk (${known.diskId}); a broker that lost its data needs a new id`,
+      `${problem}; a broker that lost its data needs a new id`,
     )
   }
   if (state.retired.has(id)) {
@@ -46,8 +48,25 @@ export function registerBroker(state: Readonly<ClusterState>, command: Command<'
   return { changes, reply: { clusterId } }
 }
 
+type BrokerDisk = Pick<RegisteredBroker, 'diskId' | 'diskEpoch'>
+
+/** Whether a broker with this disk may have lost votes or records that it has acknowledged. */
+export function isOutdated(known: BrokerDisk, { diskId, diskEpoch = 0 }: BrokerDisk): boolean {
+  return diskId !== known.diskId || diskEpoch < (known.diskEpoch ?? 0)
+}
+
+/** The old disk may have stored the next epoch without registering it, so the new one skips that. */
+export function replaceDisk(state: Readonly<ClusterState>, { id, freshDiskId }: Command<'replaceDisk'>) {
+  const known = state.brokers.get(id)
+  const diskEpoch = (known?.diskEpoch ?? 0) + 2
+  const changes: ClusterChange[] =
+    known === undefined ? [] : [{ type: 'brokerRegistered', ...known, diskId: freshDiskId, diskEpoch }]
+  return { changes, reply: { diskEpoch } }
+}
+
 function isSame(known: RegisteredBroker, broker: RegisteredBroker): boolean {
   return (
+    (known.diskEpoch ?? 0) === (broker.diskEpoch ?? 0) &&
     known.host === broker.host &&
     known.port === broker.port &&
     known.rack === broker.rack &&

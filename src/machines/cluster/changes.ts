@@ -19,6 +19,7 @@ export type ClusterChange =
       readonly type: 'brokerRegistered'
       readonly id: number
       readonly diskId: string
+      readonly diskEpoch?: number
       readonly host: string
       readonly port: number
       readonly rack: string | null
@@ -80,6 +81,7 @@ export const brokerShape = {
   /** Tagged fields, which releases below level 3 skip. */
   maxLevel: int16.tag(0),
   endpoints: array({ name: string, protocol: string, host: string, port: int32 }).tag(1),
+  diskEpoch: int32.tag(2),
 } as const
 export const topicShape = {
   name: string,

@@ -8,7 +8,13 @@ import type { Decision, Machine, Token } from '../machine.ts'
 import { alterQuotas } from '../security/alter-quotas.ts'
 import { createAcls, deleteAcls } from './acls.ts'
 import { applyClusterChange } from './apply.ts'
-import { allocateProducerIds, alterBrokerConfigs, registerBroker, retireBroker } from './brokers.ts'
+import {
+  allocateProducerIds,
+  alterBrokerConfigs,
+  registerBroker,
+  replaceDisk,
+  retireBroker,
+} from './brokers.ts'
 import { type ClusterChange, clusterChanges } from './changes.ts'
 import type { ClusterCommand, ClusterReplies } from './commands.ts'
 import { checkQuotasEnabled, finalizeLevel } from './features.ts'
@@ -72,6 +78,8 @@ function outcome(state: Readonly<ClusterState>, command: ClusterCommand): Outcom
       return reassignPartition(state, command)
     case 'finishReassignment':
       return finishReassignment(state, command)
+    case 'replaceDisk':
+      return replaceDisk(state, command)
     case 'retireBroker':
       return retireBroker(state, command)
     case 'finalizeLevel':

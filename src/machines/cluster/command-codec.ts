@@ -146,6 +146,12 @@ const commands = changeCodec<Exclude<ClusterCommand, { type: 'idle' }>>({
     fromWire: same,
   },
   retireBroker: { kind: 10, layout: layout({ id: int32 }, v0), toWire: same, fromWire: same },
+  replaceDisk: {
+    kind: 20,
+    layout: layout({ id: int32, freshDiskId: uuid }, v0),
+    toWire: same,
+    fromWire: same,
+  },
   finalizeLevel: {
     kind: 11,
     layout: layout({ level: int16, validateOnly: bool }, v0),
@@ -190,6 +196,7 @@ const replies = {
   allocateProducerIds: layout({ first: int64, count: int32 }, v0),
   reassignPartition: nothing,
   finishReassignment: nothing,
+  replaceDisk: layout({ diskEpoch: int32 }, v0),
   retireBroker: nothing,
   finalizeLevel: nothing,
 } as const

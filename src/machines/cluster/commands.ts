@@ -12,6 +12,7 @@ export type ClusterCommand =
       readonly type: 'registerBroker'
       readonly id: number
       readonly diskId: string
+      readonly diskEpoch?: number
       readonly host: string
       readonly port: number
       readonly rack: string | null
@@ -23,6 +24,7 @@ export type ClusterCommand =
       /** Becomes the cluster's id when the cluster has none yet. */
       readonly freshClusterId: string
     }
+  | { readonly type: 'replaceDisk'; readonly id: number; readonly freshDiskId: string }
   | {
       readonly type: 'createTopic'
       readonly name: string
@@ -135,6 +137,7 @@ export type ClusterReplies = {
   allocateProducerIds: { readonly first: number; readonly count: number }
   reassignPartition: null
   finishReassignment: null
+  replaceDisk: { readonly diskEpoch: number }
   retireBroker: null
   finalizeLevel: null
   idle: null

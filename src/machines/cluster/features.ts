@@ -15,6 +15,8 @@ import type { ClusterState } from './state.ts'
 /** The lowest level at which each feature may be used. A level that has been released never changes. */
 export const featureLevels = {
   acls: 3,
+  /** Disks have epochs, and a broker with a new disk keeps its id. */
+  diskReplacement: 3,
   finalizedLevels: 3,
   scramCredentials: 3,
   /** Every broker serves the call `discardLeftover`, so a reassignment waits for its response. */

@@ -35,6 +35,8 @@ export interface RegisteredBroker {
   readonly id: number
   /** Generated with the data folder: a broker whose disk was wiped has another one. */
   readonly diskId: string
+  /** Rises with each start and each new disk, from feature level 3 on. Absent: 0. */
+  readonly diskEpoch?: number
   readonly host: string
   readonly port: number
   readonly rack: string | null

@@ -13,6 +13,11 @@ const partition = { topicId: uuid, index: int32 }
 /** Times are milliseconds since 1970; -1: never. */
 const quorumReplica = struct({ id: int32, logEndOffset: int64, lastFetchMs: int64, lastCaughtUpMs: int64 })
 
+const peerAddress = struct({ id: int32, host: string, port: int32 })
+
+/** The outcomes of `peerCalls.admit`; broker/admission/admission-desk.ts explains them. */
+export const admissionOutcomes = ['redirected', 'member', 'replaced', 'outdated', 'fenced'] as const
+
 export const peerCalls = {
   /** To all brokers: the partitions that the sender leads and serves. */
   leaders: peerCall({
@@ -55,6 +60,37 @@ export const peerCalls = {
    * that has replaced it.
    */
   restore: peerCall({ kind: 7, timeoutMs: 5000, request: { ...partition, isLost: bool } }),
+
+  /** To any broker, on an admission connection: whether and how the sender may take part in the cluster. */
+  admit: {
+    ...peerCall({
+      kind: 80,
+      timeoutMs: 5000,
+      request: { diskId: uuid, diskEpoch: int32, recoveries: int32, hasCluster: bool, mayReplace: bool },
+      response: {
+        /** An index of `admissionOutcomes`. */
+        outcome: int8,
+        leaderId: int32,
+        clusterId: string,
+        recoveries: int32,
+        recoveryId: string,
+        /** The controllers that the cluster began with, and all of its present brokers. */
+        voters: array(peerAddress),
+        brokers: array(peerAddress),
+        /** The sender's disk from now on, and the replicas that it has lost with the old one. */
+        diskId: uuid,
+        diskEpoch: int32,
+        lostReplicas: array(partition),
+      },
+    }),
+    allowUnknownPeers: true,
+  },
+
+  /** To the controller: make the sender a controller again. Responds when it is one, or when none is missing. */
+  promote: peerCall({ kind: 81, timeoutMs: 30_000, request: {} }),
+
+  /** To the other replica of a partition of two: the sender's disk was replaced, so continue as the only voter. */
+  continueAlone: peerCall({ kind: 82, timeoutMs: 10_000, request: partition }),
 
   /**
    * To the leader of a partition: append a batch if the log ends at an offset. Responds when it is committed. Only

@@ -20,15 +20,22 @@ const allVersions = { versions: [0, 0], flexible: 0 } as const
 
 /**
  * A broker opens two connections to each other broker, so that nothing large delays what is sent on the
- * control connection (R-28). Forwarded connections are opened on demand (envelope.ts).
+ * control connection (R-28). Forwarded connections are opened on demand (envelope.ts). An admission connection carries
+ * one request, of a broker that the others may not accept as a peer (broker/admission).
  */
-export const connectionKinds = { control: 0, data: 1, forwarded: 2 } as const
+export const connectionKinds = { control: 0, data: 1, forwarded: 2, admission: 3 } as const
+
+/** In `hello.to` of an admission connection: whichever broker has this address. */
+export const anyNode = -1
 
 /**
  * The feature level of the sender's cluster, and the highest that the sender supports. Releases below level 3
  * send neither: for them both equal the highest version of this protocol that they support.
  */
 const levels = { level: int16.tag(0), maxLevel: int16.tag(1) } as const
+
+/** See `BrokerIdentity` in peers/handshake.ts. Releases below level 3 send none of them. */
+const standing = { diskEpoch: int32.tag(3), recoveries: int32.tag(4), recoveryId: string.tag(5) } as const
 
 export const hello = layout(
   {
@@ -51,6 +58,7 @@ export const hello = layout(
     host: string.nullable,
     port: int32,
     ...levels,
+    ...standing,
   },
   { ...allVersions, name: 'hello' },
 )
@@ -66,6 +74,7 @@ export const welcome = layout(
     ...levels,
     /** Earlier releases take a forwarded connection for invalid bytes. */
     acceptsForwarded: bool.tag(2),
+    ...standing,
   },
   { ...allVersions, name: 'welcome' },
 )

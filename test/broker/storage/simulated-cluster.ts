@@ -70,6 +70,22 @@ export class SimulatedCluster {
     return machine
   }
 
+  /** Another machine with the id of a broker. Its events are those of node `-id`. */
+  impostorOf(id: number): Machine {
+    return new Machine({
+      nodeId: id,
+      host: `other${id}`,
+      voters: this.ids.slice(0, 3),
+      clock: this.clock,
+      net: this.net,
+      random: this.#random.fork(`impostor ${id}`),
+      settings: fast,
+      onEvent: (event) => this.events.push({ ...event, node: -id }),
+      onStateChange: () => {},
+      onProcessEnd: () => {},
+    })
+  }
+
   /** Starts these brokers, or all. @throws the error of one that refuses to start */
   async start(...ids: number[]): Promise<void> {
     const starts = (ids.length > 0 ? ids : this.ids).map(async (id) => {
@@ -161,6 +177,24 @@ export class SimulatedCluster {
         const partitions = topics.flatMap((topic) => topic.partitions)
         return partitions.every(
           ({ leader, inSync, replicas }) => leader >= 0 && inSync.length === replicas.length,
+        )
+      }),
+    )
+  }
+
+  /** Resolves when exactly these brokers are the controllers. */
+  async untilControllers(...ids: number[]): Promise<void> {
+    await this.withClient((client) =>
+      this.until(async () => {
+        const quorum = await client
+          .admin()
+          .describeQuorum()
+          .catch(() => null)
+        return (
+          quorum?.voters
+            .map(({ nodeId }) => nodeId)
+            .sort()
+            .join() === ids.join()
         )
       }),
     )

@@ -214,8 +214,9 @@ export const clusterBugs: readonly Bug[] = [
     ),
     edits: [
       edit('replica/voter-disks', '(this.#promised.get(peer) ?? disk) !== disk', 'false'),
-      edit('peers/known-peers', 'known !== null && known !== diskId', 'false'),
-      edit('machines/cluster/brokers', 'known !== undefined && known.diskId !== diskId', 'false'),
+      edit('peers/known-peers', 'known.diskId !== diskId && diskEpoch <= known.diskEpoch', 'false'),
+      edit('peers/known-peers', 'diskEpoch < known.diskEpoch', 'false'),
+      edit('machines/cluster/brokers', 'known !== undefined && isOutdated(known, broker)', 'false'),
       edit('raft/replication', 'reply.from <= progress.durableBefore', 'false'),
     ],
   },

@@ -1,0 +1,213 @@
+/**
+ * Asks the cluster on what terms this broker may take part, when it cannot simply register: it knows only the
+ * address of some broker, or a peer has refused its disk. A refusal is not authenticated and may come from an outdated
+ * image, so it is only the reason to ask. admission-desk.ts has the responses, and decision 44 the reasons.
+ */
+import { Faulted, Refused } from '../../base/errors.ts'
+import type { BrokerEvent } from '../../base/event.ts'
+import { formatHostPort } from '../../config/listeners.ts'
+import { EventLimiter } from '../../io/event-limiter.ts'
+import { Pauses } from '../../io/waiting.ts'
+import type { World } from '../../io/world.ts'
+import type { DialOutcome } from '../../peers/dial-outcome.ts'
+import type { PeerNetwork } from '../../peers/peer-network.ts'
+import { admissionOutcomes, peerCalls } from '../../protocol/peer/call-kinds.ts'
+import type { Address, ClusterPeers } from '../cluster/cluster-peers.ts'
+import { clusterLogName } from '../controller/cluster-log.ts'
+import { keyOf } from '../partitions/partition-table.ts'
+import type { DataFolder } from '../storage/data-folder.ts'
+import { DataFolderRefused } from '../storage/identity.ts'
+import type { AdmissionResponse } from './admission-desk.ts'
+
+/** The data folder has a new identity, with which the broker has to be opened again. */
+export class Admitted extends Error {
+  override name = 'Admitted'
+}
+
+export interface AdmissionOptions {
+  readonly nodeId: number
+  readonly world: Pick<World, 'clock'>
+  readonly folder: DataFolder
+  readonly network: Pick<PeerNetwork, 'callForAdmission'> | null
+  readonly peers: Pick<ClusterPeers, 'addresses'>
+  /** The addresses of `--join`. */
+  readonly join?: readonly Address[]
+  readonly onEvent: (event: BrokerEvent) => void
+  /** Called when a broker that is serving has to stop. */
+  readonly onRetired: () => void
+}
+
+const retryMs = 500
+/** A new broker usually registers within this time, with a controller that `--voters` names. */
+const registrationMs = 3000
+const reportEveryMs = 30_000
+
+export class Admission {
+  readonly #options: AdmissionOptions
+  readonly #pauses: Pauses
+  readonly #events: EventLimiter<BrokerEvent>
+  #phase: 'starting' | 'serving' | 'ended' = 'starting'
+  #isAsking = false
+  /** The attempt in flight. */
+  #attempt: Promise<unknown> = Promise.resolve()
+  /** Why the start cannot continue. */
+  #interruption: unknown = null
+  #onInterrupted: () => void = () => {}
+
+  constructor(options: AdmissionOptions) {
+    const { world, onEvent } = options
+    this.#options = options
+    this.#pauses = new Pauses(world.clock)
+    this.#events = new EventLimiter({ clock: world.clock, onEvent, countMax: 1, intervalMs: reportEveryMs })
+  }
+
+  /**
+   * Resolves with `registration`, unless the cluster's response ends the start first.
+   * @throws Admitted; DataFolderRefused when the cluster was recovered without this broker; Faulted
+   */
+  async guard(registration: Promise<void>): Promise<void> {
+    const { clusterId, seeds } = this.#options.folder.identity
+    if (clusterId === '' && seeds.length > 0) this.#begin(0)
+    await Promise.race([registration, new Promise<void>((resolve) => (this.#onInterrupted = resolve))])
+    await this.#attempt
+    if (this.#interruption !== null) throw this.#interruption
+    if (this.#phase === 'starting') this.#phase = 'serving'
+  }
+
+  /** An attempt to connect to another broker has ended. */
+  dialed(outcome: DialOutcome): void {
+    const { nodeId, clusterId, voters } = this.#options.folder.identity
+    const isNewcomer = clusterId === '' && !voters.some(({ id }) => id === nodeId)
+    if (outcome === 'diskRefused') this.#begin(this.#phase === 'starting' ? 0 : retryMs)
+    else if (outcome === 'acceptedByMember' && isNewcomer) this.#begin(registrationMs, 'starting')
+  }
+
+  close(): void {
+    this.#phase = 'ended'
+    this.#pauses.close()
+  }
+
+  /** @param during the phase after which there is no need to ask */
+  #begin(delayMs: number, during?: 'starting'): void {
+    if (this.#isAsking) return
+    this.#isAsking = true
+    void this.#askUntilDecided(delayMs, during).finally(() => (this.#isAsking = false))
+  }
+
+  async #askUntilDecided(delayMs: number, during?: 'starting'): Promise<void> {
+    for (let round = 0; ; round++) {
+      await this.#pauses.wait(round === 0 ? delayMs : retryMs)
+      if (this.#phase === 'ended' || this.#phase !== (during ?? this.#phase)) return
+      const attempt = this.#askAndObey(round)
+      this.#attempt = attempt
+      // While it serves, the next refusal is the next reason to ask.
+      if ((await attempt) || this.#phase === 'serving') return
+    }
+  }
+
+  /** Resolves with whether the cluster has decided. */
+  async #askAndObey(round: number): Promise<boolean> {
+    const response = await this.#askAnyBroker(round)
+    if (response === null || this.#phase === 'ended') return false
+    try {
+      await this.#obey(response)
+    } catch (error) {
+      this.#end(error)
+    }
+    return true
+  }
+
+  /** Every broker is asked, because one of them may know of a recovery that the others have missed. */
+  async #askAnyBroker(round: number): Promise<AdmissionResponse | null> {
+    const { nodeId, folder, peers, join = [] } = this.#options
+    const known = peers.addresses().filter(({ id }) => id !== nodeId)
+    const addresses = [...join, ...known, ...folder.identity.seeds.filter(({ id }) => id < 0)]
+    const hints = await Promise.all(addresses.map((address) => this.#ask(address, false)))
+    const decided = hints.filter((hint) => hint !== null)
+    const fence = decided.find((hint) => outcomeOf(hint) === 'fenced')
+    if (fence !== undefined) return fence
+    const newest = decided.filter(({ recoveries }) =>
+      decided.every((other) => other.recoveries <= recoveries),
+    )
+    const hint = newest.find((one) => outcomeOf(one) !== 'redirected') ?? newest[round % newest.length]
+    if (hint === undefined) return null
+    const controller = hint.brokers.find(({ id }) => id === hint.leaderId && id !== nodeId)
+    if (controller === undefined) return this.#wait('the cluster has no controller that leads', true)
+    const response = await this.#ask(controller, this.#phase === 'starting')
+    return response === null || outcomeOf(response) === 'redirected' ? null : response
+  }
+
+  async #ask(address: Address, mayReplace: boolean): Promise<AdmissionResponse | null> {
+    const { folder, network } = this.#options
+    const { diskId, diskEpoch, recoveries, clusterId } = folder.identity
+    const request = { diskId, diskEpoch, recoveries, hasCluster: clusterId !== '', mayReplace }
+    if (network === null || this.#phase === 'ended') return null
+    try {
+      const payload = await network.callForAdmission(address, peerCalls.admit.encodeRequest(request))
+      return peerCalls.admit.decodeResponse(payload, request)
+    } catch (error) {
+      if (!(error instanceof Refused || error instanceof Faulted)) throw error
+      const reason = error instanceof Refused ? error.detail : error.operation
+      return this.#wait(`${formatHostPort(address)}: ${reason}`)
+    }
+  }
+
+  #wait(reason: string, isLeaderless = false): null {
+    if (this.#phase !== 'starting') return null
+    const advice = isLeaderless
+      ? '. Start the other controllers; if a majority of them is lost, see `lograft cluster recover`'
+      : ''
+    const message = `this broker starts when its cluster has admitted it: ${reason}${advice}`
+    this.#events.reportLimited(reason, { level: 'warn', event: 'cluster.admission.waits', message })
+    return null
+  }
+
+  /** @throws the reason for which this broker cannot continue as it is */
+  async #obey(response: AdmissionResponse): Promise<void> {
+    const { nodeId, folder } = this.#options
+    switch (outcomeOf(response)) {
+      case 'fenced':
+        throw await folder.fence()
+      case 'outdated':
+        throw new DataFolderRefused(`another process has taken over the id ${nodeId} with a new disk`)
+      case 'replaced':
+        return await this.#adopt(response, true)
+      default:
+        if (folder.identity.clusterId === '') await this.#adopt(response, false)
+    }
+  }
+
+  /** The inventory comes first: with its old identity, a broker that crashes in between is refused again. */
+  async #adopt(response: AdmissionResponse, isReplaced: boolean): Promise<never> {
+    const { nodeId, folder, onEvent } = this.#options
+    const { clusterId, recoveries, recoveryId, diskId, diskEpoch, voters, brokers: seeds } = response
+    const lost = response.lostReplicas.map(({ topicId, index }) => keyOf(topicId, index))
+    if (isReplaced) await folder.inventory.replaceDisk([clusterLogName, ...lost])
+    else if (!voters.some(({ id }) => id === nodeId)) await folder.inventory.replace(clusterLogName)
+    await folder.storeIdentity({ clusterId, recoveries, recoveryId, diskId, diskEpoch, voters, seeds })
+    if (isReplaced) {
+      onEvent({
+        level: 'warn',
+        event: 'disk.replaced',
+        message:
+          `${folder.path} is empty or an older copy. Its ${lost.length} replicas are copied from the other brokers, and ` +
+          'each votes again when it has caught up; any old files are moved to damaged/',
+      })
+    }
+    throw new Admitted()
+  }
+
+  #end(error: unknown): void {
+    const { onEvent, onRetired } = this.#options
+    const wasServing = this.#phase === 'serving'
+    this.close()
+    this.#interruption = error
+    this.#onInterrupted()
+    if (!wasServing) return
+    if (!(error instanceof DataFolderRefused || error instanceof Faulted)) throw error
+    onEvent({ level: 'error', event: 'broker.fenced', message: `this broker stops: ${error.message}` })
+    onRetired()
+  }
+}
+
+const outcomeOf = ({ outcome }: AdmissionResponse) => admissionOutcomes[outcome]

@@ -1,0 +1,53 @@
+/** Asks for a place among the controllers, which is vacant after a disk was replaced or the cluster recovered. */
+import { Refused } from '../../base/errors.ts'
+import { Pauses } from '../../io/waiting.ts'
+import type { Clock } from '../../io/world.ts'
+import { UnsupportedCall } from '../../peers/unsupported-call.ts'
+import { peerCalls } from '../../protocol/peer/call-kinds.ts'
+import type { PeerCalls } from '../cluster/peer-calls.ts'
+import type { ClusterLog } from '../controller/cluster-log.ts'
+
+export interface PromotionOptions {
+  readonly nodeId: number
+  readonly clock: Clock
+  readonly clusterLog: Pick<ClusterLog, 'replica'>
+  readonly calls: Pick<PeerCalls, 'call'>
+}
+
+const retryMs = 200
+
+export class Promotion {
+  readonly #options: PromotionOptions
+  readonly #pauses: Pauses
+  #isClosed = false
+
+  constructor(options: PromotionOptions) {
+    this.#options = options
+    this.#pauses = new Pauses(options.clock)
+  }
+
+  /** To be called when the broker is registered, so that its log has caught up. */
+  async run(): Promise<void> {
+    while (!this.#isClosed && !(await this.#request())) await this.#pauses.wait(retryMs)
+  }
+
+  close(): void {
+    this.#isClosed = true
+    this.#pauses.close()
+  }
+
+  /** Resolves with whether there is nothing more to ask for. */
+  async #request(): Promise<boolean> {
+    const { nodeId, clusterLog, calls } = this.#options
+    const { voters, areVotersFinal, leaderId } = clusterLog.replica
+    if (voters.includes(nodeId) && areVotersFinal) return true
+    if (leaderId < 0) return false
+    try {
+      await calls.call(leaderId, peerCalls.promote, {})
+      return true
+    } catch (error) {
+      if (!(error instanceof Refused)) throw error
+      return error instanceof UnsupportedCall
+    }
+  }
+}

@@ -1,0 +1,30 @@
+/** The two files by which a recovery of the cluster keeps a broker from starting (decision 45). */
+import type { Disk } from '../../io/world.ts'
+import { DataFolderRefused } from './identity.ts'
+
+export const fencedName = 'fenced'
+export const recoveryPlanName = 'recovery.json'
+
+/** @throws DataFolderRefused */
+export function checkStartable(disk: Disk, folder: string): void {
+  if (disk.stat(`${folder}/${recoveryPlanName}`) !== null) {
+    throw new DataFolderRefused(
+      `the recovery of ${folder} was interrupted: run \`lograft cluster recover\` for this folder again`,
+    )
+  }
+  if (disk.stat(`${folder}/${fencedName}`) !== null) throw fenced(folder)
+}
+
+/** @throws Faulted */
+export async function fenceFolder(disk: Disk, folder: string): Promise<DataFolderRefused> {
+  disk.open(`${folder}/${fencedName}`, 'create').close()
+  await disk.syncFolder(folder)
+  return fenced(folder)
+}
+
+function fenced(folder: string): DataFolderRefused {
+  return new DataFolderRefused(
+    `the cluster was recovered without this broker, so ${folder} is fenced. It may hold records that the recovery gave ` +
+      'up, which `lograft log dump --records` prints. To rejoin, move the folder away and start with an empty one',
+  )
+}

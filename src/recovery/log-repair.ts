@@ -1,0 +1,84 @@
+/** Finds the damaged logs of a stopped broker, and repairs those that have no other replica. */
+
+import { hasMachine } from '../broker/partitions/internal-topics.ts'
+import { checkAcceptable } from '../broker/partitions/only-replica-loss.ts'
+import { keyOf } from '../broker/partitions/partition-table.ts'
+import { requireImage } from '../log/recovery/missing-files.ts'
+import {
+  hasHiddenDamage,
+  type Loss,
+  planSalvage,
+  type SalvageOptions,
+  salvageLog,
+} from '../log/recovery/salvage.ts'
+import type { Topic } from '../machines/cluster/state.ts'
+import { type StoppedBroker, unlessDamaged } from './stopped-broker.ts'
+
+export { describeLoss } from '../broker/partitions/only-replica-loss.ts'
+
+export class LogRepair {
+  readonly #broker: StoppedBroker
+  readonly #name: string
+  readonly #options: SalvageOptions
+
+  /** @param endOffsetMin the log continues at this offset or above */
+  constructor(
+    broker: StoppedBroker,
+    readonly topic: Topic,
+    readonly index: number,
+    endOffsetMin: number,
+  ) {
+    const { world, files, nodeId } = broker
+    this.#broker = broker
+    this.#name = keyOf(topic.id, index)
+    const folder = broker.folder.partitionFolder(this.#name)
+    this.#options = {
+      ...world,
+      files,
+      folder,
+      nodeId,
+      hasMachine: hasMachine(topic.name),
+      endOffsetMin,
+      onEvent: () => {},
+    }
+  }
+
+  get folder(): string {
+    return this.#options.folder
+  }
+
+  get isReplicated(): boolean {
+    return (this.topic.placements[this.index]?.length ?? 0) > 1
+  }
+
+  /** Reads the whole log. @throws Faulted */
+  async isDamaged(): Promise<boolean> {
+    const { folder } = this.#broker
+    if (!folder.hasPartition(this.#name) && !folder.inventory.lists(this.#name)) return false
+    if ((await unlessDamaged(hasHiddenDamage(this.#options))) !== false) return true
+    const opened = this.#broker.withLog(this.#name, (log) => {
+      if (this.#options.hasMachine) requireImage(this.#options, log.start)
+    })
+    return (await unlessDamaged(opened)) === null
+  }
+
+  /** What `apply` would give up. @throws Faulted 'bytes' when the log cannot be repaired */
+  async plan(): Promise<Loss> {
+    const loss = await planSalvage(this.#options)
+    this.#check(loss)
+    return loss
+  }
+
+  /** @throws Faulted */
+  async apply(): Promise<Loss> {
+    const loss = await salvageLog(this.#options, (planned) => this.#check(planned))
+    await this.#broker.folder.forgetPromises(this.#name)
+    this.#options.disk.remove(`${this.folder}/vote`)
+    return loss
+  }
+
+  #check(loss: Loss): void {
+    const settings = this.#broker.settingsOf(this.topic.configs)
+    checkAcceptable(loss, { name: this.#name, settings }, this.#options.endOffsetMin)
+  }
+}

@@ -1,0 +1,125 @@
+/** The data folder of a broker that does not run, locked for an offline command. */
+import { Faulted } from '../base/errors.ts'
+import { clusterLogName } from '../broker/controller/cluster-log.ts'
+import { logSettings } from '../broker/partitions/component-settings.ts'
+import { DataFolder } from '../broker/storage/data-folder.ts'
+import { checkStartable } from '../broker/storage/fence.ts'
+import { DataFolderRefused, readIdentity } from '../broker/storage/identity.ts'
+import { Settings } from '../config/settings.ts'
+import { type TopicSettings, topicSettings } from '../config/topic-settings.ts'
+import { readChanges } from '../executor/replay.ts'
+import type { World } from '../io/world.ts'
+import { FilePool } from '../log/files/file-pool.ts'
+import type { Log } from '../log/log.ts'
+import { requireImage } from '../log/recovery/missing-files.ts'
+import { openLog } from '../log/segmented-log.ts'
+import { cluster } from '../machines/cluster/cluster.ts'
+import type { ClusterState } from '../machines/cluster/state.ts'
+
+export { DataFolderRefused }
+
+export type OfflineWorld = Pick<World, 'disk' | 'clock'>
+
+/** Logs are opened one at a time. */
+const openFilesMax = 64
+
+export class StoppedBroker {
+  readonly files: FilePool
+  readonly #settings = new Settings()
+
+  /** @throws DataFolderRefused when the folder is in use, or holds no data of a cluster; Faulted */
+  static async open(world: OfflineWorld, path: string): Promise<StoppedBroker> {
+    const identity = world.disk.stat(path)?.isFolder === true ? readIdentity(world.disk, path) : null
+    if (identity === null)
+      throw new DataFolderRefused(`${path} is not a data folder: it has no identity.json`)
+    if (identity.clusterId === '') throw new DataFolderRefused(`${path} has never been part of a cluster`)
+    return new StoppedBroker(
+      world,
+      await DataFolder.open(world, path, identity.nodeId, () => identity.diskId),
+    )
+  }
+
+  private constructor(
+    readonly world: OfflineWorld,
+    readonly folder: DataFolder,
+  ) {
+    this.files = new FilePool({ disk: world.disk, openMax: openFilesMax })
+  }
+
+  get nodeId(): number {
+    return this.folder.identity.nodeId
+  }
+
+  /** The broker's own defaults are not in its folder, so these are lograft's. */
+  settingsOf(configs: ReadonlyMap<string, string> = new Map()): TopicSettings {
+    return topicSettings(this.#settings, configs)
+  }
+
+  /**
+   * Opens a log as a start does, or creates it, and closes it after `work`.
+   * @throws Faulted; 'bytes' when the replica is damaged or lost
+   */
+  async withLog<T>(name: string, work: (log: Log) => T | Promise<T>): Promise<T> {
+    const { world, files } = this
+    const { inventory, lostReplicas } = this.folder
+    const folder = this.folder.partitionFolder(name)
+    if (lostReplicas.of(name) === 'damaged') throw new Faulted('bytes', `a start found ${folder} damaged`)
+    inventory.check(name)
+    const log = await openLog({
+      world,
+      folder,
+      files,
+      wasSynced: inventory.requiredFiles(name).has('barrier'),
+      isLevel1: () => this.folder.identity.featureLevel === 1,
+      // Producers must not expire by a default that the broker overrides.
+      settings: {
+        ...logSettings(this.settingsOf(), this.#settings),
+        producerExpirationMs: Infinity,
+        producersMax: Infinity,
+      },
+    })
+    try {
+      return await work(log)
+    } finally {
+      await log.close()
+    }
+  }
+
+  /** The state after the whole log, whether its tail is committed or not. @throws Faulted as `withLog` */
+  clusterState(): Promise<ClusterState> {
+    return this.withLog(clusterLogName, async (log) => {
+      requireImage({ disk: this.world.disk, folder: log.folder }, log.start)
+      const image = log.images.newest()
+      const state = image === null ? cluster.empty() : cluster.image.decode(image.image)
+      let offset = image?.offset ?? 0
+      if (offset > log.end) throw new Faulted('bytes', `${log.folder} ends below its image`)
+      while (offset < log.end) {
+        const read = await readChanges(log, offset, log.end, (key, value) =>
+          cluster.changes.decode(key, value),
+        )
+        for (const { change } of read.changes) cluster.apply(state, change)
+        offset = read.nextOffset
+      }
+      return state
+    })
+  }
+
+  /** @throws DataFolderRefused when the folder is fenced, or its recovery was interrupted */
+  checkStartable(): void {
+    checkStartable(this.world.disk, this.folder.path)
+  }
+
+  close(): void {
+    this.folder.close()
+  }
+}
+
+/** Resolves with null when `work` finds damaged or missing files. */
+export async function unlessDamaged<T>(work: Promise<T>): Promise<T | null> {
+  try {
+    return await work
+  } catch (error) {
+    if (error instanceof Faulted && error.door === 'bytes') return null
+    throw error
+  }
+}

@@ -1,0 +1,209 @@
+/** Brokers that return with an empty disk or an older copy, and brokers that know one address of their cluster. */
+import t from 'tap'
+import { SimulatedCluster } from '../storage/simulated-cluster.ts'
+
+const run = (brokers: number, scenario: (cluster: SimulatedCluster) => Promise<void>) =>
+  SimulatedCluster.run({ brokers }, scenario)
+
+async function startWithOrders(cluster: SimulatedCluster, replicas = 3): Promise<void> {
+  await cluster.start(1, 2, 3)
+  await cluster.createTopic('orders', replicas)
+  await cluster.produce('orders', ['a'])
+  await cluster.untilInSync()
+}
+
+async function replaceDisk(cluster: SimulatedCluster, id: number): Promise<() => void> {
+  cluster.machine(id).kill()
+  const putBack = cluster.machine(id).wipeDisk()
+  await cluster.start(id)
+  // Until an election, Metadata may repeat what the old process has published.
+  await cluster.pass(1500)
+  return putBack
+}
+
+t.test('every disk is replaced in turn under its id, and nothing is lost', (t) =>
+  run(3, async (cluster) => {
+    await startWithOrders(cluster)
+    for (const id of [1, 2, 3, 1]) {
+      await replaceDisk(cluster, id)
+      await cluster.untilInSync()
+      await cluster.untilControllers(1, 2, 3)
+      await cluster.produce('orders', [`after ${id}`])
+    }
+    await cluster.stop(2)
+    t.strictSame(await cluster.consume('orders'), ['0 a', '1 after 1', '2 after 2', '3 after 3', '4 after 1'])
+    t.strictSame(
+      cluster.events.filter(({ level }) => level === 'error'),
+      [],
+    )
+  }),
+)
+
+for (const disk of ['an empty disk', 'an older copy']) {
+  t.test(`${disk} does not help to elect a replica that lacks acknowledged records`, (t) =>
+    run(3, async (cluster) => {
+      await startWithOrders(cluster)
+      await cluster.stop(3)
+      const copy = cluster.files(3)
+      await cluster.start(3)
+      await cluster.pass(1000)
+      await cluster.stop(2)
+      await cluster.produce('orders', ['on 1 and 3'])
+      await cluster.stop(1, 3)
+      if (disk === 'an empty disk') cluster.machine(3).wipeDisk()
+      else await cluster.setFiles(3, copy)
+      const started = cluster.start(2, 3)
+      await cluster.pass(5000)
+      t.notOk(cluster.machine(2).isUp || cluster.machine(3).isUp, 'they wait for broker 1')
+      t.match(cluster.eventsOf(3, 'cluster.admission.waits').at(-1), { level: 'warn' })
+      await Promise.all([started, cluster.start(1)])
+      await cluster.untilInSync()
+      await cluster.untilControllers(1, 2, 3)
+      await cluster.stop(1)
+      t.strictSame(await cluster.consume('orders'), ['0 a', '1 on 1 and 3'])
+    }),
+  )
+}
+
+t.test('a copy from the same run is detected by the leaders, and counts again when it has caught up', (t) =>
+  run(3, async (cluster) => {
+    await startWithOrders(cluster)
+    await cluster.reassign('orders', [1, 2, 3])
+    await cluster.withClient((client) =>
+      client.admin().electLeaders([{ topic: 'orders', partition: 0 }]),
+    )
+    await cluster.pass(1000)
+    const copy = cluster.files(3)
+    await cluster.produce('orders', ['b', 'c'])
+    await cluster.pass(1000)
+    cluster.machine(3).kill()
+    await cluster.setFiles(3, copy)
+    await cluster.start(3)
+    await cluster.pass(2000)
+    t.match(cluster.eventsOf(1, 'replica.voter.estranged'), [
+      { message: /counts again when it has caught up/ },
+    ])
+    await cluster.stop(2)
+    t.equal(await cluster.produce('orders', ['d']), 3)
+  }),
+)
+
+t.test('a partition of two replicas is restored from the other one', (t) =>
+  run(3, async (cluster) => {
+    await startWithOrders(cluster, 2)
+    await cluster.reassign('orders', [1, 2])
+    for (const id of [2, 1]) {
+      await replaceDisk(cluster, id)
+      await cluster.untilInSync()
+      await cluster.produce('orders', [`after ${id}`])
+    }
+    t.strictSame(await cluster.consume('orders'), ['0 a', '1 after 2', '2 after 1'])
+  }),
+)
+
+t.test('the only replica of a partition stays offline until an operator accepts its loss', (t) =>
+  run(3, async (cluster) => {
+    await cluster.start()
+    const folder = await cluster.createTopic('single', 1)
+    await cluster.reassign('single', [3])
+    await cluster.produce('single', ['a'])
+    await replaceDisk(cluster, 3)
+    t.match(cluster.eventsOf(3, 'partition.offline'), [{ message: /empty disk or an older copy/ }])
+    await cluster.stop(3)
+    cluster.acceptLoss(3, folder, '100')
+    await cluster.start(3)
+    t.equal(await cluster.produce('single', ['b']), 100)
+  }),
+)
+
+t.test('an empty broker does not take over the id of one that is running', (t) =>
+  run(3, async (cluster) => {
+    await startWithOrders(cluster)
+    void cluster.impostorOf(3).start()
+    await cluster.pass(5000)
+    t.match(cluster.eventsOf(-3, 'cluster.admission.waits'), [{ message: /a broker with id 3 is running/ }])
+    t.strictSame(
+      cluster.events.filter(({ event }) => event === 'broker.disk.replaced'),
+      [],
+    )
+    await cluster.untilInSync()
+  }),
+)
+
+t.test('the old disk is outdated when it returns, and is restored like an empty one', (t) =>
+  run(3, async (cluster) => {
+    await startWithOrders(cluster)
+    const putBack = await replaceDisk(cluster, 3)
+    await cluster.produce('orders', ['b'])
+    await cluster.untilInSync()
+    await cluster.stop(3)
+    putBack()
+    await cluster.start(3)
+    await cluster.untilInSync()
+    await cluster.untilControllers(1, 2, 3)
+    t.equal(cluster.eventsOf(3, 'disk.replaced').length, 2)
+    t.ok(
+      [...cluster.files(3).keys()].some((path) => /^damaged\/.*\.log$/.test(path)),
+      'its files are kept',
+    )
+  }),
+)
+
+t.test('a broker that was offline meanwhile accepts the new disk, even as the controller', (t) =>
+  run(4, async (cluster) => {
+    await startWithOrders(cluster)
+    await cluster.start(4)
+    await cluster.stop(4)
+    for (const id of [1, 2, 3]) {
+      await replaceDisk(cluster, id)
+      await cluster.untilInSync()
+      await cluster.untilControllers(1, 2, 3)
+    }
+    await cluster.start(4)
+    await cluster.reassign('orders', [4])
+    t.strictSame(await cluster.consume('orders'), ['0 a'])
+  }),
+)
+
+t.test('a broker joins through any broker, and restarts without that one', (t) =>
+  run(5, async (cluster) => {
+    await startWithOrders(cluster)
+    await cluster.start(4)
+    cluster.machine(5).join = [4]
+    await cluster.start(5)
+    await cluster.reassign('orders', [1, 2, 5])
+    await cluster.stop(4, 5)
+    await cluster.start(5)
+    await replaceDisk(cluster, 1)
+    await cluster.untilInSync()
+    await cluster.untilControllers(1, 2, 3)
+    t.strictSame(await cluster.consume('orders'), ['0 a'])
+  }),
+)
+
+t.test('a broker with --join founds no cluster while nobody responds', (t) =>
+  run(4, async (cluster) => {
+    cluster.machine(4).join = [1]
+    const joined = cluster.start(4)
+    await cluster.pass(5000)
+    t.notOk(cluster.machine(4).isUp)
+    t.match(cluster.eventsOf(4, 'cluster.admission.waits'), [{ message: /n1:9093/ }])
+    await Promise.all([joined, cluster.start(1, 2, 3)])
+  }),
+)
+
+t.test('below feature level 3 an empty disk is refused, and the message says what to do', (t) =>
+  SimulatedCluster.run({ brokers: 3, settings: { featureLevelMax: 2 } }, async (cluster) => {
+    await startWithOrders(cluster)
+    void replaceDisk(cluster, 3)
+    await cluster.pass(5000)
+    t.notOk(cluster.machine(3).isUp)
+    t.match(
+      cluster
+        .eventsOf(3, 'cluster.admission.waits')
+        .map(({ message }) => message)
+        .join(),
+      /needs a new id/,
+    )
+  }),
+)
