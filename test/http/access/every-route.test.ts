@@ -51,7 +51,7 @@ const absent = {
 function requestOf(route: string, names: Readonly<Record<string, string>>): [string, string, unknown] {
   const [method = '', url = ''] = route.split(' ')
   const path = url
-    .replace(/:(\w+)/g, (_, name) => names[name] ?? 'x')
+    .replace(/:(\w+)/g, (_, name) => names[name] ?? (name === 'partition' || name === 'offset' ? '0' : 'x'))
     .replace('/dek-registry/*', '/dek-registry/x')
     .replace('*', '')
   const bodies: [RegExp, unknown][] = [

@@ -130,7 +130,7 @@ t.test('a search looks at decoded keys, values and headers', async (t) => {
 
 t.test('details say how each part was decoded, and numbers keep their digits', async (t) => {
   const { url, client } = await start(t, 1, 0)
-  const value = '{"a":2.0,"b":1e400,"c":12345678901234567890}'
+  const value = '{"a":2.0,"b":1e400,"2":1,"1":1,"a":12345678901234567890}'
   const headers = [
     ['h', 'ééé'],
     ['h', null],

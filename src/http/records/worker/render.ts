@@ -3,7 +3,6 @@ import { isUtf8 } from 'node:buffer'
 import { StringDecoder } from 'node:string_decoder'
 import { messageOf } from '../../../base/errors.ts'
 import type { RecordView } from '../../../records/records.ts'
-import { markAllNumbers, withNumbers } from '../../../registry/json-text.ts'
 import { schemaIdOf, type ValueCodec } from '../../../registry/value-codec.ts'
 import type { FieldDetails, ReadEncoding } from '../../operations/records.ts'
 import type { RecordFormat, SchemaName } from '../scan-results.ts'
@@ -133,8 +132,12 @@ function searchable(bytes: Buffer | null, encoding: ReadEncoding): { text: strin
   if (bytes === null) return null
   if (encoding === 'base64') return decoded(bytes, encoding)
   const text = bytes.toString()
-  const mayHide = (encoding === 'json' || encoding === 'auto') && text.includes('\\')
-  return { text: mayHide ? `${text}\n${decoded(bytes, encoding).text}` : text }
+  if ((encoding !== 'json' && encoding !== 'auto') || !text.includes('\\')) return { text }
+  try {
+    return { text: `${text}\n${JSON.stringify(JSON.parse(text))}` }
+  } catch {
+    return { text }
+  }
 }
 
 function decoded(bytes: Buffer, encoding: ReadEncoding): Field {
@@ -151,9 +154,9 @@ function decoded(bytes: Buffer, encoding: ReadEncoding): Field {
     return encoding === 'auto' ? base64() : field('text', text, 'not UTF-8: read it as base64')
   if (encoding === 'json' || (encoding === 'auto' && /^\s*[[{]/.test(text))) {
     try {
-      const json: unknown = JSON.parse(markAllNumbers(text))
-      if (isTooDeep(json)) return field('text', text, tooDeep)
-      return field('json', withNumbers(JSON.stringify(json)))
+      if (isTooDeep(JSON.parse(text))) return field('text', text, tooDeep)
+      // The stored text keeps its digits, order and duplicate names. Valid JSON has line breaks only between tokens.
+      return field('json', text.replace(/[\r\n]+/g, ''))
     } catch {
       if (encoding === 'json') return field('text', text, 'not JSON')
     }
