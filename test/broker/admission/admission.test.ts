@@ -69,9 +69,7 @@ t.test('a copy from the same run is detected by the leaders, and counts again wh
   run(3, async (cluster) => {
     await startWithOrders(cluster)
     await cluster.reassign('orders', [1, 2, 3])
-    await cluster.withClient((client) =>
-      client.admin().electLeaders([{ topic: 'orders', partition: 0 }]),
-    )
+    await cluster.withClient((client) => client.admin().electLeaders([{ topic: 'orders', partition: 0 }]))
     await cluster.pass(1000)
     const copy = cluster.files(3)
     await cluster.produce('orders', ['b', 'c'])
