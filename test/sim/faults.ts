@@ -76,9 +76,16 @@ export type Fault = { readonly atMs: number } & (
       readonly forMs: number
     }
   /**
-   * The broker starts with an empty disk under its old id, and must be refused; then it gets its disk back.
+   * The broker loses its disk for good, and starts after `forMs` with an empty one, or with a copy from before its last
+   * start. It loses its power again at these changes of the new disk. See disk-replacement.ts.
    */
-  | { readonly kind: 'wipeDisk'; readonly node: number; readonly forMs: number }
+  | {
+      readonly kind: 'wipeDisk'
+      readonly node: number
+      readonly forMs: number
+      readonly disk?: 'empty' | 'olderCopy'
+      readonly crashes?: readonly number[]
+    }
   /**
    * The broker is shut down and loses files for good: of one random replica, of all, of the cluster's log, or one
    * file beside the partitions. Only replicas with two other voters are hit, and only one broker in a run. If it

@@ -12,6 +12,7 @@ export function featureFaultsOf(options: FaultOptions, features: Features): Faul
   return [
     ...outagesOf(options),
     ...removalsOf(options),
+    ...replacementsOf(options),
     ...movesOf(options, topicsOf(features)),
     ...(features.startsAtPreviousLevel ? upgradeOf(options) : []),
   ]
@@ -65,6 +66,16 @@ function removalsOf(options: FaultOptions): Fault[] {
         downMs: random.below(400),
       },
     ]
+  })
+}
+
+function replacementsOf(options: FaultOptions): Fault[] {
+  if (options.brokers.length < 3) return []
+  const random = options.random.fork('replacements')
+  return sometimes(options, random, { share: 0.4, countMax: 3 }, (atMs) => {
+    const crashes = Array.from({ length: random.below(3) }, () => 1 + random.below(60))
+    const [node, disk] = [pick(options.brokers, random), pick(['empty', 'olderCopy'] as const, random)]
+    return [{ kind: 'wipeDisk', atMs, node, disk, crashes, forMs: random.below(400) }]
   })
 }
 

@@ -89,6 +89,14 @@ export class FileRemover {
     if (reassignment.voters.length < 3) this.#shrinking.push(reassignment)
   }
 
+  /** Whether a reassignment may leave this broker as one of fewer than three voters of the quorum. */
+  mayShrinkTo(name: string, nodeId: number): boolean {
+    return (
+      name !== clusterLogName &&
+      this.#shrinking.some(({ quorum = name, voters }) => quorum === name && voters.includes(nodeId))
+    )
+  }
+
   /** The broker has refused to start. Returns whether there were files to give back. */
   putBack({ nodeId }: Machine): boolean {
     const undo = nodeId === this.victim ? this.#undo.splice(0) : []
@@ -105,10 +113,7 @@ export class FileRemover {
       const names = namesIn(dataDir).filter((name) => name !== 'partitions' && name !== 'inventory')
       return oneOf(names, random).map((name) => `${dataDir}/${name}`)
     }
-    const mayBeNeeded = (name: string): boolean =>
-      name !== clusterLogName &&
-      this.#shrinking.some(({ quorum = name, voters }) => quorum === name && voters.includes(nodeId))
-    const redundant = this.#stateChecker.redundantOn(nodeId).filter((name) => !mayBeNeeded(name))
+    const redundant = this.#stateChecker.redundantOn(nodeId).filter((name) => !this.mayShrinkTo(name, nodeId))
     const replicas = namesIn(`${dataDir}/partitions`).filter(
       (name) => redundant.includes(name) && (name === clusterLogName) === (of === 'clusterLog'),
     )

@@ -9,6 +9,7 @@ import { type AttackTarget, faultsOfAttack } from './attack.ts'
 import type { Cluster } from './cluster.ts'
 import { type Context, sleep } from './context.ts'
 import { DiskFaults } from './disk-faults.ts'
+import { DiskReplacer } from './disk-replacement.ts'
 import { Elections } from './elections.ts'
 import type { Fault, Shutdown } from './faults.ts'
 import { FileRemover } from './file-removal.ts'
@@ -31,6 +32,7 @@ export class Injector {
   readonly #operator: Operator
   readonly #disks: DiskFaults
   readonly remover: FileRemover
+  readonly replacer: DiskReplacer
   readonly upgrades: Upgrades
   /** The brokers that suffer a fault. */
   readonly #busy = new Set<number>()
@@ -39,7 +41,6 @@ export class Injector {
   readonly #pendingAttacks: PendingAttack[] = []
   readonly #elections = new Elections()
   readonly #inProgress = new Set<Promise<void>>()
-  #hasWipedDisk = false
   /** Set when all faults are over: from then on every broker must start. */
   isHealed = false
 
@@ -49,6 +50,13 @@ export class Injector {
     this.#operator = new Operator(context)
     this.#disks = new DiskFaults(context, this.#operator)
     this.remover = new FileRemover(context, cluster.stateChecker)
+    this.replacer = new DiskReplacer({
+      context,
+      cluster,
+      processes: this,
+      disks: this.#disks,
+      remover: this.remover,
+    })
     this.upgrades = new Upgrades(context)
     if (context.plan.startsAtPreviousLevel)
       for (const machine of cluster.machines) this.upgrades.install(machine, 'previous')
@@ -164,7 +172,7 @@ export class Injector {
         this.#cluster.net.resetSome(fault.probability)
         return
       case 'reassign':
-        if (this.remover.breaksMajorityOf(fault.replicas ?? [])) return
+        if (this.remover.breaksMajorityOf(fault.replicas) || this.replacer.mayBlock(fault.replicas)) return
         this.remover.reassigning({
           quorum: typeof fault.partition === 'number' ? this.#quorumOf(fault.partition) : undefined,
           voters: fault.replicas ?? [],
@@ -253,12 +261,12 @@ export class Injector {
         return
       case 'removeFiles':
         await this.bringDown(machine, fault.shutdown)
-        this.remover.remove(machine, fault)
+        if (!this.replacer.isRestoring) this.remover.remove(machine, fault)
         await sleep(this.#context, fault.downMs)
         void this.bringUp(machine)
         return
       case 'wipeDisk':
-        await this.#wipeDisk(machine, fault.forMs)
+        await this.replacer.replace(machine, fault)
     }
   }
 
@@ -319,27 +327,5 @@ export class Injector {
       this.#cluster.heal([link])
       await sleep(this.#context, everyMs)
     }
-  }
-
-  async #wipeDisk(machine: Machine, forMs: number): Promise<void> {
-    const { plan, recorder } = this.#context
-    // The others recognise a wiped disk only where they hold what was on it: one disk at a time, in a cluster
-    // of three or more.
-    if (this.#hasWipedDisk || plan.brokers.length < 3 || plan.voters.length < 3) return
-    this.#hasWipedDisk = true
-    await this.bringDown(machine, 'kill')
-    const restore = machine.wipeDisk()
-    this.#cluster.stateChecker.setWiped(machine.nodeId, true)
-    const attempt = machine.start().then((error) => {
-      if (error === null)
-        recorder.violate(`n${machine.nodeId} joined under its old id, although its disk is empty`)
-      else recorder.count('a wiped broker was refused')
-    })
-    await Promise.race([attempt, sleep(this.#context, forMs)])
-    await this.bringDown(machine, 'kill')
-    restore()
-    this.#hasWipedDisk = false
-    this.#cluster.stateChecker.setWiped(machine.nodeId, false)
-    void this.bringUp(machine)
   }
 }

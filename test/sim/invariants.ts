@@ -28,6 +28,8 @@ export interface MemberState {
   hasRestartedEmpty: boolean
   /** The process has ended. */
   hasEnded: boolean
+  /** The disk was replaced since. */
+  isLost: boolean
 }
 
 /** A quorum over the whole run, with all members that it ever had. */
@@ -137,11 +139,10 @@ export function electableWithout(
 export function* overestimatedVoters(
   quorum: QuorumState,
   { raft, member: { log }, epoch }: MemberState,
-  isKnown: (node: number) => boolean,
 ): Generator<string> {
   for (const { id, durable } of raft.followerStatuses(0)) {
     const voter = quorum.members.get(id)
-    const isCounted = isVoter(raft.membership, id) && !raft.hasDiskMismatch(id) && isKnown(id)
+    const isCounted = isVoter(raft.membership, id) && !raft.hasDiskMismatch(id)
     // A voter in a later epoch may have truncated its log since, and this leader will not commit any more.
     if (voter === undefined || voter.hasRestartedEmpty || voter.epoch > epoch || !isCounted) continue
     if (durable > log.endPosition)

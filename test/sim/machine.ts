@@ -222,6 +222,28 @@ export class Machine {
     }
   }
 
+  /** Copies the data folder. The process must have ended. Returns a function that replaces the disk by the copy. */
+  copyDisk(): () => void {
+    const [from, copy] = [this.#disk, this.#newDisk()]
+    const [source, target] = [from.mount(), copy.mount()]
+    const add = (path: string): void => {
+      if (source.stat(path)?.isFolder === true) {
+        target.mkdir(path)
+        for (const name of source.list(path)) add(`${path}/${name}`)
+      } else {
+        const file = target.open(path, 'create')
+        file.write([from.bytesOf(path)], 0)
+        file.close()
+      }
+    }
+    add(this.dataDir)
+    copy.syncAll()
+    return () => {
+      this.#options.onStateChange(`n${this.nodeId} has an older copy of its disk`)
+      this.#disk = copy
+    }
+  }
+
   /** Removes files and folders. The process must have ended. Returns a function that puts them back. */
   remove(paths: readonly string[]): () => void {
     const moves = paths.map((path) => ({ path, aside: `/srv/${this.host}/removed-${this.#removals++}` }))

@@ -60,6 +60,8 @@ export class Phases {
     const others = this.#cluster.machines.filter(({ nodeId }) => !plan.core.includes(nodeId))
     this.#makeRoom()
     this.#cluster.healNet()
+    // A new disk may need more brokers than the core.
+    await this.eventually('the replaced disk', () => this.#injector.replacer.notRestored())
     if (plan.others === 'isolated')
       this.#cluster.cut(others.flatMap(({ nodeId }) => this.#cluster.linksOf(nodeId)))
     else for (const machine of others) await this.#injector.bringDown(machine, 'kill')

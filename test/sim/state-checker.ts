@@ -9,7 +9,7 @@
 import { clusterLogName } from '../../src/broker/controller/cluster-log.ts'
 import { Executor } from '../../src/executor/executor.ts'
 import type { MachineState } from '../../src/executor/machine-state.ts'
-import { haveSameMembers, isJoint, isVoter, type Membership, members } from '../../src/raft/membership.ts'
+import { haveSameMembers, isJoint, isVoter, members } from '../../src/raft/membership.ts'
 import { Raft } from '../../src/raft/raft.ts'
 import type { LogEntries } from '../../src/replica/log-entries.ts'
 import { QuorumMember } from '../../src/replica/quorum-member.ts'
@@ -53,7 +53,6 @@ export class StateChecker {
   onEvent: (event: QuorumEvent) => void = () => {}
   readonly #recorder: Recorder
   readonly #quorums = new Map<string, QuorumState>()
-  readonly #wiped = new Set<number>()
   readonly #machines = new WeakMap<object, OpenReplica['machine']>()
   #detach: () => void = () => {}
 
@@ -114,13 +113,12 @@ export class StateChecker {
     }
   }
 
-  /**
-   * Tells whether a broker runs on an empty disk. What its own disk holds is not lost, because it gets that
-   * disk back.
-   */
-  setWiped(node: number, isWiped: boolean): void {
-    if (isWiped) this.#wiped.add(node)
-    else this.#wiped.delete(node)
+  /** The disk of a broker whose process has ended was replaced. */
+  diskLost(node: number): void {
+    for (const { members } of this.#quorums.values()) {
+      const state = members.get(node)
+      if (state !== undefined) state.isLost = true
+    }
   }
 
   /** The topic of this quorum acknowledges what is not synced. */
@@ -177,14 +175,21 @@ export class StateChecker {
    * of them agree.
    */
   redundantOn(node: number): string[] {
-    const isRedundant = ({ name, members }: QuorumState): boolean => {
-      const voters = this.leaderOf(name)?.voters ?? []
-      const memberships = voters.map((voter) => members.get(voter)?.raft.membership)
-      const agrees = (one?: Membership): boolean =>
-        one !== undefined && !isJoint(one) && haveSameMembers(one.voters, voters)
-      return voters.length >= 3 && voters.includes(node) && memberships.every(agrees)
+    return [...this.#quorums.keys()].filter((name) => {
+      const voters = this.intactVotersOf(name) ?? []
+      return voters.length >= 3 && voters.includes(node)
+    })
+  }
+
+  /** Returns the voters of a quorum, if all of them have their disks and agree on who votes. */
+  intactVotersOf(name: string): readonly number[] | null {
+    const voters = this.leaderOf(name)?.voters
+    const agrees = (voter: number): boolean => {
+      const state = this.#quorums.get(name)?.members.get(voter)
+      if (state === undefined || state.isLost || isJoint(state.raft.membership)) return false
+      return haveSameMembers(state.raft.membership.voters, voters ?? [])
     }
-    return [...this.#quorums.values()].filter(isRedundant).map(({ name }) => name)
+    return voters?.every(agrees) === true ? voters : null
   }
 
   /** Returns why the replicas do not all hold the same, committed and durable; null when they do. */
@@ -227,11 +232,10 @@ export class StateChecker {
     const node = nodeOf(log.folder)
     const quorum = this.#quorum(name)
     const violate: Violate = (what) => this.#recorder.violate(`${name} on n${node}: ${what}`)
-    if (this.#wiped.has(node)) {
-      if (member.role === 'leader') violate('leads with an empty disk')
-      return
-    }
     const before = quorum.members.get(node)
+    // Until its admission the broker takes itself for a controller, which is harmless while no leader accepts it.
+    const isUnadmitted = before?.isLost === true && name === clusterLogName && isVoter(raft.membership, node)
+    if (isUnadmitted && member.leaderId < 0) return
     const now = stateOf(member, raft)
     const hasRestarted = before !== undefined && before.member !== member
     const isRestartedVoter = hasRestarted && isVoter(raft.membership, node)
@@ -251,10 +255,7 @@ export class StateChecker {
     if (quorum.isUnsynced) return
     if (now.truncations !== before?.truncations)
       for (const violation of staleMembership(now)) violate(violation)
-    if (now.role === 'leader') {
-      const isKnown = (id: number): boolean => !this.#wiped.has(id)
-      for (const violation of overestimatedVoters(quorum, now, isKnown)) violate(violation)
-    }
+    if (now.role === 'leader') for (const violation of overestimatedVoters(quorum, now)) violate(violation)
     if (now.committed > (before?.committed ?? now.committed)) {
       this.#checkCommit(quorum, now, before, violate)
     }
@@ -346,6 +347,7 @@ function stateOf(member: QuorumMember, raft: Raft<LogEntries>): MemberState {
     truncations: raft.truncations,
     hasRestartedEmpty: false,
     hasEnded: false,
+    isLost: false,
   }
 }
 

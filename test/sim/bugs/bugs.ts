@@ -20,7 +20,7 @@ export function planAgainst({ faults, scenario }: Bug, plan: Plan): Plan {
 }
 
 const needsFeatures = (fault: Fault): boolean =>
-  ['removeFiles', 'install', 'finalizeLevel'].includes(fault.kind) ||
+  ['removeFiles', 'wipeDisk', 'install', 'finalizeLevel'].includes(fault.kind) ||
   ('partition' in fault && typeof fault.partition === 'string')
 
 /** A single broker has to hold all replicas. */
@@ -38,7 +38,7 @@ function onSingleBroker(bug: Bug): Bug {
 
 /** Returns the faults that a single broker can have. */
 function faultsOfOne(faults: Plan['faults']): Plan['faults'] {
-  const ofClusters = ['cut', 'swizzleClog', 'attackAfterEvent', 'wipeDisk', 'reassign', 'transferLeadership']
+  const ofClusters = ['cut', 'swizzleClog', 'attackAfterEvent', 'reassign', 'transferLeadership']
   return faults
     .filter(({ kind }) => !ofClusters.includes(kind))
     .map((fault) => ('node' in fault ? { ...fault, node: 1 } : fault))

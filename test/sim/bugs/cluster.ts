@@ -206,21 +206,6 @@ export const clusterBugs: readonly Bug[] = [
     ],
   },
   {
-    name: 'a wiped disk is not recognised',
-    caughtBy: /leads with an empty disk|although its disk is empty/,
-    seed: 0,
-    scenario: threeBrokers(
-      ...every(500, (atMs) => ({ kind: 'wipeDisk', atMs, node: ((atMs / 500) % 3) + 1, forMs: 400 })),
-    ),
-    edits: [
-      edit('replica/voter-disks', '(this.#promised.get(peer) ?? disk) !== disk', 'false'),
-      edit('peers/known-peers', 'known.diskId !== diskId && diskEpoch <= known.diskEpoch', 'false'),
-      edit('peers/known-peers', 'diskEpoch < known.diskEpoch', 'false'),
-      edit('machines/cluster/brokers', 'known !== undefined && isOutdated(known, broker)', 'false'),
-      edit('raft/replication', 'reply.from <= progress.durableBefore', 'false'),
-    ],
-  },
-  {
     name: 'producers are not told that leadership is lost',
     caughtBy: violations.lostWrite,
     seed: 0,

@@ -7,6 +7,7 @@ import { compactionBugs } from './compaction.ts'
 import { fullDiskBugs } from './full-disk.ts'
 import { lostStateBugs } from './lost-state.ts'
 import { recreationBugs } from './recreation.ts'
+import { replacedDiskBugs } from './replaced-disks.ts'
 import { snapshotBugs } from './snapshots.ts'
 import { transactionBugs } from './transactions.ts'
 
@@ -20,4 +21,5 @@ export const editedBugs: readonly Bug[] = [
   ...compactionBugs,
   ...lostStateBugs,
   ...recreationBugs,
+  ...replacedDiskBugs,
 ]

@@ -66,9 +66,12 @@ async function createTopic(
   topics: TopicStates,
 ): Promise<void> {
   const topic = `scratch-${topics.size}`
+  const { brokers, faults } = context.plan
+  // An only replica on a replaced disk would need an operator.
+  const replicationFactor = brokers.length >= 3 && faults.some(({ kind }) => kind === 'wipeDisk') ? 3 : 1
   topics.set(topic, 'unknown')
   const answer = await broker.ask(CreateTopics, {
-    topics: [{ name: topic, numPartitions: 1, replicationFactor: 1, assignments: [], configs: [] }],
+    topics: [{ name: topic, numPartitions: 1, replicationFactor, assignments: [], configs: [] }],
     timeoutMs: 1000,
   })
   context.recorder.trace(`${name} create ${topic} ${answer?.topics[0]?.errorCode}`)
