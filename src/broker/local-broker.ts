@@ -1,12 +1,10 @@
 /**
- * Composes one broker: its data folder, its replicas, its connections to other brokers, the controller and
- * the group coordinators.
+ * Composes one broker: its data folder, replicas, connections to other brokers, controller and coordinators.
  *
  * `open` locks the folder and opens the cluster's log. `join` opens the port for other brokers, registers
  * this one, and opens every partition that the image places here. When it resolves, the broker belongs to its
  * cluster, and every partition that has its only replica here, and is not damaged, serves clients.
  */
-
 import type { Faulted } from '../base/errors.ts'
 import type { BrokerEvent } from '../base/event.ts'
 import { uuidOf } from '../base/uuid.ts'
