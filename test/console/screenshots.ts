@@ -1,6 +1,6 @@
 /**
  * Takes screenshots of the console of a cluster with sample data and traffic. `npm run screenshot` writes
- * docs/images/console.png. With `-- FOLDER` it writes every page there instead: light and dark, desktop and phone.
+ * docs/images/console.png. With `-- FOLDER` it also writes every page there: light and dark, desktop and phone.
  */
 import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
@@ -55,11 +55,11 @@ await using browser = await launchBrowser()
 const overview = await ConsoleTab.open(browser, url, { viewport: { width: 1280, height: 800 } })
 await overview.go('overview')
 await produceOrders(Date.now() + trafficMs)
-if (folder === undefined) {
-  await overview.page.screenshot({
-    path: fileURLToPath(new URL('../../../docs/images/console.png', import.meta.url)),
-  })
-} else {
+await overview.page.screenshot({
+  path: fileURLToPath(new URL('../../../docs/images/console.png', import.meta.url)),
+})
+await overview.page.close()
+if (folder !== undefined) {
   for (const [device, viewport] of Object.entries({ desktop, phone })) {
     const tab = await ConsoleTab.open(browser, url, { viewport })
     for (const [name, page] of Object.entries(samplePages)) {

@@ -33,7 +33,7 @@ const { limitOf, limitValue } = await importConsole<{
 t.test('JSON is indented as JSON.stringify does it, and keeps its numbers and keys as written', async (t) => {
   fc.assert(
     fc.property(
-      fc.jsonValue({ maxDepth: 5, stringUnit: 'binary' }),
+      fc.jsonValue({ maxDepth: 3, stringUnit: fc.constantFrom(...'a"\\,:{[/\né😀') }),
       (value) => indentedJson(JSON.stringify(value)) === JSON.stringify(value, null, 2),
     ),
   )

@@ -13,6 +13,7 @@ import { GroupState } from './groups/group-badges.tsx'
 type ClusterStats = ResponseFrom<'GET /api/stats/cluster'>
 
 const chartPollMs = 2000
+const sampleGapMs = 15_000
 const topRows = 5
 
 export function OverviewPage() {
@@ -92,10 +93,18 @@ function Totals({ stats }: { stats: ClusterStats }) {
 }
 
 function Charts({ history }: Pick<ClusterStats, 'history'>) {
-  const times = history.map(({ timeMs }) => timeMs)
+  // After a time without samples, a rate is the average over all of that time, and the lag during it is unknown.
+  const points = history.flatMap((point, at) => {
+    const previousMs = history[at - 1]?.timeMs ?? point.timeMs
+    return [
+      ...(point.timeMs - previousMs > sampleGapMs ? [{ ...point, timeMs: previousMs + 1, lag: null }] : []),
+      point,
+    ]
+  })
+  const times = points.map(({ timeMs }) => timeMs)
   const series = (label: string, field: keyof ClusterStats['history'][number]) => ({
     label,
-    values: history.map((point) => point[field]),
+    values: points.map((point) => point[field]),
   })
   return (
     <div class="columns">

@@ -17,7 +17,7 @@ export type DiffRow =
 
 const contextLines = 8
 /** The cost of a diff is quadratic in these. Beyond them, everything counts as changed. */
-const changedLinesMax = 2000
+const changedLinesMax = 1000
 const changedWordsMax = 40
 
 /** A comma at the end of a line is ignored: a field that is appended does not change the one before it. */

@@ -29,7 +29,7 @@ export function recordTasks(t: Test, context: TaskContext): void {
     await tab.fill({
       'Local time': new Date(context.firstOrderAtMs + 500_000).toISOString().slice(0, 19).replace(/:00$/, ''),
     })
-    await tab.button('Search').click()
+    await tab.button('Apply').click()
     await shows(500_000, 1)
     await tab.choose('Partition', '2')
     await shows(500_002, 4)

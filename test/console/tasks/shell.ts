@@ -25,8 +25,8 @@ export function shellTasks(t: Test, context: TaskContext): void {
         await tab.page.evaluate(axe.source)
         for (const [name, page] of Object.entries(samplePages)) {
           await showPage(tab, page)
-          // The checks take long for each row, and rows are alike.
           t.notOk(await tab.isTooWide(), name)
+          // The checks take long for each row, and rows are alike.
           await tab.page.evaluate(
             `for (const row of document.querySelectorAll('tr:nth-child(n+9)')) row.hidden = true`,
           )

@@ -146,7 +146,7 @@ export function RecordOptions({ partitions }: { partitions: number }) {
       <DecodingField part="key" label="Key as" />
       <DecodingField part="value" label="Value as" />
       <SearchBox label="Search keys, values and headers" value={draft.search} onChange={search} />
-      <button type="submit">Search</button>
+      <button type="submit">{start === 'offset' || start === 'time' ? 'Apply' : 'Search'}</button>
       <Checkbox
         label="Committed only"
         value={parameter('committed') === 'true'}
