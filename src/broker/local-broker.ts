@@ -14,15 +14,13 @@ import type { LoopBudget } from '../io/loop-budget.ts'
 import type { World } from '../io/world.ts'
 import { FilePool } from '../log/files/file-pool.ts'
 import { type ClusterState, emptyClusterState } from '../machines/cluster/state.ts'
-import { PeerNetwork } from '../peers/peer-network.ts'
-import { peerSettingsOf } from '../peers/settings.ts'
+import type { PeerNetwork } from '../peers/peer-network.ts'
 import { ReplicaHost } from '../replica/replica-host.ts'
 import type { Broker } from './broker.ts'
 import type { Absence, Address } from './cluster/cluster-peers.ts'
-import { Founding } from './cluster/founding.ts'
 import { Leaders } from './cluster/leaders.ts'
 import { PeerCalls } from './cluster/peer-calls.ts'
-import { peerInbox, peerOutbox } from './cluster/peer-inbox.ts'
+import { peerOutbox } from './cluster/peer-inbox.ts'
 import { ClusterMembership } from './cluster-membership.ts'
 import { ClusterController } from './controller/cluster-controller.ts'
 import { type ClusterLog, openClusterLog } from './controller/cluster-log.ts'
@@ -48,6 +46,7 @@ import type { Partition } from './partitions/partition.ts'
 import { Purgatory } from './partitions/purgatory.ts'
 import { RemovalOffsets } from './partitions/removal-offsets.ts'
 import { Retention } from './partitions/retention.ts'
+import { createPeerNetwork } from './peer-network-of.ts'
 import { ClusterAuthorizer } from './security/cluster-authorizer.ts'
 import { ShareGroups } from './share/share-groups.ts'
 import { PeerOffsets } from './snapshots/peer-offsets.ts'
@@ -115,12 +114,12 @@ export class LocalBroker implements Broker {
 
   /** @throws DataFolderRefused, Faulted */
   static async open(options: LocalBrokerOptions): Promise<LocalBroker> {
-    const { world, nodeId, dataDir, settings, onEvent, openFilesMax, voters, peer } = options
+    const { world, nodeId, dataDir, settings, onEvent, openFilesMax, voters } = options
     const { clock, disk } = world
     checkStartable(disk, dataDir)
     const freshUuid = () => uuidOf(world.random.bytes(16))
     const folder = await DataFolder.open(world, dataDir, nodeId, freshUuid, voters, options.join)
-    const { diskId, seeds } = folder.identity
+    const { diskId } = folder.identity
     let network: PeerNetwork | null = null
     let broker: LocalBroker | null = null
     const image = emptyClusterState()
@@ -134,24 +133,7 @@ export class LocalBroker implements Broker {
       settings: hostSettings(settings),
       onEvent,
     })
-    if (peer.port !== null || folder.identity.voters.length > 0 || seeds.length > 0) {
-      const electionTimeoutMs = settings.get('lograft.election.timeout.ms')
-      const founding = new Founding({ clock, disk, folder, electionTimeoutMs, onEvent })
-      network = new PeerNetwork({
-        world: { ...world, net: peer.net },
-        folder,
-        levels: features,
-        secret: peer.secret,
-        settings: peerSettingsOf(settings),
-        inbox: peerInbox(host, folder, founding, features, onEvent),
-        onEvent,
-        onConnected: (id) => broker?.membership.peerConnected(id),
-        onDialed: (id, outcome) => {
-          founding.dialed(id, outcome)
-          broker?.membership.admission.dialed(outcome)
-        },
-      })
-    }
+    network = createPeerNetwork({ ...options, folder, host, features }, () => broker?.membership)
     try {
       const files = new FilePool({ disk, openMax: openFilesMax })
       const freeBytesMin = settings.get('lograft.disk.free.bytes.min')
