@@ -7,7 +7,7 @@
  *     value  the layout's bytes
  */
 
-import { AssertionFailed } from '../base/assert.ts'
+import { AssertionFailed, assert } from '../base/assert.ts'
 import { Reader } from '../base/bytes.ts'
 import { Faulted, Refused, UpgradeRequired } from '../base/errors.ts'
 import { Writer } from '../base/writer.ts'
@@ -55,6 +55,7 @@ export function changeCodec<Change extends { readonly type: string }>(
   const byNumber = new Map<number, [string, Kind]>(
     (Object.entries(kinds) as [string, Kind][]).map(([type, kind]) => [kind.kind, [type, kind]]),
   )
+  assert(byNumber.size === Object.keys(kinds).length, 'each kind of change has its own number')
   return {
     /** @throws Refused INVALID_REQUEST for a value that would not be decoded as it is */
     encode(change: Change): { key: Buffer; value: Buffer } {

@@ -147,7 +147,7 @@ const commands = changeCodec<Exclude<ClusterCommand, { type: 'idle' }>>({
   },
   retireBroker: { kind: 10, layout: layout({ id: int32 }, v0), toWire: same, fromWire: same },
   replaceDisk: {
-    kind: 20,
+    kind: 21,
     layout: layout({ id: int32, freshDiskId: uuid }, v0),
     toWire: same,
     fromWire: same,
