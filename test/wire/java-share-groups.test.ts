@@ -40,7 +40,7 @@ t.test(
   { skip: kafkaJars.skip, timeout: 3 * patienceMs },
   async (t) => {
     if (process.env.LOGRAFT_RECORD_KAFKA !== undefined) await record(t)
-    const cluster = await startCluster({ settings })
+    const cluster = await startCluster({ nodes: 3, settings })
     t.teardown(() => cluster.stop())
     t.equal(await transcript(cluster.bootstrap.join(',')), readFileSync(source('ShareGroups.txt'), 'utf8'))
   },
