@@ -43,6 +43,8 @@ export class Ticker {
 
   /** The tick has been handled, so the next one can be scheduled. */
   endTick(): void {
+    // Only now is the pause over: the turns by which a late tick is deferred may be slow as well.
+    this.#pausedMs += Math.max(0, this.#lateMs() - this.#settings.heartbeatMs)
     this.#timer = null
   }
 
@@ -50,11 +52,12 @@ export class Ticker {
     this.#timer?.cancel()
   }
 
+  #lateMs(): number {
+    return this.#clock.monotonic() - this.#pausedMs - this.#tickDueMs
+  }
+
   #timerFired(): void {
-    const { heartbeatMs, electionTimeoutMs } = this.#settings
-    const lateMs = this.#clock.monotonic() - this.#pausedMs - this.#tickDueMs
-    this.#pausedMs += Math.max(0, lateMs - heartbeatMs)
-    if (lateMs < electionTimeoutMs / 2) this.#onTick()
+    if (this.#lateMs() < this.#settings.electionTimeoutMs / 2) this.#onTick()
     // The process was paused, and the messages of its peers wait in the sockets: they are read before any
     // timeout is judged.
     else this.#clock.soon(() => this.#clock.soon(() => this.#onTick()))
