@@ -71,7 +71,7 @@ export type Fault = { readonly atMs: number } & (
   /** Attacks the leader of this partition now. */
   | {
       readonly kind: 'attackLeader'
-      readonly partition: number
+      readonly partition: PartitionRef
       readonly attack: Attack
       readonly forMs: number
     }

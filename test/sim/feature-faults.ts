@@ -5,6 +5,7 @@ import { pick } from './context.ts'
 import { type Fault, type FaultOptions, linksOf, type Shutdown, shuffled } from './faults.ts'
 import type { Features } from './features.ts'
 import { removedFiles } from './file-removal.ts'
+import { topicOfQueue } from './groups/plans.ts'
 import { compactedTopic } from './workloads/compaction.ts'
 import { recreatedTopic } from './workloads/recreation.ts'
 
@@ -14,6 +15,7 @@ export function featureFaultsOf(options: FaultOptions, features: Features): Faul
     ...removalsOf(options),
     ...replacementsOf(options),
     ...movesOf(options, topicsOf(features)),
+    ...groupFaultsOf(options, features),
     ...(features.startsAtPreviousLevel ? upgradeOf(options) : []),
   ]
 }
@@ -89,6 +91,23 @@ function movesOf(options: FaultOptions, topics: readonly string[]): Fault[] {
     const replicas = shuffled(brokers, random).slice(0, pick([1, 2, 3, 3, 3, 4], random))
     return [
       { kind: 'reassign', atMs, partition, replicas },
+      { kind: 'transferLeadership', atMs: atMs + 200, partition },
+    ]
+  })
+}
+
+/** The coordinator of a group or the leader of its queue fails, or hands over. */
+function groupFaultsOf(options: FaultOptions, { consumerGroup, queue }: Features): Fault[] {
+  if (consumerGroup === null && queue === null) return []
+  const random = options.random.fork('group faults')
+  const topics = ['__consumer_offsets', ...(queue === null ? [] : [topicOfQueue(queue)])]
+  return sometimes(options, random, { share: 0.6, countMax: 3 }, (atMs) => {
+    const partition = pick(topics, random)
+    const attack = pick(['kill', 'losePower', 'pause', 'isolate'] as const, random)
+    if (random.chance(0.7))
+      return [{ kind: 'attackLeader', atMs, partition, attack, forMs: random.below(800) }]
+    return [
+      { kind: 'reassign', atMs, partition, replicas: shuffled(options.brokers, random).slice(0, 3) },
       { kind: 'transferLeadership', atMs: atMs + 200, partition },
     ]
   })

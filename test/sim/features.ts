@@ -2,6 +2,13 @@
 import type { SeededRandom } from '../../src/sim/seeded-random.ts'
 import type { SettingValues } from '../settings.ts'
 import { pick } from './context.ts'
+import {
+  type ConsumerGroupPlan,
+  consumerGroupOf,
+  groupSettings,
+  type QueuePlan,
+  queueOf,
+} from './groups/plans.ts'
 
 export interface TransactionsPlan {
   readonly producers: number
@@ -50,6 +57,8 @@ export interface Features {
   readonly snapshots: SnapshotsPlan | null
   readonly compaction: CompactionPlan | null
   readonly recreation: RecreationPlan | null
+  readonly consumerGroup: ConsumerGroupPlan | null
+  readonly queue: QueuePlan | null
   readonly expiry: ExpiryPlan
   /** The brokers begin as the previous release; see upgrades.ts. */
   readonly startsAtPreviousLevel: boolean
@@ -60,27 +69,40 @@ export const noFeatures: Features = {
   snapshots: null,
   compaction: null,
   recreation: null,
+  consumerGroup: null,
+  queue: null,
   expiry: { producerMs: null, transactionalIdMs: null, offsetsMs: null },
   startsAtPreviousLevel: false,
 }
 
 export function featuresOf(brokers: number, random: SeededRandom): Features {
   const replicas = Math.min(brokers, 3)
+  const startsAtPreviousLevel = random.fork('level').chance(0.3)
   return {
     transactions: transactionsOf(replicas, random.fork('transactions')),
     snapshots: snapshotsOf(replicas, random.fork('snapshots')),
     compaction: compactionOf(replicas, random.fork('compaction')),
     recreation: recreationOf(replicas, random.fork('recreation')),
     expiry: expiryOf(random.fork('expiry')),
-    startsAtPreviousLevel: random.fork('level').chance(0.3),
+    consumerGroup: consumerGroupOf(replicas, random.fork('consumer group')),
+    // Share groups need the newest feature level.
+    queue: startsAtPreviousLevel ? null : queueOf(replicas, random.fork('queue')),
+    startsAtPreviousLevel,
   }
 }
 
 /** The settings of the brokers that follow from the features. */
-export function settingsFor({ compaction, snapshots, expiry }: Features): SettingValues {
+export function settingsFor({
+  compaction,
+  snapshots,
+  expiry,
+  consumerGroup,
+  queue,
+}: Features): SettingValues {
   const { producerMs, transactionalIdMs, offsetsMs } = expiry
   return {
-    ...(compaction !== null && { 'log.cleaner.backoff.ms': 20 }),
+    ...((consumerGroup ?? queue) !== null && groupSettings),
+    ...((compaction !== null || queue?.hazards.includes('compaction')) && { 'log.cleaner.backoff.ms': 20 }),
     ...(snapshots !== null && { 'lograft.snapshot.upload.timeout.ms': 1000 }),
     ...(producerMs !== null && { 'producer.id.expiration.ms': producerMs }),
     ...(transactionalIdMs !== null && { 'transactional.id.expiration.ms': transactionalIdMs }),

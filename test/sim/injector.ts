@@ -191,7 +191,10 @@ export class Injector {
       case 'attackAfterEvent':
         return
       case 'attackLeader': {
-        const leader = this.#cluster.stateChecker.leaderOf(this.#quorumOf(fault.partition) ?? '')
+        const { partition } = fault
+        const name =
+          typeof partition === 'string' ? await this.#operator.quorumOf(partition) : this.#quorumOf(partition)
+        const leader = this.#cluster.stateChecker.leaderOf(name ?? '')
         if (leader === null) return
         await Promise.all(this.#faultsOf(fault, leader).map((one) => this.#execute(one)))
         return

@@ -6,6 +6,7 @@ import { AlterPartitionReassignments } from '../../src/protocol/apis/alter-parti
 import { CreateTopics } from '../../src/protocol/apis/create-topics.ts'
 import { DeleteTopics } from '../../src/protocol/apis/delete-topics.ts'
 import { ElectLeaders } from '../../src/protocol/apis/elect-leaders.ts'
+import { Metadata } from '../../src/protocol/apis/metadata.ts'
 import { type AnyApi, type RequestInput, type ResponseOf, zeroUuid } from '../../src/protocol/notation.ts'
 import { ClusterClient } from './cluster-client.ts'
 import type { Context } from './context.ts'
@@ -48,6 +49,15 @@ export class Operator {
     })
     const row = answer?.replicaElectionResults[0]?.partitionResult[0]
     this.#context.recorder.count(`transferLeadership ${row === undefined ? null : errorName(row.errorCode)}`)
+  }
+
+  /** The name of the quorum of a topic's first partition, as a random broker knows it. */
+  async quorumOf(topic: string): Promise<string | undefined> {
+    const client = new ClusterClient(this.#context, `${this.#name}-${this.#requests++}`, 100)
+    const request = { topics: [{ topicId: zeroUuid, name: topic }], allowAutoTopicCreation: false }
+    const response = await client.any().ask(Metadata, { ...request, includeTopicAuthorizedOperations: false })
+    client.close()
+    return response === null ? undefined : `${response.topics[0]?.topicId}-0`
   }
 
   async createTopic(name: string): Promise<boolean> {

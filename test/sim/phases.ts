@@ -8,7 +8,7 @@ import { compareDisks, readCopies } from './disk-comparison.ts'
 import type { Injector } from './injector.ts'
 import { differencesOf, viewReplicas } from './replica-views.ts'
 import { checkTopics, type TopicStates } from './workloads/admin.ts'
-import { compactedTopic } from './workloads/compaction.ts'
+import { isCompacted } from './workloads/compaction.ts'
 import { readCommitted } from './workloads/offset-commits.ts'
 import { createTopic, placements, probe, reassigning } from './workloads/probes.ts'
 import { readAll } from './workloads/readers.ts'
@@ -179,7 +179,7 @@ export class Phases {
     const { machines, stateChecker } = this.#cluster
     await Promise.all(machines.map((machine) => this.#injector.bringDown(machine, 'stop')))
     const logStartOf = (quorum: string, nodeId: number): number => stateChecker.logStartOf(quorum, nodeId)
-    const copied = placed.filter(({ topic }) => topic !== compactedTopic)
+    const copied = placed.filter(({ topic }) => !isCompacted(topic))
     for (const difference of await compareDisks(machines, copied, logStartOf)) recorder.violate(difference)
     recorder.copies.push(...(await readCopies(machines, placed, recorder.operations, partitions)))
   }

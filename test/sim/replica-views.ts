@@ -13,7 +13,7 @@ import { isControl } from '../../src/records/batch.ts'
 import { readRecords } from '../../src/records/records.ts'
 import { batchPositions } from '../../src/records/scan.ts'
 import type { OpenReplica, StateChecker } from './state-checker.ts'
-import { compactedTopic } from './workloads/compaction.ts'
+import { isCompacted } from './workloads/compaction.ts'
 import type { Placement } from './workloads/probes.ts'
 import { textOf } from './workloads/readers.ts'
 
@@ -127,7 +127,7 @@ function contentOf({ topic, records }: ReplicaView, from: number): Map<string, s
   const content = new Map<string, string>()
   for (const { offset, key, value } of records) {
     if (offset < from) continue
-    if (topic !== compactedTopic) content.set(`offset ${offset}`, `${key}=${value}`)
+    if (!isCompacted(topic)) content.set(`offset ${offset}`, `${key}=${value}`)
     else if (value === null) content.delete(`key ${key}`)
     else content.set(`key ${key}`, value)
   }

@@ -11,6 +11,7 @@ Simulates whole clusters, each from a seed.
     npm run sim -- --seeds 1000 --from 5000      many seeds, on all cores or on --processes N
     npm run sim -- --minutes 30 --from 5000      as many seeds as fit into that time
     npm run sim -- --seeds 1000 --transactions   only seeds whose plan has transactions
+    npm run sim -- --seeds 1000 --groups         only seeds with a consumer group or a share group
     npm run sim -- --seed 42 --trace             one seed with everything that happened
     npm run sim -- --seed 42 --plan --counts     its plan, and how often each notable event happened
     npm run sim -- --bugs                        plants each bug, and prints the seeds to record
@@ -29,6 +30,7 @@ const values = argumentsOf(usage, {
   from: { type: 'string', default: '0' },
   processes: { type: 'string' },
   transactions: { type: 'boolean', default: false },
+  groups: { type: 'boolean', default: false },
   trace: { type: 'boolean', default: false },
   plan: { type: 'boolean', default: false },
   counts: { type: 'boolean', default: false },
@@ -93,7 +95,9 @@ async function runSeeds(from: number, count: number, forMs: number): Promise<boo
   const begunMs = performance.now()
   function* tasks(): Generator<Task> {
     for (let seed = from; started < count && performance.now() - begunMs < forMs; seed++) {
-      if (values.transactions && planFor(seed).transactions === null) continue
+      const { transactions, consumerGroup, queue } = planFor(seed)
+      if (values.transactions && transactions === null) continue
+      if (values.groups && consumerGroup === null && queue === null) continue
       started++
       last = seed
       yield taskOf(seed)

@@ -16,8 +16,11 @@ import { VirtualClock } from '../../src/sim/virtual-clock.ts'
 import { check } from './checker/check.ts'
 import type { Anomaly } from './checker/history.ts'
 import { Cluster } from './cluster.ts'
-import { type Context, sleep } from './context.ts'
+import { sleep } from './context.ts'
 import { clockSkewMs } from './faults.ts'
+import type { GroupContext } from './groups/client-process.ts'
+import { ConsumerGroupWorkload } from './groups/consumer-group.ts'
+import { QueueWorkload } from './groups/queue.ts'
 import { Injector } from './injector.ts'
 import { Phases } from './phases.ts'
 import { type Plan, planOf } from './plan.ts'
@@ -80,8 +83,9 @@ export async function simulate(seed: number, options: SimulationOptions = {}): P
   }
   process.on('unhandledRejection', onUncaught)
   stateChecker.attach()
+  let simulation: Simulation | undefined
   try {
-    const simulation = new Simulation(plan, clock, recorder, stateChecker)
+    simulation = new Simulation(plan, clock, recorder, stateChecker)
     let isDone = false
     const running = simulation.run().catch(onUncaught)
     void running.finally(() => {
@@ -96,6 +100,7 @@ export async function simulate(seed: number, options: SimulationOptions = {}): P
   } finally {
     process.off('unhandledRejection', onUncaught)
     stateChecker.detach()
+    simulation?.end()
   }
   const { violations, counts, lines, hash: traceHash } = recorder
   const anomalies = check(recorder.history())
@@ -116,7 +121,7 @@ class Simulation {
   phase = 'begins'
   readonly #plan: Plan
   readonly #recorder: Recorder
-  readonly #context: Context
+  readonly #context: GroupContext
   readonly #injector: Injector
   readonly #phases: Phases
   readonly #workloads: ReadonlyMap<string, Workload>
@@ -133,6 +138,7 @@ class Simulation {
       random: random.fork('clients'),
       recorder,
       netOf: (host) => cluster.net.at(host),
+      hosts: cluster.net,
       isStopping: false,
       partitions: partitionsOf(plan),
       quorumNames: new Map(),
@@ -141,6 +147,10 @@ class Simulation {
     this.#injector = new Injector(this.#context, cluster)
     this.#phases = new Phases(this.#context, cluster, this.#injector)
     this.#workloads = workloadsOf(this.#context)
+  }
+
+  end(): void {
+    for (const workload of this.#workloads.values()) workload.end?.()
   }
 
   async run(): Promise<void> {
@@ -219,14 +229,17 @@ class Simulation {
 }
 
 /** The workloads of the features that the plan has, by the name that violations call them. */
-function workloadsOf(context: Context): Map<string, Workload> {
-  const { transactions, snapshots, compaction, recreation } = context.plan
+function workloadsOf(context: GroupContext): Map<string, Workload> {
+  const { transactions, snapshots, compaction, recreation, consumerGroup, queue } = context.plan
   const workloads = new Map<string, Workload>()
   if (transactions !== null)
     workloads.set('transactions', new TransactionWorkload(transactionContext(context), transactions))
   if (snapshots !== null) workloads.set('snapshots', new SnapshotWorkload(context, snapshots))
   if (compaction !== null) workloads.set('compaction', new CompactionWorkload(context, compaction))
   if (recreation !== null) workloads.set('recreation', new RecreationWorkload(context, recreation))
+  if (consumerGroup !== null)
+    workloads.set('consumer group', new ConsumerGroupWorkload(context, consumerGroup))
+  if (queue !== null) workloads.set('queue', new QueueWorkload(context, queue))
   return workloads
 }
 

@@ -9,6 +9,7 @@ import { finalAnomalies, readAnomalies, type TableRead, type TableWrite } from '
 import { ClusterClient } from '../cluster-client.ts'
 import { type Context, sleep } from '../context.ts'
 import type { CompactionPlan } from '../features.ts'
+import { compactedJobsTopic } from '../groups/plans.ts'
 import type { ReplicaView } from '../replica-views.ts'
 import { boundsOf, createTopic } from './probes.ts'
 import { clientOf } from './producers.ts'
@@ -16,6 +17,8 @@ import { writeTransactions } from './transactional-writer.ts'
 import type { Workload } from './workload.ts'
 
 export const compactedTopic = 'table'
+export const isCompacted = (topic: string): boolean =>
+  topic === compactedTopic || topic === compactedJobsTopic
 const table = { topic: compactedTopic, partition: 0 }
 
 /** A write in progress, whose outcome and offset are filled in later. */

@@ -10,4 +10,6 @@ export interface Workload {
   check(): Promise<string | null>
   /** Returns the anomalies of one replica of any topic, in which every transaction is decided. */
   anomaliesOf?(replica: ReplicaView): Iterable<string>
+  /** Called when the run is over, however it has ended. */
+  end?(): void
 }

@@ -1,0 +1,153 @@
+/**
+ * The deliveries of a share group, as its members see them on the wire.
+ *
+ * - queue-redelivered: a fetch that was sent after the confirmation of an accept or reject returns the record
+ * - queue-count-lost: a fetch that was sent after the confirmation of a release does not show a higher delivery count
+ * - queue-over-limit: a delivery count is above the limit
+ * - queue-locked-twice: a leader hands out the same delivery of a record twice
+ */
+import { Delivery } from '../../../src/broker/share/delivery.ts'
+import { acknowledgeType, ShareAcknowledge } from '../../../src/protocol/apis/share-acknowledge.ts'
+import { ShareFetch } from '../../../src/protocol/apis/share-fetch.ts'
+import type { RequestOf } from '../../../src/protocol/notation.ts'
+import { method, together } from '../bugs/patch.ts'
+import type { Context } from '../context.ts'
+import { type Tap, tap } from './wire-tap.ts'
+
+type Acknowledged = RequestOf<typeof ShareAcknowledge>['topics']
+
+interface History {
+  /** How often any leader has locked the record. */
+  acquisitions: number
+  /** When an accept or reject was first confirmed. */
+  finishedMs: number
+  readonly releases: { readonly confirmedMs: number; readonly deliveryCount: number }[]
+}
+
+function* offsetsOf({ firstOffset, lastOffset }: { firstOffset: number; lastOffset: number }) {
+  for (let offset = firstOffset; offset <= lastOffset; offset++) yield offset
+}
+
+export class Deliveries {
+  readonly #context: Context
+  readonly #limit: number
+  readonly #histories = new Map<string, History>()
+  readonly #logStarts = new Map<string, number>()
+
+  constructor(context: Context, limit: number) {
+    this.#context = context
+    this.#limit = limit
+  }
+
+  /** Whether the group may have given up a record that no handler has finished. */
+  mayBeDropped(topicId: string, index: number, offset: number): boolean {
+    const partition = `${topicId}-${index}`
+    const isRemoved = offset < (this.#logStarts.get(partition) ?? 0)
+    return isRemoved || this.#historyOf(partition, offset).acquisitions >= this.#limit
+  }
+
+  /**
+   * A delivery counts even if its response is lost, so only the leaders can tell who has reached the limit.
+   * Returns a function that stops watching them.
+   */
+  watchLeaders(): () => void {
+    const counts = new WeakMap<Delivery, Map<number, number>>()
+    const nameOf = ({ partition }: Delivery): string => `${partition.topic.id}-${partition.index}`
+    const acquired = (delivery: Delivery, offset: number, deliveryCount: number): void => {
+      const before = counts.get(delivery) ?? new Map<number, number>()
+      if (deliveryCount <= (before.get(offset) ?? 0))
+        this.#context.recorder.violate(`queue-locked-twice: ${nameOf(delivery)} offset ${offset}`)
+      counts.set(delivery, before.set(offset, deliveryCount))
+      this.#historyOf(nameOf(delivery), offset).acquisitions++
+    }
+    const logStarts = this.#logStarts
+    return together(
+      method(Delivery.prototype, 'acquire', (original) => {
+        return async function (this: Delivery, ...given: Parameters<Delivery['acquire']>) {
+          const result = await original.apply(this, given)
+          for (const range of given[0].ranges)
+            for (const offset of offsetsOf(range)) acquired(this, offset, range.deliveryCount)
+          return result
+        }
+      }),
+      // A leader may have applied more retention than its successor.
+      method(Delivery.prototype, 'partitionChanged', (original) => {
+        return function (this: Delivery) {
+          logStarts.set(nameOf(this), Math.max(logStarts.get(nameOf(this)) ?? 0, this.partition.start))
+          original.call(this)
+        }
+      }),
+    )()
+  }
+
+  tapsOf(member: string): Tap[] {
+    /** The delivery count with which the member has last received each record. */
+    const held = new Map<History, number>()
+    return [
+      tap(ShareAcknowledge, ({ topics }) => ({ responses }) => {
+        for (const { topicId, partitions } of responses)
+          for (const { partitionIndex, errorCode } of partitions)
+            if (errorCode === 0) this.#confirmed(member, held, topics, topicId, partitionIndex)
+      }),
+      tap(ShareFetch, ({ topics }, sentMs) => ({ responses }) => {
+        for (const { topicId, partitions } of responses) {
+          for (const { partitionIndex, acknowledgeErrorCode, acquiredRecords } of partitions) {
+            if (acknowledgeErrorCode === 0) this.#confirmed(member, held, topics, topicId, partitionIndex)
+            for (const range of acquiredRecords) {
+              for (const offset of offsetsOf(range)) {
+                const history = this.#historyOf(`${topicId}-${partitionIndex}`, offset)
+                const what = `${member} gets ${topicId}-${partitionIndex} offset ${offset}`
+                this.#delivered(what, history, range.deliveryCount, sentMs)
+                held.set(history, range.deliveryCount)
+              }
+            }
+          }
+        }
+      }),
+    ]
+  }
+
+  #delivered(what: string, { finishedMs, releases }: History, count: number, sentMs: number): void {
+    const { recorder } = this.#context
+    recorder.trace(`${what} in delivery ${count}`)
+    recorder.count(count === 1 ? 'job delivered' : 'job delivered again')
+    if (finishedMs < sentMs)
+      recorder.violate(`queue-redelivered: ${what}, which was finished at ${finishedMs.toFixed(3)}`)
+    if (releases.some(({ confirmedMs, deliveryCount }) => confirmedMs < sentMs && count <= deliveryCount))
+      recorder.violate(`queue-count-lost: ${what} in delivery ${count} after its release`)
+    if (count > this.#limit) recorder.violate(`queue-over-limit: ${what} in delivery ${count}`)
+  }
+
+  #confirmed(
+    member: string,
+    held: Map<History, number>,
+    topics: Acknowledged,
+    topicId: string,
+    index: number,
+  ) {
+    const { clock, recorder } = this.#context
+    const row = topics
+      .find((topic) => topic.topicId === topicId)
+      ?.partitions.find(({ partitionIndex }) => partitionIndex === index)
+    for (const batch of row?.acknowledgementBatches ?? []) {
+      for (const offset of offsetsOf(batch)) {
+        const type = batch.acknowledgeTypes[offset - batch.firstOffset] ?? batch.acknowledgeTypes[0]
+        const history = this.#historyOf(`${topicId}-${index}`, offset)
+        const name = Object.entries(acknowledgeType).find(([, code]) => code === type)?.[0]
+        recorder.trace(`${member} is confirmed ${name} of ${topicId}-${index} offset ${offset}`)
+        recorder.count(`job confirmed: ${name}`)
+        if (type === acknowledgeType.release)
+          history.releases.push({ confirmedMs: clock.monotonic(), deliveryCount: held.get(history) ?? 0 })
+        else if (type !== acknowledgeType.renew)
+          history.finishedMs = Math.min(history.finishedMs, clock.monotonic())
+      }
+    }
+  }
+
+  #historyOf(partition: string, offset: number): History {
+    const key = `${partition} ${offset}`
+    const history = this.#histories.get(key) ?? { acquisitions: 0, finishedMs: Infinity, releases: [] }
+    this.#histories.set(key, history)
+    return history
+  }
+}

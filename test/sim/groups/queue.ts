@@ -1,0 +1,227 @@
+/**
+ * Workers of a share group, which accept, release, reject, stall, pause and crash. deliveries.ts checks them while
+ * they run. In the end:
+ *
+ * - queue-stuck: the group's start offset is the end of each partition
+ * - queue-lost: each record in the log was accepted or rejected by a handler, or has reached the delivery limit
+ * - queue-aborted: with read_committed, no handler got a record of an aborted transaction
+ */
+import { type Client, RejectRecord } from '../../../client/client.ts'
+import type { ShareRecord } from '../../../client/share/record-lock.ts'
+import { ClusterClient } from '../cluster-client.ts'
+import { type Context, pick, sleep } from '../context.ts'
+import { Operator } from '../operator.ts'
+import type { ReplicaView } from '../replica-views.ts'
+import { boundsOf, createTopic } from '../workloads/probes.ts'
+import { clientOf } from '../workloads/producers.ts'
+import { textOf } from '../workloads/readers.ts'
+import { writeTransactions } from '../workloads/transactional-writer.ts'
+import type { Workload } from '../workloads/workload.ts'
+import { ClientProcess, type GroupContext, Slots } from './client-process.ts'
+import { Deliveries } from './deliveries.ts'
+import { type QueuePlan, sessionMs, topicOfQueue } from './plans.ts'
+
+const groupId = 'workers'
+
+export class QueueWorkload implements Workload {
+  readonly #context: GroupContext
+  readonly #plan: QueuePlan
+  readonly #topic: string
+  readonly #slots: Slots
+  readonly #deliveries: Deliveries
+  readonly #stopWatching: () => void
+  /** Values. */
+  readonly #handled = new Set<string>()
+  readonly #aborted: string[] = []
+  /** The records that a handler has accepted or rejected, as partition, offset and value. */
+  readonly #finished = new Set<string>()
+  #hasSentLastJobs = false
+  #isDrained = false
+
+  constructor(context: GroupContext, plan: QueuePlan) {
+    this.#context = context
+    this.#plan = plan
+    this.#topic = topicOfQueue(plan)
+    this.#slots = new Slots(context)
+    this.#deliveries = new Deliveries(context, plan.deliveryLimit)
+    this.#stopWatching = this.#deliveries.watchLeaders()
+    // A producer continues its sequence in the new topic, which looks like a gap there.
+    if (plan.hazards.includes('recreation'))
+      for (const index of this.#indexes) context.recorder.refusedForGood.add(`${this.#topic}-${index}`)
+  }
+
+  get #indexes(): number[] {
+    return [...Array(this.#plan.partitions).keys()]
+  }
+
+  /** The group's configs come first, so that a broker that knows the topic knows them too. */
+  async createTopic(): Promise<string | null> {
+    const problem = await this.#withClient('configurer of the queue', async (client) => {
+      await client.admin().alterConfigs(
+        { type: 'group', name: groupId },
+        {
+          'share.auto.offset.reset': 'earliest',
+          'share.isolation.level': this.#plan.isReadCommitted ? 'read_committed' : 'read_uncommitted',
+          'share.delivery.count.limit': String(this.#plan.deliveryLimit),
+        },
+      )
+      return null
+    })
+    return problem ?? (await this.#createTopic())
+  }
+
+  async #createTopic(): Promise<string | null> {
+    const { partitions, replicas, hazards } = this.#plan
+    const [isCompacted, hasRetention] = [hazards.includes('compaction'), hazards.includes('retention')]
+    const configs = {
+      'segment.bytes': '1024',
+      ...(isCompacted && {
+        'cleanup.policy': hasRetention ? 'compact,delete' : 'compact',
+        'min.cleanable.dirty.ratio': '0',
+        'delete.retention.ms': '50',
+      }),
+      ...(hasRetention && { 'retention.bytes': '1500' }),
+    }
+    const client = new ClusterClient(this.#context, 'creator of the queue')
+    const problem = await createTopic(client, {
+      name: this.#topic,
+      numPartitions: partitions,
+      replicationFactor: replicas,
+      assignments: [],
+      configs: Object.entries(configs).map(([name, value]) => ({ name, value })),
+    })
+    client.close()
+    return problem
+  }
+
+  start(): Promise<void>[] {
+    const { workers, hazards } = this.#plan
+    return [
+      ...Array.from({ length: workers }, (_, i) =>
+        this.#slots.run(`worker-${i}`, 2 * sessionMs, (name) => this.#startWorker(name)),
+      ),
+      this.#produce(),
+      ...(hazards.includes('transactions') ? [this.#transact()] : []),
+      ...(hazards.includes('recreation') ? [this.#recreate()] : []),
+    ]
+  }
+
+  #startWorker(name: string): ClientProcess {
+    const context = this.#context
+    const random = context.random.fork(`${name} choices`)
+    const process = new ClientProcess(context, name, this.#deliveries.tapsOf(name))
+    const options = { concurrency: pick([1, 4, 16], random), retryDelayMs: pick([0, 100], random) }
+    const worker = process.client.shareConsumer({ groupId, topics: [this.#topic], ...options })
+    const handle = async ({ partition, offset, value }: ShareRecord): Promise<void> => {
+      const text = value === null ? '' : textOf(value)
+      this.#handled.add(text)
+      if (!context.isStopping) await sleep(process, random.chance(0.05) ? 1.5 * sessionMs : random.below(30))
+      // Every tenth job always fails, and reaches the delivery limit.
+      if (text.endsWith('0') || random.chance(0.2)) throw new Error('the job has failed')
+      this.#finished.add(`${partition} ${offset} ${text}`)
+      if (random.chance(0.1)) throw new RejectRecord()
+    }
+    void worker.run(handle).catch((error: unknown) => process.fail(error))
+    return process
+  }
+
+  #nextJob(random: Context['random']) {
+    const name = this.#context.nextValue()
+    const key = random.chance(0.5) ? name : `key-${random.below(4)}`
+    const value = name.padEnd(random.below(200), '.')
+    return { name, record: { topic: this.#topic, partition: pick(this.#indexes, random), key, value } }
+  }
+
+  async #produce(): Promise<void> {
+    const context = this.#context
+    const random = context.random.fork('jobs')
+    const client = clientOf(context, 'producer of jobs')
+    const producer = client.producer({ deliveryTimeoutMs: 8000 })
+    while (!context.isStopping) {
+      for (let left = 1 + random.below(5); left > 0; left--)
+        void producer.send(this.#nextJob(random).record).catch(() => {})
+      await sleep(context, random.below(200))
+    }
+    await client.close({ timeoutMs: 1000 }).catch(() => {})
+  }
+
+  #transact(): Promise<void> {
+    const random = this.#context.random.fork('transactional jobs')
+    return writeTransactions(this.#context, 'job-transactions', async (transaction) => {
+      const jobs = Array.from({ length: 1 + random.below(3) }, () => this.#nextJob(random))
+      await Promise.all(jobs.map(({ record }) => transaction.send(record).catch(() => {})))
+      return (outcome) => {
+        if (outcome === 'fail') this.#aborted.push(...jobs.map(({ name }) => name))
+      }
+    })
+  }
+
+  async #recreate(): Promise<void> {
+    const context = this.#context
+    const random = context.random.fork('recreations of the queue')
+    const operator = new Operator(context, 'recreator of the queue')
+    for (;;) {
+      await sleep(context, random.below(2000))
+      if (context.isStopping) return
+      await operator.deleteTopic(this.#topic)
+      while ((await this.#createTopic()) !== null) await sleep(context, 100)
+    }
+  }
+
+  async check(): Promise<string | null> {
+    // A deletion that timed out may have taken effect after the last creation.
+    const problem =
+      (await this.#createTopic()) ??
+      (await this.#withClient('checker of the queue', (client) => this.#backlog(client)))
+    if (problem !== null) return problem
+    this.#isDrained = true
+    this.#slots.close()
+    const aborted = this.#aborted.find((value) => this.#handled.has(value))
+    if (aborted !== undefined && this.#plan.isReadCommitted)
+      this.#context.recorder.violate(`queue-aborted: a handler got ${aborted}`)
+    return null
+  }
+
+  async #backlog(client: Client): Promise<string | null> {
+    const topic = this.#topic
+    // These make the workers fetch from each partition after the restart of all brokers.
+    if (!this.#hasSentLastJobs) {
+      const jobs = this.#indexes.map((partition) => ({ topic, partition, key: 'last', value: 'last' }))
+      this.#hasSentLastJobs = true
+      await client.producer({ deliveryTimeoutMs: 8000 }).sendAll(jobs)
+    }
+    const admin = client.admin()
+    const offsets = await admin.groupOffsets(await admin.describeGroup(groupId))
+    for (const partition of this.#indexes) {
+      const bounds = await boundsOf(this.#context, { topic, partition })
+      if (typeof bounds === 'string') return bounds
+      const start = offsets.find((row) => row.partition === partition)?.committed
+      if (start !== bounds.end) return `queue-stuck: ${topic}-${partition} is at ${start} of ${bounds.end}`
+    }
+    return null
+  }
+
+  *anomaliesOf({ topic, topicId, partition, records }: ReplicaView): Generator<string> {
+    if (topic !== this.#topic || !this.#isDrained) return
+    // The leader may have compacted more than this replica.
+    const latest = [...new Map(records.map((record) => [record.key, record])).values()]
+    for (const { offset, value } of this.#plan.hazards.includes('compaction') ? latest : records) {
+      if (this.#finished.has(`${partition} ${offset} ${value}`)) continue
+      if (!this.#deliveries.mayBeDropped(topicId, partition, offset))
+        yield `queue-lost: ${topicId}-${partition} offset ${offset} (${value})`
+    }
+  }
+
+  end(): void {
+    this.#slots.close()
+    this.#stopWatching()
+  }
+
+  /** Resolves with the error if `use` fails. */
+  async #withClient(name: string, use: (client: Client) => Promise<string | null>): Promise<string | null> {
+    const client = clientOf(this.#context, name)
+    const problem = await use(client).catch(String)
+    await client.close({ timeoutMs: 500 }).catch(() => {})
+    return problem
+  }
+}
