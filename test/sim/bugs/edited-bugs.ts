@@ -5,6 +5,7 @@ import type { Bug } from './bug.ts'
 import { clusterBugs } from './cluster.ts'
 import { compactionBugs } from './compaction.ts'
 import { fullDiskBugs } from './full-disk.ts'
+import { groupBugs } from './groups.ts'
 import { lostStateBugs } from './lost-state.ts'
 import { recreationBugs } from './recreation.ts'
 import { replacedDiskBugs } from './replaced-disks.ts'
@@ -22,4 +23,5 @@ export const editedBugs: readonly Bug[] = [
   ...lostStateBugs,
   ...recreationBugs,
   ...replacedDiskBugs,
+  ...groupBugs,
 ]
