@@ -16,6 +16,7 @@ const headerPrefix = '__dlq.errors.'
 const messageLengthMax = 1000
 /** The topic's own limit decides, so the producer's must not be lower. */
 const recordBytesMax = 128 * 1024 * 1024
+const tooLargeCodes = new Set<string>(['MESSAGE_TOO_LARGE', 'RECORD_LIST_TOO_LARGE'])
 
 export class DeadLetters {
   /** A record with a higher delivery count is copied without another attempt. */
@@ -53,45 +54,61 @@ export class DeadLetters {
     this.deliveriesMax = deliveriesMax
     // It ends with the scope of the cluster, which is the consumer's.
     this.#producer = new Producer(cluster, {
+      // The original may fit its topic only because it is compressed.
+      compression: 'gzip',
       requestBytesMax: recordBytesMax,
       bufferBytesMax: 2 * recordBytesMax,
     })
   }
 
-  /** Tries until the copy is stored. Resolves with false when the consumer is closed, or the record will come again. */
+  /**
+   * Tries until the copy is stored. Resolves with false when the consumer is closed, or the record will come again.
+   * A record that is too large for the topic is truncated: it would otherwise block one member after the other.
+   */
   async write(lock: RecordLock, cause: unknown): Promise<boolean> {
-    const { topic, partition, key, value, headers, deliveryCount } = lock.record
+    const { topic, partition, deliveryCount } = lock.record
     const { scope, settings, delays } = this.#cluster
-    const origin = {
-      ...{ topic, partition, offset: lock.offset, group: this.#groupId, 'delivery.count': deliveryCount },
-      message: describeCause(cause).slice(0, messageLengthMax),
-    }
-    const copy = {
-      ...{ topic: this.#topic, key, value },
-      headers: [
-        ...headers.filter((header) => !header.key.startsWith(headerPrefix)),
-        ...Object.entries(origin).map(([name, text]) => ({
-          key: `${headerPrefix}${name}`,
-          value: String(text),
-        })),
-      ],
-    }
+    const what = `share consumer: offset ${lock.offset} of ${partitionName(lock.record)}`
+    let isTruncated = false
     while (!scope.isCancelled && (lock.loss === null || deliveryCount > this.deliveriesMax)) {
       try {
-        await this.#producer.send(copy)
+        await this.#producer.send(this.#copyOf(lock, cause, isTruncated))
         return true
       } catch (thrown) {
         if (scope.isCancelled) break
         const { code, message } = asKafkaError(thrown)
+        const fields = { code, topic, partition, offset: lock.offset }
+        if (!isTruncated && tooLargeCodes.has(code)) {
+          isTruncated = true
+          settings.logger.warn(
+            fields,
+            `${what} is too large for the dead-letter topic ${this.#topic} and is copied without its value and ` +
+              `headers; raise max.message.bytes of that topic: ${message}`,
+          )
+          continue
+        }
         delays.warn(
-          { code, topic, partition, offset: lock.offset },
-          `share consumer: offset ${lock.offset} of ${partitionName(lock.record)} stays locked and occupies a handler ` +
-            `until it can be written to the dead-letter topic ${this.#topic}: ${message}`,
+          fields,
+          `${what} stays locked and occupies a handler until it can be written to the dead-letter topic ` +
+            `${this.#topic}: ${message}`,
         )
         await scope.sleep(settings.retryBackoffMaxMs).catch(() => {})
       }
     }
     return false
+  }
+
+  #copyOf({ record, offset }: RecordLock, cause: unknown, isTruncated: boolean) {
+    const { topic, partition, key, value, headers, deliveryCount } = record
+    const origin = Object.entries({
+      ...{ topic, partition, offset, group: this.#groupId, 'delivery.count': deliveryCount },
+      message: describeCause(cause).slice(0, messageLengthMax),
+      ...(isTruncated && { truncated: true }),
+    }).map(([name, text]) => ({ key: `${headerPrefix}${name}`, value: String(text) }))
+    // A null value would be a tombstone in a compacted topic.
+    if (isTruncated) return { topic: this.#topic, key, value: '', headers: origin }
+    const own = headers.filter((header) => !header.key.startsWith(headerPrefix))
+    return { topic: this.#topic, key, value, headers: [...own, ...origin] }
   }
 }
 
