@@ -184,7 +184,7 @@ function checkResettable({ groupId, type, state, members }: GroupDescription, ex
   if ((type === 'share') !== (expected === 'share'))
     throw new InvalidArgument(`group ${groupId} is a ${type} group, not a ${expected} group`)
   if (state === 'Empty') return
-  const detail = `the group is in state ${state} with ${members.length} members`
+  const detail = `the group is in state ${state} with ${members.length} ${members.length === 1 ? 'member' : 'members'}`
   throw new BrokerRefused('NON_EMPTY_GROUP', `group ${groupId}`, detail)
 }
 

@@ -82,7 +82,7 @@ export const errorMessages: {
     advice: 'retry; the request may still take effect',
   },
   UNKNOWN_SERVER_ERROR: { message: 'the broker failed unexpectedly', advice: "see the broker's log" },
-  GROUP_ID_NOT_FOUND: { message: 'no such group', advice: 'check the name of the group' },
+  GROUP_ID_NOT_FOUND: { message: 'no such group', advice: 'check the name and the type of the group' },
   NON_EMPTY_GROUP: { message: 'the group has members', advice: 'stop its consumers first' },
   INVALID_GROUP_ID: { message: 'not a valid group name', advice: 'give the group a name' },
   GROUP_SUBSCRIBED_TO_TOPIC: {
@@ -90,8 +90,9 @@ export const errorMessages: {
     advice: 'stop its consumers first',
   },
   INCONSISTENT_GROUP_PROTOCOL: {
-    message: 'the members of the group share no assignment strategy',
-    advice: 'give every member of the group the same assignors',
+    message:
+      'the members of the group have no assignor in common, or it is a different type of group, such as a share group',
+    advice: 'give every member of the group the same assignors, or use a different group id',
   },
   FENCED_INSTANCE_ID: {
     message: 'another member with the same group instance id has taken over',

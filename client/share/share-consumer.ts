@@ -11,7 +11,13 @@ import { alterConfigs } from '../admin/admin-configs.ts'
 import { CancellationScope } from '../base/cancellation-scope.ts'
 import { describeValue } from '../base/describe-value.ts'
 import { channels } from '../base/diagnostics.ts'
-import { asKafkaError, ClientClosed, InvalidArgument, type KafkaError } from '../base/errors.ts'
+import {
+  asKafkaError,
+  BrokerRefused,
+  ClientClosed,
+  InvalidArgument,
+  type KafkaError,
+} from '../base/errors.ts'
 import { checkOptions } from '../base/options.ts'
 import { partitionName, type TopicPartition, toTopicPartition } from '../base/partition.ts'
 import { checkMinimum } from '../base/settings.ts'
@@ -124,8 +130,15 @@ export class ShareConsumer {
     const { errors } = await cluster.retry(`topics of group ${groupId}`, () =>
       cluster.metadata.refresh(topics),
     )
-    for (const topic of topics.filter((name) => errors.get(name) === 'UNKNOWN_TOPIC_OR_PARTITION'))
-      cluster.settings.logger.warn({ topic }, `share consumer: topic ${topic} does not exist; waiting for it`)
+    for (const topic of topics) {
+      const code = errors.get(topic)
+      if (code === 'INVALID_TOPIC_EXCEPTION') throw new BrokerRefused(code, `topic ${topic}`)
+      if (code === 'UNKNOWN_TOPIC_OR_PARTITION')
+        cluster.settings.logger.warn(
+          { topic },
+          `share consumer: topic ${topic} does not exist; waiting for it`,
+        )
+    }
     const deadLetters = deadLetter === undefined ? null : await DeadLetters.open(cluster, groupId, deadLetter)
     if (this.#closing !== null) return
     this.#workers = new Workers(cluster, this.#settings, handler, deadLetters, {

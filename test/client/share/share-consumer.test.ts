@@ -1,4 +1,5 @@
 /** The share consumer on virtual time and under faults. contract/share-groups.ts has the ordinary cases. */
+import { createHash } from 'node:crypto'
 import { once } from 'node:events'
 import t from 'tap'
 import {
@@ -126,6 +127,63 @@ t.test('a rejected record stays locked while the dead-letter topic cannot be wri
     await until(() => results.length === 1)
     t.same(results, ['0#1 rejected'])
     t.equal((await cluster.records('dead')).length, 1)
+  })
+})
+
+const smallDeadLetters = { topics: ['jobs', { name: 'dead', configs: { 'max.message.bytes': '1000' } }] }
+const reject = () => Promise.reject(new RejectRecord())
+
+t.test('a dead letter that fits its topic only when compressed is copied whole', async (t) => {
+  await simulated(smallDeadLetters, async ({ cluster, client, sleep }) => {
+    const value = 'x'.repeat(5000)
+    await client.producer().send({ topic: 'jobs', value })
+    const { results } = work(client, reject, { deadLetter: { topic: 'dead' } })
+    await sleep('10s')
+    t.same(results, ['0#1 rejected'])
+    t.equal(String((await cluster.records('dead'))[0]?.value), value)
+  })
+})
+
+t.test('a record that is too large for the dead-letter topic does not block the handler', async (t) => {
+  await simulated(smallDeadLetters, async ({ client, logged, send, sleep }) => {
+    const value = createHash('shake256', { outputLength: 2000 }).digest()
+    await client.producer().send({ topic: 'jobs', key: 'k', value, headers: [{ key: 'own', value }] })
+    await send(1)
+    const { results } = work(client, reject, { deadLetter: { topic: 'dead' } })
+    await sleep('10s')
+    t.same(results, ['0#1 rejected', '1#1 rejected'])
+    t.match(logged, [/offset 0 of jobs-0 is too large for the dead-letter topic dead.*max\.message\.bytes/])
+    const copies: string[] = []
+    for await (const { key, value, headers } of client.consumer({
+      topics: ['dead'],
+      from: 'beginning',
+      stopAtEnd: true,
+    }))
+      copies.push(`${key}=${value} ${headers.map((header) => `${header.key}=${header.value}`).join(' ')}`)
+    t.match(copies, [/^k= __dlq.errors.topic=jobs .*offset=0 .*truncated=true$/, /^null=0 (?!.*truncated)/])
+  })
+})
+
+t.test('run rejects for a topic name that no topic can have', async (t) => {
+  await simulated({}, async ({ client, sleep }) => {
+    const { running } = work(client, () => {}, { topics: ['jobs', 'jobs, mails'] })
+    await t.rejects(Promise.race([running, sleep('10s')]), {
+      code: 'INVALID_TOPIC_EXCEPTION',
+      message: /topic jobs, mails/,
+    })
+  })
+})
+
+t.test('a consumer that joins a share group is told that the group has a different type', async (t) => {
+  await simulated({}, async ({ client }) => {
+    await client.admin().resetOffsets('g', { type: 'share', topics: ['jobs'], to: 'beginning' })
+    const join = (groupProtocol: 'classic' | 'consumer') =>
+      client
+        .consumer({ groupId: 'g', topics: ['jobs'], groupProtocol })
+        [Symbol.asyncIterator]()
+        .next()
+    await t.rejects(join('classic'), { message: /share group/, advice: /different group id/ })
+    await t.rejects(join('consumer'), { message: /not a consumer group/, advice: /type/ })
   })
 })
 
