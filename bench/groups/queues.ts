@@ -14,12 +14,12 @@ interface Load {
 }
 
 const batched: readonly Load[] = [
-  { workers: 1, recordLimit: 0, records: 300_000 },
-  { workers: 50, recordLimit: 0, records: 300_000 },
+  { workers: 1, recordLimit: 0, records: 200_000 },
+  { workers: 50, recordLimit: 0, records: 200_000 },
 ]
 const single: readonly Load[] = [
-  { workers: 1, recordLimit: 1, records: 1000 },
-  { workers: 50, recordLimit: 1, records: 5000 },
+  { workers: 1, recordLimit: 1, records: 500 },
+  { workers: 50, recordLimit: 1, records: 3000 },
 ]
 
 export const queueThroughput =
