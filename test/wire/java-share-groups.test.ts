@@ -1,6 +1,6 @@
 // @integration needs Kafka's jars
 /**
- * KafkaShareConsumer and kafka-share-groups against one broker. java/ShareGroups.txt is what the same program prints
+ * KafkaShareConsumer and kafka-share-groups against three brokers. java/ShareGroups.txt is what the same program prints
  * with Apache Kafka 4.3.1; LOGRAFT_RECORD_KAFKA=1 records it again.
  */
 import { readFileSync, writeFileSync } from 'node:fs'
