@@ -9,6 +9,7 @@ import { DeleteTopics } from '../../../src/protocol/apis/delete-topics.ts'
 import { DescribeGroups } from '../../../src/protocol/apis/describe-groups.ts'
 import { FindCoordinator } from '../../../src/protocol/apis/find-coordinator.ts'
 import { Metadata } from '../../../src/protocol/apis/metadata.ts'
+import { ShareGroupDescribe } from '../../../src/protocol/apis/share-group-describe.ts'
 import { UnregisterBroker } from '../../../src/protocol/apis/unregister-broker.ts'
 import { zeroUuid } from '../../../src/protocol/notation.ts'
 import { hangUp, ScriptedBroker } from '../scripted-broker.ts'
@@ -148,5 +149,17 @@ t.test('a group that uses the protocol of KIP-848', async (t) => {
       },
     ],
   })
+  first.on(ShareGroupDescribe, ({ groupIds }) => ({
+    throttleTimeMs: 0,
+    groups: groupIds.map((groupId) => ({
+      groupId,
+      errorCode: errorCode('GROUP_ID_NOT_FOUND'),
+      groupState: '',
+      groupEpoch: 0,
+      assignmentEpoch: 0,
+      assignorName: '',
+      members: [],
+    })),
+  }))
   await t.rejects(admin.describeGroup('none'), { code: 'GROUP_ID_NOT_FOUND' })
 })
