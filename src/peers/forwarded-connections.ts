@@ -25,11 +25,13 @@ class TrackedConnection implements Connection {
   readInto: Connection['readInto'] = () => null
   onClose: Connection['onClose'] = () => {}
   onDrain: Connection['onDrain'] = () => {}
+  readonly sessionKey?: Buffer
   readonly #inner: Connection
   #fault: Faulted | null = null
 
   constructor(inner: Connection, open: Set<TrackedConnection>) {
     this.#inner = inner
+    if (inner.sessionKey !== undefined) this.sessionKey = inner.sessionKey
     open.add(this)
     inner.onData = (chunk) => this.onData(chunk)
     inner.readInto = () => this.readInto()

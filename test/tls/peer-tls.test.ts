@@ -131,6 +131,36 @@ t.test(
   },
 )
 
+t.test('with TLS and the secret, an empty disk is admitted and HTTP requests are forwarded', async (t) => {
+  const [port = 0] = await freePorts(1)
+  const [settings, controller] = [withTls(one, secret), { host: '127.0.0.1', port }]
+  const first = launch(t, settings, { voters: [{ id: 1, ...controller }] })
+  const client = new Client({ bootstrap: (await first.started).bootstrap })
+  t.teardown(() => client.close())
+  await client.admin().createTopics([{ name: 'far', partitions: 1, replicationFactor: 1 }])
+  const join = (own: SettingValues) =>
+    launch(t, own, { nodeId: 2, peerPort: 0, join: [controller], http: { port: 0, isOptional: false } })
+
+  const withoutSecret = join(withTls(one))
+  t.match(await withoutSecret.events.next('cluster.admission.waits'), /secret/)
+  await withoutSecret.stop()
+  const lost = join(settings)
+  await lost.started
+  await lost.stop()
+  const replacement = join(settings)
+  const { http } = await replacement.started
+  t.equal(replacement.events.named('disk.replaced').length, 1)
+
+  const response = await fetch(`${http}/api/topics/far/records`, {
+    method: 'POST',
+    headers: { 'content-type': 'application/json' },
+    body: JSON.stringify({ partition: 0, value: 'forwarded' }),
+  })
+  t.equal(response.status, 200, await response.text())
+  t.match(await client.producer().send({ topic: 'far', value: 'direct' }), { offset: 1 })
+  await client.close()
+})
+
 t.test('TLS and the secret are turned on by rolling restarts', async (t) => {
   const { run } = await cluster(t)
   const phases = ['allow', 'prefer', 'require'].map((mode) =>
