@@ -4,8 +4,8 @@
  * repair (repairs.ts).
  */
 import { Refused } from '../../base/errors.ts'
+import type { Topic } from '../../machines/cluster/state.ts'
 import { peerCalls } from '../../protocol/peer/call-kinds.ts'
-import { haveSameMembers } from '../../raft/membership.ts'
 import { membershipsOf } from '../../replica/log-summary.ts'
 import type { PeerCalls } from '../cluster/peer-calls.ts'
 import type { HostedTopics } from '../controller/hosted-topics.ts'
@@ -30,6 +30,11 @@ export function serveContinueAlone({ folder, partitions, topics, calls }: Contin
   })
 }
 
+/** The replicas of a partition, without those that a reassignment is adding. */
+export function settledReplicas({ reassignments, placements }: Topic, index: number): readonly number[] {
+  return reassignments.get(index)?.from ?? placements[index] ?? []
+}
+
 function isIntactHalf(
   { topic, index, replica }: Partition,
   other: number,
@@ -38,10 +43,14 @@ function isIntactHalf(
   const { nodeId, diskId } = folder.identity
   const initial = { voters: replica.voters, outgoing: [], disks: [] }
   const { voters, outgoing, disks } = membershipsOf(replica.log, initial).at(-1) ?? initial
+  const sets = outgoing.length > 0 ? [voters, outgoing] : [voters]
   return (
     replica.fault === null &&
-    haveSameMembers(voters, [nodeId, other]) &&
-    outgoing.length === 0 &&
+    // During a change of voters, nothing is committed without this broker only if both sets need it.
+    sets.every((set) => set.includes(nodeId) && set.length <= 2) &&
+    sets.flat().includes(other) &&
+    // A replica that is being added may have copied only the part of the log in which it was a voter before.
+    settledReplicas(topic, index).includes(nodeId) &&
     // A log that is still being copied may name an earlier disk of this broker.
     (disks[voters.indexOf(nodeId)] || diskId) === diskId &&
     !folder.inventory.hasLostLog(keyOf(topic.id, index))

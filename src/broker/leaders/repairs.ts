@@ -36,6 +36,7 @@ import { keyOf } from '../partitions/partition-table.ts'
 import type { AcceptedLosses } from '../storage/accepted-losses.ts'
 import type { Inventory } from '../storage/inventory.ts'
 import type { LostReplicas } from '../storage/lost-replicas.ts'
+import { settledReplicas } from './continue-alone.ts'
 
 export interface RepairsOptions {
   readonly nodeId: number
@@ -330,11 +331,11 @@ export class Repairs {
     }
   }
 
-  async #releaseOtherHalf({ id: topicId, placements }: Topic, index: number): Promise<void> {
+  async #releaseOtherHalf(topic: Topic, index: number): Promise<void> {
     const { nodeId, calls } = this.#options
-    const [other, ...more] = placements[index]?.filter((id) => id !== nodeId) ?? []
+    const [other, ...more] = settledReplicas(topic, index).filter((id) => id !== nodeId)
     if (other === undefined || more.length > 0) return
-    await calls.call(other, peerCalls.continueAlone, { topicId, index }).catch((error: unknown) => {
+    await calls.call(other, peerCalls.continueAlone, { topicId: topic.id, index }).catch((error: unknown) => {
       if (!(error instanceof Refused)) throw error
     })
   }

@@ -99,6 +99,26 @@ t.test('a partition of two replicas is restored from the other one', (t) =>
   }),
 )
 
+for (const afterMs of [0, 2000]) {
+  t.test(`one of two replicas is restored although it was reassigned ${afterMs} ms after its loss`, (t) =>
+    run(4, async (cluster) => {
+      await startWithOrders(cluster, 2)
+      await cluster.start(4)
+      await cluster.reassign('orders', [1, 4])
+      await cluster.withClient((client) => client.admin().electLeaders([{ topic: 'orders', partition: 0 }]))
+      await cluster.pass(1000)
+      cluster.machine(4).kill()
+      await cluster.pass(afterMs)
+      await cluster.startReassignment('orders', [1, 3])
+      await cluster.pass(2000)
+      await replaceDisk(cluster, 4)
+      await cluster.untilInSync()
+      await cluster.produce('orders', ['b'])
+      t.strictSame(await cluster.consume('orders'), ['0 a', '1 b'])
+    }),
+  )
+}
+
 t.test('the only replica of a partition stays offline until an operator accepts its loss', (t) =>
   run(3, async (cluster) => {
     await cluster.start()
