@@ -96,6 +96,7 @@ export class ClusterMembership implements PartitionListener {
     this.#broadcast = new LeadershipBroadcast({ ...options, clock, peers })
     this.#reassignments = new Reassignments({
       ...options,
+      peers,
       clock,
       commands,
       leftovers: new LeftoverReplicas(options),

@@ -116,7 +116,7 @@ function addStart(root: Command): void {
     )
     .option(
       '--peer-port <PORT>',
-      'the port for other brokers, 0 for any free port (default with --voters: 9093)',
+      'the port for other brokers, 0 for any free port (default in a cluster: 9093)',
       values.parsePort,
     )
     .option(

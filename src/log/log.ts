@@ -109,7 +109,7 @@ export interface Log {
    */
   write(): void
   /**
-   * Writes what was appended and makes it durable. Returns the durable end position, which a truncation
+   * Makes durable what was appended before the last `write`. Returns the durable end position, which a truncation
    * meanwhile may have lowered, and which is below the end of the log while there is a `shortage`. Calls that
    * overlap run one after the other. @throws Faulted
    */

@@ -7,7 +7,7 @@ import { type ClusterChange, clusterChanges } from '../machines/cluster/changes.
 import type { ClusterState } from '../machines/cluster/state.ts'
 import { stamp } from '../records/batch.ts'
 import { emptyBatch } from '../records/empty-batch.ts'
-import { forceOnlyVoter } from '../replica/force-voters.ts'
+import { flush, forceOnlyVoter } from '../replica/force-voters.ts'
 import type { ForcedPartition, RecoveryPlan } from './recovery-plan.ts'
 import type { StoppedBroker } from './stopped-broker.ts'
 
@@ -71,8 +71,7 @@ async function force(broker: StoppedBroker, name: string, append: (log: Log) => 
     const epoch = Math.max(log.lastEpoch, Math.floor(broker.world.clock.now() / 60_000)) + skippedEpochs
     await forceOnlyVoter(log, { ...broker.folder.identity, epoch })
     append(log)
-    await log.sync()
-    if (log.shortage !== null) throw log.shortage
+    await flush(log)
   })
 }
 

@@ -66,8 +66,9 @@ async function allSurvivors(
   return survivors
 }
 
-function isPending(broker: StoppedBroker, { recoveryId }: RecoveryPlan): boolean {
-  return broker.folder.identity.recoveryId !== recoveryId || readInput(broker) !== null
+function isPending(broker: StoppedBroker, plan: RecoveryPlan): boolean {
+  const { recoveries, recoveryId } = broker.folder.identity
+  return recoveries !== plan.recoveries || recoveryId !== plan.recoveryId || readInput(broker) !== null
 }
 
 /** The other machines plan with the exported inspection. */

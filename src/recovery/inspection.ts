@@ -28,7 +28,7 @@ const metadataSchema = Type.Object({
     Type.Object({
       id: Type.String({ pattern: '^[0-9a-f-]{36}$' }),
       name: Type.String(),
-      partitions: Type.Array(Type.Object({ replicas: ids, firstVoters: ids })),
+      partitions: Type.Array(Type.Object({ replicas: ids, firstVoters: ids, adding: ids })),
     }),
   ),
 })
@@ -89,12 +89,13 @@ function metadataOf({ brokers, topics }: ClusterState): InspectedMetadata {
       host: peerHost,
       port: peerPort,
     })),
-    topics: [...topics.all()].map(({ id, name, placements, origins }) => ({
+    topics: [...topics.all()].map(({ id, name, placements, origins, reassignments }) => ({
       id,
       name,
       partitions: placements.map((replicas, index) => ({
         replicas: [...replicas],
         firstVoters: [...(origins.get(index)?.voters ?? replicas)],
+        adding: replicas.filter((id) => reassignments.get(index)?.from.includes(id) === false),
       })),
     })),
   }

@@ -47,8 +47,8 @@ export class LogRepair {
     return this.#options.folder
   }
 
-  get isReplicated(): boolean {
-    return (this.topic.placements[this.index]?.length ?? 0) > 1
+  get replicas(): number {
+    return this.topic.placements[this.index]?.length ?? 0
   }
 
   /** Reads the whole log. @throws Faulted */
@@ -64,17 +64,24 @@ export class LogRepair {
 
   /** What `apply` would give up. @throws Faulted 'bytes' when the log cannot be repaired */
   async plan(): Promise<Loss> {
-    const loss = await planSalvage(this.#options)
+    const loss = this.#qualified(await planSalvage(this.#options))
     this.#check(loss)
     return loss
   }
 
   /** @throws Faulted */
   async apply(): Promise<Loss> {
-    const loss = await salvageLog(this.#options, (planned) => this.#check(planned))
+    const loss = this.#qualified(
+      await salvageLog(this.#options, (planned) => this.#check(this.#qualified(planned))),
+    )
     await this.#broker.folder.forgetPromises(this.#name)
     this.#options.disk.remove(`${this.folder}/vote`)
     return loss
+  }
+
+  /** The files of an older copy say where the log ended at that time. */
+  #qualified(loss: Loss): Loss {
+    return this.#broker.folder.inventory.wasOnReplacedDisk(this.#name) ? { ...loss, isEndKnown: false } : loss
   }
 
   #check(loss: Loss): void {

@@ -128,14 +128,15 @@ function planTopic(
 ): (ForcedPartition | null)[] {
   const snapshots = snapshotsTopicOf(topic)
   const hasSnapshots = () => metadata.topics.some(({ name }) => name === snapshots)
-  return partitions.map(({ replicas, firstVoters }, index) => {
+  return partitions.map((partition, index) => {
+    const { replicas } = partition
     const name = keyOf(id, index)
     const holders = survivors.filter(({ nodeId }) => replicas.includes(nodeId))
     const copies = copiesOf(name, holders)
     const best = newestOf(copies)
     // `lograft log repair` can keep the intact part of a damaged log that has no other replica.
     if (replicas.length === 1 && holders.length === 1 && best === undefined) return null
-    const loss = best === undefined ? 'all' : lossOf(best, copies, { replicas, firstVoters })
+    const loss = best === undefined ? 'all' : lossOf(best, copies, partition)
     if (loss === null) return null
     const { nodeId: source } = best ?? holders[0] ?? (survivors[index % survivors.length] as Inspection)
     const endOffset = best?.endOffset ?? 0
@@ -154,19 +155,22 @@ function planTopic(
 function lossOf(
   best: Copy,
   copies: readonly Copy[],
-  { replicas, firstVoters }: InspectedMetadata['topics'][number]['partitions'][number],
+  { replicas, firstVoters, adding }: InspectedMetadata['topics'][number]['partitions'][number],
 ): 'none' | 'tail' | null {
   const { voters, outgoing, disks } = best.membership ?? { voters: firstVoters, outgoing: [], disks: [] }
   const members = [...voters, ...outgoing]
   const counts = ({ nodeId, diskId, isReplacement }: Copy): boolean =>
-    best.membership === null ? !isReplacement : (disks[members.indexOf(nodeId)] || diskId) === diskId
+    // A replica that is being added may have copied only the part of the log in which it was a voter before.
+    !adding.includes(nodeId) &&
+    (best.membership === null ? !isReplacement : (disks[members.indexOf(nodeId)] || diskId) === diskId)
   const present = (set: readonly number[]): number =>
     copies.filter((copy) => set.includes(copy.nodeId) && counts(copy)).length
   const sets = outgoing.length > 0 ? [voters, outgoing] : [voters]
   const canElect = members.includes(best.nodeId) && sets.every((set) => present(set) >= majority(set.length))
   if (canElect && voters.every((id) => replicas.includes(id))) return null
-  // Every commit has reached a survivor if the lost voters are no majority.
-  return sets.some((set) => set.length - present(set) < majority(set.length)) ? 'none' : 'tail'
+  // Every commit has reached a survivor if the lost voters are no majority. In a joint configuration that must hold
+  // for both sets, because the lost brokers may have completed the change, or dropped it.
+  return sets.every((set) => set.length - present(set) < majority(set.length)) ? 'none' : 'tail'
 }
 
 function copiesOf(name: string, holders: readonly Inspection[]): Copy[] {

@@ -33,6 +33,10 @@ export class StoppedBroker {
     if (identity === null)
       throw new DataFolderRefused(`${path} is not a data folder: it has no identity.json`)
     if (identity.clusterId === '') throw new DataFolderRefused(`${path} has never been part of a cluster`)
+    const lock = world.disk.lock(`${path}/lock`)
+    if (lock === null)
+      throw new DataFolderRefused(`${path} is in use by another broker process: stop it first`)
+    lock.release()
     return new StoppedBroker(
       world,
       await DataFolder.open(world, path, identity.nodeId, () => identity.diskId),

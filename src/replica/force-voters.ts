@@ -16,6 +16,12 @@ export async function forceOnlyVoter(log: Log, { nodeId, diskId, epoch }: OnlyVo
   const newEpoch = Math.max(epoch, log.lastEpoch + 1)
   log.appendMark({ kind: 'epochStart', leaderId: nodeId }, newEpoch)
   log.appendMark({ kind: 'voters', voters: [nodeId], outgoing: [], disks: [diskId] }, newEpoch)
+  await flush(log)
+}
+
+/** Makes everything durable that was appended. @throws Faulted, also when the disk is full */
+export async function flush(log: Log): Promise<void> {
+  log.write()
   await log.sync()
   if (log.shortage !== null) throw log.shortage
 }

@@ -44,6 +44,7 @@ t.test('the help texts', async (t) => {
     ['cluster', 'upgrade'],
     ['cluster', 'recover'],
     ['log'],
+    ['log', 'repair'],
   ]
   const texts: string[] = []
   for (const words of commands) {

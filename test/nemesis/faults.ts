@@ -3,7 +3,7 @@
  * `kill-all` stops it. When a fault ends, everything is healed.
  */
 import { spawnSync } from 'node:child_process'
-import { renameSync, rmSync } from 'node:fs'
+import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { until } from '../until.ts'
 import type { NemesisCluster } from './cluster.ts'
@@ -116,22 +116,19 @@ export const faults: Readonly<Record<string, Fault>> = {
     const other = pick(othersOf(context, node))
     context.print(`brokers ${node.id} and ${other.id} are killed, and ${node.id} starts with an empty disk`)
     await Promise.all([node.kill(), other.kill()])
-    const kept = `${node.dataDir}.kept`
-    renameSync(node.dataDir, kept)
-    const refused = node.start(context.durationMs + refusalTimeoutMs).then(
-      () => 'ready',
-      (error: unknown) => String(error),
+    rmSync(node.dataDir, { recursive: true })
+    const admitted = node.start(context.durationMs + admissionTimeoutMs).then(
+      () => null,
+      (error: unknown) => error,
     )
     await sleep(context.durationMs)
     await other.start()
-    const outcome = await refused
-    if (outcome === 'ready')
-      throw new Error(`broker ${node.id} joined under its old id, although its disk is empty`)
-    const said = node.events.slice(-3).map(({ event, msg }) => `${event}: ${msg}`)
-    context.print(`it was refused: ${[...said, node.text.trim()].join('; ')}`)
-    rmSync(node.dataDir, { recursive: true, force: true })
-    renameSync(kept, node.dataDir)
-    await node.start()
+    const error = await admitted
+    if (error !== null) throw error
+    const replaced = node.events.findLast(({ event }) => event === 'disk.replaced')
+    if (replaced === undefined)
+      throw new Error(`broker ${node.id} serves, and has not noticed that its disk is empty`)
+    context.print(`it was admitted: ${replaced.msg}`)
   },
   damage: async (context) => {
     const node = anybody(context)
@@ -147,8 +144,7 @@ export const faults: Readonly<Record<string, Fault>> = {
 
 /** How long replicas may take to catch up. They must do so without a restart. */
 const catchUpTimeoutMs = 30_000
-/** How long a broker that is refused may take to print why. */
-const refusalTimeoutMs = 10_000
+const admissionTimeoutMs = 30_000
 
 const needNamespaces: readonly string[] = ['isolate', 'cut', 'deaf', 'mute', 'disk-full']
 

@@ -17,6 +17,8 @@ export interface NodeOptions {
   readonly httpPort?: number
   /** The value of --voters; null for a single broker. */
   readonly voters: string | null
+  /** The value of --join, instead of `voters`. */
+  readonly join?: string
   readonly settings: Readonly<Record<string, string>>
   /** The command that runs the program on its host. */
   readonly prefix: readonly string[]
@@ -78,6 +80,10 @@ export class BrokerNode {
     return this.#child !== null && this.#child.exitCode === null && this.#child.signalCode === null
   }
 
+  get exitCode(): number | null {
+    return this.#child?.exitCode ?? null
+  }
+
   get isPaused(): boolean {
     return this.#isPaused
   }
@@ -92,10 +98,11 @@ export class BrokerNode {
    * before, or takes too long and is killed
    */
   async start(withinMs = readyWithinMs): Promise<number> {
-    const { id, host, port, peerPort, httpPort, voters, settings, prefix } = this.#options
+    const { id, host, port, peerPort, httpPort, voters, join, settings, prefix } = this.#options
     const sets = Object.entries(settings).flatMap(([name, value]) => ['--set', `${name}=${value}`])
     const tp = ['--node-id', `${id}`, '--data-dir', this.dataDir, '--host', host, '--port', `${port}`]
-    const peers = voters === null ? [] : ['--peer-port', `${peerPort}`, '--voters', voters]
+    const others = join === undefined ? ['--voters', voters ?? ''] : ['--join', join]
+    const peers = (join ?? voters) === null ? [] : ['--peer-port', `${peerPort}`, ...others]
     const args = [
       '--import',
       steppedClock,

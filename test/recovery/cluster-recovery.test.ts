@@ -63,6 +63,35 @@ t.test('one survivor of three serves, and the others rejoin with empty disks', (
   }),
 )
 
+t.test('two lost brokers are decommissioned one after the other', (t) =>
+  run(5, async (cluster) => {
+    await cluster.start(1, 2, 3)
+    await loseMajority(cluster)
+    await recoverOn(cluster, [1])
+    await cluster.start(1, 4, 5)
+    await cluster.withClient(async (client) => {
+      for (const id of [2, 3]) await client.admin().decommission(id)
+    })
+    await cluster.untilInSync()
+    await cluster.untilControllers(1, 4, 5)
+    await cluster.stop(1)
+    t.strictSame(await cluster.consume('orders'), ['0 a'])
+  }),
+)
+
+t.test(
+  'below feature level 3, where disks have no epochs, a second recovery is not taken for the first',
+  (t) =>
+    SimulatedCluster.run({ brokers: 3, settings: { featureLevelMax: 2 } }, async (cluster) => {
+      await cluster.start()
+      await loseMajority(cluster)
+      for (const _ of [1, 2]) await recoverOn(cluster, [1])
+      t.match(JSON.parse(String(cluster.files(1).get('identity.json'))), { recoveries: 2 })
+      await cluster.start(1)
+      t.strictSame(await cluster.consume('orders'), ['0 a'])
+    }),
+)
+
 t.test('old members are fenced as soon as they reach a survivor, also after they have served', (t) =>
   run(3, async (cluster) => {
     await cluster.start()
@@ -166,6 +195,20 @@ t.test('a power loss at any step leaves a folder that refuses to start, or a fin
       if (isDone) break
     }
     t.ok(interruptions > 2)
+  }),
+)
+
+t.test('partitions that start empty on a survivor outlast a power loss right after the recovery', (t) =>
+  run(3, async (cluster) => {
+    await cluster.start()
+    await cluster.withClient((client) =>
+      client.admin().createTopics([{ name: 'single', partitions: 12, replicationFactor: 1 }]),
+    )
+    await loseMajority(cluster)
+    await recoverOn(cluster, [1])
+    cluster.machine(1).losePower()
+    await cluster.start(1)
+    t.strictSame(cluster.eventsOf(1, 'partition.offline'), [])
   }),
 )
 

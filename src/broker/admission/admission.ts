@@ -190,8 +190,9 @@ export class Admission {
         level: 'warn',
         event: 'disk.replaced',
         message:
-          `${folder.path} is empty or an older copy. Its ${lost.length} replicas are copied from the other brokers, and ` +
-          'each votes again when it has caught up; any old files are moved to damaged/',
+          `${folder.path} is empty or an older copy. Its replicas (${lost.length}) are copied from the other brokers, and ` +
+          'each votes again when it has caught up; any old files are moved to damaged/. A partition without another ' +
+          'replica stays offline (see "A lost disk" in docs/recovery.md)',
       })
     }
     throw new Admitted()

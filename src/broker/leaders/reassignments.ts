@@ -8,7 +8,9 @@ import type { BrokerEvent } from '../../base/event.ts'
 import type { Settings } from '../../config/settings.ts'
 import { Pauses } from '../../io/waiting.ts'
 import type { Clock } from '../../io/world.ts'
-import type { Topic } from '../../machines/cluster/state.ts'
+import { isEnabled } from '../../machines/cluster/features.ts'
+import type { ClusterState, Reassignment, Topic } from '../../machines/cluster/state.ts'
+import type { ClusterPeers } from '../cluster/cluster-peers.ts'
 import type { Commands } from '../controller/commands.ts'
 import type { HostedPartitions } from '../partitions/hosted-partitions.ts'
 import { keyOf } from '../partitions/partition-table.ts'
@@ -17,6 +19,8 @@ import type { LeftoverReplicas } from './leftover-replicas.ts'
 export interface ReassignmentsOptions {
   readonly clock: Clock
   readonly settings: Settings
+  readonly image: Readonly<ClusterState>
+  readonly peers: Pick<ClusterPeers, 'isAlive'>
   readonly partitions: Pick<HostedPartitions, 'get'>
   readonly leftovers: Pick<LeftoverReplicas, 'discardOn'>
   readonly commands: Pick<Commands, 'execute'>
@@ -87,6 +91,16 @@ export class Reassignments {
     }
   }
 
+  /**
+   * A replica that stays in place, but is offline and no voter, as after a recovery of the cluster, is added when it
+   * returns (repairs.ts). Waiting for it would keep two lost brokers from being decommissioned one after the other.
+   */
+  #votersAfter({ from, to }: Reassignment, voters: readonly number[]): readonly number[] {
+    const { image, peers } = this.#options
+    const present = to.filter((id) => voters.includes(id) || !from.includes(id) || peers.isAlive(id))
+    return isEnabled(image, 'diskReplacement') && present.length >= voters.length ? present : to
+  }
+
   /** Ends when the partition has no reassignment any more, or when this broker does not lead it. */
   async #carryOut(task: Task): Promise<void> {
     const { partitions, leftovers, commands, onEvent } = this.#options
@@ -105,7 +119,7 @@ export class Reassignments {
           reassignment.to.filter((id) => !reassignment.from.includes(id)),
         )
         if (replica.epoch !== epoch || topic.reassignments.get(index)?.id !== reassignment.id) continue
-        await replica.changeVoters(reassignment.to)
+        await replica.changeVoters(this.#votersAfter(reassignment, replica.voters))
         await commands.execute({
           type: 'finishReassignment',
           topicId: topic.id,

@@ -92,7 +92,7 @@ export class LocalReplicas {
     if (replica === null) return null
     const found = options.isOnlyReplica
       ? 'is intact'
-      : 'lacks no file (if it has corrupt batches, see "Corrupt bytes" in docs/operations.md)'
+      : 'lacks no file (if it has corrupt batches, see "Corrupt bytes" in docs/recovery.md)'
     this.#options.onEvent({
       level: 'warn',
       event: 'partition.loss.none',
@@ -174,7 +174,7 @@ export class LocalReplicas {
     const outcome = isDiscarded
       ? 'it starts empty, and if it is elected, the partition starts over at offset 0'
       : 'it starts empty and votes again, but the partition has no leader until a replica with an intact log is ' +
-        'elected (if there is none, see "Missing files" in docs/operations.md)'
+        'elected (if there is none, see "Missing files" in docs/recovery.md)'
     report(hasFiles ? `${outcome}; its files are kept in ${path}` : outcome)
     return await this.#open(options)
   }

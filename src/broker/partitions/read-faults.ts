@@ -41,8 +41,9 @@ export class ReadFaults {
     const remedy =
       door === 'bytes'
         ? '. With three or more replicas it is restored automatically. The only replica gives up the corrupt ' +
-          `batches if you create the empty file ${acceptLossName(keyOf(topic.id, index))} in the data folder and ` +
-          'restart the broker (see "Corrupt bytes" in docs/operations.md)'
+          'batches if you stop the broker and run `lograft log repair`, or create the empty file ' +
+          `${acceptLossName(keyOf(topic.id, index))} in the data folder and restart it ` +
+          '(see "Corrupt bytes" in docs/recovery.md)'
         : '. Check the disk'
     this.#onEvent({
       level: 'error',

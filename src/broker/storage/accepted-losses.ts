@@ -55,7 +55,7 @@ export class AcceptedLosses {
     throw new Faulted(
       'disk',
       `${this.#pathOf(name)} ${problem}. Nothing was changed: empty or remove the file ` +
-        '(see "Missing files" in docs/operations.md)',
+        '(see "Missing files" in docs/recovery.md)',
     )
   }
 
@@ -71,7 +71,7 @@ export class AcceptedLosses {
     if (this.#contents.has(name)) return `${this.#pathOf(name)} is kept for the next start`
     return (
       `To continue without what is lost, create the empty file ${this.#pathOf(name)} and restart the broker ` +
-      '(see "Missing files" in docs/operations.md)'
+      '(see "Missing files" in docs/recovery.md)'
     )
   }
 

@@ -112,7 +112,7 @@ export class DataFolder {
       if (found === null && hasPartitions) {
         throw new DataFolderRefused(
           `the data folder ${path} holds partitions but no identity.json: restore that file from any backup of ` +
-            'this folder, or write it again (see "Missing files" in docs/operations.md)',
+            'this folder, or write it again (see "Missing files" in docs/recovery.md)',
         )
       }
       let identity = found ?? newIdentity(nodeId, freshUuid(), voters)

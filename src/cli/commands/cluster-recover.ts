@@ -135,11 +135,19 @@ function nextSteps({ survivors, lostBrokers }: RecoveryPlan, local: readonly Sto
     .filter((id) => local.every(({ nodeId }) => nodeId !== id))
   return [
     `Recovered ${count(local.length, 'data folder')}.`,
-    ...(others.length > 0 ? [`Run this command with the same files for brokers ${others.join(', ')}.`] : []),
+    ...(others.length > 0
+      ? [`Run this command with the same files and options for ${brokersNamed(others)}.`]
+      : []),
     'Start the survivors as usual.',
     ...(lostBrokers.length > 0
-      ? [`Then start brokers ${lostBrokers.join(', ')} with empty data folders, or decommission them.`]
+      ? [
+          `Then start ${brokersNamed(lostBrokers)} with empty data folders, or add other brokers and decommission the lost ones.`,
+          'Until then, topics with min.insync.replicas above 1 may reject writes with acks=all.',
+        ]
       : []),
     'With transactions, check `lograft transaction find-hanging`.',
-  ].join(' ')
+  ].join('\n')
 }
+
+const brokersNamed = (ids: readonly number[]): string =>
+  `${ids.length === 1 ? 'broker' : 'brokers'} ${ids.join(', ')}`

@@ -12,6 +12,7 @@ import { printJson, printMessage } from '../terminal.ts'
 
 /** Documented in the help text: service managers rely on it. */
 const stopWithinMs = 10_000
+const fencedEvent = 'broker.fenced'
 
 export async function runStart(flags: StartFlags, version: string): Promise<void> {
   const options = brokerOptions(flags, process.env)
@@ -28,8 +29,9 @@ export async function runStart(flags: StartFlags, version: string): Promise<void
     if (running !== null) void reportFigures(running.figures(), log, flags.json === true)
   })
   const stopped = firstSignal()
-  const openPorts: string[] = []
-  const broker = await Promise.race([open(options, log, openPorts), stopped])
+  const notices: BrokerEvent[] = []
+  const noticesOf = (name: string) => notices.filter(({ event }) => event === name)
+  const broker = await Promise.race([open(options, log, notices), stopped])
   // Stopped before it was ready: no client has connected yet, and the next start recovers from the data on
   // disk.
   if (broker === undefined) process.exit(exitCodes.done)
@@ -45,7 +47,8 @@ export async function runStart(flags: StartFlags, version: string): Promise<void
   }
   await log.open()
   // A line among many in the log is easily missed.
-  if (flags.json !== true) for (const message of openPorts) printMessage(`\nWARNING: ${message}`)
+  if (flags.json !== true)
+    for (const { message } of noticesOf(openPortEvent)) printMessage(`\nWARNING: ${message}`)
   running = broker
   await Promise.race([stopped, broker.retired])
   const deadline = setTimeout(() => {
@@ -56,8 +59,10 @@ export async function runStart(flags: StartFlags, version: string): Promise<void
   }, stopWithinMs - 500)
   await broker.stop()
   clearTimeout(deadline)
+  const [fence] = noticesOf(fencedEvent)
+  if (fence !== undefined) printMessage(`lograft: ${fence.message}`)
   // Exits even if a handle was left open by mistake.
-  process.exit(exitCodes.done)
+  process.exit(fence === undefined ? exitCodes.done : exitCodes.failed)
 }
 
 /** Whether `bootstrap` says all that there is to say. */
@@ -76,13 +81,13 @@ async function reportFigures(figures: Figures, log: BrokerLog, isJson: boolean):
   else log.write({ level: 'info', event: 'figures', message: 'metrics of this broker', ...figures })
 }
 
-/** @param openPorts receives the warnings about ports that anyone may use */
-async function open(options: BrokerOptions, log: BrokerLog, openPorts: string[]): Promise<RunningBroker> {
+/** @param notices receives the events that are repeated outside the log */
+async function open(options: BrokerOptions, log: BrokerLog, notices: BrokerEvent[]): Promise<RunningBroker> {
   const { startBroker } = await import('../../main.ts')
   for (const message of options.warnings) log.write({ level: 'warn', event: 'config.ignored', message })
   try {
     const onEvent = (event: BrokerEvent): void => {
-      if (event.event === openPortEvent) openPorts.push(event.message)
+      if (event.event === openPortEvent || event.event === fencedEvent) notices.push(event)
       log.write(event)
     }
     return await startBroker({ ...options, onEvent })

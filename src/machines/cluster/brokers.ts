@@ -22,7 +22,7 @@ export function registerBroker(state: Readonly<ClusterState>, command: Command<'
     if (isEnabled(state, 'diskReplacement')) throw new Refused('STALE_BROKER_EPOCH', problem)
     throw new Refused(
       'DUPLICATE_BROKER_REGISTRATION',
-      `${problem}; a broker that lost its data needs a new id`,
+      `${problem}; below feature level 3, a broker that lost its data needs a new id`,
     )
   }
   if (state.retired.has(id)) {

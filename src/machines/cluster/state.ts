@@ -57,7 +57,7 @@ export interface Endpoint {
 }
 
 /** A reassignment under way. It is cancelled by one back to `from`. */
-interface Reassignment {
+export interface Reassignment {
   /** Never reused, so that a late report about an earlier one does not finish this one. */
   readonly id: number
   /** The replicas before the reassignment. */

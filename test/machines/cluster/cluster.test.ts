@@ -56,7 +56,7 @@ const topic = (
 })
 
 t.test(
-  'the first broker forms the cluster; it keeps its id, and a wiped disk is another broker',
+  'the first broker forms the cluster; it keeps its id, and a wiped disk cannot simply register',
   async (t) => {
     const state = formed()
     t.equal(state.clusterId, uuid(101))
@@ -73,7 +73,7 @@ t.test(
     } as const
     t.match(ask(state, { ...again, diskId: uuid(1) }), { reply: { clusterId: uuid(101) } })
     t.match(state.brokers.get(1), { host: 'moved', port: 1, rack: 'a' })
-    t.match(ask(state, { ...again, diskId: uuid(66) }), { refused: 'DUPLICATE_BROKER_REGISTRATION' })
+    t.match(ask(state, { ...again, diskId: uuid(66) }), { refused: 'STALE_BROKER_EPOCH' })
   },
 )
 

@@ -156,6 +156,7 @@ const commands: fc.Arbitrary<ForwardedCommand> = fc.oneof(
   fc.oneof(
     command('deleteTopic', { id: topicId }),
     command('allocateProducerIds', { count: numberOf(1000) }),
+    command('replaceDisk', { id: numberOf(3, 4), freshDiskId: topicId }),
     command('retireBroker', { id: numberOf(3, 4) }),
     command('finalizeLevel', { level: numberOf(newestLevel), validateOnly: rarely }),
   ),

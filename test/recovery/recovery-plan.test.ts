@@ -1,0 +1,31 @@
+/** What a plan claims about a partition that was being reassigned when the brokers other than 1 were lost. */
+import t from 'tap'
+import { clusterLogName } from '../../src/broker/controller/cluster-log.ts'
+import { planRecovery } from '../../src/recovery/recovery-plan.ts'
+
+const id = '11111111-1111-1111-1111-111111111111'
+
+function lossOf(voters: number[], outgoing: number[], adding: number[]): string {
+  const log = { lastEpoch: 1, endPosition: 9, endOffset: 5, isReplacement: false }
+  const partitions = [{ replicas: [1, 2, 3], firstVoters: [1], adding }]
+  const survivor = {
+    ...({ version: 1, nodeId: 1, clusterId: 'c', diskId: id, diskEpoch: 1, recoveries: 0 } as const),
+    metadata: { brokers: [], topics: [{ id, name: 'orders', partitions }] },
+    replicas: {
+      [clusterLogName]: { ...log, membership: null },
+      [`${id}-0`]: { ...log, membership: { voters, outgoing, disks: [] } },
+    },
+  }
+  return planRecovery({ survivors: [survivor], skipOffsets: 0 }).partitions[0]?.loss ?? 'unaffected'
+}
+
+t.test('in a joint configuration nothing is lost only if both sets need the survivor', async (t) => {
+  t.equal(lossOf([1, 3], [1, 2], [3]), 'none')
+  t.equal(lossOf([2, 3], [1], [2, 3]), 'tail', 'the change may have been completed')
+  t.equal(lossOf([1, 2], [1, 2, 3], []), 'tail', 'the change may have been dropped')
+})
+
+t.test('a survivor that is being added again does not vouch for the log', async (t) => {
+  t.equal(lossOf([1], [], [2, 3]), 'unaffected')
+  t.equal(lossOf([1], [], [1]), 'tail')
+})

@@ -1,0 +1,49 @@
+// @integration runs a broker and commands in processes
+/** `lograft log repair`, as docs/recovery.md describes it. */
+import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import t from 'tap'
+import { jsonLines, lograft } from '../cli/executable.ts'
+import { filled, Processes } from './processes.ts'
+
+t.setTimeout(300_000)
+
+t.test('the damaged range is listed and given up, and everything else is kept', async (t) => {
+  const cluster = await Processes.start(t, 1)
+  const { dataDir } = cluster.node(1)
+  const repair = (...words: string[]) => lograft(['log', 'repair', dataDir, ...words])
+  await cluster.fill()
+  const [corrupt = '', missing = ''] = await cluster.withClient(async (client) => {
+    const topics = await client
+      .admin()
+      .createTopics(['corrupt', 'missing'].map((name) => ({ name, partitions: 1 })))
+    return topics.map(({ topicId }) => `${dataDir}/partitions/${topicId}-0`)
+  })
+  for (const value of ['first', 'second', 'third']) await cluster.produce(value, 'corrupt')
+  await cluster.produce('a', 'missing')
+  await cluster.node(1).stop()
+  t.match(await repair(), { code: 0, stderr: /Checked 6 logs: none is damaged/ })
+
+  const segment = `${corrupt}/00000000000000000000.log`
+  const damaged = Buffer.from(readFileSync(segment, 'latin1').replace('second', 'SECOND'), 'latin1')
+  writeFileSync(segment, damaged)
+  rmSync(missing, { recursive: true })
+  t.match(jsonLines(await repair('--dry-run', '--json')), [
+    { topic: 'corrupt', lost: [{ firstOffset: 1, lastOffset: 1 }], nextOffset: 3, isEndKnown: true },
+    { topic: 'missing', nextOffset: 0, isEndKnown: false },
+  ])
+  t.match(await repair(), { code: 2, stderr: /nothing was changed/ })
+  t.strictSame(readFileSync(segment), damaged)
+
+  t.match(await repair('--topic', 'missing', '--partition', '0', '--next-offset', '50', '--yes'), { code: 0 })
+  t.match(await repair('--yes'), { code: 0, stdout: /^corrupt-0: .*offsets 1 to 1 are lost\n$/ })
+  const kept = readdirSync(corrupt).filter((name) => name.endsWith('.cut'))
+  t.match(
+    kept.map((name) => readFileSync(`${corrupt}/${name}`, 'latin1')),
+    [/SECOND/],
+  )
+
+  await cluster.start(1)
+  t.strictSame([await cluster.produce('fourth', 'corrupt'), await cluster.produce('b', 'missing')], [3, 50])
+  t.strictSame(await cluster.consume('corrupt'), ['first', 'third', 'fourth'])
+  t.strictSame(await cluster.contents(), filled)
+})
