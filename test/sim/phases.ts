@@ -132,7 +132,7 @@ export class Phases {
   }
 
   /** Reads the committed state of every replica, and compares it with the others and with the history. */
-  async checkReplicas(workloads: readonly Workload[]): Promise<void> {
+  async checkReplicas(workloads: readonly Pick<Workload, 'anomaliesOf'>[]): Promise<void> {
     const { plan, recorder } = this.#context
     const client = new ClusterClient(this.#context, 'prober')
     const clusterLog = { topic: 'cluster', topicId: clusterTopicId, partition: clusterPartition, leader: -1 }

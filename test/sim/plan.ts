@@ -5,6 +5,7 @@
 import type { SeededRandom } from '../../src/sim/seeded-random.ts'
 import type { PathShape } from '../../src/sim/sim-path.ts'
 import type { SettingValues } from '../settings.ts'
+import { type DisasterPlan, disasterOf } from './disaster/plan.ts'
 import { type Fault, faultsOf, shuffled } from './faults.ts'
 import { featureFaultsOf } from './feature-faults.ts'
 import { type Features, featuresOf } from './features.ts'
@@ -46,6 +47,8 @@ export interface Plan extends Features {
     readonly codecs: readonly ('none' | 'gzip' | 'snappy' | 'lz4')[]
   }
   readonly faults: readonly Fault[]
+  /** Follows the faults, instead of the usual phases. */
+  readonly disaster?: DisasterPlan | null
   /** The brokers that are healthy in the liveness phase. The others are dead or isolated until its end. */
   readonly core: readonly number[]
   readonly others: 'dead' | 'isolated'
@@ -104,6 +107,7 @@ export function planOf(seed: number, random: SeededRandom): Plan {
     faults: [...faultsOf(faultOptions), ...featureFaultsOf(faultOptions, features)].sort(
       (a, b) => a.atMs - b.atMs,
     ),
+    disaster: disasterOf(brokers, random.fork('disaster')),
     core: coreOf(brokers, voters, random),
     others: oneOf('dead', 'isolated'),
     finalShutdown: oneOf('kill', 'losePower', 'losePower', 'stop'),

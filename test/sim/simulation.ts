@@ -6,6 +6,8 @@
  *     3  convergence   everything is healed, and all replicas must come to hold the same
  *     4  final checks  everything is read, from every replica; the history is checked; the disks are compared
  *
+ * In a run with a disaster, disaster/disaster.ts follows the first phase.
+ *
  * The same plan gives the same trace, byte for byte, because the seed decides time, order and randomness.
  */
 
@@ -17,6 +19,8 @@ import { check } from './checker/check.ts'
 import type { Anomaly } from './checker/history.ts'
 import { Cluster } from './cluster.ts'
 import { sleep } from './context.ts'
+import { Disaster } from './disaster/disaster.ts'
+import { reducedForDisaster } from './disaster/plan.ts'
 import { clockSkewMs } from './faults.ts'
 import type { GroupContext } from './groups/client-process.ts'
 import { ConsumerGroupWorkload } from './groups/consumer-group.ts'
@@ -74,7 +78,8 @@ export interface SimulationOptions {
 }
 
 export async function simulate(seed: number, options: SimulationOptions = {}): Promise<Verdict> {
-  const plan = options.plan ?? planFor(seed)
+  const drawn = options.plan ?? planFor(seed)
+  const plan = drawn.disaster == null ? drawn : reducedForDisaster(drawn)
   const clock = new VirtualClock()
   const recorder = new Recorder(clock, options.keepsLines === true)
   const stateChecker = new StateChecker(recorder)
@@ -122,6 +127,7 @@ class Simulation {
   readonly #plan: Plan
   readonly #recorder: Recorder
   readonly #context: GroupContext
+  readonly #cluster: Cluster
   readonly #injector: Injector
   readonly #phases: Phases
   readonly #workloads: ReadonlyMap<string, Workload>
@@ -130,6 +136,7 @@ class Simulation {
     const random = new SeededRandom(plan.seed)
     const cluster = new Cluster(plan, clock, random, recorder, stateChecker)
     this.#plan = plan
+    this.#cluster = cluster
     this.#recorder = recorder
     let values = 0
     this.#context = {
@@ -168,6 +175,11 @@ class Simulation {
     await this.#injector.run(this.#plan.faults, delayMs)
     const leftMs = this.#plan.durationMs + delayMs - context.clock.monotonic()
     if (leftMs > 0) await sleep(context, leftMs)
+    if (this.#plan.disaster != null) {
+      this.#enter('disaster')
+      const parts = { context, cluster: this.#cluster, injector: this.#injector, phases: this.#phases }
+      return await new Disaster(parts, this.#plan.disaster).run(workloads)
+    }
     this.#enter('liveness')
     // The workloads end here, because producers that do not wait for answers can write more than a slow disk
     // takes.

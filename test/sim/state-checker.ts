@@ -51,6 +51,8 @@ type Violate = (what: string) => void
 export class StateChecker {
   /** Called for events in quorums of several members. */
   onEvent: (event: QuorumEvent) => void = () => {}
+  /** The brokers whose members are not checked. */
+  readonly ignored = new Set<number>()
   readonly #recorder: Recorder
   readonly #quorums = new Map<string, QuorumState>()
   readonly #machines = new WeakMap<object, OpenReplica['machine']>()
@@ -119,6 +121,16 @@ export class StateChecker {
       const state = members.get(node)
       if (state !== undefined) state.isLost = true
     }
+  }
+
+  /** After a recovery of the cluster, nothing that its quorums have promised holds any more. */
+  startOver(): void {
+    this.#quorums.clear()
+  }
+
+  /** Returns the high watermark on a node, also after its process has ended. */
+  highWatermarkOf(name: string, node: number): number {
+    return this.#quorums.get(name)?.members.get(node)?.highWatermark ?? 0
   }
 
   /** The topic of this quorum acknowledges what is not synced. */
@@ -230,6 +242,7 @@ export class StateChecker {
     // While an image is installed the core still describes the old log.
     if (member.fault !== null || raft.isInstalling || raft.endPosition !== log.endPosition) return
     const node = nodeOf(log.folder)
+    if (this.ignored.has(node)) return
     const quorum = this.#quorum(name)
     const violate: Violate = (what) => this.#recorder.violate(`${name} on n${node}: ${what}`)
     const before = quorum.members.get(node)

@@ -4,6 +4,7 @@ import { bufferReuseBugs } from './buffer-reuse.ts'
 import type { Bug } from './bug.ts'
 import { clusterBugs } from './cluster.ts'
 import { compactionBugs } from './compaction.ts'
+import { disasterBugs } from './disasters.ts'
 import { fullDiskBugs } from './full-disk.ts'
 import { groupBugs } from './groups.ts'
 import { lostStateBugs } from './lost-state.ts'
@@ -24,4 +25,5 @@ export const editedBugs: readonly Bug[] = [
   ...recreationBugs,
   ...replacedDiskBugs,
   ...groupBugs,
+  ...disasterBugs,
 ]
