@@ -69,13 +69,15 @@ export class Registration {
   }
 
   async #register(endpoints: readonly Listener[]): Promise<void> {
-    const { folder, commands, peers } = this.#options
+    const { folder, clusterLog, commands, peers } = this.#options
     for (;;) {
       try {
         const { clusterId } = await commands.execute(this.#command(endpoints), Infinity)
         return await folder.joinCluster(clusterId)
       } catch (error) {
         if (!(error instanceof Refused) || error.code !== 'STALE_BROKER_EPOCH' || this.#isClosed) throw error
+        // There is no other controller that could admit this broker.
+        if (clusterLog.replica.leaderId === folder.identity.nodeId) throw error
         // The controller accepted this disk before its image had caught up. Its refusal leads to an admission.
         peers.reconnect()
       }

@@ -84,7 +84,9 @@ export class KnownPeers {
     const known = this.#diskOf(nodeId)
     if (known === null) return
     if (known.diskId !== diskId && diskEpoch <= known.diskEpoch)
-      throw refuse(`it comes with disk ${diskId}, and is known with disk ${known.diskId}`)
+      throw refuse(
+        `it comes with disk ${diskId}, and is known with disk ${known.diskId}, epoch ${known.diskEpoch}`,
+      )
     if (diskEpoch < known.diskEpoch) throw refuse('its data folder is an older copy')
   }
 

@@ -18,7 +18,8 @@ export function registerBroker(state: Readonly<ClusterState>, command: Command<'
   if (id < 0) throw new Refused('INVALID_REQUEST', `the node id ${id} is negative`)
   const known = state.brokers.get(id)
   if (known !== undefined && isOutdated(known, broker)) {
-    const problem = `broker ${id} is registered with another disk (${known.diskId}), or with newer data`
+    const disk = `${known.diskId}, epoch ${known.diskEpoch ?? 0}`
+    const problem = `broker ${id} is registered with another disk (${disk}), or with newer data`
     if (isEnabled(state, 'diskReplacement')) throw new Refused('STALE_BROKER_EPOCH', problem)
     throw new Refused(
       'DUPLICATE_BROKER_REGISTRATION',

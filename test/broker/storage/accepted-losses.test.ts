@@ -162,32 +162,38 @@ t.test('a single broker rebuilds the journal of the cluster log', (t) =>
   }),
 )
 
-t.test('identity.json can be written again from what a refusal says', async (t) => {
-  for (const options of [one, three]) {
-    await SimulatedCluster.run(options, async (cluster) => {
-      const { records } = await writeOrders(cluster, [1])
-      const { voters } = JSON.parse(String(cluster.files(options.brokers).get('identity.json')))
-      const startWith = async (diskId: string) => {
-        cluster.machine(1).kill()
-        await cluster.remove(1, 'identity.json')
-        cluster.write(
-          1,
-          'identity.json',
-          JSON.stringify({ version: 1, nodeId: 1, diskId, clusterId: '', voters }),
-        )
-        return await cluster.machine(1).start()
-      }
-      if (options === three) await cluster.start(2, 3)
-      const refusal = await Promise.race([
-        startWith('00000000-0000-0000-0000-000000000000'),
-        cluster.pass(1000),
-      ])
-      const told = [refusal, ...cluster.eventsOf(2, 'peer.refused')].map((one) => one?.message).join()
-      t.equal(
-        await startWith(/(?:another disk \(|known with disk )([\da-f-]{36})/.exec(told)?.[1] ?? ''),
-        null,
-      )
+async function startWithIdentity(
+  cluster: SimulatedCluster,
+  voters: unknown,
+  [diskId, diskEpoch]: readonly unknown[] = ['00000000-0000-0000-0000-000000000000', 0],
+): Promise<Error | null> {
+  await cluster.remove(1, 'identity.json')
+  const identity = { version: 1, nodeId: 1, diskId, diskEpoch: Number(diskEpoch), clusterId: '', voters }
+  cluster.write(1, 'identity.json', JSON.stringify(identity))
+  return await cluster.machine(1).start()
+}
+
+t.test('identity.json of a single broker can be written again from what the refusal says', (t) =>
+  SimulatedCluster.run(one, async (cluster) => {
+    const { records } = await writeOrders(cluster, [1])
+    const refusal = await startWithIdentity(cluster, [])
+    const [, ...named] = /another disk \(([\da-f-]{36}), epoch (\d+)/.exec(String(refusal)) ?? []
+    t.equal(await startWithIdentity(cluster, [], named), null)
+    t.strictSame(await cluster.consume('orders'), records)
+  }),
+)
+
+t.test(
+  'in a cluster, a folder whose identity.json is written again keeps the records of an only replica',
+  (t) =>
+    SimulatedCluster.run(three, async (cluster) => {
+      const { folder, records } = await writeOrders(cluster, [1])
+      const { voters } = JSON.parse(String(cluster.files(3).get('identity.json')))
+      await cluster.start(2, 3)
+      t.equal(await startWithIdentity(cluster, voters), null)
+      await cluster.stop(1)
+      cluster.acceptLoss(1, folder)
+      await cluster.start(1)
       t.strictSame(await cluster.consume('orders'), records)
-    })
-  }
-})
+    }),
+)
