@@ -83,13 +83,15 @@ function decimal(precision: number, scale: number, size: number | null): Logical
   }
 }
 
+export const isUuidText = (value: unknown): value is string =>
+  typeof value === 'string' && /^[\da-f]{8}-([\da-f]{4}-){3}[\da-f]{12}$/i.test(value)
+
 const uuid: LogicalTypeCodec = {
   expected: 'a UUID',
   kind: 'string',
   fromBase: (bytes: Buffer) => bytes.toString('hex').replace(/^(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-'),
   toBase(value) {
-    const isOne = typeof value === 'string' && /^[\da-f]{8}-([\da-f]{4}-){3}[\da-f]{12}$/i.test(value)
-    if (!isOne) throw new Error('not a UUID')
+    if (!isUuidText(value)) throw new Error('not a UUID')
     return Buffer.from(value.replaceAll('-', ''), 'hex')
   },
 }

@@ -72,8 +72,8 @@ class AvroSerde<T> implements Serde<T> {
   readonly #write: (value: unknown, start: number) => Buffer
   /** Schema ids by subject. */
   readonly #ids = new Map<string, number>()
-  /** By the id of the writer's schema. */
-  readonly #readers = new Map<number, Read>()
+  /** By the id of the writer's schema, and its subject where that names a context. */
+  readonly #readers = new Map<number | string, Read>()
 
   constructor(registry: SchemaRegistry, schema: unknown, options: AvroOptions) {
     checkOptions('avro', options, [
@@ -110,14 +110,16 @@ class AvroSerde<T> implements Serde<T> {
     return this.#schemaId(subject).then((found) => this.#encode(value, found))
   }
 
-  deserialize(encoded: Buffer | null): T | Promise<T> {
+  deserialize(encoded: Buffer | null, context?: SerdeContext): T | Promise<T> {
     const bytes = requireBytes(encoded)
     const id = schemaIdOf(bytes)
     if (id === null)
       throw new SerdeFailed('the bytes were not written by a schema registry client: the first byte is not 0')
-    const read = this.#readers.get(id)
+    const named = context === undefined ? undefined : this.#options.subject?.(context)
+    const subject = named?.startsWith(':.') === true ? named : undefined
+    const read = this.#readers.get(readerKey(id, subject))
     if (read !== undefined) return this.#decode(bytes, read)
-    return this.#reader(id).then((found) => this.#decode(bytes, found))
+    return this.#reader(id, subject).then((found) => this.#decode(bytes, found))
   }
 
   async #schemaId(subject: string): Promise<number> {
@@ -147,8 +149,8 @@ class AvroSerde<T> implements Serde<T> {
     }
   }
 
-  async #reader(id: number): Promise<Read> {
-    const { schema, schemaType, references } = await this.#registry.schema(id)
+  async #reader(id: number, subject: string | undefined): Promise<Read> {
+    const { schema, schemaType, references } = await this.#registry.schema(id, subject)
     if (schemaType !== 'AVRO')
       throw new SerdeFailed(`schema ${id} is a ${schemaType} schema, not an Avro schema`)
     let read: Read
@@ -165,7 +167,7 @@ class AvroSerde<T> implements Serde<T> {
     const [oldest] = this.#readers.keys()
     if (this.#readers.size >= (this.#options.writersMax ?? 1_000) && oldest !== undefined)
       this.#readers.delete(oldest)
-    this.#readers.set(id, read)
+    this.#readers.set(readerKey(id, subject), read)
     return read
   }
 
@@ -179,12 +181,18 @@ class AvroSerde<T> implements Serde<T> {
       const key = `${subject} ${version}`
       if (seen.has(key)) continue
       seen.add(key)
-      const referred = await this.#registry.version(subject, version, { deleted: true })
+      const referred = await this.#registry.version(subject, version, {
+        deleted: true,
+        qualified: subject.startsWith(':.'),
+      })
       await this.#parseReferences(referred.references, named, seen)
       parseType(JSON.parse(referred.schema), named)
     }
   }
 }
+
+const readerKey = (id: number, subject: string | undefined): number | string =>
+  subject === undefined ? id : `${id} ${subject}`
 
 const bigintMark = 'lograft:bigint:'
 

@@ -49,6 +49,8 @@ export interface RegisteredSchema {
   /** AVRO, JSON or PROTOBUF. */
   readonly schemaType: string
   readonly references: readonly SchemaReference[]
+  /** The rules of its data contract, as the registry returns them. This client does not execute them. */
+  readonly ruleSet?: object
 }
 
 export interface SchemaVersion extends RegisteredSchema {
@@ -64,7 +66,7 @@ export class SchemaRegistry {
   readonly #credentials: Credentials
   readonly #fetch: HttpFetch
   readonly #settings: Settings
-  readonly #schemas = new Map<number, Promise<RegisteredSchema>>()
+  readonly #schemas = new Map<string, Promise<RegisteredSchema>>()
   readonly #ids = new Map<string, Promise<number>>()
   /** The index of the address that has responded last. */
   #current = 0
@@ -93,12 +95,19 @@ export class SchemaRegistry {
     this.#fetch = tls === undefined ? this.#settings.fetch : httpsFetch(new TlsSettings(tls))
   }
 
-  /** @throws RegistryFailed with errorCode 40403 when the id does not exist */
-  schema(id: number): Promise<RegisteredSchema> {
-    return this.#cached(this.#schemas, id, async () => {
-      const result = await this.#request<Partial<RegisteredSchema>>('GET', `/schemas/ids/${id}`)
-      return toRegisteredSchema(result)
-    })
+  /**
+   * Each context of a registry has its own ids. `subject` selects the context, which the references then name, too.
+   * @throws RegistryFailed with errorCode 40403 when the id does not exist
+   */
+  schema(id: number, subject?: string): Promise<RegisteredSchema> {
+    const query =
+      subject === undefined ? '' : `?subject=${encodeURIComponent(subject)}&referenceFormat=qualified`
+    return this.#schemaAt(`/schemas/ids/${id}${query}`)
+  }
+
+  /** @throws RegistryFailed with errorCode 40403 when the GUID does not exist */
+  schemaByGuid(guid: string): Promise<RegisteredSchema> {
+    return this.#schemaAt(`/schemas/guids/${encodeURIComponent(guid)}`)
   }
 
   /**
@@ -124,22 +133,33 @@ export class SchemaRegistry {
   }
 
   /**
-   * Never cached, because 'latest' changes. With `deleted`, a soft-deleted version is found, too.
+   * Never cached, because 'latest' changes. With `deleted`, a soft-deleted version is found, too. With
+   * `qualified`, the subjects of references name their context.
    * @throws RegistryFailed with errorCode 40401 when the subject does not exist, 40402 when the version does
    * not exist
    */
   async version(
     subject: string,
     version: number | 'latest',
-    options: { readonly deleted?: boolean } = {},
+    options: { readonly deleted?: boolean; readonly qualified?: boolean } = {},
   ): Promise<SchemaVersion> {
-    const query = options.deleted === true ? '?deleted=true' : ''
+    const parameters = [
+      ...(options.deleted === true ? ['deleted=true'] : []),
+      ...(options.qualified === true ? ['referenceFormat=qualified'] : []),
+    ]
+    const query = parameters.length === 0 ? '' : `?${parameters.join('&')}`
     const path = `/subjects/${encodeURIComponent(subject)}/versions/${version}${query}`
     const result = await this.#request<Partial<RegisteredSchema> & { id: number; version: number }>(
       'GET',
       path,
     )
     return { ...toRegisteredSchema(result), subject, id: result.id, version: result.version }
+  }
+
+  #schemaAt(path: string): Promise<RegisteredSchema> {
+    return this.#cached(this.#schemas, path, async () =>
+      toRegisteredSchema(await this.#request<Partial<RegisteredSchema>>('GET', path)),
+    )
   }
 
   #id(key: string, path: string, body: { schema: string; references: readonly SchemaReference[] }) {
@@ -224,10 +244,10 @@ export class SchemaRegistry {
 }
 
 function toRegisteredSchema(result: Partial<RegisteredSchema>): RegisteredSchema {
-  const { schema, schemaType = 'AVRO', references = [] } = result
+  const { schema, schemaType = 'AVRO', references = [], ruleSet } = result
   if (typeof schema !== 'string')
     throw new RegistryFailed('schema registry: the response has no schema', 200, 0)
-  return { schema, schemaType, references }
+  return { schema, schemaType, references, ...(ruleSet && { ruleSet }) }
 }
 
 function parseJson(text: string): unknown {

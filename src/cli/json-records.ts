@@ -2,9 +2,10 @@
 import { isUtf8 } from 'node:buffer'
 import type { ProducerRecord } from '../../client/base/record.ts'
 import { messageOf } from '../base/errors.ts'
+import { type Framing, framingOf, type HeaderBytes, schemaHeaderOf } from '../registry/framing.ts'
 import { bytesOfJson, describeJson, integerOfJson, isText } from '../registry/json-scalars.ts'
 import { type Json, type JsonObject, normalizeJson, parseMarked, withNumbers } from '../registry/json-text.ts'
-import { InvalidValue, type ValueCodec } from '../registry/value-codec.ts'
+import { encodingFailure, InvalidValue, type ValueCodec } from '../registry/value-codec.ts'
 import type { Part } from './record-format.ts'
 import type { RegistryCodecs } from './registry-codecs.ts'
 
@@ -20,7 +21,7 @@ export type ChosenSchemas = { readonly [P in Part]: ChosenSchema | null }
 
 const partProperties = (part: Part): string[] =>
   ['', 'Base64', 'SchemaId', 'Message'].map((end) => part + end)
-/** The topic and the offset tell where a record came from, and are ignored. */
+/** The topic and the offset tell where a record came from. The topic also selects the context of its ids. */
 const recordProperties = [
   ...partProperties('key'),
   ...partProperties('value'),
@@ -33,6 +34,7 @@ const recordProperties = [
  */
 export async function parseJsonRecord(
   line: Buffer,
+  target: string,
   schemas: ChosenSchemas,
   codecs: RegistryCodecs,
 ): Promise<InputRecord | null> {
@@ -41,20 +43,32 @@ export async function parseJsonRecord(
   const json = objectOf(parse(text), 'a record', recordProperties)
   if (json.value === undefined && json.valueBase64 === undefined)
     throw new InvalidValue('the record has no value: a tombstone needs "value":null')
+  let headers = headersOf(json.headers ?? [])
   const bytesOfPart = async (part: Part): Promise<Buffer | null> => {
+    const subject = `${isText(json.topic) ? json.topic : target}-${part}`
     const id = integerAt(json, `${part}SchemaId`, 0)
     const chosen = schemas[part]
     if (chosen === null && id === undefined && json[`${part}Message`] !== undefined)
       throw new InvalidValue(`${part}Message needs ${part}SchemaId or --${part}-schema`)
-    // Only a line with an id has null as a value of its schema.
-    if (json[part] === undefined || (id === undefined && (chosen === null || json[part] === null)))
+    if (json[part] === undefined) return plainBytes(json, part)
+    const framing = id === undefined ? headerFraming(json, part, headers) : null
+    if (framing !== null && chosen === null)
+      return encodeUnframed(json, part, await codecs.byId(framing.schema, subject), framing)
+    // Only a line that names a schema has null as a value of it.
+    if (id === undefined && framing === null && (chosen === null || json[part] === null))
       return plainBytes(json, part)
-    return encodePart(json, part, chosen ?? { codec: await codecs.byId(id ?? 0), message: undefined })
+    // Deserializers would prefer the header to the id in the new bytes.
+    if (chosen !== null) headers = headers.filter(({ key }) => key !== schemaHeaderOf(part))
+    return encodePart(
+      json,
+      part,
+      chosen ?? { codec: await codecs.byId(id ?? 0, subject), message: undefined },
+    )
   }
   return {
     key: await bytesOfPart('key'),
     value: await bytesOfPart('value'),
-    headers: headersOf(json.headers ?? []),
+    headers: headers.map(({ key, value }) => [key, value]),
     // Records of old formats have the timestamp -1.
     timestamp: integerAt(json, 'timestamp', -1),
     partition: integerAt(json, 'partition', 0),
@@ -139,10 +153,33 @@ function encodePart(json: JsonObject, part: Part, { codec, message }: ChosenSche
   }
 }
 
-export const invalidPart = (part: Part, error: unknown): InvalidValue =>
-  new InvalidValue(`the ${part} does not match its schema: ${messageOf(error)}`)
+/** Returns null unless the line has original bytes whose schema a header names. */
+function headerFraming(json: JsonObject, part: Part, headers: readonly HeaderBytes[]): Framing | null {
+  const original = base64At(json, `${part}Base64`)
+  const framing = original === undefined ? null : framingOf(part, original, headers)
+  return framing !== null && framing.addedBytes > 0 ? framing : null
+}
 
-function headersOf(json: Json): Header[] {
+/** Like `encodePart`, but the schema and the message stay in the header. */
+function encodeUnframed(
+  json: JsonObject,
+  part: Part,
+  codec: ValueCodec,
+  { framed, addedBytes }: Framing,
+): Buffer {
+  const text = stringify(json[part])
+  try {
+    if (normalizeJson(codec.decode(framed)) === text) return framed.subarray(addedBytes)
+    return codec.encode(text, codec.messageOf(framed)).subarray(addedBytes)
+  } catch (error) {
+    throw invalidPart(part, error)
+  }
+}
+
+export const invalidPart = (part: Part, error: unknown): InvalidValue =>
+  new InvalidValue(encodingFailure(part, error))
+
+function headersOf(json: Json): HeaderBytes[] {
   if (!Array.isArray(json))
     return Object.entries(objectOf(json, 'headers')).flatMap(([name, value]) => headersOf([{ name, value }]))
   return json.map((item: Json) => {
@@ -150,6 +187,6 @@ function headersOf(json: Json): Header[] {
     const header = objectOf(item, 'a header', ['name', 'key', 'value', 'valueBase64'])
     const name = header.name ?? header.key
     if (!isText(name)) throw new InvalidValue('a header must have a string as its name')
-    return [wellFormed(name, 'the name of a header'), plainBytes(header, 'value')]
+    return { key: wellFormed(name, 'the name of a header'), value: plainBytes(header, 'value') }
   })
 }

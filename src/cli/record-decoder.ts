@@ -1,7 +1,8 @@
-/** Decodes the keys and values of `consume` that have the id of a registered schema. */
+/** Decodes the keys and values of `consume` that name a registered schema. */
 import type { ConsumerRecord } from '../../client/consumer/partition-reader.ts'
+import { framingOf } from '../registry/framing.ts'
 import { normalizeJson } from '../registry/json-text.ts'
-import { InvalidValue, schemaIdOf, type ValueCodec } from '../registry/value-codec.ts'
+import { InvalidValue, type ValueCodec } from '../registry/value-codec.ts'
 import type { RegistrySettings } from './command-config/registry-options.ts'
 import type { DecodedPart, Part, ShownRecord } from './record-format.ts'
 import { RegistryCodecs, UnusableSchema } from './registry-codecs.ts'
@@ -30,12 +31,15 @@ export class RecordDecoder {
 
   async #decode(record: ConsumerRecord, part: Part): Promise<DecodedPart | null> {
     const bytes = record[part]
-    const schemaId = bytes === null ? null : schemaIdOf(bytes)
-    if (bytes === null || schemaId === null) return null
+    const framing = bytes === null ? null : framingOf(part, bytes, record.headers)
+    if (framing === null) return null
+    const { schema, framed, addedBytes } = framing
     try {
-      const codec = await this.#codecs.byId(schemaId)
-      const [json, message] = [codec.decode(bytes), codec.messageOf(bytes)]
-      return { schemaId, json, message, isExact: () => encodesTo(codec, json, message, bytes) }
+      const codec = await this.#codecs.byId(schema, `${record.topic}-${part}`)
+      const json = codec.decode(framed)
+      if (typeof schema === 'string' || addedBytes > 0) return { json, isExact: () => false }
+      const message = codec.messageOf(framed)
+      return { schemaId: schema, json, message, isExact: () => encodesTo(codec, json, message, framed) }
     } catch (error) {
       if (!(error instanceof UnusableSchema || error instanceof InvalidValue)) throw error
       if (!this.#warned.has(part)) {

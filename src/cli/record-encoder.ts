@@ -21,24 +21,30 @@ export interface SchemaFlags {
 }
 
 export class RecordEncoder {
+  readonly #topic: string
   readonly #codecs: RegistryCodecs
   readonly #schemas: ChosenSchemas
 
-  private constructor(codecs: RegistryCodecs, schemas: ChosenSchemas) {
+  private constructor(topic: string, codecs: RegistryCodecs, schemas: ChosenSchemas) {
+    this.#topic = topic
     this.#codecs = codecs
     this.#schemas = schemas
   }
 
   /** Fetches the schemas that the flags name. */
-  static async open(flags: SchemaFlags, config: RegistrySettings | undefined): Promise<RecordEncoder> {
+  static async open(
+    topic: string,
+    flags: SchemaFlags,
+    config: RegistrySettings | undefined,
+  ): Promise<RecordEncoder> {
     const codecs = new RegistryCodecs(flags.registry, config)
     const chosen = async (part: Part) => {
       const name = flags[`${part}Schema`]
       return name === undefined
         ? null
-        : { codec: await codecs.byName(name), message: flags[`${part}Message`] }
+        : { codec: await codecs.byName(name, `${topic}-${part}`), message: flags[`${part}Message`] }
     }
-    return new RecordEncoder(codecs, { key: await chosen('key'), value: await chosen('value') })
+    return new RecordEncoder(topic, codecs, { key: await chosen('key'), value: await chosen('value') })
   }
 
   /**
@@ -47,7 +53,7 @@ export class RecordEncoder {
    */
   async fromJson(line: Buffer): Promise<InputRecord | null> {
     try {
-      return await parseJsonRecord(line, this.#schemas, this.#codecs)
+      return await parseJsonRecord(line, this.#topic, this.#schemas, this.#codecs)
     } catch (error) {
       throw error instanceof InvalidValue || error instanceof UnusableSchema
         ? new InvalidLine(error.message)

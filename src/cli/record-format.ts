@@ -7,10 +7,11 @@ export type Part = 'key' | 'value'
 
 /** A key or a value as its registered schema reads it. */
 export interface DecodedPart {
-  readonly schemaId: number
+  /** Absent when a header names the schema. */
+  readonly schemaId?: number
   readonly json: string
   /** A Protobuf message other than the first. */
-  readonly message: string | undefined
+  readonly message?: string | undefined
   /** Whether `produce` would make the same bytes of the JSON. */
   isExact(): boolean
 }

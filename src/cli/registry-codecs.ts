@@ -2,6 +2,7 @@
 import { type RegisteredSchema, SchemaRegistry } from '../../client/avro/schema-registry.ts'
 import { RegistryFailed } from '../../client/base/errors.ts'
 import { Refused } from '../base/errors.ts'
+import { encryptionRuleOf, parseRuleSet } from '../registry/contract.ts'
 import { RegistryError } from '../registry/errors.ts'
 import { loadCodec, type SchemaSource, type ValueCodec } from '../registry/value-codec.ts'
 import type { RegistrySettings } from './command-config/registry-options.ts'
@@ -17,7 +18,7 @@ export class RegistryCodecs {
   readonly #config: RegistrySettings | undefined
   #registry: SchemaRegistry | undefined
   /** Failures are kept, too: binary keys that begin with a zero would otherwise cost a request each. */
-  readonly #byId = new Map<number, Promise<ValueCodec>>()
+  readonly #byId = new Map<string, Promise<ValueCodec>>()
 
   constructor(url: string | undefined, config: RegistrySettings | undefined) {
     this.#url = url
@@ -41,14 +42,24 @@ export class RegistryCodecs {
     }
   }
 
-  /** @throws UnusableSchema, RegistryFailed */
-  byId(id: number): Promise<ValueCodec> {
-    const known = this.#byId.get(id)
+  /**
+   * @param id an id, or a GUID
+   * @param subject that of the topic, which selects the context of an id
+   * @throws UnusableSchema, RegistryFailed
+   */
+  byId(id: number | string, subject: string): Promise<ValueCodec> {
+    const key = `${id} ${subject}`
+    const known = this.#byId.get(key)
     if (known !== undefined) return known
     const [oldest] = this.#byId.keys()
     if (this.#byId.size >= codecsMax && oldest !== undefined) this.#byId.delete(oldest)
-    const codec = this.#load(`schema ${id}`, async () => ({ ...(await this.connect().schema(id)), id }))
-    this.#byId.set(id, codec)
+    // A value whose header has a GUID does not contain an id.
+    const codec = this.#load(`schema ${id}`, async () =>
+      typeof id === 'string'
+        ? { ...(await this.connect().schemaByGuid(id)), id: 0 }
+        : { ...(await this.connect().schema(id, subject)), id },
+    )
+    this.#byId.set(key, codec)
     return codec
   }
 
@@ -56,18 +67,22 @@ export class RegistryCodecs {
    * @param name an id, a subject, or SUBJECT@VERSION
    * @throws UnusableSchema, RegistryFailed
    */
-  byName(name: string): Promise<ValueCodec> {
-    if (/^\d+$/.test(name)) return this.byId(Number(name))
+  byName(name: string, topicSubject: string): Promise<ValueCodec> {
+    if (/^\d+$/.test(name)) return this.byId(Number(name), topicSubject)
     const [, subject = name, version = 'latest'] = /^(.+)@(\d+|latest)$/s.exec(name) ?? []
     return this.#load(`schema ${name}`, () =>
-      this.connect().version(subject, version === 'latest' ? version : Number(version)),
+      this.connect().version(subject, version === 'latest' ? version : Number(version), { qualified: true }),
     )
   }
 
   async #load(what: string, fetch: () => Promise<RegisteredSchema & { id: number }>): Promise<ValueCodec> {
     try {
       const schema = await fetch()
-      return await loadCodec(schema.id, await this.#sourceOf(schema, new Map()))
+      const source = await this.#sourceOf(schema, new Map())
+      return await loadCodec(schema.id, {
+        ...source,
+        encryptionRule: encryptionRuleOf(parseRuleSet(schema.ruleSet)),
+      })
     } catch (error) {
       const isUnusable =
         error instanceof RegistryError || (error instanceof RegistryFailed && error.status === 404)
@@ -87,7 +102,7 @@ export class RegistryCodecs {
       if (source === null) throw new UnusableSchema(`schema ${key} refers to itself`)
       sources.set(key, null)
       source ??= await this.#sourceOf(
-        await this.connect().version(subject, version, { deleted: true }),
+        await this.connect().version(subject, version, { deleted: true, qualified: true }),
         sources,
       )
       sources.set(key, source)

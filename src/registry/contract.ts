@@ -20,6 +20,7 @@ export interface Rule {
   readonly kind: string
   readonly mode: string
   readonly type?: string
+  readonly disabled?: boolean
 }
 
 const phases = ['migrationRules', 'domainRules', 'encodingRules'] as const
@@ -57,6 +58,10 @@ export function parseRuleSet(json: object | null | undefined): RuleSet | undefin
 
 export const rulesOf = (ruleSet: RuleSet | undefined): Rule[] =>
   phases.flatMap((phase) => ruleSet?.[phase] ?? [])
+
+/** Returns the name of a rule by which serializers encrypt a value or some of its fields. */
+export const encryptionRuleOf = (ruleSet: RuleSet | undefined): string | undefined =>
+  rulesOf(ruleSet).find(({ type = '', disabled }) => /^ENCRYPT/i.test(type) && disabled !== true)?.name
 
 export const isEmptyContract = ({ metadata, ruleSet }: Contract): boolean =>
   isEmpty(metadata) && isEmpty(ruleSet)

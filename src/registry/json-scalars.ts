@@ -3,13 +3,27 @@
  * undefined means that it is invalid.
  */
 import { describe } from '../../client/avro/avro-notation.ts'
-import { markedNumber, numberLiteral } from './json-text.ts'
+import { type Json, markedNumber, numberLiteral, parseMarked } from './json-text.ts'
 
 /** Whether the JSON had a string here. A marked number is held as a string, too. */
 export const isText = (value: unknown): value is string =>
   typeof value === 'string' && numberLiteral(value) === null
 
 export const describeJson = (value: unknown): string => numberLiteral(value)?.slice(0, 60) ?? describe(value)
+
+/**
+ * Parses a value whose strings become UTF-8.
+ * @throws SyntaxError; Error for half a surrogate pair, which JSON can write as an escape and UTF-8 cannot hold
+ */
+export function parseValue(text: string): Json {
+  const json = parseMarked(text)
+  if (!/\\ud[89a-f]/i.test(text)) return json
+  JSON.parse(text, (name, value: unknown) => {
+    const broken = [name, value].find((part) => typeof part === 'string' && /\p{Surrogate}/u.test(part))
+    if (broken !== undefined) throw new Error(`${describe(broken)} has half of a surrogate pair`)
+  })
+  return json
+}
 
 /** Accepts a string of digits, and any number without a fraction, such as 5.0 and 1e3. It never rounds. */
 export function integerOfJson(value: unknown): bigint | undefined {

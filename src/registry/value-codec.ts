@@ -14,6 +14,8 @@ export interface SchemaSource {
   readonly schemaType: string
   readonly schema: string
   readonly references: readonly { readonly name: string; readonly source: SchemaSource }[]
+  /** The name of a rule that demands encryption. A codec executes no rules, so it then only decodes. */
+  readonly encryptionRule?: string | undefined
 }
 
 /** Bytes or JSON do not match their schema. The message names the field where one is known. */
@@ -21,12 +23,20 @@ export class InvalidValue extends Error {
   override name = 'InvalidValue'
 }
 
+class EncryptionRequired extends InvalidValue {}
+
+/** Says why `encode` has failed for a key or a value. */
+export const encodingFailure = (what: string, error: unknown): string =>
+  `the ${what} ${error instanceof EncryptionRequired ? 'cannot be serialized' : 'does not match its schema'}: ${messageOf(error)}`
+
 /** The bytes are a whole key or value, including the header with the id. */
 export class ValueCodec {
   readonly #id: number
   readonly #payload: PayloadCodec
+  readonly #encryptionRule: string | undefined
 
-  constructor(id: number, payload: PayloadCodec) {
+  constructor(id: number, payload: PayloadCodec, encryptionRule?: string) {
+    this.#encryptionRule = encryptionRule
     this.#id = id
     this.#payload = payload
   }
@@ -54,6 +64,10 @@ export class ValueCodec {
    * @throws InvalidValue
    */
   encode(json: string, message?: string): Buffer {
+    if (this.#encryptionRule !== undefined)
+      throw new EncryptionRequired(
+        `its schema has the encryption rule '${this.#encryptionRule}', and lograft does not encrypt; use a serializer that does`,
+      )
     if (message !== undefined && this.#payload.messageOf === undefined)
       throw new InvalidValue(`schema ${this.#id} is not a Protobuf schema, so it has no message ${message}`)
     const payload = orInvalid(() => this.#payload.encode(json, message))
@@ -76,7 +90,7 @@ export async function loadCodec(id: number, source: SchemaSource): Promise<Value
   const type = await loadSchemaType(source.schemaType)
   const schema = parseSource(type, source, new Map())
   try {
-    return new ValueCodec(id, type.codec(schema))
+    return new ValueCodec(id, type.codec(schema), source.encryptionRule)
   } catch (error) {
     throw invalidSchema(messageOf(error))
   }

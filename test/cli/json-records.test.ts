@@ -4,7 +4,12 @@ import { parseJsonRecord } from '../../src/cli/json-records.ts'
 import { RegistryCodecs } from '../../src/cli/registry-codecs.ts'
 
 const parse = (line: string | Buffer) =>
-  parseJsonRecord(Buffer.from(line), { key: null, value: null }, new RegistryCodecs(undefined, undefined))
+  parseJsonRecord(
+    Buffer.from(line),
+    'orders',
+    { key: null, value: null },
+    new RegistryCodecs(undefined, undefined),
+  )
 
 t.test('a line that was written by hand', async (t) => {
   t.equal(await parse(' \t'), null)

@@ -159,3 +159,23 @@ t.test('JSON Schema values are validated, and keep their numbers', async (t) => 
   rejects(t, codec, '{"other":1}', /additional properties \("other"\)/)
   t.throws(() => codec.decode(framed('22ff22')), { name: 'InvalidValue', message: /not UTF-8/ })
 })
+
+t.test('text that would be stored damaged or unreadable is rejected', async (t) => {
+  const protobuf = await loadCodec(7, proto3('message A { string x = 1; }'))
+  for (const codec of [await avro({ type: 'map', values: 'string' }), protobuf]) {
+    rejects(t, codec, '{"x":"a\\uD83D"}', /half of a surrogate pair/)
+    rejects(t, codec, '{"\\ude00":"a"}', /half of a surrogate pair/)
+    t.equal(codec.decode(codec.encode('{"x":"\\ud83d\\ude00\\\\ud83d"}')), '{"x":"😀\\\\ud83d"}')
+  }
+  const uuid = await avro(record('A', logical('string', 'uuid')))
+  rejects(t, uuid, '{"x":"7"}', /x must be a UUID, not "7"/)
+  t.equal(uuid.decode(framed('0237')), '{"x":"7"}', 'what is stored can be read')
+  const json = '{"x":"C56A4180-65aa-42ec-a945-5fd21dec0538"}'
+  t.equal(uuid.decode(uuid.encode(json)), json)
+})
+
+t.test('the fields of google.protobuf.Value may have their declared names', async (t) => {
+  const schema = 'import "google/protobuf/struct.proto"; message A { google.protobuf.Value x = 1; }'
+  const codec = await loadCodec(7, proto3(schema))
+  t.strictSame(codec.encode('{"x":{"string_value":"a"}}'), codec.encode('{"x":{"stringValue":"a"}}'))
+})

@@ -89,7 +89,7 @@ export async function runProduce(topic: string, flags: ProduceFlags): Promise<vo
     await withClient(flags, async (client, registry) => {
       const isJson = flags.input === 'json' || (flags.keySchema ?? flags.valueSchema) !== undefined
       const encoder = isJson
-        ? await (await import('../record-encoder.ts')).RecordEncoder.open(flags, registry)
+        ? await (await import('../record-encoder.ts')).RecordEncoder.open(topic, flags, registry)
         : null
       const parse = lineParser(flags, separator, encoder, report)
       const producer = client.producer({

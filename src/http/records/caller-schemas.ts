@@ -1,5 +1,6 @@
 /** The registered schemas with which one caller may decode and serialize the records of one topic. */
 import { messageOf } from '../../base/errors.ts'
+import { encryptionRuleOf } from '../../registry/contract.ts'
 import { RegistryError } from '../../registry/errors.ts'
 import { sourceOf } from '../../registry/references.ts'
 import type { RegistryState } from '../../registry/state.ts'
@@ -111,7 +112,7 @@ function usable(state: RegistryState, stored: StoredSchema): UsableSchema | stri
     const schema = known.get(stored) ?? {
       id: stored.id,
       fingerprint: `${serial++}`,
-      source: sourceOf(state, stored),
+      source: { ...sourceOf(state, stored), encryptionRule: encryptionRuleOf(stored.ruleSet) },
     }
     known.set(stored, schema)
     return schema

@@ -3,7 +3,7 @@
  * and longs beyond 2^53, which most JSON parsers would round.
  */
 import { type Long, toLong } from '../../../client/avro/avro-binary.ts'
-import { type LogicalTypeCodec, logicalTypeOf } from '../../../client/avro/avro-logical.ts'
+import { isUuidText, type LogicalTypeCodec, logicalTypeOf } from '../../../client/avro/avro-logical.ts'
 import type { ScalarType } from '../../../client/avro/avro-model.ts'
 import { baseScalar, logicalScalar, type Notation, type Scalar } from '../../../client/avro/avro-notation.ts'
 import { avroReader } from '../../../client/avro/avro-reader.ts'
@@ -16,8 +16,9 @@ import {
   integerOfJson,
   isText,
   msOfJson,
+  parseValue,
 } from '../json-scalars.ts'
-import { numberLiteral, parseMarked, withNumbers } from '../json-text.ts'
+import { numberLiteral, withNumbers } from '../json-text.ts'
 import type { PayloadCodec } from '../schema-type.ts'
 import type { AvroSchema } from './avro-schema.ts'
 
@@ -28,7 +29,7 @@ export function avroCodec({ root }: AvroSchema): PayloadCodec {
     decode: (payload) => withNumbers(JSON.stringify(read(payload))),
     encode(json) {
       write ??= avroWriter(root, jsonNotation)
-      return write(parseMarked(json), 0)
+      return write(parseValue(json), 0)
     },
   }
 }
@@ -81,6 +82,9 @@ function jsonScalar(type: ScalarType): Scalar {
         penalty: () => 1,
       }
     case 'string':
+      // The deserializers of Java and Python throw on other text.
+      if (type.attributes.logicalType === 'uuid')
+        return { ...base, expected: 'a UUID', toBase: (value) => (isUuidText(value) ? value : undefined) }
       return { ...base, toBase: (value) => (isText(value) ? base.toBase(value) : undefined) }
     default:
       return base

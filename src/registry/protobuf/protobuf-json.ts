@@ -78,8 +78,14 @@ export function messageOfJson(type: protobuf.Type, json: unknown, path = ''): Fi
   return Object.fromEntries(message)
 }
 
-function fieldNamed({ fields, fieldsArray }: protobuf.Type, name: string): protobuf.Field | undefined {
+function fieldNamed(
+  { fields, fieldsArray, fullName }: protobuf.Type,
+  name: string,
+): protobuf.Field | undefined {
   if (Object.hasOwn(fields, name)) return fields[name]
+  // protobufjs declares the fields of this well-known type in lowerCamelCase.
+  if (fullName === '.google.protobuf.Value' && name.includes('_'))
+    return fieldsArray.find((field) => field.name === protobuf.util.camelCase(name))
   return fieldsArray.find(
     (field) => (field.options?.json_name ?? protobuf.util.camelCase(field.name)) === name,
   )

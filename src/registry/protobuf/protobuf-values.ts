@@ -3,7 +3,8 @@
  * @source https://docs.confluent.io/platform/current/schema-registry/fundamentals/serdes-develop/#wire-format
  */
 import protobuf from 'protobufjs'
-import { parseMarked, withNumbers } from '../json-text.ts'
+import { parseValue } from '../json-scalars.ts'
+import { withNumbers } from '../json-text.ts'
 import type { PayloadCodec } from '../schema-type.ts'
 import { builtinFiles, type ProtobufFile } from './protobuf-builtins.ts'
 import { mapEntryOption, messageOfJson, messageToJson } from './protobuf-json.ts'
@@ -41,7 +42,7 @@ export function protobufCodec(schema: ProtobufSchema): PayloadCodec {
       const name = localNameOf(schema, given)
       const type = typeOf(name)
       const writer = writeIndexes(indexesOf(schema, name))
-      return Buffer.from(type.encode(messageOfJson(type, parseMarked(json)), writer).finish())
+      return Buffer.from(type.encode(messageOfJson(type, parseValue(json)), writer).finish())
     },
   }
 }

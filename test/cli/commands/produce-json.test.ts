@@ -1,9 +1,10 @@
-// @integration starts the executable about twenty times
+// @integration starts the executable about thirty times
 /** `produce` and `consume` with JSON records, tombstones and registered schemas. */
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import t from 'tap'
 import { Client } from '../../../client/client.ts'
+import type { ConsumerRecord } from '../../../client/consumer/partition-reader.ts'
 import { startCluster } from '../../../src/embedded/embedded.ts'
 import { commandsFor, jsonLines, lograft } from '../executable.ts'
 
@@ -25,8 +26,9 @@ async function register(
   schemaType: string,
   schema: string,
   references: object[] = [],
+  ruleSet?: object,
 ): Promise<string> {
-  const body = JSON.stringify({ schemaType, schema, references })
+  const body = JSON.stringify({ schemaType, schema, references, ruleSet })
   const response = await fetch(`${url}/subjects/${subject}/versions`, {
     method: 'POST',
     headers: { 'content-type': 'application/json' },
@@ -180,4 +182,54 @@ t.test('an invalid line stops the command, which tells what was stored', async (
     code: 2,
     stderr: /needs --key-separator/,
   })
+})
+
+const consumeJson = (topic: string) => run('consume', topic, '--exit-at-end', '--json', '--registry', url)
+const fromJson = ['--input', 'json', '--registry', url]
+
+t.test('an id and its references are looked up in the context of the subject', async (t) => {
+  await register(':.shop:line', 'AVRO', '{"type":"enum","name":"Line","symbols":["A","B"]}')
+  await register(':.shop:shop-value', 'AVRO', '["null","Line"]', [
+    { name: 'Line', subject: 'line', version: 1 },
+  ])
+  await runWithInput('"B"', 'produce', 'shop', '--registry', url, '--value-schema', ':.shop:shop-value')
+  const { stdout } = await consumeJson('shop')
+  t.match(stdout, '"value":"B","valueSchemaId":2,"headers"')
+  await runWithInput(stdout, 'produce', 'shop-copy', ...fromJson)
+  t.has(await stored('shop-copy'), [{ value: hex('00000000020202') }])
+})
+
+t.test('a schema that a header names decodes the value, which is copied without a prefix', async (t) => {
+  const { guid } = (await (await fetch(`${url}/subjects/proto/versions/1`)).json()) as { guid: string }
+  const header = (bytes: string) => ({ key: '__value_schema_id', value: hex(bytes) })
+  const named = header(`01${guid.replaceAll('-', '')}0202`)
+  const headers = [[named.key, named.value]] as const
+  await client.producer().send({ topic: 'guid', value: hex('0a0162'), headers })
+  const { stdout } = await consumeJson('guid')
+  t.match(stdout, '"value":{"b":"b"},"valueBase64":"CgFi","headers"')
+  await runWithInput(stdout + stdout.replace('"b"}', '"c"}'), 'produce', 'guid-copy', ...fromJson)
+  const flags = ['--value-schema', 'proto', '--value-message', 'B']
+  await runWithInput(stdout, 'produce', 'guid-copy', ...fromJson, ...flags)
+  t.strictSame(
+    (await stored('guid-copy')).map(({ value, headers }: Partial<ConsumerRecord>) => ({ value, headers })),
+    [
+      { value: hex('0a0162'), headers: [named] },
+      { value: hex('0a0163'), headers: [named] },
+      { value: hex(`${protobuf}02020a0162`), headers: [] },
+    ],
+  )
+})
+
+t.test('values of a schema with an encryption rule are copied, but never serialized', async (t) => {
+  const ruleSet = { domainRules: [{ name: 'hide', type: 'ENCRYPT' }] }
+  const value = hex(`${await register('secret', 'AVRO', '"string"', [], ruleSet)}0278`)
+  await client.producer().send({ topic: 'secret', value })
+  const { stdout } = await consumeJson('secret')
+  const refusal = { code: 1, stderr: /the value cannot be serialized: .*encryption rule 'hide'/ }
+  t.match(await fail('"clear"', 'produce', 'secret', '--registry', url, '--value-schema', 'secret'), refusal)
+  t.match(await fail(stdout + stdout.replace('"x"', '"clear"'), 'produce', 'secret', ...fromJson), refusal)
+  t.strictSame(
+    (await stored('secret')).map((record: Partial<ConsumerRecord>) => record.value),
+    [value, value],
+  )
 })

@@ -160,3 +160,24 @@ t.test('requests make no Metadata request, and end at once when their topic is d
   await fetch(`${url}/api/topics/orders`, { method: 'DELETE' })
   t.equal((await long).status, 404)
 })
+
+t.test('a value with a schema may be an object without encoding=json', async (t) => {
+  const { request, stored } = await start(t)
+  await request('POST', '/subjects/s/versions', { schema: '{"type":"map","values":"long"}' })
+  await request('POST', `${records}?valueSubject=s`, [{ value: { a: 1 } }, { value: '{"a":1}' }])
+  t.strictSame(await stored(), Array(2).fill('\0\0\0\0\x01\x02\x02a\x02\0'))
+})
+
+t.test('a schema with an encryption rule serializes nothing', async (t) => {
+  const { request, stored } = await start(t)
+  const rule = { name: 'hide', type: 'ENCRYPT' }
+  const write = async (subject: string, ruleSet: object) => {
+    await request('POST', `/subjects/${subject}/versions`, { schema: '"string"', ruleSet })
+    return await request('POST', `${records}?encoding=json&valueSubject=${subject}`, { value: subject })
+  }
+  const refusal = { status: 400, body: { detail: /value cannot be serialized: .*encryption rule 'hide'/ } }
+  t.match(await write('a', { domainRules: [rule] }), refusal)
+  t.match(await write('b', { encodingRules: [{ ...rule, type: 'ENCRYPT_PAYLOAD' }] }), refusal)
+  await write('c', { domainRules: [{ ...rule, disabled: true }] })
+  t.strictSame(await stored(), ['\0\0\0\0\x03\x02c'])
+})

@@ -76,7 +76,9 @@ export async function encode({ body, charset, isNdjson, fields, target }: Encode
     header: await formatOf(fields.header),
   }
   const text = bodyText(Buffer.from(body.buffer, body.byteOffset, body.byteLength), charset)
-  const keepsNumbers = Object.values(fields).some(({ encoding }) => encoding === 'json')
+  const keepsNumbers = Object.values(fields).some(
+    ({ encoding, schema }) => encoding === 'json' || schema !== undefined,
+  )
   const parsed = await bodyRecords(text, isNdjson, keepsNumbers)
   const batches = target === null ? null : new Batches(target)
   for (const [index, source] of parsed.records.entries()) {

@@ -1,8 +1,7 @@
 /** Checks one record of a request body, and converts it to bytes. */
-import { messageOf } from '../../../base/errors.ts'
 import type { RecordContent, RecordHeader } from '../../../records/records.ts'
 import { withNumbers } from '../../../registry/json-text.ts'
-import type { ValueCodec } from '../../../registry/value-codec.ts'
+import { encodingFailure, type ValueCodec } from '../../../registry/value-codec.ts'
 import type { Encoding } from '../../operations/records.ts'
 import { RecordFault } from '../record-fault.ts'
 import type { BodyRecord } from './body-records.ts'
@@ -35,7 +34,13 @@ export function newRecord(
   if (!('value' in json)) throw invalid('value', "the field 'value' is missing; null writes a tombstone")
   const sourceFor = ({ encoding }: FieldFormat): JsonObject =>
     encoding === 'json' ? (exact as JsonObject) : json
-  const bytes = (side: 'key' | 'value') => bytesOf(sourceFor(formats[side])[side], formats[side], side, side)
+  const bytes = (side: 'key' | 'value') => {
+    const { encoding, schema } = formats[side]
+    // With a schema, a string holds JSON text unless the encoding is json. Any other value is the JSON itself.
+    const isJson = schema !== undefined && encoding === 'text' && typeof json[side] !== 'string'
+    const format: FieldFormat = isJson ? { encoding: 'json', schema } : formats[side]
+    return bytesOf(sourceFor(format)[side], format, side, side)
+  }
   const timestamp = integerOf(json, 'timestamp')
   const partition = integerOf(json, 'partition')
   if (partition !== undefined && partition < 0)
@@ -110,7 +115,7 @@ function bytesOf(
   try {
     return schema?.codec.encode(bytes.toString(), schema.message) ?? bytes
   } catch (error) {
-    throw invalid(field, `the ${what} does not match its schema: ${messageOf(error)}`)
+    throw invalid(field, encodingFailure(what, error))
   }
 }
 

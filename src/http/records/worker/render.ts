@@ -3,7 +3,8 @@ import { isUtf8 } from 'node:buffer'
 import { StringDecoder } from 'node:string_decoder'
 import { messageOf } from '../../../base/errors.ts'
 import type { RecordView } from '../../../records/records.ts'
-import { schemaIdOf, type ValueCodec } from '../../../registry/value-codec.ts'
+import { framingOf } from '../../../registry/framing.ts'
+import type { ValueCodec } from '../../../registry/value-codec.ts'
 import type { FieldDetails, ReadEncoding } from '../../operations/records.ts'
 import type { RecordFormat, SchemaName } from '../scan-results.ts'
 import { depthMax, isTooDeep } from './json-depth.ts'
@@ -18,9 +19,6 @@ export interface Decoder {
 /** `text` is JSON for the encodings json and schema. */
 type Field = FieldDetails & { readonly text: string }
 
-const headerBytes = 5
-/** A magic byte and 16 bytes. */
-const guidBytes = 17
 /** Characters that text does not have, but binary data that is valid UTF-8 usually does. */
 const controlCharacter = /[^\P{Cc}\t\n\r]/u
 
@@ -74,11 +72,13 @@ export class RecordRenderer {
     const encoding = this.#format[side]
     const bytes = record[side]
     if (bytes === null || (encoding !== 'schema' && encoding !== 'auto')) return null
-    const named = schemaOf(record, side, bytes)
+    const named = framingOf(side, bytes, record.headers)
     if (named === null) return null
+    const name: SchemaName =
+      typeof named.schema === 'string' ? `guid ${named.schema}` : `${side} ${named.schema}`
     const failed = (error: string): Field => ({ ...decoded(bytes, encoding), error })
-    const decoder = this.#decoders.get(named.name)
-    if (decoder === undefined) this.missingSchemas.add(named.name)
+    const decoder = this.#decoders.get(name)
+    if (decoder === undefined) this.missingSchemas.add(name)
     if (typeof decoder !== 'object') return failed(decoder ?? '')
     const { schemaId, schemaType, codec } = decoder
     if (typeof codec === 'string') return failed(`schema ${schemaId} cannot be used: ${codec}`)
@@ -103,26 +103,6 @@ export class RecordRenderer {
 }
 
 const tooDeep = `nested deeper than ${depthMax} levels`
-
-/**
- * Confluent's serializers name the schema at the start of the bytes or, since 8.0, in a header, which also has the
- * message indexes of Protobuf. `framed` has the former layout.
- */
-function schemaOf(
-  record: RecordView,
-  side: 'key' | 'value',
-  bytes: Buffer,
-): { name: SchemaName; framed: Buffer } | null {
-  const header = record.headers.findLast(({ key }) => key === `__${side}_schema_id`)?.value
-  if (header?.[0] === 1 && header.length >= guidBytes) {
-    const guid = header.toString('hex', 1, guidBytes).replace(/(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-')
-    const framed = Buffer.concat([Buffer.alloc(headerBytes), header.subarray(guidBytes), bytes])
-    return { name: `guid ${guid}`, framed }
-  }
-  const framed = header?.[0] === 0 ? Buffer.concat([header, bytes]) : bytes
-  const id = schemaIdOf(framed)
-  return id === null ? null : { name: `${side} ${id}`, framed }
-}
 
 const plain = (bytes: Buffer | null, encoding: ReadEncoding): Field | null =>
   bytes === null ? null : decoded(bytes, encoding)
