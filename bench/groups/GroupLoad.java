@@ -113,16 +113,21 @@ public class GroupLoad {
       }
     }
 
+    /** A member that was removed for its silence learns of it only later, so an overlap is reported and is not a failure. */
     synchronized void assigned(int member, Collection<TopicPartition> partitions) {
-      for (var partition : partitions) check(owners.put(partition, member) == null, partition + " has two owners");
+      for (var partition : partitions) {
+        Integer previous = owners.put(partition, member);
+        if (previous != null) System.err.printf("%s: member %d got %s before member %d gave it up%n", bootstrap, member, partition, previous);
+      }
       owned[member] += partitions.size();
     }
 
     synchronized void revoked(int member, Collection<TopicPartition> partitions) {
-      for (var partition : partitions) if (owners.remove(partition, member)) owned[member]--;
+      for (var partition : partitions) owners.remove(partition, member);
+      owned[member] -= partitions.size();
     }
 
-    synchronized boolean isSettled() { return Arrays.stream(owned).allMatch(count -> count == share); }
+    synchronized boolean isSettled() { return owners.size() == share * owned.length && Arrays.stream(owned).allMatch(count -> count == share); }
 
     void run() {
       threads.forEach(Thread::start);
