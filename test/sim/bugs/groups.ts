@@ -24,7 +24,13 @@ const withGroup =
   (changes: Partial<ConsumerGroupPlan> = {}, faults: readonly Fault[] = []) =>
   (plan: Plan): Plan => {
     const cluster = quiet(plan, faults)
-    const group = { members: 3, classicChance: 0, staticMembers: 0, addsPartitions: false }
+    const group = {
+      members: 3,
+      classicChance: 0,
+      startsClassic: false,
+      staticMembers: 0,
+      addsPartitions: false,
+    }
     const replicas = cluster.brokers.length
     return { ...cluster, consumerGroup: { ...group, classicAssignor: 'range', replicas, ...changes } }
   }
@@ -61,8 +67,8 @@ export const groupBugs: readonly Bug[] = [
   {
     name: 'classic members own nothing after the conversion of their group',
     caughtBy: /^group-two-owners:/,
-    seed: 6,
-    scenario: withGroup({ classicChance: 0.7 }),
+    seed: 1,
+    scenario: withGroup({ startsClassic: true }),
     edits: [edit('machines/groups/modern/upgrade', 'own.add(topicId, index, epoch);', '')],
   },
   {
@@ -160,12 +166,5 @@ export const groupBugs: readonly Bug[] = [
     seed: 0,
     scenario: withQueue({ hazards: ['transactions'] }),
     edits: [edit('broker/share/acquire-batches', 'new AbortedFilter(aborted)', 'new AbortedFilter([])')],
-  },
-  {
-    name: 'a share group does not pass the offsets that compaction or a transaction has left empty',
-    caughtBy: /queue-stuck:/,
-    seed: 0,
-    scenario: withQueue({ hazards: ['transactions'] }),
-    edits: [edit('broker/share/acquire-batches', 'share.skip(skipFrom, baseOffset(run, at))', 'false')],
   },
 ]

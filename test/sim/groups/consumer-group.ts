@@ -48,11 +48,13 @@ export class ConsumerGroupWorkload implements Workload {
 
   #startMember(name: string, slot: number): ClientProcess {
     const context = this.#context
-    const { classicChance, classicAssignor, staticMembers } = this.#plan
+    const { members, classicChance, startsClassic, classicAssignor, staticMembers } = this.#plan
     const random = context.random.fork(`${name} choices`)
     // The consumer protocol needs the newest feature level, which the run may never reach.
     const isClassic =
-      random.chance(classicChance) || (context.isStopping && context.plan.startsAtPreviousLevel)
+      (startsClassic && this.#owners.length < members) ||
+      random.chance(classicChance) ||
+      (context.isStopping && context.plan.startsAtPreviousLevel)
     const protocol = isClassic
       ? { assignors: [classicAssignor], sessionTimeoutMs: sessionMs, heartbeatIntervalMs: heartbeatMs }
       : { groupProtocol: 'consumer' as const, remoteAssignor: pick(['uniform', 'range'], random) }

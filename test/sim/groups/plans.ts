@@ -11,6 +11,8 @@ export interface ConsumerGroupPlan {
   readonly members: number
   /** The chance that a process uses the classic protocol. Between 0 and 1, the group migrates back and forth. */
   readonly classicChance: number
+  /** The first process of each member uses the classic protocol. */
+  readonly startsClassic: boolean
   readonly classicAssignor: 'range' | 'cooperative-sticky'
   readonly staticMembers: number
   readonly addsPartitions: boolean
@@ -50,6 +52,7 @@ export function consumerGroupOf(replicas: number, random: SeededRandom): Consume
     classicAssignor: pick(['range', 'cooperative-sticky'] as const, random),
     staticMembers: random.below(3),
     addsPartitions: random.chance(0.4),
+    startsClassic: random.chance(0.4),
     replicas,
   }
 }
