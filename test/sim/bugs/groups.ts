@@ -167,4 +167,11 @@ export const groupBugs: readonly Bug[] = [
     scenario: withQueue({ hazards: ['transactions'] }),
     edits: [edit('broker/share/acquire-batches', 'new AbortedFilter(aborted)', 'new AbortedFilter([])')],
   },
+  {
+    name: 'records that were unfinished under the previous leader stay locked',
+    caughtBy: /queue-stuck:/,
+    seed: 0,
+    scenario: withQueue({ workers: 1 }, attacks(jobsTopic, 'kill', 1500)),
+    edits: [edit(sharePartition, 'owner: null, deadlineMs: 0', "owner: 'gone', deadlineMs: Infinity")],
+  },
 ]
