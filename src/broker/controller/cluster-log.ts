@@ -77,7 +77,10 @@ function remedyFor(folder: DataFolder): string {
   const path = folder.partitionFolder(clusterLogName)
   const advice = folder.acceptedLosses.advice(clusterLogName)
   if (!isOnlyController(folder))
-    return `move the whole data folder away and start with an empty one, which the other brokers fill. ${advice}`
+    return (
+      'move the whole data folder away and start with an empty one: the other brokers restore all partitions ' +
+      `of which they have a replica. ${advice}`
+    )
   const remedy =
     `put the original files of ${path} back, restore the whole data folder from a backup, or move it away and ` +
     'start with a new one'

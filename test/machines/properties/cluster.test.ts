@@ -94,6 +94,7 @@ const commands: fc.Arbitrary<ForwardedCommand> = fc.oneof(
   command('registerBroker', {
     id: numberOf(1, 2, 3, 4),
     diskId: mostly(fc.constant(uuidOf(9)), topicId),
+    diskEpoch: numberOf(0, 1, 2),
     host: textOf('host'),
     port: numberOf(9092),
     rack: fc.option(textOf('r1', 'r2')),
@@ -164,7 +165,15 @@ const commands: fc.Arbitrary<ForwardedCommand> = fc.oneof(
 
 function registration(id: number, maxLevel: number): ForwardedCommand {
   const address = { host: 'host', port: 9092, rack: null, peerHost: 'peer', peerPort: 9093, endpoints: [] }
-  return { type: 'registerBroker', id, diskId: uuidOf(9), ...address, maxLevel, freshClusterId: 'cluster' }
+  return {
+    type: 'registerBroker',
+    id,
+    diskId: uuidOf(9),
+    diskEpoch: 0,
+    ...address,
+    maxLevel,
+    freshClusterId: 'cluster',
+  }
 }
 
 /** What every broker does with its image, and relies on. */
