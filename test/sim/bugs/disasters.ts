@@ -53,10 +53,10 @@ export const disasterBugs: readonly Bug[] = [
     ],
   },
   {
-    name: 'a recovery does not fence the old members',
+    name: 'an old member is not told that the cluster was recovered without it',
     caughtBy: /is not fenced/,
     seed: 0,
     scenario: disaster(3, 800),
-    edits: [edit('recovery/apply', 'recoveries: plan.recoveries, recoveryId: plan.recoveryId, ', '')],
+    edits: [edit('broker/admission/admission-desk', 'request.recoveries < recoveries', 'false')],
   },
 ]
