@@ -13,7 +13,7 @@ import {
 
 const encodings = ['text', 'base64', 'json'] as const
 export type Encoding = (typeof encodings)[number]
-const readEncodings = [...encodings, 'schema', 'auto'] as const
+const readEncodings = [...encodings, 'hex', 'integer', 'schema', 'auto'] as const
 export type ReadEncoding = (typeof readEncodings)[number]
 const searchScopes = ['all', 'key', 'value', 'headers'] as const
 export type SearchScope = (typeof searchScopes)[number]
@@ -69,6 +69,7 @@ const formatParameters = {
   ...encodingParameters(
     readEncodings,
     'of keys, values and headers. schema: JSON by the registered schema that they name, or else text. ' +
+      'integer: 2, 4 or 8 big-endian bytes as a decimal string. ' +
       'auto: the first that fits of schema, a JSON object or list, text and base64',
   ),
   details: Type.Boolean({
@@ -111,7 +112,9 @@ const ReadQuery = strict({
 export type ReadQuery = Static<typeof ReadQuery>
 
 const FieldDetails = Type.Object({
-  encoding: oneOfStrings(['text', 'base64', 'json', 'schema'], { description: 'the one that was used' }),
+  encoding: oneOfStrings([...encodings, 'hex', 'integer', 'schema'], {
+    description: 'the one that was used',
+  }),
   bytes: Type.Integer({ description: 'as stored' }),
   schemaId: Type.Optional(Type.Integer()),
   schemaType: Type.Optional(Type.String()),

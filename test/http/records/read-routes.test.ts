@@ -128,6 +128,49 @@ t.test('a search looks at decoded keys, values and headers', async (t) => {
   t.strictSame(valuesOf(rest.records), ['559', '459', '359', '259', '159', '59'])
 })
 
+t.test('a search finds JSON however it is laid out', async (t) => {
+  const { url, request } = await start(t, 1, 0)
+  const schema = JSON.stringify({ type: 'map', values: 'int' })
+  await request('POST', '/subjects/orders-value/versions', { schema })
+  await request('POST', `${records}?valueSubject=orders-value`, { value: '{"a":1,"b":2}' })
+  const values = ['{"a":1,"b":2}', '{"a": 1, "b": 2}', '{\n  "a" : 1,\n  "b" : 2\n}', 'text "a":1,"b":2']
+  await request(
+    'POST',
+    records,
+    values.map((value) => ({ value })),
+  )
+  const found = async (search: string, encoding = 'auto') =>
+    (await getPage(url, `${new URLSearchParams({ encoding, search })}`)).records.map(({ offset }) => offset)
+  t.strictSame(await found('"a": 1, "b": 2}'), [0, 1, 2, 3])
+  t.strictSame(await found('"a": 1'), [0, 1, 2, 3])
+  t.strictSame(await found('"a":1'), [0, 1, 2, 3, 4])
+  t.strictSame(await found('"a": 1', 'text'), [2])
+  t.strictSame(await found('"a": 2'), [])
+})
+
+t.test('binary keys are read and searched as integers or as hex', async (t) => {
+  const { url, client } = await start(t, 1, 0)
+  const keys = ['000000000000002a', '7fffffffffffffff', 'fffffff9', '0100', '616263']
+  await client
+    .producer()
+    .sendAll(keys.map((key) => ({ topic: 'orders', key: Buffer.from(key, 'hex'), value: '' })))
+  const read = async (query: string) => (await getPage(url, `details=true&${query}`)).records
+  const keysOf = async (query: string) => (await read(query)).map(({ key }) => key)
+  t.strictSame(await keysOf('keyEncoding=integer'), ['42', '9223372036854775807', '-7', '256', 'abc'])
+  t.match((await read('keyEncoding=integer'))[4]?.details?.key, {
+    encoding: 'text',
+    error: /2, 4 or 8 bytes/,
+  })
+  t.strictSame(await keysOf('keyEncoding=integer&search=42'), ['42'])
+  t.strictSame(await keysOf('keyEncoding=hex'), keys)
+  t.strictSame(await keysOf('keyEncoding=hex&search=F9'), ['fffffff9'])
+  t.strictSame(
+    (await read('keyEncoding=auto'))[0]?.details?.key,
+    { encoding: 'base64', bytes: 8 },
+    'no missing schema 0',
+  )
+})
+
 t.test('details say how each part was decoded, and numbers keep their digits', async (t) => {
   const { url, client } = await start(t, 1, 0)
   const value = '{"a":2.0,"b":1e400,"2":1,"1":1,"a":12345678901234567890}'

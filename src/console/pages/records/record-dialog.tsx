@@ -72,7 +72,7 @@ export function RecordDialog(params: { topic: string; partition: number; offset:
 
 function encodingTitle({ encoding, schemaType, schemaId }: Content): string {
   if (encoding === 'schema') return `${schemaTypeTitle(schemaType)}, id ${schemaId}`
-  return { text: 'Text', json: 'JSON', base64: 'Base64' }[encoding]
+  return { text: 'Text', json: 'JSON', integer: 'Integer', hex: 'Hex', base64: 'Base64' }[encoding]
 }
 
 function Part({ part, title, content }: { part: 'key' | 'value'; title: string; content: Content | null }) {

@@ -19,6 +19,8 @@ const decodings = [
   ['text', 'Text'],
   ['json', 'JSON'],
   ['schema', 'Schema'],
+  ['integer', 'Integer'],
+  ['hex', 'Hex'],
   ['base64', 'Base64'],
 ] as const
 const starts = [
@@ -29,7 +31,7 @@ const starts = [
 ] as const
 
 const decodingOf = (part: 'key' | 'value') =>
-  choiceParameter(part, ['auto', 'text', 'json', 'schema', 'base64'])
+  choiceParameter(part, ['auto', 'text', 'json', 'schema', 'integer', 'hex', 'base64'])
 const currentStart = () => choiceParameter('start', ['newest', 'oldest', 'offset', 'time'])
 
 export const currentDecoding = () =>

@@ -18,6 +18,7 @@ export interface Decoder {
 
 /** `text` is JSON for the encodings json and schema. */
 type Field = FieldDetails & { readonly text: string }
+type Searchable = Pick<Field, 'encoding' | 'text'>
 
 /** Characters that text does not have, but binary data that is valid UTF-8 usually does. */
 const controlCharacter = /[^\P{Cc}\t\n\r]/u
@@ -27,25 +28,36 @@ export class RecordRenderer {
   readonly missingSchemas = new Set<SchemaName>()
   readonly #format: RecordFormat
   readonly #decoders: ReadonlyMap<SchemaName, Decoder | string>
+  /** null when the search has no punctuation, so that layout cannot hide a match. */
+  readonly #jsonSearch: string | null
 
   constructor(format: RecordFormat, decoders: ReadonlyMap<SchemaName, Decoder | string>) {
     this.#format = format
     this.#decoders = decoders
+    const { search = '' } = format
+    this.#jsonSearch = /[,:[\]{}]/.test(search) ? withoutLayout(search) : null
   }
 
   matches(record: RecordView): boolean {
     const { search, searchIn, header } = this.#format
     if (search === undefined) return true
-    const has = (text: string | undefined): boolean => text?.toLowerCase().includes(search) === true
+    const has = (part: Searchable | null): boolean => {
+      if (part === null) return false
+      const text = part.text.toLowerCase()
+      if (text.includes(search)) return true
+      const isJson = part.encoding === 'json' || part.encoding === 'schema'
+      return isJson && this.#jsonSearch !== null && withoutLayout(text).includes(this.#jsonSearch)
+    }
     const covers = (part: string): boolean => searchIn === 'all' || searchIn === part
     const isIn = (side: 'key' | 'value'): boolean =>
-      covers(side) &&
-      has((this.#bySchema(record, side) ?? searchable(record[side], this.#format[side]))?.text)
+      covers(side) && has(this.#bySchema(record, side) ?? searchable(record[side], this.#format[side]))
     return (
       isIn('key') ||
       isIn('value') ||
       (covers('headers') &&
-        record.headers.some(({ key, value }) => has(key) || has(searchable(value, header)?.text)))
+        record.headers.some(
+          ({ key, value }) => has({ encoding: 'text', text: key }) || has(searchable(value, header)),
+        ))
     )
   }
 
@@ -79,7 +91,9 @@ export class RecordRenderer {
     const failed = (error: string): Field => ({ ...decoded(bytes, encoding), error })
     const decoder = this.#decoders.get(name)
     if (decoder === undefined) this.missingSchemas.add(name)
-    if (typeof decoder !== 'object') return failed(decoder ?? '')
+    // A small 64-bit integer starts with five zeros too, and the registry assigns ids from 1.
+    if (typeof decoder !== 'object')
+      return encoding === 'auto' && named.schema === 0 ? null : failed(decoder ?? '')
     const { schemaId, schemaType, codec } = decoder
     if (typeof codec === 'string') return failed(`schema ${schemaId} cannot be used: ${codec}`)
     try {
@@ -107,16 +121,23 @@ const tooDeep = `nested deeper than ${depthMax} levels`
 const plain = (bytes: Buffer | null, encoding: ReadEncoding): Field | null =>
   bytes === null ? null : decoded(bytes, encoding)
 
+/** Removes white space next to JSON's punctuation. The second lookbehind keeps long runs of it linear. */
+const withoutLayout = (text: string): string => text.replace(/(?<=[,:[{])\s+|(?<!\s)\s+(?=[,:\]}])/g, '')
+
+const startOfJson = /^\s*[[{]/
+
 /** JSON is parsed only where it has escapes that could hide a match. */
-function searchable(bytes: Buffer | null, encoding: ReadEncoding): { text: string } | null {
+function searchable(bytes: Buffer | null, encoding: ReadEncoding): Searchable | null {
   if (bytes === null) return null
-  if (encoding === 'base64') return decoded(bytes, encoding)
+  if (encoding === 'base64' || encoding === 'hex' || encoding === 'integer') return decoded(bytes, encoding)
   const text = bytes.toString()
-  if ((encoding !== 'json' && encoding !== 'auto') || !text.includes('\\')) return { text }
+  const isJson = encoding === 'json' || (encoding === 'auto' && startOfJson.test(text))
+  const part = { encoding: isJson ? 'json' : 'text', text } as const
+  if ((encoding !== 'json' && encoding !== 'auto') || !text.includes('\\')) return part
   try {
-    return { text: `${text}\n${JSON.stringify(JSON.parse(text))}` }
+    return { ...part, text: `${text}\n${JSON.stringify(JSON.parse(text))}` }
   } catch {
-    return { text }
+    return part
   }
 }
 
@@ -129,10 +150,18 @@ function decoded(bytes: Buffer, encoding: ReadEncoding): Field {
   })
   const base64 = () => field('base64', bytes.toString('base64'))
   if (encoding === 'base64') return base64()
+  if (encoding === 'hex') return field('hex', bytes.toString('hex'))
   const text = bytes.toString()
+  if (encoding === 'integer') {
+    if (![2, 4, 8].includes(bytes.length)) return field('text', text, 'not an integer of 2, 4 or 8 bytes')
+    return field(
+      'integer',
+      `${bytes.length === 8 ? bytes.readBigInt64BE() : bytes.readIntBE(0, bytes.length)}`,
+    )
+  }
   if (!isUtf8(bytes))
     return encoding === 'auto' ? base64() : field('text', text, 'not UTF-8: read it as base64')
-  if (encoding === 'json' || (encoding === 'auto' && /^\s*[[{]/.test(text))) {
+  if (encoding === 'json' || (encoding === 'auto' && startOfJson.test(text))) {
     try {
       if (isTooDeep(JSON.parse(text))) return field('text', text, tooDeep)
       // The stored text keeps its digits, order and duplicate names. Valid JSON has line breaks only between tokens.
