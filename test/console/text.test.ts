@@ -15,7 +15,10 @@ interface Row {
   parts?: { text: string; isMarked: boolean }[]
 }
 
-const { indentedJson } = await importConsole<{ indentedJson(text: string): string }>('text/json.ts')
+const { indentedJson, withoutUnicodeEscapes } =
+  await importConsole<Record<'indentedJson' | 'withoutUnicodeEscapes', (text: string) => string>>(
+    'text/json.ts',
+  )
 const { visibleText } = await importConsole<{ visibleText(text: string, max?: number): string }>(
   'text/visible.ts',
 )
@@ -46,6 +49,12 @@ t.test('JSON is indented as JSON.stringify does it, and keeps its numbers and ke
     indentedJson(`${'['.repeat(5000)}${']'.repeat(5000)}`).length < 1_000_000,
     'deep nesting is not quadratic',
   )
+})
+
+t.test('JSON escapes of characters beyond ASCII are resolved, and no others', async (t) => {
+  t.equal(withoutUnicodeEscapes('"M\\u00fcller \\u65E5 \\ud83d\\ude00"'), '"Müller 日 😀"')
+  const kept = '"\\\\u00fc \\u0022 \\n \\u00'
+  t.equal(withoutUnicodeEscapes(kept), kept)
 })
 
 t.test('invisible and direction characters are escaped, and other scripts are not', async (t) => {

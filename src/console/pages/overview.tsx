@@ -81,7 +81,9 @@ function Totals({ stats }: { stats: ClusterStats }) {
         {stats.brokers.filter(({ isReachable }) => isReachable).length}{' '}
         <small>of {stats.brokers.length} up</small>
       </Stat>
-      <Stat label="Topics">{formatCount(stats.topics)}</Stat>
+      <Stat label="Topics">
+        {formatCount(stats.topics)} <small>incl. internal</small>
+      </Stat>
       <Stat label="Partitions">{formatCount(stats.partitions)}</Stat>
       <Stat label="Size on disks">
         <Size bytes={stats.bytes} />

@@ -49,6 +49,12 @@ function kindOf(word: string, next: string | undefined): JsonToken['kind'] {
   return /^[a-z]/.test(word) ? 'literal' : 'punctuation'
 }
 
+/** Python's `json.dumps` escapes every character beyond ASCII, which makes most languages unreadable. */
+export const withoutUnicodeEscapes = (token: string): string =>
+  token.replace(/\\(?:u(?!00[0-7])([\da-fA-F]{4})|.)/g, (sequence, code?: string) =>
+    code === undefined ? sequence : String.fromCharCode(Number.parseInt(code, 16)),
+  )
+
 /** Text that is not JSON is returned as it is. */
 export function indentedJson(text: string): string {
   if (jsonSyntaxError(text) !== null) return text

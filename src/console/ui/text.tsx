@@ -3,7 +3,7 @@ import type { ComponentChildren } from 'preact'
 import { useMemo, useState } from 'preact/hooks'
 import { linkTo, type ParameterChanges } from '../address.ts'
 import { formatCount, formatRate, formatSize, isKnown, type MaybeNumber, plural } from '../text/format.ts'
-import { jsonTokens } from '../text/json.ts'
+import { jsonTokens, withoutUnicodeEscapes } from '../text/json.ts'
 import { clipped, visibleRuns, visibleText } from '../text/visible.ts'
 
 export function withEscapes(text: string, isBlock = false): ComponentChildren {
@@ -55,7 +55,7 @@ function highlighted(text: string, layout: 'indented' | 'inline'): ComponentChil
     token.kind === 'punctuation' ? (
       token.text
     ) : (
-      <span class={`json-${token.kind}`}>{withEscapes(token.text)}</span>
+      <span class={`json-${token.kind}`}>{withEscapes(withoutUnicodeEscapes(token.text))}</span>
     ),
   )
 }

@@ -7,7 +7,7 @@ export function clusterTasks(t: Test, context: TaskContext): void {
     const tab = await openTab(t, context)
     await tab.go('overview')
     await tab.sees('Healthy')
-    t.match(await tab.stat('Topics'), /^2,00\d$/)
+    t.match(await tab.stat('Topics'), /^2,00\d incl\. internal$/)
     const producer = context.client.producer()
     const legend = (chart: string) =>
       tab.page.getByRole('region', { name: chart, exact: true }).locator('.legend b').first()

@@ -59,7 +59,7 @@ export function groupTasks(t: Test, context: TaskContext): void {
         await tab.link(groupId).click()
         await tab.sees(type === 'Share' ? 'Start offset' : 'Committed')
         await tab.link('Members').click()
-        t.equal((await tab.rows('Members'))[0]?.[2], 'emails: 0')
+        t.match((await tab.rows('Members'))[0]?.slice(1), [/^[^/]/, /^emails \[0]$/])
         await tab.button('Reset offsets').click()
         await tab.sees('Stop its consumers')
 

@@ -169,7 +169,7 @@ function Offsets({ group: { type, partitions, members } }: { group: Group }) {
   )
 }
 
-/** `orders: 0, 1; payments: 4` */
+/** `orders [0, 1], payments [4]` */
 function assignmentText(assignment: Member['assignment']): string {
   const byTopic = new Map<string, number[]>()
   for (const { topic, partition } of assignment)
@@ -178,12 +178,12 @@ function assignmentText(assignment: Member['assignment']): string {
     .sort()
     .map(
       (topic) =>
-        `${topic}: ${byTopic
+        `${topic} [${byTopic
           .get(topic)
           ?.sort((a, b) => a - b)
-          .join(', ')}`,
+          .join(', ')}]`,
     )
-    .join('; ')
+    .join(', ')
 }
 
 function Assignment({ member: { assignment, targetAssignment = assignment } }: { member: Member }) {
@@ -239,7 +239,12 @@ function Members({ group: { type, members } }: { group: Group }) {
             </>
           ),
         },
-        { title: 'Host', isOptional: true, sortBy: 'host', cell: ({ host }) => <Text value={host} /> },
+        {
+          title: 'Host',
+          isOptional: true,
+          sortBy: 'host',
+          cell: ({ host }) => <Text value={host.replace(/^\//, '')} />,
+        },
         { title: 'Assignment', layout: 'wrap', cell: (member) => <Assignment member={member} /> },
         ...(type === 'classic' ? [] : [epoch]),
       ]}

@@ -115,6 +115,12 @@ export function ProduceDialog({
         />
         <Checkbox label="Keep this dialog open" value={staysOpen} onChange={setStaysOpen} />
       </div>
+      {partitions > 1 && partition === '' && key.text !== '' && key.format !== 'null' && (
+        <p class="muted">
+          The key is hashed as Java's producer does it. Clients based on librdkafka use a different hash by
+          default: to follow their records, enter the partition.
+        </p>
+      )}
       {outcome !== '' && <Notice tone="good">{outcome}</Notice>}
     </FormDialog>
   )
