@@ -108,7 +108,9 @@ public class GroupLoad {
         var isSubscribed = new AtomicBoolean();
         addThread(() -> {
           if (!isSubscribed.getAndSet(true)) consumer.subscribe(List.of(topic), listener);
-          consumer.poll(Duration.ofSeconds(1));
+          // Hundreds of consumers that wait inside poll during a rebalance use all cores, and starve the broker.
+          consumer.poll(Duration.ZERO);
+          java.util.concurrent.locks.LockSupport.parkNanos(200_000_000);
         }, consumer::wakeup, consumer::close);
       }
     }
