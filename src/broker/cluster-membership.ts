@@ -129,6 +129,7 @@ export class ClusterMembership implements PartitionListener {
     await this.peers.listen(peerPort)
     this.brokersChanged()
     await this.#registration.register(endpoints)
+    this.peers.imageCaughtUp()
   }
 
   /** To be called when all partitions that are placed here are open. */

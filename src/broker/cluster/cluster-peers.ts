@@ -13,6 +13,7 @@ import { peerCalls } from '../../protocol/peer/call-kinds.ts'
 import type { Replica } from '../../replica/replica.ts'
 import type { DataFolder } from '../storage/data-folder.ts'
 import type { Voter } from '../storage/identity.ts'
+import { type LoggedDisk, readLoggedDisks } from './logged-disks.ts'
 import type { PeerCalls } from './peer-calls.ts'
 
 export interface Address {
@@ -61,6 +62,9 @@ export class ClusterPeers {
   /** Brokers that have announced their stop and have not connected since. */
   readonly #stopping = new Set<number>()
   #address: Address | null = null
+  #isClosed = false
+  /** Empty once the image has caught up. */
+  #loggedDisks = new Map<number, LoggedDisk>()
 
   constructor(options: ClusterPeersOptions) {
     this.#options = options
@@ -89,6 +93,7 @@ export class ClusterPeers {
     const port = this.portOf(peerPort)
     const { network, voters, nodeId } = this.#options
     if (network === null || port === null) return
+    this.#loggedDisks = await readLoggedDisks(this.#options.replica.log)
     const own = voters.find(({ id }) => id === nodeId)
     const bound = await network.listen({ host, port }, own ?? null)
     this.#address = { host: own?.host ?? advertised, port: own?.port ?? bound.port }
@@ -139,7 +144,7 @@ export class ClusterPeers {
    */
   reconcile(): number[] {
     const { network, image, nodeId } = this.#options
-    if (network === null) return []
+    if (network === null || this.#isClosed) return []
     network.setPeers(this.addresses())
     return [...image.brokers.keys()].filter((id) => id !== nodeId)
   }
@@ -161,7 +166,16 @@ export class ClusterPeers {
       const { host, port } = voters.find((voter) => voter.id === id) ?? { host: peerHost, port: peerPort }
       if (host !== null) peers.set(id, { id, host, port, diskId, diskEpoch })
     }
-    return [...peers.values()]
+    return [...peers.values()].map((peer) => {
+      const logged = this.#loggedDisks.get(peer.id)
+      return logged !== undefined && logged.diskEpoch > (peer.diskEpoch ?? 0) ? { ...peer, ...logged } : peer
+    })
+  }
+
+  /** The tail that the log had at the start is applied or truncated by now. */
+  imageCaughtUp(): void {
+    this.#loggedDisks.clear()
+    this.reconcile()
   }
 
   /** Announces to all others that this broker stops. One that is not reached notices by itself. */
@@ -176,6 +190,7 @@ export class ClusterPeers {
   }
 
   async close(): Promise<void> {
+    this.#isClosed = true
     await this.#options.network?.close()
   }
 }

@@ -1,6 +1,6 @@
 /** Brokers that return with an empty disk or an older copy, and brokers that know one address of their cluster. */
 import t from 'tap'
-import { SimulatedCluster } from '../storage/simulated-cluster.ts'
+import { clusterLog, SimulatedCluster } from '../storage/simulated-cluster.ts'
 
 const run = (brokers: number, scenario: (cluster: SimulatedCluster) => Promise<void>) =>
   SimulatedCluster.run({ brokers }, scenario)
@@ -64,6 +64,26 @@ for (const disk of ['an empty disk', 'an older copy']) {
     }),
   )
 }
+
+t.test('a peer that has lost its watermark still refuses an older copy', (t) =>
+  run(3, async (cluster) => {
+    await startWithOrders(cluster)
+    await cluster.stop(3)
+    const copy = cluster.files(3)
+    await cluster.start(3)
+    await cluster.pass(1000)
+    await cluster.stop()
+    await cluster.remove(2, `${clusterLog}/watermark`)
+    await cluster.setFiles(3, copy)
+    const before = cluster.events.length
+    void cluster.start(2, 3)
+    await cluster.pass(3000)
+    t.strictSame(
+      cluster.events.slice(before).filter(({ event }) => event === 'cluster.leader'),
+      [],
+    )
+  }),
+)
 
 t.test('a copy from the same run is detected by the leaders, and counts again when it has caught up', (t) =>
   run(3, async (cluster) => {
