@@ -101,7 +101,7 @@ export async function transactions(
     await transaction.send({ topic, value: 'a' })
     const successor = newProducer(t, 'contract-fenced')
     await successor.initTransactions()
-    await t.rejects(transaction.commit(), ProducerFenced)
+    t.ok(await isFenced(transaction.commit()))
     await t.rejects(
       old.transaction((transaction) => transaction.send({ topic, value: 'b' })),
       ProducerFenced,
@@ -120,7 +120,7 @@ export async function transactions(
         await fenced.send({ topic, value: 'a' })
         await newProducer(t, transactionalId).transaction(async (transaction) => {
           await transaction.send({ topic, value: 'b' })
-          await t.rejects(fenced[end](), ProducerFenced)
+          t.ok(await isFenced(fenced[end]()))
         })
         t.strictSame(await read(topic), ['b'])
       },
@@ -298,4 +298,15 @@ export async function transactions(
       t.strictSame(await read(target), ['0/0', '0/1', '0/2'])
     },
   )
+}
+
+/** After an attempt that has lost its connection, a refusal leaves the outcome unknown, and is only the cause. */
+async function isFenced(ending: Promise<unknown>): Promise<boolean> {
+  try {
+    await ending
+    return false
+  } catch (error) {
+    const { cause } = error as { cause?: { code?: string } }
+    return error instanceof ProducerFenced || cause?.code === 'PRODUCER_FENCED'
+  }
 }
