@@ -6,14 +6,14 @@
 import { Refused } from '../../base/errors.ts'
 import type { PeerSecret } from '../../io/secret-file.ts'
 import type { Net } from '../../io/world.ts'
-import type { ClusterState } from '../../machines/cluster/state.ts'
+import type { ClusterState, RegisteredBroker } from '../../machines/cluster/state.ts'
 import type { Peer } from '../../peers/known-peers.ts'
 import type { PeerNetwork } from '../../peers/peer-network.ts'
 import { peerCalls } from '../../protocol/peer/call-kinds.ts'
 import type { Replica } from '../../replica/replica.ts'
 import type { DataFolder } from '../storage/data-folder.ts'
 import type { Voter } from '../storage/identity.ts'
-import { type LoggedDisk, readLoggedDisks } from './logged-disks.ts'
+import { readLoggedPeers } from './logged-peers.ts'
 import type { PeerCalls } from './peer-calls.ts'
 
 export interface Address {
@@ -64,7 +64,7 @@ export class ClusterPeers {
   #address: Address | null = null
   #isClosed = false
   /** Empty once the image has caught up. */
-  #loggedDisks = new Map<number, LoggedDisk>()
+  #loggedPeers: readonly RegisteredBroker[] = []
 
   constructor(options: ClusterPeersOptions) {
     this.#options = options
@@ -93,7 +93,7 @@ export class ClusterPeers {
     const port = this.portOf(peerPort)
     const { network, voters, nodeId } = this.#options
     if (network === null || port === null) return
-    this.#loggedDisks = await readLoggedDisks(this.#options.replica.log)
+    this.#loggedPeers = await readLoggedPeers(this.#options.replica.log)
     const own = voters.find(({ id }) => id === nodeId)
     const bound = await network.listen({ host, port }, own ?? null)
     this.#address = { host: own?.host ?? advertised, port: own?.port ?? bound.port }
@@ -162,19 +162,23 @@ export class ClusterPeers {
     for (const { id, host, port, diskId = null } of [...folder.identity.seeds, ...voters]) {
       if (id >= 0 && !image.retired.has(id)) peers.set(id, { id, host, port, diskId })
     }
-    for (const { id, peerHost, peerPort, diskId, diskEpoch = 0 } of image.brokers.values()) {
+    const unapplied = this.#loggedPeers.filter(
+      ({ id, diskEpoch = 0 }) =>
+        !image.retired.has(id) && diskEpoch > (image.brokers.get(id)?.diskEpoch ?? 0),
+    )
+    for (const { id, peerHost, peerPort, diskId, diskEpoch = 0 } of [
+      ...image.brokers.values(),
+      ...unapplied,
+    ]) {
       const { host, port } = voters.find((voter) => voter.id === id) ?? { host: peerHost, port: peerPort }
       if (host !== null) peers.set(id, { id, host, port, diskId, diskEpoch })
     }
-    return [...peers.values()].map((peer) => {
-      const logged = this.#loggedDisks.get(peer.id)
-      return logged !== undefined && logged.diskEpoch > (peer.diskEpoch ?? 0) ? { ...peer, ...logged } : peer
-    })
+    return [...peers.values()]
   }
 
   /** The tail that the log had at the start is applied or truncated by now. */
   imageCaughtUp(): void {
-    this.#loggedDisks.clear()
+    this.#loggedPeers = []
     this.reconcile()
   }
 

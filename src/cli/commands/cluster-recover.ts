@@ -142,6 +142,7 @@ function nextSteps({ survivors, lostBrokers }: RecoveryPlan, local: readonly Sto
     ...(lostBrokers.length > 0
       ? [
           `Then start ${brokersNamed(lostBrokers)} with empty data folders, or add other brokers and decommission the lost ones.`,
+          'A broker that --voters names as the only controller needs --join instead, or it founds a new cluster.',
           'Until then, topics with min.insync.replicas above 1 may reject writes with acks=all.',
         ]
       : []),

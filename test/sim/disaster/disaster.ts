@@ -140,6 +140,7 @@ export class Disaster {
     const producers = [0, 1].map((i) => produce(context, `late-producer-${i}`))
     for (const machine of this.#lost) {
       machine.wipeDisk()
+      if (context.plan.voters.length === 1) machine.join = this.#survivors.map(({ nodeId }) => nodeId)
       void injector.bringUp(machine)
     }
     const random = context.random.fork('aftershocks')
