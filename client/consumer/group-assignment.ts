@@ -1,5 +1,7 @@
 /** The work of a group's leader: it assigns the partitions of all subscribed topics to the members. */
-import { BrokerRefused } from '../base/errors.ts'
+import { DescribeGroups } from '../../src/protocol/apis/describe-groups.ts'
+import { decodeAssignment } from '../../src/protocol/consumer-protocol.ts'
+import { BrokerRefused, expectNoError } from '../base/errors.ts'
 import type { TopicPartition } from '../base/partition.ts'
 import type { Cluster } from '../connection/cluster.ts'
 import type { Assignor } from './assignors.ts'
@@ -45,4 +47,32 @@ export async function computeAssignment(
   for (const name of names) partitionCounts.set(name, topics.get(name)?.partitions.length ?? 0)
   const existing = new Map([...partitionCounts].filter(([, count]) => count > 0))
   return { assignment: assignor.assign(subscriptions, existing), partitionCounts }
+}
+
+/**
+ * The partition counts behind the present assignment, for a static leader that returns without computing one
+ * (KIP-814). The present counts would hide partitions that were added while it was away.
+ * @throws KafkaError
+ */
+export async function assignedCountsOf(
+  cluster: Cluster,
+  groupId: string,
+  assignor: Assignor,
+  members: Parameters<typeof computeAssignment>[2],
+): Promise<ReadonlyMap<string, number>> {
+  const described = await cluster.retry(`describe group ${groupId}`, async () => {
+    const { groups } = await cluster.requestCoordinator(groupId, DescribeGroups, () => ({
+      groups: [groupId],
+    }))
+    expectNoError(groups[0]?.errorCode ?? -1, `group ${groupId}`)
+    return groups[0]?.members ?? []
+  })
+  const counts = new Map(
+    members.flatMap((member) => decodeMemberInfo(assignor, member).topics).map((name) => [name, 0]),
+  )
+  for (const { memberAssignment } of described.filter((member) => member.memberAssignment.length > 0)) {
+    for (const { topic, partitions } of decodeAssignment(memberAssignment).assignedPartitions)
+      counts.set(topic, (counts.get(topic) ?? 0) + partitions.length)
+  }
+  return counts
 }

@@ -24,7 +24,7 @@ import type { ConnectionPurpose } from '../connection/broker-pool.ts'
 import type { Cluster } from '../connection/cluster.ts'
 import { type Assignor, assignorNamed } from './assignors.ts'
 import type { ConsumerSettings } from './consumer-settings.ts'
-import { checkTopicAccess, computeAssignment } from './group-assignment.ts'
+import { assignedCountsOf, checkTopicAccess, computeAssignment } from './group-assignment.ts'
 import type { GroupMembership } from './group-offsets.ts'
 import type { Member, MemberListener } from './member.ts'
 import { PollWatch, warnOfHangingLoop } from './poll-watch.ts'
@@ -236,7 +236,7 @@ export class GroupMember implements Member {
   /** Computes the assignments of all members if this member is the leader. */
   async #assignAsLeader(joined: ResponseOf<typeof JoinGroup>) {
     this.#assignedCounts = new Map()
-    if (joined.leader !== joined.memberId || joined.skipAssignment) return []
+    if (joined.leader !== joined.memberId) return []
     const assignor = assignorNamed(joined.protocolName ?? '')
     if (assignor === undefined) {
       throw new BrokerRefused(
@@ -244,6 +244,10 @@ export class GroupMember implements Member {
         `group ${this.#groupId}`,
         `its members agreed on the assignor '${joined.protocolName}', which this client does not have`,
       )
+    }
+    if (joined.skipAssignment) {
+      this.#assignedCounts = await assignedCountsOf(this.#cluster, this.#groupId, assignor, joined.members)
+      return []
     }
     const { assignment, partitionCounts } = await computeAssignment(this.#cluster, assignor, joined.members)
     this.#assignedCounts = partitionCounts

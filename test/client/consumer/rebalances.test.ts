@@ -121,3 +121,18 @@ t.test('stopAtEnd keeps the end that a partition had before a rebalance', async 
   await rebalance(false, () => send(p0, 3))
   t.same(await take(consumer, 10), [0, 1, 2])
 })
+
+t.test('a static leader that returns notices the partitions that were added meanwhile', async (t) => {
+  const cluster = await clusterFor(t, { topics: [{ name: 'orders', partitions: 2 }] })
+  const join = async (partitions: number) => {
+    const options = { topics: ['orders'], groupId: 'g', groupInstanceId: 'only', heartbeatIntervalMs: 10 }
+    const consumer = clientFor(t, cluster).consumer(options)
+    const reading = consumer[Symbol.asyncIterator]().next()
+    await until(`it has ${partitions} partitions`, () => consumer.assignment.length === partitions)
+    await consumer.close()
+    return await reading
+  }
+  await join(2)
+  await clientFor(t, cluster).admin().createPartitions('orders', 3)
+  await t.resolves(join(3))
+})
