@@ -23,13 +23,14 @@ export const snapshotBugs: readonly Bug[] = [
   {
     name: 'records are removed before the snapshot that replaces them exists',
     caughtBy: /follows a state at offset|^the state lacks|^snapshots: /,
-    seed: 41,
+    seed: 1,
     scenario: kills,
     edits: [
       edit(
         'broker/snapshots/snapshots',
         'const { loopBudget } = this.#options;',
         'await this.#options.offsets.advanceLogStart({ topicId: topic.id, index: partition.index }, upload.offset);' +
+          'await new Promise((resolve) => this.#options.clock.setTimer(150, resolve));' +
           'const { loopBudget } = this.#options;',
       ),
     ],
