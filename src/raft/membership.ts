@@ -18,7 +18,7 @@ export interface Membership {
   /** The old voters while the membership is joint; else empty. */
   readonly outgoing: readonly number[]
   /**
-   * Disk ids of `voters`, then of `outgoing`; '' where unknown. The core does not read them: see
+   * Disk ids of `voters`, then of `outgoing`; '' where unknown. See
    * replica/voter-disks.ts (R-32).
    */
   readonly disks: readonly string[]
@@ -85,6 +85,10 @@ export class MembershipHistory {
       if (one.position < highWatermark) return false
     }
     return false
+  }
+
+  namesDisk(diskId: string): boolean {
+    return this.#list.some(({ disks }) => disks.includes(diskId))
   }
 
   append(membership: PlacedMembership): void {

@@ -26,6 +26,11 @@ export interface RaftOptions<Entries> {
   /** This member has lost its log. It votes, but does not campaign while its log is empty. */
   readonly hasLostLog?: boolean
   /**
+   * The disk of a member that replaces a lost one. While it copies the log it passes memberships that mean its
+   * predecessor, so it campaigns only when one names this disk.
+   */
+  readonly replacementDisk?: string | undefined
+  /**
    * Whether ballots wait long for the disk, as when very many quorums elect leaders at once. Absent: they never do.
    */
   readonly areBallotsDelayed?: () => boolean

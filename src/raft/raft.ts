@@ -79,6 +79,10 @@ export class Raft<Entries> implements Transitions {
   get isSingleVoter(): boolean {
     return this.#state.isSingleVoter
   }
+  /** False while this member replaces a lost one and no membership names its disk. */
+  get isNamed(): boolean {
+    return this.#state.isNamed
+  }
   /** The membership in force for the entry at `position`. */
   membershipAt(position: number): PlacedMembership {
     return this.#state.memberships.at(position)

@@ -37,6 +37,8 @@ export class State<Entries> {
   /** On the leader: the voters that have lost entries, and the position at which each counts again. */
   readonly catchingUp = new Map<number, number>()
   readonly #hasLostLog: boolean
+  /** undefined once a membership has named it. */
+  #replacementDisk: string | undefined
   readonly #areBallotsDelayed: () => boolean
   readonly #membershipsIn: (entries: Entries) => readonly PlacedMembership[]
   readonly #diskMismatches = new Set<number>()
@@ -67,6 +69,7 @@ export class State<Entries> {
     this.liveness = options.liveness ?? noLiveness
     this.mayLoseCommitted = options.mayLoseCommitted ?? (() => false)
     this.#hasLostLog = options.hasLostLog ?? false
+    this.#replacementDisk = options.replacementDisk
     this.#areBallotsDelayed = options.areBallotsDelayed ?? (() => false)
     // The log has a newer epoch than the ballot when this member was a single voter, which writes no ballot
     // (see raft.ts), or received entries of a new leader just before a crash. That epoch has its leader, so
@@ -107,10 +110,17 @@ export class State<Entries> {
   }
   get mayCampaign(): boolean {
     if (this.#hasLostLog && this.log.end === 0) return false
+    if (!this.isNamed) return false
     return !this.isInstalling && this.memberships.mayCampaign(this.id, this.#highWatermark)
   }
   get isSingleVoter(): boolean {
-    return isSingleVoter(this.membership, this.id)
+    return isSingleVoter(this.membership, this.id) && this.isNamed
+  }
+  /** Remembered, because the memberships that this member appends as the leader have no disks. */
+  get isNamed(): boolean {
+    const disk = this.#replacementDisk
+    if (disk !== undefined && this.memberships.namesDisk(disk)) this.#replacementDisk = undefined
+    return this.#replacementDisk === undefined
   }
   /** The membership in force. */
   get membership(): PlacedMembership {

@@ -98,6 +98,9 @@ export class QuorumMember implements Replica, HostedMember {
   get isSingleVoter(): boolean {
     return this.#raft.isSingleVoter
   }
+  get isUnnamed(): boolean {
+    return !this.#raft.isNamed
+  }
   get areVotersFinal(): boolean {
     return this.#raft.isMembershipCommitted && !isJoint(this.#raft.membership)
   }

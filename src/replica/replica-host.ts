@@ -93,6 +93,8 @@ export interface OpenOptions {
   readonly requiredFiles?: RequiredFiles
   /** See `RaftOptions.hasLostLog`. */
   readonly hasLostLog?: boolean
+  /** See `RaftOptions.replacementDisk`. */
+  readonly isReplacement?: boolean
   readonly settings: ReplicaSettings
 }
 
@@ -192,6 +194,7 @@ export class ReplicaHost implements MemberHost {
       random: () => world.random.float(),
       mayLoseCommitted: () => opened?.isWrittenDurable ?? settings.flushMessages > 1,
       hasLostLog: options.hasLostLog ?? false,
+      replacementDisk: options.isReplacement === true ? this.#options.diskId : undefined,
       areBallotsDelayed: () => this.syncs.delayMs >= this.#raftSettings.electionTimeoutMs / 4,
       liveness: this.#brokerHeartbeats,
       nowMs: this.nowMs(),

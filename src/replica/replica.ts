@@ -21,6 +21,8 @@ export interface Replica {
   readonly leaderId: number
   /** During a change of voters the new ones, although the old ones have to agree, too. */
   readonly voters: readonly number[]
+  /** It replaces a lost replica and was not added yet, so its id among `voters` means its predecessor. */
+  readonly isUnnamed?: boolean
   /** This member leads and commits without any other. That is never so in a joint configuration. */
   readonly isSingleVoter: boolean
   /** `voters` are committed, and no former voter counts any more. */

@@ -346,9 +346,9 @@ export class Repairs {
   }
 
   /** Whether the replica should vote and does not, while no reassignment is about to change that. */
-  #isMissing(topic: Topic, index: number, { voters }: Replica): boolean {
+  #isMissing(topic: Topic, index: number, { voters, isUnnamed }: Replica): boolean {
     return (
-      !voters.includes(this.#options.nodeId) &&
+      (!voters.includes(this.#options.nodeId) || isUnnamed === true) &&
       this.#isPlaced(topic, index) &&
       !topic.reassignments.has(index)
     )

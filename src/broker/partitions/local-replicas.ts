@@ -209,6 +209,7 @@ export class LocalReplicas {
         hasMachine,
         requiredFiles: inventory.requiredFiles(name),
         hasLostLog: inventory.hasLostLog(name),
+        isReplacement,
         settings: replicaSettings(settings, this.#options.settings),
       })
     } catch (error) {
