@@ -50,8 +50,8 @@ export async function computeAssignment(
 }
 
 /**
- * The partition counts behind the present assignment, for a static leader that returns without computing one
- * (KIP-814). The present counts would hide partitions that were added while it was away.
+ * The partition counts behind the current assignment, for a static leader that returns without computing one
+ * (KIP-814). The current counts would hide partitions that were added while it was away.
  * @throws KafkaError
  */
 export async function assignedCountsOf(

@@ -154,7 +154,7 @@ export class ShareFetcher implements SessionListener {
     this.#task.runAt(this.#nextRunAt(now))
   }
 
-  /** Starts what has to precede a fetch. Returns false when there is nothing of that kind. */
+  /** Starts the work that must precede a fetch. Returns false if none is needed. */
   #maintain(
     session: ShareSession,
     partitions: ReadonlyMap<string, unknown> | undefined,

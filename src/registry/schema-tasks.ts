@@ -19,7 +19,7 @@ export type SchemaFormat = 'serialized' | 'resolved'
 const hashOf = (type: SchemaType, schema: ParsedSchema): string =>
   meaningPrefix + createHash('sha256').update(type.meaning(schema)).digest('base64url')
 
-/** Returns the error instead of throwing it, unless it is a bug. */
+/** Returns an expected error instead of throwing it. Any other error is a bug, and is rethrown. */
 function attempt<T>(work: () => T): T | RegistryError {
   try {
     return work()

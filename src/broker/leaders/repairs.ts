@@ -237,7 +237,7 @@ export class Repairs {
     if (path === undefined) return
     const isDiskReplaced = inventory.wasOnReplacedDisk(keyOf(topic.id, index))
     onEvent({
-      // One event has reported the disk as a whole.
+      // The event disk.replaced covers all replicas, so each one needs no error of its own.
       level: isDiskReplaced ? 'debug' : 'error',
       event: 'partition.quarantined',
       message:

@@ -124,7 +124,7 @@ function TimelineRow({ timeline }: { timeline: PartitionTimeline }) {
         </div>
         {slowest.map(({ groupId, offset, unreadDeleted }, lane) => {
           const part = fraction(offset)
-          // The label goes on the side that has more space.
+          // The label is placed on the side that has more space.
           const style = part > 0.5 ? { marginRight: percent(1 - part) } : { marginLeft: percent(part) }
           return (
             <div
