@@ -95,7 +95,8 @@ export function planRecovery(input: RecoveryInput): RecoveryPlan {
     survivors,
     lostBrokers: metadata.brokers
       .map(({ id }) => id)
-      .filter((id) => survivors.every(({ nodeId }) => nodeId !== id)),
+      .filter((id) => survivors.every(({ nodeId }) => nodeId !== id))
+      .sort((a, b) => a - b),
     metadata,
     controller: source.nodeId,
     partitions,
