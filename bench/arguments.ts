@@ -15,7 +15,11 @@ export function argumentsOf<O extends Options>(
     return parseArgs<{ options: O }>({ options }).values
   } catch (error) {
     if (!(error instanceof TypeError)) throw error
-    process.stderr.write(`${error.message}\n\n${usage.trim()}\n`)
-    process.exit(2)
+    exitWithUsage(error.message, usage)
   }
+}
+
+export function exitWithUsage(problem: string, usage: string): never {
+  process.stderr.write(`${problem}\n\n${usage.trim()}\n`)
+  process.exit(2)
 }

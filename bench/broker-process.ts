@@ -29,12 +29,13 @@ export class BrokerProcess {
     folder?: string,
     more: readonly string[] = [],
     executable = builtExecutable,
+    nodeFlags: readonly string[] = [],
   ): Promise<BrokerProcess> {
     const data = folder ?? mkdtempSync(join(tmpdir(), 'lograft-bench-'))
     const flags = Object.entries(settings).flatMap(([name, value]) => ['--set', `${name}=${value}`])
     const http = more.includes('--http-port') ? [] : ['--no-http']
     const place = ['--port', '0', '--peer-port', '0', ...http, '--data-dir', data]
-    const args = [executable, 'start', '--json', ...place, ...flags, ...more]
+    const args = [...nodeFlags, executable, 'start', '--json', ...place, ...flags, ...more]
     const { child, pid, line, readyMs, lines } = await startProcess(process.execPath, args)
     const ready = JSON.parse(line) as { bootstrap: string; http: string | null }
     return new BrokerProcess(child, pid, ready.bootstrap, readyMs, data, lines, ready.http)

@@ -16,9 +16,10 @@ export class Brokers {
     count: number,
     settings: Readonly<Record<string, string>> = {},
     executable = builtExecutable,
+    nodeFlags: readonly string[] = [],
   ): Promise<Brokers> {
     if (count === 1) {
-      return new Brokers([await BrokerProcess.start(settings, undefined, [], executable)], [[]])
+      return new Brokers([await BrokerProcess.start(settings, undefined, [], executable, nodeFlags)], [[]])
     }
     const ports = await freePorts(count)
     const voters = ports.map((port, i) => `${i + 1}@127.0.0.1:${port}`).join(',')
@@ -30,7 +31,9 @@ export class Brokers {
       '--voters',
       voters,
     ])
-    const started = flags.map((place) => BrokerProcess.start(settings, undefined, place, executable))
+    const started = flags.map((place) =>
+      BrokerProcess.start(settings, undefined, place, executable, nodeFlags),
+    )
     return new Brokers(await Promise.all(started), flags)
   }
 

@@ -34,14 +34,14 @@ export async function sampleOf(pids: readonly number[], load: () => Promise<Thro
  */
 export async function inTurns<Name extends string, S extends object>(
   rounds: number,
-  contestants: Readonly<Record<Name, () => Promise<S>>>,
+  contestants: Readonly<Record<Name, (round: number) => Promise<S>>>,
 ): Promise<Record<Name, S[]>> {
   const names = Object.keys(contestants) as Name[]
   const seen = Object.fromEntries(names.map((name) => [name, [] as S[]])) as Record<Name, S[]>
   for (let round = 0; round <= rounds; round++) {
     for (const name of round % 2 === 0 ? names : names.toReversed()) {
       settleMachine()
-      const sample = await contestants[name]()
+      const sample = await contestants[name](round)
       if (round > 0) seen[name].push(sample)
     }
   }
@@ -56,8 +56,8 @@ export function medianOf<Key extends string>(
 }
 
 /** Until each of them does little more than keep itself alive. */
-async function settled(pids: readonly number[]): Promise<void> {
-  for (let left = 10; left > 0; left--) {
+export async function settled(pids: readonly number[], checksMax = 10): Promise<void> {
+  for (let left = checksMax; left > 0; left--) {
     const before = cpuSecondsOf(pids)
     await new Promise((resolve) => setTimeout(resolve, 200))
     if (cpuSecondsOf(pids) - before < 0.03 * pids.length) return

@@ -20,8 +20,12 @@ export interface Peers {
   readonly peer: StartPeer
 }
 
-export async function startLograft(count: number, executable = builtExecutable): Promise<Peer> {
-  const brokers = await Brokers.start(count, {}, executable)
+export async function startLograft(
+  count: number,
+  executable = builtExecutable,
+  nodeFlags: readonly string[] = [],
+): Promise<Peer> {
+  const brokers = await Brokers.start(count, {}, executable, nodeFlags)
   return {
     bootstrap: brokers.bootstrap,
     pids: brokers.pids,

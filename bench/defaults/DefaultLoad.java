@@ -1,0 +1,203 @@
+import java.io.*;
+import java.nio.ByteBuffer;
+import java.time.Duration;
+import java.util.*;
+import java.util.concurrent.*;
+import java.util.concurrent.atomic.*;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.BooleanSupplier;
+import org.apache.kafka.clients.consumer.*;
+import org.apache.kafka.clients.producer.*;
+import org.apache.kafka.common.*;
+import org.apache.kafka.common.errors.WakeupException;
+import org.apache.kafka.common.serialization.*;
+
+/** Kafka's Java clients with their default settings. clients.ts describes the commands. Any error of a client ends the process. */
+public class DefaultLoad {
+  static final long TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(120);
+  static final Map<String, Load> loads = new HashMap<>();
+
+  public static void main(String[] args) throws Exception {
+    Thread.setDefaultUncaughtExceptionHandler((thread, error) -> fail(error));
+    var input = new BufferedReader(new InputStreamReader(System.in));
+    for (String line; (line = input.readLine()) != null; ) System.out.println(execute(line.split(" ")));
+    Runtime.getRuntime().halt(0);
+  }
+
+  static String execute(String[] words) throws Exception {
+    String bootstrap = words[1], topic = words[2], key = bootstrap + "/" + topic;
+    switch (words[0]) {
+      case "flood" -> loads.put(key, new Flood(bootstrap, topic, Integer.parseInt(words[3]), words[4]));
+      case "tail" -> {
+        int[] n = Arrays.stream(words).skip(3).mapToInt(Integer::parseInt).toArray();
+        loads.put(key, new Tail(bootstrap, topic, n[0], n[1], n[2], n[3]));
+      }
+      case "count" -> {} // The Java producer always counts its requests.
+      case "run" -> { return loads.get(key).turn(Double.parseDouble(words[3])); }
+      case "close" -> loads.remove(key).close();
+      default -> throw new IllegalArgumentException("unknown command " + words[0]);
+    }
+    return "{}";
+  }
+
+  abstract static class Load {
+    final String topic;
+    final int recordBytes;
+    final KafkaProducer<byte[], byte[]> producer;
+    final AtomicLong acknowledged = new AtomicLong();
+    final Callback onAcknowledged = (metadata, error) -> {
+      if (error != null) fail(error);
+      acknowledged.incrementAndGet();
+    };
+
+    Load(String bootstrap, String topic, int recordBytes, String codec) {
+      this.topic = topic;
+      this.recordBytes = recordBytes;
+      Map<String, Object> settings = Map.of("bootstrap.servers", bootstrap, "compression.type", codec);
+      producer = new KafkaProducer<>(settings, new ByteArraySerializer(), new ByteArraySerializer());
+    }
+
+    /** Sends records for about that long. Returns the sorted latencies in nanoseconds, if the load measures them. */
+    abstract long[] run(long nanos) throws Exception;
+
+    String turn(double seconds) throws Exception {
+      acknowledged.set(0);
+      double requestsBefore = requests();
+      long start = System.nanoTime();
+      long[] latencies = run((long) (seconds * 1e9));
+      producer.flush();
+      double elapsed = (System.nanoTime() - start) / 1e9;
+      return String.format(Locale.ROOT, "{\"seconds\":%f,\"records\":%d,\"bytes\":%d,\"requests\":%.0f,\"p50\":%f,\"p99\":%f}",
+          elapsed, acknowledged.get(), acknowledged.get() * recordBytes, requests() - requestsBefore,
+          percentileMs(latencies, 50), percentileMs(latencies, 99));
+    }
+
+    double requests() {
+      for (var metric : producer.metrics().values()) {
+        var name = metric.metricName();
+        if (name.group().equals("producer-metrics") && name.name().equals("request-total")) return (double) metric.metricValue();
+      }
+      throw new IllegalStateException("the producer has no metric request-total");
+    }
+
+    void close() throws Exception {
+      producer.close();
+    }
+  }
+
+  /** One producer that sends records without keys as fast as it can. */
+  static class Flood extends Load {
+    final byte[][] values = new byte[1024][];
+
+    Flood(String bootstrap, String topic, int recordBytes, String codec) {
+      super(bootstrap, topic, recordBytes, codec);
+      var random = new Random(1);
+      for (int i = 0; i < values.length; i++) values[i] = events(random, recordBytes);
+    }
+
+    long[] run(long nanos) {
+      long start = System.nanoTime();
+      for (long sent = 0; ; ) {
+        for (int i = 0; i < 64; i++) producer.send(new ProducerRecord<>(topic, values[(int) (sent++ % values.length)]), onAcknowledged);
+        // The producer buffers 32 MB, which can take seconds to drain: stops early enough to finish on time at the rate so far.
+        double elapsed = System.nanoTime() - start;
+        if (elapsed > nanos / 2 && elapsed * sent >= (double) nanos * acknowledged.get()) return new long[0];
+      }
+    }
+
+    /** JSON events, which compress as application logs do. */
+    static byte[] events(Random random, int bytes) {
+      String[] paths = {"/orders", "/orders/items", "/customers", "/search", "/basket", "/login"};
+      var text = new StringBuilder();
+      while (text.length() < bytes) {
+        text.append(String.format(Locale.ROOT, "{\"id\":\"%08x\",\"customer\":\"c-%d\",\"path\":\"%s\",\"status\":200,\"tookMs\":%d}\n",
+            random.nextInt(), random.nextInt(100_000), paths[random.nextInt(paths.length)], random.nextInt(900)));
+      }
+      return Arrays.copyOf(text.toString().getBytes(), bytes);
+    }
+  }
+
+  /** A consumer group reads all partitions, of which a few receive records at a fixed rate. */
+  static class Tail extends Load {
+    final List<Member> members = new ArrayList<>();
+    final Queue<Long> latencies = new ConcurrentLinkedQueue<>();
+    final int partitions, active, perSecond;
+
+    Tail(String bootstrap, String topic, int recordBytes, int consumers, int active, int perSecond) {
+      super(bootstrap, topic, recordBytes, "none");
+      this.active = active;
+      this.perSecond = perSecond;
+      partitions = producer.partitionsFor(topic).size();
+      for (int i = 0; i < consumers; i++) members.add(new Member(bootstrap));
+      members.forEach(Thread::start);
+      until("the group is balanced", () -> members.stream().allMatch(member -> member.owned == partitions / consumers));
+    }
+
+    long[] run(long nanos) {
+      latencies.clear();
+      long start = System.nanoTime(), count = nanos * perSecond / 1_000_000_000L;
+      for (long i = 0; i < count; i++) {
+        // Latency counts from the scheduled time, so a stall also delays the records that were due during it.
+        long due = start + i * 1_000_000_000L / perSecond;
+        while (System.nanoTime() < due) LockSupport.parkNanos(due - System.nanoTime());
+        int partition = (int) (i % active) * (partitions / active);
+        producer.send(new ProducerRecord<>(topic, partition, null, ByteBuffer.allocate(recordBytes).putLong(due).array()), onAcknowledged);
+      }
+      until("every record is consumed", () -> latencies.size() >= count);
+      if (latencies.size() > count) throw new IllegalStateException("a record was consumed twice");
+      return latencies.stream().mapToLong(Long::longValue).sorted().toArray();
+    }
+
+    void close() throws Exception {
+      for (var member : members) member.consumer.wakeup();
+      for (var member : members) member.join();
+      super.close();
+    }
+
+    class Member extends Thread implements ConsumerRebalanceListener {
+      final KafkaConsumer<byte[], byte[]> consumer;
+      volatile int owned;
+
+      Member(String bootstrap) {
+        Map<String, Object> settings = Map.of("bootstrap.servers", bootstrap, "group.id", topic);
+        consumer = new KafkaConsumer<>(settings, new ByteArrayDeserializer(), new ByteArrayDeserializer());
+      }
+
+      public void onPartitionsRevoked(Collection<TopicPartition> revoked) {
+        owned = 0;
+      }
+
+      public void onPartitionsAssigned(Collection<TopicPartition> assigned) {
+        // A consumer starts at the end of the log: records sent before it knows its positions would be skipped.
+        assigned.forEach(consumer::position);
+        owned = consumer.assignment().size();
+      }
+
+      public void run() {
+        consumer.subscribe(List.of(topic), this);
+        try {
+          while (true) {
+            for (var record : consumer.poll(Duration.ofSeconds(1))) latencies.add(System.nanoTime() - ByteBuffer.wrap(record.value()).getLong());
+          }
+        } catch (WakeupException stopped) {
+          consumer.close();
+        }
+      }
+    }
+  }
+
+  static double percentileMs(long[] sortedNanos, int percent) {
+    return sortedNanos.length == 0 ? 0 : sortedNanos[sortedNanos.length * percent / 100] / 1e6;
+  }
+
+  static void until(String what, BooleanSupplier condition) {
+    for (long start = System.nanoTime(); !condition.getAsBoolean(); LockSupport.parkNanos(5_000_000)) {
+      if (System.nanoTime() - start > TIMEOUT_NANOS) throw new IllegalStateException("timeout while waiting until " + what);
+    }
+  }
+
+  static void fail(Throwable error) {
+    error.printStackTrace();
+    Runtime.getRuntime().halt(1);
+  }
+}
