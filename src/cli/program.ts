@@ -53,7 +53,8 @@ async function runCommand(words: readonly string[]): Promise<number> {
   }
 }
 
-function program(words: readonly string[]): Command {
+/** The whole command line. docs/cli.md is generated from it. */
+export function program(words: readonly string[]): Command {
   const root = new Command('lograft')
     .description('A Kafka-compatible commit-log broker, and tools for any Kafka cluster.')
     .version(version, '--version', 'Print the version.')

@@ -9,7 +9,7 @@ export function failureEvent(error: unknown, route: Route | undefined): BrokerEv
   const api = route === undefined ? '' : `${route.handler.api.name} v${route.version}: `
   const cause = error instanceof Faulted ? error.operation : messageOf(error)
   if (error instanceof InvalidRequestFrame)
-    return { level: 'warn', event: `frame.${error.reason}`, message: cause }
+    return { level: 'warn', event: error.reason === 'size' ? 'frame.size' : 'frame.foreign', message: cause }
   const message = api + cause
   if (error instanceof Malformed) return { level: 'warn', event: 'request.malformed', message }
   if (error instanceof Refused) return { level: 'warn', event: 'request.refused', message }

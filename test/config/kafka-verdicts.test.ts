@@ -160,7 +160,7 @@ t.test(
             : await verdictsOf((api, request) => node.ask(api, request), way, name, values)
         for (const [at, value] of values.entries()) {
           compared++
-          // For a broker, Kafka has a different error code; see decision 7.
+          // For a broker, Kafka has a different error code; see docs/compatibility.md.
           if (way.startsWith('topic') ? kafka[at] === ours[at] : (kafka[at] === '+') === (ours[at] === '+'))
             continue
           const here = ours[at] === '+' ? 'accepted' : 'refused'
@@ -186,11 +186,8 @@ t.test(
   },
 )
 
-t.test('decision 7 names every difference', async (t) => {
-  const text = readFileSync(
-    new URL('../../../docs/decisions/007-where-kafka-is-not-followed.md', import.meta.url),
-    'utf8',
-  )
+t.test('docs/compatibility.md names every difference', async (t) => {
+  const text = readFileSync(new URL('../../../docs/compatibility.md', import.meta.url), 'utf8')
   t.strictSame(
     differences.map(({ documented }) => documented).filter((one) => !text.includes(one)),
     [],

@@ -10,7 +10,7 @@ import {
   encodeSubscription,
 } from '../../src/protocol/consumer-protocol.ts'
 import { peekApi } from '../../src/protocol/header.ts'
-import { compatibilityTable } from '../compatibility-table.ts'
+import { compatibilityTable } from '../docs/compatibility-table.ts'
 import { apiByKey } from './apis.ts'
 
 t.test('each API has a key and a name of its own, and a range that Kafka’s clients can use', async (t) => {

@@ -175,7 +175,7 @@ export class Snapshots {
       event: 'snapshot.upload.kept',
       message:
         `abandoned uploads in ${partition.name} still take up disk space, and their removal is tried again: ${failure}; ` +
-        'on a full disk, free some space or see "Snapshots" in docs/operations.md',
+        'on a full disk, free some space or see "Abandoned uploads" in docs/retention.md',
       partition: partition.name,
     })
   }

@@ -269,7 +269,7 @@ t.test('a snapshot that fills the disk changes nothing, and can be removed', asy
   t.equal(await logStart(client), 2)
   await t.rejects(client.producer({ deliveryTimeoutMs: 200 }).send({ ...carts, value: 'x' }))
 
-  // docs/operations.md describes these steps.
+  // docs/retention.md describes these steps.
   await client.admin().deleteRecords([{ topic: '__snapshots.carts', partition: 0, before: 'end' }])
   await client.snapshots.save({ ...carts, offset: 2, content: 'two' })
   t.equal(await contentOf(client), 'two')

@@ -1,6 +1,6 @@
-import type { AnyApi } from '../src/protocol/notation.ts'
+import type { AnyApi } from '../../src/protocol/notation.ts'
 
-/** The compatibility table of the README in Markdown, with a row for each API. */
+/** The API table of docs/compatibility.md, with a row for each API. */
 export function compatibilityTable(apis: Iterable<AnyApi>): string {
   const rows = [...apis].map((api) => `| ${api.key} | ${api.name} | ${versions(api)} | ${flexible(api)} |\n`)
   return `| key | API | versions | flexible from |\n|---:|---|---|---|\n${rows.join('')}`

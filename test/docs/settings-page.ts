@@ -1,7 +1,7 @@
-/** docs/settings.md, made from the tables of the settings. */
-import type { Row } from '../src/config/row.ts'
-import { table } from '../src/config/table.ts'
-import { textOf } from '../src/config/values.ts'
+/** docs/settings.md, generated from the tables of the settings. */
+import type { Row } from '../../src/config/row.ts'
+import { table } from '../../src/config/table.ts'
+import { textOf } from '../../src/config/values.ts'
 
 const rows = Object.entries<Row<unknown>>(table)
 
@@ -15,20 +15,20 @@ export function settingsPage(): string {
 
 <!-- written by \`npm run docs\` from src/config; a test compares them -->
 
-A setting has Kafka's name, or one that begins with \`lograft.\`. It can be given, the later overriding the earlier,
+A setting has Kafka's name, or one that begins with \`lograft.\`. Later sources in this list override earlier ones:
 
-1. in a file of Kafka's format: \`lograft start --config server.properties\`,
-2. in the environment: \`LOGRAFT_LOG_SEGMENT_BYTES=1048576\` for \`log.segment.bytes\`,
-3. on the command line: \`--set log.segment.bytes=1048576\`,
-4. while the broker runs, by AlterConfigs (\`lograft topic alter\`, \`kafka-configs\`), where the table says so.
+1. a file in Kafka's format: \`lograft start --config server.properties\`,
+2. the environment: \`LOGRAFT_LOG_SEGMENT_BYTES=1048576\` for \`log.segment.bytes\`,
+3. the command line: \`--set log.segment.bytes=1048576\`,
+4. AlterConfigs while the broker runs (\`lograft topic alter\`, \`kafka-configs\`), where the table says so.
 
-\`log.retention.ms\` overrides \`log.retention.minutes\`, which overrides \`log.retention.hours\`, wherever they are set. Settings of Kafka's that
-mean nothing to lograft are accepted and listed in one warning at the start. Numbers may have any of Java's formats; the few values that
-only one of the two brokers accepts are listed in [decision 7](decisions/007-where-kafka-is-not-followed.md#values-of-settings).
+\`log.retention.ms\` overrides \`log.retention.minutes\`, which overrides \`log.retention.hours\`, wherever they are set. Kafka settings that
+have no effect on lograft are accepted, and listed in one warning at startup. Numbers may have any of Java's formats; the few values that
+only one of the two brokers accepts are listed in [Kafka compatibility](compatibility.md#values-of-settings).
 
 ## Topics
 
-Set for one topic by its name, or for all topics by the broker's. All can be changed while the broker runs.
+A topic's own settings are called configs. The broker setting next to each is the default for all topics. All can be changed while the broker runs.
 
 | topic | broker | default | |
 |---|---|---|---|

@@ -1,8 +1,8 @@
 /** docs/metrics.md, generated from the declarations of the metrics. */
-import { groupSeriesMax } from '../src/http/metrics/group-metrics.ts'
-import { otherLabel } from '../src/http/metrics/metric.ts'
-import { metricSections } from '../src/http/metrics/metrics.ts'
-import { labelledTopicsMax } from '../src/http/metrics/topic-metrics.ts'
+import { groupSeriesMax } from '../../src/http/metrics/group-metrics.ts'
+import { otherLabel } from '../../src/http/metrics/metric.ts'
+import { metricSections } from '../../src/http/metrics/metrics.ts'
+import { labelledTopicsMax } from '../../src/http/metrics/topic-metrics.ts'
 
 export function metricsPage(): string {
   const sections = Object.entries(metricSections).map(([title, metrics]) => {
