@@ -98,6 +98,7 @@ function addStart(root: Command): void {
     .command('start')
     .description('Start a broker. Kafka clients connect to 127.0.0.1:9092, data are in ./data.')
     .option('--config <FILE>', "settings in Kafka's server.properties format")
+    .option('--kafka-env', "read the KAFKA_* variables of Kafka's container images")
     .option(
       '--node-id <ID>',
       'the id of this broker in its cluster (default: 1)',
@@ -138,9 +139,9 @@ function addStart(root: Command): void {
       'after',
       `
 Settings come from --config, then from the environment (LOGRAFT_LOG_SEGMENT_BYTES sets
-log.segment.bytes), then from --set. Later ones take precedence. LOGRAFT_LOG_LEVEL is debug, info,
-warn or error. SIGTERM, SIGINT and SIGHUP stop the broker within 10 seconds. A second signal ends
-it immediately.`,
+log.segment.bytes), then from KAFKA_* variables with --kafka-env or LOGRAFT_KAFKA_ENV=true, then
+from --set. Later ones take precedence. LOGRAFT_LOG_LEVEL is debug, info, warn or error. SIGTERM,
+SIGINT and SIGHUP stop the broker within 10 seconds. A second signal ends it immediately.`,
     )
     .action(async (options) => (await import('./commands/start.ts')).runStart(options, version))
 }

@@ -13,15 +13,19 @@ import {
   type HostPort,
   primaryOf,
 } from '../config/listeners.ts'
-import { fromEnvironment, parseProperties, variableOf } from '../config/properties.ts'
+import { type Environment, fromEnvironment, parseProperties, variableOf } from '../config/properties.ts'
 import { scopedNameOfVariable } from '../config/scoped-names.ts'
 import { mostSimilar, Settings, settingNames } from '../config/settings.ts'
 import { decodeText } from '../io/text-encoding.ts'
 import { UsageError } from './errors.ts'
-import { parseVoters, type VoterAddress } from './option-values.ts'
+import { ContainerFiles } from './kafka-env/container-files.ts'
+import { readKafkaEnvironment, unreadVariablesWarning } from './kafka-env/kafka-env.ts'
+import type { VoterAddress } from './option-values.ts'
+import { type Quorum, quorumOf } from './start-quorum.ts'
 
 export interface StartFlags {
   readonly config?: string
+  readonly kafkaEnv?: boolean
   readonly nodeId?: number
   readonly dataDir?: string
   readonly host?: string
@@ -37,7 +41,7 @@ export interface StartFlags {
   readonly json?: boolean
 }
 
-export interface BrokerOptions {
+export interface BrokerOptions extends Quorum {
   readonly nodeId: number
   readonly dataDir: string
   readonly host: string
@@ -47,8 +51,6 @@ export interface BrokerOptions {
   readonly listeners: readonly ClientListener[]
   readonly peerHost: string | undefined
   readonly peerPort: number | null
-  readonly voters: readonly { readonly id: number; readonly host: string; readonly port: number }[]
-  readonly join: readonly HostPort[]
   readonly http: { readonly port: number; readonly isOptional: boolean } | undefined
   readonly settings: Settings
   /** What the operator should know about the configuration, in full sentences. */
@@ -70,10 +72,12 @@ type FlagSettings = { [N in (typeof flagSettings)[number]]?: string }
 /** The default port of Confluent's schema registry. */
 const httpPortDefault = 8081
 
-type Environment = { readonly [name: string]: string | undefined }
-
 /** @throws UsageError with one line for every invalid flag and setting */
-export function brokerOptions(flags: StartFlags, environment: Environment): BrokerOptions {
+export function brokerOptions(
+  flags: StartFlags,
+  environment: Environment,
+  files = new ContainerFiles(),
+): BrokerOptions {
   const settings = new Settings()
   const values: FlagSettings = {}
   const problems: string[] = []
@@ -101,6 +105,24 @@ export function brokerOptions(flags: StartFlags, environment: Environment): Brok
   const names = [...settingNames, ...flagSettings]
   const { values: fromVariables, unknown } = fromEnvironment(environment, names)
   for (const [name, text] of fromVariables) apply(name, text, 'environment', 'environment')
+  const isKafkaEnv = flags.kafkaEnv === true || parseKafkaEnv(environment.LOGRAFT_KAFKA_ENV, problems)
+  if (isKafkaEnv) {
+    const image = readKafkaEnvironment(environment, names, files)
+    // lograft's own image has a default, which fits only its own listener.
+    if (
+      image.settings.has('listeners') &&
+      !image.settings.has('advertised.listeners') &&
+      fromVariables.has('advertised.listeners')
+    ) {
+      apply('advertised.listeners', '', 'environment', 'environment')
+      warnings.push(
+        "LOGRAFT_ADVERTISED_LISTENERS has no effect with Kafka's listeners: set KAFKA_ADVERTISED_LISTENERS",
+      )
+    }
+    for (const [name, { text, origin }] of image.settings) apply(name, text, 'environment', origin)
+    problems.push(...image.problems)
+    warnings.push(...image.warnings)
+  } else warnings.push(...unreadVariablesWarning(environment))
   for (const [name, text] of Object.entries(flags.set ?? {})) apply(name, text, 'flag', '--set')
   const listeners = listenersOf(settings, flags, problems)
   const listenerNames = [...listeners.map(({ name }) => name), ...controllerNames(settings), 'HTTP']
@@ -115,18 +137,25 @@ export function brokerOptions(flags: StartFlags, environment: Environment): Brok
     warnings.push(`the environment variable ${variable} has no effect: no setting has this name${similar}`)
   }
   const { host, port, advertised } = primaryOf(listeners)
-  checkRoles(values, problems)
+  const nodeId = flags.nodeId ?? parseNodeId(values, problems)
+  const dataDir = absolute(flags.dataDir ?? parseDataDir(values, problems))
+  const findings = isKafkaEnv ? problems : warnings
+  if (holdsKafkaData(dataDir, files)) {
+    findings.push(
+      `${dataDir} holds the data of Apache Kafka, which lograft cannot read, so its topics would be missing: use an ` +
+        'empty volume or set log.dirs to an empty folder, and copy the topics with MirrorMaker 2',
+    )
+  }
   const options: BrokerOptions = {
-    nodeId: flags.nodeId ?? parseNodeId(values, problems),
-    dataDir: absolute(flags.dataDir ?? parseDataDir(values, problems)),
+    nodeId,
+    dataDir,
     host,
     port,
     advertised,
     listeners,
     peerHost: flags.host,
     peerPort: flags.peerPort ?? null,
-    voters: votersOf(flags, values, problems),
-    join: flags.join ?? [],
+    ...quorumOf({ flags, values, nodeId, settings, listeners, isKafkaEnv, problems, warnings }),
     http: httpOf(flags),
     settings,
     warnings,
@@ -182,38 +211,12 @@ function listenersOf(settings: Settings, flags: StartFlags, problems: string[]):
   }
 }
 
-/** Every node of lograft is a broker, and those among the voters are controllers, too. */
-function checkRoles(values: FlagSettings, problems: string[]): void {
-  if (/^\s*controller\s*$/i.test(values['process.roles'] ?? '')) {
-    problems.push("setting 'process.roles': a node cannot be a controller only; every node is a broker")
-  }
-  const servers = values['controller.quorum.bootstrap.servers'] ?? ''
-  if (servers.includes(',') && values['controller.quorum.voters'] === undefined) {
-    problems.push(
-      "setting 'controller.quorum.bootstrap.servers' names several controllers: name them as ID@HOST:PORT in controller.quorum.voters",
-    )
-  }
+function parseKafkaEnv(text: string | undefined, problems: string[]): boolean {
+  const word = text?.trim().toLowerCase() ?? ''
+  if (!/^(true|1|false|0|)$/.test(word))
+    problems.push(`LOGRAFT_KAFKA_ENV must be true or false, not '${text}'`)
+  return word === 'true' || word === '1'
 }
 
-function votersOf(flags: StartFlags, values: FlagSettings, problems: string[]): BrokerOptions['voters'] {
-  const voters = flags.voters ?? parseVoterSetting(values['controller.quorum.voters'], problems)
-  if (flags.join !== undefined && voters.length > 0)
-    problems.push('--join takes the controllers from the cluster: omit --voters and controller.quorum.voters')
-  const withoutPort = voters.find(({ port }) => port === 0)
-  if (withoutPort !== undefined) {
-    problems.push(
-      `--voters: node ${withoutPort.nodeId} needs a fixed port, not 0, so that other brokers can connect`,
-    )
-  }
-  return voters.map(({ nodeId, host, port }) => ({ id: nodeId, host, port }))
-}
-
-function parseVoterSetting(text: string | undefined, problems: string[]): readonly VoterAddress[] {
-  if (text === undefined) return []
-  try {
-    return parseVoters(text)
-  } catch (error) {
-    problems.push(`setting 'controller.quorum.voters': ${messageOf(error)}`)
-    return []
-  }
-}
+const holdsKafkaData = (folder: string, files: ContainerFiles): boolean =>
+  files.exists(`${folder}/meta.properties`) && !files.exists(`${folder}/identity.json`)

@@ -6,7 +6,6 @@ import {
   formatHostPort,
   formatListener,
   type HostPort,
-  isWildcard,
   type Listener,
   usesSasl,
 } from './listeners.ts'
@@ -19,7 +18,8 @@ export const openPortEvent = 'security.open'
 
 const defaultBuilder = 'org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder'
 
-const isLocal = ({ host }: HostPort): boolean => /^(localhost|::1|(::ffff:)?127(\.\d+){3})$/i.test(host)
+export const isLocal = ({ host }: HostPort): boolean =>
+  /^(localhost|::1|(::ffff:)?127(\.\d+){3})$/i.test(host)
 const hasAuthorizer = (settings: Settings): boolean => settings.get('authorizer.class.name') !== ''
 
 /** As in Kafka, the general ssl.client.auth does not apply to SASL_SSL. @source KIP-684 */
@@ -63,13 +63,6 @@ export function checkListener(settings: Settings, listener: ClientListener): Bro
         `is for a listener without TLS: map ${name} to SSL or SASL_SSL, or remove it`,
       )
   }
-  const { advertised } = listener
-  // Kafka refuses this, but it works for clients on the same machine.
-  if (advertised !== null && advertised.host !== '' && isWildcard(advertised.host))
-    warn(
-      'listener.unroutable',
-      `the listener ${name} advertises ${formatHostPort(advertised)}, which clients on other machines cannot reach: put this machine's name into advertised.listeners or --advertised`,
-    )
   if (isLocal(listener)) return events
   const subject = `the listener ${formatListener(listener)}`
   if (isOpen(settings, listener)) {

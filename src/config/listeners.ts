@@ -64,6 +64,7 @@ export function primaryOf<L extends Listener>(listeners: readonly L[]): L {
 export function clientListeners(settings: Settings, flags: AddressFlags = {}): ClientListener[] {
   const controllers = controllerNames(settings)
   const isForClients = ({ name }: NamedAddress): boolean => !controllers.includes(name)
+  checkAdvertised('--advertised', flags.advertised?.host ?? '')
   const named = parseAddresses(settings, 'listeners').filter(isForClients)
   const configured = (named.length > 0 ? named : [defaultListener]).map((address) => ({
     ...address,
@@ -136,8 +137,28 @@ export function parseAddresses(
     if (reservedNames.includes(name))
       throw invalidSetting(setting, `must not use the name ${name}, which is reserved: choose another name`)
     names.add(name)
-    return { name, host: (match[2] ?? match[3] ?? '').toLowerCase(), port }
+    const host = match[2] ?? match[3] ?? ''
+    const problem = hostProblem(host)
+    if (problem !== null) throw invalidSetting(setting, problem)
+    if (setting === 'advertised.listeners') checkAdvertised(`setting '${setting}'`, host)
+    return { name, host: host.toLowerCase(), port }
   })
+}
+
+/** Why text is neither a host name nor an IP address, as the rest of a sentence; null if it may be one. */
+export function hostProblem(host: string): string | null {
+  if (/^[\w.:-]*$|^[\da-f:.]+%[\w.-]+$/i.test(host)) return null
+  const remedy = /[$%{<]/.test(host) ? 'it looks like a variable that was not substituted' : 'correct it'
+  return `has the host '${host}', which is not a host name or an IP address: ${remedy}`
+}
+
+/** As in Kafka, an empty host is the machine's name, and the address of all interfaces is refused. */
+function checkAdvertised(source: string, host: string): void {
+  const isUnroutable = /^[0.:]+$/.test(host)
+  const problem = isUnroutable
+    ? `has the host ${host}, to which clients cannot connect: use the name or address under which they reach this broker`
+    : hostProblem(host)
+  if (problem !== null) throw new Refused('INVALID_CONFIG', `${source} ${problem}`)
 }
 
 /** A PLAINTEXT primary listener without an entry of its own takes one that has another name and the same protocol. */

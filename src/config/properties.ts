@@ -24,6 +24,13 @@ export function parseProperties(text: string): Map<string, string> {
   return values
 }
 
+/** A value as Java reads it after `name=`, except that a line break without a backslash does not end it. */
+export function parsePropertyValue(text: string): string {
+  return unescaped(
+    text.replace(/\\(?:\\|(\r\n?|\n)\s*)/g, (all, lineBreak) => (lineBreak === undefined ? all : '')),
+  )
+}
+
 function endsInContinuation(line: string): boolean {
   const backslashes = /\\*$/.exec(line)?.[0].length ?? 0
   return backslashes % 2 === 1
@@ -39,9 +46,21 @@ function unescaped(text: string): string {
   )
 }
 
+export type Environment = { readonly [name: string]: string | undefined }
+
+/**
+ * Whether Kubernetes has set the variable for a Service, such as KAFKA_PORT=tcp://10.0.0.7:9092 for one named kafka.
+ * @source pkg/kubelet/envvars of Kubernetes
+ */
+export function isServiceLink(variable: string, text: string): boolean {
+  if (/_SERVICE_(HOST|PORT(_\w+)?)$|_PORT_\d+_(TCP|UDP|SCTP)(_ADDR|_PORT|_PROTO)?$/.test(variable))
+    return true
+  return variable.endsWith('_PORT') && /^(tcp|udp|sctp):\/\//.test(text)
+}
+
 const prefix = 'LOGRAFT_'
 /** Variables of the process itself, and of those that start it for tests. */
-const notSettings = /^LOGRAFT_(LOG_LEVEL|EXECUTABLE|HOST|TEST_\w+|SIM_\w+|NEMESIS_\w+)$/
+const notSettings = /^LOGRAFT_(LOG_LEVEL|KAFKA_ENV|EXECUTABLE|HOST|TEST_\w+|SIM_\w+|NEMESIS_\w+)$/
 
 export const variableOf = (name: string): string => prefix + name.toUpperCase().replaceAll('.', '_')
 
@@ -50,7 +69,7 @@ export const variableOf = (name: string): string => prefix + name.toUpperCase().
  * LOGRAFT_LOGRAFT_TAIL_BYTES_MAX is lograft.tail.bytes.max. `unknown`: the variables that look like settings and are none.
  */
 export function fromEnvironment(
-  environment: { readonly [name: string]: string | undefined },
+  environment: Environment,
   known: Iterable<string>,
 ): { values: Map<string, string>; unknown: string[] } {
   const names = new Map([...known].map((name) => [variableOf(name), name]))
@@ -59,8 +78,8 @@ export function fromEnvironment(
   for (const [variable, value] of Object.entries(environment)) {
     if (!variable.startsWith(prefix) || value === undefined || notSettings.test(variable)) continue
     const name = names.get(variable)
-    if (name === undefined) unknown.push(variable)
-    else values.set(name, value)
+    if (name !== undefined) values.set(name, value)
+    else if (!isServiceLink(variable, value)) unknown.push(variable)
   }
   return { values, unknown }
 }

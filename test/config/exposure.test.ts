@@ -126,10 +126,3 @@ t.test("the port for brokers follows Kafka's controller and inter-broker listene
   })
   t.equal(addressOf({ listeners: 'CONTROLLER://:7', [map]: 'CONTROLLER:SSL' })?.host, '')
 })
-
-t.test('an advertised address that names no machine warns', async (t) => {
-  const eventsOf = (host: string) => listenerEvents({ 'advertised.listeners': `PLAINTEXT://${host}:9092` })
-  for (const host of ['0.0.0.0', '[::]'])
-    t.match(eventsOf(host), [{ event: 'listener.unroutable', message: /advertised\.listeners/ }])
-  for (const host of ['', 'kafka.test']) t.strictSame(eventsOf(host), [])
-})

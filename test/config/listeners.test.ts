@@ -79,3 +79,15 @@ t.test('what cannot be served is refused by name', async (t) => {
   ]
   for (const [values, expected] of cases) t.throws(() => listenersOf(values), expected)
 })
+
+t.test('an advertised host that no client can use is refused', async (t) => {
+  const advertising = (host: string) => listenersOf({ 'advertised.listeners': `PLAINTEXT://${host}:9092` })
+  for (const host of ['0.0.0.0', '[::]', '[0:0:0:0:0:0:0:0]'])
+    t.throws(() => advertising(host), /clients cannot connect/)
+  for (const host of [`\${POD_IP}`, '$HOSTNAME', '$(POD_NAME).kafka', '<your-ip>', '_{HOSTNAME_COMMAND}'])
+    t.throws(() => advertising(host), /not substituted/)
+  t.throws(() => advertising('"kafka"'), /not a host name/)
+  t.throws(() => listenersOf({}, { advertised: at('0.0.0.0', 9092) }), /--advertised has the host 0\.0\.0\.0/)
+  t.throws(() => listenersOf({ 'advertised.listeners': 'CONTROLLER://0.0.0.0:9093' }), /cannot connect/)
+  for (const host of ['', 'kafka_1.test', '10.0.0.0', '[fe80::1%eth0]']) t.equal(advertising(host).length, 1)
+})

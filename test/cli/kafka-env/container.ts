@@ -1,0 +1,21 @@
+import { mkdirSync, writeFileSync } from 'node:fs'
+import { dirname } from 'node:path'
+import { ContainerFiles } from '../../../src/cli/kafka-env/container-files.ts'
+import { brokerOptions, type StartFlags } from '../../../src/cli/start-options.ts'
+import { temporaryFolder } from '../../tls/fixture.ts'
+import type { Variables } from './compose-files.ts'
+
+/** By absolute path. */
+export type Mounts = Readonly<Record<string, string | Buffer>>
+
+const imageDefaults = { LOGRAFT_KAFKA_ENV: 'true', LOGRAFT_LOG_DIRS: '/data' }
+
+/** The options of `lograft start` in a container with these variables and files. */
+export function containerOptions(variables: Variables, mounts: Mounts = {}, flags: StartFlags = {}) {
+  const root = temporaryFolder()
+  for (const [path, content] of Object.entries(mounts)) {
+    mkdirSync(dirname(root + path), { recursive: true })
+    writeFileSync(root + path, content)
+  }
+  return brokerOptions(flags, { ...imageDefaults, ...variables }, new ContainerFiles(root))
+}
