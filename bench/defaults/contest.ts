@@ -1,13 +1,12 @@
 /** Runs workloads against running clusters, which take turns. */
-import { readyTopic } from '../load/leaders.ts'
 import { inTurns, settled } from '../load/sample.ts'
-import { payload } from '../load/topic.ts'
 import type { Measured } from '../peers/peer.ts'
 import type { Row } from '../report.ts'
 import { cpuSecondsOf, forgetPeak, memoryOf } from '../usage.ts'
 import type { Clients, Load } from './clients.ts'
 import { type ContestantName, type Observed, rowsOf, type Turn } from './metrics.ts'
 import { countSyscalls } from './syscalls.ts'
+import { createTopic } from './topic.ts'
 import type { Workload } from './workloads.ts'
 
 export interface Contestant {
@@ -71,10 +70,9 @@ export class Contest {
   async #open(workload: Workload, contestants: readonly Contestant[]): Promise<Entry[]> {
     const entries: Entry[] = []
     for (const contestant of contestants) {
-      const { name, cluster, topicConfigs: configs } = contestant
+      const { name, cluster, topicConfigs } = contestant
       const topic = `${workload.name}-${name}`
-      const { partitions, brokers: replicas } = workload
-      await readyTopic(cluster.control, { topic, partitions, replicas, configs }, payload(100, 100))
+      await createTopic(cluster.control, topic, workload, topicConfigs)
       entries.push({ ...contestant, load: await this.#clients.open(workload, cluster.bootstrap, topic) })
     }
     return entries
