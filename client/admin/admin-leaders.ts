@@ -67,7 +67,7 @@ export async function transferLeadership(
   if (transfers.length === 0) return
   const [moving] = await listPartitionReassignments(cluster, transfers)
   if (moving !== undefined) {
-    const detail = 'it is being moved: wait for the end of that, or cancel it'
+    const detail = 'it is being reassigned: wait for the reassignment to complete, or cancel it'
     throw new BrokerRefused('REASSIGNMENT_IN_PROGRESS', `partition ${partitionName(moving)}`, detail)
   }
   const reordered = transfers

@@ -39,7 +39,7 @@ export function describeQuorum(cluster: Cluster): Promise<QuorumDescription> {
     })
     expectNoError(response.errorCode, what, response.errorMessage)
     const row = response.topics[0]?.partitions[0]
-    if (row === undefined) throw refused(-1, what, 'the response lacks it')
+    if (row === undefined) throw refused(-1, what, 'it is missing from the response')
     expectNoError(row.errorCode, what, row.errorMessage)
     return toQuorum(row)
   })
@@ -65,7 +65,7 @@ export async function describeQuorums(
         return items.map((item, i) => {
           const what = `partition ${partitionName(item)}`
           const row = response.topics[i]?.partitions[0]
-          if (row === undefined) return { item, error: refused(-1, what, 'the response lacks it') }
+          if (row === undefined) return { item, error: refused(-1, what, 'it is missing from the response') }
           if (row.errorCode === 0) found.set(partitionName(item), { ...item, ...toQuorum(row) })
           return itemResult(item, row, what)
         })

@@ -56,7 +56,7 @@ export async function listPartitionReassignments(
   cluster: Cluster,
   partitions: readonly TopicPartition[] | null,
 ): Promise<OngoingReassignment[]> {
-  const what = 'reassignments under way'
+  const what = 'reassignments in progress'
   return await cluster.retry(what, async () => {
     // The controller knows about reassignments before the other brokers do.
     const response = await cluster.request('controller', ListPartitionReassignments, {

@@ -86,7 +86,7 @@ async function describeAtLeader(
   return items.map((item, i) => {
     const what = `partition ${partitionName(item)}`
     const row = response.topics[i]?.partitions[0]
-    if (row === undefined) return { item, error: refused(-1, what, 'the response lacks it') }
+    if (row === undefined) return { item, error: refused(-1, what, 'it is missing from the response') }
     if (row.errorCode === 0) found.set(partitionName(item), toRetention(item, row, response.timeMs))
     return itemResult(item, row, what)
   })

@@ -236,7 +236,7 @@ async function deleteFromLeader(
       .find(({ name }) => name === item.topic)
       ?.partitions.find(({ partitionIndex }) => partitionIndex === item.partition)
     const what = `partition ${partitionName(item)}`
-    if (row === undefined) return { item, error: refused(-1, what, 'the response lacks it') }
+    if (row === undefined) return { item, error: refused(-1, what, 'it is missing from the response') }
     const { topic, partition } = item
     if (row.errorCode === 0)
       done.set(partitionName(item), { topic, partition, lowWatermark: row.lowWatermark })

@@ -71,7 +71,7 @@ export async function setScramCredential(cluster: Cluster, credential: NewScramC
   const { mechanism, password, iterations = scramIterations.min } = credential
   const { min, max } = scramIterations
   if (typeof password !== 'string' || password === '')
-    throw new InvalidArgument('password must be a string that is not empty')
+    throw new InvalidArgument('password must be a non-empty string')
   if (!Number.isInteger(iterations) || iterations < min || iterations > max)
     throw new InvalidArgument(`iterations must be a whole number from ${min} to ${max}`)
   const salt = newScramSalt()
@@ -112,7 +112,6 @@ function wireNameOf({ user, mechanism }: ScramCredentialName): { name: string; m
 }
 
 function checkUser(user: string): string {
-  if (typeof user !== 'string' || user === '')
-    throw new InvalidArgument('user must be a string that is not empty')
+  if (typeof user !== 'string' || user === '') throw new InvalidArgument('user must be a non-empty string')
   return user
 }

@@ -136,12 +136,12 @@ class LeaderlessCheck {
     if (now - this.#since < settings.callTimeoutMs / 2) return
     throw new KafkaError(
       'LEADER_NOT_AVAILABLE',
-      `${this.#what}: the partitions that are left have no leader (${partitionNames(held)})`,
+      `${this.#what}: the remaining partitions have no leader (${partitionNames(held)})`,
       {
         retriable: true,
         advice:
           'start the other brokers that have replicas of these partitions, or delete their topics. A partition ' +
-          'that has lost a majority of its brokers for good cannot be moved',
+          'that has permanently lost a majority of its replicas cannot be reassigned',
       },
     )
   }

@@ -97,6 +97,6 @@ export function itemResult<Item>(
   row: { errorCode: number; errorMessage?: string | null } | undefined,
   what: string,
 ): ItemResult<Item> {
-  if (row === undefined) return { item, error: refused(-1, what, 'the response lacks it') }
+  if (row === undefined) return { item, error: refused(-1, what, 'it is missing from the response') }
   return { item, error: row.errorCode === 0 ? null : refused(row.errorCode, what, row.errorMessage) }
 }

@@ -33,7 +33,7 @@ export class DelayWarnings {
   retrying(subject: string, error: KafkaError, since: number, hasConnected = true): void {
     if (this.#clock.monotonic() - since < (hasConnected ? errorsMs : connectErrorsMs)) return
     const advice = error.advice === '' || error.advice === 'retry' ? '' : `; ${error.advice}`
-    this.warn({ code: error.code }, `${subject} is waiting and tries again: ${error.message}${advice}`)
+    this.warn({ code: error.code }, `${subject} is waiting and will retry: ${error.message}${advice}`)
   }
 
   /** Reports each message at most twice a minute. */

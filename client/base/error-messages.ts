@@ -17,7 +17,7 @@ export const errorMessages: {
   },
   TOPIC_ALREADY_EXISTS: {
     message: 'the topic already exists',
-    advice: 'use the existing topic, or choose another name',
+    advice: 'use the existing topic, or choose a different name',
   },
   INVALID_TOPIC_EXCEPTION: {
     message: 'not a valid topic name',
@@ -43,7 +43,7 @@ export const errorMessages: {
     advice: 'retention has deleted it, or it was never written: start from the beginning or the end',
   },
   MESSAGE_TOO_LARGE: {
-    message: "the batch is over the topic's limit",
+    message: "the batch exceeds the topic's size limit",
     advice: 'raise max.message.bytes of the topic, or send smaller batches',
   },
   INVALID_RECORD: { message: 'the broker does not accept the records', advice: '' },
@@ -62,7 +62,7 @@ export const errorMessages: {
   NOT_CONTROLLER: { message: 'the cluster has no controller at present, or a new one', advice: 'retry' },
   NOT_COORDINATOR: { message: 'another broker coordinates the group now', advice: 'retry' },
   COORDINATOR_NOT_AVAILABLE: { message: 'the group has no coordinator at present', advice: 'retry' },
-  COORDINATOR_LOAD_IN_PROGRESS: { message: 'the coordinator is still reading its groups', advice: 'retry' },
+  COORDINATOR_LOAD_IN_PROGRESS: { message: 'the coordinator is still loading its groups', advice: 'retry' },
   REBALANCE_IN_PROGRESS: { message: 'the group is being rebalanced', advice: 'retry' },
   UNKNOWN_MEMBER_ID: {
     message: 'the consumer is not a member of the group any more',
@@ -78,7 +78,7 @@ export const errorMessages: {
   },
   KAFKA_STORAGE_ERROR: { message: "the broker's disk failed", advice: "see the broker's log" },
   REQUEST_TIMED_OUT: {
-    message: 'the broker did not finish in time',
+    message: 'the request timed out on the broker',
     advice: 'retry; the request may still take effect',
   },
   UNKNOWN_SERVER_ERROR: { message: 'the broker failed unexpectedly', advice: "see the broker's log" },
@@ -124,7 +124,7 @@ export const errorMessages: {
     advice: 'raise group.max.size, or run fewer members',
   },
   INVALID_SESSION_TIMEOUT: {
-    message: "the session time-out lies outside the broker's bounds",
+    message: 'the session timeout is outside the range that the broker allows',
     advice: 'see group.min.session.timeout.ms and group.max.session.timeout.ms',
   },
   TOPIC_AUTHORIZATION_FAILED: {
@@ -166,7 +166,7 @@ export const errorMessages: {
     message: 'not authorized for this transactional id',
     advice: 'transactions need an ACL that allows Write on the transactional id',
   },
-  UNSUPPORTED_VERSION: { message: 'the broker does not serve this version of the request', advice: '' },
+  UNSUPPORTED_VERSION: { message: 'the broker does not support this version of the request', advice: '' },
   TOPIC_DELETION_DISABLED: {
     message: 'the cluster does not allow deletion of topics',
     advice: 'set delete.topic.enable',

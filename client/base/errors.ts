@@ -131,7 +131,7 @@ export class TimedOut extends KafkaError {
     super('REQUEST_TIMED_OUT', `${what}: no success within ${Math.round(timeoutMs)} ms${last}`, {
       ...options,
       retriable: true,
-      advice: 'check that the brokers are reachable and not overloaded, or raise the time-out',
+      advice: 'check that the brokers are reachable and not overloaded, or raise the timeout',
     })
   }
 }
@@ -142,7 +142,7 @@ export class UnsupportedVersion extends KafkaError {
   constructor(address: string, api: string, detail: string) {
     super(
       'UNSUPPORTED_VERSION',
-      `broker ${address} serves no version of ${api} that this client knows: ${detail}`,
+      `broker ${address} supports no version of ${api} that this client knows: ${detail}`,
       {
         advice: 'use a broker whose Kafka version has this feature',
       },

@@ -148,9 +148,9 @@ function connect({ host, port, timeoutMs, signal, tls }: ConnectOptions): Promis
       reject(error)
     }
     const fail = (why: string, cause?: unknown): void => failWith(new ConnectFailed(address, why, { cause }))
-    const expire = (): void => fail(`did not answer within ${timeoutMs} ms`)
+    const expire = (): void => fail(`did not respond within ${timeoutMs} ms`)
     const timer = setTimeout(expire, Math.min(timeoutMs, timerMaxMs))
-    const abort = (): void => fail('was not connected to: the client was closed')
+    const abort = (): void => fail('is not connected: the client was closed')
     const settle = (): void => {
       clearTimeout(timer)
       signal?.removeEventListener('abort', abort)

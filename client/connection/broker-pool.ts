@@ -202,7 +202,7 @@ export class BrokerPool {
     if (delay > 0) await this.#scope.sleep(delay)
     const slow = this.#scope.setTimer(connectMs, () => {
       const name = brokerName(this.#settings.transport, address)
-      const message = `broker ${name} does not answer; waiting for up to ${this.#settings.connectTimeoutMs / 1000} s`
+      const message = `broker ${name} does not respond; waiting for up to ${this.#settings.connectTimeoutMs / 1000} s`
       this.delays.warn({ address: name }, message)
     })
     try {

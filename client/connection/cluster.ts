@@ -156,10 +156,10 @@ export class Cluster {
       const { address, isThrottled } = connection
       const why = isThrottled
         ? 'this client has exceeded its quota'
-        : 'it may be overloaded, or wait for other brokers'
+        : 'it may be overloaded, or waiting for other brokers'
       this.delays.warn(
         { address, api: api.name },
-        `broker ${address} has not answered ${api.name} for ${responseMs / 1000} s: ${why}`,
+        `broker ${address} has not responded to ${api.name} for ${responseMs / 1000} s: ${why}`,
       )
     })
     return response.finally(() => slow.cancel())

@@ -298,7 +298,7 @@ export class Connection {
       const reader = new Reader(frame)
       const { correlationId } = decodeResponseHeader(reader, api.responseHeaderVersion(version))
       if (correlationId !== pending.correlationId) {
-        throw new Error(`it answered request ${correlationId} instead of ${pending.correlationId}`)
+        throw new Error(`it responded to request ${correlationId} instead of ${pending.correlationId}`)
       }
       response = api.decodeResponse(reader, version)
     } catch (cause) {
@@ -356,7 +356,10 @@ export class Connection {
       this.#inFlight = this.#inFlight.filter((pending) => pending !== late)
       this.#reject(late, this.#timeoutError(late))
       this.close(
-        new ConnectionLost(this.address, `it did not answer ${late.api.name} within ${late.timeoutMs} ms`),
+        new ConnectionLost(
+          this.address,
+          `it did not respond to ${late.api.name} within ${late.timeoutMs} ms`,
+        ),
       )
       return
     }

@@ -80,5 +80,5 @@ export function describeProtocol(fault: FrameTooLarge, hasResponded: boolean): s
   if (head.startsWith('HTTP')) return 'it is an HTTP server'
   if (head.startsWith('SSH')) return 'it is an SSH server'
   if (fault.head[0] === 0x15 || fault.head[0] === 0x16) return 'it speaks TLS'
-  return `it answered ${fault.message}`
+  return `it responded with ${fault.message}`
 }

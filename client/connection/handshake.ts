@@ -96,7 +96,7 @@ export async function connectWithVersion(
     if (cause instanceof ConnectionLost && connection?.hasResponded === false) {
       throw new ClosedWithoutResponse(
         brokerName(settings.transport, address),
-        'the broker closed it without answering the first request',
+        'the broker closed it without responding to the first request',
         { cause },
       )
     }

@@ -20,7 +20,7 @@ export function warnOfHangingLoop({ delays }: Cluster, groupId: string, maxPollI
   delays.warn(
     { groupId },
     `consumer: the loop has not asked for a record for maxPollIntervalMs (${maxPollIntervalMs} ms), so it leaves group ` +
-      `${groupId} until it goes on: process fewer records at a time, or raise maxPollIntervalMs`,
+      `${groupId} until it continues: process fewer records at a time, or raise maxPollIntervalMs`,
   )
 }
 

@@ -65,7 +65,7 @@ export class PositionResets {
       const what = `topic ${reader.topic} was deleted and created again`
       const position = startInNewTopic(reader, this.#settings)
       if (position === null) {
-        this.#fail(new NoOffset(`${what}, so the position in ${reader.name} belongs to a log that is gone`))
+        this.#fail(new NoOffset(`${what}, so the position in ${reader.name} belongs to the deleted topic`))
         return false
       }
       settings.logger.warn(

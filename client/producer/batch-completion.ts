@@ -40,7 +40,7 @@ export class BatchCompletion {
         const { name } = batch.partition
         this.#retryOrFailBatch(
           batch,
-          new BrokerRefused('UNKNOWN_SERVER_ERROR', name, 'the response lacks it'),
+          new BrokerRefused('UNKNOWN_SERVER_ERROR', name, 'it is missing from the response'),
         )
       } else if (partition.errorCode === 0) {
         this.succeed(batch, partition.baseOffset, partition.logAppendTimeMs)
@@ -155,7 +155,7 @@ export class BatchCompletion {
     this.#cluster.delays.warn(
       { topic: partition.topic, partition: partition.index },
       `producer: broker ${partition.inFlightNode} has not acknowledged records for ${partition.name} for ${responseMs / 1000} s: ` +
-        'it may be overloaded, or wait for other replicas',
+        'it may be overloaded, or waiting for other replicas',
     )
     return Infinity
   }

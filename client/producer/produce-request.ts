@@ -65,7 +65,7 @@ export function recordErrorsOf(
   const otherRecordError = new BrokerRefused(
     error.code as 'INVALID_RECORD',
     what,
-    'another record of its batch was refused',
+    'another record of its batch was rejected',
   )
   return (i) =>
     reasons.has(i) ? new BrokerRefused('INVALID_RECORD', what, reasons.get(i)) : otherRecordError

@@ -165,7 +165,7 @@ export class Producer {
   }
 
   async #pause(failures: number, error: KafkaError): Promise<void> {
-    this.#cluster.delays.warn({ code: error.code }, `transform tries a batch again: ${error.message}`)
+    this.#cluster.delays.warn({ code: error.code }, `transform retries a batch: ${error.message}`)
     await this.#scope.sleep(this.#cluster.retryDelayMs(error, failures))
   }
 

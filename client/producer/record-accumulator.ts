@@ -185,7 +185,7 @@ export class RecordAccumulator implements SenderListener {
 
   #wait(topic: TopicQueue, record: PendingRecord): Promise<void> | undefined {
     if (this.#waitingCount >= this.#settings.waitingMax) {
-      const error = new BufferExhausted(`${this.#waitingCount} records wait already (waitingMax)`)
+      const error = new BufferExhausted(`${this.#waitingCount} records are already waiting (waitingMax)`)
       record.callback(error, null, record.index)
       return undefined
     }

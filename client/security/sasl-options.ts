@@ -51,7 +51,7 @@ export function mechanismOf(
   const { username, password } = options as PasswordOptions
   for (const [field, value] of Object.entries({ username, password })) {
     if (typeof value !== 'string' || value === '' || value.includes('\0'))
-      throw new InvalidArgument(`sasl.${field} must be a string that is not empty and has no NUL character`)
+      throw new InvalidArgument(`sasl.${field} must be a non-empty string without NUL characters`)
   }
   return name === 'PLAIN' ? plain(username, password) : new Scram(name, username, password)
 }

@@ -289,5 +289,7 @@ function errorOf(
   if (code === 0) return null
   const record = items.find(({ lock }) => lock !== null)?.lock?.record
   const what = record === undefined ? 'acknowledgement' : `acknowledgement in ${partitionName(record)}`
-  return code === undefined ? refused(-1, what, 'the response lacks it') : refused(code, what, message)
+  return code === undefined
+    ? refused(-1, what, 'it is missing from the response')
+    : refused(code, what, message)
 }

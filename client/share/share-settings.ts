@@ -121,7 +121,7 @@ function checkDeadLetter(deadLetter: DeadLetterOptions, topics: readonly string[
   checkTopic(deadLetter.topic)
   if (topics.includes(deadLetter.topic))
     throw new InvalidArgument(
-      `deadLetter: ${deadLetter.topic} is one of topics, so its records would circulate`,
+      `deadLetter: ${deadLetter.topic} is one of topics, so its records would be redelivered in a loop`,
     )
   if (deadLetter.deliveriesMax !== undefined)
     checkInteger('deadLetter.deliveriesMax', deadLetter.deliveriesMax, 1, 2 ** 15 - 1)

@@ -202,5 +202,5 @@ export class Transaction {
 }
 
 function ended(): InvalidArgument {
-  return new InvalidArgument('the transaction has ended: begin another one')
+  return new InvalidArgument('the transaction has ended: begin a new one')
 }

@@ -224,7 +224,7 @@ export function tokenWarnings({ keySet, rules }: TokenConfig, listener: string):
   const warnings: string[] = []
   if (protocol === 'http:' && !/^(localhost|127(\.\d+){3}|\[::1\])$/.test(hostname))
     warnings.push(
-      `the listener ${listener} loads the keys for tokens without TLS, so anybody on the way can replace them: use an https: URL in ${keySet.setting}`,
+      `the listener ${listener} loads the keys for tokens without TLS, so anyone on the network path can replace them: use an https: URL in ${keySet.setting}`,
     )
   if (rules.issuer === '')
     warnings.push(

@@ -33,13 +33,13 @@ export function stallEvent({ maxMs, p99Ms, ownMaxMs, cpu }: LoopWindow, warnMs: 
   const usedMs = Math.round(cpu.usedMs)
   const waitedMs = Math.round(cpu.waitedMs)
   let cause =
-    `it worked for ${usedMs} ms of that, and else was paused, or waited for its disk or another of its threads: ` +
+    `it worked for ${usedMs} ms of that, and was otherwise paused, or waited for its disk or another of its threads: ` +
     'check the disk'
   if (cpu.waitedMs > maxMs / 2) {
-    cause = `for ${waitedMs} ms of that, other processes had the CPU: leave more of it to the broker`
+    cause = `for ${waitedMs} ms of that, other processes had the CPU: give the broker more CPU`
   } else if (cpu.usedMs > maxMs / 2) {
     cause = `it worked for ${usedMs} ms of that without a pause, on a garbage collection or one long task`
   }
-  const message = `this broker answered no request for ${Math.round(maxMs)} ms; ${cause}`
+  const message = `this broker responded to no request for ${Math.round(maxMs)} ms; ${cause}`
   return { level: 'warn', event: 'loop.stalled', message, maxMs, p99Ms, ownMaxMs, usedMs, waitedMs }
 }

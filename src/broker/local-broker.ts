@@ -370,7 +370,7 @@ export class LocalBroker implements Broker {
       clusterLog.executor.close()
       // A compaction ends when its log is closed.
       await Promise.all([this.#topics.idle(), partitions.close(), this.logCleaner.stop()])
-      await replicas.close("the cluster's log", clusterLog.replica)
+      await replicas.close('the metadata log', clusterLog.replica)
       await host.close()
       // A call to a broker that does not respond ends when the network closes.
       await Promise.all([this.removalOffsets.stop(), this.membership.close()])

@@ -62,7 +62,9 @@ export class Registration {
       const { fault } = clusterLog.replica
       if (fault !== null) throw fault
       if (!(error instanceof Refused) || this.#isClosed) throw error
-      throw new DataFolderRefused(`the cluster does not take the data folder ${folder.path}: ${error.detail}`)
+      throw new DataFolderRefused(
+        `the cluster does not accept the data directory ${folder.path}: ${error.detail}`,
+      )
     } finally {
       reports.cancel()
     }

@@ -35,7 +35,11 @@ function withOperations(command: Command): Command {
 function withRules(command: Command): Command {
   return withOperations(command)
     .option('--allow-principal <PRINCIPAL>', "such as User:alice, or 'User:*'; may be repeated", collect)
-    .option('--deny-principal <PRINCIPAL>', 'likewise; a denial overrides every permission', collect)
+    .option(
+      '--deny-principal <PRINCIPAL>',
+      'a principal to deny; a denial overrides every permission',
+      collect,
+    )
     .option('--allow-host <ADDRESS>', 'an IP address of the allowed principals; any by default', collect)
     .option('--deny-host <ADDRESS>', 'an IP address of the denied principals; any by default', collect)
 }

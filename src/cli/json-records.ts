@@ -128,7 +128,7 @@ function base64At(json: JsonObject, name: string): Buffer | undefined {
 function plainBytes(json: JsonObject, part: Part): Buffer | null {
   const [value, bytes] = [json[part], base64At(json, `${part}Base64`)]
   if (value === undefined) return bytes ?? null
-  if (bytes !== undefined) throw new InvalidValue(`${part} and ${part}Base64 exclude each other`)
+  if (bytes !== undefined) throw new InvalidValue(`${part} and ${part}Base64 are mutually exclusive`)
   if (value === null) return null
   return Buffer.from(isText(value) ? wellFormed(value, part) : stringify(value))
 }

@@ -38,7 +38,7 @@ export function notEmpty(text: string): string {
 export function parseFolder(text: string): string {
   if (/^~(\/|$)/.test(text)) {
     throw new InvalidArgumentError(
-      'The shell has not replaced the ~: write a space before it, not =. A folder named ~ is ./~.',
+      'The shell has not replaced the ~: write a space before it, not =. A directory named ~ is ./~.',
     )
   }
   return notEmpty(text)

@@ -96,7 +96,7 @@ const positionHelp = 'beginning, end, an OFFSET, or a TIMESTAMP (ISO date, or @m
 function addStart(root: Command): void {
   root
     .command('start')
-    .description('Start a broker. Kafka clients connect to 127.0.0.1:9092, data are in ./data.')
+    .description('Start a broker. By default it listens on 127.0.0.1:9092 and stores data in ./data.')
     .option('--config <FILE>', "settings in Kafka's server.properties format")
     .option('--kafka-env', "read the KAFKA_* variables of Kafka's container images")
     .option(
@@ -104,7 +104,7 @@ function addStart(root: Command): void {
       'the id of this broker in its cluster (default: 1)',
       values.integer('A node id', 0, nodeIdMax),
     )
-    .option('--data-dir <DIR>', 'the folder for all data (default: ./data)', values.parseFolder)
+    .option('--data-dir <DIR>', 'the directory for all data (default: ./data)', values.parseFolder)
     .option('--host <HOST>', 'the address to listen on (default: 127.0.0.1)', values.parseHost)
     .option(
       '--port <PORT>',
@@ -234,7 +234,7 @@ function addConsume(root: Command): void {
     )
     .option(
       '--group <GROUP>',
-      'join this consumer group and commit offsets; --from applies where it has none',
+      'join this consumer group and commit offsets; --from applies to partitions without a committed offset',
     )
     .addOption(
       new Option(
@@ -245,7 +245,7 @@ function addConsume(root: Command): void {
     .option('--partition <N>', 'read only this partition', values.once(values.integer('A partition', 0)))
     .option('--count <N>', 'stop after this number of records', values.integer('The count', 1))
     .option('--format <FORMAT>', 'the format of a record, see below (default: %v\\n)')
-    .option('--exit-at-end', 'stop at the end that each partition had at the start')
+    .option('--exit-at-end', 'stop at the end offsets that the partitions had when the command started')
     .addOption(
       new Option('--isolation <LEVEL>', 'with read_committed, leave out records of aborted transactions')
         .choices(['read_uncommitted', 'read_committed'])
@@ -344,7 +344,7 @@ never accepts the broker's id again.`,
       'after',
       `
 All brokers must be running. Until the level is finalized, the cluster can be rolled back to its
-previous release. Afterwards, older releases refuse the data folders; this cannot be undone.`,
+previous release. Afterwards, older releases refuse the data directories; this cannot be undone.`,
     )
     .action(async (options) => (await import('./commands/cluster-upgrade.ts')).runClusterUpgrade(options))
   addClusterRecover(cluster)
@@ -354,13 +354,13 @@ function addLog(root: Command): void {
   const log = root.command('log').description('Read, verify and repair logs without a broker.')
   log
     .command('dump <PATH>')
-    .description('Print the batches of a segment, or of all segments in a folder.')
+    .description('Print the batches of a segment, or of all segments in a directory.')
     .option('--records', 'also print the records')
     .option('--json', 'print JSON, one value per line')
     .action(async (path, options) => (await import('./commands/log.ts')).runLogDump(path, options))
   log
     .command('verify <PATH>')
-    .description('Check every batch of a segment, or of all segments in a folder.')
+    .description('Check every batch of a segment, or of all segments in a directory.')
     .option('--json', 'print JSON, one value per line')
     .action(async (path, options) => (await import('./commands/log.ts')).runLogVerify(path, options))
   addLogRepair(log)

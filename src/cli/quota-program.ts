@@ -36,7 +36,9 @@ function addEntityFlags(command: Command): Command {
     .option('--user <NAME>', 'a user, without User:', once(notEmpty))
     .addOption(new Option('--default-user', 'each user without a quota of its own').conflicts('user'))
     .option('--client-id <ID>', 'a client id', once(notEmpty))
-    .addOption(new Option('--default-client-id', 'each client id without one').conflicts('clientId'))
+    .addOption(
+      new Option('--default-client-id', 'each client id without a quota of its own').conflicts('clientId'),
+    )
     .option('--ip <ADDRESS>', 'an IP address', once(notEmpty))
-    .addOption(new Option('--default-ip', 'each address without one').conflicts('ip'))
+    .addOption(new Option('--default-ip', 'each address without a quota of its own').conflicts('ip'))
 }

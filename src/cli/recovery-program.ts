@@ -5,7 +5,7 @@ import * as values from './option-values.ts'
 export function addClusterRecover(cluster: Command): void {
   const exported = new Option(
     '--export <FILE>',
-    'only describe these folders, for survivors on other machines',
+    'only describe these directories, for survivors on other machines',
   )
   cluster
     .command('recover <DATA_DIR...>')
@@ -23,7 +23,7 @@ export function addClusterRecover(cluster: Command): void {
     .addHelpText(
       'after',
       `
-Stop all survivors first. Every broker that is not named counts as lost: its data folder is fenced,
+Stop all survivors first. Every broker that is not named counts as lost: its data directory is fenced,
 and it can rejoin only with an empty one. If the survivors are on several machines, run the command
 with --export on each, and then on each with the files of all.`,
     )

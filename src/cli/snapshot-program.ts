@@ -7,7 +7,7 @@ export function addSnapshot(root: Command): void {
   const snapshot = root
     .command('snapshot')
     .description("Save, list and restore snapshots of an application's state.")
-  const partition = new Option('--partition <N>', 'the partition whose records the state is made of')
+  const partition = new Option('--partition <N>', 'the partition that the state was built from')
     .argParser(integer('A partition', 0))
     .makeOptionMandatory()
   const offset = integer('An offset', 0)

@@ -189,7 +189,9 @@ function absolute(path: string): string {
   try {
     return resolve(path)
   } catch {
-    throw new UsageError('the current folder was deleted: change to another one, or give --data-dir in full')
+    throw new UsageError(
+      'the current directory was deleted: change to another one, or pass an absolute --data-dir',
+    )
   }
 }
 
@@ -197,7 +199,7 @@ function parseDataDir(values: FlagSettings, problems: string[]): string {
   const text = values['log.dirs'] ?? values['log.dir'] ?? './data'
   // No shell has removed quotes or replaced ~ in a file, such as that of `docker run --env-file`.
   if (text === '' || /^["']|^~(\/|$)|,/.test(text))
-    problems.push(`setting 'log.dirs' must be a single folder, without quotes or ~, not '${text}'`)
+    problems.push(`setting 'log.dirs' must be a single directory, without quotes or ~, not '${text}'`)
   return text
 }
 

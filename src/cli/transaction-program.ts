@@ -19,7 +19,7 @@ export function addTransaction(root: Command): void {
     .option('--topic <TOPIC>', 'search only this topic; may be repeated', collect)
     .option(
       '--older-than <MINUTES>',
-      'leave out transactions with younger records',
+      'skip transactions that have written a record more recently',
       integer('The number of minutes', 0),
       15,
     )
@@ -33,7 +33,7 @@ export function addTransaction(root: Command): void {
       'after',
       `
 With a transactional id, its producer is fenced: it gets PRODUCER_FENCED, and must be started again.
-A hanging transaction has no coordinator that could end it, so that it is aborted in its partition.`,
+A hanging transaction has no coordinator that could end it, so it is aborted in its partition.`,
     )
     .action(async (id, options) => (await command()).runTransactionAbort(id, options))
 }

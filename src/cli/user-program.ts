@@ -32,7 +32,7 @@ function addPasswordFlags(command: Command, mechanismHelp: string): Command {
     .addOption(mechanismOption(mechanismHelp))
     .option(
       '--iterations <N>',
-      'of the password hash, from 4096 to 16384',
+      'iterations of the password hash, from 4096 to 16384',
       integer('The number of iterations', 4096),
     )
     .option('--password-file <FILE>', 'read the password from this file', once(notEmpty))
@@ -40,7 +40,7 @@ function addPasswordFlags(command: Command, mechanismHelp: string): Command {
       'after',
       `
 Without --password-file, the password is asked for in a terminal, and otherwise read from stdin.
-No flag takes it, because other users of a machine can see the arguments of a process.`,
+No flag accepts it, because other users of a machine can see the arguments of a process.`,
     )
 }
 

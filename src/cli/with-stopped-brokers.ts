@@ -10,7 +10,7 @@ export async function withStoppedBrokers(
   work: (brokers: readonly StoppedBroker[]) => Promise<void>,
 ): Promise<void> {
   const folders = paths.map((path) => resolve(path))
-  if (new Set(folders).size < folders.length) throw new UsageError('a data folder is named twice')
+  if (new Set(folders).size < folders.length) throw new UsageError('a data directory is named twice')
   const world = nodeWorld()
   const brokers: StoppedBroker[] = []
   try {

@@ -73,7 +73,7 @@ export const groupTable = {
   }),
   'group.share.delivery.count.limit': int(
     5,
-    'How often a record is delivered to a share group before it is archived.',
+    'How many times a record is delivered to a share group before it is archived.',
     { min: 2, max: 10 },
   ),
   'group.share.min.delivery.count.limit': int(2, lowest('share.delivery.count.limit'), { min: 2, max: 5 }),

@@ -138,8 +138,14 @@ interface Guarantee {
 }
 
 const guarantees: { readonly [name: string]: Guarantee } = {
-  'alter.config.policy.class.name': { harmless: /^$/, why: 'would be ignored: no policies are checked here' },
-  'create.topic.policy.class.name': { harmless: /^$/, why: 'would be ignored: no policies are checked here' },
+  'alter.config.policy.class.name': {
+    harmless: /^$/,
+    why: 'would be ignored: lograft runs no policy classes',
+  },
+  'create.topic.policy.class.name': {
+    harmless: /^$/,
+    why: 'would be ignored: lograft runs no policy classes',
+  },
   'client.quota.callback.class': {
     harmless: /^$/,
     why: 'would be ignored: quotas are set with lograft quota or kafka-configs',
@@ -147,7 +153,7 @@ const guarantees: { readonly [name: string]: Guarantee } = {
   'config.providers': { harmless: /^$/, why: 'is not supported: write the values themselves' },
   'remote.log.storage.system.enable': {
     harmless: /^(false)?$/i,
-    why: 'is not supported: there is no tiered storage here',
+    why: 'is not supported: lograft has no tiered storage',
   },
 }
 

@@ -12,7 +12,7 @@ export const listenerTable = {
   ),
   'advertised.listeners': text(
     '',
-    'The address that the clients of each listener are told, as NAME://HOST:PORT, where it differs from the one in listeners.',
+    'The address that each listener advertises to clients, as NAME://HOST:PORT, where it differs from the one in listeners.',
   ),
   'listener.security.protocol.map': text(
     securityProtocols.map((protocol) => `${protocol}:${protocol}`).join(','),

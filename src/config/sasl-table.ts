@@ -24,7 +24,7 @@ export const saslTable = {
   ),
   'sasl.server.callback.handler.class': text(
     '',
-    "One of Kafka's own handlers for the mechanism. Other Java classes cannot be loaded, and are refused.",
+    "One of Kafka's own handlers for the mechanism. Other Java classes cannot be loaded, and are rejected.",
     perMechanism,
   ),
   'sasl.server.max.receive.size': int(
@@ -67,16 +67,16 @@ export const saslTable = {
   ),
   'sasl.oauthbearer.jwt.validator.class': text(
     '',
-    "Kafka's DefaultJwtValidator or BrokerJwtValidator. Other Java classes cannot be loaded, and are refused.",
+    "Kafka's DefaultJwtValidator or BrokerJwtValidator. Other Java classes cannot be loaded, and are rejected.",
     perMechanism,
   ),
   'principal.builder.class': text(
     '',
-    "Kafka's DefaultKafkaPrincipalBuilder. Other Java classes cannot be loaded, and are refused.",
+    "Kafka's DefaultKafkaPrincipalBuilder. Other Java classes cannot be loaded, and are rejected.",
     perListener,
   ),
   'delegation.token.secret.key': secretText(
-    'Refused where SASL is used, because delegation tokens are not supported.',
+    'Rejected where SASL is used, because delegation tokens are not supported.',
   ),
   'lograft.scram.initial.users': secretText(
     'The first SCRAM users of a cluster, as SCRAM-SHA-256=[name=admin,password=PASSWORD], separated by commas. It has no effect ' +

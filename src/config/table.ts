@@ -37,16 +37,16 @@ export const table = {
     true,
     'Whether a client that asks for the metadata of an unknown topic creates it.',
   ),
-  'num.partitions': int(1, 'How many partitions a topic gets when its creation does not say.', { min: 1 }),
+  'num.partitions': int(1, 'The default number of partitions of a new topic.', { min: 1 }),
   'default.replication.factor': int(
     3,
-    'How many replicas a partition gets when the creation of its topic does not say. Unless it is set, a cluster with fewer brokers ' +
-      'gets one on each.',
+    'The default replication factor of a new topic. Unless it is set, a cluster with fewer brokers ' +
+      'puts one replica on each.',
   ),
   'delete.topic.enable': boolean(true, 'Whether topics can be deleted.'),
   'lograft.partitions.max': int(
     20_000,
-    'How many partitions the cluster may have. Raise it when the creation of a topic is refused and the brokers have the memory and files.',
+    'How many partitions the cluster may have. Raise it when new topics are rejected and the brokers have the memory and files.',
     { min: 1 },
   ),
 
@@ -110,13 +110,13 @@ export const table = {
   ),
   'lograft.preallocate.bytes.max': int(
     262_144,
-    'Zeros written behind small batches, in bytes, so that a sync does not have to grow the file; only where flush.messages is 1. Lower ' +
+    'Space that is preallocated with zeros after small batches, in bytes, so that a sync does not have to grow the file; only where flush.messages is 1. Lower ' +
       'it when thousands of partitions share a small disk; 0 turns it off.',
     { min: 0, max: 16_777_216 },
   ),
   'lograft.disk.free.bytes.min': long(
     268_435_456,
-    'Free space on the disk, in bytes, below which the broker refuses records, so that retention still has room to work. On a small disk a ' +
+    'Free space on the disk, in bytes, below which the broker rejects records, so that retention still has disk space to work with. On a small disk a ' +
       'sixteenth of its size is enough. Raise it when other programs fill the same disk; 0 turns it off.',
     { min: 0 },
   ),
@@ -141,11 +141,11 @@ export const table = {
   ),
   'group.min.session.timeout.ms': int(
     6000,
-    'The shortest session time-out that a group member may ask for, in ms.',
+    'The shortest session timeout that a group member may ask for, in ms.',
   ),
   'group.max.session.timeout.ms': int(
     1_800_000,
-    'The longest session time-out that a group member may ask for, in ms.',
+    'The longest session timeout that a group member may ask for, in ms.',
   ),
   'group.max.size': int(2_147_483_647, 'How many members a group may have.', { min: 1 }),
   'lograft.groups.max': int(
@@ -165,7 +165,7 @@ export const table = {
   ),
   'transaction.max.timeout.ms': int(
     900_000,
-    'The longest time-out that a transactional producer may ask for, in ms. A transaction that takes longer than its time-out is aborted.',
+    'The longest timeout that a transactional producer may ask for, in ms. A transaction that takes longer than its timeout is aborted.',
     { min: 1 },
   ),
   'transactional.id.expiration.ms': int(
@@ -183,9 +183,13 @@ export const table = {
     'How many partitions the internal topic of transactions has. It is fixed when the topic is created.',
     { min: 1 },
   ),
-  'offset.metadata.max.bytes': int(4096, 'The longest text that may be committed with an offset, in bytes.', {
-    negative: 0,
-  }),
+  'offset.metadata.max.bytes': int(
+    4096,
+    'The maximum size of the metadata of a committed offset, in bytes.',
+    {
+      negative: 0,
+    },
+  ),
 
   // -- the listener -----------------------------------------------------------------------------------------
   'socket.request.max.bytes': int(
@@ -232,7 +236,7 @@ export const table = {
   'fetch.max.bytes': int(57_671_680, 'The largest response to a fetch, in bytes.', { min: 1024 }),
   'leader.replication.throttled.rate': long(unlimited, throttledRate, { min: 0, scope: 'dynamic' }),
   'follower.replication.throttled.rate': long(unlimited, throttledRate, { min: 0, scope: 'dynamic' }),
-  'max.request.partition.size.limit': int(2000, 'How many partitions a request that lists them may name.', {
+  'max.request.partition.size.limit': int(2000, 'The maximum number of partitions in one request.', {
     min: 1,
   }),
 
@@ -246,8 +250,8 @@ export const table = {
   ...httpTable,
   'lograft.election.timeout.ms': int(
     1500,
-    'How long the replicas of a partition do without a leader before they elect another, in ms. Raise it when brokers are far apart or ' +
-      'often stand still; lower it for a faster failover.',
+    'How long followers wait without hearing from their leader before they start an election, in ms. Raise it when brokers are far apart or ' +
+      'often stall; lower it for a faster failover.',
     { min: 10 },
   ),
   'lograft.heartbeat.ms': int(
@@ -257,7 +261,7 @@ export const table = {
   ),
   'lograft.slow.leader.ms': int(
     200,
-    'The mean time from append to disk, in ms, above which a leader hands over to a replica that is four times as fast. Raise it when ' +
+    'The mean time from append to disk, in ms, above which a leader transfers leadership to a replica that is four times as fast. Raise it when ' +
       'leaders move too often on slow disks; 0 turns it off.',
     { min: 0 },
   ),
@@ -267,11 +271,11 @@ export const table = {
   ),
   'auto.leader.rebalance.enable': boolean(
     true,
-    'Whether leaders hand over to the preferred leader, the first replica, when it is in sync.',
+    'Whether leadership is transferred to the preferred leader, the first replica, when it is in sync.',
   ),
   'leader.imbalance.check.interval.seconds': long(
     300,
-    'How often the broker looks for partitions to hand over, in seconds.',
+    'How often the broker checks whether preferred leaders should take over, in seconds.',
     {
       min: 1,
     },
@@ -283,12 +287,12 @@ export const table = {
   ),
   'controlled.shutdown.timeout.ms': int(
     8000,
-    'How long a stopping broker waits until its partitions have other leaders and its requests are answered, in ms.',
+    'How long a stopping broker waits until its partitions have other leaders and its requests are complete, in ms.',
     { min: 0 },
   ),
   'lograft.loop.stall.warn.ms': int(
     200,
-    'The length of a pause of the event loop, in ms, that is worth a warning: nobody is answered meanwhile, and heartbeats are late. ' +
+    'The length of a pause of the event loop, in ms, that is reported as a warning: no request is served meanwhile, and heartbeats are late. ' +
       'Raise it on a machine that other programs keep busy; 0 turns it off.',
     { min: 0, scope: 'dynamic' },
   ),

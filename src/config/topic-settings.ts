@@ -47,7 +47,7 @@ export interface TopicSettings {
 export function topicConfigOf(name: string, value: string | null): string {
   const broker = topicSettingDefaults.get(name)
   if (broker === undefined)
-    throw new Refused('INVALID_CONFIG', `setting '${name}' is not a setting of topics here`)
+    throw new Refused('INVALID_CONFIG', `setting '${name}' is not a supported topic config`)
   if (value === null) throw new Refused('INVALID_CONFIG', `setting '${name}' needs a value`)
   const row: Row<unknown> = table[broker]
   const text = canonicalText(name, row, value)

@@ -1,7 +1,7 @@
 /** The settings that are defaults of topic settings. */
 import { boolean, int, long, type Row, row, text, topic, unlimited } from './row.ts'
 
-const tiered = 'Concerns tiered storage, which lograft does not have.'
+const tiered = 'Applies to tiered storage, which lograft does not have.'
 const throttledReplicas = row<string>(
   'list',
   '',
@@ -50,7 +50,7 @@ export const topicTable = {
     'flush.messages',
     long(
       1,
-      'How many records a partition takes between two syncs to disk. With 1, the default here, acks=all means that records are ' +
+      'How many records are appended to a partition between two syncs to disk. With 1, the default here, acks=all means that records are ' +
         'on disk. With more it means that they are written, and a crash of the machine may lose them.',
       { min: 1 },
     ),
@@ -63,7 +63,7 @@ export const topicTable = {
   ),
   'log.index.interval.bytes': topic(
     'index.interval.bytes',
-    int(4096, 'How much of the log lies between two entries of its offset index, in bytes.', { min: 0 }),
+    int(4096, 'The distance between two entries of the offset index, in bytes.', { min: 0 }),
   ),
   'log.index.size.max.bytes': topic(
     'segment.index.bytes',
@@ -87,11 +87,11 @@ export const topicTable = {
   ),
   'log.message.timestamp.before.max.ms': topic(
     'message.timestamp.before.max.ms',
-    long(unlimited, "How far a record's timestamp may lie before the broker's clock, in ms.", { min: 0 }),
+    long(unlimited, "How far a record's timestamp may be behind the broker's clock, in ms.", { min: 0 }),
   ),
   'log.message.timestamp.after.max.ms': topic(
     'message.timestamp.after.max.ms',
-    long(3_600_000, "How far a record's timestamp may lie after the broker's clock, in ms.", { min: 0 }),
+    long(3_600_000, "How far a record's timestamp may be ahead of the broker's clock, in ms.", { min: 0 }),
   ),
   'min.insync.replicas': topic(
     'min.insync.replicas',
@@ -119,7 +119,7 @@ export const topicTable = {
     'delete.retention.ms',
     long(
       86_400_000,
-      'How long a compacted topic keeps the records without a value, which delete their key, in ms. A consumer that reads the topic ' +
+      'How long a compacted topic keeps tombstones (records with a null value), in ms. A consumer that reads the topic ' +
         'from its beginning has to reach the end in this time, or it may miss a deletion.',
       { min: 0 },
     ),
@@ -173,7 +173,7 @@ export const topicTable = {
     'lograft.value.schema.validation',
     boolean(
       false,
-      'Whether records are refused whose value has no schema of the subject TOPIC-value in the registry.',
+      'Whether to reject records whose value has no schema of the subject TOPIC-value in the registry.',
     ),
   ),
   'log.roll.ms': topic(
@@ -184,14 +184,14 @@ export const topicTable = {
   // -- accepted for Kafka's users: what these settings ask for holds anyway, or concerns a feature that is off -------
   'compression.lz4.level': topic(
     'compression.lz4.level',
-    int(9, 'The level for compression.type=lz4, which is compressed at one speed here.', {
+    int(9, 'The level for compression.type=lz4, which has no effect: lograft has one LZ4 level.', {
       min: 1,
       max: 17,
     }),
   ),
   'log.segment.delete.delay.ms': topic(
     'file.delete.delay.ms',
-    long(60_000, 'Kafka waits so long before it deletes files, in ms. lograft deletes them at once.', {
+    long(60_000, 'How long Kafka waits before it deletes files, in ms. lograft deletes them at once.', {
       min: 0,
     }),
   ),
@@ -209,25 +209,21 @@ export const topicTable = {
   ),
   'log.roll.jitter.ms': topic(
     'segment.jitter.ms',
-    long(
-      0,
-      'The most by which Kafka lets a segment close before segment.ms, in ms. lograft closes it in time.',
-      {
-        min: 0,
-      },
-    ),
+    long(0, 'The maximum jitter that Kafka subtracts from segment.ms, in ms. lograft applies none.', {
+      min: 0,
+    }),
   ),
   'unclean.leader.election.enable': topic(
     'unclean.leader.election.enable',
     boolean(false, 'Whether a replica that lacks acknowledged records may lead.', {
       refused: {
-        true: 'is not supported: without a majority nobody can tell which records were acknowledged',
+        true: 'is not supported: without a majority it is unknown which records were acknowledged',
       },
     }),
   ),
   'remote.storage.enable': topicOnly(
     'remote.storage.enable',
-    boolean(false, tiered, { refused: { true: 'is not supported: there is no tiered storage here' } }),
+    boolean(false, tiered, { refused: { true: 'is not supported: lograft has no tiered storage' } }),
   ),
   'remote.log.copy.disable': topicOnly('remote.log.copy.disable', boolean(false, tiered)),
   'remote.log.delete.on.disable': topicOnly('remote.log.delete.on.disable', boolean(false, tiered)),

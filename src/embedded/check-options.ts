@@ -91,7 +91,7 @@ const scalar = ofType('a string, a number or a boolean', (value) =>
 )
 
 export const is = {
-  text: ofType('a string that is not empty', (value) => typeof value === 'string' && value !== ''),
+  text: ofType('a non-empty string', (value) => typeof value === 'string' && value !== ''),
   flag: ofType('true or false', (value) => typeof value === 'boolean'),
   number: ofType('a number', Number.isFinite),
   callback: ofType('a function', (value) => typeof value === 'function'),

@@ -59,7 +59,7 @@ export class SavedCluster {
         )
       const busy = view.nodes.filter(({ instance }) => instance?.disk.isRemovingFolder === true)
       if (busy.length === 0) saved.push(new SavedCluster(context, lifecycle))
-      return busy.map(({ nodeId }) => `broker ${nodeId} is removing a folder`)
+      return busy.map(({ nodeId }) => `broker ${nodeId} is removing a directory`)
     }
     await waits.until('checkpoint', pendingWrites(context), options)
     await waits.until('checkpoint', save, options)

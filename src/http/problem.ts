@@ -133,7 +133,7 @@ export function answerWithProblems(app: FastifyInstance, onEvent: (event: Broker
       onEvent({
         level: 'error',
         event: 'http.failed',
-        message: `${request.method} ${request.routeOptions.url ?? 'an unknown path'} met a bug: ${stack}`,
+        message: `${request.method} ${request.routeOptions.url ?? 'an unknown path'} failed because of a bug: ${stack}`,
       })
     }
     return sendProblem(reply, problem)
@@ -143,7 +143,7 @@ export function answerWithProblems(app: FastifyInstance, onEvent: (event: Broker
       type: 'about:blank',
       title: 'Not found',
       status: 404,
-      detail: `there is no ${request.method} on this path; /api/openapi.json lists what there is`,
+      detail: `there is no ${request.method} on this path; /api/openapi.json lists the routes`,
     }),
   )
 }

@@ -102,7 +102,7 @@ export class NodeNet implements Net {
         reject(new Faulted('net', operation, { cause }))
       }
       const timer = setTimeout(() => {
-        fail(Object.assign(new Error(`no answer within ${options.timeoutMs} ms`), { code: 'ETIMEDOUT' }))
+        fail(Object.assign(new Error(`no response within ${options.timeoutMs} ms`), { code: 'ETIMEDOUT' }))
       }, options.timeoutMs)
       socket.once('error', fail)
       socket.once('connect', () => {

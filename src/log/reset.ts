@@ -57,6 +57,6 @@ function producersIn({ producers, offset }: NewStart): readonly ProducerEntry[] 
   if (producers.length === 0) return []
   const snapshot = decodeSnapshot(producers)
   if (snapshot === null)
-    throw new Faulted('bytes', `the producer states below ${offset} were damaged on the way here`)
+    throw new Faulted('bytes', `the producer states below ${offset} were corrupted in transit`)
   return snapshot.entries
 }

@@ -102,7 +102,10 @@ export class SegmentWriter {
     for (let write = this.queue.next(isBlocked); write !== undefined; write = this.queue.next(isBlocked)) {
       const bytes = sizeOf(write.batches)
       if (!hasReserve && room?.isForRecords(bytes) === false)
-        throw new OutOfResources('disk', `write to ${folder}: the rest of the disk is kept for deletions`)
+        throw new OutOfResources(
+          'disk',
+          `write to ${folder}: the remaining disk space is reserved for deletions`,
+        )
       if (write.newSegment !== null && this.#active?.baseOffset !== write.baseOffset)
         this.#beginSegment(write.baseOffset, write.newSegment.producers)
       const segment = this.#active

@@ -36,8 +36,8 @@ export class Shortage {
     this.#isReported = true
     const { folder, onEvent } = this.#context
     const message =
-      `${folder}: ${cause.message}; readers are served, and writing goes on by itself ` +
-      'when the disk has room and descriptors are free'
+      `${folder}: ${cause.message}; reads are served, and writes resume automatically ` +
+      'when disk space and file descriptors are available'
     onEvent({ level: 'warn', event: 'log.waiting', message, folder })
   }
 
@@ -46,7 +46,7 @@ export class Shortage {
     if (this.cause !== null || !this.#isReported) return
     this.#isReported = false
     const { folder, onEvent } = this.#context
-    onEvent({ level: 'info', event: 'log.resumed', message: `${folder}: writing goes on`, folder })
+    onEvent({ level: 'info', event: 'log.resumed', message: `${folder}: writes have resumed`, folder })
   }
 
   #caught(error: unknown): void {

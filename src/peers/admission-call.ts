@@ -26,7 +26,7 @@ export async function callForAdmission(
 ): Promise<Buffer> {
   const { world, signal } = options
   const call = new AdmissionCall(connection, options)
-  const abort = (): void => call.channel.destroy('this broker closes')
+  const abort = (): void => call.channel.destroy('this broker is closing')
   const timer = world.clock.setTimer(peerCalls.admit.timeoutMs, () =>
     call.channel.destroy('there was no response'),
   )
@@ -81,7 +81,7 @@ class AdmissionCall implements ChannelOwner {
 
   #responseReceived(reader: Reader, version: number): void {
     const kind = reader.int8('kind of frame')
-    if (kind !== frameKinds.response) throw new Malformed(`frame ${kind} where a response was due`)
+    if (kind !== frameKinds.response) throw new Malformed(`frame ${kind} where a response was expected`)
     const { error, detail, payload } = wire.response.decode(reader, version)
     this.#response = error === 0 ? Buffer.from(payload) : new Refused(errorName(error), detail)
     this.channel.destroy('the response has arrived')

@@ -89,7 +89,7 @@ export class PeerFrameDecoder extends FrameDecoder {
 
   protected override frameSize(bytes: Buffer): number {
     if (crc32c(bytes.subarray(0, checksummedBytes)) !== bytes.readUInt32BE(checksummedBytes)) {
-      throw new InvalidFrame('a damaged frame, or another protocol than that between brokers')
+      throw new InvalidFrame('a damaged frame, or a protocol other than the peer protocol')
     }
     const size = bytes.readInt32BE(0)
     this.#headBytes = bytes.readInt32BE(4)

@@ -71,7 +71,7 @@ export interface HandshakeStep {
 
 const waitForMore: HandshakeStep = { send: [], result: null }
 const wrongSecret =
-  'it does not know the secret of this cluster: lograft.peer.secret.file must hold the same on all brokers'
+  'it does not know the secret of this cluster: lograft.peer.secret.file must hold the same secret on all brokers'
 
 /** The side that has opened the connection. */
 export class Dialer {
@@ -119,11 +119,11 @@ export class Dialer {
     if (kind === frameKinds.refusal) throw refusalByPeer(reader)
     const welcome = this.#welcome
     if (welcome === null) {
-      if (kind !== frameKinds.welcome) throw new Malformed(`frame ${kind} where a welcome was due`)
+      if (kind !== frameKinds.welcome) throw new Malformed(`frame ${kind} where a welcome was expected`)
       this.#welcome = { head, result: this.#welcomed(reader) }
       return waitForMore
     }
-    if (kind !== frameKinds.proof) throw new Malformed(`frame ${kind} where a proof was due`)
+    if (kind !== frameKinds.proof) throw new Malformed(`frame ${kind} where a proof was expected`)
     const secret = this.#local.keyFor(welcome.result.identity)
     checkProof(this.#local, reader, proofOf(secret, 'acceptor', this.#hello, welcome.head, this.#sessionKey))
     const proof = proofFrame(
@@ -140,7 +140,7 @@ export class Dialer {
     if (nodeId !== this.#to && this.#to !== wire.anyNode) {
       throw new HandshakeRefused(
         'address',
-        `node ${nodeId} answers at the address of node ${this.#to}: check the addresses in --voters`,
+        `node ${nodeId} responds at the address of node ${this.#to}: check the addresses in --voters`,
       )
     }
     if (version < peerVersions[0] || version > peerVersions[1]) throw wrongVersion(version, version)
@@ -168,10 +168,10 @@ export class Acceptor {
     if (kind === frameKinds.refusal) throw refusalByPeer(reader)
     const greeted = this.#greeted
     if (greeted === null) {
-      if (kind !== frameKinds.hello) throw new Malformed(`frame ${kind} where a hello was due`)
+      if (kind !== frameKinds.hello) throw new Malformed(`frame ${kind} where a hello was expected`)
       return this.#greet(reader, head)
     }
-    if (kind !== frameKinds.proof) throw new Malformed(`frame ${kind} where a proof was due`)
+    if (kind !== frameKinds.proof) throw new Malformed(`frame ${kind} where a proof was expected`)
     const secret = this.#local.keyFor(greeted.result.identity)
     checkProof(
       this.#local,
@@ -194,7 +194,7 @@ export class Acceptor {
     if (hello.to !== identity.nodeId && kind !== 'admission') {
       throw new HandshakeRefused(
         'address',
-        `node ${hello.nodeId} looks for node ${hello.to}, and this is ${identity.nodeId}: ` +
+        `node ${hello.nodeId} expects node ${hello.to}, and this is ${identity.nodeId}: ` +
           'check the addresses in --voters',
       )
     }
@@ -276,7 +276,7 @@ function wrongVersion(min: number, max: number): HandshakeRefused {
   const [ownMin, ownMax] = peerVersions
   return new HandshakeRefused(
     'version',
-    `it supports versions ${min} to ${max} of the protocol between brokers, ` +
+    `it supports versions ${min} to ${max} of the peer protocol, ` +
       `and this broker ${ownMin} to ${ownMax}: upgrade the older one`,
   )
 }
@@ -284,17 +284,17 @@ function wrongVersion(min: number, max: number): HandshakeRefused {
 const refusalsByPeer: { readonly [R in RefusalReason]: string } = {
   version:
     'its release and that of this broker have no protocol version or feature level in common: upgrade the older one',
-  cluster: 'it belongs to another cluster: check --voters on both',
+  cluster: 'it belongs to a different cluster: check --voters on both',
   node: 'it has the node id of this broker: give each broker an id of its own',
-  disk: 'it knows this broker with another disk, with newer data, or from before a recovery of the cluster',
+  disk: 'it knows this broker with a different disk, with newer data, or from before a recovery of the cluster',
   address: 'it is not the broker that should be at this address: check the addresses in --voters',
-  secret: 'it has another secret: lograft.peer.secret.file must hold the same on all brokers',
+  secret: 'it has a different secret: lograft.peer.secret.file must hold the same secret on all brokers',
 }
 
 function refusalByPeer(reader: Reader): HandshakeRefused {
   const { reason: number } = wire.refusal.decode(reader, 0)
   const reasons = Object.keys(refusalsByPeer) as RefusalReason[]
   const reason = reasons.find((name) => wire.refusalReasons[name] === number)
-  if (reason === undefined) throw new Malformed(`a refusal for the unknown reason ${number}`)
+  if (reason === undefined) throw new Malformed(`a rejection with the unknown reason code ${number}`)
   return new HandshakeRefused(reason, refusalsByPeer[reason], true)
 }

@@ -168,7 +168,7 @@ export class InboundConnection implements ChannelOwner {
     const { owner } = this.#options
     const reader = new Reader(head)
     const kind = reader.int8('kind of frame')
-    if (kind !== frameKinds.envelope) throw new Malformed(`frame ${kind} where an envelope was due`)
+    if (kind !== frameKinds.envelope) throw new Malformed(`frame ${kind} where an envelope was expected`)
     const origin = envelope.decode(reader, 0)
     reader.expectEnd('envelope')
     const target = owner.forwardingTarget(identity.nodeId)
@@ -185,7 +185,7 @@ export class InboundConnection implements ChannelOwner {
   #admissionReceived({ head }: ReceivedFrame, { identity, version }: HandshakeResult): void {
     const reader = new Reader(head)
     const kind = reader.int8('kind of frame')
-    if (kind !== frameKinds.request) throw new Malformed(`frame ${kind} where a request was due`)
+    if (kind !== frameKinds.request) throw new Malformed(`frame ${kind} where a request was expected`)
     this.#requestReceived(reader, identity.nodeId, version)
   }
 
@@ -224,7 +224,7 @@ export class InboundConnection implements ChannelOwner {
 
   #answer(id: number, payload: Buffer): void {
     if (this.#result !== null && payload.length + headBytesMax > this.#result.frameBytesMax) {
-      this.#refuse(id, 'MESSAGE_TOO_LARGE', `an answer of ${payload.length} bytes`)
+      this.#refuse(id, 'MESSAGE_TOO_LARGE', `a response of ${payload.length} bytes`)
     } else this.#respond({ id, error: 0, detail: '', payload })
   }
 

@@ -62,7 +62,7 @@ export class KnownPeers {
     if (recoveries === own.recoveries && recoveryId !== own.recoveryId) {
       throw new HandshakeRefused(
         'cluster',
-        'it was recovered separately from this broker, so their logs differ: empty the data folders of one side',
+        'it was recovered separately from this broker, so their logs differ: empty the data directories of one side',
       )
     }
     if (nodeId === own.nodeId) {
@@ -85,9 +85,9 @@ export class KnownPeers {
     if (known === null) return
     if (known.diskId !== diskId && diskEpoch <= known.diskEpoch)
       throw refuse(
-        `it comes with disk ${diskId}, and is known with disk ${known.diskId}, epoch ${known.diskEpoch}`,
+        `it has disk ${diskId}, but is registered with disk ${known.diskId}, epoch ${known.diskEpoch}`,
       )
-    if (diskEpoch < known.diskEpoch) throw refuse('its data folder is an older copy')
+    if (diskEpoch < known.diskEpoch) throw refuse('its data directory is an older copy')
   }
 
   /** The peer has completed a handshake. Before this, none of its messages is delivered. */

@@ -151,7 +151,10 @@ export class OutboundConnection implements ChannelOwner {
       throw new Refused('MESSAGE_TOO_LARGE', `a request of ${payload.length} bytes to node ${peer}`)
     }
     if (this.#calls.size >= settings.callsMax || !channel.hasRoom) {
-      throw new Refused('THROTTLING_QUOTA_EXCEEDED', `${this.#calls.size} requests to node ${peer} wait`)
+      throw new Refused(
+        'THROTTLING_QUOTA_EXCEEDED',
+        `${this.#calls.size} requests to node ${peer} are pending`,
+      )
     }
     const { version } = open.result
     const { frame, answer } = this.#calls.add({ kind, payload, timeoutMs, version })
@@ -183,7 +186,7 @@ export class OutboundConnection implements ChannelOwner {
     // the cable was pulled.
     const aliveMs = kind === 'data' ? Math.max(this.#pingSentMs, channel.drainedMs) : this.#pingSentMs
     if (nowMs - aliveMs <= settings.idleTimeoutMs) return false
-    this.disconnect(`no answer for ${settings.idleTimeoutMs} ms`)
+    this.disconnect(`no response for ${settings.idleTimeoutMs} ms`)
     return true
   }
 
@@ -207,7 +210,7 @@ export class OutboundConnection implements ChannelOwner {
     this.#attempt = -1
     this.#timer?.cancel()
     this.#timer = null
-    this.#channel?.destroy('this broker closes')
+    this.#channel?.destroy('this broker is closing')
   }
 
   frameReceived(frame: ReceivedFrame): void {

@@ -132,7 +132,8 @@ export class PeerConnections implements OutboundConnectionOwner {
   checkTimeouts(nowMs: number): void {
     // Nothing large can delay the answers on the control connection: without them the peer is gone
     // altogether.
-    if (this.#control.checkTimeouts(nowMs)) this.#data.disconnect('the control connection had no answer')
+    if (this.#control.checkTimeouts(nowMs))
+      this.#data.disconnect('the control connection received no response')
     else this.#data.checkTimeouts(nowMs)
   }
 
@@ -233,13 +234,13 @@ export class PeerConnections implements OutboundConnectionOwner {
       const message = `${what}: ${reason}`
       events.reportLimited(subject, { level: 'warn', event: 'peer.refused', message, ...details })
     } else if (fault !== null) {
-      const message = `the ${kind} connection to node ${id} is opened again, because it received ${reason}`
+      const message = `the ${kind} connection to node ${id} is being reopened, because it received ${reason}`
       events.reportLimited(subject, { level: 'warn', event: 'peer.frame', message, ...details })
     } else if (wasConnected) {
-      const message = `the ${kind} connection to node ${id} was lost, and is opened again: ${reason}`
+      const message = `the ${kind} connection to node ${id} was lost, and is being reopened: ${reason}`
       events.report({ level: 'info', event: 'peer.disconnected', message, ...details })
     } else if (!wasOpen) {
-      const message = `node ${id} at ${remote} cannot be reached, and is tried again: ${reason}`
+      const message = `node ${id} at ${remote} cannot be reached, and will be retried: ${reason}`
       events.reportLimited(subject, { level: 'info', event: 'peer.unreachable', message, ...details })
     }
   }
@@ -253,8 +254,8 @@ export class PeerConnections implements OutboundConnectionOwner {
       level: 'warn',
       event: 'peer.slow',
       message:
-        `node ${id} is too slow: ${this.waitingBytes} bytes wait for it, and more messages are dropped ` +
-        'until there is room; check its disk, its CPU and the network',
+        `node ${id} is too slow: ${this.waitingBytes} bytes are queued for it, and further messages are dropped ` +
+        'until the queue drains; check its disk, its CPU and the network',
       peer: id,
     })
   }

@@ -19,7 +19,7 @@ import type { PeerSettings } from './settings.ts'
 
 /** The handshake checks the node id before the cluster id, so the other cluster has a member with this id. */
 const lostDataAdvice =
-  ". That cluster expects this broker's node id at this address. If this broker has lost its data folder and was " +
+  ". That cluster expects this broker's node id at this address. If this broker has lost its data directory and was " +
   'started without --voters, it serves a new, empty cluster: stop it, and see "Founding" in docs/operations.md'
 
 /** `PeerNetwork` implements it. */
@@ -119,7 +119,7 @@ export class PeerListener implements InboundConnectionOwner {
 
   /** Resolves when all connections are closed. */
   async closeConnections(): Promise<void> {
-    for (const connection of this.#connections) connection.destroy('this broker closes')
+    for (const connection of this.#connections) connection.destroy('this broker is closing')
     if (this.#connections.size > 0) await new Promise<void>((resolve) => (this.#onEmpty = resolve))
   }
 
@@ -164,7 +164,7 @@ export class PeerListener implements InboundConnectionOwner {
       level: 'error',
       event: 'peer.call.failed',
       message:
-        `a request of kind ${kind} from node ${from} has failed by an error in this broker: ` +
+        `a request of kind ${kind} from node ${from} has failed because of a bug in this broker: ` +
         `${messageOf(error)}; please report it with the stack`,
       peer: from,
       stack: isError(error) ? error.stack : undefined,

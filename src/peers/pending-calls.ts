@@ -47,7 +47,7 @@ export class PendingCalls {
     const answer = new Promise<Buffer>((resolve, reject) => {
       const timer = this.#clock.setTimer(timeoutMs, () => {
         this.#calls.delete(id)
-        reject(new Refused('REQUEST_TIMED_OUT', `no answer within ${timeoutMs} ms`))
+        reject(new Refused('REQUEST_TIMED_OUT', `no response within ${timeoutMs} ms`))
       })
       this.#calls.set(id, { kind, resolve, reject, timer })
     })
@@ -74,7 +74,7 @@ export class PendingCalls {
     this.#calls.clear()
     for (const { timer, reject } of calls) {
       timer.cancel()
-      reject(new Refused('REQUEST_TIMED_OUT', 'the connection was lost before the answer came'))
+      reject(new Refused('REQUEST_TIMED_OUT', 'the connection was lost before the response arrived'))
     }
   }
 }

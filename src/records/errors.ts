@@ -8,7 +8,7 @@ import { Refused } from '../base/errors.ts'
 export class ExpandedTooLarge extends Refused {
   override name = 'ExpandedTooLarge'
   constructor(codec: string, maxBytes: number) {
-    super('INVALID_RECORD', `the ${codec} payload expands beyond ${maxBytes} bytes`)
+    super('INVALID_RECORD', `the ${codec} payload decompresses to more than ${maxBytes} bytes`)
   }
 }
 

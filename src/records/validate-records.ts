@@ -155,7 +155,7 @@ function schemaIdsOf(header: Buffer, records: Buffer): Map<number, number> {
     index++
     if (value === null) return true // a tombstone
     if (value.length < schemaHeaderBytes || value[0] !== 0) {
-      throw new MalformedRecords(`record ${index} of the batch names no schema, which the topic asks for`)
+      throw new MalformedRecords(`record ${index} of the batch names no schema, which the topic requires`)
     }
     const id = value.readInt32BE(1)
     if (!ids.has(id)) ids.set(id, index)

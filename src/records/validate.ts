@@ -76,7 +76,8 @@ function frameFault(records: Buffer, rules: ProduceRules): BatchFault | null {
     // Old formats are not converted, as in Kafka 4 (KIP-724).
     if (magic !== batch.currentMagic) return invalid(`magic ${magic} where only 2 is accepted`)
   }
-  if (records.length < batch.batchHeaderSize) return invalid(`${records.length} bytes are no batch`)
+  if (records.length < batch.batchHeaderSize)
+    return invalid(`${records.length} bytes are too few for a batch`)
   const size = batch.batchSize(records, 0)
   if (size < batch.batchHeaderSize) return corrupt(`a batch of ${size} bytes`)
   const truncated = size > records.length ? invalid(`${records.length} bytes of a batch of ${size}`) : null
@@ -130,7 +131,7 @@ function contentFault(records: Buffer): BatchFault | null {
 }
 
 function producerFault(records: Buffer): BatchFault | null {
-  if (batch.isControl(records, 0)) return invalid('control batches are not for clients')
+  if (batch.isControl(records, 0)) return invalid('clients may not write control batches')
   const producerId = batch.producerId(records, 0)
   const sequence = batch.baseSequence(records, 0)
   if (producerId > Number.MAX_SAFE_INTEGER) return invalid(`producer id ${producerId} was never issued`)

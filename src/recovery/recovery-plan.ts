@@ -81,7 +81,7 @@ export function planRecovery(input: RecoveryInput): RecoveryPlan {
   const source = survivors.find(({ nodeId }) => nodeId === newest?.nodeId)
   if (source?.metadata == null) {
     throw new DataFolderRefused(
-      "no survivor has an intact copy of the cluster's own log, and only that knows the topics: restore a backup",
+      'no survivor has an intact copy of the metadata log, which holds the list of topics: restore a backup',
     )
   }
   const { metadata, clusterId, recoveries } = source

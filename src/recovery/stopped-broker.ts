@@ -31,7 +31,7 @@ export class StoppedBroker {
   static async open(world: OfflineWorld, path: string): Promise<StoppedBroker> {
     const identity = world.disk.stat(path)?.isFolder === true ? readIdentity(world.disk, path) : null
     if (identity === null)
-      throw new DataFolderRefused(`${path} is not a data folder: it has no identity.json`)
+      throw new DataFolderRefused(`${path} is not a data directory: it has no identity.json`)
     if (identity.clusterId === '') throw new DataFolderRefused(`${path} has never been part of a cluster`)
     const lock = world.disk.lock(`${path}/lock`)
     if (lock === null)

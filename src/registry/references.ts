@@ -30,4 +30,4 @@ export function sourceOf(state: RegistryState, content: SchemaContent): SchemaSo
 }
 
 export const missingReference = (name: string, subject: string, version: number) =>
-  invalidSchema(`the reference '${name}' to version ${version} of '${subject}' leads nowhere`)
+  invalidSchema(`the reference '${name}' to version ${version} of '${subject}' cannot be resolved`)

@@ -172,7 +172,7 @@ function importSchema(
 
 function checkReplaceable(state: RegistryState, { targets }: SchemaCandidate, before: StoredSchema): void {
   const { subject, version } = before
-  if (!before.deleted) throw notPermitted(`Subject ${subject} has another schema as version ${version}`)
+  if (!before.deleted) throw notPermitted(`Subject ${subject} has a different schema as version ${version}`)
   const refersToItself = targets.some((target) => target.subject === subject && target.version === version)
   if (refersToItself || state.referrersOf(before).length > 0)
     throw new RegistryError(

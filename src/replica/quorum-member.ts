@@ -350,7 +350,7 @@ export class QuorumMember implements Replica, HostedMember {
     this.#fault = error
     if (this.#raft.hasQuiescePromise) this.#host.endSession()
     this.#driver.stop()
-    const until = error instanceof OutOfResources ? 'there is room again' : 'the broker restarts'
+    const until = error instanceof OutOfResources ? 'there is disk space again' : 'the broker restarts'
     this.report('error', 'replica.faulted', `offline until ${until}: ${error.message}`)
     this.#rejectAll(refused, refused)
     this.#listeners.rejectReady(refused)

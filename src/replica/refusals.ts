@@ -17,7 +17,7 @@ export function notLeader(replica: string): Refused {
 export function tooMuchUncommitted(replica: string, bytes: number): Refused {
   return new Refused(
     'NOT_ENOUGH_REPLICAS',
-    `${bytes} bytes of '${replica}' wait for their commit; more are refused until then`,
+    `${bytes} bytes of '${replica}' are waiting to be committed; more are rejected until then`,
   )
 }
 

@@ -117,7 +117,7 @@ export class SlowLeader {
     this.#slowWindows = 0
     const id = this.#fastest
     const disks = `a sync takes ${Math.round(ownMs)} ms here and ${Math.round(otherMs)} ms on broker ${id}`
-    return { id, reason: `${disks}, to which leadership is handed over` }
+    return { id, reason: `${disks}, to which leadership is transferred` }
   }
 
   #resetSums(): void {

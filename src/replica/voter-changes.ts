@@ -110,7 +110,7 @@ export class VoterChanges {
       member.report(
         'error',
         'replica.voter.estranged',
-        `${loss}: check its disk, and whether its data folder is an older copy. It counts again when it has caught up`,
+        `${loss}: check its disk, and whether its data directory is an older copy. It counts again when it has caught up`,
       )
     }
   }

@@ -153,7 +153,7 @@ export class ClientConnection implements Caller, WaitingReader {
     const { limits } = this.#listener
     const stalledSinceMs = this.#responses.stalledSinceMs ?? (this.#hasEnded ? this.#closingSinceMs : null)
     if (stalledSinceMs !== null && nowMs - stalledSinceMs > limits.stalledMs) {
-      const what = this.#hasEnded ? 'did not close its side' : 'took none of its responses'
+      const what = this.#hasEnded ? 'did not close its side' : 'read none of its responses'
       this.#report('info', 'connection.stalled', `${what} for ${limits.stalledMs} ms`)
       this.destroy()
       return

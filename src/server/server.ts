@@ -223,7 +223,7 @@ export class Server {
     if (refusal !== null) this.#refuse(connection, refusal)
     else if (this.#hasRoom) this.#serveClient(connection, listener)
     else if (this.#waiting.add(connection, listener, this.#context.clock.monotonic())) {
-      this.#report('connection.waiting', connection, `waits until another one closes: ${this.#bound}`)
+      this.#report('connection.waiting', connection, `waits until another connection closes: ${this.#bound}`)
     } else this.#refuse(connection, `too many are waiting: ${this.#bound}`)
     this.#timer ??= this.#arm()
   }
@@ -288,7 +288,7 @@ export class Server {
     const open =
       this.#counts.accepted + this.#counts.forwarded + this.#waiting.size + this.#connectionRate.size
     if (open < this.#context.limits.descriptorsMax) return null
-    return `${open} connections are open: more would take the descriptors that are reserved for files: raise ulimit -n`
+    return `${open} connections are open: more would use the file descriptors that are reserved for files: raise ulimit -n`
   }
 
   #addressRefusal(address: string): string | null {

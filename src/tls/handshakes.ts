@@ -79,7 +79,7 @@ export class Handshakes {
 const advice: readonly (readonly [RegExp, string])[] = [
   [
     /did not return a certificate/,
-    'it must present a certificate that the truststore vouches for (ssl.client.auth)',
+    'it must present a certificate that is signed by an authority in the truststore (ssl.client.auth)',
   ],
   [
     /alert.*(unknown ca|certificate)/,

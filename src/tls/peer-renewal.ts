@@ -47,7 +47,7 @@ function trustProblem({ chain, trusted }: Certificates): string | null {
     )
   if (chain.some(isTrusted)) return null
   return (
-    "the truststore does not vouch for this broker's certificate: keep the intermediate certificates in the " +
+    "the truststore does not trust this broker's certificate: keep the intermediate certificates in the " +
     'keystore, and both authorities in the truststores of all brokers while you replace one'
   )
 }

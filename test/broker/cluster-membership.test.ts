@@ -98,7 +98,7 @@ t.test('a broker joins and gets the partitions of another one that is decommissi
     Array.from({ length: 400 }, (_, n) => ({ topic: 'orders', partition: n % 4, value: `${400 + n}` })),
   )
   await brokers.stopOne(2)
-  await t.rejects(brokers.start(2), /was removed from this cluster|no broker of this cluster/)
+  await t.rejects(brokers.start(2), /was removed from this cluster|not a broker of this cluster/)
   await brokers.stopOne(1)
   const consumer = brokers.client(3, 4).consumer({ topics: ['orders'], groupId: 'all', from: 'beginning' })
   const read = new Set<string>()
@@ -140,7 +140,7 @@ t.test('a broker with a wiped disk waits for a majority with its data, and no re
   const starting = brokers.start(2)
   await brokers.until(() => brokers.eventsOf(1, 'peer.refused').length > 0)
   t.match(brokers.eventsOf(1, 'peer.refused')[0], {
-    message: /is known with disk/,
+    message: /is registered with disk/,
   })
   await brokers.start(3)
   const read: string[] = []
@@ -171,7 +171,7 @@ t.test('a controller with a wiped disk is refused even by one that has lost the 
   await brokers.until(() => brokers.eventsOf(3, 'peer.refused').length > 0)
   t.match(
     brokers.eventsOf(3, 'peer.refused')[0],
-    { message: /is known with disk/ },
+    { message: /is registered with disk/ },
     'these two do not form a cluster',
   )
   giveUp.abort()
@@ -185,7 +185,7 @@ t.test('a broker that has formed a cluster alone does not join another one', asy
   await brokers.stopOne(1)
   await t.rejects(brokers.start(1), {
     name: 'DataFolderRefused',
-    message: /was begun by a broker on its own/,
+    message: /was created by a standalone broker/,
   })
 })
 

@@ -155,7 +155,7 @@ t.test('a second process with the same folder or port is refused with an explana
   const port = broker.bootstrap.split(':')[1] ?? ''
   const same = await failedStart(t, ['--data-dir', broker.dataDir, '--port', '0'])
   t.equal(same.code, 1)
-  t.match(same.stderr, /is in use by another broker process: stop that one, or choose another/)
+  t.match(same.stderr, /is in use by another broker process: stop that one, or choose a different/)
   const other = mkdtempSync(join(tmpdir(), 'lograft-other-'))
   t.teardown(() => rmSync(other, { recursive: true, force: true }))
   const taken = await failedStart(t, ['--data-dir', other, '--port', port])

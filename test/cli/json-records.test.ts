@@ -31,7 +31,7 @@ t.test('an invalid line names its property', async (t) => {
     ['[{"value":1}]', /must be a JSON object, not an array/],
     ['{"key":"a"}', /a tombstone needs "value":null/],
     ['{"vaule":"a"}', /"vaule" is not a property of a record/],
-    ['{"value":"a","valueBase64":"YQ=="}', /exclude each other/],
+    ['{"value":"a","valueBase64":"YQ=="}', /are mutually exclusive/],
     ['{"valueBase64":"Y Q"}', /valueBase64 is not base64/],
     ['{"value":"\\ud800"}', /surrogate/],
     ['{"value":1,"partition":-1}', /partition must be an integer of at least 0, not -1/],

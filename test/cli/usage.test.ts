@@ -143,8 +143,8 @@ t.test('invalid command lines', async (t) => {
     [['start', '--set', 'x'], /'--set <NAME=VALUE>'/],
     [['start', '--host', ''], /'--host <HOST>'.*must not be empty/],
     [['start', '--data-dir', ''], /'--data-dir <DIR>'.*must not be empty/],
-    [['start', '--set', 'log.dirs='], /setting 'log.dirs' must be a single folder/],
-    [['start', '--set', 'log.dirs="/data"'], /setting 'log.dirs' must be a single folder, without quotes/],
+    [['start', '--set', 'log.dirs='], /setting 'log.dirs' must be a single directory/],
+    [['start', '--set', 'log.dirs="/data"'], /setting 'log.dirs' must be a single directory, without quotes/],
     [['start', '--data-dir=~/data'], /'--data-dir <DIR>'.*has not replaced the ~/],
     [
       ['start', '--set', 'log.segment.byte=1'],

@@ -132,7 +132,10 @@ t.test('configs of a topic override the defaults of the broker', async (t) => {
     flushMessages: 1,
     flushMs: Number.POSITIVE_INFINITY,
   })
-  t.throws(() => topicConfigOf('segment.bites', '1'), refusal(/'segment\.bites' is not a setting of topics/))
+  t.throws(
+    () => topicConfigOf('segment.bites', '1'),
+    refusal(/'segment\.bites' is not a supported topic config/),
+  )
   t.throws(() => topicConfigOf('segment.bytes', null), refusal(/needs a value/))
   t.throws(() => topicConfigOf('segment.bytes', '1'), refusal(/'segment\.bytes' must be at least 1024/))
 })

@@ -10,7 +10,6 @@ export const eventCatalog: Readonly<Record<string, Readonly<Record<string, Entry
     'config.ignored': ['warn', 'A setting or environment variable is unknown or invalid, or has no effect on lograft.', 'Correct or remove it.'],
     'loop.stalled': ['warn', 'The event loop was blocked, so no request was served. The message says whether by work, the disk or a lack of CPU.', 'Check the disk and the CPU load.'],
     'log.lines.dropped': ['warn', 'More than 10,000 events were reported before the logger had loaded, and the rest were dropped.'],
-    'listener.unroutable': ['warn', 'A listener advertises a wildcard address, which clients on other machines cannot reach.', 'Set `advertised.listeners` or `--advertised`.'],
   },
   'Cluster membership': {
     'cluster.leader': ['info', 'The cluster has a new controller.'],

@@ -86,7 +86,7 @@ t.test('records wait while the rest of the disk is kept for deletions', async (t
   isForRecords = false
   append(log)
   await flush(log)
-  t.match(log.shortage?.message, /kept for deletions/)
+  t.match(log.shortage?.message, /reserved for deletions/)
   await log.advanceLogStart(1)
   t.equal(log.start, 1, 'a deletion does not wait')
   isForRecords = true

@@ -86,7 +86,7 @@ t.test('forwarded connections close when the peer is lost', async (t) => {
   near.onClose = (fault) => void faults.push(fault)
   cluster.net.isolate(two.peer.host)
   await cluster.clock.advance(5000)
-  t.match(faults, [{ door: 'net', message: /no answer for/ }])
+  t.match(faults, [{ door: 'net', message: /no response for/ }])
   t.equal(faults.length, 1)
   await cluster.close(one, two)
 })

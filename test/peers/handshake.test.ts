@@ -24,13 +24,13 @@ t.test('a broker with another cluster, disk or secret is refused, and both sides
       'of another cluster',
       { clusterId: 'c2' },
       /it belongs to cluster c2, and this broker to c1/,
-      /another cluster/,
+      /a different cluster/,
     ],
     [
-      'with another disk (R-32)',
+      'with a different disk (R-32)',
       { diskId: diskIdOf(7) },
-      /comes with disk .*7, and is known with disk .*2/,
-      /another disk/,
+      /has disk .*7, but is registered with disk .*2/,
+      /a different disk/,
     ],
     ['with another secret', { secret: 'guess' }, /does not know the secret/, /does not know the secret/],
     ['without a secret', {}, /./, /./],
@@ -71,7 +71,7 @@ t.test('a broker at the address of another one is refused', async (t) => {
   t.match(one.messagesOf('peer.refused'), [
     /refuses a broker at n2|node 5 at n2:\d+ refuses this broker: it is not the broker/,
   ])
-  t.match(two.messagesOf('peer.refused'), [/node 1 looks for node 5, and this is 2/])
+  t.match(two.messagesOf('peer.refused'), [/node 1 expects node 5, and this is 2/])
   t.ok(one.network.isConnected(2))
   await cluster.close(one, two)
 })
@@ -91,7 +91,7 @@ t.test('an unknown disk is learned from the first connection, and then required'
   wiped.network.setPeers([one.peer])
   await cluster.clock.advance(1000)
   t.notOk(one.network.isConnected(2))
-  t.match(one.messagesOf('peer.refused').join(), /is known with disk .*2/)
+  t.match(one.messagesOf('peer.refused').join(), /is registered with disk .*2/)
   one.network.setPeers([wiped.peer])
   await cluster.clock.advance(1000)
   t.ok(one.network.isConnected(2), 'the cluster has told another disk')
@@ -158,7 +158,7 @@ t.test('two releases use the newest version that both support, or none', async (
   t.equal(refused[prefixBytes], frameKinds.refusal)
   t.equal(refused[prefixBytes + 1], refusalReasons.version)
   t.match(one.messagesOf('peer.refused'), [
-    /it supports versions 8 to 9 of the protocol between brokers, and this broker/,
+    /it supports versions 8 to 9 of the peer protocol, and this broker/,
   ])
   await cluster.close(one)
 })

@@ -91,7 +91,7 @@ t.test('a link that fails in one direction closes the connections, which open ag
     t.equal(one.messagesOf('peer.disconnected').length, 1)
     t.match(
       one.messagesOf('peer.disconnected')[0],
-      directions[0] === true && directions[1] === false ? /closed/ : /no answer for 400 ms/,
+      directions[0] === true && directions[1] === false ? /closed/ : /no response for 400 ms/,
     )
     one.network.send(2, [heartbeat(1)])
     cluster.net.healAll()

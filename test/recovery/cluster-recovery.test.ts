@@ -115,7 +115,7 @@ t.test('two separate recoveries of one cluster do not mix', (t) =>
     for (const id of [1, 2]) await recoverOn(cluster, [id])
     await cluster.start(1, 2)
     await cluster.pass(3000)
-    t.match(cluster.eventsOf(1, 'peer.refused')[0], { message: /recovered separately|another cluster/ })
+    t.match(cluster.eventsOf(1, 'peer.refused')[0], { message: /recovered separately|a different cluster/ })
     await cluster.stop(2)
     t.strictSame(await cluster.consume('orders'), ['0 a'])
   }),

@@ -33,7 +33,7 @@ t.test('one survivor of three', async (t) => {
   await t.test('old members serve until they reach the survivor, and then exit with a failure', async (t) => {
     t.match(await recover([dataDir], 'yes\n'), {
       code: 0,
-      stderr: /start brokers 2, 3 with empty data folders/,
+      stderr: /start brokers 2, 3 with empty data directories/,
     })
     await cluster.start(2, 3)
     await cluster.start(1)

@@ -210,7 +210,7 @@ t.test(
       registry.write((view) => deleteVersion(view, 'part', '1', true)),
       referenced,
     )
-    await t.rejects(registry.register('whole', whole), { errorCode: 42201, message: /leads nowhere/ })
+    await t.rejects(registry.register('whole', whole), { errorCode: 42201, message: /cannot be resolved/ })
     await importing(registry)
     await t.rejects(registry.register('part', { schema: '"int"', version: 1, origin: origin(9) }), referenced)
     for (const subject of ['whole', 'part'])

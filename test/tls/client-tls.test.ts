@@ -167,7 +167,7 @@ t.test('AlterConfigs reloads a keystore, after the broker has checked it', async
   await events.next('tls.reloaded', /CN=moved/)
   await t.rejects(alter(location, first.cert), /holds no private key/)
   await t.rejects(alter('listener.name.other.ssl.keystore.location', first.keyStore), /no listener OTHER/)
-  await t.rejects(alter('listener.name.ssl.ssl.keystore.password', 'new'), /is read at start only/)
+  await t.rejects(alter('listener.name.ssl.ssl.keystore.password', 'new'), /is read only at startup/)
   t.equal(await presented(), 'moved')
   await stop()
   t.equal(await presented((await start(t, settings, { dataDir })).broker), 'moved', 'also after a restart')

@@ -201,8 +201,8 @@ t.test('a renewal that other brokers would refuse is not used', async (t) => {
   const cases: [Identity, string, RegExp][] = [
     [ca.issue({ subject: 'CN=one', usage: 'server' }), ca.cert, /extended key usage .* lacks clientAuth/],
     [ca.issue({ subject: 'CN=one', usage: 'client' }), ca.cert, /extended key usage .* lacks serverAuth/],
-    [other, ca.cert, /truststore does not vouch for/],
-    [one, other.ca, /truststore does not vouch for/],
+    [other, ca.cert, /truststore does not trust/],
+    [one, other.ca, /truststore does not trust/],
     [ca.issue({ subject: 'CN=three' }), ca.cert, /CN=three is not in lograft.peer.principals/],
   ]
   for (const [identity, trusted, expected] of cases) {

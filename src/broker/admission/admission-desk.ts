@@ -77,7 +77,7 @@ export class AdmissionDesk {
     if (peers.isAlive(id)) {
       throw new Refused(
         'DUPLICATE_BROKER_REGISTRATION',
-        `a broker with id ${id} is running: stop that one, or give this one another id`,
+        `a broker with id ${id} is running: stop that one, or give this one a different id`,
       )
     }
     await quorum.demote(id)

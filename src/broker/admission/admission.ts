@@ -132,7 +132,7 @@ export class Admission {
     const hint = newest.find((one) => outcomeOf(one) !== 'redirected') ?? newest[round % newest.length]
     if (hint === undefined) return null
     const controller = hint.brokers.find(({ id }) => id === hint.leaderId && id !== nodeId)
-    if (controller === undefined) return this.#wait('the cluster has no controller that leads', true)
+    if (controller === undefined) return this.#wait('the cluster has no active controller', true)
     const response = await this.#ask(controller, this.#phase === 'starting')
     return response === null || outcomeOf(response) === 'redirected' ? null : response
   }

@@ -113,7 +113,7 @@ export class ClusterPeers {
   describeMissingController(): string {
     const controllers = this.controllers().filter((id) => id !== this.#options.nodeId)
     const unreachable = controllers.filter((id) => !this.isAlive(id))
-    if (controllers.length === 0) return 'it knows none yet (see cluster.admission.waits)'
+    if (controllers.length === 0) return 'it knows no controller yet (see cluster.admission.waits)'
     if (unreachable.length === 0)
       return `it is connected to controllers ${controllers.join(', ')}, and none of them leads yet`
     return `there is no connection to controllers ${unreachable.join(', ')} (see peer.unreachable and peer.refused above)`

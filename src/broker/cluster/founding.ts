@@ -93,8 +93,8 @@ export class Founding {
       level: 'warn',
       event: 'cluster.founding.refused',
       message:
-        `controller ${peer} knows this broker with another disk, so the cluster exists and ${folder.path} has lost ` +
-        'its content. This broker founds no new cluster. It rejoins when a majority of the controllers with their data ' +
+        `controller ${peer} knows this broker with a different disk, so the cluster exists and ${folder.path} has lost ` +
+        'its content. This broker will not create a new cluster. It rejoins when a majority of the controllers with their data ' +
         'have admitted it; without such a majority, see docs/recovery.md',
       peer,
     })
@@ -106,7 +106,7 @@ export class Founding {
       event: 'cluster.founding.waits',
       message:
         `controller ${peer} accepts connections but does not respond. It may hold an existing cluster, so this ` +
-        'broker founds none without it: resume that controller, or stop it',
+        'broker will not create a new one without it: resume that controller, or stop it',
       peer,
     })
   }

@@ -63,11 +63,11 @@ export async function openClusterLog(options: ClusterLogOptions): Promise<Cluste
     return await open(options)
   } catch (error) {
     if (error instanceof UpgradeRequired) {
-      throw new DataFolderRefused(`the cluster's own log cannot be read: ${error.operation}`)
+      throw new DataFolderRefused(`the metadata log cannot be read: ${error.operation}`)
     }
     if (!(error instanceof Faulted) || error.door !== 'bytes') throw error
     throw new DataFolderRefused(
-      `the cluster's own log cannot be read, and only it knows which topics there are: ${error.operation}. ` +
+      `the metadata log cannot be read, so the list of topics is unknown: ${error.operation}. ` +
         `Nothing was removed; ${remedyFor(options.folder)}`,
     )
   }
@@ -78,11 +78,11 @@ function remedyFor(folder: DataFolder): string {
   const advice = folder.acceptedLosses.advice(clusterLogName)
   if (!isOnlyController(folder))
     return (
-      'move the whole data folder away and start with an empty one: the other brokers restore all partitions ' +
+      'move the whole data directory away and start with an empty one: the other brokers restore all partitions ' +
       `of which they have a replica. ${advice}`
     )
   const remedy =
-    `put the original files of ${path} back, restore the whole data folder from a backup, or move it away and ` +
+    `put the original files of ${path} back, restore the whole data directory from a backup, or move it away and ` +
     'start with a new one'
   if (folder.acceptedLosses.endOffsetMin(clusterLogName) !== undefined) return remedy
   return `${remedy}. A lost journal, vote or barrier can be accepted, but no lost segment or image. ${advice}`
@@ -138,8 +138,8 @@ function checkPresence(folder: DataFolder): void {
   const mayRefetch = !isOnlyController(folder)
   if (mayRefetch && folder.acceptedLosses.endOffsetMin(clusterLogName) !== undefined) return
   throw new DataFolderRefused(
-    `the data folder ${folder.path} belongs to cluster ${clusterId}, and the cluster's own log is missing: ` +
-      `restore ${folder.partitionFolder(clusterLogName)}, or move the whole folder away and start with a new one` +
+    `the data directory ${folder.path} belongs to cluster ${clusterId}, and the metadata log is missing: ` +
+      `restore ${folder.partitionFolder(clusterLogName)}, or move the whole directory away and start with a new one` +
       (mayRefetch ? `. ${folder.acceptedLosses.advice(clusterLogName)}` : ''),
   )
 }

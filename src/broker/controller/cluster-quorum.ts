@@ -110,7 +110,8 @@ export class ClusterQuorum {
   /** @throws Refused NOT_LEADER_OR_FOLLOWER unless this broker leads the cluster */
   describe(): ClusterQuorumDescription {
     const { replica, nodeId, clock } = this.#options
-    if (!replica.isReady) throw new Refused('NOT_LEADER_OR_FOLLOWER', 'this broker does not lead the cluster')
+    if (!replica.isReady)
+      throw new Refused('NOT_LEADER_OR_FOLLOWER', 'this broker is not the active controller')
     return describeMembers(replica, nodeId, clock)
   }
 }

@@ -151,7 +151,7 @@ export class Commands {
     await withTimeout(clock, clusterLog.executor.whenApplied(offset), commandTimeoutMs, () => {
       throw new Refused(
         'REQUEST_TIMED_OUT',
-        'the controller has decided, but this broker has not learned it yet',
+        'the controller has committed the change, but this broker has not applied it yet',
       )
     })
   }

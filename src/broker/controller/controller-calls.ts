@@ -56,10 +56,10 @@ export function serveControllerCalls(calls: Pick<PeerCalls, 'serve'>, targets: C
   calls.serve(commandCall, async (command, from) => {
     // This check comes first, because a broker that has just started does not know yet which brokers there
     // are.
-    if (!executor.isReady) throw new Refused('NOT_CONTROLLER', 'this broker does not lead the cluster')
+    if (!executor.isReady) throw new Refused('NOT_CONTROLLER', 'this broker is not the active controller')
     const isRegistration = command.type === 'registerBroker' && command.id === from
     if (!isRegistration && !image.brokers.has(from)) {
-      throw new Refused('CLUSTER_AUTHORIZATION_FAILED', `node ${from} is no broker of this cluster`)
+      throw new Refused('CLUSTER_AUTHORIZATION_FAILED', `node ${from} is not a broker of this cluster`)
     }
     const reply = await executor.execute<typeof command.type>(command as never)
     return { offset: replica.highWatermark, reply }

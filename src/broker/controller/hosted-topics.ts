@@ -234,7 +234,7 @@ export class HostedTopics {
       level: 'warn',
       event: 'inventory.rebuilt',
       message:
-        `${inventory.path} was missing or empty and has been rebuilt from the partition folders; a replica that ` +
+        `${inventory.path} was missing or empty and has been rebuilt from the partition directories; a replica that ` +
         'has no files here is treated as lost. Find out what removed the file',
       path: inventory.path,
     })
@@ -251,7 +251,7 @@ export class HostedTopics {
         level: 'warn',
         event: 'folder.orphan',
         message:
-          `a partition folder belongs to no topic of the cluster and was moved aside to ${path}; ` +
+          `a partition directory belongs to no topic of the cluster and was moved aside to ${path}; ` +
           'remove it when its records are not needed',
         path,
       })

@@ -112,7 +112,7 @@ export class FeatureLevels implements LocalLevels {
         '`lograft cluster upgrade` when all brokers are upgraded. Until then the release can be rolled back'
       onEvent({ level: 'info', event: 'feature.level.pending', message, featureLevel: level })
     } else if (!isFirst) {
-      const message = `feature level ${level} is finalized: older releases now refuse this data folder`
+      const message = `feature level ${level} is finalized: older releases now refuse this data directory`
       onEvent({ level: 'info', event: 'feature.level.finalized', message, featureLevel: level })
     }
   }
@@ -133,7 +133,7 @@ export class FeatureLevels implements LocalLevels {
       await folder.setFeatureLevel(level)
     } catch (error) {
       if (!(error instanceof Faulted)) throw error
-      const message = `feature level ${level} could not be saved in the data folder; check the disk: ${error.message}`
+      const message = `feature level ${level} could not be saved in the data directory; check the disk: ${error.message}`
       onEvent({ level: 'error', event: 'identity.unwritten', message })
     }
   }

@@ -66,7 +66,7 @@ export class Finalization {
       await features.fence(level)
     } catch (error) {
       if (!(error instanceof Faulted)) throw error
-      throw new Refused('KAFKA_STORAGE_ERROR', `it cannot write to its data folder: ${error.message}`)
+      throw new Refused('KAFKA_STORAGE_ERROR', `it cannot write to its data directory: ${error.message}`)
     }
   }
 }

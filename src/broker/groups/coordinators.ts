@@ -35,10 +35,7 @@ export class Coordinators {
       await this.#options.controller.ensureGroupsTopic()
     } catch (error) {
       if (!(error instanceof Refused)) throw error
-      throw new Refused(
-        'COORDINATOR_NOT_AVAILABLE',
-        `the topic of the groups cannot be created: ${error.message}`,
-      )
+      throw new Refused('COORDINATOR_NOT_AVAILABLE', `__consumer_offsets cannot be created: ${error.message}`)
     }
   }
 
@@ -49,7 +46,7 @@ export class Coordinators {
   partitionOf(groupId: string): number {
     const { executors } = this.#options.groups
     if (executors.length === 0) {
-      throw new Refused('COORDINATOR_NOT_AVAILABLE', 'the topic of the groups does not exist yet')
+      throw new Refused('COORDINATOR_NOT_AVAILABLE', '__consumer_offsets does not exist yet')
     }
     return groupPartition(groupId, executors.length)
   }
@@ -64,7 +61,7 @@ export class Coordinators {
     if (executor === undefined) {
       throw new Refused(
         'NOT_COORDINATOR',
-        `group '${groupId}' belongs to partition ${index} of the groups' topic, which is offline here or ` +
+        `group '${groupId}' belongs to partition ${index} of __consumer_offsets, which is offline here or ` +
           'on other nodes',
       )
     }

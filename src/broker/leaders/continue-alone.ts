@@ -25,7 +25,10 @@ export function serveContinueAlone({ folder, partitions, topics, calls }: Contin
   calls.serve(peerCalls.continueAlone, async ({ topicId, index }, from) => {
     const partition = partitions.get(topicId, index)
     if (partition === undefined || !isIntactHalf(partition, from, folder))
-      throw new Refused('NOT_LEADER_OR_FOLLOWER', 'this broker is not the other one of two intact voters')
+      throw new Refused(
+        'NOT_LEADER_OR_FOLLOWER',
+        'this broker is not the remaining intact voter of a quorum of two',
+      )
     await topics.continueAlone(partition)
   })
 }

@@ -114,7 +114,7 @@ export class LeadershipTransfers {
     if (!replica.inSync.includes(to)) {
       throw new Refused(
         'ELIGIBLE_LEADERS_NOT_AVAILABLE',
-        `replica ${to} of ${name} does not keep up with its leader`,
+        `replica ${to} of ${name} is not in sync with its leader`,
       )
     }
     replica.transferLeadership(to)
@@ -153,8 +153,8 @@ export class LeadershipTransfers {
       level: 'info',
       event: 'leadership.kept',
       message:
-        `this broker stops while it still leads ${kept} partitions, because no other replica of them is in sync and stays: ` +
-        'clients cannot use them until an election is over',
+        `this broker is stopping while it still leads ${kept} partitions, because no other running broker has an in-sync replica: ` +
+        'clients cannot use them until a new leader is elected',
     })
   }
 
@@ -182,7 +182,7 @@ export class LeadershipTransfers {
     onEvent({
       level: 'info',
       event: 'leadership.balanced',
-      message: `this broker hands ${transfers} partitions over to their preferred leaders`,
+      message: `this broker transfers the leadership of ${transfers} partitions to their preferred leaders`,
     })
   }
 }

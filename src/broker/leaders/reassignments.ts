@@ -137,7 +137,7 @@ export class Reassignments {
         onEvent({
           level: 'debug',
           event: 'partition.move.waits',
-          message: `the reassignment of ${partition} waits and is tried again: ${error.message}`,
+          message: `the reassignment of ${partition} is delayed and will be retried: ${error.message}`,
           partition,
         })
         await this.#pauses.wait(retryMs)

@@ -154,7 +154,7 @@ export class Repairs {
     const placement = topic.placements[index] ?? []
     if (replica?.isReady !== true) throw new Refused('NOT_LEADER_OR_FOLLOWER')
     if (topic.reassignments.has(index) && !isLost)
-      throw new Refused('REASSIGNMENT_IN_PROGRESS', 'a reassignment says who votes')
+      throw new Refused('REASSIGNMENT_IN_PROGRESS', 'a reassignment is changing the voters')
     if (!placement.includes(from)) {
       throw new Refused(
         'INVALID_REPLICA_ASSIGNMENT',
@@ -170,7 +170,7 @@ export class Repairs {
       await replica.changeVoters(voters.filter((id) => id !== from))
     } else if (!voters.includes(from)) {
       if (!voters.every((id) => others.includes(id)))
-        throw new Refused('REASSIGNMENT_IN_PROGRESS', 'the voters are others than planned')
+        throw new Refused('REASSIGNMENT_IN_PROGRESS', 'the voters differ from the planned ones')
       if (isImageCurrent || haveSameMembers(others, voters))
         return this.#add(
           topic,

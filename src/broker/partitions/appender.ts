@@ -81,7 +81,7 @@ export class Appender {
         this.#options.onEvent({
           level: 'debug',
           event: 'produce.refused',
-          message: `a batch for ${this.#partition.name} is refused: ${error.message}`,
+          message: `a batch for ${this.#partition.name} was rejected: ${error.message}`,
           partition: this.#partition.name,
           code: error.code,
         })
@@ -137,7 +137,7 @@ export class Appender {
         refusedSequences.refused(sequence, refusal)
         throw new Refused(
           refusal,
-          `the batch before sequence ${sequence.baseSequence} was refused; send it again first`,
+          `the batch before sequence ${sequence.baseSequence} was rejected; send it again first`,
         )
       }
       if (verdict !== 'append') throw new Refused(verdict.refused, verdict.detail)

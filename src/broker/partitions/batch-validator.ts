@@ -160,7 +160,7 @@ export class BatchValidator {
     try {
       return this.#serves(partition) ? validate() : notLeader
     } catch (error) {
-      const message = `a batch for ${partition.name} could not be validated and was refused: ${messageOf(error)}`
+      const message = `a batch for ${partition.name} could not be validated and was rejected: ${messageOf(error)}`
       this.#options.onEvent({
         level: 'error',
         event: 'produce.validation.failed',

@@ -314,7 +314,7 @@ export class HostedPartitions {
     this.#options.onEvent({
       level: 'error',
       event: 'folder.remove.failed',
-      message: `files of deleted partitions take up room until the next start removes them: ${error.message}`,
+      message: `files of deleted partitions use disk space until the next start removes them: ${error.message}`,
     })
   }
 
@@ -350,7 +350,7 @@ function stopServing(hosted: Hosted): void {
 }
 
 function remedyFor(fault: Faulted, folder: string): string {
-  if (fault instanceof OutOfResources) return ', and is opened again by itself when there is room'
+  if (fault instanceof OutOfResources) return ', and is reopened automatically when there is disk space'
   if (fault instanceof UpgradeRequired) return '; its data is intact'
-  return ` until its disk or its folder ${folder} is repaired and the broker restarted`
+  return ` until its disk or its directory ${folder} is repaired and the broker restarted`
 }

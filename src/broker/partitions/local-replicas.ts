@@ -96,7 +96,7 @@ export class LocalReplicas {
     this.#options.onEvent({
       level: 'warn',
       event: 'partition.loss.none',
-      message: `${salvage.folder} ${found}, so nothing was given up, and its accept-loss file is removed`,
+      message: `${salvage.folder} ${found}, so nothing was discarded, and its accept-loss file is removed`,
       partition: options.name,
     })
     return replica
@@ -251,7 +251,7 @@ export class LocalReplicas {
       this.#options.onEvent({
         level: 'error',
         event: 'partition.close.failed',
-        message: `${name} was not closed in good order, so the next start checks its log: ${error.message}`,
+        message: `${name} was not closed cleanly, so the next start checks its log: ${error.message}`,
         partition: name,
       })
     }

@@ -238,7 +238,7 @@ export class LogCleaner {
       level: fault instanceof OutOfResources ? 'warn' : 'error',
       event: 'log.compaction.failed',
       message:
-        `${partition.name} could not be compacted and keeps old records, which take up room; ` +
+        `${partition.name} could not be compacted and keeps old records, which use disk space; ` +
         `the broker tries again in ${Math.round(delayMs / 1000)} s: ${fault.description}`,
       partition: partition.name,
     })

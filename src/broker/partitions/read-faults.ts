@@ -40,9 +40,9 @@ export class ReadFaults {
     this.#reported = message
     const remedy =
       door === 'bytes'
-        ? '. With three or more replicas it is restored automatically. The only replica gives up the corrupt ' +
+        ? '. With three or more replicas it is restored automatically. A single replica discards the corrupt ' +
           'batches if you stop the broker and run `lograft log repair`, or create the empty file ' +
-          `${acceptLossName(keyOf(topic.id, index))} in the data folder and restart it ` +
+          `${acceptLossName(keyOf(topic.id, index))} in the data directory and restart it ` +
           '(see "Corrupt bytes" in docs/recovery.md)'
         : '. Check the disk'
     this.#onEvent({

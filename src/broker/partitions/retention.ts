@@ -85,7 +85,7 @@ export class Retention {
         this.#options.onEvent({
           level: 'error',
           event: 'retention.failed',
-          message: `old records of ${partition.name} take up room, because they could not be removed: ${error.message}`,
+          message: `old records of ${partition.name} use disk space, because they could not be removed: ${error.message}`,
           partition: partition.name,
         })
       }
@@ -119,7 +119,7 @@ export class Retention {
     onEvent({
       level: 'info',
       event: 'retention.start.raised',
-      message: `records [${from}, ${to}) of ${name} are removed, because their retention is over`,
+      message: `records [${from}, ${to}) of ${name} were deleted by retention`,
       partition: name,
       from,
       to,

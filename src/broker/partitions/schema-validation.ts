@@ -48,7 +48,9 @@ export function checkSchemas(
     const again = (why: string) => new Refused('NOT_ENOUGH_REPLICAS', `${why}: send the batch again`)
     const outcome = schemas.isRegistered(id, subject).then(
       (isRegistered) =>
-        isRegistered ? again(`schema id ${id} is new here`) : new Refused('INVALID_RECORD', detail),
+        isRegistered
+          ? again(`schema id ${id} is not known to this broker yet`)
+          : new Refused('INVALID_RECORD', detail),
       (error) => again(`the schema registry could not be read (${messageOf(error)})`),
     )
     const refusal = new UnknownSchema(detail, outcome)

@@ -25,7 +25,7 @@ export async function refusalOfGap(
   onEvent({
     level: 'info',
     event: 'produce.sequence.missing',
-    message: `${name} lacks batches that a producer has sent or given up: ${gap.detail}`,
+    message: `${name} is missing batches that a producer has sent or abandoned: ${gap.detail}`,
     partition: name,
   })
   return gap

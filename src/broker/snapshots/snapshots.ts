@@ -267,20 +267,20 @@ function checkUntrimmed(log: SettledLog, { firstChunk }: Upload): void {
 /** @throws Refused INVALID_RECORD, CORRUPT_MESSAGE */
 function readDescription(records: Buffer): Upload {
   if (batch.batchSize(records, 0) !== records.length || !batch.verifyCrc(records, 0)) {
-    throw new Refused('CORRUPT_MESSAGE', 'the batch with the description of a snapshot fails its checksum')
+    throw new Refused('CORRUPT_MESSAGE', 'the batch that describes the snapshot fails its checksum')
   }
   const [record, ...others] = readRecords(records, 0, { maxExpandedBytes: descriptionBytesMax })
   const description = decodeDescription(record?.value ?? null)
   if (record === undefined || others.length > 0 || description === null) {
     throw new Refused(
       'INVALID_RECORD',
-      'a batch with timestamps is the description of a snapshot, and this is none',
+      'a batch with timestamps must be a snapshot description, and this one is not',
     )
   }
   if (record.timestamp !== description.offset) {
     throw new Refused(
       'INVALID_RECORD',
-      'the timestamp of a description is the offset that the snapshot covers',
+      'the timestamp of a snapshot description must be the offset that the snapshot covers',
     )
   }
   return { ...description, uploadId: String(record.key) }

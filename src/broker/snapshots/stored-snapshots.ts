@@ -77,7 +77,7 @@ export async function* checkedChunks(
   if (checksum !== upload.checksum) {
     throw new Refused(
       'INVALID_RECORD',
-      'the chunks of the snapshot do not have the checksum that is described',
+      'the chunks of the snapshot do not match the checksum in its description',
     )
   }
 }

@@ -77,42 +77,42 @@ export class DataFolder {
     const lock = disk.lock(`${path}/lock`)
     if (lock === null) {
       throw new DataFolderRefused(
-        `the data folder ${path} is in use by another broker process: stop that one, or choose another ` +
-          'folder with --data-dir',
+        `the data directory ${path} is in use by another broker process: stop that one, or choose a different ` +
+          'directory with --data-dir',
       )
     }
     try {
       const found = readIdentity(disk, path)
       if (found !== null && found.nodeId !== nodeId) {
         throw new DataFolderRefused(
-          `the data folder ${path} belongs to node ${found.nodeId}, and this broker was started as node ${nodeId}`,
+          `the data directory ${path} belongs to node ${found.nodeId}, and this broker was started as node ${nodeId}`,
         )
       }
       const isAlone =
         found !== null && found.clusterId !== '' && found.voters.length + found.seeds.length === 0
       if (isAlone && join.length > 0) {
         throw new DataFolderRefused(
-          `the data folder ${path} holds a cluster of its own, and cannot join another: omit --join, or start with an empty folder`,
+          `the data directory ${path} holds a cluster of its own, and cannot join another: omit --join, or start with an empty directory`,
         )
       }
       if (isAlone && voters.some(({ id }) => id !== nodeId)) {
         throw new DataFolderRefused(
-          `the data folder ${path} was begun by a broker on its own, and --voters names others: let those join this one ` +
-            `(--voters with this broker alone, everywhere), or start with an empty folder`,
+          `the data directory ${path} was created by a standalone broker, but --voters names other brokers: let them join this one ` +
+            `(name only this broker in --voters on all of them), or start with an empty directory`,
         )
       }
       const inventory = new Inventory(disk, path)
       const hasPartitions = disk.list(`${path}/partitions`).length > 0
       if (found === null && !hasPartitions && !inventory.isEmpty) {
         throw new DataFolderRefused(
-          `the data folder ${path} has lost identity.json and all of partitions/, which its inventory lists: ` +
-            'restore the whole folder from a backup, or move it away and start with a new one',
+          `the data directory ${path} has lost identity.json and all of partitions/, which its inventory lists: ` +
+            'restore the whole directory from a backup, or move it away and start with a new one',
         )
       }
       if (found === null && hasPartitions) {
         throw new DataFolderRefused(
-          `the data folder ${path} holds partitions but no identity.json: restore that file from any backup of ` +
-            'this folder, or write it again (see "Missing files" in docs/recovery.md)',
+          `the data directory ${path} holds partitions but no identity.json: restore that file from any backup of ` +
+            'this directory, or write it again (see "Missing files" in docs/recovery.md)',
         )
       }
       let identity = found ?? newIdentity(nodeId, freshUuid(), voters)
@@ -141,7 +141,7 @@ export class DataFolder {
     if (this.#identity.clusterId === clusterId) return
     if (this.#identity.clusterId !== '') {
       throw new DataFolderRefused(
-        `the data folder ${this.path} belongs to cluster ${this.#identity.clusterId}, not to ${clusterId}`,
+        `the data directory ${this.path} belongs to cluster ${this.#identity.clusterId}, not to ${clusterId}`,
       )
     }
     await this.#changeIdentity({ ...this.#identity, clusterId })

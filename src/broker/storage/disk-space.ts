@@ -111,7 +111,7 @@ export class DiskSpace implements SharedRoom {
     return new Refused(
       'KAFKA_STORAGE_ERROR',
       `the disk of this broker is full: less than ${this.#freeBytesMin} bytes are free; ` +
-        'records are taken again when there is room',
+        'records are accepted again when there is enough disk space',
     )
   }
 
@@ -128,7 +128,7 @@ export class DiskSpace implements SharedRoom {
       onEvent({
         level: 'info',
         event: 'disk.room',
-        message: `there is room below ${path} again: producers are served`,
+        message: `there is enough disk space at ${path} again: records are accepted`,
       })
     }
     if (aboveReserve >= 0) listener.diskHasRoom()
@@ -143,8 +143,8 @@ export class DiskSpace implements SharedRoom {
       level: 'error',
       event: 'disk.low',
       message:
-        `producers are refused, because only ${this.#freeBytes} bytes are free below ${path} and ` +
-        `${this.#freeBytesMin} must be (lograft.disk.free.bytes.min): make room, or shorten the ` +
+        `records are rejected, because only ${this.#freeBytes} bytes are free at ${path} and ` +
+        `${this.#freeBytesMin} are required (lograft.disk.free.bytes.min): free disk space, or shorten the ` +
         'retention of topics',
       freeBytes: this.#freeBytes,
     })
@@ -165,8 +165,8 @@ export class DiskSpace implements SharedRoom {
           level: 'error',
           event: 'disk.unknown',
           message:
-            `the free space below ${path} cannot be read (${error.message}); ` +
-            `the broker counts on with the last known ${this.#freeBytes} bytes: check the disk`,
+            `the free space at ${path} cannot be read (${error.message}); ` +
+            `the broker continues with the last known ${this.#freeBytes} bytes: check the disk`,
         })
       }
       this.#isUnknown = true

@@ -9,7 +9,7 @@ export const recoveryPlanName = 'recovery.json'
 export function checkStartable(disk: Disk, folder: string): void {
   if (disk.stat(`${folder}/${recoveryPlanName}`) !== null) {
     throw new DataFolderRefused(
-      `the recovery of ${folder} was interrupted: run \`lograft cluster recover\` for this folder again`,
+      `the recovery of ${folder} was interrupted: run \`lograft cluster recover\` for this directory again`,
     )
   }
   if (disk.stat(`${folder}/${fencedName}`) !== null) throw fenced(folder)
@@ -24,7 +24,7 @@ export async function fenceFolder(disk: Disk, folder: string): Promise<DataFolde
 
 function fenced(folder: string): DataFolderRefused {
   return new DataFolderRefused(
-    `the cluster was recovered without this broker, so ${folder} is fenced. It may hold records that the recovery gave ` +
-      'up, which `lograft log dump --records` prints. To rejoin, move the folder away and start with an empty one',
+    `the cluster was recovered without this broker, so ${folder} is fenced. It may hold records that the recovery ` +
+      'discarded, which `lograft log dump --records` prints. To rejoin, move the directory away and start with an empty one',
   )
 }

@@ -69,7 +69,7 @@ export function readIdentity(disk: Disk, folder: string): FolderIdentity | null 
   const text = room.toString('utf8', 0, file.read(room, 0))
   file.close()
   const fields = fieldsOf(text)
-  if (fields === null) throw damaged(path, 'it is no JSON object')
+  if (fields === null) throw damaged(path, 'it is not a JSON object')
   const { version, nodeId, diskId, clusterId, featureLevel = unrecordedLevel } = fields
   if (typeof version !== 'number') throw damaged(path, "its 'version' is missing")
   if (typeof featureLevel !== 'number' || !Number.isSafeInteger(featureLevel) || featureLevel < 1)
@@ -82,9 +82,9 @@ export function readIdentity(disk: Disk, folder: string): FolderIdentity | null 
   }
   if (version !== versionAt(featureLevel))
     throw damaged(path, "its 'version' does not match its 'featureLevel'")
-  if (!Number.isSafeInteger(nodeId)) throw damaged(path, "its 'nodeId' is no number")
+  if (!Number.isSafeInteger(nodeId)) throw damaged(path, "its 'nodeId' is not a number")
   if (typeof diskId !== 'string' || !putUuid(Buffer.alloc(16), 0, diskId))
-    throw damaged(path, "its 'diskId' is no uuid")
+    throw damaged(path, "its 'diskId' is not a UUID")
   if (typeof clusterId !== 'string') throw damaged(path, "its 'clusterId' is missing")
   const { diskEpoch = 0, recoveries = 0, recoveryId = '' } = fields
   if (!isCount(diskEpoch)) throw damaged(path, "its 'diskEpoch' is not an integer")
@@ -114,7 +114,7 @@ const isCount = (field: unknown): field is number =>
 
 function votersIn(field: unknown, path: string): Voter[] {
   if (field === undefined) return []
-  if (!Array.isArray(field)) throw damaged(path, "its 'voters' are no list")
+  if (!Array.isArray(field)) throw damaged(path, "its 'voters' are not a list")
   return field.map((voter: unknown) => {
     const { id, host, port, diskId }: { [name: string]: unknown } =
       typeof voter === 'object' && voter !== null ? { ...voter } : {}
@@ -165,7 +165,7 @@ function fieldsOf(text: string): { readonly [name: string]: unknown } | null {
 
 function damaged(path: string, what: string): DataFolderRefused {
   return new DataFolderRefused(
-    `${path} is damaged: ${what}. Restore it from a backup, or move the whole folder away and start with a ` +
+    `${path} is damaged: ${what}. Restore it from a backup, or move the whole directory away and start with a ` +
       'new one',
   )
 }

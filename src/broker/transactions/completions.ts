@@ -165,8 +165,8 @@ export class Completions {
       level: 'warn',
       event: 'transaction.incomplete',
       message:
-        `the transaction of '${transactionalId}' has ended, but ${partition}${others} cannot take its marker: ` +
-        'read_committed consumers wait there, and the producer cannot go on; see why the partition has no leader',
+        `the transaction of '${transactionalId}' has ended, but ${partition}${others} cannot accept its marker: ` +
+        'read_committed consumers wait there, and the producer cannot continue; find out why the partition has no leader',
       transactionalId,
       partition,
     })

@@ -80,7 +80,7 @@ export class TransactionCoordinators {
       if (!(error instanceof Refused)) throw error
       throw new Refused(
         'COORDINATOR_NOT_AVAILABLE',
-        `the topic of the transactions cannot be created: ${error.message}`,
+        `__transaction_state cannot be created: ${error.message}`,
       )
     }
   }
@@ -89,7 +89,7 @@ export class TransactionCoordinators {
   partitionOf(transactionalId: string): number {
     const { executors } = this.#options.topic
     if (executors.length > 0) return groupPartition(transactionalId, executors.length)
-    throw new Refused('COORDINATOR_NOT_AVAILABLE', 'the topic of the transactions does not exist yet')
+    throw new Refused('COORDINATOR_NOT_AVAILABLE', '__transaction_state does not exist yet')
   }
 
   /** @throws Refused as `partitionOf`; NOT_COORDINATOR when the partition is not open here */
@@ -99,7 +99,7 @@ export class TransactionCoordinators {
     if (executor !== undefined) return executor
     throw new Refused(
       'NOT_COORDINATOR',
-      `transactional id '${transactionalId}' belongs to partition ${index} of the transactions' topic, which is ` +
+      `transactional id '${transactionalId}' belongs to partition ${index} of __transaction_state, which is ` +
         'offline here or on other nodes',
     )
   }

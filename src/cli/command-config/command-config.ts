@@ -100,7 +100,7 @@ function unusedWarnings(unused: readonly string[], protocol: string): string[] {
       ? [`these settings have no effect on lograft's commands: ${others.join(', ')}`]
       : []),
     ...(strays > 0
-      ? [`lines that are no settings are ignored (${strays}); a continued line must end with a backslash`]
+      ? [`lines that are not settings are ignored (${strays}); a continued line must end with a backslash`]
       : []),
   ]
 }

@@ -28,7 +28,10 @@ export function registrySettingsOf(properties: ClientProperties, disk: Disk): Re
     if (userInfo !== '' && username === undefined)
       throw invalidSetting('basic.auth.user.info', 'must be USER:PASSWORD')
     if (userInfo !== '' && token !== '')
-      throw invalidSetting('basic.auth.user.info', "and 'bearer.auth.token' exclude each other: remove one")
+      throw invalidSetting(
+        'basic.auth.user.info',
+        "and 'bearer.auth.token' are mutually exclusive: remove one",
+      )
     const tls = own.unused().some((name) => name.startsWith('ssl.')) ? tlsOptionsOf(own, disk) : undefined
     return {
       ...(url !== '' && { url }),

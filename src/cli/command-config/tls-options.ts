@@ -82,6 +82,7 @@ function readPem(disk: Disk, path: string, setting: string): string {
     .filter((name) => /\.(pem|crt|\d+)$/.test(name))
     .map((name) => join(path, name))
     .filter((file) => stat(file)?.isFile())
-  if (files.length === 0) throw invalidSetting(setting, `names the folder ${path}, which has no certificates`)
+  if (files.length === 0)
+    throw invalidSetting(setting, `names the directory ${path}, which has no certificates`)
   return files.map((file) => readTextFile(disk, file, setting)).join('\n')
 }

@@ -134,15 +134,15 @@ function nextSteps({ survivors, lostBrokers }: RecoveryPlan, local: readonly Sto
     .map(({ nodeId }) => nodeId)
     .filter((id) => local.every(({ nodeId }) => nodeId !== id))
   return [
-    `Recovered ${count(local.length, 'data folder')}.`,
+    `Recovered ${count(local.length, 'data directory')}.`,
     ...(others.length > 0
       ? [`Run this command with the same files and options for ${brokersNamed(others)}.`]
       : []),
     'Start the survivors as usual.',
     ...(lostBrokers.length > 0
       ? [
-          `Then start ${brokersNamed(lostBrokers)} with empty data folders, or add other brokers and decommission the lost ones.`,
-          'A broker that --voters names as the only controller needs --join instead, or it founds a new cluster.',
+          `Then start ${brokersNamed(lostBrokers)} with empty data directories, or add other brokers and decommission the lost ones.`,
+          'A broker that --voters names as the only controller needs --join instead, or it creates a new cluster.',
           'Until then, topics with min.insync.replicas above 1 may reject writes with acks=all.',
         ]
       : []),

@@ -60,7 +60,7 @@ async function planTransfer(admin: Admin, topic: string, index: number, to: numb
   }
   if (from < 0 && !inSync.includes(to)) {
     throw new CommandError(
-      `${name} has no leader, and electing one takes a majority of its replicas (${replicas.join(', ')}). ` +
+      `${name} has no leader, and electing one requires a majority of its replicas (${replicas.join(', ')}). ` +
         'Start those that are down, and look for partition.offline and partition.quarantined in the events of the others',
     )
   }

@@ -64,7 +64,7 @@ function checkGroupProtocol({ group, groupProtocol, exitAtEnd, isolation }: Cons
   if (groupProtocol !== 'share') return
   if (exitAtEnd === true)
     throw new UsageError(
-      '--exit-at-end cannot be used with a share group, whose records may come again: use --count',
+      '--exit-at-end cannot be used with a share group, whose records may be redelivered: use --count',
     )
   if (isolation === 'read_committed')
     throw new UsageError(

@@ -58,7 +58,7 @@ async function selectLogs(
   const { topics } = await broker.clusterState().catch((error: unknown) => {
     if (!(error instanceof Faulted) || error.door !== 'bytes') throw error
     throw new CommandError(
-      `the cluster's own log cannot be repaired this way (see docs/recovery.md): ${error.description}`,
+      `the metadata log cannot be repaired this way (see docs/recovery.md): ${error.description}`,
     )
   })
   const logs = [...topics.all()]

@@ -23,7 +23,7 @@ function existingSegments(disk: NodeDisk, path: string): readonly SegmentFile[] 
   const segments = segmentFiles(disk, path)
   if (segments.length > 0) return segments
   throw new CommandError(
-    `${path} has no log segments: name a data folder, the folder of a partition in it, or a .log file`,
+    `${path} has no log segments: name a data directory, the directory of a partition in it, or a .log file`,
   )
 }
 
@@ -118,7 +118,7 @@ export async function runLogVerify(path: string, flags: { json?: boolean }): Pro
     )
   }
   if (findings.some(({ kind }) => kind !== 'torn')) {
-    throw new CommandError('the log is damaged: copy the folder before you try to repair anything')
+    throw new CommandError('the log is damaged: copy the directory before you try to repair anything')
   }
 }
 

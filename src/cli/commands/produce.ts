@@ -72,7 +72,7 @@ class DeliveryReport {
 
 const reminderMs = 1_000
 const stillSending =
-  'lograft: interrupted, and waiting until the brokers have stored what was read; a second signal ends that'
+  'lograft: interrupted, and waiting until the brokers have stored what was read; a second signal exits immediately'
 
 export async function runProduce(topic: string, flags: ProduceFlags): Promise<void> {
   checkFlags(flags)

@@ -77,7 +77,7 @@ function requiredEntity(flags: QuotaFlags): QuotaEntity {
   const entity = entityOf(flags)
   if (Object.values(entity).some((name) => name !== undefined)) return entity
   throw new UsageError(
-    'say whose quota it is: --user, --client-id, --ip, or one of their --default-... flags',
+    'name the entity of the quota: --user, --client-id, --ip, or one of their --default-... flags',
   )
 }
 

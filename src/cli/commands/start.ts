@@ -53,7 +53,7 @@ export async function runStart(flags: StartFlags, version: string): Promise<void
   await Promise.race([stopped, broker.retired])
   const deadline = setTimeout(() => {
     printMessage(
-      `lograft: ended because the shutdown took longer than ${stopWithinMs / 1000} s; the next start recovers the data`,
+      `lograft: exited because the shutdown took longer than ${stopWithinMs / 1000} s; the next start recovers the data`,
     )
     process.exit(exitCodes.failed)
   }, stopWithinMs - 500)
@@ -121,7 +121,7 @@ function describeStartError(error: unknown, options: BrokerOptions): string {
         : `no permission to use --data-dir ${dataDir}: ${messageOf(error)}`
     case 'ENOTDIR':
     case 'EEXIST':
-      return `--data-dir ${dataDir} is not a folder: ${messageOf(error)}`
+      return `--data-dir ${dataDir} is not a directory: ${messageOf(error)}`
     default:
       return isBug(error) ? `internal error: ${(error as Error).stack ?? messageOf(error)}` : messageOf(error)
   }

@@ -28,7 +28,7 @@ export function runTransactionDescribe(transactionalId: string, flags: ClientFla
     const since = startedMs < 0 ? '' : ` since ${new Date(startedMs).toISOString()}`
     await print(
       `transactional id ${transactionalId}  ${state}${since}, coordinator ${coordinator}\n` +
-        `  producer ${producerId}, epoch ${producerEpoch}, time-out ${timeoutMs} ms\n` +
+        `  producer ${producerId}, epoch ${producerEpoch}, timeout ${timeoutMs} ms\n` +
         `  ${count(partitions.length, 'partition')} in the open transaction\n`,
     )
     if (partitions.length === 0) return

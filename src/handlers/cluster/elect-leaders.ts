@@ -41,7 +41,7 @@ export const electLeadersHandler = handler(ElectLeaders, electLeadersAccess, asy
   const isForAll = topicPartitions === null
   const partitions = isForAll ? allPartitions(context) : requestedPartitions(topicPartitions)
   if (type !== preferred && type !== unclean) {
-    const unknown = new Refused('INVALID_REQUEST', `${type} is not a type of election`)
+    const unknown = new Refused('INVALID_REQUEST', `${type} is not an election type`)
     const rows = isForAll ? [] : partitions
     return response(
       unknown,
@@ -88,13 +88,13 @@ async function elect(
     if (leaderId >= 0) throw new Refused('ELECTION_NOT_NEEDED', `broker ${leaderId} leads the partition`)
     throw new Refused(
       'ELIGIBLE_LEADERS_NOT_AVAILABLE',
-      'too few replicas are alive to elect a leader: start the others again, since records are never given up',
+      'too few replicas are alive to elect a leader: start the others again, because unclean elections are not supported',
     )
   }
   if (leaderId === first)
     throw new Refused('ELECTION_NOT_NEEDED', `broker ${first}, the preferred leader, leads the partition`)
   if (timeoutMs <= 0)
-    throw new Refused('REQUEST_TIMED_OUT', 'the time of the request was used up by other partitions')
+    throw new Refused('REQUEST_TIMED_OUT', 'the request timed out while other partitions were processed')
   try {
     await broker.controller.transferLeadership(topic.id, index, first, timeoutMs)
     return noError

@@ -335,7 +335,7 @@ class ProduceRequest {
       for (const response of partitionResponses) {
         if (!response.isPending) continue
         response.isPending = false
-        this.#refuse(response, 'REQUEST_TIMED_OUT', 'not committed within the time-out, but it may still be')
+        this.#refuse(response, 'REQUEST_TIMED_OUT', 'not committed within the timeout, but it may still be')
       }
     }
   }

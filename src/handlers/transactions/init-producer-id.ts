@@ -25,7 +25,7 @@ export const initProducerIdHandler = handler(
       async () => {
         const isNew = producerId === -1 && producerEpoch === -1
         if (!isNew && (producerId < 0 || producerEpoch < 0)) {
-          throw new Refused('INVALID_REQUEST', 'a producer id comes with its epoch')
+          throw new Refused('INVALID_REQUEST', 'the producer id and epoch must be given together')
         }
         const { producerId: id, producerEpoch: epoch } = await broker.transactions.executeWithProducerId({
           type: 'initProducerId',

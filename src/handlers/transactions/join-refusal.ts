@@ -21,7 +21,7 @@ export function joinRefusal({ code, detail }: Refused, version: number): Refused
     default:
       return new Refused(
         'NOT_ENOUGH_REPLICAS',
-        `the coordinator of the transaction cannot answer yet (${code}): ${detail}`,
+        `the coordinator of the transaction cannot respond yet (${code}): ${detail}`,
       )
   }
 }

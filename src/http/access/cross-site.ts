@@ -26,7 +26,7 @@ export function refuseCrossSite({ method, headers }: FastifyRequest): void {
   // The browser's own verdict also holds behind a proxy that rewrites `Host`.
   const isOwn = headers['sec-fetch-site'] === 'same-origin'
   if (!isOwn && origin !== undefined && (!URL.canParse(origin) || new URL(origin).host !== host)) {
-    throw new HttpProblem(403, 'Foreign origin', 'a page of another site may not change anything here')
+    throw new HttpProblem(403, 'Foreign origin', 'cross-site requests may not change anything')
   }
   const hasBody = headers['content-length'] !== undefined || headers['transfer-encoding'] !== undefined
   if (

@@ -76,16 +76,13 @@ export const securityMetrics: Metrics = [
 ]
 
 export const storageMetrics: Metrics = [
-  histogram(
-    'lograft_disk_sync_duration_seconds',
-    [],
-    'Time until the disk has confirmed what was written to a file.',
-    ({ syncs }) => [[{}, syncs]],
-  ),
+  histogram('lograft_disk_sync_duration_seconds', [], 'Duration of syncs to disk.', ({ syncs }) => [
+    [{}, syncs],
+  ]),
   counter(
     'lograft_compaction_removed_bytes_total',
     [],
-    'Size of what compaction has removed.',
+    'Bytes that compaction has removed.',
     ({ status }) => status.compaction().bytesRemoved,
   ),
   counter(
@@ -115,7 +112,7 @@ export const storageMetrics: Metrics = [
 ]
 
 export const processMetrics: Metrics = [
-  gauge('lograft_controller', [], '1 on the broker that leads the cluster.', ({ status }) =>
+  gauge('lograft_controller', [], '1 on the active controller.', ({ status }) =>
     status.controllerId() === status.nodeId ? 1 : 0,
   ),
   counter(
@@ -158,7 +155,7 @@ export const processMetrics: Metrics = [
     const { user, system } = process.cpuUsage()
     return (user + system) / 1e6
   }),
-  gauge('process_start_time_seconds', [], 'Start of the process since 1970.', () =>
+  gauge('process_start_time_seconds', [], 'Start time of the process, in seconds since the Unix epoch.', () =>
     Math.round(performance.timeOrigin / 1000),
   ),
   gauge('process_open_fds', [], 'Open files and sockets. Only on Linux.', () => {

@@ -34,7 +34,7 @@ export const shareGroupMetrics: readonly Metric<HttpContext>[] = [
   counter(
     'lograft_share_archived_records_total',
     [],
-    'Records that were given up at the delivery limit.',
+    'Records that were archived at the delivery limit.',
     of('archivedRecords'),
   ),
   counter(

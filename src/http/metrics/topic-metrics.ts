@@ -57,8 +57,11 @@ const byTopic =
 export const topicMetrics: readonly Metric<Source>[] = [
   gauge('lograft_partitions', ['topic'], 'Replicas on this broker.', byTopic('partitions')),
   gauge('lograft_partitions_led', ['topic'], 'Partitions that this broker leads.', byTopic('led')),
-  gauge('lograft_partitions_offline', [], 'Replicas that their disk has taken offline.', ({ topics }) =>
-    [...topics.values()].reduce((sum, { offline }) => sum + offline, 0),
+  gauge(
+    'lograft_partitions_offline',
+    [],
+    'Replicas that are offline because of a disk error.',
+    ({ topics }) => [...topics.values()].reduce((sum, { offline }) => sum + offline, 0),
   ),
   gauge('lograft_log_bytes', ['topic'], 'Size of the logs on this broker.', byTopic('bytes')),
   counter(

@@ -106,7 +106,7 @@ async function readList(
     if (query.order === 'oldest' || isFromOffset) refuseGaps(name, gaps)
     if (records.length > 0 || !more) return { records, cursor: positions.cursor }
   }
-  const detail = `no record was found within ${listMs / 1000} s: ${name}/records/page reads on in steps`
+  const detail = `no record was found within ${listMs / 1000} s: ${name}/records/page continues the search page by page`
   throw new HttpProblem(503, 'Search too long', detail)
 }
 

@@ -26,7 +26,7 @@ export function schemaRequestOf(body: Body, normalize: boolean): SchemaRequest {
   const contract = { metadata: parseMetadata(body.metadata), ruleSet: parseRuleSet(body.ruleSet) }
   const isEmpty = schema.trim() === ''
   if (schema.length > schemaCharactersMax)
-    throw new RegistryError(42209, `The schema is too large: it may have ${schemaCharactersMax} characters`)
+    throw new RegistryError(42209, `The schema is too large: the limit is ${schemaCharactersMax} characters`)
   if (
     isEmpty &&
     (references.length > 0 || (contract.metadata ?? contract.ruleSet ?? body.version ?? null) === null)

@@ -41,7 +41,7 @@ export interface BatchSummary {
 /** The segment at `path`, or all segments in and below the folder at `path`. */
 export function segmentFiles(disk: Disk, path: string): SegmentFile[] {
   const stat = disk.stat(path)
-  if (stat === null) throw new Faulted('disk', `read ${path}: there is no such file or folder`)
+  if (stat === null) throw new Faulted('disk', `read ${path}: there is no such file or directory`)
   if (!stat.isFolder) {
     const cut = path.lastIndexOf('/')
     const folder = cut < 0 ? '.' : path.slice(0, cut)

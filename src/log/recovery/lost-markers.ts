@@ -78,7 +78,7 @@ export class LostMarkers {
         'bytes',
         `the loss cannot be accepted: ${offset - gap.from} transactions may have ended at the lost offsets ` +
           `${gap.from} to ${gap.to - 1}, which are too few for a marker each. Nothing was changed. Restore the ` +
-          `folder from a backup, or remove ${next.path} to give up its records as well`,
+          `directory from a backup, or remove ${next.path} to discard its records as well`,
       )
     }
     return markers

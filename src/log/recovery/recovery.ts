@@ -153,7 +153,7 @@ function repair(
     if (name === names.cleanName || name.endsWith(names.temporarySuffix)) disk.remove(`${folder}/${name}`)
   }
   const reportTornTail = (path: string, position: number, bytes: number, offset: number, problem: string) => {
-    const message = `${path}: cut ${bytes} torn bytes at ${position}${problem}`
+    const message = `${path}: truncated ${bytes} bytes of a partial write at position ${position}${problem}`
     onEvent({ level: 'warn', event: 'log.tail.cut', message, folder, file: path, position, bytes, offset })
   }
   const scanned: Segment[] = []

@@ -124,9 +124,7 @@ export class SegmentChecker {
     const { durableEnd, folder } = this.#options
     if (durableEnd !== null && end >= durableEnd.offset) return
     const bound =
-      durableEnd === null
-        ? 'how far it was durable is not known'
-        : `it was durable up to offset ${durableEnd.offset}`
+      durableEnd === null ? 'its durable end is unknown' : `it was durable up to offset ${durableEnd.offset}`
     throw damagedBelowBarrier(folder, `${problem} (offset ${end}; ${bound})`)
   }
 
@@ -264,17 +262,17 @@ export class SegmentChecker {
     // The epochs below the base are not known any more. A batch that reaches over the base is left from the
     // log before a reset.
     if (offset < base)
-      return next > base ? `a batch up to ${next} around the begin of the log at ${base}` : null
+      return next > base ? `a batch up to ${next} that spans the start of the log at ${base}` : null
     const epoch = batch.leaderEpoch(buffer, at)
     const expected = marks.epochAt(offset)
     if (epoch !== expected) return `epoch ${epoch} where the journal has ${expected}`
     const mark = marks.nextMarkOffset(offset)
-    return mark < next ? `a batch up to ${next} around a mark at ${mark}` : null
+    return mark < next ? `a batch up to ${next} that spans a mark at ${mark}` : null
   }
 
   #stat(baseOffset: number): { bytes: number; firstAppendMs: number; lastAppendMs: number } {
     const found = this.#options.disk.stat(this.#path(baseOffset))
-    if (found === null) throw damaged(this.#path(baseOffset), 0, 'the file is gone')
+    if (found === null) throw damaged(this.#path(baseOffset), 0, 'the file is missing')
     // The time of the first append is lost; that of the last one takes its place.
     return { bytes: found.size, firstAppendMs: found.modifiedMs, lastAppendMs: found.modifiedMs }
   }

@@ -87,7 +87,7 @@ function contextOf(disk: Disk, folder: string, findings: Finding[]): Context {
   const barrier = orFinding(names.barrierName, () => new Barrier({ disk, files, folder }))
   const durable = barrier?.exists === true ? barrier.durable : null
   if (journal !== null && journal.tornBytes > 0) {
-    const detail = `${journal.tornBytes} bytes behind the last whole mark`
+    const detail = `${journal.tornBytes} bytes after the last complete mark`
     findings.push({ kind: 'torn', path: `${folder}/${names.journalName}`, position: null, detail })
   }
   barrier?.close()

@@ -203,7 +203,8 @@ export class IndexFile {
       block >= this.#blocks ||
       entries.compare(this.#firstEntries, block * this.#width, (block + 1) * this.#width, 0, this.#width) ===
         0
-    if (!isFirstRight) throw new IndexDamaged(`${this.#file.path}: block ${block} begins with another entry`)
+    if (!isFirstRight)
+      throw new IndexDamaged(`${this.#file.path}: block ${block} begins with an unexpected entry`)
     return entries
   }
 

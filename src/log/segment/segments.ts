@@ -60,7 +60,7 @@ export class Segments implements SegmentStore {
 
   indexRebuilt({ baseOffset, file }: Segment, why: string): void {
     const { folder, onEvent } = this.#options
-    const message = `the index of ${file.path} did not fit and was built again: ${why}`
+    const message = `the index of ${file.path} did not match its segment and was rebuilt: ${why}`
     onEvent({ level: 'warn', event: 'log.index.rebuilt', message, folder, baseOffset, why })
   }
 

@@ -116,7 +116,7 @@ export class Producers implements ProducerStates {
     if (epoch < entry.producerEpoch) {
       return {
         refused: 'INVALID_PRODUCER_EPOCH',
-        detail: `producer ${producerId} comes with epoch ${epoch}, it is at ${entry.producerEpoch}`,
+        detail: `producer ${producerId} sent epoch ${epoch}, but its current epoch is ${entry.producerEpoch}`,
       }
     }
     if (entry.transactionStart >= 0 && !batch.isTransactional(bytes, 0)) {
@@ -127,7 +127,7 @@ export class Producers implements ProducerStates {
     }
     if (epoch > entry.producerEpoch) {
       if (first === 0) return 'append'
-      return outOfOrder(producerId, `epoch ${epoch} is new and begins with ${first}, not with 0`)
+      return outOfOrder(producerId, `epoch ${epoch} is new and begins with sequence ${first}, not with 0`)
     }
     // The usual case comes first: the batch that follows the last one cannot be a duplicate.
     const previous = entry.batches.at(-1)?.lastSequence ?? -1
@@ -135,7 +135,7 @@ export class Producers implements ProducerStates {
     const last = batch.lastSequence(bytes, 0)
     const same = entry.batches.find((one) => one.firstSequence === first && one.lastSequence === last)
     if (same !== undefined) return same
-    return outOfOrder(producerId, `${first} comes after ${previous}`)
+    return outOfOrder(producerId, `sequence ${first} does not follow ${previous}`)
   }
 
   checkMarker(
@@ -147,7 +147,7 @@ export class Producers implements ProducerStates {
     if (coordinatorEpoch < entry.coordinatorEpoch) {
       return {
         refused: 'TRANSACTION_COORDINATOR_FENCED',
-        detail: `coordinator epoch ${coordinatorEpoch} for producer ${producerId}, it is at ${entry.coordinatorEpoch}`,
+        detail: `coordinator epoch ${coordinatorEpoch} for producer ${producerId}, but the current one is ${entry.coordinatorEpoch}`,
       }
     }
     const isBumped = transactionVersion >= bumpedMarkerSince
@@ -157,7 +157,7 @@ export class Producers implements ProducerStates {
     if (isBumped ? producerEpoch > entry.producerEpoch : producerEpoch >= entry.producerEpoch) return 'append'
     return {
       refused: 'INVALID_PRODUCER_EPOCH',
-      detail: `a marker of producer ${producerId} comes with epoch ${producerEpoch}, it is at ${entry.producerEpoch}`,
+      detail: `a marker of producer ${producerId} has epoch ${producerEpoch}, but the current epoch is ${entry.producerEpoch}`,
     }
   }
 

@@ -19,7 +19,7 @@ export function registerBroker(state: Readonly<ClusterState>, command: Command<'
   const known = state.brokers.get(id)
   if (known !== undefined && isOutdated(known, broker)) {
     const disk = `${known.diskId}, epoch ${known.diskEpoch ?? 0}`
-    const problem = `broker ${id} is registered with another disk (${disk}), or with newer data`
+    const problem = `broker ${id} is registered with a different disk (${disk}), or with newer data`
     if (isEnabled(state, 'diskReplacement')) throw new Refused('STALE_BROKER_EPOCH', problem)
     throw new Refused(
       'DUPLICATE_BROKER_REGISTRATION',
@@ -29,7 +29,7 @@ export function registerBroker(state: Readonly<ClusterState>, command: Command<'
   if (state.retired.has(id)) {
     throw new Refused(
       'DUPLICATE_BROKER_REGISTRATION',
-      `broker ${id} was removed from this cluster: start it with an empty data folder and an id that was never used`,
+      `broker ${id} was removed from this cluster: start it with an empty data directory and an id that was never used`,
     )
   }
   if (maxLevel < state.finalizedLevel) {

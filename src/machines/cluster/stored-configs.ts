@@ -31,9 +31,9 @@ export function storedBrokerConfig(state: Readonly<ClusterState>, name: string, 
   if (parseScopedName(name) !== null) {
     const dynamic =
       'only the location and type of a keystore or truststore can be changed, with the listener in lower case'
-    throw new Refused('INVALID_REQUEST', `setting '${name}' is read at start only: ${dynamic}`)
+    throw new Refused('INVALID_REQUEST', `setting '${name}' is read only at startup: ${dynamic}`)
   }
-  if (!isSettingName(name)) throw invalidSetting(name, 'is not a setting of brokers')
+  if (!isSettingName(name)) throw invalidSetting(name, 'is not a broker setting')
   checkDynamic(name)
   const row: Row<unknown> = table[name]
   checkForBroker(name, row, parse(name, row, value))
@@ -48,7 +48,7 @@ export function checkDynamic(name: SettingName): void {
   if (table[name].scope === 'dynamic') return
   throw new Refused(
     'INVALID_REQUEST',
-    `setting '${name}' is read at start only: set it in the broker's own configuration`,
+    `setting '${name}' is read only at startup: set it in the broker's own configuration`,
   )
 }
 

@@ -14,7 +14,7 @@ export function topicNameFault(name: string): string | null {
   if (name === '.' || name === '..') return `a topic name must not be '${name}'`
   if (name.length > topicNameLengthMax)
     return `a topic name has at most ${topicNameLengthMax} characters, not ${name.length}`
-  if (!legal.test(name)) return `a topic name holds letters, digits, '.', '_' and '-' only`
+  if (!legal.test(name)) return `a topic name may contain only letters, digits, '.', '_' and '-'`
   return null
 }
 
@@ -29,7 +29,7 @@ export function checkNewTopicName(state: Readonly<ClusterState>, name: string): 
   if (alike !== undefined && alike.name !== name) {
     throw new Refused(
       'INVALID_TOPIC_EXCEPTION',
-      `'${name}' collides with the existing topic '${alike.name}': in the names of metrics both are one`,
+      `'${name}' collides with the existing topic '${alike.name}': metric names treat '.' and '_' as the same character`,
     )
   }
 }

@@ -60,11 +60,11 @@ function placementsOf(state: Readonly<ClusterState>, command: Command<'createTop
   const count = command.partitions ?? 0
   const replicationFactor = command.replicationFactor ?? 0
   if (!(count >= 1))
-    throw new Refused('INVALID_PARTITIONS', `a topic has at least one partition, not ${count}`)
+    throw new Refused('INVALID_PARTITIONS', `a topic needs at least one partition, not ${count}`)
   if (!(replicationFactor >= 1)) {
     throw new Refused(
       'INVALID_REPLICATION_FACTOR',
-      `a topic has at least one replica, not ${replicationFactor}`,
+      `a topic needs at least one replica, not ${replicationFactor}`,
     )
   }
   checkPartitionsMax(state, count, command.partitionsMax)
@@ -102,7 +102,7 @@ export function createPartitions(
   if (command.count <= existing) {
     throw new Refused(
       'INVALID_PARTITIONS',
-      `topic '${topic.name}' has ${existing} partition${existing === 1 ? '' : 's'} already; ${command.count} would not be more`,
+      `topic '${topic.name}' has ${existing} partition${existing === 1 ? '' : 's'} already; ${command.count} would not be an increase`,
     )
   }
   const added = command.count - existing

@@ -20,7 +20,7 @@ export function heartbeat(
   }
   const volatile = [renewal(group, member, now)]
   if (group.phase === 'PreparingRebalance') {
-    const detail = `group '${group.id}' rebalances: join again`
+    const detail = `group '${group.id}' is rebalancing: join again`
     return { changes: [], volatile, replies: [{ to: token, refused: 'REBALANCE_IN_PROGRESS', detail }] }
   }
   return { changes: [], volatile, replies: [{ to: token, reply: null }] }

@@ -66,7 +66,7 @@ function checkSession({ sessionTimeoutMs }: JoinCommand, settings: GroupSettings
   if (sessionTimeoutMs >= min && sessionTimeoutMs <= max) return
   throw new Refused(
     'INVALID_SESSION_TIMEOUT',
-    `a session of ${sessionTimeoutMs} ms is not within ${min} to ${max} ms`,
+    `a session timeout of ${sessionTimeoutMs} ms is not within ${min} to ${max} ms`,
   )
 }
 

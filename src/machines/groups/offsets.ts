@@ -81,7 +81,7 @@ function checkCommit(group: Readonly<Group>, command: CommitOffsetsCommand): voi
   checkMember(group, command)
   // The member has joined the new generation and does not know yet whether the partition is still its own.
   if (group.phase === 'CompletingRebalance') {
-    throw new Refused('REBALANCE_IN_PROGRESS', `group '${group.id}' completes a rebalance`)
+    throw new Refused('REBALANCE_IN_PROGRESS', `group '${group.id}' is completing a rebalance`)
   }
 }
 

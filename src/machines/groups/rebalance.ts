@@ -35,7 +35,7 @@ export function openJoinPhase(draft: Draft): void {
   if (group.phase === 'PreparingRebalance') return
   if (group.phase === 'CompletingRebalance') {
     for (const member of group.members.values()) {
-      draft.refuseParked(member, 'REBALANCE_IN_PROGRESS', 'the group rebalances again')
+      draft.refuseParked(member, 'REBALANCE_IN_PROGRESS', 'the group is rebalancing again')
     }
   }
   group.unsynced.clear()

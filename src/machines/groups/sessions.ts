@@ -27,7 +27,7 @@ function expireSessions(draft: Draft): void {
     const member = group.members.get(id)
     if (member !== undefined && isExcusedFromHeartbeats(member)) continue
     // The client of a new member may still be waiting: the refusal makes it start over.
-    if (member !== undefined) draft.refuseParked(member, 'UNKNOWN_MEMBER_ID', 'the join has waited too long')
+    if (member !== undefined) draft.refuseParked(member, 'UNKNOWN_MEMBER_ID', 'the join has timed out')
     draft.remove(id)
   }
   if (group.members.size < sizeBefore) rebalanceOrComplete(draft)

@@ -28,7 +28,7 @@ function replace(draft: Draft, command: JoinCommand, before: Member): Member {
   const { assignment } = draft.refuseParked(
     before,
     'FENCED_INSTANCE_ID',
-    `instance '${before.instanceId}' has joined with another member id`,
+    `instance '${before.instanceId}' has joined with a different member id`,
   )
   const member: Member = {
     id: command.freshMemberId,

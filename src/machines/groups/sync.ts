@@ -51,11 +51,11 @@ function check(group: Readonly<Group>, { generation, protocolType, protocol }: S
   if (isOther(protocolType, group.protocolType) || isOther(protocol, group.protocol)) {
     throw new Refused(
       'INCONSISTENT_GROUP_PROTOCOL',
-      `group '${group.id}' speaks '${group.protocol}' of type '${group.protocolType}'`,
+      `group '${group.id}' uses the protocol '${group.protocol}' of type '${group.protocolType}'`,
     )
   }
   if (group.phase === 'PreparingRebalance') {
-    throw new Refused('REBALANCE_IN_PROGRESS', `group '${group.id}' rebalances again`)
+    throw new Refused('REBALANCE_IN_PROGRESS', `group '${group.id}' is rebalancing again`)
   }
 }
 

@@ -30,13 +30,13 @@ export function initProducerId(
   if (timeoutMs <= 0 || timeoutMs > settings.timeoutMaxMs) {
     throw new Refused(
       'INVALID_TRANSACTION_TIMEOUT',
-      `a transaction may take between 1 and ${settings.timeoutMaxMs} ms, not ${timeoutMs} ms`,
+      `the transaction timeout must be between 1 and ${settings.timeoutMaxMs} ms, not ${timeoutMs} ms`,
     )
   }
   const known = state.transactions.get(transactionalId)
   if (known !== undefined && current !== null) checkContinues(known, current)
   if (known !== undefined && isPrepared(known)) {
-    throw new Refused('CONCURRENT_TRANSACTIONS', 'the markers of the transaction before are being written')
+    throw new Refused('CONCURRENT_TRANSACTIONS', 'the markers of the previous transaction are being written')
   }
   if (known?.phase === 'Ongoing') {
     // The client asks again until the abort is complete, and gets its epoch then.
@@ -45,7 +45,11 @@ export function initProducerId(
       changes: [{ type: 'transactionStored', transactionalId, transaction }],
       volatile: [{ type: 'deadlineSet', transactionalId, deadlineMs: null }],
       replies: [
-        { to: token, refused: 'CONCURRENT_TRANSACTIONS', detail: 'the transaction before is being aborted' },
+        {
+          to: token,
+          refused: 'CONCURRENT_TRANSACTIONS',
+          detail: 'the previous transaction is being aborted',
+        },
       ],
     }
   }

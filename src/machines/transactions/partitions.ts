@@ -47,7 +47,7 @@ export function verifyPartitions(
 
 function checkNotPrepared(transaction: Transaction): void {
   if (!isPrepared(transaction)) return
-  throw new Refused('CONCURRENT_TRANSACTIONS', 'the markers of the transaction before are being written')
+  throw new Refused('CONCURRENT_TRANSACTIONS', 'the markers of the previous transaction are being written')
 }
 
 function isSubset(some: Partitions, all: Partitions): boolean {

@@ -198,7 +198,9 @@ class Comparison {
         return at(
           "is new, but the other schema already allows it with any value, because its 'additionalProperties' is not false",
         )
-      return now === false ? at('is gone, and no others are allowed') : below(`/properties/${name}`, inner)
+      return now === false
+        ? at('was removed, and no others are allowed')
+        : below(`/properties/${name}`, inner)
     })
   }
 
@@ -252,7 +254,7 @@ class Comparison {
         const known = new Set([lists.get(name)].flat())
         return json.every((other) => known.has(other))
           ? []
-          : [problem(`'${name}' needs more properties beside it`, path)]
+          : [problem(`'${name}' has new dependent properties`, path)]
       }
       if (!schemas.has(name)) return [problem(`'${name}' has a new condition`, path)]
       return below(path, this.#inner(reader, json, writer, schemas.get(name)))

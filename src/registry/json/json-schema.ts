@@ -76,7 +76,7 @@ function checkAgainstDialect(json: Json): void {
     : json
   if (validator.validateSchema(schema as never) === true) return
   const [error] = validator.errors ?? []
-  throw new Error(`it is no JSON Schema: '#${error?.instancePath}' ${error?.message}`)
+  throw new Error(`it is not a JSON Schema: '#${error?.instancePath}' ${error?.message}`)
 }
 
 /** In draft 4 `exclusiveMaximum: true` makes `maximum` exclusive; later drafts have a number there. */
@@ -142,7 +142,7 @@ function resolve(documents: JsonSchema['documents'], reference: string, from: st
     if (found !== undefined) return found
   }
   throw new Error(
-    `the reference '${reference}' leads nowhere: what is in other schemas must be in 'references'`,
+    `the reference '${reference}' cannot be resolved: other schemas must be listed in 'references'`,
   )
 }
 

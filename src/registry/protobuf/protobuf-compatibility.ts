@@ -55,7 +55,8 @@ class Comparison {
     for (const [name, definition] of this.#writer.own) {
       if (definition.message === null || isMapEntry(definition)) continue
       const successor = this.#reader.own.get(name)
-      if (successor === undefined || successor.message === null) problems.push(`the message ${name} is gone`)
+      if (successor === undefined || successor.message === null)
+        problems.push(`the message ${name} was removed`)
       else this.#add([successor, definition])
     }
     // A Map yields what is added during the loop, too.

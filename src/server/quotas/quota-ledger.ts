@@ -123,7 +123,7 @@ export class Account {
     events.reportLimited(entity, {
       level: 'info',
       event: 'quota.throttled',
-      message: `${entity} exceeds ${metrics.quota}=${this.#quota.value} and is slowed down; lograft quota set raises the limit`,
+      message: `${entity} exceeds ${metrics.quota}=${this.#quota.value} and is throttled; lograft quota set raises the limit`,
       quota: metrics.quota,
       entity,
     })

@@ -57,7 +57,7 @@ t.test('two empty disks found no cluster when the third controller refuses them'
     void cluster.start(1, 2)
     await cluster.pass(longMs)
     t.strictSame(serving(cluster), [3])
-    t.match(cluster.eventsOf(1, 'cluster.founding.refused'), [{ level: 'warn', message: /another disk/ }])
+    t.match(cluster.eventsOf(1, 'cluster.founding.refused'), [{ level: 'warn', message: /a different disk/ }])
 
     await cluster.stop(3)
     await cluster.pass(longMs)

@@ -42,7 +42,7 @@ t.test('retention.ms: segments are removed that were not written to for that tim
   t.strictSame(await node.offsets('orders'), [3, 4])
   t.match(
     node.events.find(({ event }) => event === 'retention.start.raised'),
-    { message: 'records [0, 2) of orders-0 are removed, because their retention is over' },
+    { message: 'records [0, 2) of orders-0 were deleted by retention' },
   )
 })
 

@@ -124,7 +124,7 @@ t.test('an unsupported setting is refused with an explanation, and nothing chang
     ['compression.type', 'brotli', /must be one of producer, uncompressed/],
     ['retention.ms', 'a week', /'retention.ms' must be a whole number, not 'a week'/],
     ['segment.bytes', '10', /'segment.bytes' must be at least 1024, not 10/],
-    ['retention.sm', '1', /'retention.sm' is not a setting of topics here/],
+    ['retention.sm', '1', /'retention.sm' is not a supported topic config/],
   ]
   for (const [name, value, sentence] of refused) {
     const { topics } = await node.ask(CreateTopics, {
@@ -150,7 +150,7 @@ t.test('an unsupported setting is refused with an explanation, and nothing chang
   })
   t.match(await node.alter({ broker: '1' }, { 'num.partitions': '3' }), {
     error: 'INVALID_REQUEST',
-    message: /read at start only/,
+    message: /read only at startup/,
   })
   t.strictSame(await node.topicNames(), ['orders'])
   await node.produce('orders', ['x'])

@@ -75,7 +75,7 @@ t.test('the file changes nothing in an intact replica, and is removed', (t) =>
     await cluster.start()
     t.equal(await cluster.produce('orders', ['b']), 9)
     t.notOk([...cluster.files(1).keys()].some((path) => path.startsWith('accept-loss')))
-    t.match(cluster.eventsOf(1, 'partition.loss.none'), [{ message: /nothing was given up/ }])
+    t.match(cluster.eventsOf(1, 'partition.loss.none'), [{ message: /nothing was discarded/ }])
   }),
 )
 
@@ -177,7 +177,7 @@ t.test('identity.json of a single broker can be written again from what the refu
   SimulatedCluster.run(one, async (cluster) => {
     const { records } = await writeOrders(cluster, [1])
     const refusal = await startWithIdentity(cluster, [])
-    const [, ...named] = /another disk \(([\da-f-]{36}), epoch (\d+)/.exec(String(refusal)) ?? []
+    const [, ...named] = /a different disk \(([\da-f-]{36}), epoch (\d+)/.exec(String(refusal)) ?? []
     t.equal(await startWithIdentity(cluster, [], named), null)
     t.strictSame(await cluster.consume('orders'), records)
   }),

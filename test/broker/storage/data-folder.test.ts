@@ -10,7 +10,7 @@ t.test('a data folder is used by one broker at a time', async (t) => {
   other.disk.mount = () => node.mount
   await t.rejects(other.start(), {
     name: 'DataFolderRefused',
-    message: /^the data folder \S+ is in use by another broker process: .*--data-dir/,
+    message: /^the data directory \S+ is in use by another broker process: .*--data-dir/,
   })
   await node.createTopic('orders')
   t.equal(await node.produce('orders', ['a']), 0, 'the first broker works on')
@@ -34,19 +34,19 @@ t.test('a data folder of another broker or cluster is refused and not changed', 
   await refused(/belongs to node 1, and this broker was started as node 2/)
   node.nodeId = 1
   const damages: [RegExp, (text: string) => string][] = [
-    [/is no JSON object.*Restore it/, () => ''],
-    [/is no JSON object/, (text) => text.slice(0, 20)],
-    [/is no JSON object/, () => 'null'],
+    [/is not a JSON object.*Restore it/, () => ''],
+    [/is not a JSON object/, (text) => text.slice(0, 20)],
+    [/is not a JSON object/, () => 'null'],
     [/'version' is missing/, () => '[]'],
     [/version 9.*upgrade this broker/, (text) => text.replace('"version": 2', '"version": 9')],
-    [/'nodeId' is no number/, (text) => text.replace('"nodeId": 1', '"nodeId": "1"')],
-    [/'diskId' is no uuid/, (text) => text.replace(/"diskId": "../, '"diskId": "xx')],
+    [/'nodeId' is not a number/, (text) => text.replace('"nodeId": 1', '"nodeId": "1"')],
+    [/'diskId' is not a UUID/, (text) => text.replace(/"diskId": "../, '"diskId": "xx')],
     [/'clusterId' is missing/, (text) => text.replace('clusterId', 'clusterID')],
     [
       /belongs to cluster .*, not to /,
       (text) => text.replace(/"clusterId": ".{8}/, '"clusterId": "00000000'),
     ],
-    [/registered with another disk/, (text) => text.replace(/"diskId": ".{8}/, '"diskId": "00000000')],
+    [/registered with a different disk/, (text) => text.replace(/"diskId": ".{8}/, '"diskId": "00000000')],
   ]
   for (const [message, damage] of damages) {
     node.disk.damage(identity, (bytes) => Buffer.from(damage(bytes.toString())))
@@ -63,7 +63,7 @@ t.test('a data folder of another broker or cluster is refused and not changed', 
   node.mount.rename(log, '/srv/aside')
   await t.rejects(node.start(), {
     name: 'DataFolderRefused',
-    message: /the cluster's own log is missing: restore/,
+    message: /the metadata log is missing: restore/,
   })
   node.mount.rename('/srv/aside', log)
 

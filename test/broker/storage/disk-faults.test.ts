@@ -305,7 +305,7 @@ t.test("a start with a damaged cluster's log is refused with an explanation", as
   })
   await t.rejects(node.start(), {
     name: 'DataFolderRefused',
-    message: /^the cluster's own log cannot be read.* restore .*00000000-0000-0000-0000-000000000001-0/,
+    message: /^the metadata log cannot be read.* restore .*00000000-0000-0000-0000-000000000001-0/,
   })
   t.strictSame(node.mount.list(`${dataDir}/partitions`).length, 6, 'no partition folder was moved aside')
   node.disk.damage(file, () => sound)

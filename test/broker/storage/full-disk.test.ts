@@ -90,7 +90,7 @@ t.test('all partitions that could not be opened on a full disk are opened when t
   t.match(await node.inTime(node.createTopic('orders', 38)), 'KAFKA_STORAGE_ERROR')
   t.match(
     node.events.find(({ event }) => event === 'partition.offline'),
-    { message: /opened again by itself/ },
+    { message: /reopened automatically/ },
   )
   node.mount.remove('/srv/other')
   await node.clock.advance(2000)

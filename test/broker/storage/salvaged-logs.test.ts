@@ -188,7 +188,9 @@ t.test('a single broker refuses to continue without records of the cluster log',
       await cluster.setFiles(1, new Map(files).set(segment, truncated))
       cluster.acceptLoss(1, clusterLog)
       const before = cluster.files(1)
-      await t.rejects(cluster.start(), { message: /cannot be accepted.* producer ids.* whole data folder/ })
+      await t.rejects(cluster.start(), {
+        message: /cannot be accepted.* producer ids.* whole data directory/,
+      })
       t.strictSame(cluster.files(1), before)
       await cluster.setFiles(1, files)
       await cluster.start()

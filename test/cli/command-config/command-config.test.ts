@@ -205,7 +205,7 @@ t.test('what cannot be honoured is refused, without quoting a secret', async (t)
 t.test('settings without effect are named, and stray lines are not quoted', async (t) => {
   t.strictSame(read('sasl.username=a', 'ssl.ca.location=x', 'open sesame').warnings, [
     'security.protocol is PLAINTEXT, so these settings have no effect: sasl.username, ssl.ca.location',
-    'lines that are no settings are ignored (1); a continued line must end with a backslash',
+    'lines that are not settings are ignored (1); a continued line must end with a backslash',
   ])
 })
 

@@ -21,5 +21,7 @@ t.test('address, credentials and TLS', async (t) => {
 t.test('an invalid setting fails only the commands that use a registry', async (t) => {
   t.throws(settingsOf('basic.auth.user.info=secret'), { message: /must be USER:PASSWORD/ })
   t.throws(settingsOf('basic.auth.credentials.source=URL'), { message: /must be USER_INFO/ })
-  t.throws(settingsOf('basic.auth.user.info=a:b', 'bearer.auth.token=t'), { message: /exclude each other/ })
+  t.throws(settingsOf('basic.auth.user.info=a:b', 'bearer.auth.token=t'), {
+    message: /are mutually exclusive/,
+  })
 })

@@ -278,7 +278,7 @@ t.test('decommission', async (t) => {
   // A partition with two replicas has no majority without one of them; one with three replicas has.
   await t.rejects(client.admin({ timeoutMs: 8_000 }).decommission(4), {
     code: 'LEADER_NOT_AVAILABLE',
-    message: /decommission of broker 4: the partitions that are left have no leader \(kept-0, kept-1\)/,
+    message: /decommission of broker 4: the remaining partitions have no leader \(kept-0, kept-1\)/,
   })
   t.match((await replicasOf('kept'))[2]?.includes(4), false, 'partitions with a leader have moved')
   await fourth.start()

@@ -25,7 +25,7 @@ t.test('dump and verify', async (t) => {
 
   for (const command of ['verify', 'dump']) {
     const empty = await lograft(['log', command, t.testdir()])
-    t.match([empty.code, empty.stderr], [1, /has no log segments: name a data folder/], command)
+    t.match([empty.code, empty.stderr], [1, /has no log segments: name a data directory/], command)
   }
 
   const intact = await lograft(['log', 'verify', folder, '--json'])
@@ -37,7 +37,7 @@ t.test('dump and verify', async (t) => {
   await file.close()
   const damaged = await lograft(['log', 'verify', folder])
   t.equal(damaged.code, 1)
-  t.match(damaged.stderr, /lograft: the log is damaged: copy the folder before you try to repair anything/)
+  t.match(damaged.stderr, /lograft: the log is damaged: copy the directory before you try to repair anything/)
 })
 
 t.test('dump and verify name malformed batches, and continue after them', async (t) => {

@@ -168,7 +168,7 @@ t.test('exits', async (t) => {
     await once(silent, 'connection')
     producing.kill('SIGINT')
     producing.stderr?.on('data', (chunk: Buffer) => {
-      if (chunk.includes('a second signal ends that')) producing.kill('SIGINT')
+      if (chunk.includes('a second signal exits immediately')) producing.kill('SIGINT')
     })
     t.match(await produced, { code: 130 })
     silent.close()

@@ -172,7 +172,7 @@ t.test('a current folder that was deleted is named as such', async (t) => {
   const words = ['-c', script, process.execPath, executable, 'start', '--port', '0']
   const { code, stderr } = await outcomeOf(spawn('sh', words, { cwd: await folderFor(t) }))
   t.equal(code, 2)
-  t.match(stderr, /the current folder was deleted/)
+  t.match(stderr, /the current directory was deleted/)
 })
 
 t.test('output for a terminal', async (t) => {
@@ -277,7 +277,7 @@ t.test('a broker that cannot start exits with 1 and names the reason', async (t)
   await writeFile(join(folder, 'file'), '')
   t.match(
     await sentence('--port', '0', '--data-dir', join(folder, 'file')),
-    /--data-dir .*file is not a folder/,
+    /--data-dir .*file is not a directory/,
   )
   const secret = `lograft.peer.secret.file=${join(folder, 'file', 'secret')}`
   t.match(
@@ -289,11 +289,11 @@ t.test('a broker that cannot start exits with 1 and names the reason', async (t)
   const { child, outcome } = await startBroker(t, ['--data-dir', data])
   t.match(
     await sentence('--port', '0', '--data-dir', data),
-    `the data folder ${data} is in use by another broker process`,
+    `the data directory ${data} is in use by another broker process`,
   )
   child.kill('SIGTERM')
   await outcome
-  t.match(await sentence('--port', '0', '--data-dir', data, '--node-id', '2'), /data folder .* node 1/)
+  t.match(await sentence('--port', '0', '--data-dir', data, '--node-id', '2'), /data directory .* node 1/)
 })
 
 t.test(

@@ -48,7 +48,7 @@ t.test('versions', async (t) => {
     t.type(error, UnsupportedVersion)
     t.match(
       error.message,
-      /serves no version of ListGroups that this client knows: it does not support this API/,
+      /supports no version of ListGroups that this client knows: it does not support this API/,
     )
 
     broker.on(ApiVersions, () => ({

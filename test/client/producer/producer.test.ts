@@ -116,7 +116,7 @@ t.test('limits', async (t) => {
     const sends = ['a', 'b', 'c'].map((value) =>
       producer.send({ topic: 'orders', value }).catch((e: unknown) => e),
     )
-    t.match(await sends[2], { code: 'BUFFER_EXHAUSTED', message: /2 records wait already/ })
+    t.match(await sends[2], { code: 'BUFFER_EXHAUSTED', message: /2 records are already waiting/ })
     t.match(await sends[0], { code: 'BUFFER_EXHAUSTED', retriable: true })
   })
 })

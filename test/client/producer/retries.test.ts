@@ -178,7 +178,7 @@ t.test('an error that is not retriable', async (t) => {
   )
   t.match(
     outcomes.map((outcome) => (outcome as PromiseRejectedResult).reason.message),
-    [/another record of its batch was refused/, /no key/, /another record/],
+    [/another record of its batch was rejected/, /no key/, /another record/],
     'each record its own reason (KIP-467)',
   )
 })

@@ -176,8 +176,8 @@ t.test('invalid SASL options are rejected without quoting a secret', async (t) =
   const cases: [unknown, RegExp][] = [
     ['alice:sesame', /must be an object with a mechanism/],
     [{ ...plain, mechanism: 'GSSAPI' }, /must be PLAIN, .* not 'GSSAPI'/],
-    [{ ...plain, password: undefined }, /sasl.password must be a string/],
-    [{ ...plain, password: 'sesame\0' }, /sasl.password must be a string/],
+    [{ ...plain, password: undefined }, /sasl.password must be a non-empty string/],
+    [{ ...plain, password: 'sesame\0' }, /sasl.password must be a non-empty string/],
     [{ mechanism: 'plain', user: 'alice' }, /did you mean 'username'/],
     [{ mechanism: 'OAUTHBEARER', token: 'Bearer sesame' }, /sasl.token must be/],
     [{ mechanism: 'OAUTHBEARER', token: 't', extensions: { auth: 'sesame' } }, /'auth' is not a valid name/],

@@ -15,7 +15,7 @@ t.test('invalid options are refused by name', async (t) => {
     [{ retryDelayMs: -1 }, /retryDelayMs must be/],
     [{ handlerTimeoutMs: Number.NaN }, /handlerTimeoutMs must be/],
     [{ deadLetter: 'dead' }, /deadLetter: expected an object with topic/],
-    [{ deadLetter: { topic: 'jobs' } }, /would circulate/],
+    [{ deadLetter: { topic: 'jobs' } }, /would be redelivered in a loop/],
     [{ deadLetter: { topic: 'dead', deliveriesMax: 0 } }, /deliveriesMax must be/],
     [{ isolation: 'read_committed' }, /set the group config share\.isolation\.level/],
   ]

@@ -68,10 +68,10 @@ t.test('an invalid snapshot is refused with a reason and changes nothing', async
   const { firstChunk: _, ...given } = valid
   const invalid: [what: string, description: unknown, message: RegExp, timestamp?: number][] = [
     ['truncated', { ...given, sizeBytes: 6 }, /have 5 bytes where 6 are described/],
-    ['damaged', { ...given, checksum: 7 }, /do not have the checksum/],
+    ['damaged', { ...given, checksum: 7 }, /do not match the checksum/],
     ['trimmed', valid, /first chunks of the snapshot were trimmed/],
-    ['no description', { offset: -1 }, /this is none/],
-    ['another timestamp', given, /timestamp of a description is the offset/, 9],
+    ['no description', { offset: -1 }, /this one is not/],
+    ['another timestamp', given, /timestamp of a snapshot description must be the offset/, 9],
   ]
   for (const [what, description, message, timestamp] of invalid) {
     await t.rejects(describe(description, timestamp), { code: 'INVALID_RECORD', message }, what)

@@ -5,38 +5,35 @@ import type { ManualClock } from '../../server/world.ts'
 import { idOf, startCluster } from '../cluster-fixture.ts'
 import { startGroups, versionsOf } from '../groups-fixture.ts'
 
-t.test(
-  'FindCoordinator creates the topic of the groups and names the leader, in every version',
-  async (t) => {
-    for (const version of versionsOf(FindCoordinator)) {
-      const groups = startGroups()
-      const found = async () => {
-        const response = await groups.ask(
-          FindCoordinator,
-          version,
-          (version < 4
-            ? { key: 'g', ...(version >= 1 ? { keyType: 0 } : {}) }
-            : { coordinatorKeys: ['g'], keyType: 0 }) as never,
-        )
-        return version < 4 ? response : response.coordinators[0]
-      }
-      t.match(await found(), { errorCode: 0, nodeId: 1, host: 'one.example', port: 9092 })
-      t.equal((await found())?.errorMessage, null)
-      t.equal(groups.led.length, 1)
-      groups.leader.leaderId = 2
-      t.match(
-        await found(),
-        { errorCode: 0, nodeId: 2, host: 'two.example', port: 9092 },
-        'the leader coordinates',
+t.test('FindCoordinator creates __consumer_offsets and names the leader, in every version', async (t) => {
+  for (const version of versionsOf(FindCoordinator)) {
+    const groups = startGroups()
+    const found = async () => {
+      const response = await groups.ask(
+        FindCoordinator,
+        version,
+        (version < 4
+          ? { key: 'g', ...(version >= 1 ? { keyType: 0 } : {}) }
+          : { coordinatorKeys: ['g'], keyType: 0 }) as never,
       )
-      for (const nobody of [-1, 3]) {
-        groups.leader.leaderId = nobody
-        t.match(await found(), { errorCode: errorCode('COORDINATOR_NOT_AVAILABLE'), nodeId: -1, port: -1 })
-      }
-      groups.leader.leaderId = 1
+      return version < 4 ? response : response.coordinators[0]
     }
-  },
-)
+    t.match(await found(), { errorCode: 0, nodeId: 1, host: 'one.example', port: 9092 })
+    t.equal((await found())?.errorMessage, null)
+    t.equal(groups.led.length, 1)
+    groups.leader.leaderId = 2
+    t.match(
+      await found(),
+      { errorCode: 0, nodeId: 2, host: 'two.example', port: 9092 },
+      'the leader coordinates',
+    )
+    for (const nobody of [-1, 3]) {
+      groups.leader.leaderId = nobody
+      t.match(await found(), { errorCode: errorCode('COORDINATOR_NOT_AVAILABLE'), nodeId: -1, port: -1 })
+    }
+    groups.leader.leaderId = 1
+  }
+})
 
 t.test('after a broker is lost, FindCoordinator waits for the election, but not for long', async (t) => {
   const name = '__consumer_offsets'

@@ -86,7 +86,7 @@ t.test('a pending offset is unstable for those who ask', async (t) => {
 })
 
 t.test(
-  'the marker of the transaction before may come while the commit waits for the coordinator',
+  'the marker of the previous transaction may come while the commit waits for the coordinator',
   async (t) => {
     const groups = startGroups()
     await stableMember(groups)

@@ -17,7 +17,15 @@ t.test('the truncation of a segment whose first batch is torn is reported', asyn
   t.equal(again.end, 0)
   t.match(
     bench.events.filter(({ event }) => event === 'log.tail.cut'),
-    [{ file: segmentPath(0), position: 0, bytes: 100, offset: 0, message: /cut 100 torn bytes at 0: short/ }],
+    [
+      {
+        file: segmentPath(0),
+        position: 0,
+        bytes: 100,
+        offset: 0,
+        message: /truncated 100 bytes of a partial write at position 0: short/,
+      },
+    ],
   )
 })
 

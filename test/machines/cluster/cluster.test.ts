@@ -234,7 +234,7 @@ t.test('settings of brokers: dynamic ones only', async (t) => {
   t.strictSame([...(state.brokerConfigs.get('') ?? [])], [['log.retention.ms', '1000']])
   t.match(ask(state, { ...alter, set: new Map([['num.partitions', '2']]) }), {
     refused: 'INVALID_REQUEST',
-    detail: /at start only/,
+    detail: /only at startup/,
   })
   t.match(ask(state, { ...alter, set: new Map([['no.such', '2']]) }), { refused: 'INVALID_CONFIG' })
 })

@@ -55,7 +55,7 @@ const changes: readonly [unknown, unknown, RegExp | null][] = [
   [properties({ a: string }), properties({}), null],
   [properties({ a: string }), properties({ a: string, b: string }), /'b' is new.*additionalProperties/],
   [properties({ a: string }, closed), properties({ a: string, b: string }, closed), null],
-  [properties({ a: string, b: string }, closed), properties({ a: string }, closed), /'b' is gone/],
+  [properties({ a: string, b: string }, closed), properties({ a: string }, closed), /'b' was removed/],
   [properties({ a: string }, closed), properties({ a: string }), null],
   [properties({ a: string }), properties({ a: string }, closed), /no longer allowed/],
   [properties({ a: string }), properties({ a: string }, { required: ['a'] }), /'a' has become required/],
@@ -103,7 +103,7 @@ const changes: readonly [unknown, unknown, RegExp | null][] = [
   [
     modern(properties({ a: string, b: number }, sealed)),
     modern(properties({ a: string }, sealed)),
-    /'b' is gone/,
+    /'b' was removed/,
   ],
   [modern(properties({ a: string })), modern(properties({ a: string }, sealed)), /no longer allowed/],
   [modern(properties({ a: string }, sealed)), modern(properties({ a: string }, closed)), null],
@@ -116,11 +116,11 @@ const changes: readonly [unknown, unknown, RegExp | null][] = [
   [properties({ a: string }, sealed), properties({ a: string, b: number }, sealed), /'b' is new/],
   [extending({ a: string }, {}), extending({ a: string, b: number }, {}), null],
   [extending({ a: string }, { b: number }), extending({ b: number }, { a: string }), null],
-  [extending({ a: string, b: number }, {}), extending({ a: string }, {}), /'b' is gone/],
+  [extending({ a: string, b: number }, {}), extending({ a: string }, {}), /'b' was removed/],
   [
     modern({ oneOf: [kind('a', { b: number }), kind('b')], ...sealed }),
     modern({ oneOf: [kind('a'), kind('b')], ...sealed }),
-    /'b' is gone/,
+    /'b' was removed/,
   ],
   [
     modern({ oneOf: [kind('a')], ...sealed }),
@@ -271,7 +271,7 @@ t.test('numbers stay as they were written', async (t) => {
 t.test('names and patterns of users do no harm', async (t) => {
   const inherited = properties({ constructor: string, toString: string }, closed)
   t.strictSame(compare(properties({}, closed), inherited), [])
-  t.match(compare(inherited, properties({}, closed)), [/'constructor' is gone/, /'toString' is gone/])
+  t.match(compare(inherited, properties({}, closed)), [/'constructor' was removed/, /'toString' was removed/])
   for (const pattern of ['^(a+)+$', '^(a|a)*$', '^(a|a){50}$']) {
     const slow = properties({}, { ...closed, patternProperties: { [pattern]: string } })
     t.throws(() => compare(properties({ [`${'a'.repeat(49)}!`]: string }, closed), slow), {
@@ -298,9 +298,9 @@ t.test('what is no schema is refused with its reason', async (t) => {
     ['{"type":"text"}', /'#\/type' must be/],
     ['{"type":', /JSON/],
     ['{"properties":[]}', /'#\/properties' must be object/],
-    ['{"$ref":"#/definitions/none"}', /'#\/definitions\/none' leads nowhere/],
-    ['{"properties":{"default":{"$ref":"#/none"}}}', /'#\/none' leads nowhere/],
-    ['{"$ref":"https://example.org/other.json"}', /must be in 'references'/],
+    ['{"$ref":"#/definitions/none"}', /'#\/definitions\/none' cannot be resolved/],
+    ['{"properties":{"default":{"$ref":"#/none"}}}', /'#\/none' cannot be resolved/],
+    ['{"$ref":"https://example.org/other.json"}', /must be listed in 'references'/],
     ['{"$schema":"https://json-schema.org/draft/2020-12/schema","prefixItems":{}}', /prefixItems/],
     [nested, /deeper than 200 levels/],
   ]

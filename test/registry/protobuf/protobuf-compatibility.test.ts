@@ -32,7 +32,7 @@ const changes: readonly [string, string, RegExp | null][] = [
   ['message N {} N a = 1;', 'message N {} string a = 1;', /from N to string/],
   ['message N { string x = 1; } N a = 1;', 'message N { int32 x = 1; } N a = 1;', /from string to int32/],
   ['message N {} N a = 1;', 'message M {} M a = 1; message N {}', /from N to M/],
-  ['message N {}', '', /the message Order.N is gone/],
+  ['message N {}', '', /the message Order.N was removed/],
   ['map<string, int32> a = 1;', 'map<string, int64> a = 1;', null],
   ['map<string, int32> a = 1;', 'map<string, string> a = 1;', /from int32 to string/],
   ['map<string, int32> a = 1;', 'string a = 1;', /no longer a map/],

@@ -186,7 +186,7 @@ export const multiStepBugs: readonly Bug[] = [
   },
   {
     name: 'a batch behind a refused one is reported as out of order',
-    caughtBy: /lacks batches that a producer has sent/,
+    caughtBy: /is missing batches that a producer has sent/,
     seed: 0,
     scenario: pipelinedBatches,
     edits: [edit('broker/partitions/appender', 'refusedSequences.refusalOfPipelined(sequence)', 'null')],
@@ -200,7 +200,7 @@ export const multiStepBugs: readonly Bug[] = [
   },
   {
     name: 'a duplicate batch is acknowledged before it is committed',
-    caughtBy: /lacks batches that a producer has sent|^(lost-write|unseen) /,
+    caughtBy: /is missing batches that a producer has sent|^(lost-write|unseen) /,
     seed: 3,
     scenario: (plan) => onePartition(threeBrokers(...attackLeaders('isolate'))(plan)),
     edits: [edit('broker/partitions/appender', 'endOffset: verdict.lastOffset + 1', 'endOffset: 0')],

@@ -142,7 +142,7 @@ export const singleBrokerBugs: readonly Bug[] = [
   },
   {
     name: 'a producer id is assigned twice',
-    caughtBy: /lacks batches that a producer has sent|^inconsistent-offsets /,
+    caughtBy: /is missing batches that a producer has sent|^inconsistent-offsets /,
     seed: 6,
     plant: method(ProducerIds.prototype, 'next', () => async () => 7),
   },

@@ -182,7 +182,7 @@ class Batches {
     if (id !== null && !refusedSchemaIds.includes(id)) return void this.#schemaIds.add(id)
     const message =
       id === null
-        ? 'the value names no schema, which the topic asks for; valueSubject or valueSchemaId serializes it'
+        ? 'the value names no schema, which the topic requires; valueSubject or valueSchemaId serializes it'
         : `the value has schema id ${id}, which is not registered for subject '${rules.partition}-value'`
     throw new RecordFault(message, { code: 'INVALID_RECORD', field: 'value' })
   }

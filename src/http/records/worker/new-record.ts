@@ -128,7 +128,7 @@ function encoded(json: unknown, encoding: Encoding, field: string, what: string)
     )
   }
   if (typeof json !== 'string')
-    throw invalid(field, `the ${what} must be a string or null; encoding=json takes any value`)
+    throw invalid(field, `the ${what} must be a string or null; encoding=json accepts any value`)
   if (encoding === 'text') {
     expectWellFormed(json, field, what)
     return Buffer.from(json)

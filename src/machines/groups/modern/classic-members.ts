@@ -97,7 +97,7 @@ export function classicHeartbeat(edit: Edit, command: HeartbeatCommand): GroupDe
   edit.replies.push({
     to: context.token,
     refused: 'REBALANCE_IN_PROGRESS',
-    detail: `group '${group.id}' rebalances: join again`,
+    detail: `group '${group.id}' is rebalancing: join again`,
   })
   return edit.decision
 }
