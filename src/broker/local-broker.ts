@@ -13,6 +13,7 @@ import type { Settings } from '../config/settings.ts'
 import type { LoopBudget } from '../io/loop-budget.ts'
 import type { World } from '../io/world.ts'
 import { FilePool } from '../log/files/file-pool.ts'
+import { WalFiles } from '../log/wal/wal-files.ts'
 import { type ClusterState, emptyClusterState } from '../machines/cluster/state.ts'
 import type { PeerNetwork } from '../peers/peer-network.ts'
 import { ReplicaHost } from '../replica/replica-host.ts'
@@ -138,7 +139,8 @@ export class LocalBroker implements Broker {
       const files = new FilePool({ disk, openMax: openFilesMax })
       const freeBytesMin = settings.get('lograft.disk.free.bytes.min')
       const space = new DiskSpace({ clock, disk, path: dataDir, freeBytesMin, onEvent })
-      const replicas = new LocalReplicas({ ...options, folder, host, files, space })
+      const walFiles = await WalFiles.open({ disk, files, dataDir })
+      const replicas = new LocalReplicas({ ...options, folder, host, files, walFiles, space })
       const partitions = new HostedPartitions({ ...options, clock, image, folder, replicas, space })
       const follower = new ImageFollower(image)
       await features.inheritFromLogs(disk, files)
@@ -372,6 +374,7 @@ export class LocalBroker implements Broker {
       await Promise.all([this.#topics.idle(), partitions.close(), this.logCleaner.stop()])
       await replicas.close('the metadata log', clusterLog.replica)
       await host.close()
+      await replicas.closeWal()
       // A call to a broker that does not respond ends when the network closes.
       await Promise.all([this.removalOffsets.stop(), this.membership.close()])
     } finally {

@@ -14,6 +14,10 @@ export const defaultKnobs = {
   syncsInFlightMax: 4,
   /** Larger writes to a log leave the event loop for the thread pool. */
   threadPoolWriteBytesMin: 524_288,
+  /** The size of one file of the write-ahead log, and so what a checkpoint syncs. */
+  walFileBytes: 67_108_864,
+  /** Larger writes bypass the write-ahead log; with 0 all do. */
+  walRecordBytesMax: 131_072,
   /** What one partition may hold uncommitted before it refuses records. */
   uncommittedBytesMax: 67_108_864,
   /** Batches that decompress to more than this are validated off the event loop. gzip takes about 1 ms for it. */

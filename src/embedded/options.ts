@@ -104,19 +104,20 @@ const quickElections = { 'lograft.heartbeat.ms': 50, 'lograft.election.timeout.m
 /** The settings of one broker process. @throws Refused INVALID_CONFIG */
 export function brokerSettings(options: ClusterOptions, knobs: Partial<Knobs> = {}): Settings {
   const given = options.settings ?? {}
+  // Preallocation and the write-ahead log make syncs cheaper, and a sync in memory costs nothing.
+  const isInMemory = options.dataDir === undefined && options.world?.disk === undefined
   const defaults = {
     'group.initial.rebalance.delay.ms': 0,
     // The two depend on each other.
     ...(Object.keys(quickElections).some((name) => name in given) ? {} : quickElections),
-    // Preallocation makes a sync cheaper, and a sync in memory costs nothing.
-    ...(options.dataDir === undefined &&
-      options.world?.disk === undefined && { 'lograft.preallocate.bytes.max': 0 }),
+    ...(isInMemory && { 'lograft.preallocate.bytes.max': 0 }),
   }
   const settings = new Settings({
     emptyFetchWaitMsMax: options.emptyFetchWaitMs ?? emptyFetchWaitMs,
     // A broker that is not there refuses a connection at once, so trying again costs little.
     peerBackoffMs: 2,
     peerBackoffMaxMs: 100,
+    ...(isInMemory && { walRecordBytesMax: 0 }),
     ...knobs,
   })
   for (const [name, value] of Object.entries(defaults)) settings.set(name, String(value), 'file')

@@ -1,14 +1,18 @@
 /**
  * Tracks which files of a log have unsynced changes, syncs them, and records in the barrier how far the log
- * is durable. The caller ensures that syncs do not overlap (see DiskQueue).
+ * is durable in them. The caller ensures that syncs do not overlap (see DiskQueue). Beyond that, the log may be durable
+ * through the write-ahead log (wal/wal-tail.ts).
  */
 import { OutOfResources } from '../base/errors.ts'
 import type { Disk } from '../io/world.ts'
+import { logNameOf } from './files/names.ts'
 import type { Segment } from './segment/segment.ts'
 import type { Segments } from './segment/segments.ts'
 import type { Barrier, DurableEnd } from './state/barrier.ts'
 import type { Journal } from './state/journal.ts'
 import type { ProducerSnapshots } from './state/producer-snapshots.ts'
+import { WalTail, type WalTailListener } from './wal/wal-tail.ts'
+import type { WriteAheadLog } from './wal/write-ahead-log.ts'
 
 export interface DurabilityOptions {
   readonly disk: Disk
@@ -17,9 +21,17 @@ export interface DurabilityOptions {
   readonly segments: Segments
   readonly snapshots: ProducerSnapshots
   readonly barrier: Barrier
+  readonly wal?: WriteAheadLog | undefined
 }
 
-export class Durability {
+export class Durability implements WalTailListener {
+  /** null: every write needs a sync of its segment. */
+  readonly tail: WalTail | null
+  /** Called when a commit round of the write-ahead log has changed `position` or `pendingPosition`. */
+  onChanged: () => void = () => {}
+  /** Syncs are numbered from 1. */
+  syncsBegun = 0
+  lastSyncDone = 0
   readonly #disk: Disk
   readonly #folder: string
   readonly #journal: Journal
@@ -27,6 +39,8 @@ export class Durability {
   readonly #snapshots: ProducerSnapshots
   readonly #barrier: Barrier
   #position: number
+  /** The exclusive position up to which the log's own files are durable. */
+  #filePosition: number
   /**
    * Segments written since the last sync. The index of a sealed one is synced too: recovery never checks it
    * as a whole.
@@ -51,6 +65,8 @@ export class Durability {
     this.#snapshots = options.snapshots
     this.#barrier = options.barrier
     this.#position = position
+    this.#filePosition = position
+    this.tail = options.wal === undefined ? null : new WalTail(options.wal, logNameOf(options.folder), this)
     this.#isFolderDirty = !options.barrier.exists
     this.#isParentDirty = !options.barrier.exists
   }
@@ -58,6 +74,28 @@ export class Durability {
   /** The exclusive position up to which the log is durable. */
   get position(): number {
     return this.#position
+  }
+
+  /** The exclusive position up to which the log becomes durable without a `sync`. */
+  get pendingPosition(): number {
+    return Math.max(this.#position, this.tail?.pendingAbove(this.#filePosition) ?? 0)
+  }
+
+  /** Whether nothing is durable through the write-ahead log alone. */
+  get isInFiles(): boolean {
+    return this.#filePosition === this.#position
+  }
+
+  tailChanged(): void {
+    this.#advance()
+    this.onChanged()
+  }
+
+  #advance(): void {
+    this.#position = Math.max(
+      this.#position,
+      this.tail?.committedAbove(this.#filePosition) ?? this.#filePosition,
+    )
   }
 
   /** When the log was last appended to. A segment that has begun has no such time before its first write ends. */
@@ -79,6 +117,8 @@ export class Durability {
   /** The log was truncated to `end`: no sync in progress makes anything above it durable. */
   truncate(end: DurableEnd): void {
     this.#position = Math.min(this.#position, end.position)
+    this.#filePosition = Math.min(this.#filePosition, end.position)
+    this.tail?.truncate(end.position)
     for (const syncedEnd of this.#syncedEnds) {
       if (syncedEnd.position <= end.position) continue
       syncedEnd.position = end.position
@@ -96,6 +136,7 @@ export class Durability {
    */
   async sync(written: DurableEnd): Promise<number> {
     const syncedEnd = { ...written }
+    const number = ++this.syncsBegun
     this.#syncedEnds.add(syncedEnd)
     try {
       await this.#syncFiles()
@@ -104,11 +145,13 @@ export class Durability {
         await this.#barrier.create({ ...syncedEnd }, this.#lastAppendMs)
         await this.syncFolder()
       }
-      if (syncedEnd.position >= this.#position) {
+      if (syncedEnd.position >= this.#filePosition) {
         this.#barrier.write({ ...syncedEnd }, this.#lastAppendMs)
         if (this.#needsBarrierSync) await this.#barrier.sync()
       }
-      this.#position = Math.max(this.#position, syncedEnd.position)
+      this.#filePosition = Math.max(this.#filePosition, syncedEnd.position)
+      this.#advance()
+      this.lastSyncDone = number
     } finally {
       this.#syncedEnds.delete(syncedEnd)
     }
@@ -127,10 +170,10 @@ export class Durability {
   }
 
   /**
-   * Lowers the barrier, durably, to the durable end, so that files may be truncated to there. @throws Faulted
+   * Lowers the barrier, durably, to the durable end of the files, so that files may be truncated to there. @throws Faulted
    */
   async lowerBarrier(): Promise<void> {
-    const position = this.#position
+    const position = this.#filePosition
     this.#barrier.write({ position, offset: this.#journal.marks.offsetAt(position) }, this.#lastAppendMs)
     await allOf([this.#barrier.sync(), this.syncFolder()])
   }

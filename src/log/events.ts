@@ -18,6 +18,8 @@ export type LogEventName =
   | 'log.image.damaged'
   /** The log was not closed in order, and was checked. */
   | 'log.recovered'
+  /** Batches that the segments had lost in a crash were restored from the write-ahead log. */
+  | 'log.replayed'
   /** The disk is full, or no descriptor is left: what is appended waits in memory. */
   | 'log.waiting'
   /** What had waited is written. */

@@ -2,6 +2,7 @@ import type { Clock, Disk } from '../io/world.ts'
 import type { OnLogEvent } from './events.ts'
 import type { FilePool } from './files/file-pool.ts'
 import type { LogSettings } from './log.ts'
+import type { WriteAheadLog } from './wal/write-ahead-log.ts'
 
 /** The room on the disk that all logs of a broker share. */
 export interface SharedRoom {
@@ -28,6 +29,8 @@ export interface LogContext {
   readonly onEvent: OnLogEvent
   /** Absent: the disk always has room. */
   readonly room?: SharedRoom | undefined
+  /** Absent: every write needs a sync of its segment. */
+  readonly wal?: WriteAheadLog | undefined
   /** Whether releases of feature level 1 must be able to open the log. */
   readonly isLevel1?: (() => boolean) | undefined
 }

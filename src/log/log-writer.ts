@@ -40,7 +40,7 @@ export class LogWriter {
   readonly #diskQueue: DiskQueue
   readonly #recovered: Recovered
   readonly #journal: Journal
-  readonly #durability: Durability
+  protected readonly durability: Durability
   protected readonly writer: SegmentWriter
   protected readonly queue: AppendQueue
   #end: number
@@ -73,20 +73,20 @@ export class LogWriter {
     this.#endPosition = this.marks.positionOf(this.#end)
     this.#writtenEnd = this.#end
     this.#writtenPosition = this.#endPosition
-    this.#durability = new Durability({ ...context, ...recovered }, recovered.isClean ? this.#endPosition : 0)
-    this.#cleanMarker = new CleanMarker(context, this.#durability, recovered.isClean)
-    for (const segment of recovered.scanned) this.#durability.markSegmentDirty(segment, segment !== active)
+    this.durability = new Durability({ ...context, ...recovered }, recovered.isClean ? this.#endPosition : 0)
+    this.#cleanMarker = new CleanMarker(context, this.durability, recovered.isClean)
+    for (const segment of recovered.scanned) this.durability.markSegmentDirty(segment, segment !== active)
     this.writer = new SegmentWriter({
       ...context,
       recovered,
-      durability: this.#durability,
+      durability: this.durability,
       diskQueue: this.#diskQueue,
       writeOffload,
       onWriteCompleted: (shortage) => this.#onWriteCompleted(shortage),
     })
     this.queue = this.writer.queue
-    const parts = { recovered, diskQueue: this.#diskQueue, durability: this.#durability, writer: this.writer }
-    this.#fileTruncations = new FileTruncations(this.#diskQueue, this.#durability, this.writer)
+    const parts = { recovered, diskQueue: this.#diskQueue, durability: this.durability, writer: this.writer }
+    this.#fileTruncations = new FileTruncations(this.#diskQueue, this.durability, this.writer)
     this.#obsolete = new ObsoleteSegments({ ...parts, fileTruncations: this.#fileTruncations })
     this.swap = new SegmentSwap({ ...context, ...recovered, ...parts, cleanMarker: this.#cleanMarker })
   }
@@ -98,7 +98,7 @@ export class LogWriter {
    */
   async finishRecovery(obsolete: readonly number[]): Promise<void> {
     if ((this.#cleanMarker.exists && this.#recovered.barrier.exists) || this.#journal.bytes === 0) return
-    this.#durability.markFolderDirty()
+    this.durability.markFolderDirty()
     if (obsolete.length > 0) this.writer.takeSnapshot(this.#end)
     await this.sync()
     if (this.shortage !== null) throw this.shortage
@@ -127,7 +127,7 @@ export class LogWriter {
     return this.#writtenPosition
   }
   get durablePosition(): number {
-    return this.#durability.position
+    return this.durability.position
   }
   get fault(): Faulted | null {
     return this.#diskQueue.fault
@@ -268,7 +268,7 @@ export class LogWriter {
       await this.#fileTruncations.apply()
       await this.#writeBlocked()
       const written = { position: this.#writtenPosition, offset: this.#writtenEnd }
-      await this.#diskQueue.guard(() => this.#durability.sync(written))
+      await this.#diskQueue.guard(() => this.durability.sync(written))
       if (this.#obsolete.isDue) await this.#deleteObsolete()
     })
     this.#waits.endSync()
@@ -290,7 +290,7 @@ export class LogWriter {
     this.#end = offset
     this.#endPosition = position
     this.#writtenPosition = Math.min(this.#writtenPosition, position)
-    this.#durability.truncate({ position, offset })
+    this.durability.truncate({ position, offset })
     this.#diskQueue.guardSync(() => {
       let truncateFiles: (() => void) | null = null
       if (offset < this.#writtenEnd || offset < this.queue.inFlightEnd) {
@@ -302,7 +302,7 @@ export class LogWriter {
         rebuildProducers({ ...this.#recovered, marks, queued: this.queue.batches() }, offset)
       }
       const mustWait = truncateFiles !== null && (this.writer.hasWriteInFlight || removesNonEpochMark)
-      if (mustWait || this.#durability.isBelowBarrier(position) || !this.#fileTruncations.isEmpty) {
+      if (mustWait || this.durability.isBelowBarrier(position) || !this.#fileTruncations.isEmpty) {
         this.#fileTruncations.add(truncateFiles ?? (() => {}), removesNonEpochMark && truncateFiles !== null)
         this.#diskQueue.enqueueInBackground(() => this.#fileTruncations.apply())
       } else {
@@ -342,7 +342,7 @@ export class LogWriter {
       if (this.shortage !== null) this.queue.clear()
       assert(!this.writer.hasWriteInFlight, 'no write is in flight to a log that is reset')
       this.#diskQueue.guardSync(() => this.#cleanMarker.remove())
-      const parts = { ...this.#recovered, durability: this.#durability, diskQueue: this.#diskQueue }
+      const parts = { ...this.#recovered, durability: this.durability, diskQueue: this.#diskQueue }
       await resetFiles(parts, start, () => {
         this.#truncations++
         this.writer.reset()

@@ -44,7 +44,7 @@
  * Invariants:
  * - Offsets and positions are dense, and epochs never decrease.
  * - A batch carries the epoch that the journal gives its position.
- * - The barrier is never ahead of what is durable.
+ * - The barrier is never ahead of what is durable in these files. The write-ahead log (wal/) may hold more.
  * - Recovery never truncates below the barrier. It refuses such a log, and leaves the files as they are.
  *
  * segmented-log.ts opens logs. dump.ts and verify.ts read the files of a log that is not open.
@@ -73,6 +73,8 @@ export interface Log {
   /** Exclusive positions up to which the log is in its files, and durable. */
   readonly writtenPosition: number
   readonly durablePosition: number
+  /** Whether something is appended that becomes durable only by a `sync`, and not through the write-ahead log. */
+  readonly needsSync: boolean
   /** Size of all segments. */
   readonly sizeBytes: number
   /** Size of the batches that are not in a file yet. */
@@ -81,7 +83,7 @@ export interface Log {
   readonly fault: Faulted | null
   /** Why the last write or sync could not do everything; null when it could. The next `sync` tries again. */
   readonly shortage: OutOfResources | null
-  /** Called when `writtenPosition` or `fault` has changed in the background, and not by a call. */
+  /** Called when `writtenPosition`, `durablePosition`, `needsSync` or `fault` has changed in the background, and not by a call. */
   onWritten: () => void
   readonly producers: ProducerStates
   /**
@@ -313,6 +315,8 @@ export interface LogSettings {
   readonly preallocatedBytesMax: number
   /** Zeros that are always kept ahead of the batches, so that those find room on a full disk. */
   readonly preallocatedBytesMin: number
+  /** Every write is to be made durable at once, so small ones are copied to the write-ahead log. */
+  readonly syncsEveryWrite?: boolean
   readonly indexIntervalBytes: number
   readonly indexBytesMax: number
   readonly expandedBytesMax: number

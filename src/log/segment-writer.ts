@@ -96,7 +96,7 @@ export class SegmentWriter {
    * with the write that failed. @throws Faulted
    */
   write(isBlocked: boolean): void {
-    const { clock, writeOffload, durability, settings, room, folder } = this.#options
+    const { clock, writeOffload, settings, room, folder } = this.#options
     // Only a write on the event loop renews the zeros. Logs that must have some have small writes.
     const hasReserve = settings().preallocatedBytesMin > 0
     for (let write = this.queue.next(isBlocked); write !== undefined; write = this.queue.next(isBlocked)) {
@@ -122,20 +122,35 @@ export class SegmentWriter {
         throw error
       }
       writeOffload.writeCompleted(startMs, false)
-      durability.markSegmentDirty(segment, false)
+      this.#written(segment, write, write.batches)
       this.queue.dequeue()
     }
   }
 
   #append(segment: Segment, { batches, appendedMs }: PendingWrite): void {
-    const { room, settings } = this.#options
+    const { room, settings, durability } = this.#options
     const { preallocatedBytesMin, preallocatedBytesMax } = settings()
-    const spareBytes = room?.spareBytes ?? Infinity
+    // Zeros only speed up syncs of the segment.
+    const spareBytes = durability.tail?.isInUse === true ? 0 : (room?.spareBytes ?? Infinity)
     const zeros = segment.append(batches, appendedMs, {
       bytesMin: preallocatedBytesMin,
       bytesMax: Math.max(preallocatedBytesMin, Math.min(preallocatedBytesMax, spareBytes)),
     })
     room?.take(zeros)
+  }
+
+  /** `batches` of `write` are the last of `segment` now. */
+  #written(segment: Segment, write: PendingWrite, batches: readonly Buffer[]): void {
+    const { durability, recovered, settings } = this.#options
+    const { baseOffset, appendedMs } = write
+    durability.markSegmentDirty(segment, false)
+    if (durability.tail === null) return
+    const { marks } = recovered.journal
+    const position = marks.positionOf(baseOffset)
+    const endPosition = marks.positionOf(segment.endOffset - 1) + 1
+    const hasMark = endPosition - position !== segment.endOffset - baseOffset
+    const isPlain = baseOffset > segment.baseOffset && !hasMark && settings().syncsEveryWrite === true
+    durability.tail.written({ batches, appendedMs, position, endPosition, isPlain })
   }
 
   /**
@@ -218,7 +233,7 @@ export class SegmentWriter {
       const written = this.queue.inFlightBatches
       if (written.length > 0) {
         segment.addWritten(written, write.appendedMs)
-        durability.markSegmentDirty(segment, false)
+        this.#written(segment, write, written)
       }
       this.queue.endWrite()
       // The file may have been created after the last sync of the folder began.

@@ -1,4 +1,5 @@
 import { unpooledBuffers } from '../base/buffer-pool.ts'
+import { Faulted } from '../base/errors.ts'
 import type { World } from '../io/world.ts'
 import { LogCompaction } from './compaction/compaction.ts'
 import type {
@@ -9,6 +10,7 @@ import type {
 } from './compaction/options.ts'
 import type { LogEvent } from './events.ts'
 import type { FilePool } from './files/file-pool.ts'
+import { logNameOf } from './files/names.ts'
 import type * as face from './log.ts'
 import type { LogContext, SharedRoom } from './log-context.ts'
 import { LogWriter } from './log-writer.ts'
@@ -20,6 +22,9 @@ import type { Segment } from './segment/segment.ts'
 import { AbortedIndex } from './state/aborted-index.ts'
 import { ImageFiles } from './state/images.ts'
 import { encodeSnapshot } from './state/producer-snapshots.ts'
+import { continuationOf } from './wal/replay.ts'
+import type { CheckpointedLog, WalFiles } from './wal/wal-files.ts'
+import type { WriteAheadLog } from './wal/write-ahead-log.ts'
 import { WriteOffload } from './write-offload.ts'
 
 /** Shared by all logs of the broker. */
@@ -46,6 +51,10 @@ export interface OpenLogOptions {
   /** Shared by all logs of the broker. */
   readonly writeOffload?: WriteOffload
   readonly room?: SharedRoom
+  /** What is replayed. Required for a log of a data folder. */
+  readonly walFiles?: WalFiles
+  /** Writes to `walFiles`. */
+  readonly wal?: WriteAheadLog
   /** See `LogContext`. */
   readonly isLevel1?: () => boolean
 }
@@ -55,11 +64,11 @@ const cachedBytesAlone = 32 * 1024 * 1024
 
 /**
  * Opens the log in `folder`, or a new one if there is none. After a crash it is checked, and a torn tail
- * removed.
+ * removed, and what it lacks is replayed from the write-ahead log.
  * @throws Faulted 'bytes' when the log is damaged below its durable end: the files stay as they are
  */
 export async function openLog(options: OpenLogOptions): Promise<face.Log> {
-  const { world, folder, files, onEvent = () => {} } = options
+  const { world, folder, files, walFiles, onEvent = () => {} } = options
   const current = { settings: options.settings }
   const { disk, clock } = world
   const context = {
@@ -71,22 +80,25 @@ export async function openLog(options: OpenLogOptions): Promise<face.Log> {
     settings: () => current.settings,
     onEvent,
     room: options.room,
+    wal: options.wal,
   }
   disk.mkdir(folder)
-  const recovered = await recover(context, options.wasSynced)
+  const recovered = await recover(context, options.wasSynced, walFiles?.isHeldBy(logNameOf(folder)))
   const log = new SegmentedLog(context, recovered, current, options)
   await log.finishRecovery(recovered.obsolete)
+  if (walFiles !== undefined) await log.attach(walFiles, context)
   return log
 }
 
 /** LogWriter implements the half of `Log` that writes. This class adds reading, look-ups and images. */
-class SegmentedLog extends LogWriter implements face.Log {
+class SegmentedLog extends LogWriter implements face.Log, CheckpointedLog {
   readonly folder: string
   readonly images: ImageFiles
   readonly #current: { settings: face.LogSettings }
   readonly #reader: LogReader
   readonly #aborted: AbortedIndex
   readonly #compaction: LogCompaction
+  #walFiles: WalFiles | null = null
   #closing: Promise<void> | null = null
 
   /** @param current what `context.settings` returns */
@@ -109,6 +121,50 @@ class SegmentedLog extends LogWriter implements face.Log {
       buffers: world.buffers ?? unpooledBuffers,
     })
     this.#compaction = new LogCompaction(this, { ...context, pageCache, random: world.random })
+    this.durability.onChanged = () => this.onWritten()
+  }
+
+  /** Replays what the log lacks, and takes part in checkpoints from now on. @throws Faulted */
+  async attach(walFiles: WalFiles, { folder, onEvent }: LogContext): Promise<void> {
+    const name = logNameOf(folder)
+    const { end, segments } = this
+    if (walFiles.isHeldBy(name) && segments.last !== undefined) {
+      const lastCrc = segments.last.lastBatchCrc()
+      const logEnd = { offset: end, position: this.endPosition, epoch: this.lastEpoch, lastCrc }
+      // The copy keeps the log from holding on to the memory of a whole file.
+      for (const { bytes, appendedMs } of continuationOf(logEnd, await walFiles.batchesOf(name)))
+        this.append(Buffer.from(bytes), appendedMs)
+    }
+    if (this.end > end) {
+      this.write()
+      await this.sync()
+      if (this.shortage !== null) throw this.shortage
+      const message = `${folder}: restored offsets ${end} to ${this.end - 1} from the write-ahead log`
+      onEvent({ level: 'info', event: 'log.replayed', message, folder, fromOffset: end, endOffset: this.end })
+    }
+    walFiles.release(name)
+    walFiles.openLogs.set(name, this)
+    this.#walFiles = walFiles
+  }
+
+  async checkpoint(): Promise<boolean> {
+    try {
+      const begun = this.durability.syncsBegun
+      await this.sync()
+      return this.durability.lastSyncDone > begun
+    } catch (error) {
+      if (error instanceof Faulted) return false // `fault` and the log.faulted event report it
+      throw error
+    } finally {
+      this.onWritten()
+    }
+  }
+
+  get needsSync(): boolean {
+    const { pendingPosition, tail } = this.durability
+    // A write in flight is copied to the write-ahead log when it completes.
+    const isUndecided = tail?.isInUse === true && this.writer.hasWriteInFlight
+    return pendingPosition < (isUndecided ? this.writtenPosition : this.endPosition)
   }
 
   get base(): face.Base {
@@ -264,8 +320,11 @@ class SegmentedLog extends LogWriter implements face.Log {
 
   /** Ends compaction and waits for an image that is being written: nothing changes the folder afterwards. */
   async #closeWith(closeFiles: () => Promise<void>): Promise<void> {
+    const name = logNameOf(this.folder)
+    this.#walFiles?.openLogs.delete(name)
     await Promise.all([this.images.idle(), this.#compaction.stop()])
-    await closeFiles()
+    await closeFiles().finally(() => this.durability.tail?.abandon())
+    if (this.fault === null && this.durability.isInFiles) this.#walFiles?.release(name)
     this.#reader.clear()
   }
 }

@@ -13,6 +13,7 @@ import { FilePool } from '../log/files/file-pool.ts'
 import type { Log } from '../log/log.ts'
 import { requireImage } from '../log/recovery/missing-files.ts'
 import { openLog } from '../log/segmented-log.ts'
+import { WalFiles } from '../log/wal/wal-files.ts'
 import { cluster } from '../machines/cluster/cluster.ts'
 import type { ClusterState } from '../machines/cluster/state.ts'
 
@@ -26,6 +27,7 @@ const openFilesMax = 64
 export class StoppedBroker {
   readonly files: FilePool
   readonly #settings = new Settings()
+  #walFiles: WalFiles | null = null
 
   /** @throws DataFolderRefused when the folder is in use, or holds no data of a cluster; Faulted */
   static async open(world: OfflineWorld, path: string): Promise<StoppedBroker> {
@@ -69,7 +71,9 @@ export class StoppedBroker {
     const folder = this.folder.partitionFolder(name)
     if (lostReplicas.of(name) === 'damaged') throw new Faulted('bytes', `a start found ${folder} damaged`)
     inventory.check(name)
+    this.#walFiles ??= await WalFiles.open({ disk: world.disk, files, dataDir: this.folder.path })
     const log = await openLog({
+      walFiles: this.#walFiles,
       world,
       folder,
       files,

@@ -2,7 +2,7 @@
  * Decides when a log is synced, and what of it counts as durable.
  *
  * With `flush.messages` 1 a sync follows every write as soon as the previous sync has ended; everything that
- * was written meanwhile shares it (group commit). Above 1 written batches count as durable, and a sync
+ * was written meanwhile shares it (group commit); a log needs none for what the write-ahead log has taken. Above 1 written batches count as durable, and a sync
  * follows after so many records or so much time, and when a segment is complete. So a start after a crash and
  * a stop have to deal with one segment at most. Marks always wait for a sync: otherwise a loss of power
  * could let an epoch begin twice, or a trimmed file go before the decision to trim it is on disk.
@@ -80,7 +80,7 @@ export class LogSync implements SyncTask {
       this.#isRetryScheduled = true
       return
     }
-    if (log.shortage === null && log.durablePosition >= log.endPosition) return
+    if (log.shortage === null && !log.needsSync) return
     if (this.#isDue()) {
       this.#state = 'queued'
       host.syncs.request(this)

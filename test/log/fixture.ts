@@ -124,17 +124,18 @@ export function openOn(
 export interface BatchShape extends Partial<BatchOptions> {
   count?: number
   timestamp?: number
+  key?: Buffer
   /** The size of each value in bytes. */
   size?: number
 }
 
 /** A batch with its offset and epoch. Values are 'v<offset>' with padding, and timestamps ascend by one. */
 export function batchAt(offset: number, epoch: number, shape: BatchShape = {}): Buffer {
-  const { count = 1, timestamp = 1000 + offset, size = 10, ...options } = shape
+  const { count = 1, timestamp = 1000 + offset, size = 10, key = null, ...options } = shape
   const builder = new BatchBuilder({ codec: 'none', ...options })
   for (let i = 0; i < count; i++) {
     const value = Buffer.from(`v${offset + i}`.padEnd(size, '.'))
-    builder.append({ key: null, value, timestamp: timestamp + i })
+    builder.append({ key, value, timestamp: timestamp + i })
   }
   const bytes = builder.build()
   batch.stamp(bytes, 0, { baseOffset: offset, leaderEpoch: epoch })

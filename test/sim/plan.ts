@@ -80,6 +80,7 @@ export function planOf(seed: number, random: SeededRandom): Plan {
       ...settingsOf(electionTimeoutMs, oneOf),
       ...tailSettings(seed),
       ...threadPoolSettings(seed),
+      ...walSettings(seed),
     },
     topics,
     net: {
@@ -126,6 +127,14 @@ function tailSettings(seed: number): Plan['settings'] {
 function threadPoolSettings(seed: number): Plan['settings'] {
   const bytesMin = [1, 400, 524_288][seed % 3] ?? 1
   return { threadPoolWriteBytesMin: bytesMin, ...(seed % 4 === 3 && { inlineValidationBytesMax: 1200 }) }
+}
+
+/** Most seeds use the write-ahead log, for all writes or the smallest, with a checkpoint every 3 to 256 rounds. */
+function walSettings(seed: number): Plan['settings'] {
+  return {
+    walRecordBytesMax: [131_072, 131_072, 400, 131_072, 0][seed % 5] ?? 0,
+    walFileBytes: [12_288, 65_536, 1_048_576][(seed % 7) % 3] ?? 0,
+  }
 }
 
 function settingsOf(electionTimeoutMs: number, oneOf: OneOf): Plan['settings'] {

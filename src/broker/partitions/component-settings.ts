@@ -26,6 +26,7 @@ export function logSettings(topic: TopicSettings, settings: Settings): LogSettin
     segmentMs: topic.segmentMs,
     preallocatedBytesMax: topic.flushMessages === 1 ? settings.get('lograft.preallocate.bytes.max') : 0,
     preallocatedBytesMin: 0,
+    syncsEveryWrite: topic.flushMessages === 1,
     indexIntervalBytes: topic.indexIntervalBytes,
     indexBytesMax: topic.indexBytesMax,
     expandedBytesMax: expandedBytesMaxOf(topic),

@@ -13,7 +13,10 @@ import type { SharedRoom } from '../../log/log-context.ts'
 import { requireImage } from '../../log/recovery/missing-files.ts'
 import { hasHiddenDamage, type SalvageOptions, salvageLog } from '../../log/recovery/salvage.ts'
 import { type LogMemory, openLog } from '../../log/segmented-log.ts'
+import type { WalFiles } from '../../log/wal/wal-files.ts'
+import { WriteAheadLog } from '../../log/wal/write-ahead-log.ts'
 import { WriteOffload } from '../../log/write-offload.ts'
+import { featureLevels } from '../../machines/cluster/features.ts'
 import { forceOnlyVoter } from '../../replica/force-voters.ts'
 import type { Replica } from '../../replica/replica.ts'
 import type { ReplicaHost } from '../../replica/replica-host.ts'
@@ -27,6 +30,7 @@ export interface LocalReplicasOptions {
   readonly folder: DataFolder
   readonly host: ReplicaHost
   readonly files: FilePool
+  readonly walFiles: WalFiles
   readonly logMemory: LogMemory
   readonly space: SharedRoom
   readonly onEvent: (event: BrokerEvent) => void
@@ -58,11 +62,23 @@ export interface ReplicaOptions {
 export class LocalReplicas {
   readonly #options: LocalReplicasOptions
   readonly #writeOffload: WriteOffload
+  readonly #wal: WriteAheadLog
 
   constructor(options: LocalReplicasOptions) {
+    const { world, settings, folder } = options
+    const { threadPoolWriteBytesMin, walFileBytes, walRecordBytesMax } = settings.knobs
     this.#options = options
-    const bytesMin = options.settings.knobs.threadPoolWriteBytesMin
-    this.#writeOffload = new WriteOffload({ ...options.world, bytesMin })
+    this.#writeOffload = new WriteOffload({ ...world, bytesMin: threadPoolWriteBytesMin })
+    this.#wal = new WriteAheadLog({
+      ...world,
+      files: options.walFiles,
+      writeOffload: this.#writeOffload,
+      room: options.space,
+      fileBytes: walFileBytes,
+      recordBytesMax: walRecordBytesMax,
+      isEnabled: () => folder.storedFeatureLevel >= featureLevels.writeAheadLog,
+      onEvent: options.onEvent,
+    })
   }
 
   /**
@@ -228,6 +244,8 @@ export class LocalReplicas {
       memory: logMemory,
       writeOffload: this.#writeOffload,
       room: space,
+      walFiles: this.#options.walFiles,
+      wal: this.#wal,
       isLevel1: () => this.#options.folder.identity.featureLevel === 1,
       settings: { ...logSettings(settings, this.#options.settings), preallocatedBytesMin: reservedBytes },
       onEvent: (event) => onEvent({ partition: name, ...event }),
@@ -237,6 +255,12 @@ export class LocalReplicas {
   configure(replica: Replica, settings: TopicSettings): void {
     replica.configure(replicaSettings(settings, this.#options.settings))
     replica.log.configure(logSettings(settings, this.#options.settings))
+  }
+
+  /** To be called when all replicas are closed. */
+  async closeWal(): Promise<void> {
+    await this.#wal.idle()
+    await this.#options.walFiles.close()
   }
 
   /**

@@ -5,6 +5,7 @@
  *     identity.json                    the node, disk and cluster that the folder belongs to (identity.ts)
  *     inventory                        the files that each replica must have (inventory.ts)
  *     partitions/<topic id>-<index>/   one log each; topic names never reach the file system
+ *     wal/                             the write-ahead log of all partitions (log/wal)
  *     deleted/                         folders of deleted topics, until their files are removed
  *     orphans/                         folders of no known topic, kept in case the image is wrong (R-33)
  *     damaged/                         folders of damaged replicas: moved aside for an operator to examine
@@ -134,6 +135,11 @@ export class DataFolder {
 
   get identity(): FolderIdentity {
     return this.#identity
+  }
+
+  /** The level that keeps older releases from opening this folder, even after a power loss. */
+  get storedFeatureLevel(): number {
+    return this.#stored.featureLevel
   }
 
   /** Remembers the cluster. @throws DataFolderRefused when the folder belongs to another one; Faulted */

@@ -64,3 +64,8 @@ export function offsetsInSwapName(name: string): { baseOffset: number; endOffset
 export function isCleanedName(name: string): boolean {
   return name.endsWith(cleanedSuffix)
 }
+
+/** The name of a log among those of its broker. */
+export function logNameOf(folder: string): string {
+  return folder.slice(folder.lastIndexOf('/') + 1)
+}

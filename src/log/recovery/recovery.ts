@@ -47,10 +47,11 @@ export interface Recovered {
 
 /**
  * @param wasSynced whether the log is known to have been synced before, so that it cannot be a new one
+ * @param isInWal whether the write-ahead log has batches of it, which are dropped once the log is synced
  * @throws Faulted 'bytes' when something that was durable is damaged; no file is changed then, except that a
  *   segment swap is completed
  */
-export async function recover(context: LogContext, wasSynced = false): Promise<Recovered> {
+export async function recover(context: LogContext, wasSynced = false, isInWal = false): Promise<Recovered> {
   const { disk, clock, folder, settings } = context
   const fileNames = await completeSwaps(context, disk.list(folder))
   const journal = Journal.load(context)
@@ -107,8 +108,8 @@ export async function recover(context: LogContext, wasSynced = false): Promise<R
     return { ...recovered, segments, scanned: [], obsolete: [] }
   }
   const scanned = repair(context, { fileNames, end, checked, journal, snapshots, segments })
-  const hasFailedSync = fileNames.includes(names.syncFailedName)
-  for (const segment of scanned) rewriteInPlace(segment, barrier?.durable.offset ?? 0, hasFailedSync)
+  const isAlways = isInWal || fileNames.includes(names.syncFailedName)
+  for (const segment of scanned) rewriteInPlace(segment, barrier?.durable.offset ?? 0, isAlways)
   if (fileNames.length > 0) journal.rewriteInPlace()
   snapshots.rewriteInPlace(barrier?.durable.offset ?? 0)
   for (const { offset, entries, lastAppendMs } of checked.boundaries)
@@ -207,11 +208,12 @@ const inDoubtBytesMax = 16 * chunkBytes
  * another sync would report success (R-15).
  *
  * A process that is killed during a sync cannot say that it has failed. So a small part is always written
- * again. For a large one that would cost more than reading it, and it is done only after a failed sync.
+ * again. For a large one that would cost more than reading it, and it is done only after a failed sync,
+ * or when the write-ahead log has made it durable.
  */
-function rewriteInPlace(segment: Segment, fromOffset: number, hasFailedSync: boolean): void {
+function rewriteInPlace(segment: Segment, fromOffset: number, isAlways: boolean): void {
   let position = fromOffset <= segment.baseOffset ? 0 : segment.floorOfOffset(fromOffset).position
-  if (!hasFailedSync && segment.bytes - position > inDoubtBytesMax) return
+  if (!isAlways && segment.bytes - position > inDoubtBytesMax) return
   const chunk = Buffer.allocUnsafe(Math.min(chunkBytes, segment.bytes - position))
   while (position < segment.bytes) {
     const wanted = Math.min(chunk.length, segment.bytes - position)

@@ -225,6 +225,13 @@ export class Segment implements SegmentSummary {
     this.#verified.add(from, nextOffset)
   }
 
+  /** The CRC in the header of the last batch. @throws Faulted */
+  lastBatchCrc(): number {
+    const { position } = this.locate(this.endOffset - 1)
+    this.file.read(headersBuffer.subarray(0, batch.batchHeaderSize), position)
+    return batch.crc(headersBuffer, 0)
+  }
+
   /** null: everything is verified. */
   get firstUnverifiedOffset(): number | null {
     const offset = this.#verified.gapFrom(this.baseOffset)

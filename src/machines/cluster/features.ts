@@ -33,6 +33,8 @@ export const featureLevels = {
   consumerGroups: 3,
   /** The schema registry has contexts, aliases, metadata and rules. */
   extendedRegistry: 3,
+  /** Acknowledged records may be durable in the write-ahead log alone. */
+  writeAheadLog: 3,
 } as const
 
 export type Feature = keyof typeof featureLevels

@@ -1,0 +1,113 @@
+/**
+ * The end of one log that is durable through the write-ahead log.
+ *
+ * Replay only appends batches to an intact segment. So a write is copied only if it directly follows another one in
+ * the same segment. Everything else needs a sync of the log's own files: a mark, a new segment, a truncation, the
+ * first write after opening. The copied writes after it form a run, which counts once the files are synced up to
+ * its start.
+ */
+import { sizeOf } from '../../base/buffers.ts'
+import * as batch from '../../records/batch.ts'
+import type { WalRun, WriteAheadLog } from './write-ahead-log.ts'
+
+/** Batches that were written to the active segment. */
+export interface SegmentWrite {
+  readonly batches: readonly Buffer[]
+  readonly appendedMs: number
+  readonly position: number
+  readonly endPosition: number
+  /** Whether they continue their segment, with no mark between them, and must be durable before they count. */
+  readonly isPlain: boolean
+}
+
+export interface WalTailListener {
+  /** `committedAbove` or `pendingAbove` has changed. */
+  tailChanged(): void
+}
+
+export class WalTail {
+  readonly #wal: WriteAheadLog
+  readonly #name: string
+  readonly #listener: WalTailListener
+  #run: Run | null = null
+  /** The position after the last write, and the CRC of its last batch. */
+  #end = -1
+  #lastCrc = 0
+  #truncatedAt = -1
+
+  constructor(wal: WriteAheadLog, name: string, listener: WalTailListener) {
+    this.#wal = wal
+    this.#name = name
+    this.#listener = listener
+  }
+
+  /** Whether the last write was copied. */
+  get isInUse(): boolean {
+    return this.#run?.isAbandoned === false
+  }
+
+  /** How far the log is durable when its own files are up to `synced`. */
+  committedAbove(synced: number): number {
+    const run = this.#run
+    return run !== null && run.start <= synced ? Math.max(synced, run.committedEnd) : synced
+  }
+
+  /** As `committedAbove`, after the commit rounds that are under way. */
+  pendingAbove(synced: number): number {
+    const run = this.#run
+    return run?.isAbandoned === false && run.start <= synced ? Math.max(synced, run.end) : synced
+  }
+
+  written({ batches, appendedMs, position, endPosition, isPlain }: SegmentWrite): void {
+    const follows = position === this.#end && position > this.#truncatedAt
+    if (isPlain && follows && this.#wal.accepts(sizeOf(batches))) {
+      if (this.#run?.isAbandoned !== false) this.#run = new Run(this.#name, position, this.#listener)
+      this.#run.end = endPosition
+      this.#wal.append(this.#run, { batches, appendedMs, position, previousCrc: this.#lastCrc })
+    } else this.abandon()
+    this.#end = endPosition
+    this.#lastCrc = batch.crc(batches.at(-1) as Buffer, 0)
+  }
+
+  truncate(position: number): void {
+    this.abandon()
+    this.#end = -1
+    this.#truncatedAt = position
+  }
+
+  abandon(): void {
+    if (this.#run !== null) this.#run.isAbandoned = true
+    this.#run = null
+  }
+}
+
+class Run implements WalRun {
+  readonly encodedName: Buffer
+  readonly #listener: WalTailListener
+  end: number
+  committedEnd: number
+  isAbandoned = false
+
+  constructor(
+    readonly name: string,
+    readonly start: number,
+    listener: WalTailListener,
+  ) {
+    this.encodedName = Buffer.from(name)
+    this.#listener = listener
+    this.end = start
+    this.committedEnd = start
+  }
+
+  committed(end: number): void {
+    if (this.isAbandoned) return
+    this.committedEnd = end
+    this.#listener.tailChanged()
+  }
+
+  aborted(): void {
+    if (this.isAbandoned) return
+    this.isAbandoned = true
+    this.#listener.tailChanged()
+  }
+}

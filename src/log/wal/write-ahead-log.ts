@@ -1,0 +1,132 @@
+/**
+ * Makes small writes to any number of logs durable with one sync. Batches are written to their segments as always,
+ * and copied here; the segments are synced later, at a checkpoint (wal-files.ts). The copies are read only when a
+ * log is opened after a crash (replay.ts).
+ *
+ * It is an optimization that may decline at any time: when it is full or has failed, each log syncs its own segment.
+ * @see docs/decisions/050-write-ahead-log.md
+ */
+import { Faulted, OutOfResources } from '../../base/errors.ts'
+import type { BrokerEvent } from '../../base/event.ts'
+import { nextTurn } from '../../io/waiting.ts'
+import type { Clock } from '../../io/world.ts'
+import type { WriteOffload } from '../write-offload.ts'
+import { FrameBuilder, type WalRecord } from './frames.ts'
+import type { WalFiles, WalGrowth } from './wal-files.ts'
+
+/** What may wait for the next commit round. */
+const frameBytesMax = 8_388_608
+/** How long records are declined after a round has failed. */
+const backOffMs = 1000
+
+export interface WriteAheadLogOptions extends WalGrowth {
+  readonly clock: Pick<Clock, 'monotonic' | 'soon'>
+  readonly files: WalFiles
+  readonly writeOffload: WriteOffload
+  /** Larger writes are synced in their segments, so that they are not written twice. */
+  readonly recordBytesMax: number
+  /** False while a release that does not replay the write-ahead log may open the data folder. */
+  readonly isEnabled: () => boolean
+  readonly onEvent: (event: BrokerEvent<'wal.failed'>) => void
+}
+
+/** Consecutive records of one log. */
+export interface WalRun {
+  readonly name: string
+  readonly encodedName: Buffer
+  /** The position after its last record. */
+  readonly end: number
+  /** Its log does not rely on the records that are not committed yet. */
+  readonly isAbandoned: boolean
+  /** The records below `end` are durable. */
+  committed(end: number): void
+  /** A record was lost, and its log must sync its segment. */
+  aborted(): void
+}
+
+class Round {
+  readonly frame = new FrameBuilder()
+  /** The end of each run's records in the frame. */
+  readonly ends = new Map<WalRun, number>()
+}
+
+export class WriteAheadLog {
+  readonly #options: WriteAheadLogOptions
+  #next = new Round()
+  #current = new Round()
+  #running: Promise<void> | null = null
+  #backOffEndMs: number | null = null
+  #hasFailed = false
+
+  constructor(options: WriteAheadLogOptions) {
+    this.#options = options
+  }
+
+  accepts(bytes: number): boolean {
+    const { clock, recordBytesMax, isEnabled } = this.#options
+    if (this.#backOffEndMs !== null && clock.monotonic() < this.#backOffEndMs) return false
+    return bytes <= recordBytesMax && this.#next.frame.bytes + bytes <= frameBytesMax && isEnabled()
+  }
+
+  /** Adds the last record of `run`, which `accepts` has allowed, to the next commit round. */
+  append(run: WalRun, record: WalRecord): void {
+    this.#next.frame.add(run.encodedName, record)
+    this.#next.ends.set(run, run.end)
+    this.#running ??= this.#runRounds()
+  }
+
+  /** Resolves when no commit round is in progress. */
+  async idle(): Promise<void> {
+    await this.#running
+  }
+
+  async #runRounds(): Promise<void> {
+    while (this.#next.ends.size > 0) {
+      await nextTurn(this.#options.clock)
+      const round = this.#next
+      this.#next = this.#current
+      this.#current = round
+      const isDurable = await this.#commit(round)
+      this.#backOffEndMs = isDurable ? null : this.#options.clock.monotonic() + backOffMs
+      for (const [run, end] of round.ends) {
+        if (isDurable) run.committed(end)
+        else run.aborted()
+      }
+      round.frame.clear()
+      round.ends.clear()
+    }
+    this.#running = null
+  }
+
+  /** Resolves with whether the records of the round are durable. */
+  async #commit({ frame, ends }: Round): Promise<boolean> {
+    const { files, writeOffload } = this.#options
+    let file = files.activeFor(frame.bytes, this.#options)
+    try {
+      file ??= await files.rotate(this.#options)
+      if (file === null) return false
+      for (const run of ends.keys()) if (!run.isAbandoned) file.holders.add(run.name)
+      await file.append(frame.finish(file.id), writeOffload.appliesTo(frame.bytes))
+      this.#hasFailed = false
+      return true
+    } catch (error) {
+      if (!(error instanceof Faulted)) throw error
+      if (file !== null) file.isReusable = false
+      this.#report(error)
+      return false
+    }
+  }
+
+  #report(fault: Faulted): void {
+    // The logs report a full disk themselves.
+    if (this.#hasFailed || fault instanceof OutOfResources) return
+    this.#hasFailed = true
+    this.#options.onEvent({
+      level: 'warn',
+      event: 'wal.failed',
+      message:
+        `the write-ahead log has failed (${fault.message}); nothing is lost, and each partition syncs its own ` +
+        'segment until it works again: check the disk',
+    })
+  }
+}

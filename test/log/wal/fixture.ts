@@ -1,0 +1,202 @@
+/** Several logs that share a write-ahead log, each with a model of what it has promised. */
+import { Faulted } from '../../../src/base/errors.ts'
+import type { BrokerEvent } from '../../../src/base/event.ts'
+import { nextTurn } from '../../../src/io/waiting.ts'
+import type { Log } from '../../../src/log/log.ts'
+import { openLog } from '../../../src/log/segmented-log.ts'
+import { WalFiles } from '../../../src/log/wal/wal-files.ts'
+import { WriteAheadLog } from '../../../src/log/wal/write-ahead-log.ts'
+import type { DiskFault, DiskOperation } from '../../../src/sim/sim-disk.ts'
+import { append, type BatchShape, Bench, startEpoch } from '../fixture.ts'
+import { LogModel } from '../model.ts'
+
+export class Partition {
+  model = new LogModel()
+  log!: Log
+
+  constructor(readonly name: string) {}
+
+  get folder(): string {
+    return `/data/partitions/${this.name}`
+  }
+
+  epoch(): void {
+    const epoch = this.model.largestEpoch + 1
+    startEpoch(this.log, epoch)
+    this.model.appendMark({ kind: 'epochStart', leaderId: 1 }, epoch)
+  }
+
+  mark(): void {
+    const mark = { kind: 'logStart', offset: this.model.end } as const
+    this.log.appendMark(mark, this.log.lastEpoch)
+    this.model.appendMark(mark, this.log.lastEpoch)
+  }
+
+  append(shape: BatchShape = {}): void {
+    const { end, branches, largestEpoch } = this.model
+    const producer = { producerId: 7, producerEpoch: largestEpoch, baseSequence: end }
+    const timestamp = 1000 + end + 31 * branches.length
+    this.model.append(
+      append(this.log, { count: 2, size: 30, key: Buffer.from('k'), timestamp, ...producer, ...shape }),
+    )
+  }
+
+  /** Removes so many batches and marks. */
+  truncate(count: number): void {
+    const position = this.model.truncationPositions().at(-1 - count) ?? 0
+    this.model.truncate(position)
+    this.log.truncate(position)
+  }
+
+  async advanceLogStart(offset: number): Promise<void> {
+    this.model.committed = this.model.durable
+    this.model.requestedStart = offset
+    await this.log.advanceLogStart(offset)
+    this.model.start = offset
+  }
+
+  /** Makes everything durable as a replica does: with a sync only when the log asks for one. */
+  async commit(): Promise<void> {
+    const { log, model } = this
+    log.write()
+    while (log.durablePosition < log.endPosition) {
+      if (log.fault !== null) throw log.fault
+      if (log.needsSync) await log.sync()
+      else await new Promise<void>((resolve) => Object.assign(log, { onWritten: resolve }))
+      model.durable = log.durablePosition
+      if (log.shortage !== null) throw log.shortage
+    }
+  }
+}
+
+export interface StoreOptions {
+  readonly seed?: number
+  readonly partitions?: number
+  readonly fileBytes?: number
+  readonly segmentBytesMax?: number
+  readonly threadPoolWriteBytesMin?: number
+}
+
+export class Store {
+  readonly bench: Bench
+  readonly partitions: Partition[]
+  readonly events: BrokerEvent[] = []
+  /** Everything but reads. */
+  operations: DiskOperation[] = []
+  fault: (operation: DiskOperation) => DiskFault | undefined = () => undefined
+  isEnabled = true
+  readonly #fileBytes: number
+  #walFiles!: WalFiles
+  #wal!: WriteAheadLog
+
+  constructor(options: StoreOptions = {}) {
+    const { partitions = 2, fileBytes = 1 << 20, segmentBytesMax = 1 << 20 } = options
+    this.#fileBytes = fileBytes
+    this.partitions = Array.from({ length: partitions }, (_, index) => new Partition(`t-${index}`))
+    this.bench = new Bench({
+      ...options,
+      settings: { segmentBytesMax, syncsEveryWrite: true },
+      onOperation: (operation) => {
+        if (operation.kind === 'read') return undefined
+        this.operations.push(operation)
+        return this.fault(operation)
+      },
+    })
+    this.bench.mount.mkdir('/data/partitions')
+    this.bench.disk.syncAll()
+    this.operations = []
+  }
+
+  get first(): Partition {
+    return this.partitions[0] as Partition
+  }
+
+  get walPaths(): string[] {
+    const { mount } = this.bench
+    return mount.stat('/data/wal') === null ? [] : mount.list('/data/wal').map((name) => `/data/wal/${name}`)
+  }
+
+  async start(): Promise<void> {
+    const { mount: disk, files, clock, random, writeOffload, room } = this.bench
+    this.#walFiles = await WalFiles.open({ disk, files, dataDir: '/data' })
+    this.#wal = new WriteAheadLog({
+      ...{ random, writeOffload, room },
+      clock: { monotonic: () => clock.monotonic(), soon: setImmediate },
+      files: this.#walFiles,
+      fileBytes: this.#fileBytes,
+      recordBytesMax: 1000,
+      isEnabled: () => this.isEnabled,
+      onEvent: (event) => this.events.push(event),
+    })
+    for (const partition of this.partitions) await this.open(partition)
+  }
+
+  async open(partition: Partition): Promise<void> {
+    const { mount: disk, files, clock, settings, writeOffload } = this.bench
+    partition.log = await openLog({
+      ...{ files, settings, writeOffload },
+      world: { disk, clock },
+      folder: partition.folder,
+      walFiles: this.#walFiles,
+      wal: this.#wal,
+      onEvent: (event) => this.events.push(event),
+    })
+  }
+
+  /** Starts, and writes the first batch of each log, which needs a sync of its own. */
+  async prepare(): Promise<void> {
+    await this.start()
+    for (const partition of this.partitions) partition.epoch()
+    await this.rounds(1)
+  }
+
+  /** In each round every log gets a batch. */
+  async rounds(count: number, partitions = this.partitions): Promise<void> {
+    for (let round = 0; round < count; round++) {
+      for (const partition of partitions) partition.append()
+      const ends = await Promise.allSettled(partitions.map((partition) => partition.commit()))
+      for (const end of ends) if (end.status === 'rejected') throw end.reason
+    }
+  }
+
+  /** Lets a checkpoint finish. */
+  async settle(): Promise<void> {
+    await this.#wal.idle()
+    await nextTurn({ soon: setImmediate })
+  }
+
+  /** Deletes a log as the broker does, and creates another with its name. */
+  async recreate(partition: Partition): Promise<void> {
+    const { mount } = this.bench
+    await partition.log.discard()
+    // Until the deletion is durable, either log may be found.
+    const branches = [partition.model.units]
+    partition.model = Object.assign(new LogModel(), { branches })
+    mount.rename(partition.folder, `/data/deleted-${this.operations.length}`)
+    await mount.syncFolder('/data/partitions')
+    partition.model.branches = []
+    await this.open(partition)
+  }
+
+  async stop(): Promise<void> {
+    for (const { log } of this.partitions) await log.close()
+    await this.#wal.idle()
+    await this.#walFiles.close()
+  }
+
+  /** Loses power, starts again, and returns what the logs have lost or made up. */
+  async problemsAfterPowerLoss(): Promise<string[]> {
+    this.bench.losePower()
+    await this.start()
+    const problems: string[] = []
+    for (const { name, model, log } of this.partitions) {
+      const problem = await model.adopt(log)
+      if (problem !== null) problems.push(`${name}: ${problem}`)
+    }
+    return problems
+  }
+}
+
+export function unlessFaulted(error: unknown): void {
+  if (!(error instanceof Faulted)) throw error
+}

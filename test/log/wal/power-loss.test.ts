@@ -1,0 +1,157 @@
+/** A power loss, a failed sync or a full disk at every disk operation loses nothing that was durable. */
+import t from 'tap'
+import type { DiskFault, DiskOperation } from '../../../src/sim/sim-disk.ts'
+import { isLongRun } from '../../long-run.ts'
+import { Store, type StoreOptions, unlessFaulted } from './fixture.ts'
+
+interface Script extends StoreOptions {
+  run(store: Store): Promise<void>
+}
+
+const scripts: Record<string, Script> = {
+  'checkpoints and reused files': { fileBytes: 8192, run: (store) => store.rounds(8) },
+  'segment rolls': { segmentBytesMax: 450, run: (store) => store.rounds(6) },
+  'writes in the thread pool': {
+    fileBytes: 8192,
+    threadPoolWriteBytesMin: 1,
+    run: (store) => store.rounds(5),
+  },
+  'marks and large batches between small ones': {
+    async run(store) {
+      const { first } = store
+      for (const change of [() => first.mark(), () => first.epoch(), () => first.append({ size: 600 })]) {
+        await store.rounds(2)
+        change()
+      }
+      await store.rounds(3)
+    },
+  },
+  'truncations of batches and of a mark': {
+    async run(store) {
+      const { first } = store
+      await store.rounds(3)
+      first.truncate(2)
+      first.epoch()
+      await store.rounds(2)
+      first.mark()
+      await store.rounds(2)
+      first.truncate(3)
+      first.epoch()
+      await store.rounds(3)
+    },
+  },
+  'a truncation while its batches wait for their commit round': {
+    async run(store) {
+      const { first } = store
+      await store.rounds(1)
+      first.append()
+      first.append()
+      first.log.write()
+      first.truncate(1)
+      first.epoch()
+      await store.rounds(3)
+    },
+  },
+  'an epoch that continues where a newer one is truncated': {
+    async run(store) {
+      const { first } = store
+      await store.rounds(1)
+      first.epoch()
+      await store.rounds(2)
+      first.truncate(3)
+      await store.rounds(3)
+    },
+  },
+  'deletion of all records': {
+    async run(store) {
+      const { first } = store
+      await store.rounds(2)
+      const { end } = first.log
+      first.mark()
+      await store.rounds(2)
+      await first.advanceLogStart(end)
+      await store.rounds(2)
+    },
+  },
+  'a log that starts over with the same name and epoch': {
+    async run(store) {
+      await store.rounds(3)
+      await store.recreate(store.first)
+      store.first.epoch()
+      store.first.append({ size: 20 })
+      await store.first.commit()
+    },
+  },
+  'a clean stop and another start': {
+    async run(store) {
+      await store.rounds(2)
+      await store.stop()
+      await store.prepare()
+      await store.rounds(2)
+    },
+  },
+}
+
+const faults: Record<string, (operation: DiskOperation) => DiskFault | undefined> = {
+  'a power loss': () => 'powerOff',
+  'a failed sync': ({ kind }) => (kind === 'sync' ? { code: 'EIO' } : undefined),
+  'a full disk': ({ kind, bytes }) =>
+    kind === 'write' ? { code: 'ENOSPC', written: bytes >> 1 } : undefined,
+}
+
+/** Resolves at the end of the script, or when the power is off. */
+async function runUntilOff(
+  store: Store,
+  work: () => Promise<void>,
+  at: number,
+  fault: string,
+): Promise<boolean> {
+  let isHit = false
+  await new Promise<void>((resolve, reject) => {
+    store.operations = []
+    store.fault = (operation) => {
+      const outcome = store.operations.length === at ? faults[fault]?.(operation) : undefined
+      isHit ||= outcome !== undefined
+      if (outcome === 'powerOff') resolve()
+      return outcome
+    }
+    work().catch(unlessFaulted).then(resolve, reject)
+  })
+  store.fault = () => undefined
+  return isHit
+}
+
+/** null: the fault does not apply to that operation. */
+async function problemsOf(script: Script, fault: string, at: number, seed: number): Promise<string[] | null> {
+  const store = new Store({ ...script, seed })
+  await store.prepare()
+  const isHit = await runUntilOff(store, () => script.run(store), at, fault)
+  if (!isHit && fault !== 'a power loss') return null
+  // A second power loss interrupts the replay.
+  store.bench.losePower()
+  await runUntilOff(store, () => store.start(), 1 + store.bench.random.below(30), 'a power loss')
+  return await store.problemsAfterPowerLoss()
+}
+
+for (const [name, script] of Object.entries(scripts)) {
+  t.test(name, async (t) => {
+    const store = new Store(script)
+    await store.prepare()
+    store.operations = []
+    await script.run(store)
+    t.ok(store.operations.some(({ kind, path }) => kind === 'sync' && path.endsWith('.wal')))
+    const total = store.operations.length
+    for (const fault of Object.keys(faults)) {
+      const failures: string[] = []
+      for (let at = 1; at <= total + 1; at++) {
+        for (let seed = 0; seed < (isLongRun ? 20 : 1); seed++) {
+          const problems = await problemsOf(script, fault, at, seed * 1000 + at).catch((error) => [
+            error.stack,
+          ])
+          if (problems?.length) failures.push(`at ${at} of ${total}, seed ${seed}: ${problems}`)
+        }
+      }
+      t.same(failures.slice(0, 3), [], `${fault} at each of ${total} operations`)
+    }
+  })
+}

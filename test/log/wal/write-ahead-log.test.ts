@@ -1,0 +1,180 @@
+import t from 'tap'
+import { compactionOptions } from '../compaction/keyed-log.ts'
+import { LogModel } from '../model.ts'
+import { Store, type StoreOptions } from './fixture.ts'
+
+const syncsIn = ({ operations }: Store) =>
+  operations.filter(({ kind }) => kind.startsWith('sync')).map(({ path }) => path.replace(/.*[./]/, ''))
+const eventsOf = ({ events }: Store, name: string) => events.filter(({ event }) => event === name)
+
+/** Each log has its first batch, and the write-ahead log its first file. */
+async function withStore(options: StoreOptions, work: (store: Store) => Promise<void>): Promise<void> {
+  const store = new Store(options)
+  await store.prepare()
+  await store.rounds(1)
+  store.operations = []
+  await work(store)
+}
+
+/** As if no page of a segment had been written since its last sync. */
+function loseTail(store: Store, bytes: number): void {
+  const path = `${store.first.folder}/${'0'.repeat(20)}.log`
+  store.bench.disk.damage(path, (content) => content.subarray(0, bytes))
+  store.bench.disk.syncAll()
+}
+
+t.test('a commit round takes one sync, for any number of logs', async (t) => {
+  for (const partitions of [1, 10, 200]) {
+    await withStore({ partitions }, async (store) => {
+      await store.rounds(3)
+      t.same(syncsIn(store), ['wal', 'wal', 'wal'], `${partitions} logs`)
+    })
+  }
+})
+
+t.test('a large write is synced in its segment, and is not written twice', (t) =>
+  withStore({ partitions: 1 }, async (store) => {
+    store.first.append({ size: 600 })
+    await store.first.commit()
+    t.same(syncsIn(store), ['log'])
+    t.notOk(store.operations.some(({ path }) => path.endsWith('.wal')))
+    await store.rounds(1)
+    t.same(syncsIn(store), ['log', 'wal'])
+  }),
+)
+
+t.test(
+  'it is not used below its feature level, or for a log that is not synced after every write',
+  async (t) => {
+    const store = new Store({ partitions: 1 })
+    store.isEnabled = false
+    await store.prepare()
+    await store.rounds(2)
+    store.isEnabled = true
+    store.first.log.configure({ ...store.bench.settings, syncsEveryWrite: false })
+    await store.rounds(2)
+    t.same(store.walPaths, [])
+  },
+)
+
+t.test('it is not created on a disk that is nearly full', async (t) => {
+  const store = new Store({ partitions: 1 })
+  store.bench.room = { spareBytes: 3 << 20, take: () => {}, isForRecords: () => true }
+  await store.prepare()
+  await store.rounds(2)
+  t.same(store.walPaths, [])
+})
+
+t.test('replay restores what a segment has lost, with its producer states, and reports it', (t) =>
+  withStore({}, async (store) => {
+    await store.rounds(2)
+    loseTail(store, store.first.log.sizeBytes / 4)
+    t.same(await store.problemsAfterPowerLoss(), [])
+    t.match(eventsOf(store, 'log.replayed'), [{ fromOffset: 2, endOffset: 8 }])
+    t.same(store.walPaths, [], 'and the file is removed')
+  }),
+)
+
+t.test('replay does not undo a compaction', (t) =>
+  withStore({ partitions: 1, segmentBytesMax: 500 }, async (store) => {
+    const { first } = store
+    await store.rounds(9)
+    const before = first.log.sizeBytes
+    await first.log.compact({ ...compactionOptions, boundOffset: first.log.end })
+    t.ok(first.log.sizeBytes < before)
+    await store.rounds(1)
+    const { sizeBytes, end } = first.log
+    store.bench.losePower()
+    await store.start()
+    t.has(first.log, { sizeBytes, end })
+  }),
+)
+
+t.test('checkpoints bound its size', (t) =>
+  withStore({ fileBytes: 16_384 }, async (store) => {
+    await store.rounds(100)
+    t.equal(store.walPaths.length, 2)
+    for (const path of store.walPaths) t.ok(store.bench.disk.bytesOf(path).length <= 2 * 16_384)
+    t.equal(
+      syncsIn(store).filter((kind) => kind === 'log').length,
+      2 * 25,
+      'each log is synced once per file',
+    )
+  }),
+)
+
+t.test('a clean stop leaves nothing to replay', (t) =>
+  withStore({ fileBytes: 16_384 }, async (store) => {
+    await store.rounds(6)
+    await store.stop()
+    t.same(store.walPaths, [])
+    t.same(await store.problemsAfterPowerLoss(), [])
+  }),
+)
+
+t.test('after a failed sync of the write-ahead log, logs sync their segments until it works again', (t) =>
+  withStore({}, async (store) => {
+    const [failed] = store.walPaths
+    store.fault = ({ kind, path }) => (kind === 'sync' && path === failed ? { code: 'EIO' } : undefined)
+    await store.rounds(2)
+    t.same(syncsIn(store), ['wal', 'log', 'log', 'log', 'log'])
+    t.match(eventsOf(store, 'wal.failed'), [{ level: 'warn', message: /EIO.*nothing is lost/ }])
+    await store.bench.clock.advance(1000)
+    await store.rounds(1)
+    await store.settle()
+    store.operations = []
+    await store.rounds(1)
+    t.same(syncsIn(store), ['wal'])
+    t.notOk(store.walPaths.includes(failed ?? ''), 'the file is not reused')
+    t.same(await store.problemsAfterPowerLoss(), [])
+  }),
+)
+
+t.test('a log whose checkpoint fails keeps its records, and the others continue', (t) =>
+  withStore({ fileBytes: 8192 }, async (store) => {
+    const { first, partitions } = store
+    store.fault = ({ kind, path }) =>
+      kind === 'sync' && path.startsWith(first.folder) ? { code: 'EIO' } : undefined
+    await store.rounds(1)
+    await store.rounds(20, partitions.slice(1))
+    t.match(first.log.fault, { message: /EIO/ })
+    t.equal(syncsIn(store).filter((kind) => kind === 'wal').length > 20, true)
+    store.fault = () => undefined
+    await store.stop()
+    t.equal(store.walPaths.length, 1)
+    loseTail(store, first.log.sizeBytes / 3)
+    t.same(await store.problemsAfterPowerLoss(), [])
+    t.equal(first.log.end, 6)
+  }),
+)
+
+t.test('a deleted log holds no file', (t) =>
+  withStore({}, async (store) => {
+    const { first } = store
+    await first.log.discard()
+    await store.bench.mount.removeFolder(first.folder)
+    first.model = new LogModel()
+    await store.stop()
+    t.same(store.walPaths, [])
+  }),
+)
+
+t.test('a corrupt frame before an intact one is refused; a torn last frame is not', (t) =>
+  withStore({ partitions: 1 }, async (store) => {
+    await store.rounds(2)
+    const [path = ''] = store.walPaths
+    const flip = (at: number) => {
+      store.bench.kill()
+      store.bench.disk.damage(path, (bytes) => bytes.fill(~(bytes[at] ?? 0), at, at + 1))
+    }
+    flip(4096 + 100)
+    await t.rejects(store.start(), {
+      door: 'bytes',
+      message: /\.wal is corrupt at byte 4096.*docs\/recovery\.md/,
+    })
+    flip(4096 + 100)
+    flip(2 * 4096 + 100)
+    await store.start()
+    t.equal(store.first.log.end, 8)
+  }),
+)
