@@ -12,6 +12,7 @@ import { recreationBugs } from './recreation.ts'
 import { replacedDiskBugs } from './replaced-disks.ts'
 import { snapshotBugs } from './snapshots.ts'
 import { transactionBugs } from './transactions.ts'
+import { writeAheadLogBugs } from './write-ahead-log.ts'
 
 export const editedBugs: readonly Bug[] = [
   ...clusterBugs,
@@ -26,4 +27,5 @@ export const editedBugs: readonly Bug[] = [
   ...replacedDiskBugs,
   ...groupBugs,
   ...disasterBugs,
+  ...writeAheadLogBugs,
 ]
