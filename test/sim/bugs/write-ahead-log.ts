@@ -14,7 +14,11 @@ const busyBroker =
     const single = clusterWith(1, faults)(plan)
     const configs = { 'segment.bytes': String(segmentBytes) }
     return {
-      ...withSettings(single, { walRecordBytesMax: 131_072, walFileBytes: frames * 4096, 'lograft.files.open.max': 0 }),
+      ...withSettings(single, {
+        walRecordBytesMax: 131_072,
+        walFileBytes: frames * 4096,
+        'lograft.files.open.max': 0,
+      }),
       topics: single.topics.map((topic) => ({ ...topic, partitions: 3, configs })),
       clients: { ...single.clients, rawProducers: 8, deletesRecords: false },
       syncMaxMs: 5,
@@ -42,7 +46,10 @@ export const writeAheadLogBugs: readonly Bug[] = [
     name: 'a failed commit round counts as durable',
     caughtBy: violations.lostAtRestart,
     seed: 0,
-    scenario: busyBroker(256, every(300, (atMs) => ({ kind: 'failSync', atMs, node: 1, restartMs: 8 }))),
+    scenario: busyBroker(
+      256,
+      every(300, (atMs) => ({ kind: 'failSync', atMs, node: 1, restartMs: 8 })),
+    ),
     edits: [edit('log/wal/write-ahead-log', 'run.aborted()', 'run.committed(end)')],
   },
   {
@@ -70,7 +77,7 @@ export const writeAheadLogBugs: readonly Bug[] = [
     name: 'records count as durable before the segment that they continue',
     caughtBy: violations.lostAtRestart,
     seed: 0,
-    scenario: busyBroker(256, powerLosses, 1024),
+    scenario: (plan) => ({ ...busyBroker(256, powerLosses, 1024)(plan), syncMaxMs: 30 }),
     edits: [edit('log/wal/wal-tail', 'run !== null && run.start <= synced', 'run !== null')],
   },
   {
