@@ -6,8 +6,8 @@
 import { availableParallelism, hostname } from 'node:os'
 import { BrokerAuthentication } from './authentication/broker-authentication.ts'
 import { ConfiguredUsers } from './authentication/configured-users.ts'
-import { Faulted, Refused } from './base/errors.ts'
 import type { BrokerEvent } from './base/event.ts'
+import type { Readiness } from './base/readiness.ts'
 import { Admitted } from './broker/admission/admission.ts'
 import { type Figures, stallEvent } from './broker/figures.ts'
 import { LocalBroker } from './broker/local-broker.ts'
@@ -122,6 +122,8 @@ export interface RunningBroker {
   readonly http: string | null
   /** Returns what the broker measures of itself. */
   figures(): Figures
+  /** What /health/ready reports. */
+  readiness(): Readiness
   /** Resolves when this broker was removed from its cluster and has therefore stopped. */
   readonly retired: Promise<void>
   /** Hands leadership over, answers the requests in progress, flushes, and releases everything. */
@@ -191,6 +193,8 @@ async function start(options: StartOptions, events: EventCounter): Promise<Runni
   const peer = new ConfiguredPeerPort(options, world, hostname())
   const tls = new TlsContexts(settings, world, onEvent)
   const traffic = new Traffic(world.clock)
+  const http = await openHttp(options, { disk: world.disk, clock: world.clock, tls, listeners: configured })
+  options.embedding?.serving(async () => void (await Promise.all([http?.close(), schemas.close()])))
   const broker = await LocalBroker.open({
     traffic,
     nodeId,
@@ -216,6 +220,10 @@ async function start(options: StartOptions, events: EventCounter): Promise<Runni
     tls,
     onEvent,
     onRetired: () => retire(),
+  }).catch(async (error: unknown) => {
+    tls.close()
+    await http?.close()
+    throw error
   })
   serveAppendIf(broker)
   options.embedding?.opened(broker)
@@ -232,6 +240,7 @@ async function start(options: StartOptions, events: EventCounter): Promise<Runni
     const peerPort = broker.membership.peers.portOf(peer)
     if (peerPort !== null) await peer.secure(broker, peerPort, configured)
     await authentication.open(configured)
+    await http?.secure({ authenticator: authentication.authenticator, authorizer: broker.authorizer })
     const server = new Server(broker, {
       handlers: options.embedding?.handlers,
       resources: { memoryBytes, connectionsMax: connections },
@@ -256,53 +265,46 @@ async function start(options: StartOptions, events: EventCounter): Promise<Runni
       ...(tls.expiries.length > 0 && { certificates: tls.expiries }),
       loop: loop === null ? null : { recent: loop.recent, sinceStart: loop.sinceStart },
     })
-    const http = await openHttp(
-      options,
-      { disk: world.disk, tls, gateway, listeners: configured },
-      {
-        authenticator: authentication.authenticator,
-        authentications: () => authentication.counts,
-        authorizer: broker.authorizer,
-        schemas,
-        status: statusOf(broker, traffic),
-        reports,
-        clock: world.clock,
-        workers,
-        figures,
-        requests: () => server.requests,
-        quotas: server.quotas,
-        syncs,
-        events: () => events.counts,
-        onEvent,
-      },
-    ).catch(async (error) => {
-      loop?.stop()
-      await schemas.close()
-      await server.close(0)
-      throw error
+    const status = statusOf(broker, traffic)
+    http?.serve(gateway, {
+      authenticator: authentication.authenticator,
+      authentications: () => authentication.counts,
+      authorizer: broker.authorizer,
+      schemas,
+      status,
+      reports,
+      clock: world.clock,
+      workers,
+      figures,
+      requests: () => server.requests,
+      quotas: server.quotas,
+      syncs,
+      events: () => events.counts,
+      onEvent,
     })
-    options.embedding?.serving(async () => void (await Promise.all([http?.close(0), schemas.close()])))
     tls.reportUnused()
     const stop = once(async () => {
       tls.close()
       loop?.stop()
       const graceMs = settings.get('controlled.shutdown.timeout.ms')
-      await http?.close(graceMs * handOverShare)
+      await http?.drain(graceMs * handOverShare)
       await broker.transferAllLeadership(graceMs * handOverShare)
       await schemas.close()
       workers.close()
       authentication.close()
       await Promise.all([server.close(graceMs), broker.releaseWaiting()])
-      await broker.close()
+      await broker.close().finally(() => http?.close())
     })
+    const address = http?.address ?? null
     return {
       nodeId,
       clusterId: broker.clusterId,
       bootstrap: bootstrapOf(primaryOf(listeners)),
       listeners: listeners.map((listener) => runningListener(listener, hostname())),
       peer: peerOf(broker),
-      http: http === null ? null : `${http.scheme}://${connectable(host)}:${http.port}`,
+      http: address && `${address.scheme}://${connectable(host)}:${address.port}`,
       figures,
+      readiness: () => status.readiness(),
       retired: retired.then(stop),
       stop,
     }
@@ -310,7 +312,7 @@ async function start(options: StartOptions, events: EventCounter): Promise<Runni
     workers.close()
     authentication.close()
     tls.close()
-    await broker.close()
+    await broker.close().finally(() => http?.close())
     throw error
   } finally {
     options.signal?.removeEventListener('abort', abort)
@@ -319,22 +321,13 @@ async function start(options: StartOptions, events: EventCounter): Promise<Runni
 
 async function openHttp(
   { http, host, settings, onEvent, embedding }: StartOptions,
-  parts: Pick<HttpPortOptions, 'disk' | 'tls' | 'gateway' | 'listeners'>,
-  context: HttpPortOptions['context'],
+  parts: Pick<HttpPortOptions, 'disk' | 'clock' | 'tls' | 'listeners'>,
 ): Promise<HttpPort | null> {
   if (http === undefined) return null
   const { HttpPort } = await import('./http/http-port.ts')
   const { port, isOptional = false } = http
   const keepsAlive = embedding === undefined || !isTestProcess()
-  try {
-    return await HttpPort.open({ ...parts, host, port, isOptional, keepsAlive, settings, context })
-  } catch (error) {
-    const isExpected = error instanceof Faulted || error instanceof Refused
-    if (!isOptional || !isExpected) throw error
-    const message = `this broker runs without HTTP: ${error instanceof Refused ? error.detail : error.message}`
-    onEvent({ level: 'warn', event: 'http.unavailable', message })
-    return null
-  }
+  return await HttpPort.open({ ...parts, host, port, isOptional, keepsAlive, settings, onEvent })
 }
 
 /** Measures the event loop from now on, when the broker serves: a slow start delays no client. */

@@ -35,6 +35,7 @@ import type { HostedPartitions, PartitionListener } from './partitions/hosted-pa
 import type { Partition } from './partitions/partition.ts'
 import { Scrubber } from './partitions/scrubber.ts'
 import { UpgradeCheck } from './partitions/upgrade-check.ts'
+import { ReadinessMonitor } from './readiness/readiness-monitor.ts'
 import { Registration } from './registration.ts'
 import type { DataFolder } from './storage/data-folder.ts'
 import type { Voter } from './storage/identity.ts'
@@ -67,6 +68,7 @@ export class ClusterMembership implements PartitionListener {
   readonly admission: Admission
   readonly finalization: Finalization
   readonly leadership: LeadershipTransfers
+  readonly readiness: ReadinessMonitor
   readonly #options: ClusterMembershipOptions
   readonly #registration: Registration
   readonly #promotion: Promotion
@@ -110,6 +112,8 @@ export class ClusterMembership implements PartitionListener {
       lostReplicas,
       acceptedLosses,
     })
+    const [repairs, promotion] = [this.#repairs, this.#promotion]
+    this.readiness = new ReadinessMonitor({ ...options, clock, peers, repairs, promotion })
     this.#upgradeCheck = new UpgradeCheck({ ...options, clock })
     this.#scrubber = new Scrubber({ ...options, clock })
     serveControllerCalls(calls, { image, clusterLog, quorum: this.#quorum, membership: this })
@@ -136,6 +140,7 @@ export class ClusterMembership implements PartitionListener {
   start(): void {
     this.leadership.start()
     if (!this.peers.isAlone) void this.#promotion.run()
+    this.readiness.start()
     this.#scrubber.start()
     this.#upgradeCheck.start()
   }
@@ -213,12 +218,14 @@ export class ClusterMembership implements PartitionListener {
 
   /** Hands over everything that another broker can lead. Resolves when that is done, or after `timeoutMs`. */
   async transferAllLeadership(timeoutMs: number): Promise<void> {
+    this.readiness.close()
     await this.peers.announceStop()
     await this.leadership.transferAllLeadership(this.#options.clusterLog.replica, timeoutMs)
   }
 
   /** Begins nothing new. The connections stay open until `close`, because what is under way may need them. */
   async stop(): Promise<void> {
+    this.readiness.close()
     this.#registration.close()
     this.admission.close()
     this.#promotion.close()

@@ -1,11 +1,13 @@
 import type { Topic } from '../machines/cluster/state.ts'
 import type { Broker } from './broker.ts'
+import type { LocalBroker } from './local-broker.ts'
 import type { Traffic } from './partitions/traffic.ts'
 import type { BrokerStatus, TopicStatus } from './status.ts'
 
-export function statusOf(broker: Broker, traffic?: Traffic): BrokerStatus {
+export function statusOf(broker: LocalBroker, traffic?: Traffic): BrokerStatus {
   return {
     nodeId: broker.nodeId,
+    readiness: () => broker.membership.readiness.current,
     controllerId: () => broker.controllerId,
     isAlive: (nodeId) => broker.isAlive(nodeId),
     topics: () => [...broker.image.topics.all()].map((topic) => topicStatus(broker, topic, traffic)),

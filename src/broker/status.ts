@@ -1,5 +1,6 @@
 /** What the HTTP port may know of the brokers: values only, and nothing through which a partition could be reached. */
 import type { DenialCount } from '../base/authorizer.ts'
+import type { Readiness } from '../base/readiness.ts'
 import type { ShareProgress } from '../machines/share-state/state.ts'
 
 /** The replicas of one topic on this broker. */
@@ -89,6 +90,7 @@ export interface CompactionTotals {
 
 export interface BrokerStatus {
   readonly nodeId: number
+  readiness(): Readiness
   /** -1 while it is not known. */
   controllerId(): number
   /** Whether this broker is connected to another one. */

@@ -1,30 +1,49 @@
 /**
- * The HTTP port of a broker. It listens at the start, so that the ready line can name it. What it serves is
- * loaded with the first request: a broker that nobody asks over HTTP pays neither the time nor the memory for
- * it.
+ * The HTTP port of a broker. It serves the health probes from before the broker opens its logs until it has closed
+ * them, and everything else between `serve` and `drain`. The routes are loaded with the first request that is not
+ * a probe: a broker that nobody asks over HTTP pays neither the time nor the memory for them.
+ *
+ *     open ──► secure ──► serve ──► drain ──► close
  */
 
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
 import type { Duplex } from 'node:stream'
 import { Faulted, messageOf, Refused } from '../base/errors.ts'
+import type { BrokerEvent } from '../base/event.ts'
 import type { Gateway } from '../gateway/gateway.ts'
 import { withFakeTicksRunning } from '../io/test-runner.ts'
-import { nextTurn } from '../io/waiting.ts'
+import { nextTurn, WaitList } from '../io/waiting.ts'
 import { isLoopback } from './access/host-names.ts'
-import { type HttpSecurity, type HttpSecurityOptions, httpSecurity } from './access/security.ts'
+import {
+  type HttpEncryption,
+  type HttpIdentities,
+  type HttpSecurity,
+  type HttpSecurityOptions,
+  httpEncryption,
+  httpSecurity,
+} from './access/security.ts'
 import type { HttpApplication } from './application.ts'
 import { respondToClientErrors } from './client-errors.ts'
 import type { HttpContext } from './context.ts'
+import { probeOf, readinessOf, sendLiveness, sendReadiness, sendUnavailable } from './health.ts'
 
 export interface HttpPortOptions extends HttpSecurityOptions {
   /** 0 picks a free one. */
   readonly port: number
-  /** Nobody has asked for this port, so it is not opened off loopback for the health probes alone. */
+  /**
+   * Nobody has asked for this port, so it is not opened off loopback for the health probes alone, and the broker
+   * runs without it when it cannot be opened.
+   */
   readonly isOptional: boolean
-  /** Whether the port and its connections keep the process alive; true by default. */
-  readonly keepsAlive?: boolean
-  readonly gateway: Gateway
+  /** Whether the port and its connections keep the process alive. */
+  readonly keepsAlive: boolean
+  readonly onEvent: (event: BrokerEvent) => void
+}
+
+interface Served {
   readonly context: HttpContext
+  readonly security: HttpSecurity
+  readonly gateway: Gateway
 }
 
 /** Bounds what clients can make the broker hold before a route sees their requests. */
@@ -49,102 +68,188 @@ const largePackages = [
 ] as const
 
 export class HttpPort {
-  readonly port: number
-  readonly scheme: 'http' | 'https'
-  readonly #server: Server
+  readonly #options: HttpPortOptions
   /** `closeAllConnections` misses those that are in their TLS handshake. */
   readonly #sockets = new Set<Duplex>()
-  readonly #options: HttpPortOptions
-  readonly #security: HttpSecurity
+  /** The connections on which the routes owe responses, and how many. */
+  readonly #pending = new Map<Duplex, number>()
+  readonly #drained = new WaitList()
+  #encryption: HttpEncryption | null = null
+  #security: HttpSecurity | null = null
+  #server: Server | null = null
+  #served: Served | null = null
   #application: Promise<HttpApplication> | null = null
+  #draining: Promise<void> | null = null
 
-  private constructor(server: Server, options: HttpPortOptions, security: HttpSecurity) {
-    const address = server.address()
-    this.port = typeof address === 'object' && address !== null ? address.port : options.port
-    this.scheme = security.tls === null ? 'http' : 'https'
-    this.#server = server
+  private constructor(options: HttpPortOptions) {
     this.#options = options
-    this.#security = security
+  }
+
+  /** Listens at once on a port that was asked for. Whether an optional one is opened depends on `secure`. */
+  static async open(options: HttpPortOptions): Promise<HttpPort> {
+    const port = new HttpPort(options)
+    if (options.isOptional) return port
+    try {
+      await port.#listen()
+    } catch (error) {
+      // `secure` tries again. A broker that is started twice should report its locked data folder, not this port.
+      if (!isExpected(error)) throw error
+    }
+    return port
+  }
+
+  /** null where the broker runs without HTTP. */
+  get address(): { readonly scheme: 'http' | 'https'; readonly port: number } | null {
+    const address = this.#server?.address()
+    if (typeof address !== 'object' || address === null) return null
+    return { scheme: this.#encryption?.tls ? 'https' : 'http', port: address.port }
+  }
+
+  /**
+   * Decides who is served. To be called before the broker joins its cluster.
+   * @throws Refused INVALID_CONFIG; Faulted('net') when the port is in use
+   */
+  async secure(identities: HttpIdentities): Promise<void> {
+    const { host, isOptional, onEvent } = this.#options
+    const warn = (event: string, message: string) => onEvent({ level: 'warn', event, message })
+    try {
+      const security = httpSecurity(this.#options, await this.#encrypt(), identities)
+      const { closedBecause, warning } = security.policy
+      if (closedBecause !== null && isOptional && !isLoopback(host))
+        throw new Refused('INVALID_CONFIG', closedBecause)
+      if (this.#server === null) await this.#listen()
+      this.#security = security
+      if (closedBecause !== null)
+        warn('http.restricted', `HTTP serves only the health probes: ${closedBecause}`)
+      if (warning !== null) warn('http.insecure', warning)
+    } catch (error) {
+      if (!isOptional || !isExpected(error)) throw error
+      const reason = error instanceof Refused ? error.detail : error.message
+      warn('http.unavailable', `this broker runs without HTTP: ${reason}`)
+    }
+  }
+
+  /** To be called when the broker serves Kafka clients. */
+  serve(gateway: Gateway, context: HttpContext): void {
+    if (this.#security !== null) this.#served = { context, security: this.#security, gateway }
+  }
+
+  /**
+   * Serves only the probes from now on. Takes at most `graceMs`: live tails end at once, and other requests get most
+   * of that time to complete.
+   */
+  drain(graceMs: number): Promise<void> {
+    this.#draining ??= this.#drain(graceMs)
+    return this.#draining
+  }
+
+  async close(): Promise<void> {
+    const server = this.#server
+    if (server === null) return
+    const closed = new Promise<void>((resolve) => server.close(() => resolve()))
+    for (const socket of this.#sockets) socket.destroy()
+    await Promise.all([closed, this.drain(0)])
+  }
+
+  async #drain(graceMs: number): Promise<void> {
+    // `#route` reports a failure to load.
+    const application = await this.#application?.catch(() => null)
+    application?.shutdown.begin()
+    if (this.#pending.size > 0) {
+      const { clock } = this.#options
+      const timers = [
+        clock.setTimer(graceMs * completionShare, () => application?.shutdown.failPending()),
+        clock.setTimer(graceMs, () => {
+          for (const socket of this.#pending.keys()) socket.destroy()
+        }),
+      ]
+      await this.#drained.wait()
+      for (const timer of timers) timer.cancel()
+    }
+    if (application) await withFakeTicksRunning(application.close())
+  }
+
+  async #encrypt(): Promise<HttpEncryption> {
+    this.#encryption ??= await httpEncryption(this.#options)
+    return this.#encryption
+  }
+
+  async #listen(): Promise<void> {
+    const { host, port, clock, keepsAlive } = this.#options
+    const { tls } = await this.#encrypt()
+    const limits = { headersTimeout: headersTimeoutMs, maxHeaderSize }
+    const server =
+      tls === null
+        ? createServer(limits)
+        : (await import('./https-server.ts')).httpsServer(limits, tls, this.#options)
+    respondToClientErrors(server, clock)
+    server.maxConnections = connectionsMax
     server.on('connection', (socket) =>
       this.#sockets.add(socket.once('close', () => this.#sockets.delete(socket))),
     )
-    if (options.keepsAlive === false) server.unref().on('connection', (socket) => socket.unref())
-    server.on('request', (request, response) => void this.#serve(request, response))
-  }
-
-  /** @throws Refused INVALID_CONFIG; Faulted('net') when the port is in use */
-  static async open(options: HttpPortOptions): Promise<HttpPort> {
-    const { host, port, isOptional } = options
-    const security = await httpSecurity(options)
-    const { closedBecause, warning } = security.policy
-    if (closedBecause !== null && isOptional && !isLoopback(host))
-      throw new Refused('INVALID_CONFIG', closedBecause)
-    const limits = { headersTimeout: headersTimeoutMs, maxHeaderSize }
-    const server =
-      security.tls === null
-        ? createServer(limits)
-        : (await import('./https-server.ts')).httpsServer(limits, security.tls, options.context)
-    respondToClientErrors(server, options.context.clock)
-    server.maxConnections = connectionsMax
+    // A pipelined response that is still queued gets no `close` event when its connection ends.
+    server.on(tls === null ? 'connection' : 'secureConnection', (socket: Duplex) =>
+      socket.once('close', () => this.#countPending(socket, -Infinity)),
+    )
+    server.on('request', (request, response) => this.#respond(request, response))
     await new Promise<void>((resolve, reject) => {
       server.once('error', (error) =>
         reject(new Faulted('net', `HTTP cannot listen on port ${port}`, { cause: error })),
       )
       server.listen({ host: host === '' ? undefined : host, port }, resolve)
     })
-    const warn = (event: string, message: string) =>
-      options.context.onEvent({ level: 'warn', event, message })
-    if (closedBecause !== null)
-      warn('http.restricted', `HTTP serves only the health probes: ${closedBecause}`)
-    if (warning !== null) warn('http.insecure', warning)
-    return new HttpPort(server, options, security)
+    if (!keepsAlive) server.unref().on('connection', (socket) => socket.unref())
+    this.#server = server
   }
 
-  /** Takes at most `graceMs`. Live tails end at once, and other requests get most of that time to complete. */
-  async close(graceMs: number): Promise<void> {
-    const closed = new Promise<void>((resolve) => this.#server.close(() => resolve()))
-    this.#server.closeIdleConnections()
-    // `#serve` reports a failure to load.
-    const application = await this.#application?.catch(() => null)
-    application?.shutdown.begin()
-    const { clock } = this.#options.context
-    const timers = [
-      clock.setTimer(graceMs * completionShare, () => application?.shutdown.failPending()),
-      clock.setTimer(graceMs, () => {
-        for (const socket of this.#sockets) socket.destroy()
-      }),
-    ]
-    await closed
-    for (const timer of timers) timer.cancel()
-    const loaded = await this.#application
-    if (loaded !== null) await withFakeTicksRunning(loaded.close())
+  #respond(request: IncomingMessage, response: ServerResponse): void {
+    const phase = this.#draining === null ? 'starting' : 'stopping'
+    const served = this.#draining === null ? this.#served : null
+    // The routes reject an unknown host name.
+    const isHostKnown = served?.security.policy.hostNames?.accepts(request.headers.host) ?? true
+    const probe = isHostKnown ? probeOf(request) : null
+    if (probe === 'live') sendLiveness(response)
+    else if (probe === 'ready')
+      sendReadiness(
+        response,
+        served === null ? { isReady: false, status: phase } : readinessOf(served.context),
+      )
+    else if (served === null) sendUnavailable(response, phase)
+    else void this.#route(served, request, response)
   }
 
-  async #serve(request: IncomingMessage, response: ServerResponse): Promise<void> {
-    response.once('close', () => {
-      // A kept-alive connection would delay the shutdown.
-      if (!this.#server.listening) this.#server.closeIdleConnections()
-    })
+  async #route(served: Served, request: IncomingMessage, response: ServerResponse): Promise<void> {
+    const { socket } = request
+    this.#countPending(socket, 1)
+    response.once('close', () => this.#countPending(socket, -1))
     try {
-      this.#application ??= withFakeTicksRunning(this.#load())
+      this.#application ??= withFakeTicksRunning(this.#load(served))
       const application = await this.#application
       application.listener(request, response)
     } catch (error) {
       this.#application = null
-      const { onEvent } = this.#options.context
+      const { onEvent } = this.#options
       onEvent({ level: 'error', event: 'http.failed', message: `HTTP cannot be served: ${messageOf(error)}` })
       response.writeHead(500).end()
     }
   }
 
-  async #load(): Promise<HttpApplication> {
-    const { context, gateway } = this.#options
-    const { clock } = context
+  #countPending(socket: Duplex, change: number): void {
+    const count = (this.#pending.get(socket) ?? 0) + change
+    if (count > 0) this.#pending.set(socket, count)
+    else this.#pending.delete(socket)
+    if (this.#pending.size === 0) this.#drained.resolveAll()
+  }
+
+  async #load({ context, security, gateway }: Served): Promise<HttpApplication> {
     for (const load of largePackages) {
       await load()
-      await nextTurn(clock)
+      await nextTurn(context.clock)
     }
     const { httpApplication } = await import('./application.ts')
-    return await httpApplication(context, this.#security, gateway)
+    return await httpApplication(context, security, gateway)
   }
 }
+
+const isExpected = (error: unknown): error is Faulted | Refused =>
+  error instanceof Faulted || error instanceof Refused

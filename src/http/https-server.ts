@@ -12,7 +12,7 @@ const handshakeTimeoutMs = 10_000
 export function httpsServer(
   options: ServerOptions,
   tls: TlsContext,
-  { clock, onEvent }: HttpContext,
+  { clock, onEvent }: Pick<HttpContext, 'clock' | 'onEvent'>,
 ): Server {
   const server = createServer({
     ...options,

@@ -20,6 +20,8 @@ export const eventCatalog: Readonly<Record<string, Readonly<Record<string, Entry
     'cluster.offline': ['error', 'The metadata log has failed on this broker, so topics and settings cannot change.', 'Repair the disk, and restart the broker.'],
     'broker.disk.replaced': ['warn', 'The controller has admitted a broker that returned with an empty disk or an older copy of its data.', 'Wait until all replicas are in sync before you replace the next disk.'],
     'disk.replaced': ['warn', 'This broker has an empty disk or an older copy of its data, and copies its replicas from the other brokers.', 'See [a lost disk](recovery.md#a-lost-disk).'],
+    'broker.unready': ['warn', 'The readiness probe has begun to fail, because a replica on this broker has fallen behind or is being restored.', "Do not restart other brokers. If it lasts, check this broker's disk and network. See [probes](deployment.md#probes)."],
+    'broker.ready': ['info', 'The readiness probe succeeds after it had failed.'],
     'broker.fenced': ['error', 'The broker stops, because the cluster was recovered without it or another process has taken over its id.', 'See [fenced brokers](recovery.md#fenced-brokers).'],
     'broker.retired': ['error', 'The broker stops, because it was removed from the cluster.', 'To reuse the machine, start it with an empty data directory and a new id.'],
     'identity.unwritten': ['error', 'A disk id, a feature level or the response of a controller could not be saved in the data directory.', 'Check the disk.'],

@@ -1,5 +1,6 @@
 // @integration waits for real timeouts
 /** HTTP and the registry on a broker that has lost other brokers. */
+import { subscribe } from 'node:diagnostics_channel'
 import t, { type Test } from 'tap'
 import { clusterFor } from '../embedded/fixture.ts'
 import { until } from '../until.ts'
@@ -64,8 +65,10 @@ t.test('without a leader, the registry serves known ids and fails all other requ
     async () => (await request(other, '/subjects')).body.error_code === 50004,
   )
 
+  const arrived = new Promise((resolve) => subscribe('http.server.request.start', resolve))
   const interrupted = register(other, 'null')
-  await request(other, '/health/live')
+  await arrived
+  await request(other, '/api/session/methods')
   const stopped = cluster.brokers[other - 1]?.stop()
   t.match(await interrupted, { status: 500, body: { error_code: 50002, message: /shutting down/ } })
   await stopped

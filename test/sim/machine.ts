@@ -77,6 +77,11 @@ export class Machine {
     return this.#broker !== null
   }
 
+  /** A broker that does not serve is not ready. */
+  get isReady(): boolean {
+    return this.#broker?.readiness().isReady === true
+  }
+
   /** Whether there is a process, which may still be starting. */
   get isRunning(): boolean {
     return this.#process !== null

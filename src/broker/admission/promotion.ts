@@ -20,15 +20,22 @@ export class Promotion {
   readonly #options: PromotionOptions
   readonly #pauses: Pauses
   #isClosed = false
+  #isSettled = false
 
   constructor(options: PromotionOptions) {
     this.#options = options
     this.#pauses = new Pauses(options.clock)
   }
 
+  /** This broker is a controller, or has learned that none is missing. */
+  get isSettled(): boolean {
+    return this.#isSettled
+  }
+
   /** To be called when the broker is registered, so that its log has caught up. */
   async run(): Promise<void> {
     while (!this.#isClosed && !(await this.#request())) await this.#pauses.wait(retryMs)
+    this.#isSettled = true
   }
 
   close(): void {

@@ -35,7 +35,7 @@ interface Entry {
 }
 
 /** How often the in-sync replicas are compared with what was published. */
-const sweepMs = 1000
+export const sweepMs = 1000
 /**
  * The followers of a new leader come into sync one after the other within a second. Their partition is
  * compared this often, so many times.

@@ -196,6 +196,10 @@ export class Repairs {
     replica.cancelVoterChange()
   }
 
+  isUnderWay(topicId: string, index: number): boolean {
+    return this.#underWay.has(keyOf(topicId, index))
+  }
+
   close(): void {
     this.#isClosed = true
     this.#pauses.close()

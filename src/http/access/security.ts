@@ -5,7 +5,7 @@ import { type ClientListener, isWildcard } from '../../config/listeners.ts'
 import type { Settings } from '../../config/settings.ts'
 import { listItems } from '../../config/values.ts'
 import { readSecret } from '../../io/secret-file.ts'
-import type { Disk } from '../../io/world.ts'
+import type { Clock, Disk } from '../../io/world.ts'
 import type { TlsContext } from '../../tls/tls-context.ts'
 import type { TlsContexts } from '../../tls/tls-contexts.ts'
 import type { HttpContext } from '../context.ts'
@@ -20,11 +20,16 @@ export interface HttpSecurityOptions {
   readonly settings: Settings
   /** Holds the token file. */
   readonly disk: Disk
+  readonly clock: Clock
   readonly tls: Pick<TlsContexts, 'open'>
   /** Those for Kafka clients. */
   readonly listeners: readonly ClientListener[]
-  readonly context: Pick<HttpContext, 'authenticator' | 'authorizer' | 'clock'>
 }
+
+/** What the port needs in order to listen. Unlike `HttpSecurity`, it is known before the data folder is open. */
+export type HttpEncryption = Pick<HttpSecurity, 'tls' | 'certificates'>
+
+export type HttpIdentities = Pick<HttpContext, 'authenticator' | 'authorizer'>
 
 export interface HttpSecurity {
   readonly policy: HttpPolicy
@@ -36,17 +41,25 @@ export interface HttpSecurity {
 }
 
 /** @throws Refused INVALID_CONFIG */
-export async function httpSecurity(options: HttpSecurityOptions): Promise<HttpSecurity> {
-  const { host, settings, disk, listeners } = options
-  const { authenticator, authorizer, clock } = options.context
+export async function httpEncryption(options: HttpSecurityOptions): Promise<HttpEncryption> {
+  const source = tlsSourceOf(options.settings, options.listeners)
+  if (source === null) return { tls: null, certificates: null }
+  const tls = await options.tls.open(source.listener, source.clientAuth)
+  const certificates =
+    tls.clientAuth === 'none'
+      ? null
+      : new ClientCertificates(tls, source.certificateIsCredential, options.clock)
+  return { tls, certificates }
+}
+
+/** @throws Refused INVALID_CONFIG */
+export function httpSecurity(
+  { host, settings, disk, listeners }: HttpSecurityOptions,
+  { tls, certificates }: HttpEncryption,
+  { authenticator, authorizer }: HttpIdentities,
+): HttpSecurity {
   const path = settings.get('lograft.http.token.file')
   const token = path === '' ? null : readSecret(disk, path, 'lograft.http.token.file')
-  const source = tlsSourceOf(settings, listeners)
-  const tls = source === null ? null : await options.tls.open(source.listener, source.clientAuth)
-  const certificates =
-    tls === null || tls.clientAuth === 'none'
-      ? null
-      : new ClientCertificates(tls, source?.certificateIsCredential === true, clock)
   const ownNames = [
     ...listeners.map((listener) => listener.advertised?.host ?? listener.host),
     ...(isWildcard(host) ? [hostname()] : []),

@@ -15,7 +15,7 @@ export const monitoringApi = operations('health', {
   },
   'GET /health/ready': {
     id: 'checkReadiness',
-    summary: 'Check that the broker serves requests',
+    summary: 'Check that this broker serves requests and has caught up on its replicas',
     query,
     responses: { 200: Health, 503: Health },
   },

@@ -12,7 +12,7 @@ t.test('through any broker, one of the writers that expect the same end is first
     })
   const [first] = cluster.brokers
   // What serves HTTP is loaded with the first request, which can take longer than an election time-out.
-  for (const { http } of cluster.brokers) await fetch(`${http}/health/live`)
+  for (const { http } of cluster.brokers) await fetch(`${http}/api/session/methods`)
   t.equal((await post(`${first?.http}/api/topics`, { name: 'account', replicationFactor: 3 })).status, 201)
   for (let end = 0; end < 5; end++) {
     const answers = await Promise.all(

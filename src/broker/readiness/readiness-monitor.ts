@@ -1,0 +1,152 @@
+/**
+ * Decides whether another broker may be restarted, as far as that depends on this one. A broker is unready only
+ * for what it is about to make up by itself: a replica without a leader, or one that has failed for good, would
+ * block a rollout forever. Decision 47 has the reasons.
+ */
+import type { BrokerEvent } from '../../base/event.ts'
+import type { Readiness } from '../../base/readiness.ts'
+import type { Settings } from '../../config/settings.ts'
+import type { Clock, Timer } from '../../io/world.ts'
+import type { ClusterState } from '../../machines/cluster/state.ts'
+import type { Promotion } from '../admission/promotion.ts'
+import type { ClusterLog } from '../controller/cluster-log.ts'
+import { sweepMs as publicationMs } from '../leaders/leadership-broadcast.ts'
+import { keyOf } from '../partitions/partition-table.ts'
+import { type ReplicaFacts, type ReplicaState, replicaState } from './replica-state.ts'
+
+export interface ReadinessMonitorOptions extends ReplicaFacts {
+  readonly clock: Pick<Clock, 'monotonic' | 'setTimer'>
+  readonly settings: Settings
+  readonly image: Readonly<ClusterState>
+  readonly clusterLog: Pick<ClusterLog, 'replica'>
+  readonly promotion: Pick<Promotion, 'isSettled'>
+  readonly onEvent: (event: BrokerEvent) => void
+}
+
+/** A replica that is not in sync. */
+interface Lapse {
+  readonly name: string
+  readonly state: ReplicaState
+  /** When it entered this state. */
+  readonly sinceMs: number
+  /** It was in sync, and nothing says yet that it has missed much: it may only be following an election. */
+  readonly isTolerated: boolean
+}
+
+const readyIntervalMs = 1000
+const unreadyIntervalMs = 250
+/** For this long after a start, what a leader has published may describe the previous process. */
+const staleMs = publicationMs * 1.5
+/** In election timeouts: how long an election, a new topic or a burst of writes may keep a replica out of sync. */
+const graceTimeouts = 4
+/** In election timeouts, 45 s by default: other brokers may resolve the previous address of a pod for 30 s. */
+const leaderSearchTimeouts = 30
+const namesMax = 3
+
+export class ReadinessMonitor {
+  readonly #options: ReadinessMonitorOptions
+  #startedMs = 0
+  /** By partition; null before the first sweep. */
+  #lapses: ReadonlyMap<string, Lapse> | null = null
+  /** null until it is asked for: a broker that nobody probes does not sweep. */
+  #current: Readiness | null = null
+  #timer: Timer | null = null
+  #isClosed = false
+
+  constructor(options: ReadinessMonitorOptions) {
+    this.#options = options
+  }
+
+  /** To be called when all partitions that are placed here are open. */
+  start(): void {
+    this.#startedMs = this.#options.clock.monotonic()
+  }
+
+  get current(): Readiness {
+    if (this.#isClosed) return { isReady: false, status: 'stopping' }
+    return this.#current ?? this.#update()
+  }
+
+  close(): void {
+    this.#isClosed = true
+    this.#timer?.cancel()
+  }
+
+  #update(): Readiness {
+    const { clock } = this.#options
+    const nowMs = clock.monotonic()
+    this.#lapses = this.#sweep(nowMs)
+    const blocking = [...this.#lapses.values()].filter((lapse) => this.#isBlocking(lapse, nowMs))
+    const next = this.#readinessWith(blocking)
+    if (this.#current !== null && next.isReady !== this.#current.isReady) this.#report(next, blocking)
+    this.#current = next
+    this.#timer = clock.setTimer(
+      next.isReady ? readyIntervalMs : unreadyIntervalMs,
+      () => void this.#update(),
+    )
+    return next
+  }
+
+  #sweep(nowMs: number): Map<string, Lapse> {
+    const { image, clusterLog, promotion } = this.#options
+    const lapses = new Map<string, Lapse>()
+    const add = (key: string, name: string, state: ReplicaState): void =>
+      void lapses.set(key, { name, state, ...this.#history(key, state, nowMs) })
+    // A registered broker has caught up on the cluster's log, but after a disk replacement it has yet to vote again.
+    if (!promotion.isSettled && !clusterLog.replica.isReady) add('', "the cluster's log", 'behind')
+    const mayBeStale = nowMs - this.#startedMs < staleMs
+    for (const topic of image.topics.all()) {
+      for (const index of topic.placements.keys()) {
+        const state = replicaState(this.#options, topic, index)
+        if (state === null || state === 'leading' || (state === 'inSync' && !mayBeStale)) continue
+        add(keyOf(topic.id, index), `${topic.name}-${index}`, state === 'inSync' ? 'behind' : state)
+      }
+    }
+    return lapses
+  }
+
+  #history(key: string, state: ReplicaState, nowMs: number): Pick<Lapse, 'sinceMs' | 'isTolerated'> {
+    if (this.#lapses === null) return { sinceMs: this.#startedMs, isTolerated: false }
+    const before = this.#lapses.get(key)
+    const sinceMs = before?.state === state ? before.sinceMs : nowMs
+    const hasMissedMuch =
+      state === 'lost' || (state === 'behind' && this.#inTimeouts(nowMs - sinceMs) >= graceTimeouts)
+    return { sinceMs, isTolerated: before?.isTolerated !== false && !hasMissedMuch }
+  }
+
+  #isBlocking({ state, sinceMs, isTolerated }: Lapse, nowMs: number): boolean {
+    if (isTolerated || state === 'offline') return false
+    if (state === 'leaderless') return this.#inTimeouts(nowMs - sinceMs) < graceTimeouts
+    if (state === 'leaderUnknown') return this.#inTimeouts(nowMs - sinceMs) < leaderSearchTimeouts
+    return true
+  }
+
+  #inTimeouts(durationMs: number): number {
+    return durationMs / this.#options.settings.get('lograft.election.timeout.ms')
+  }
+
+  /** Probes need no credentials, so the status names no topic. */
+  #readinessWith(blocking: readonly Lapse[]): Readiness {
+    if (this.#options.clusterLog.replica.fault !== null)
+      return { isReady: false, status: "this broker's replica of the cluster's log has failed" }
+    if (blocking.length === 0) return { isReady: true, status: 'ready' }
+    const replicas = blocking.length === 1 ? '1 replica is' : `${blocking.length} replicas are`
+    return { isReady: false, status: `${replicas} catching up` }
+  }
+
+  #report({ isReady, status }: Readiness, blocking: readonly Lapse[]): void {
+    const { onEvent } = this.#options
+    if (isReady) {
+      onEvent({ level: 'info', event: 'broker.ready', message: 'this broker has caught up and is ready' })
+      return
+    }
+    const names = blocking.slice(0, namesMax).map(({ name }) => name)
+    const examples =
+      names.length === 0 ? '' : ` (${names.join(', ')}${blocking.length > namesMax ? ', ...' : ''})`
+    onEvent({
+      level: 'warn',
+      event: 'broker.unready',
+      message: `this broker is not ready: ${status}${examples}. Do not restart other brokers; if it lasts, check this one's disk and network`,
+    })
+  }
+}

@@ -1,0 +1,14 @@
+/** Puts the probes into the OpenAPI document, and serves the spellings of their paths that `probeOf` does not know. */
+import type { FastifyInstance } from 'fastify'
+import type { HttpContext } from './context.ts'
+import { readinessOf } from './health.ts'
+import { monitoringApi } from './operations/monitoring.ts'
+import { serve } from './serve.ts'
+
+export function healthRoutes(app: FastifyInstance, context: HttpContext): void {
+  serve(app, monitoringApi['GET /health/live'], 'probe', async () => ({ status: 'live' }))
+  serve(app, monitoringApi['GET /health/ready'], 'probe', async (_, reply) => {
+    const { isReady, status } = readinessOf(context)
+    return reply.code(isReady ? 200 : 503).send({ status })
+  })
+}

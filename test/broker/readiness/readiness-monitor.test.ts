@@ -1,0 +1,193 @@
+/** Readiness of whole brokers in virtual time. An election timeout is 400 ms. */
+import t from 'tap'
+import { SimulatedCluster, values } from '../storage/simulated-cluster.ts'
+
+const run = (brokers: number, scenario: (cluster: SimulatedCluster) => Promise<void>) =>
+  SimulatedCluster.run({ brokers }, scenario)
+
+const untilReady = (cluster: SimulatedCluster, ids = cluster.ids) =>
+  cluster.until(() => ids.every((id) => cluster.machine(id).isReady))
+
+/** The readiness values that these brokers report within `ms`. */
+async function seenWithin(cluster: SimulatedCluster, ms: number, ...ids: number[]): Promise<boolean[]> {
+  const seen = new Set<boolean>()
+  for (let passed = 0; passed < ms; passed += 100) {
+    for (const id of ids) seen.add(cluster.machine(id).isReady)
+    await cluster.pass(100)
+  }
+  return [...seen]
+}
+
+async function startWithOrders(cluster: SimulatedCluster, replicas = [1, 2, 3]): Promise<string> {
+  await cluster.start()
+  const folder = await cluster.createTopic('orders', replicas.length)
+  await cluster.reassign('orders', replicas)
+  await cluster.produce('orders', ['a'])
+  await untilReady(cluster)
+  return folder
+}
+
+/** Writes to one partition find the disk full, so that the broker registers but cannot catch up. */
+function stallPartition(cluster: SimulatedCluster, id: number, folder: string): () => void {
+  const machine = cluster.machine(id)
+  machine.onDisk = ({ kind, path }) =>
+    kind === 'write' && path.includes(folder) && path.endsWith('.log') ? { code: 'ENOSPC' } : undefined
+  return () => {
+    machine.onDisk = null
+  }
+}
+
+t.test('a single broker is ready as soon as it serves, and not once it stops', (t) =>
+  run(1, async (cluster) => {
+    await cluster.start()
+    await cluster.createTopic('orders', 1)
+    t.ok(cluster.machine(1).isReady)
+    t.equal(await cluster.machine(1).stop(), 0, 'no timer is left')
+    await cluster.start()
+    t.ok(cluster.machine(1).isReady)
+  }),
+)
+
+t.test('new topics, elections and the loss of one or two other brokers leave a broker ready', (t) =>
+  run(3, async (cluster) => {
+    await startWithOrders(cluster)
+    const seen = seenWithin(cluster, 14_000, 3)
+    await cluster.createTopic('pairs', 2)
+    cluster.machine(1).losePower()
+    await cluster.pass(4000)
+    await cluster.stop(2)
+    await cluster.pass(4000)
+    await cluster.start(1, 2)
+    t.strictSame(await seen, [true])
+  }),
+)
+
+for (const disk of ['its disk', 'an empty disk']) {
+  t.test(`a broker that returns with ${disk} is unready until it has caught up`, (t) =>
+    run(3, async (cluster) => {
+      const folder = await startWithOrders(cluster)
+      cluster.machine(3).kill()
+      if (disk === 'an empty disk') cluster.machine(3).wipeDisk()
+      await cluster.produce('orders', values('missed', 5))
+      const resume = stallPartition(cluster, 3, folder)
+      await cluster.start(3)
+      t.strictSame(await seenWithin(cluster, 13_000, 3), [false])
+      const duringElection = seenWithin(cluster, 2000, 3)
+      await cluster.stop(1)
+      await cluster.start(1)
+      t.strictSame(await duringElection, [false], 'also while the partition changes its leader')
+      resume()
+      await untilReady(cluster)
+      t.equal(cluster.eventsOf(3, 'broker.ready').length, 1)
+      cluster.machine(1).kill()
+      t.equal(await cluster.produce('orders', ['b']), 6, 'the next broker can go')
+      t.ok(await cluster.createTopic('more', 1), 'and the controllers have a majority')
+    }),
+  )
+}
+
+t.test('a rollout that replaces every disk and waits only for readiness loses nothing', (t) =>
+  run(3, async (cluster) => {
+    await startWithOrders(cluster)
+    for (const id of [3, 2, 1, 3, 2, 1]) {
+      cluster.machine(id).kill()
+      cluster.machine(id).wipeDisk()
+      await cluster.start(id)
+      await untilReady(cluster, [id])
+    }
+    t.strictSame(await cluster.consume('orders'), ['0 a'])
+  }),
+)
+
+t.test('a replica that falls behind makes its broker unready, and the event names it', (t) =>
+  run(3, async (cluster) => {
+    const folder = await startWithOrders(cluster)
+    await cluster.stop(3)
+    await cluster.start(3)
+    await untilReady(cluster)
+    const resume = stallPartition(cluster, 3, folder)
+    await cluster.produce('orders', ['b'])
+    await cluster.until(() => !cluster.machine(3).isReady)
+    t.match(cluster.eventsOf(3, 'broker.unready'), [
+      { level: 'warn', message: /1 replica is catching up \(orders-0\)/ },
+    ])
+    t.strictSame(await seenWithin(cluster, 2000, 1, 2), [true])
+    resume()
+    await untilReady(cluster)
+  }),
+)
+
+t.test('the target of a reassignment stays ready while it copies', (t) =>
+  run(3, async (cluster) => {
+    stallPartition(cluster, 3, await startWithOrders(cluster, [1, 2]))
+    await cluster.startReassignment('orders', [1, 2, 3])
+    t.strictSame(await seenWithin(cluster, 8000, 1, 2, 3), [true])
+  }),
+)
+
+t.test(
+  'in a cold start, a majority becomes ready without the rest, even with a partition that needs them',
+  (t) =>
+    run(3, async (cluster) => {
+      await startWithOrders(cluster, [2, 3])
+      await cluster.createTopic('wide', 3)
+      await cluster.stop()
+      await cluster.start(1, 2)
+      t.notOk(cluster.machine(2).isReady, 'it first looks for leaders')
+      await untilReady(cluster, [1, 2])
+      await cluster.start(3)
+      await untilReady(cluster)
+    }),
+)
+
+for (const replicas of [[2], [2, 3]]) {
+  t.test(`a partition on brokers ${replicas.join(', ')} that stays offline blocks no rollout`, (t) =>
+    run(3, async (cluster) => {
+      const folder = await startWithOrders(cluster, replicas)
+      await cluster.stop(2)
+      await cluster.remove(2, folder)
+      for (const id of [2, 3, 1]) {
+        await cluster.stop(id)
+        await cluster.start(id)
+        await untilReady(cluster, [id])
+      }
+      t.equal(cluster.eventsOf(2, 'partition.offline').length, 1)
+    }),
+  )
+}
+
+t.test('a replaced disk is not ready while the brokers that have its data are down', (t) =>
+  run(4, async (cluster) => {
+    await startWithOrders(cluster, [3, 4])
+    await cluster.stop(3, 4)
+    cluster.machine(3).wipeDisk()
+    await cluster.start(3)
+    t.strictSame(await seenWithin(cluster, 13_000, 3), [false])
+    await cluster.start(4)
+    await untilReady(cluster)
+    t.strictSame(await cluster.consume('orders'), ['0 a'])
+  }),
+)
+
+t.test('a broker that the leader cannot reach yet does not take the partition for leaderless', (t) =>
+  run(4, async (cluster) => {
+    await startWithOrders(cluster, [4])
+    await cluster.reassign('orders', [4, 2, 3])
+    await cluster.stop(3)
+    cluster.net.cut(cluster.machine(4).host, cluster.machine(3).host)
+    await cluster.start(3)
+    t.strictSame(await seenWithin(cluster, 8000, 3), [false])
+    cluster.net.healAll()
+    await untilReady(cluster)
+  }),
+)
+
+t.test("a broker whose replica of the cluster's log has failed is unready", (t) =>
+  run(3, async (cluster) => {
+    await startWithOrders(cluster)
+    cluster.machine(3).onDisk = ({ kind }) => (kind === 'sync' ? { code: 'EIO' } : undefined)
+    void cluster.createTopic('more', 1).catch(() => {})
+    await cluster.until(() => !cluster.machine(3).isReady)
+    t.match(cluster.eventsOf(3, 'broker.unready'), [{ message: /the cluster's log has failed/ }])
+  }),
+)
