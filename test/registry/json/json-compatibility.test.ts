@@ -79,7 +79,7 @@ const changes: readonly [unknown, unknown, RegExp | null][] = [
   [
     properties({}, { dependencies: { a: ['b'] } }),
     properties({}, { dependencies: { b: ['a'] } }),
-    /'b' needs more/,
+    /'b' has new dependent properties/,
   ],
   [list(string), list(number), /at '#\/items'/],
   [list([string]), list([string, number]), /at '#\/items\/1'/],
