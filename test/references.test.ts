@@ -46,6 +46,28 @@ t.test('links between documents lead somewhere', async (t) => {
   t.strictSame(wrong, [])
 })
 
+t.test('links to sections name a heading', async (t) => {
+  const pages = texts.filter(({ path }) => path.endsWith('.md'))
+  const anchorOf = (heading: string): string =>
+    heading
+      .toLowerCase()
+      .replace(/[^\w -]/g, '')
+      .trim()
+      .replaceAll(' ', '-')
+  const sections = new Set(
+    pages.flatMap(({ path, text }) =>
+      (text.match(/^#+ .*/gm) ?? []).map((heading) => `${path}#${anchorOf(heading)}`),
+    ),
+  )
+  const wrong = pages.flatMap(({ path, text }) =>
+    [...text.matchAll(/\]\((?!https?:)([^)#\s]*)(#[^)\s]+)/g)]
+      .map(([, file = '', anchor]) => `${file === '' ? path : join(dirname(path), file)}${anchor}`)
+      .filter((target) => !sections.has(target))
+      .map((target) => `${path} links to ${target}`),
+  )
+  t.strictSame(wrong, [])
+})
+
 t.test('rules and decisions that are cited exist', async (t) => {
   const rules = new Set(readFileSync(join(root, 'docs/reliability.md'), 'utf8').match(/R-\d\d/g))
   const decisions = new Set(
