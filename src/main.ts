@@ -259,6 +259,7 @@ async function start(options: StartOptions, events: EventCounter): Promise<Runni
       connections: server.connections,
       ...server.memory,
       fetchesParked: broker.purgatory.size,
+      fetchSessions: broker.fetchSessions.metrics,
       shareGroups: broker.shareGroups.metrics,
       tailBytes: hot.bytes,
       aheadBytes: 0,

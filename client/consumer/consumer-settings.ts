@@ -68,6 +68,8 @@ export interface ConsumerOptions {
   readonly offsetReset?: 'earliest' | 'latest' | 'none' | { readonly timestamp: number }
   /** isolation.level */
   readonly isolation?: Isolation
+  /** client.rack: reads from an in-sync replica with this broker.rack, if the brokers have a replica selector. */
+  readonly rack?: string
   /** Ends the loop when every partition has been read to the end that it had at first. */
   readonly stopAtEnd?: boolean
   /** enable.auto.commit: commit processed records periodically. On by default with `groupId`. */
@@ -138,6 +140,7 @@ export function consumerSettingsOf(options: ConsumerOptions): ConsumerSettings {
     groupProtocol: 'classic' as const,
     remoteAssignor: null,
     isolation: 'read_uncommitted' as const,
+    rack: '',
     stopAtEnd: false,
     autoCommit: options?.groupId !== undefined,
     autoCommitIntervalMs: 5_000,

@@ -1,10 +1,9 @@
 /**
  * Fetches records for the assigned partitions. Each broker has at most one Fetch request in flight, for those
- * partitions that it leads and that have room for more data. Fetched data are bounded, for each partition and
- * in total.
+ * partitions that it serves, as their leader or as a follower in the consumer's rack, and that have room for more
+ * data. Fetched data are bounded, for each partition and in total.
  */
 import { messageOf } from '../../src/base/errors.ts'
-import { Fetch } from '../../src/protocol/apis/fetch.ts'
 import type { CancellationScope } from '../base/cancellation-scope.ts'
 import { channels } from '../base/diagnostics.ts'
 import { asKafkaError, KafkaError, NoOffset, refused } from '../base/errors.ts'
@@ -13,16 +12,11 @@ import { ScheduledTask } from '../base/scheduled-task.ts'
 import type { ConnectionPurpose } from '../connection/broker-pool.ts'
 import type { Cluster } from '../connection/cluster.ts'
 import type { ConsumerSettings } from './consumer-settings.ts'
-import {
-  type FetchResponse,
-  fetchRequest,
-  fetchResponseOf,
-  fetchVersion,
-  leaderEpochOf,
-  type PartitionFetchResponse,
-} from './fetch-request.ts'
+import { leaderEpochOf, type PartitionFetchResponse } from './fetch-request.ts'
+import { type FetchResult, FetchSession } from './fetch-session.ts'
 import { isOfDeletedTopic, makeRoom, type PartitionReader } from './partition-reader.ts'
 import { PositionResets } from './position-resets.ts'
+import { ReadReplicas } from './read-replicas.ts'
 import { findStartPositions } from './start-positions.ts'
 import { findTruncations } from './truncation.ts'
 
@@ -41,6 +35,9 @@ export class Fetcher {
   readonly #listener: FetcherListener
   readonly #task: ScheduledTask
   readonly #resets: PositionResets
+  readonly #readReplicas: ReadReplicas
+  /** By node id. */
+  readonly #sessions = new Map<number, FetchSession>()
   #readers: readonly PartitionReader[] = []
   readonly #fetchingFrom = new Set<number>()
   #isFindingPositions = false
@@ -48,7 +45,7 @@ export class Fetcher {
   /** Set by a failure until `resume`. */
   #isHalted = false
   /**
-   * Advances with every run, so that each partition is first in a request at times: brokers only guarantee
+   * Advances with every run, so that each partition is first in a full request at times: brokers only guarantee
    * data for the first one.
    */
   #firstReader = 0
@@ -66,6 +63,10 @@ export class Fetcher {
     this.#scope = scope
     this.#listener = listener
     this.#resets = new PositionResets(cluster, settings, (error) => this.#fail(error))
+    this.#readReplicas = new ReadReplicas(cluster.clock, cluster.settings.metadataMaxAgeMs)
+    scope.onCancel(() => {
+      for (const session of this.#sessions.values()) session.close()
+    })
     this.#task = new ScheduledTask(cluster.clock, scope, () => this.#run())
   }
 
@@ -102,7 +103,8 @@ export class Fetcher {
     const now = this.#cluster.clock.monotonic()
     const { prefetchBytesMax, partitionBytesMax } = this.#settings
     if (!makeRoom(this.#readers, prefetchBytesMax)) return
-    const leaders = new Map<number, PartitionReader[]>()
+    const byBroker = new Map<number, PartitionReader[]>()
+    const followed = new Set<PartitionReader>()
     let retryAt = Infinity
     for (const reader of this.#readersInTurn()) {
       if (
@@ -117,11 +119,17 @@ export class Fetcher {
         retryAt = Math.min(retryAt, reader.retryAt)
         continue
       }
-      const leader = this.#cluster.metadata.cachedLeader(reader.topic, reader.partition)
-      if (leader < 0) this.#refreshLeader(reader)
-      else if (!this.#fetchingFrom.has(leader)) addTo(leaders, leader, reader)
+      const known = this.#cluster.metadata.cachedTopic(reader.topic, now)?.partitions[reader.partition]
+      if (known === undefined || known.leader < 0) {
+        this.#refreshLeader(reader)
+        continue
+      }
+      const nodeId = this.#readReplicas.choose(reader, known.leaderEpoch, now) ?? known.leader
+      if (this.#fetchingFrom.has(nodeId)) continue
+      addTo(byBroker, nodeId, reader)
+      if (nodeId !== known.leader) followed.add(reader)
     }
-    for (const [leader, readers] of leaders) void this.#fetch(leader, readers)
+    for (const [nodeId, readers] of byBroker) void this.#fetch(nodeId, readers, followed)
     this.#task.runAt(retryAt)
   }
 
@@ -130,52 +138,69 @@ export class Fetcher {
     return [...this.#readers.slice(at), ...this.#readers.slice(0, at)]
   }
 
-  async #fetch(leader: number, readers: readonly PartitionReader[]): Promise<void> {
-    this.#fetchingFrom.add(leader)
+  async #fetch(
+    nodeId: number,
+    readers: readonly PartitionReader[],
+    followed: ReadonlySet<PartitionReader>,
+  ): Promise<void> {
+    this.#fetchingFrom.add(nodeId)
     const versions = readers.map((reader) => reader.version)
     try {
-      const response = await this.#request(leader, readers)
-      if (response === null) return
-      if (response.errorCode !== 0) throw refused(response.errorCode, `fetch from broker ${leader}`)
-      readers.forEach((reader, i) => {
-        const partition = fetchResponseOf(reader, response)
-        if (partition === undefined || reader.version !== versions[i]) return
-        const hint = { ...partition.currentLeader, endpoints: response.nodeEndpoints }
+      const result = await this.#request(nodeId, readers, followed)
+      if (result === null) return
+      for (const [reader, partition] of result.partitions) {
+        const hint = { ...partition.currentLeader, endpoints: result.nodeEndpoints }
         const isLeaderKnown =
           partition.errorCode !== 0 &&
-          this.#cluster.metadata.applyLeaderHint(reader.topic, reader.partition, leader, hint)
+          this.#cluster.metadata.applyLeaderHint(reader.topic, reader.partition, nodeId, hint)
+        if (followed.has(reader)) this.#handleFollowerResponse(reader, partition)
         // Otherwise the next run fetches from the new leader.
-        if (!isLeaderKnown) this.#handleResponse(reader, partition)
-      })
+        else if (!isLeaderKnown) this.#handleResponse(reader, partition)
+      }
     } catch (cause) {
       const error = asKafkaError(cause)
       readers.forEach((reader, i) => {
-        if (reader.version === versions[i]) this.#retryOrFail(reader, error)
+        if (followed.has(reader)) this.#followerFailed(reader, error)
+        else if (reader.version === versions[i]) this.#retryOrFail(reader, error)
       })
     } finally {
-      this.#fetchingFrom.delete(leader)
+      this.#fetchingFrom.delete(nodeId)
       this.wake()
     }
   }
 
   /** Returns null when no partition can be fetched at present. */
-  async #request(leader: number, readers: readonly PartitionReader[]): Promise<FetchResponse | null> {
+  async #request(
+    nodeId: number,
+    readers: readonly PartitionReader[],
+    followed: ReadonlySet<PartitionReader>,
+  ): Promise<FetchResult | null> {
     const { metadata, brokers, settings } = this.#cluster
-    const connection = await brokers.connection(leader, this.#purpose)
-    const checked = await this.#checkTruncation(leader, readers)
-    if (checked.length === 0) return null
-    const request = fetchRequest(checked, metadata, this.#settings)
-    const timeoutMs = this.#settings.fetchWaitMs + settings.requestTimeoutMs
-    return connection.send(Fetch, request, fetchVersion(connection, checked), timeoutMs)
+    const { rack, fetchWaitMs } = this.#settings
+    const versions = readers.map((reader) => reader.version)
+    const connection = await brokers.connection(nodeId, this.#purpose)
+    const hasFollowed = followed.size > 0 && readers.some((reader) => followed.has(reader))
+    const led = hasFollowed ? readers.filter((reader) => !followed.has(reader)) : readers
+    const unchecked = await this.#checkTruncation(nodeId, led)
+    const wanted = readers.filter((reader, i) => reader.version === versions[i] && !unchecked.has(reader))
+    if (wanted.length === 0) return null
+    const session = this.#sessions.get(nodeId) ?? new FetchSession(nodeId, this.#settings)
+    this.#sessions.set(nodeId, session)
+    const rackId = rack === '' || hasFollowed || !this.#readReplicas.needLeader(led) ? rack : ''
+    return await session.fetch(
+      connection,
+      { readers: wanted, rackId, leaderEpochOf: (reader) => leaderEpochOf(metadata, reader) },
+      fetchWaitMs + settings.requestTimeoutMs,
+    )
   }
 
   /**
-   * Checks once for each leader epoch whether the log was truncated. Returns the partitions that can be fetched.
+   * Checks once for each leader epoch whether the log was truncated. Returns the partitions that cannot be fetched.
    */
   async #checkTruncation(
     leader: number,
     readers: readonly PartitionReader[],
-  ): Promise<readonly PartitionReader[]> {
+  ): Promise<Pick<ReadonlySet<PartitionReader>, 'has'>> {
     const epochs = readers.map((reader) => leaderEpochOf(this.#cluster.metadata, reader))
     const versions = readers.map((reader) => reader.version)
     // A leader has all records of its own epoch.
@@ -183,14 +208,38 @@ export class Fetcher {
       ({ checkedEpoch, lastEpoch }, i) => epochs[i] !== checkedEpoch && epochs[i] !== lastEpoch,
     )
     const found = await findTruncations(this.#cluster, leader, doubtful)
-    return readers.filter((reader, i) => {
-      if (reader.version !== versions[i]) return false
+    readers.forEach((reader, i) => {
+      if (reader.version !== versions[i]) return
       const truncation = found.get(reader)
       if (truncation === undefined) reader.checkedEpoch = epochs[i] ?? -1
       else if (truncation instanceof KafkaError) this.#retryOrFail(reader, truncation)
       else this.#resets.truncated(reader, truncation)
-      return truncation === undefined
     })
+    return found
+  }
+
+  /** The leader decides what an error means, OFFSET_OUT_OF_RANGE above all. */
+  #handleFollowerResponse(reader: PartitionReader, response: PartitionFetchResponse): void {
+    if (response.errorCode !== 0) {
+      this.#followerFailed(reader, refused(response.errorCode, `partition ${reader.name}`))
+      return
+    }
+    this.#readReplicas.served(reader)
+    // A follower learns of a commit later than the leader, which may have reported it already.
+    const highWatermark = Math.max(response.highWatermark, reader.highWatermark)
+    const lastStableOffset = Math.max(response.lastStableOffset, reader.readableEnd)
+    this.#handleResponse(reader, { ...response, highWatermark, lastStableOffset })
+  }
+
+  #followerFailed(reader: PartitionReader, error: KafkaError): void {
+    if (this.#scope.isCancelled) return
+    if (error.code === 'FENCED_LEADER_EPOCH') this.#readReplicas.forget(reader)
+    else this.#readReplicas.failed(reader)
+    this.#cluster.dropStaleMetadata(error)
+    this.#cluster.settings.logger.debug(
+      { code: error.code },
+      `consumer: ${error.message}; it returns to the leader`,
+    )
   }
 
   #handleResponse(reader: PartitionReader, response: PartitionFetchResponse): void {
@@ -202,6 +251,7 @@ export class Fetcher {
     }
     reader.failures = 0
     reader.missingSince = null
+    if (response.preferredReadReplica >= 0) this.#readReplicas.prefer(reader, response.preferredReadReplica)
     const [bytes] = response.records
     try {
       reader.addFetched({

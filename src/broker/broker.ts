@@ -18,6 +18,7 @@ import type { Controller } from './controller/controller.ts'
 import type { ProducerIds } from './controller/producer-ids.ts'
 import type { FeatureLevels } from './features/feature-levels.ts'
 import type { Finalization } from './features/finalization.ts'
+import type { FetchSessions } from './fetch/fetch-sessions.ts'
 import type { Coordinators } from './groups/coordinators.ts'
 import type { BatchValidator } from './partitions/batch-validator.ts'
 import type { LogCleaner } from './partitions/log-cleaner.ts'
@@ -52,6 +53,7 @@ export interface Broker {
   /** Writes the markers of transactions in the partitions that this broker leads. */
   readonly markers: Pick<Markers, 'write'>
   readonly purgatory: Purgatory
+  readonly fetchSessions: FetchSessions
   readonly validator: BatchValidator
   readonly producerIds: ProducerIds
   /** undefined for a partition that is unknown, offline, or on other brokers only. */

@@ -2,6 +2,7 @@
 
 import type { CertificateExpiry } from '../base/certificate-expiry.ts'
 import type { BrokerEvent } from '../base/event.ts'
+import type { FetchSessionMetrics } from '../base/fetch-session-metrics.ts'
 import type { ShareMetrics } from '../base/share-metrics.ts'
 import type { Delay, LoopWindow } from '../io/loop-delay.ts'
 
@@ -15,6 +16,7 @@ export interface Figures {
   readonly outboundBytes: number
   /** Fetches that wait for records. */
   readonly fetchesParked: number
+  readonly fetchSessions?: FetchSessionMetrics
   /** Deliveries to share groups from the partitions that this broker leads. */
   readonly shareGroups?: ShareMetrics
   /** The newest batches of all logs, which are served from memory. */

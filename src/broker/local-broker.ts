@@ -32,6 +32,8 @@ import { ProducerIds } from './controller/producer-ids.ts'
 import { endpointOf } from './endpoints.ts'
 import { FeatureLevels } from './features/feature-levels.ts'
 import type { Finalization } from './features/finalization.ts'
+import { FetchSessions } from './fetch/fetch-sessions.ts'
+import { reportUnknownSelector } from './fetch/replica-selector.ts'
 import { Coordinators } from './groups/coordinators.ts'
 import { GroupsTopic } from './groups/groups-topic.ts'
 import { ImageEffects } from './image-effects.ts'
@@ -85,6 +87,7 @@ export class LocalBroker implements Broker {
   readonly image: ClusterState
   readonly authorizer: ClusterAuthorizer | null
   readonly purgatory: Purgatory
+  readonly fetchSessions: FetchSessions
   readonly validator: BatchValidator
   readonly producerIds: ProducerIds
   readonly coordinators: Coordinators
@@ -184,6 +187,7 @@ export class LocalBroker implements Broker {
     this.authorizer = ClusterAuthorizer.of({ ...options, image })
     this.leaders = new Leaders(clock)
     this.purgatory = new Purgatory(clock, loopBudget, settings.knobs)
+    this.fetchSessions = new FetchSessions(world, settings)
     const threads = options.validationThreads ?? []
     this.validator = new BatchValidator({ ...options, clock, knobs: settings.knobs, threads })
     this.retention = new Retention({ ...options, clock, partitions })
@@ -290,6 +294,7 @@ export class LocalBroker implements Broker {
     await membership.join(advertised, this.#options.peer)
     const effects = new ImageEffects({ ...this.#options, image, features, partitions, topics, membership })
     features.checkDefaults()
+    reportUnknownSelector(this.settings, this.#options.onEvent)
     // No partition may be written at a level that the data folder does not record.
     await features.levelChanged()
     follower.listen(effects)

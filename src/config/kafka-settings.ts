@@ -63,7 +63,6 @@ const names: ReadonlySet<string> = new Set([
   'log.message.timestamp.difference.max.ms',
   'max.connection.creation.rate',
   'max.connections.per.ip.overrides',
-  'max.incremental.fetch.session.cache.slots',
   'metric.reporters',
   'num.io.threads',
   'num.network.threads',

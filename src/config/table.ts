@@ -9,6 +9,7 @@
  */
 
 import { authorizerTable } from './authorizer-table.ts'
+import { fetchTable } from './fetch-table.ts'
 import { groupTable } from './group-table.ts'
 import { httpTable } from './http-table.ts'
 import { listenerTable } from './listener-table.ts'
@@ -234,6 +235,7 @@ export const table = {
     },
   ),
   'fetch.max.bytes': int(57_671_680, 'The largest response to a fetch, in bytes.', { min: 1024 }),
+  ...fetchTable,
   'leader.replication.throttled.rate': long(unlimited, throttledRate, { min: 0, scope: 'dynamic' }),
   'follower.replication.throttled.rate': long(unlimited, throttledRate, { min: 0, scope: 'dynamic' }),
   'max.request.partition.size.limit': int(2000, 'The maximum number of partitions in one request.', {

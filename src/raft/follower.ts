@@ -1,4 +1,5 @@
 import { assert } from '../base/assert.ts'
+import { FollowerLag, type FollowerSync } from './follower-lag.ts'
 import type { AppendRequest, HeartbeatRequest, InstallRequest, Message } from './message.ts'
 import type { Role, Transitions } from './role.ts'
 import type { State } from './state.ts'
@@ -21,6 +22,7 @@ export class Follower<Entries> implements Role<Entries> {
   #acknowledged: number
   #isReplyDue = false
   #leaderHighWatermark = 0
+  readonly #lag: FollowerLag
   /**
    * The session of the leader's quiesce promise (0: it gave none), and the time of the heartbeat that brought
    * it.
@@ -46,6 +48,7 @@ export class Follower<Entries> implements Role<Entries> {
     this.#deadlineMs = options.deadlineMs
     this.#matched = state.matchedAtLeast
     this.#acknowledged = state.matchedAtLeast
+    this.#lag = new FollowerLag(state.settings.electionTimeoutMs)
   }
 
   get leaderId(): number {
@@ -57,6 +60,17 @@ export class Follower<Entries> implements Role<Entries> {
   /** This member has given the leader its own quiesce promise. */
   get hasQuiescePromise(): boolean {
     return this.#hasQuiescePromise
+  }
+
+  /**
+   * No timeout is needed for a leader that falls silent, since this member then campaigns. The high watermark of a new
+   * leader counts once it lies in its epoch (R-08).
+   */
+  get sync(): FollowerSync {
+    const { log, epoch, highWatermark, isVoter, mayCampaign } = this.#state
+    const isInSync = this.#lag.keepsUp && isVoter && mayCampaign && log.epochBefore(highWatermark) === epoch
+    if (!isInSync) return 'out-of-sync'
+    return this.#leaderHighWatermark > log.end ? 'behind' : 'complete'
   }
 
   /** When this member would campaign if it heard nothing more. */
@@ -272,5 +286,7 @@ export class Follower<Entries> implements Role<Entries> {
    */
   #maybeCommit(): void {
     this.#state.maybeCommit(Math.min(this.#leaderHighWatermark, this.#durable()))
+    if (this.#leaderHighWatermark > 0)
+      this.#lag.update(this.#state.highWatermark, this.#leaderHighWatermark, this.#heardMs)
   }
 }

@@ -35,6 +35,7 @@ import { assert } from '../base/assert.ts'
 import { Candidate } from './candidate.ts'
 import type { Event } from './event.ts'
 import { Follower } from './follower.ts'
+import type { FollowerSync } from './follower-lag.ts'
 import { type FollowerStatus, Leader } from './leader.ts'
 import type { PlacedMembership } from './membership.ts'
 import type { Message, VoteRequest } from './message.ts'
@@ -110,6 +111,9 @@ export class Raft<Entries> implements Transitions {
   /** On the leader: the voters that keep up with it, itself included. */
   inSyncVoters(nowMs: number): readonly number[] {
     return this.#role instanceof Leader ? this.#role.inSyncVoters(nowMs) : []
+  }
+  get followerSync(): FollowerSync {
+    return this.#role instanceof Follower ? this.#role.sync : 'out-of-sync'
   }
   /** On the leader: the state of each follower. */
   followerStatuses(nowMs: number): readonly FollowerStatus[] {

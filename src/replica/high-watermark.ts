@@ -3,6 +3,7 @@
  * above 1 a majority can lose committed records in a power failure, and the other members then truncate them.
  */
 import type { Log } from '../log/log.ts'
+import type { FollowerSync } from '../raft/follower-lag.ts'
 import type { Raft } from '../raft/raft.ts'
 import type { LogEntries } from './log-entries.ts'
 
@@ -13,6 +14,8 @@ export class HighWatermark {
   #committedTruncations: number
   /** The epoch in which this member was a ready leader at the end of the last turn; -1 for none. */
   #readyEpoch = -1
+  /** Whether it was an in-sync follower then. */
+  #wasInSync = false
 
   constructor(log: Log, raft: Raft<LogEntries>) {
     this.#log = log
@@ -34,8 +37,13 @@ export class HighWatermark {
     return this.#raft.isReady && this.#readyEpoch === this.#raft.epoch
   }
 
-  /** Takes over the position of the core at the end of a turn. */
-  update(): 'risen' | 'fallen' | 'same' {
+  /** Like `isReady`, this waits for `offset`. */
+  get followerSync(): FollowerSync {
+    return this.#wasInSync ? this.#raft.followerSync : 'out-of-sync'
+  }
+
+  /** Takes over the position of the core at the end of a turn. 'sync': only a follower's being in sync has changed. */
+  update(): 'risen' | 'fallen' | 'sync' | 'same' {
     const before = this.#offset
     const offset = this.#log.offsetAt(this.#raft.highWatermark)
     const wasTruncated = this.#raft.committedTruncations > this.#committedTruncations
@@ -44,6 +52,9 @@ export class HighWatermark {
     // and may give a lower offset.
     this.#offset = wasTruncated ? offset : Math.max(before, offset)
     this.#readyEpoch = this.#raft.isReady ? this.#raft.epoch : -1
-    return this.#offset > before ? 'risen' : this.#offset < before ? 'fallen' : 'same'
+    const wasInSync = this.#wasInSync
+    this.#wasInSync = this.#raft.followerSync !== 'out-of-sync'
+    if (this.#offset !== before) return this.#offset > before ? 'risen' : 'fallen'
+    return this.#wasInSync === wasInSync ? 'same' : 'sync'
   }
 }

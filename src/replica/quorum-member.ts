@@ -107,6 +107,9 @@ export class QuorumMember implements Replica, HostedMember {
   get isReady(): boolean {
     return this.isOpen && this.#highWatermark.isReady
   }
+  get followerSync() {
+    return this.isOpen ? this.#highWatermark.followerSync : 'out-of-sync'
+  }
   get highWatermark(): number {
     return this.#highWatermark.offset
   }

@@ -10,6 +10,7 @@
  */
 import type { Faulted, Refused } from '../base/errors.ts'
 import type { Log } from '../log/log.ts'
+import type { FollowerSync } from '../raft/follower-lag.ts'
 
 export interface Replica {
   /** '<topic id>-<partition>', for logs and metrics. */
@@ -33,6 +34,8 @@ export interface Replica {
   readonly observers: readonly number[]
   /** This member leads and the start of its epoch is committed. Only then may it serve (R-08). */
   readonly isReady: boolean
+  /** Unless a follower is out of sync, consumers may read below its high watermark. */
+  readonly followerSync: FollowerSync
   /** The end offset of what is committed. It never goes back. */
   readonly highWatermark: number
   /** Set when the disk has failed: the partition is offline until the broker restarts. */
@@ -101,8 +104,9 @@ export interface Replica {
   /** Resolves when `isReady`. @throws Refused when the replica is closed or has failed */
   whenReady(): Promise<void>
   /**
-   * The listener is called at most once per turn, when the high watermark, the log start, the role, the epoch
-   * or the leader has changed, and when the replica closes or fails. Returns the unsubscriber.
+   * The listener is called at most once per turn, when the high watermark, the log start, the role, the epoch,
+   * the leader or a follower's being in sync has changed, and when the replica closes or fails. Returns the
+   * unsubscriber.
    */
   onChange(listener: (replica: Replica) => void): () => void
   configure(settings: ReplicaSettings): void

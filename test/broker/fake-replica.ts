@@ -23,6 +23,7 @@ export class FakeReplica implements Replica {
   inSync = [1]
   observers: number[] = []
   isReady = true
+  followerSync: Replica['followerSync'] = 'out-of-sync'
   highWatermark = 0
   fault: Faulted | null = null
   start = 0

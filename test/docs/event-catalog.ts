@@ -8,6 +8,7 @@ export const eventCatalog: Readonly<Record<string, Readonly<Record<string, Entry
     'ready': ['stdout', 'The broker accepts clients. Printed only with `--json`, with its addresses and cluster id.'],
     'figures': ['info', 'A snapshot of connections, memory, waiting fetches and event loop delay, requested with `kill -USR2 PID`. With `--json` it goes to stdout.'],
     'config.ignored': ['warn', 'A setting or environment variable is unknown or invalid, or has no effect on lograft.', 'Correct or remove it.'],
+    'replica.selector.unknown': ['warn', '`replica.selector.class` names a class that lograft does not have, so consumers read from leaders.', 'See [fetching from followers](operations.md#fetching-from-followers).'],
     'loop.stalled': ['warn', 'The event loop was blocked, so no request was served. The message says whether by work, the disk or a lack of CPU.', 'Check the disk and the CPU load.'],
     'log.lines.dropped': ['warn', 'More than 10,000 events were reported before the logger had loaded, and the rest were dropped.'],
   },

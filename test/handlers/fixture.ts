@@ -5,6 +5,7 @@ import type { BrokerEvent } from '../../src/base/event.ts'
 import type { Broker } from '../../src/broker/broker.ts'
 import { Leaders } from '../../src/broker/cluster/leaders.ts'
 import { ProducerIds } from '../../src/broker/controller/producer-ids.ts'
+import { FetchSessions } from '../../src/broker/fetch/fetch-sessions.ts'
 import { BatchValidator } from '../../src/broker/partitions/batch-validator.ts'
 import { Partition } from '../../src/broker/partitions/partition.ts'
 import { Purgatory } from '../../src/broker/partitions/purgatory.ts'
@@ -13,6 +14,7 @@ import { type TopicSettings, topicSettings } from '../../src/config/topic-settin
 import type { ApiHandler } from '../../src/handlers/handler.ts'
 import { apiHandlers } from '../../src/handlers/table.ts'
 import { LoopBudget } from '../../src/io/loop-budget.ts'
+import { nodeWorld } from '../../src/io/node-world.ts'
 import { newestLevel } from '../../src/machines/cluster/features.ts'
 import { emptyClusterState, type Topic } from '../../src/machines/cluster/state.ts'
 import { decodeResponseHeader } from '../../src/protocol/header.ts'
@@ -105,6 +107,7 @@ export function startHandlers(
     features: { level: newestLevel, maxLevel: newestLevel, checkTransactions: () => {} },
     loopBudget,
     purgatory: new Purgatory(clock, loopBudget, settings.knobs),
+    fetchSessions: new FetchSessions({ clock, random: nodeWorld().random }, settings),
     validator: new BatchValidator({
       clock,
       loopBudget,

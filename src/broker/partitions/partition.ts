@@ -19,6 +19,7 @@ import type { Replica } from '../../replica/replica.ts'
 import { Appender, type AppenderOptions, type AppendOptions, type AppendResult } from './appender.ts'
 import { readForConsumer } from './consumer-read.ts'
 import { divergence, type EpochEnd, epochEnd } from './epoch-end.ts'
+import { hasMachine } from './internal-topics.ts'
 import { ReadFaults } from './read-faults.ts'
 import { RefusedSequences } from './refused-sequences.ts'
 import {
@@ -136,6 +137,19 @@ export class Partition {
   }
 
   /**
+   * Whether this follower serves consumers (KIP-392). The replicas of a machine's partition each have their own log
+   * start offset, so only its leader does.
+   */
+  get isReadableFollower(): boolean {
+    return this.replica.followerSync !== 'out-of-sync' && !this.isClosed && !hasMachine(this.topic.name)
+  }
+
+  /** Whether the high watermark is recent enough for consumers. */
+  get isReadable(): boolean {
+    return this.replica.isReady || this.isReadableFollower
+  }
+
+  /**
    * Appends a batch. For a retry of an idempotent producer, returns the offsets of the original. Either way
    * the batch is not committed yet: acks=all has to wait for `replica.onCommitted`, also for a duplicate,
    * whose original may still be lost (R-37). The buffer belongs to the log afterwards.
@@ -184,12 +198,12 @@ export class Partition {
   }
 
   /**
-   * About how many bytes a consumer at `offset` can read now. 0 only when there are none, or while the leader
-   * is not ready.
+   * About how many bytes a consumer at `offset` can read now. 0 only when there are none, or unless
+   * `isReadable`.
    */
   bytesFrom(offset: number, isolation: IsolationLevel): number {
     const end = this.readableEnd(isolation)
-    if (!this.replica.isReady || offset >= end) return 0
+    if (offset >= end || !this.isReadable) return 0
     return Math.max(1, this.replica.log.bytesBetween(offset, end))
   }
 

@@ -2,7 +2,9 @@
 import type { ErrorName } from '../../base/error-codes.ts'
 import { Refused } from '../../base/errors.ts'
 import { type ApiHandler, noResponse, type RequestContext } from '../../handlers/handler.ts'
+import { Fetch, fetchSessionEpoch, isFullFetch } from '../../protocol/apis/fetch.ts'
 import { Metadata } from '../../protocol/apis/metadata.ts'
+import type { RequestOf } from '../../protocol/notation.ts'
 import type { BrokerProcess } from '../broker-process.ts'
 import type { FaultState } from './fault.ts'
 import { type FaultApi, rowListsOf } from './request-rows.ts'
@@ -67,6 +69,13 @@ export class RequestFaults {
       if ((this.#rules.size === 0 && before === undefined) || principal.startsWith('Broker:'))
         return handler.handle(request as never, context)
       const exchange = { handler, request, context, instance }
+      if (handler.api === Fetch && this.#selectsFetchedRows(context)) {
+        // Rules select the rows of a request, and an incremental fetch leaves most of them out.
+        const fetch = request as RequestOf<typeof Fetch>
+        context.broker.fetchSessions.close(fetch.sessionId, principal)
+        if (!isFullFetch(fetch)) return handler.handle(request as never, context)
+        exchange.request = { ...request, sessionEpoch: fetchSessionEpoch.none }
+      }
       const delay = this.#delay('delayRequest', exchange)
       if (delay === null && before === undefined) return this.#respond(exchange)
       // The response is wrapped, so that the next request does not wait for it.
@@ -77,6 +86,14 @@ export class RequestFaults {
       return started.then(([response]) => response)
     }
     return { ...handler, handle }
+  }
+
+  #selectsFetchedRows(context: RequestContext): boolean {
+    return [...this.#rules].some((rule) => {
+      const { topic, partition, group } = rule.match
+      const needsRows = rule.effect.type === 'fail' || topic !== undefined || partition !== undefined
+      return needsRows && group === undefined && appliesTo(rule, Fetch.name, context)
+    })
   }
 
   /** An error that a handler throws closes the connection, after the responses to earlier requests. */
@@ -130,13 +147,11 @@ export class RequestFaults {
     { handler: { api }, request, context }: Exchange,
     applies: (rule: Rule, selection: RowSelection) => boolean = () => true,
   ): { rule: Rule; selection: RowSelection } | null {
-    const { broker, clientId, version } = context
+    const { broker, version } = context
     const topicNameOf = (id: string) => broker.image.topics.byId(id)?.name
     for (const rule of this.#rules) {
       const { match, effect, state } = rule
-      if (effect.type !== type || !state.isActive || (match.api ?? api.name) !== api.name) continue
-      if ((match.broker ?? broker.nodeId) !== broker.nodeId || (match.clientId ?? clientId) !== clientId)
-        continue
+      if (effect.type !== type || !appliesTo(rule, api.name, context)) continue
       const selection = new RowSelection(request, { api, version, wanted: match, topicNameOf })
       if (!selection.isMatch || !applies(rule, selection)) continue
       state.fired++
@@ -144,6 +159,15 @@ export class RequestFaults {
     }
     return null
   }
+}
+
+function appliesTo({ match, state }: Rule, api: string, { broker, clientId }: RequestContext): boolean {
+  return (
+    state.isActive &&
+    (match.api ?? api) === api &&
+    (match.broker ?? broker.nodeId) === broker.nodeId &&
+    (match.clientId ?? clientId) === clientId
+  )
 }
 
 function closing(method: string): Refused {

@@ -21,6 +21,7 @@ const keyFields: Readonly<Record<RowList['of'], readonly string[]>> = {
   other: ['transactionalId', 'resourceName'],
 }
 const copiedFields = ['topicId', 'resourceType']
+const zeroFields = ['throttleTimeMs', 'sessionId']
 const errorFields = ['errorCode', 'partitionErrorCode']
 /** Their error code outside the rows has a different meaning, such as that of a fetch session. */
 const onlyInRows = ['Fetch', 'Metadata', 'AddPartitionsToTxn']
@@ -138,7 +139,7 @@ export class RowSelection {
       fields.map(([name, field]) => {
         if (errorFields.includes(name)) return [name, errorCode(error)]
         if (name === 'errorMessage' && error !== 'NONE') return [name, 'injected by faults.failRequests']
-        return [name, name === 'throttleTimeMs' ? 0 : emptyValue(field, version)]
+        return [name, zeroFields.includes(name) ? 0 : emptyValue(field, version)]
       }),
     )
   }

@@ -1,5 +1,8 @@
 /** The access that the APIs for records require. @source Kafka's KafkaApis */
 import { onCluster, onTopic, onTransactionalId } from '../../base/acl.ts'
+import { type ErrorName, errorCode, errorName } from '../../base/error-codes.ts'
+import type { TopicToFetch } from '../../broker/fetch/fetch-session.ts'
+import type { Topic } from '../../machines/cluster/state.ts'
 import { ConditionalProduce } from '../../protocol/apis/conditional-produce.ts'
 import { DeleteRecords } from '../../protocol/apis/delete-records.ts'
 import { DescribeProducers } from '../../protocol/apis/describe-producers.ts'
@@ -8,9 +11,10 @@ import { Fetch } from '../../protocol/apis/fetch.ts'
 import { ListOffsets } from '../../protocol/apis/list-offsets.ts'
 import { OffsetForLeaderEpoch } from '../../protocol/apis/offset-for-leader-epoch.ts'
 import { Produce } from '../../protocol/apis/produce.ts'
-import type { ResponseInput } from '../../protocol/notation.ts'
+import type { RequestOf, ResponseInput } from '../../protocol/notation.ts'
 import { batchHeaderSize, isTransactional } from '../../records/batch.ts'
 import { accessTo, denialOf, onRequestedTopic, type Requirement, refusalOf } from '../access.ts'
+import { findTopic } from '../find-partition.ts'
 import type { RequestContext } from '../handler.ts'
 import type { ErrorFields } from '../request-parts.ts'
 
@@ -76,24 +80,40 @@ function refusedFetch(
   return { partitionIndex, errorCode, highWatermark: -1, abortedTransactions: null, records: [] }
 }
 
-export const fetchAccess = accessTo(Fetch)
-  .each('topics', 'responses', toRead, (error, { topic, topicId, partitions }) => ({
-    topic,
-    topicId,
-    partitions: partitions.map(({ partition }) => refusedFetch(error, partition)),
-  }))
-  // The client chooses how long a fetch waits, and must not get records that were written after a revocation.
-  .redact((response, context) => ({
-    ...response,
-    responses: response.responses.map((topic) => {
-      const error = denialOf(toRead(topic, context), context)
-      if (error === null) return topic
-      return {
-        ...topic,
-        partitions: topic.partitions.map(({ partitionIndex }) => refusedFetch(error, partitionIndex)),
-      }
-    }),
-  }))
+/**
+ * A session has topics that its requests do not list, and has to keep the denied ones, which the client does not list
+ * again. So the handler asks `findReadableTopic` for each, and the guard checks the response. That also covers a
+ * revocation during the wait, whose length the client chooses.
+ */
+export const fetchAccess = accessTo(Fetch).redact((response, context) => ({
+  ...response,
+  responses: response.responses.map((topic) => {
+    const isDenied = topic.partitions.every(
+      (row) => row.errorCode === errorCode('TOPIC_AUTHORIZATION_FAILED'),
+    )
+    const error = isDenied ? null : denialOf(toRead(topic, context), context)
+    if (error === null) return topic
+    return {
+      ...topic,
+      partitions: topic.partitions.map(({ partitionIndex }) => refusedFetch(error, partitionIndex)),
+    }
+  }),
+}))
+
+/** A topic of a fetch, if its sender may read it. The error does not tell others whether a name exists. */
+export function findReadableTopic(
+  { replicaId, replicaState }: RequestOf<typeof Fetch>,
+  context: RequestContext,
+  requested: TopicToFetch,
+): Topic | ErrorName {
+  const { broker, permissions, version } = context
+  // Replicas do not use this API. A client that claims to be one would read uncommitted records (CVE-2018-1288).
+  if (Math.max(replicaId, replicaState.replicaId) >= 0) return 'TOPIC_AUTHORIZATION_FAILED'
+  const denial =
+    permissions === null ? null : denialOf(toRead(requested, context), { ...context, permissions })
+  if (denial !== null) return errorName(denial.errorCode)
+  return findTopic(broker, { name: requested.topic, topicId: requested.topicId }, version >= topicIdsSince)
+}
 
 export const listOffsetsAccess = accessTo(ListOffsets).each(
   'topics',

@@ -3,57 +3,104 @@
  * waits in the purgatory first. The available bytes are counted from the indexes, so that nothing is read
  * twice.
  *
- * Sessions (KIP-227) are declined: a full request gets session id 0, after which clients only send full
- * requests. The session of an incremental request does not exist.
+ * A *full* request lists all its partitions and may open a session. An *incremental* one lists what has changed
+ * in its session, and so does its response (KIP-227).
  */
 import { type ErrorName, errorCode } from '../../base/error-codes.ts'
-import { Fetch } from '../../protocol/apis/fetch.ts'
-import type { RequestOf } from '../../protocol/notation.ts'
-import { findTopic } from '../find-partition.ts'
-import { handler, noResponse, type RequestContext } from '../handler.ts'
+import { FetchSession } from '../../broker/fetch/fetch-session.ts'
+import { noSessionId } from '../../broker/fetch/fetch-sessions.ts'
+import { Fetch, fetchSessionEpoch, isFullFetch } from '../../protocol/apis/fetch.ts'
+import type { RequestOf, ResponseInput } from '../../protocol/notation.ts'
+import { handler, type NoResponse, noResponse, type RequestContext } from '../handler.ts'
 import { fetchAccess } from './access.ts'
-import { FetchPlan, type RequestedTopic } from './fetch-plan.ts'
-import { isolationOf } from './isolation.ts'
+import { FetchPlan } from './fetch-plan.ts'
+import { FetchResponse } from './fetch-response.ts'
+
+type Request = RequestOf<typeof Fetch>
+type Response = ResponseInput<typeof Fetch>
 
 const topicIdsSince = 13
-const initialEpoch = 0
-const finalEpoch = -1
 
-export const fetchHandler = handler(Fetch, fetchAccess, async (request, context) => {
-  if (request.sessionEpoch !== initialEpoch && request.sessionEpoch !== finalEpoch) {
-    return { errorCode: errorCode('FETCH_SESSION_ID_NOT_FOUND'), sessionId: 0, responses: [] }
-  }
+export const fetchHandler = handler(Fetch, fetchAccess, (request, context) =>
+  isFullFetch(request) ? fetchFull(request, context) : fetchIncremental(request, context),
+)
+
+async function fetchFull(request: Request, context: RequestContext): Promise<Response | NoResponse> {
+  const { broker, principal, version } = context
+  broker.fetchSessions.close(request.sessionId, principal)
   const quotaBytes = context.quota.admitFetch()
-  if (quotaBytes === null) return { errorCode: 0, sessionId: 0, responses: [] }
-  const { maxWaitMs } = request
-  const plan = new FetchPlan(context, requestedTopics(request, context), isolationOf(request))
-  const limit = Math.min(request.maxBytes, context.broker.settings.get('fetch.max.bytes'), quotaBytes)
-  // More than the limits allow would never be available, so that the request would always wait for its time-out.
-  const minBytes = Math.min(request.minBytes, limit, plan.possibleBytes)
-  if (maxWaitMs > 0 && !plan.isDue(minBytes)) {
-    const emptyMs = Math.min(maxWaitMs, context.broker.settings.knobs.emptyFetchWaitMsMax)
-    let isConnected = await plan.wait(emptyMs, minBytes)
-    if (isConnected && emptyMs < maxWaitMs && plan.availableBytes > 0 && !plan.isDue(minBytes))
-      isConnected = await plan.wait(maxWaitMs - emptyMs, minBytes)
-    if (!isConnected) return noResponse
+  if (quotaBytes === null) return withoutPartitions('NONE')
+  const session = new FetchSession(principal, version >= topicIdsSince)
+  session.update(request.topics)
+  let sessionId = noSessionId
+  try {
+    const read = await serve(request, context, session, quotaBytes)
+    if (read === null) return noResponse
+    if (request.sessionEpoch === fetchSessionEpoch.open && session.size > 0)
+      sessionId = broker.fetchSessions.add(session, context.connection)
+    return { errorCode: 0, sessionId, ...read }
+  } finally {
+    if (sessionId === noSessionId) session.close()
   }
-  // Available bytes are counted in steps of the index, and may be too few. So they limit the reading only
-  // when memory is short.
-  const needed = Math.min(limit, plan.availableBytes)
-  const granted = context.reserve(needed)
-  const bytesMax = granted < needed ? granted : limit
-  const read = await plan.read(bytesMax)
-  return { errorCode: 0, sessionId: 0, ...read }
-})
+}
 
-/** The partitions of the request, with their topics. */
-function requestedTopics(request: RequestOf<typeof Fetch>, context: RequestContext): RequestedTopic[] {
-  // Replicas do not use this API. A client that claims to be one would read uncommitted records
-  // (CVE-2018-1288).
-  const isReplica = Math.max(request.replicaId, request.replicaState.replicaId) >= 0
-  const refusal: ErrorName | null = isReplica ? 'TOPIC_AUTHORIZATION_FAILED' : null
-  return request.topics.map(({ topic, topicId, partitions }) => {
-    const found = findTopic(context.broker, { name: topic, topicId }, context.version >= topicIdsSince)
-    return { topic, topicId, found: refusal ?? found, partitions }
-  })
+async function fetchIncremental(request: Request, context: RequestContext): Promise<Response | NoResponse> {
+  const { broker, principal, version } = context
+  const { fetchSessions } = broker
+  const { sessionId } = request
+  const session = fetchSessions.get(sessionId, principal)
+  if (session === undefined) return withoutPartitions('FETCH_SESSION_ID_NOT_FOUND')
+  // A client that has not had the previous response cannot know what this one would leave out.
+  if (session.epoch !== request.sessionEpoch || session.isInUse)
+    return withoutPartitions('INVALID_FETCH_SESSION_EPOCH')
+  if (session.usesTopicIds !== version >= topicIdsSince)
+    return withoutPartitions('FETCH_SESSION_TOPIC_ID_ERROR')
+  session.update(request.topics)
+  session.forget(request.forgottenTopicsData)
+  session.advanceEpoch()
+  if (session.size === 0) {
+    fetchSessions.close(sessionId, principal)
+    return withoutPartitions('NONE')
+  }
+  fetchSessions.touch(sessionId)
+  if (session.isClosed) return withoutPartitions('FETCH_SESSION_ID_NOT_FOUND')
+  // The changes of a throttled request count: the client does not repeat them.
+  const quotaBytes = context.quota.admitFetch()
+  if (quotaBytes === null) return { errorCode: 0, sessionId, responses: [] }
+  const read = await serve(request, context, session, quotaBytes)
+  if (read !== null) return { errorCode: 0, sessionId, ...read }
+  if (session.isClosed) return withoutPartitions('FETCH_SESSION_ID_NOT_FOUND')
+  // After a lost response a client has to open a new session.
+  fetchSessions.close(sessionId, principal)
+  return noResponse
+}
+
+/** Resolves with null when the connection or the session was closed during the wait. */
+async function serve(request: Request, context: RequestContext, session: FetchSession, quotaBytes: number) {
+  const { settings } = context.broker
+  const { maxWaitMs } = request
+  const limit = Math.min(request.maxBytes, settings.get('fetch.max.bytes'), quotaBytes)
+  // More than the limits allow would never be available, so that the request would always wait for its timeout.
+  const minBytes = Math.min(request.minBytes, limit, session.bytesMax)
+  const plan = new FetchPlan(request, context, session)
+  try {
+    if (maxWaitMs > 0 && !plan.isDue(minBytes)) {
+      const emptyMs = Math.min(maxWaitMs, settings.knobs.emptyFetchWaitMsMax)
+      let isWanted = await plan.wait(emptyMs, minBytes)
+      if (isWanted && emptyMs < maxWaitMs && plan.availableBytes > 0 && !plan.isDue(minBytes))
+        isWanted = await plan.wait(maxWaitMs - emptyMs, minBytes)
+      if (!isWanted) return null
+    }
+    // Available bytes are counted in steps of the index, and may be too few. So they limit the reading only
+    // when memory is short.
+    const needed = Math.min(limit, plan.availableBytes)
+    const granted = context.reserve(needed)
+    return await new FetchResponse(request, context, plan).read(session, granted < needed ? granted : limit)
+  } finally {
+    session.endFetch()
+  }
+}
+
+function withoutPartitions(error: ErrorName): Response {
+  return { errorCode: errorCode(error), sessionId: noSessionId, responses: [] }
 }

@@ -25,6 +25,30 @@ export const requestMetrics: Metrics = [
     'Fetches that wait for records.',
     ({ figures }) => figures().fetchesParked,
   ),
+  gauge(
+    'lograft_fetch_sessions',
+    [],
+    'Fetch sessions in the cache.',
+    ({ figures }) => figures().fetchSessions?.sessions ?? 0,
+  ),
+  gauge(
+    'lograft_fetch_session_partitions',
+    [],
+    'Partitions of all fetch sessions.',
+    ({ figures }) => figures().fetchSessions?.partitions ?? 0,
+  ),
+  counter(
+    'lograft_fetch_session_evictions_total',
+    [],
+    'Fetch sessions that were evicted from the full cache.',
+    ({ figures }) => figures().fetchSessions?.evictions ?? 0,
+  ),
+  counter(
+    'lograft_fetch_sessions_declined_total',
+    [],
+    'Fetches that asked for a session and got none, because the cache was full.',
+    ({ figures }) => figures().fetchSessions?.declined ?? 0,
+  ),
   // Clients choose their ids, so those are in the log (quota.throttled) and not in labels.
   counter(
     'lograft_throttles_total',

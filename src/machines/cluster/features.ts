@@ -15,6 +15,8 @@ import type { ClusterState } from './state.ts'
 /** The lowest level at which each feature may be used. A level that has been released never changes. */
 export const featureLevels = {
   acls: 3,
+  /** Leaders send consumers to followers, which earlier releases do not serve (KIP-392). */
+  followerFetch: 3,
   /** Disks have epochs, and a broker with a new disk keeps its id. */
   diskReplacement: 3,
   finalizedLevels: 3,

@@ -113,3 +113,10 @@ export const Fetch = api({
       .tag(0),
   },
 })
+
+/** The session epochs of a full request, which also closes the session that it names. */
+export const fetchSessionEpoch = { open: 0, none: -1 } as const
+
+export function isFullFetch({ sessionEpoch }: { readonly sessionEpoch: number }): boolean {
+  return sessionEpoch === fetchSessionEpoch.open || sessionEpoch === fetchSessionEpoch.none
+}

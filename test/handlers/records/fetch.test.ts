@@ -316,8 +316,8 @@ t.test('another leader epoch is fenced, and a diverging log is reported', async 
   t.match(await row({ fetchOffset: 2, lastFetchedEpoch: 7 }), { errorCode: errorCode('OFFSET_OUT_OF_RANGE') })
 })
 
-t.test('sessions are declined, and clients continue with full requests', async (t) => {
-  const { ask } = startHandlers()
+t.test('without cache slots sessions are declined, and clients continue with full requests', async (t) => {
+  const { ask } = startHandlers({ settings: { 'max.incremental.fetch.session.cache.slots': 0 } })
   const session = (sessionId: number, sessionEpoch: number) =>
     ask(Fetch, 12, request([{}], { sessionId, sessionEpoch, maxWaitMs: 0 }))
   for (const [id, epoch] of [

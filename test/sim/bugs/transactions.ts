@@ -44,7 +44,7 @@ export const transactionBugs: readonly Bug[] = [
     caughtBy: /^aborted-read:/,
     seed: 0,
     scenario: calm,
-    edits: [edit('handlers/records/fetch-plan', 'response.abortedTransactions = ', 'void ')],
+    edits: [edit('handlers/records/fetch-response', 'response.abortedTransactions = ', 'void ')],
   },
   {
     name: 'a restart forgets aborted transactions',

@@ -1,0 +1,212 @@
+/**
+ * The partitions that a consumer fetches from this broker, and what it was last told about each (KIP-227).
+ *
+ * A partition is *pending* or *idle*. An idle one has no error and no records for the consumer, which knows its
+ * offsets, and it is watched: any change makes it pending. A fetch looks at the pending partitions only.
+ *
+ * A request without a session gets one that ends with its response.
+ */
+import type { Fetch } from '../../protocol/apis/fetch.ts'
+import type { RequestOf } from '../../protocol/notation.ts'
+import type { Partition, PartitionWatcher } from '../partitions/partition.ts'
+
+type FetchRequest = RequestOf<typeof Fetch>
+export type PartitionToFetch = FetchRequest['topics'][number]['partitions'][number]
+type Watchable = Pick<Partition, 'watch' | 'unwatch'>
+
+/** Only one of the two is set, depending on the version of the request. */
+export interface TopicToFetch {
+  readonly topic: string
+  readonly topicId: string
+}
+
+interface SessionTopic extends TopicToFetch {
+  readonly partitions: Map<number, SessionEntry>
+}
+
+export interface ReportedOffsets {
+  readonly highWatermark: number
+  readonly lastStableOffset: number
+  readonly logStartOffset: number
+}
+
+/** Everything outside the partitions that a response depends on. */
+export interface FetchConditions {
+  /** The isolation level, the client's rack and so on, in any form that can be compared. */
+  readonly request: string
+  /** See `AclIndex.version`. */
+  readonly acls: object
+}
+
+/** The request that is using a session. */
+export interface ActiveFetch {
+  partitionChanged(entry: SessionEntry): void
+  sessionClosed(): void
+}
+
+export class SessionEntry implements PartitionWatcher {
+  /** null when the next response must have this partition. */
+  reported: ReportedOffsets | null = null
+  #watched: Watchable | null = null
+
+  constructor(
+    readonly session: FetchSession,
+    readonly topic: TopicToFetch,
+    public requested: PartitionToFetch,
+  ) {}
+
+  /** At least one byte, because the first batch is returned whatever the limits are. */
+  get bytesMax(): number {
+    return Math.max(1, this.requested.partitionMaxBytes)
+  }
+
+  watch(partition: Watchable | null): void {
+    if (partition === this.#watched) return
+    this.#watched?.unwatch(this)
+    this.#watched = partition
+    partition?.watch(this)
+  }
+
+  partitionChanged(): void {
+    this.session.partitionChanged(this)
+  }
+}
+
+const epochMax = 2 ** 31 - 1
+const topicNameLengthMax = 249
+
+export class FetchSession {
+  /** The epoch of the next request. */
+  epoch = 1
+  isClosed = false
+  /** False once a request has had a name that no topic can have, and that might fill the memory. */
+  isCacheable = true
+  readonly #topics = new Map<string, SessionTopic>()
+  readonly #pending = new Set<SessionEntry>()
+  #size = 0
+  #bytesMax = 0
+  #conditions: FetchConditions | null = null
+  #fetch: ActiveFetch | null = null
+
+  constructor(
+    readonly principal: string,
+    readonly usesTopicIds: boolean,
+  ) {}
+
+  /** The number of partitions. */
+  get size(): number {
+    return this.#size
+  }
+
+  /** The sum of the partitions' own limits. */
+  get bytesMax(): number {
+    return this.#bytesMax
+  }
+
+  /** In the order in which they are to be read. */
+  get pending(): ReadonlySet<SessionEntry> {
+    return this.#pending
+  }
+
+  get isInUse(): boolean {
+    return this.#fetch !== null
+  }
+
+  *partitions(): Generator<SessionEntry, void, void> {
+    for (const { partitions } of this.#topics.values()) yield* partitions.values()
+  }
+
+  advanceEpoch(): void {
+    this.epoch = this.epoch === epochMax ? 1 : this.epoch + 1
+  }
+
+  /** Adds or changes the partitions that a request lists. */
+  update(topics: FetchRequest['topics']): void {
+    for (const { topic, topicId, partitions } of topics) {
+      if (partitions.length === 0) continue
+      if (topic.length > topicNameLengthMax) this.isCacheable = false
+      const key = this.#keyOf({ topic, topicId })
+      const known = this.#topics.get(key) ?? { topic, topicId, partitions: new Map() }
+      this.#topics.set(key, known)
+      for (const requested of partitions) this.#put(known, requested)
+    }
+  }
+
+  #put(topic: SessionTopic, requested: PartitionToFetch): void {
+    let entry = topic.partitions.get(requested.partition)
+    if (entry === undefined) {
+      entry = new SessionEntry(this, topic, requested)
+      topic.partitions.set(requested.partition, entry)
+      this.#size++
+    } else this.#bytesMax -= entry.bytesMax
+    entry.requested = requested
+    this.#bytesMax += entry.bytesMax
+    this.#pending.add(entry)
+  }
+
+  forget(topics: FetchRequest['forgottenTopicsData']): void {
+    for (const forgotten of topics) {
+      const key = this.#keyOf(forgotten)
+      const partitions = this.#topics.get(key)?.partitions
+      for (const index of forgotten.partitions) {
+        const entry = partitions?.get(index)
+        if (entry === undefined) continue
+        entry.watch(null)
+        partitions?.delete(index)
+        this.#pending.delete(entry)
+        this.#size--
+        this.#bytesMax -= entry.bytesMax
+      }
+      if (partitions?.size === 0) this.#topics.delete(key)
+    }
+  }
+
+  #keyOf({ topic, topicId }: TopicToFetch): string {
+    return this.usesTopicIds ? topicId : topic
+  }
+
+  /** Under different conditions than the last fetch, no partition is known to be idle. */
+  beginFetch(fetch: ActiveFetch, conditions: FetchConditions): void {
+    const before = this.#conditions ?? conditions
+    this.#fetch = fetch
+    this.#conditions = conditions
+    if (before.request === conditions.request && before.acls === conditions.acls) return
+    for (const entry of this.partitions()) {
+      entry.reported = null
+      this.#pending.add(entry)
+    }
+  }
+
+  endFetch(): void {
+    this.#fetch = null
+  }
+
+  markIdle(entry: SessionEntry, partition: Watchable): void {
+    if (this.isClosed) return
+    entry.watch(partition)
+    this.#pending.delete(entry)
+  }
+
+  /**
+   * The response has records of this partition. It stays pending, since the consumer may discard them, and goes
+   * last, so that the limit on the response starves no other partition.
+   */
+  markServed(entry: SessionEntry): void {
+    if (this.#pending.delete(entry)) this.#pending.add(entry)
+  }
+
+  /** For SessionEntry. */
+  partitionChanged(entry: SessionEntry): void {
+    this.#pending.add(entry)
+    // Once is enough between fetches. So a session that its client has abandoned does not slow down producers.
+    if (this.#fetch === null) entry.watch(null)
+    else this.#fetch.partitionChanged(entry)
+  }
+
+  close(): void {
+    if (this.isClosed) return
+    this.isClosed = true
+    for (const entry of this.partitions()) entry.watch(null)
+    this.#fetch?.sessionClosed()
+  }
+}

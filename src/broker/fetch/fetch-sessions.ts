@@ -1,0 +1,149 @@
+/**
+ * The fetch sessions of a broker, bounded in number and in partitions. A client that gets no session, or loses
+ * it, continues with full requests.
+ * @source KIP-227
+ */
+import type { FetchSessionMetrics } from '../../base/fetch-session-metrics.ts'
+import type { Settings } from '../../config/settings.ts'
+import type { World } from '../../io/world.ts'
+import type { FetchSession } from './fetch-session.ts'
+
+export const noSessionId = 0
+const sessionIdMax = 2 ** 31 - 1
+
+/** A session is safe from larger ones for this time after its creation, and from all others after each use. */
+const protectedMs = 120_000
+
+/** Some clients, such as @platformatic/kafka, ask for a new session with every fetch and never continue it. */
+const unusedPerConnectionMax = 4
+
+interface Slot {
+  readonly id: number
+  readonly session: FetchSession
+  /** The one that opened the session. */
+  readonly connection: string
+  readonly createdMs: number
+  usedMs: number
+  /** What the session counts for in `#partitions`. */
+  size: number
+}
+
+export class FetchSessions {
+  readonly #world: Pick<World, 'clock' | 'random'>
+  readonly #settings: Settings
+  /** By id, the least recently used first. */
+  readonly #slots = new Map<number, Slot>()
+  /** By connection: the sessions that have not had an incremental fetch, the oldest first. */
+  readonly #unused = new Map<string, Set<Slot>>()
+  #partitions = 0
+  #evictions = 0
+  #declined = 0
+
+  constructor(world: Pick<World, 'clock' | 'random'>, settings: Settings) {
+    this.#world = world
+    this.#settings = settings
+  }
+
+  get metrics(): FetchSessionMetrics {
+    return {
+      sessions: this.#slots.size,
+      partitions: this.#partitions,
+      evictions: this.#evictions,
+      declined: this.#declined,
+    }
+  }
+
+  /** The session of a different principal does not exist for this one. */
+  get(id: number, principal: string): FetchSession | undefined {
+    const session = this.#slots.get(id)?.session
+    return session?.principal === principal ? session : undefined
+  }
+
+  /** Returns the id of the session, or `noSessionId` when there is no room for it. */
+  add(session: FetchSession, connection: string): number {
+    const [oldest, ...newer] = this.#unused.get(connection) ?? []
+    if (oldest !== undefined && newer.length + 1 >= unusedPerConnectionMax) this.#close(oldest)
+    if (!this.#makeRoom(session)) {
+      this.#declined++
+      return noSessionId
+    }
+    // Random, so that the id of a session from before a restart is not that of a new one.
+    let id = 1 + Math.floor(this.#world.random.float() * sessionIdMax)
+    while (this.#slots.has(id)) id = (id % sessionIdMax) + 1
+    const nowMs = this.#world.clock.monotonic()
+    const slot = { id, session, connection, createdMs: nowMs, usedMs: nowMs, size: session.size }
+    this.#insert(slot)
+    this.#unused.set(connection, (this.#unused.get(connection) ?? new Set<Slot>()).add(slot))
+    return id
+  }
+
+  /** Records a use of the session, which may have grown. Evicts it when there is no room for that. */
+  touch(id: number): void {
+    const slot = this.#slots.get(id)
+    if (slot === undefined) return
+    const { session } = slot
+    this.#remove(slot)
+    if (this.#makeRoom(session)) {
+      slot.usedMs = this.#world.clock.monotonic()
+      slot.size = session.size
+      this.#insert(slot)
+    } else {
+      this.#evictions++
+      session.close()
+    }
+  }
+
+  close(id: number, principal: string): void {
+    const slot = this.#slots.get(id)
+    if (slot?.session.principal === principal) this.#close(slot)
+  }
+
+  #close(slot: Slot): void {
+    this.#remove(slot)
+    slot.session.close()
+  }
+
+  /** Evicts nothing unless that makes enough room. */
+  #makeRoom({ size, isCacheable }: FetchSession): boolean {
+    if (!isCacheable) return false
+    let excessSlots = this.#slots.size + 1 - this.#settings.get('max.incremental.fetch.session.cache.slots')
+    let excessPartitions =
+      this.#partitions + size - this.#settings.get('lograft.fetch.session.partitions.max')
+    const fits = (): boolean => excessSlots <= 0 && excessPartitions <= 0
+    if (fits()) return true
+    const victims: Slot[] = []
+    for (const slot of this.#evictableBy(size)) {
+      victims.push(slot)
+      excessSlots--
+      excessPartitions -= slot.size
+      if (fits()) break
+    }
+    if (!fits()) return false
+    for (const slot of victims) this.#close(slot)
+    this.#evictions += victims.length
+    return true
+  }
+
+  /** First the stale sessions, from the least recently used; then smaller ones, from the smallest. */
+  *#evictableBy(size: number): Generator<Slot, void, void> {
+    const protectedSinceMs = this.#world.clock.monotonic() - protectedMs
+    const smaller: Slot[] = []
+    for (const slot of this.#slots.values()) {
+      if (slot.usedMs < protectedSinceMs) yield slot
+      else if (slot.createdMs < protectedSinceMs && slot.size < size) smaller.push(slot)
+    }
+    yield* smaller.sort((one, other) => one.size - other.size)
+  }
+
+  #insert(slot: Slot): void {
+    this.#slots.set(slot.id, slot)
+    this.#partitions += slot.size
+  }
+
+  #remove(slot: Slot): void {
+    this.#slots.delete(slot.id)
+    this.#partitions -= slot.size
+    const unused = this.#unused.get(slot.connection)
+    if (unused?.delete(slot) === true && unused.size === 0) this.#unused.delete(slot.connection)
+  }
+}

@@ -1,0 +1,62 @@
+/**
+ * Chooses the replica that a consumer with a rack reads from.
+ * @source KIP-392, Kafka's RackAwareReplicaSelector
+ */
+import type { BrokerEvent } from '../../base/event.ts'
+import { rackAwareSelector } from '../../config/fetch-table.ts'
+import type { Settings } from '../../config/settings.ts'
+import { isEnabled } from '../../machines/cluster/features.ts'
+import type { ClusterState } from '../../machines/cluster/state.ts'
+import { hasMachine } from '../partitions/internal-topics.ts'
+import type { Partition } from '../partitions/partition.ts'
+
+/** The consumer stays with the broker that it has asked. */
+export const noReadReplica = -1
+
+interface SelectingBroker {
+  readonly nodeId: number
+  readonly settings: Settings
+  readonly image: Readonly<ClusterState>
+  isAlive(nodeId: number): boolean
+  endpoint(nodeId: number, listener: string): object | undefined
+}
+
+interface Consumer {
+  readonly rackId: string
+  readonly listener: string
+  readonly fetchOffset: number
+}
+
+/** A class of the operator's own is no reason to refuse a configuration: every consumer is still served. */
+export function reportUnknownSelector(settings: Settings, onEvent: (event: BrokerEvent) => void): void {
+  const name = settings.get('replica.selector.class')
+  if (name === '' || name === rackAwareSelector) return
+  onEvent({
+    level: 'warn',
+    event: 'replica.selector.unknown',
+    message: `replica.selector.class names ${name}, which this broker does not have, so consumers read from leaders. To let them read from their own rack, set it to ${rackAwareSelector}`,
+  })
+}
+
+/** Of the in-sync followers in the consumer's rack that have its offset, the one with the longest log. */
+export function preferredReadReplica(
+  broker: SelectingBroker,
+  { replica, topic }: Partition,
+  { rackId, listener, fetchOffset }: Consumer,
+): number {
+  const { settings, image } = broker
+  if (settings.get('replica.selector.class') !== rackAwareSelector || !replica.isReady) return noReadReplica
+  // A broker of an earlier release would send the consumer back, again and again.
+  if (!isEnabled(image, 'followerFetch') || hasMachine(topic.name)) return noReadReplica
+  const isInRack = (id: number): boolean => image.brokers.get(id)?.rack === rackId
+  if (isInRack(broker.nodeId)) return noReadReplica
+  const nearby = replica.inSync.filter(
+    (id) => isInRack(id) && broker.isAlive(id) && broker.endpoint(id, listener) !== undefined,
+  )
+  if (nearby.length === 0) return noReadReplica
+  const [best] = replica
+    .replicationStatus()
+    .filter(({ id, durableOffset }) => nearby.includes(id) && durableOffset >= fetchOffset)
+    .sort((one, other) => other.durableOffset - one.durableOffset || one.id - other.id)
+  return best?.id ?? noReadReplica
+}

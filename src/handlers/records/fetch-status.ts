@@ -1,0 +1,91 @@
+/** Decides what a Fetch request gets of one partition at this moment, without reading. */
+import type { ErrorName } from '../../base/error-codes.ts'
+import { Refused } from '../../base/errors.ts'
+import type { PartitionToFetch, SessionEntry } from '../../broker/fetch/fetch-session.ts'
+import { noReadReplica, preferredReadReplica } from '../../broker/fetch/replica-selector.ts'
+import type { EpochEnd } from '../../broker/partitions/epoch-end.ts'
+import type { Partition } from '../../broker/partitions/partition.ts'
+import type { Topic } from '../../machines/cluster/state.ts'
+import type { Fetch } from '../../protocol/apis/fetch.ts'
+import type { RequestOf } from '../../protocol/notation.ts'
+import { findPartitionOf } from '../find-partition.ts'
+import type { RequestContext } from '../handler.ts'
+import { isolationOf } from './isolation.ts'
+
+export interface FetchStatus {
+  /** null when it is unknown or denied. */
+  readonly topic: Topic | null
+  /** null with an error. */
+  readonly partition: Partition | null
+  readonly error: ErrorName | null
+  /** Where the client's log differs from this one (KIP-595). */
+  readonly diverging: EpochEnd | null
+  /** The follower that the client is to fetch from instead (KIP-392). */
+  readonly readReplica: number
+  /** The client has to act on one of the three fields above, and gets no records. */
+  readonly isUrgent: boolean
+  /** At most the partition's own limit. */
+  readonly availableBytes: number
+}
+
+export function fetchStatus(
+  request: RequestOf<typeof Fetch>,
+  { broker, listener }: RequestContext,
+  topic: Topic | ErrorName,
+  { requested, bytesMax }: SessionEntry,
+): FetchStatus {
+  if (typeof topic === 'string') return failed(null, topic)
+  const partition = findPartitionOf(broker, topic, requested.partition)
+  if (typeof partition === 'string') return failed(topic, partition)
+  const { fetchOffset, lastFetchedEpoch } = requested
+  const { rackId } = request
+  const error = refusalOf(partition, requested, rackId)
+  if (error !== null) return failed(topic, error)
+  let diverging: EpochEnd | null = null
+  try {
+    if (lastFetchedEpoch >= 0) diverging = partition.divergence(fetchOffset, lastFetchedEpoch)
+  } catch (cause) {
+    if (!(cause instanceof Refused)) throw cause
+    return failed(topic, cause.code)
+  }
+  const readReplica =
+    rackId === '' || diverging !== null
+      ? noReadReplica
+      : preferredReadReplica(broker, partition, { rackId, listener, fetchOffset })
+  const isUrgent = diverging !== null || readReplica !== noReadReplica
+  const availableBytes = isUrgent
+    ? 0
+    : Math.min(partition.bytesFrom(fetchOffset, isolationOf(request)), bytesMax)
+  return { topic, partition, error, diverging, readReplica, isUrgent, availableBytes }
+}
+
+/** Only a client with a rack reads from followers. All others can rely on reading from the leader. */
+function refusalOf(
+  partition: Partition,
+  { currentLeaderEpoch, fetchOffset }: PartitionToFetch,
+  rackId: string,
+): ErrorName | null {
+  const { replica } = partition
+  const refusal = partition.refusal(currentLeaderEpoch)
+  if (refusal === null) return partition.isOutOfRange(fetchOffset) ? 'OFFSET_OUT_OF_RANGE' : null
+  const isFollowerRead = rackId !== '' && replica.role !== 'leader' && replica.fault === null
+  if (!isFollowerRead) return refusal
+  // Not UNKNOWN_LEADER_EPOCH, after which clients try the same broker again.
+  if (!partition.isReadableFollower) return 'NOT_LEADER_OR_FOLLOWER'
+  if (refusal !== 'NOT_LEADER_OR_FOLLOWER') return refusal
+  if (!partition.isOutOfRange(fetchOffset)) return null
+  const mayBeCommitted = fetchOffset > replica.log.end && replica.followerSync === 'behind'
+  return mayBeCommitted ? 'OFFSET_NOT_AVAILABLE' : 'OFFSET_OUT_OF_RANGE'
+}
+
+function failed(topic: Topic | null, error: ErrorName): FetchStatus {
+  return {
+    topic,
+    partition: null,
+    error,
+    diverging: null,
+    readReplica: noReadReplica,
+    isUrgent: true,
+    availableBytes: 0,
+  }
+}
