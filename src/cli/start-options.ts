@@ -143,7 +143,7 @@ export function brokerOptions(
   if (holdsKafkaData(dataDir, files)) {
     findings.push(
       `${dataDir} holds the data of Apache Kafka, which lograft cannot read, so its topics would be missing: use an ` +
-        'empty volume or set log.dirs to an empty folder, and copy the topics with MirrorMaker 2',
+        'empty volume or set log.dirs to an empty directory, and copy the topics with MirrorMaker 2',
     )
   }
   const options: BrokerOptions = {

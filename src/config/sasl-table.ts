@@ -15,7 +15,7 @@ export const saslTable = {
     perListener,
   ),
   'sasl.jaas.config': secretText(
-    'The login module of a mechanism, in the notation of JAAS. That of PLAIN lists the users, as user_NAME="PASSWORD".',
+    'The login module of a mechanism, in JAAS syntax. For PLAIN it lists the users, as user_NAME="PASSWORD".',
     perMechanism,
   ),
   'java.security.auth.login.config': text(

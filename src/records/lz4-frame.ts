@@ -97,7 +97,7 @@ export function expandLz4(
   }
   const expanded = out.subarray(0, to)
   if (frame.contentSize !== null && frame.contentSize !== to) {
-    throw corrupt(`${to} bytes where it declares ${frame.contentSize}`)
+    throw corrupt(`${to} bytes, but it declares ${frame.contentSize}`)
   }
   if (frame.contentChecksum && bytes.readUInt32LE(at + 4) !== xxh32(expanded)) {
     throw corrupt('the content fails its checksum')

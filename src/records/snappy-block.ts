@@ -80,7 +80,7 @@ function expandBlock(block: Buffer, size: number): Buffer {
     for (let n = 0; n < length; n++) out[to + n] = out[to - distance + n]!
     to += length
   }
-  if (to !== size) throw new CorruptPayload('snappy', `${to} bytes where it declares ${size}`)
+  if (to !== size) throw new CorruptPayload('snappy', `${to} bytes, but it declares ${size}`)
   return out
 }
 

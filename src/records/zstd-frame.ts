@@ -70,7 +70,7 @@ function walkFrame(bytes: Buffer, from: number): ZstdFrame {
     at += 3 + (type === 1 ? 1 : size)
   }
   if (declared !== null && declared > bound) {
-    throw new CorruptPayload('zstd', `it declares ${declared} bytes where its blocks hold ${bound}`)
+    throw new CorruptPayload('zstd', `it declares ${declared} bytes, but its blocks hold ${bound}`)
   }
   const window = bytes[from + 5] ?? 0
   const windowBytes = singleSegment ? 0 : 2 ** (10 + (window >> 3)) * (1 + (window & 7) / 8)

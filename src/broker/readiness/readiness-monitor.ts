@@ -93,7 +93,7 @@ export class ReadinessMonitor {
     const add = (key: string, name: string, state: ReplicaState): void =>
       void lapses.set(key, { name, state, ...this.#history(key, state, nowMs) })
     // A registered broker has caught up on the cluster's log, but after a disk replacement it has yet to vote again.
-    if (!promotion.isSettled && !clusterLog.replica.isReady) add('', "the cluster's log", 'behind')
+    if (!promotion.isSettled && !clusterLog.replica.isReady) add('', 'the metadata log', 'behind')
     const mayBeStale = nowMs - this.#startedMs < staleMs
     for (const topic of image.topics.all()) {
       for (const index of topic.placements.keys()) {
@@ -128,7 +128,7 @@ export class ReadinessMonitor {
   /** Probes need no credentials, so the status names no topic. */
   #readinessWith(blocking: readonly Lapse[]): Readiness {
     if (this.#options.clusterLog.replica.fault !== null)
-      return { isReady: false, status: "this broker's replica of the cluster's log has failed" }
+      return { isReady: false, status: "this broker's replica of the metadata log has failed" }
     if (blocking.length === 0) return { isReady: true, status: 'ready' }
     const replicas = blocking.length === 1 ? '1 replica is' : `${blocking.length} replicas are`
     return { isReady: false, status: `${replicas} catching up` }

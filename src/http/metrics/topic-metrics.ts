@@ -73,7 +73,7 @@ export const topicMetrics: readonly Metric<Source>[] = [
   gauge(
     'lograft_replication_lag_records',
     ['topic'],
-    'Records that the slowest replica is behind, over the partitions that this broker leads.',
+    'Lag of the slowest replica, in records, over the partitions that this broker leads.',
     byTopic('lag'),
   ),
 ]
