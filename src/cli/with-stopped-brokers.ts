@@ -13,6 +13,8 @@ export async function withStoppedBrokers(
   if (new Set(folders).size < folders.length) throw new UsageError('a data directory is named twice')
   const world = nodeWorld()
   const brokers: StoppedBroker[] = []
+  // The timers of the world do not keep the process alive, and `moveFolder` may wait for one.
+  const keepAlive = setInterval(() => {}, 60_000)
   try {
     for (const folder of folders) brokers.push(await StoppedBroker.open(world, folder))
     await work(brokers)
@@ -20,6 +22,7 @@ export async function withStoppedBrokers(
     if (error instanceof DataFolderRefused || error instanceof Faulted) throw new CommandError(error.message)
     throw error
   } finally {
+    clearInterval(keepAlive)
     for (const broker of brokers) broker.close()
   }
 }

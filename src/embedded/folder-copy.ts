@@ -8,6 +8,8 @@ export type FolderCopy = ReadonlyMap<string, Buffer | FolderCopy>
 export function copyFolder(disk: Disk, path: string): FolderCopy {
   const copy = new Map<string, Buffer | FolderCopy>()
   for (const name of disk.list(path)) {
+    // Windows lets nobody read a file that is locked.
+    if (name === 'lock') continue
     const at = `${path}/${name}`
     const { isFolder, size } = disk.stat(at) ?? { isFolder: false, size: 0 }
     if (isFolder) {

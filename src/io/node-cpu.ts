@@ -27,9 +27,9 @@ export function cpuClock(): () => CpuTime {
 function openSchedule(): number | null {
   try {
     return openSync('/proc/thread-self/schedstat', 'r')
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return null
-    throw error
+  } catch {
+    // Other systems have no such file, and a sandbox may hide it.
+    return null
   }
 }
 

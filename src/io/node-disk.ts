@@ -3,11 +3,15 @@ import { dirname } from 'node:path'
 import { sizeOf } from '../base/buffers.ts'
 import { diskFault, Faulted } from '../base/errors.ts'
 import { lockFile } from './node-lock.ts'
+import { spaceOf } from './node-space.ts'
 import type { Disk, File } from './world.ts'
 import { WriteBack } from './write-back.ts'
 
 const { O_CREAT, O_RDONLY, O_RDWR } = fs.constants
 const flags = { read: O_RDONLY, write: O_RDWR, create: O_RDWR | O_CREAT }
+
+/** What a file system that cannot sync directories responds. */
+const withoutFolderSync = { posix: ['EINVAL'], windows: ['EINVAL', 'EPERM', 'EACCES', 'EISDIR', 'ENOTSUP'] }
 
 /** Removing a smaller file takes less than a millisecond. */
 const largeBytes = 4 * 1024 * 1024
@@ -22,6 +26,7 @@ export class NodeDisk implements Disk {
   /** Large files that the thread pool is closing, and folders that are being removed. */
   #removals = 0
   readonly #writeBack = new WriteBack()
+  readonly #isWindows = process.platform === 'win32'
 
   get isBusy(): boolean {
     return this.#removals > 0 || this.#writeBack.isNear
@@ -58,7 +63,7 @@ export class NodeDisk implements Disk {
   async removeFolder(path: string): Promise<void> {
     this.#removals++
     try {
-      await fs.promises.rm(path, { recursive: true, force: true })
+      await fs.promises.rm(path, { recursive: true, force: true, maxRetries: this.#isWindows ? 10 : 0 })
     } catch (cause) {
       throw diskFault(`remove folder ${path}`, cause)
     } finally {
@@ -73,7 +78,7 @@ export class NodeDisk implements Disk {
   #unlink(path: string): void {
     const size = fs.lstatSync(path, { throwIfNoEntry: false })?.size
     if (size === undefined) return
-    if (size < largeBytes || this.#removals >= removalsMax) {
+    if (size < largeBytes || this.#isWindows || this.#removals >= removalsMax) {
       fs.unlinkSync(path)
       return
     }
@@ -94,29 +99,32 @@ export class NodeDisk implements Disk {
   }
 
   syncFolder(path: string): Promise<void> {
+    const operation = `sync folder ${path}`
+    const unsupported = withoutFolderSync[this.#isWindows ? 'windows' : 'posix']
+    const isUnsupported = (cause: unknown) =>
+      unsupported.includes((cause as NodeJS.ErrnoException).code ?? '')
     return new Promise((resolve, reject) => {
-      const operation = `sync folder ${path}`
-      const fd = attempt(operation, () => fs.openSync(path, O_RDONLY))
+      let fd: number
+      try {
+        // Windows flushes only a handle with write access, which other systems refuse for a directory.
+        fd = fs.openSync(path, this.#isWindows ? O_RDWR : O_RDONLY)
+      } catch (cause) {
+        return isUnsupported(cause) ? resolve() : reject(diskFault(operation, cause))
+      }
       fs.fsync(fd, (cause) => {
         fs.closeSync(fd)
-        if (cause === null) resolve()
+        if (cause === null || isUnsupported(cause)) resolve()
         else reject(new Faulted('disk', operation, { cause }))
       })
     })
   }
 
   freeBytes(path: string): number {
-    return attempt(`statfs ${path}`, () => {
-      const found = fs.statfsSync(path)
-      return found.bavail * found.bsize
-    })
+    return attempt(`statfs ${path}`, () => spaceOf(path).freeBytes)
   }
 
   totalBytes(path: string): number {
-    return attempt(`statfs ${path}`, () => {
-      const found = fs.statfsSync(path)
-      return found.blocks * found.bsize
-    })
+    return attempt(`statfs ${path}`, () => spaceOf(path).totalBytes)
   }
 
   lock(path: string): { release(): void } | null {
@@ -321,7 +329,9 @@ function makeFolder(path: string): void {
     fs.mkdirSync(path)
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException
-    if (code === 'EEXIST' && fs.statSync(path, { throwIfNoEntry: false })?.isDirectory()) return
+    // For a root directory, Windows responds EPERM and macOS EISDIR.
+    const mayExist = code === 'EEXIST' || code === 'EPERM' || code === 'EISDIR'
+    if (mayExist && fs.statSync(path, { throwIfNoEntry: false })?.isDirectory()) return
     if (code !== 'ENOENT' || dirname(path) === path) throw error
     makeFolder(dirname(path))
     fs.mkdirSync(path)

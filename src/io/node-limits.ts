@@ -1,21 +1,39 @@
+import { spawnSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { totalmem } from 'node:os'
 
 /** The default on macOS, the lowest among common systems. */
 const openFilesFallback = 256
+/** The C runtime of Windows has 8192 descriptors. Sockets need none, and logs use half of this number. */
+const openFilesOnWindows = 15_360
 
-/** The number of files and sockets that this process may open. */
+let limitWithoutProc: number | undefined
+
+/** The number of files and sockets that this process may open. Node has raised its soft limit to the hard one. */
 export function openFilesLimit(): number {
-  let limits: string
+  if (process.platform === 'win32') return openFilesOnWindows
   try {
-    limits = readFileSync('/proc/self/limits', 'utf8')
+    return lowestOf(/^Max open files\s+(\S+)/m.exec(readFileSync('/proc/self/limits', 'utf8'))?.[1] ?? '')
   } catch {
-    // Only Linux has /proc, and Node offers no other cheap way to read the limit.
+    limitWithoutProc ??= askShell()
+    return limitWithoutProc
+  }
+}
+
+/** A child process inherits the limit. The kernel of macOS has a second one, which may be lower. */
+function askShell(): number {
+  const script = 'ulimit -n; /usr/sbin/sysctl -n kern.maxfilesperproc'
+  try {
+    return lowestOf(spawnSync('/bin/sh', ['-c', script], { encoding: 'utf8', timeout: 5000 }).stdout ?? '')
+  } catch {
+    // Node's permission model may forbid child processes.
     return openFilesFallback
   }
-  const soft = /^Max open files\s+(\d+|unlimited)/m.exec(limits)?.[1]
-  if (soft === undefined) return openFilesFallback
-  return soft === 'unlimited' ? Number.MAX_SAFE_INTEGER : Number(soft)
+}
+
+function lowestOf(lines: string): number {
+  const limits = lines.match(/^(\d+|unlimited)$/gm) ?? [String(openFilesFallback)]
+  return Math.min(...limits.map((limit) => (limit === 'unlimited' ? Number.MAX_SAFE_INTEGER : Number(limit))))
 }
 
 /** The memory that this process may use, its part of the page cache included, in bytes. */

@@ -1,27 +1,49 @@
 /**
  * A lock that ends with its process.
  *
- * Node has no flock(2). The command `flock` locks an open file that it inherits. Such a lock belongs to the
+ * Windows, macOS and the BSDs lock a file as they open it.
+ *
+ * Elsewhere Node has no flock(2). The command `flock` locks an open file that it inherits. Such a lock belongs to the
  * open file and not to the process that asked for it: this process keeps it after the command has ended, and
  * the kernel releases it when this process ends, in whatever way. That costs 3 ms at the start.
  *
- * A file with a pid is only used on systems without the command, because two containers on one volume cannot
+ * A file with a pid is only used where neither works, because two containers on one volume cannot
  * see each other's processes.
  */
 import { spawnSync } from 'node:child_process'
 import * as fs from 'node:fs'
 
+const { O_CREAT, O_NONBLOCK, O_RDWR } = fs.constants
+/** @source UV_FS_O_EXLOCK in uv/win.h of libuv, and O_EXLOCK in the fcntl.h of the others; Node exports neither */
+const lockingFlags: { readonly [P in NodeJS.Platform]?: number } = {
+  win32: 0x1000_0000,
+  darwin: 0x20 | O_NONBLOCK,
+  freebsd: 0x20 | O_NONBLOCK,
+  openbsd: 0x20 | O_NONBLOCK,
+}
+/** Ends the file of a holder that locked it while opening. Earlier releases hold it by pid alone, and ignore this. */
+const openedLockedMark = '\n\n'
+
 /** Returns null when another live process, or another part of this one, holds the lock at `path`. */
 export function lockFile(path: string): { release(): void } | null {
-  const fd = fs.openSync(path, fs.constants.O_RDWR | fs.constants.O_CREAT, 0o644)
-  const held = flock(fd) ?? holdByPid(fd, path)
+  const flag = lockingFlags[process.platform] ?? 0
+  const fd = openUnlessLocked(path, flag)
+  if (fd === null) return null
+  const isOpenedLocked = flag !== 0 && isLocked(path, flag)
+  const held = isOpenedLocked
+    ? textOf(fd).endsWith(openedLockedMark) || holdByPid(fd, path)
+    : (flock(fd) ?? holdByPid(fd, path))
   if (!held) {
     fs.closeSync(fd)
     return null
   }
-  // The pid is information for people; with `flock` nothing depends on it.
+  // The pid is information for people; with a lock of the system nothing depends on it.
   fs.ftruncateSync(fd, 0)
-  fs.writeSync(fd, `${process.pid} ${startOf(process.pid) ?? ''}\n`, 0)
+  fs.writeSync(
+    fd,
+    `${process.pid} ${startOf(process.pid) ?? ''}${isOpenedLocked ? openedLockedMark : '\n'}`,
+    0,
+  )
   heldByUs.add(path)
   let released = false
   return {
@@ -37,20 +59,40 @@ export function lockFile(path: string): { release(): void } | null {
 
 const heldByUs = new Set<string>()
 
-/** Whether the lock was taken; null when the command does not exist. */
+function openUnlessLocked(path: string, flag: number): number | null {
+  try {
+    return fs.openSync(path, O_RDWR | O_CREAT | flag, 0o644)
+  } catch (error) {
+    const { code } = error as NodeJS.ErrnoException
+    if (flag !== 0 && (code === 'EAGAIN' || code === 'EBUSY')) return null
+    if (flag !== 0 && code === 'ENOTSUP') return openUnlessLocked(path, 0)
+    throw error
+  }
+}
+
+/** A network file system may ignore the flag. */
+function isLocked(path: string, flag: number): boolean {
+  const second = openUnlessLocked(path, flag)
+  if (second !== null) fs.closeSync(second)
+  return second === null
+}
+
+function textOf(fd: number): string {
+  const bytes = Buffer.alloc(64)
+  return bytes.toString('latin1', 0, fs.readSync(fd, bytes, 0, bytes.length, 0))
+}
+
+/** Whether the lock was taken; null when the command does not exist, or the file system has no locks. */
 function flock(fd: number): boolean | null {
-  const tried = spawnSync('flock', ['--nonblock', '3'], { stdio: ['ignore', 'ignore', 'ignore', fd] })
-  if (tried.error !== undefined || tried.status === 127) return null
+  const tried = spawnSync('flock', ['-n', '3'], { stdio: ['ignore', 'ignore', 'ignore', fd] })
+  // A conflict is 1. The codes from 64 on are those of sysexits.h and of shells.
+  if (tried.error !== undefined || (tried.status ?? 0) >= 64) return null
   return tried.status === 0
 }
 
 function holdByPid(fd: number, path: string): boolean {
   if (heldByUs.has(path)) return false
-  const text = Buffer.alloc(64)
-  const [pid, start] = text
-    .toString('latin1', 0, fs.readSync(fd, text, 0, 64, 0))
-    .trim()
-    .split(' ')
+  const [pid, start] = textOf(fd).trim().split(' ')
   if (pid === undefined || pid === '' || Number(pid) === process.pid) return true
   try {
     process.kill(Number(pid), 0)

@@ -3,6 +3,7 @@ import { NodeClock } from './node-clock.ts'
 import { NodeDisk } from './node-disk.ts'
 import { NodeNet } from './node-net.ts'
 import { NodeRandom } from './node-random.ts'
+import { WindowsDisk } from './windows-disk.ts'
 import { WorkerThread } from './worker-thread.ts'
 import type { World } from './world.ts'
 
@@ -10,7 +11,7 @@ import type { World } from './world.ts'
 export function nodeWorld(): World {
   return {
     clock: new NodeClock(),
-    disk: new NodeDisk(),
+    disk: process.platform === 'win32' ? new WindowsDisk(new NodeDisk()) : new NodeDisk(),
     net: new NodeNet(),
     random: new NodeRandom(),
     buffers: new BufferPool({ bytesMax: 0, sizeMin: 0 }),

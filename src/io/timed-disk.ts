@@ -1,20 +1,20 @@
 /** A disk that measures how long its syncs take: acks=all waits for them. */
 import type { DurationHistogram } from './duration-histogram.ts'
+import { ForwardingDisk } from './forwarding-disk.ts'
 import type { Clock, Disk, File } from './world.ts'
 
-export class TimedDisk implements Disk {
-  readonly #disk: Disk
+export class TimedDisk extends ForwardingDisk {
   readonly #clock: Clock
   readonly #syncs: DurationHistogram
 
   constructor(disk: Disk, clock: Clock, syncs: DurationHistogram) {
-    this.#disk = disk
+    super(disk)
     this.#clock = clock
     this.#syncs = syncs
   }
 
-  open(path: string, mode: 'read' | 'write' | 'create'): File {
-    const file = this.#disk.open(path, mode)
+  override open(path: string, mode: 'read' | 'write' | 'create'): File {
+    const file = super.open(path, mode)
     const sync = file.sync.bind(file)
     file.sync = async () => {
       const beganMs = this.#clock.monotonic()
@@ -22,39 +22,5 @@ export class TimedDisk implements Disk {
       this.#syncs.add(this.#clock.monotonic() - beganMs)
     }
     return file
-  }
-
-  get isBusy(): boolean {
-    return this.#disk.isBusy
-  }
-  mkdir(path: string): void {
-    this.#disk.mkdir(path)
-  }
-  list(path: string): string[] {
-    return this.#disk.list(path)
-  }
-  stat(path: string): ReturnType<Disk['stat']> {
-    return this.#disk.stat(path)
-  }
-  rename(from: string, to: string): void {
-    this.#disk.rename(from, to)
-  }
-  remove(path: string): void {
-    this.#disk.remove(path)
-  }
-  removeFolder(path: string): Promise<void> {
-    return this.#disk.removeFolder(path)
-  }
-  syncFolder(path: string): Promise<void> {
-    return this.#disk.syncFolder(path)
-  }
-  freeBytes(path: string): number {
-    return this.#disk.freeBytes(path)
-  }
-  totalBytes(path: string): number {
-    return this.#disk.totalBytes(path)
-  }
-  lock(path: string): ReturnType<Disk['lock']> {
-    return this.#disk.lock(path)
   }
 }

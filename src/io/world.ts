@@ -77,6 +77,7 @@ export interface Disk {
   list(path: string): string[]
   /** null when the path does not exist. */
   stat(path: string): { size: number; isFolder: boolean; modifiedMs: number } | null
+  /** Windows cannot replace a file that is open, so close `to` first. For a directory in use, see `moveFolder`. */
   rename(from: string, to: string): void
   /** Removes a file, if it exists. The space of a large file is freed later. */
   remove(path: string): void

@@ -15,6 +15,7 @@ import type { SeededRandom } from './seeded-random.ts'
 import { SimContent } from './sim-content.ts'
 import { partsOf, SimFolder, type SimNode } from './sim-folder.ts'
 import { failure, SimMount } from './sim-mount.ts'
+import { WindowsRules } from './windows-rules.ts'
 
 export interface DiskOperation {
   readonly kind:
@@ -69,6 +70,8 @@ export class SimDisk {
   readonly locks = new Set<string>()
   /** How many files and folders a process can have open. Beyond it the error is EMFILE. */
   openFilesMax = Infinity
+  /** Whether the next mounts refuse what Windows refuses. */
+  isWindows = false
   /** Of the process that uses the disk at present. */
   openFiles = 0
   /** Increases with every crash: mounts and files of an earlier incarnation are invalid. */
@@ -84,7 +87,8 @@ export class SimDisk {
 
   /** Returns the disk as one process sees it, until the next crash. */
   mount(): Disk {
-    return new SimMount(this, this.#incarnation)
+    const mount = new SimMount(this, this.#incarnation)
+    return this.isWindows ? new WindowsRules(mount) : mount
   }
 
   /**

@@ -3,6 +3,7 @@
  * be paused or ended in every way. A cluster is several machines on one network.
  */
 import type { BrokerEvent } from '../../src/base/event.ts'
+import { WindowsDisk } from '../../src/io/windows-disk.ts'
 import type { Disk } from '../../src/io/world.ts'
 import { type RunningBroker, startBroker } from '../../src/main.ts'
 import { PausableQueue } from '../../src/sim/pausable-queue.ts'
@@ -45,6 +46,10 @@ export class Machine {
   syncMaxMs = 4
   /** The newest feature level that the next process supports. */
   featureLevelMax = Infinity
+  /** Whether the next process runs on Windows. LOGRAFT_SIM_WINDOWS=1 moves all simulations there. */
+  isWindows = process.env.LOGRAFT_SIM_WINDOWS === '1'
+  /** The disk of the last process, which knows its open files. */
+  processDisk: Disk | null = null
   /** The next process starts with `--join` and these brokers, instead of `--voters`. */
   join: readonly number[] = []
   /** When the process went on after its last pause, whose time does not count for elections. */
@@ -116,7 +121,7 @@ export class Machine {
       },
       world: {
         clock: process,
-        disk: this.#watched(this.#disk.mount()),
+        disk: this.#watched(this.#mountForProcess()),
         net: net.at(this.host),
         random: ownRandom,
         buffers: new PoisonedBuffers(),
@@ -279,6 +284,13 @@ export class Machine {
       return file
     }
     return disk
+  }
+
+  #mountForProcess(): Disk {
+    this.#disk.isWindows = this.isWindows
+    const mount = this.#disk.mount()
+    this.processDisk = this.isWindows ? new WindowsDisk(mount, () => {}) : mount
+    return this.processDisk
   }
 
   #newDisk(): SimDisk {

@@ -15,6 +15,9 @@
  *     recovery.json                    `lograft cluster recover` has not finished here (recovery/cluster-recovery.ts)
  *     accept-loss-<topic id>-<index>   created by an operator (accepted-losses.ts)
  */
+
+import { moveFolder } from '../../io/move-folder.ts'
+import { dirname } from '../../io/paths.ts'
 import type { Disk, World } from '../../io/world.ts'
 import { anyNode } from '../../protocol/peer/handshake.ts'
 import { AcceptedLosses } from './accepted-losses.ts'
@@ -34,6 +37,7 @@ import { LostReplicas } from './lost-replicas.ts'
 const renamesPerSync = 100
 
 export class DataFolder {
+  readonly #world: Pick<World, 'disk' | 'clock'>
   readonly #disk: Disk
   readonly #lock: { release(): void }
   readonly lostReplicas: LostReplicas
@@ -45,12 +49,14 @@ export class DataFolder {
   #writing: Promise<void> = Promise.resolve()
 
   private constructor(
-    { disk }: Pick<World, 'disk'>,
+    world: Pick<World, 'disk' | 'clock'>,
     readonly path: string,
     lock: { release(): void },
     identity: FolderIdentity,
     readonly inventory: Inventory,
   ) {
+    const { disk } = world
+    this.#world = world
     this.#disk = disk
     this.#lock = lock
     this.lostReplicas = new LostReplicas(disk, path)
@@ -66,7 +72,7 @@ export class DataFolder {
    *   Faulted
    */
   static async open(
-    world: Pick<World, 'disk'>,
+    world: Pick<World, 'disk' | 'clock'>,
     path: string,
     nodeId: number,
     freshUuid: () => string,
@@ -226,20 +232,21 @@ export class DataFolder {
   async delete(names: readonly string[]): Promise<void> {
     await this.inventory.forget(names)
     for (let at = 0; at < names.length; at += renamesPerSync) {
-      const deleted = names.slice(at, at + renamesPerSync).filter((name) => this.#delete(name))
-      if (deleted.length > 0) await this.#disk.syncFolder(`${this.path}/partitions`)
+      let isChanged = false
+      for (const name of names.slice(at, at + renamesPerSync)) if (await this.#delete(name)) isChanged = true
+      if (isChanged) await this.#disk.syncFolder(`${this.path}/partitions`)
     }
   }
 
   /** Returns whether there was such a folder. */
-  #delete(name: string): boolean {
+  async #delete(name: string): Promise<boolean> {
     this.lostReplicas.clear(name)
     if (!this.hasPartition(name)) return false
     // A partition that was moved away and back may be deleted a second time before its first files are
     // removed.
     let to = `${this.path}/deleted/${name}`
     while (this.#disk.stat(to) !== null) to += '-'
-    this.#disk.rename(this.partitionFolder(name), to)
+    await moveFolder(this.#world, this.partitionFolder(name), to)
     return true
   }
 
@@ -268,7 +275,7 @@ export class DataFolder {
     const to = `${this.path}/damaged/${name}.${nowMs}`
     if (this.hasPartition(name)) {
       await makeFolder(this.#disk, `${this.path}/damaged`)
-      this.#disk.rename(this.partitionFolder(name), to)
+      await moveFolder(this.#world, this.partitionFolder(name), to)
       await this.#disk.syncFolder(`${this.path}/damaged`)
     }
     // An earlier attempt may have moved the folder and failed before this sync.
@@ -306,12 +313,8 @@ export class DataFolder {
  */
 async function makeFolder(disk: Disk, path: string): Promise<void> {
   const changed: string[] = []
-  for (let at = path; at !== '' && disk.stat(at) === null; ) {
-    const slash = at.lastIndexOf('/')
-    const above = slash < 0 ? '.' : slash === 0 ? '/' : at.slice(0, slash)
-    changed.push(above)
-    at = above
-  }
+  for (let at = path; at !== dirname(at) && disk.stat(at) === null; at = dirname(at))
+    changed.push(dirname(at))
   disk.mkdir(path)
   for (const folder of changed) await disk.syncFolder(folder)
 }

@@ -1,6 +1,7 @@
 /** `lograft run`: runs a command while an embedded cluster serves it. */
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
+import { createRequire } from 'node:module'
 import { constants } from 'node:os'
 import { messageOf } from '../../base/errors.ts'
 import { type Cluster, type ClusterOptions, startCluster } from '../../embedded/embedded.ts'
@@ -15,7 +16,8 @@ export interface RunFlags {
   readonly set?: Readonly<Record<string, string>>
 }
 
-const forwardedSignals = ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT', 'SIGUSR2'] as const
+const forwardedSignals = ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT', 'SIGUSR2', 'SIGBREAK'] as const
+const isWindows = process.platform === 'win32'
 /** A terminal sends these to all processes in its foreground, and many commands take a second one as an order to abort. */
 const keyboardSignals: readonly string[] = ['SIGINT', 'SIGQUIT']
 /** @source POSIX, Shell Command Language, 2.8.2 */
@@ -67,10 +69,14 @@ async function execute(file: string, args: readonly string[], env: NodeJS.Proces
     // Registered first: without a listener, an early signal would end this process and orphan the command.
     for (const signal of forwardedSignals) {
       process.on(signal, () => {
+        // A console of Windows signals all its processes, and `kill` there would end the command by force.
+        if (isWindows && signal !== 'SIGTERM') return
         if (!keyboardSignals.includes(signal) || !isInForeground(child.pid)) child.kill(signal)
       })
     }
-    const child = spawn(file, args, { env, stdio: 'inherit' })
+    // On Windows, npm and most of its commands are .cmd files, which Node does not run.
+    const start = isWindows ? (createRequire(import.meta.url)('cross-spawn') as typeof spawn) : spawn
+    const child = start(file, args, { env, stdio: 'inherit' })
     const [code, signal] = (await once(child, 'exit')) as [number | null, NodeJS.Signals]
     return code ?? shellExitCodes.signalBase + constants.signals[signal]
   } catch (error) {

@@ -28,10 +28,14 @@ export async function runStart(flags: StartFlags, version: string): Promise<void
   process.on('SIGUSR2', () => {
     if (running !== null) void reportFigures(running.figures(), log, flags.json === true)
   })
+  // Until a port is open, the start may wait for timers that do not keep the process alive.
+  const keepAlive = setInterval(() => {}, 60_000)
   const stopped = firstSignal()
   const notices: BrokerEvent[] = []
   const noticesOf = (name: string) => notices.filter(({ event }) => event === name)
-  const broker = await Promise.race([open(options, log, notices), stopped])
+  const broker = await Promise.race([open(options, log, notices), stopped]).finally(() =>
+    clearInterval(keepAlive),
+  )
   // Stopped before it was ready: no client has connected yet, and the next start recovers from the data on
   // disk.
   if (broker === undefined) process.exit(exitCodes.done)
@@ -157,7 +161,7 @@ function isBug(error: unknown): boolean {
   )
 }
 
-/** Resolves on the first SIGTERM, SIGINT or SIGHUP (a closed terminal). The second one ends the process immediately. */
+/** Resolves on the first SIGTERM, SIGINT, SIGHUP (a closed terminal) or SIGBREAK (Ctrl-Break on Windows). The second one ends the process immediately. */
 function firstSignal(): Promise<void> {
   return new Promise((resolve) => {
     let isStopping = false
@@ -166,7 +170,8 @@ function firstSignal(): Promise<void> {
       isStopping = true
       resolve()
     }
-    for (const signal of ['SIGTERM', 'SIGINT', 'SIGHUP'] as const) process.on(signal, handleSignal)
+    for (const signal of ['SIGTERM', 'SIGINT', 'SIGHUP', 'SIGBREAK'] as const)
+      process.on(signal, handleSignal)
   })
 }
 

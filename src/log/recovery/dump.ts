@@ -2,7 +2,9 @@
  * Reads logs offline, for `lograft log dump`. It changes nothing and reads a damaged log up to the damage.
  * While a broker writes to the log, its end may look torn.
  */
+
 import { Faulted } from '../../base/errors.ts'
+import { basename, dirname } from '../../io/paths.ts'
 import type { Disk } from '../../io/world.ts'
 import * as batch from '../../records/batch.ts'
 import { type Codec, codecOfId } from '../../records/codecs.ts'
@@ -43,9 +45,8 @@ export function segmentFiles(disk: Disk, path: string): SegmentFile[] {
   const stat = disk.stat(path)
   if (stat === null) throw new Faulted('disk', `read ${path}: there is no such file or directory`)
   if (!stat.isFolder) {
-    const cut = path.lastIndexOf('/')
-    const folder = cut < 0 ? '.' : path.slice(0, cut)
-    const baseOffset = names.offsetInName(path.slice(cut + 1), names.segmentSuffixes.batches)
+    const folder = dirname(path)
+    const baseOffset = names.offsetInName(basename(path), names.segmentSuffixes.batches)
     if (baseOffset === null)
       throw new Faulted('disk', `read ${path}: it is not a segment (20 digits and .log)`)
     return [{ path, folder, baseOffset, bytes: stat.size }]

@@ -1,0 +1,47 @@
+import type { Disk, File } from './world.ts'
+
+/** Passes every call on. A subclass overrides those that it changes. */
+export class ForwardingDisk implements Disk {
+  readonly #disk: Disk
+
+  constructor(disk: Disk) {
+    this.#disk = disk
+  }
+
+  open(path: string, mode: 'read' | 'write' | 'create'): File {
+    return this.#disk.open(path, mode)
+  }
+  get isBusy(): boolean {
+    return this.#disk.isBusy
+  }
+  mkdir(path: string): void {
+    this.#disk.mkdir(path)
+  }
+  list(path: string): string[] {
+    return this.#disk.list(path)
+  }
+  stat(path: string): ReturnType<Disk['stat']> {
+    return this.#disk.stat(path)
+  }
+  rename(from: string, to: string): void {
+    this.#disk.rename(from, to)
+  }
+  remove(path: string): void {
+    this.#disk.remove(path)
+  }
+  removeFolder(path: string): Promise<void> {
+    return this.#disk.removeFolder(path)
+  }
+  syncFolder(path: string): Promise<void> {
+    return this.#disk.syncFolder(path)
+  }
+  freeBytes(path: string): number {
+    return this.#disk.freeBytes(path)
+  }
+  totalBytes(path: string): number {
+    return this.#disk.totalBytes(path)
+  }
+  lock(path: string): ReturnType<Disk['lock']> {
+    return this.#disk.lock(path)
+  }
+}

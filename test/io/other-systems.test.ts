@@ -1,0 +1,112 @@
+/** src/io with the system calls of Windows and macOS imitated on this machine. */
+import { execFileSync } from 'node:child_process'
+import fs from 'node:fs'
+import { syncBuiltinESMExports } from 'node:module'
+import { join } from 'node:path'
+import t, { type Test } from 'tap'
+import { NodeDisk } from '../../src/io/node-disk.ts'
+import { openFilesLimit } from '../../src/io/node-limits.ts'
+
+const real = { ...fs }
+const failure = (code: string) => Object.assign(new Error(code), { code })
+
+/** Returns the result of `work`, which runs on `platform` with these functions of node:fs. */
+function imitating<T>(
+  platform: NodeJS.Platform,
+  calls: { [N in keyof typeof fs]?: unknown },
+  work: () => T,
+): T {
+  const own = process.platform
+  const originals = Object.fromEntries(Object.keys(calls).map((name) => [name, Reflect.get(fs, name)]))
+  const become = (value: NodeJS.Platform, functions: object): void => {
+    Object.defineProperty(process, 'platform', { value })
+    Object.assign(fs, functions)
+    syncBuiltinESMExports()
+  }
+  become(platform, calls)
+  try {
+    return work()
+  } finally {
+    become(own, originals)
+  }
+}
+
+t.test('a directory is synced through a writable handle on Windows, where that is possible', async (t) => {
+  const folder = t.testdir()
+  const modes: number[] = []
+  const sync = (platform: NodeJS.Platform, code: string | null) => {
+    const openSync = (path: string, flags: number): number => {
+      modes.push(flags)
+      return real.openSync(path, 'r')
+    }
+    const fsync = (_: number, done: (error: Error | null) => void) =>
+      done(code === null ? null : failure(code))
+    return imitating(platform, { openSync, fsync }, () => new NodeDisk().syncFolder(folder))
+  }
+  await sync('win32', null)
+  await sync('linux', null)
+  t.strictSame(modes, [fs.constants.O_RDWR, fs.constants.O_RDONLY])
+  await t.resolves(sync('win32', 'EPERM'))
+  await t.resolves(sync('linux', 'EINVAL'))
+  await t.rejects(sync('win32', 'EIO'), /EIO/)
+  await t.rejects(sync('linux', 'EPERM'), /EPERM/)
+})
+
+t.test('the limit of open files is found without /proc', async (t) => {
+  const readFileSync = (): never => {
+    throw failure('ENOENT')
+  }
+  const limit = imitating('darwin', { readFileSync }, openFilesLimit)
+  t.equal(limit, openFilesLimit())
+  t.ok(limit > 256 && limit <= Number(execFileSync('sh', ['-c', 'ulimit -n'], { encoding: 'utf8' })))
+  t.ok(imitating('win32', {}, openFilesLimit) / 2 < 8192, 'the files fit the C runtime of Windows')
+})
+
+t.test('space is counted in the real size of blocks, not in that of transfers', async (t) => {
+  const folder = t.testdir()
+  const found = fs.statfsSync(folder)
+  const totalBytes = (fields: object) =>
+    imitating('linux', { statfsSync: () => ({ ...found, ...fields }) }, () =>
+      new NodeDisk().totalBytes(folder),
+    )
+  const expected = new NodeDisk().totalBytes(folder)
+  t.equal(totalBytes({ bsize: 1 << 20, frsize: undefined }), expected)
+  t.equal(totalBytes({ bsize: 1 << 20, frsize: 512 }), found.blocks * 512)
+})
+
+function lockingWhileOpening(t: Test, platform: NodeJS.Platform, flag: number, code: string): void {
+  const path = join(t.testdir(), 'lock')
+  const holders = new Set<number>()
+  const calls = {
+    openSync: (name: string, flags: number): number => {
+      if (name !== path) return real.openSync(name, flags)
+      if ((flags & flag) !== 0 && holders.size > 0) throw failure(code)
+      const fd = real.openSync(name, flags & ~flag)
+      if ((flags & flag) !== 0) holders.add(fd)
+      return fd
+    },
+    closeSync: (fd: number): void => {
+      holders.delete(fd)
+      real.closeSync(fd)
+    },
+  }
+  const lock = () => imitating(platform, calls, () => new NodeDisk().lock(path))
+  const first = lock()
+  t.ok(first)
+  t.equal(lock(), null)
+  const leftByCrash = fs.readFileSync(path, 'utf8').replace(/^\d+ \d*/, `${process.ppid} `)
+  imitating(platform, calls, () => first?.release())
+  fs.writeFileSync(path, `${process.ppid} \n`)
+  t.equal(lock(), null, 'an earlier release holds it by its pid')
+  fs.writeFileSync(path, leftByCrash)
+  const second = lock()
+  t.ok(second, 'another program has the pid of a crashed holder')
+  second?.release()
+  const unsupported = () => imitating(platform, {}, () => new NodeDisk().lock(path))
+  const third = unsupported()
+  t.ok(third !== null && unsupported() === null, 'a file system that ignores the flag')
+  third?.release()
+}
+
+t.test('the lock of macOS', async (t) => lockingWhileOpening(t, 'darwin', 0x20, 'EAGAIN'))
+t.test('the lock of Windows', async (t) => lockingWhileOpening(t, 'win32', 0x1000_0000, 'EBUSY'))
