@@ -227,6 +227,13 @@ async function start(options: StartOptions, events: EventCounter): Promise<Runni
   })
   serveAppendIf(broker)
   options.embedding?.opened(broker)
+  const close = async (): Promise<void> => {
+    try {
+      await broker.close()
+    } finally {
+      await http?.close()
+    }
+  }
   const abort = (): void => void broker.close()
   options.signal?.addEventListener('abort', abort)
   const authentication = new BrokerAuthentication({
@@ -294,7 +301,7 @@ async function start(options: StartOptions, events: EventCounter): Promise<Runni
       workers.close()
       authentication.close()
       await Promise.all([server.close(graceMs), broker.releaseWaiting()])
-      await broker.close().finally(() => http?.close())
+      await close()
     })
     const address = http?.address ?? null
     return {
@@ -313,7 +320,7 @@ async function start(options: StartOptions, events: EventCounter): Promise<Runni
     workers.close()
     authentication.close()
     tls.close()
-    await broker.close().finally(() => http?.close())
+    await close()
     throw error
   } finally {
     options.signal?.removeEventListener('abort', abort)

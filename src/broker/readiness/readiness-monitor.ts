@@ -92,7 +92,7 @@ export class ReadinessMonitor {
     const lapses = new Map<string, Lapse>()
     const add = (key: string, name: string, state: ReplicaState): void =>
       void lapses.set(key, { name, state, ...this.#history(key, state, nowMs) })
-    // A registered broker has caught up on the cluster's log, but after a disk replacement it has yet to vote again.
+    // A registered broker has caught up on the metadata log, but after a disk replacement it has yet to vote again.
     if (!promotion.isSettled && !clusterLog.replica.isReady) add('', 'the metadata log', 'behind')
     const mayBeStale = nowMs - this.#startedMs < staleMs
     for (const topic of image.topics.all()) {
