@@ -1,10 +1,14 @@
+import dns from 'node:dns'
 import * as net from 'node:net'
 import timers from 'node:timers'
 import { Faulted } from '../base/errors.ts'
+import { sharedLookup } from './shared-lookup.ts'
 import type { Connection, ListeningPort, Net } from './world.ts'
 
 /** As in node-clock.ts: fake timers of a test runner must not stop a broker. */
 const { clearTimeout, setTimeout } = timers
+
+const lookup = sharedLookup((host, options, callback) => dns.lookup(host, options, callback))
 
 /**
  * All sockets read into the same memory, one after the other, unless a connection names memory of its own
@@ -95,7 +99,7 @@ export class NodeNet implements Net {
     return new Promise((resolve, reject) => {
       const { host, port } = options
       const reader = new SharedRead()
-      const socket = net.connect({ host, port, noDelay: true, keepAlive: true, onread: reader })
+      const socket = net.connect({ host, port, lookup, noDelay: true, keepAlive: true, onread: reader })
       const fail = (cause: Error): void => {
         clearTimeout(timer)
         socket.destroy()
