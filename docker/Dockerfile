@@ -1,23 +1,37 @@
-# One broker. Build from the root of the checkout: docker build -f docker/Dockerfile -t lograft .
-FROM node:20-bookworm-slim AS build
+# One broker. From the root of the checkout: docker build -f docker/Dockerfile -t lograft .
+
+# The full image has the compiler and the headers that lz4 needs.
+FROM node:26 AS build
 WORKDIR /lograft
+ENV npm_config_nodedir=/usr/local JOBS=max
 COPY package.json package-lock.json ./
-RUN npm ci
+RUN npm ci --no-audit --no-fund
 COPY tsconfig.json ./
+COPY scripts scripts
 COPY src src
 COPY client client
-RUN npm run build:product && npm prune --omit=dev
+RUN npm run build:product && npm prune --omit=dev --no-audit --no-fund
 
-FROM node:20-bookworm-slim
+FROM node:26-slim
 WORKDIR /lograft
 COPY --from=build /lograft/package.json ./
 COPY --from=build /lograft/node_modules node_modules
 COPY --from=build /lograft/build/bundle build/bundle
-RUN mkdir /data && chown node:node /data
-USER node
+COPY docker/entrypoint.js docker/healthcheck.js docker/
+# npm skips an optional package that fails to compile, and the broker would fall back to slower codecs.
+RUN node -e "require('lz4'); require('snappy')"
+# The last three directories are where compose files for Kafka's images put their data.
+RUN mkdir bin && ln -s ../build/bundle/cli/lograft.js bin/lograft \
+  && install -d -o 1000 -g 0 -m 775 /data /var/lib/kafka/data /bitnami/kafka/data /tmp/kraft-combined-logs
+ENV PATH=/lograft/bin:$PATH \
+  LOGRAFT_KAFKA_ENV=true \
+  LOGRAFT_LOG_DIRS=/data
+# Kubernetes can only verify runAsNonRoot for a numeric user. This is the base image's `node`.
+USER 1000:1000
 VOLUME /data
-EXPOSE 9092
-# SIGTERM reaches the broker itself: it flushes and exits within 10 s.
-ENTRYPOINT ["node", "build/bundle/cli/lograft.js", "start", "--host", "0.0.0.0", "--data-dir", "/data", "--no-http"]
-# What clients are told; override it with the address at which they reach the container.
-CMD ["--advertised", "127.0.0.1:9092"]
+# Kafka clients, other brokers, and HTTP.
+EXPOSE 9092 9093 8081
+HEALTHCHECK --interval=10s --timeout=10s --start-period=5m --retries=3 CMD ["node", "docker/healthcheck.js"]
+# Arguments are flags of `lograft start`. The broker is process 1, and exits within 10 s of SIGTERM.
+ENTRYPOINT ["node", "docker/entrypoint.js"]
+CMD []

@@ -1,44 +1,87 @@
 # Three brokers that are one cluster. From the root of the checkout:
 #
-#     docker compose -f docker/compose.yaml up --build
-#     kcat -b 127.0.0.1:19092,127.0.0.1:29092,127.0.0.1:39092 -L
+#     docker compose -f docker/compose.yaml up --build --wait
+#     docker compose -f docker/compose.yaml --profile monitoring up --build --wait
 #
-# Clients are told 127.0.0.1 and the port that is published; for clients elsewhere set LOGRAFT_HOST to a name that they can reach.
-# Nothing but the brokers reaches the ports for brokers (9093): they are not published.
+#     clients on the host         127.0.0.1:19092,127.0.0.1:29092,127.0.0.1:39092
+#     clients in containers       lograft-1:9092,lograft-2:9092,lograft-3:9092
+#     console, API and registry   http://127.0.0.1:18081, or http://lograft-1:8081 in containers
+#     Prometheus and Grafana      http://127.0.0.1:9090 and http://127.0.0.1:3000
+#
+# Nothing here authenticates, so ports are published on loopback only. For Kafka clients on a trusted network, set
+# LOGRAFT_BIND to the address to publish on, and LOGRAFT_HOST to the name under which they reach it.
 x-broker: &broker
   build:
     context: ..
     dockerfile: docker/Dockerfile
   restart: unless-stopped
-  # It hands its leaderships over and flushes, within 10 s.
+  # A broker transfers its leaderships and flushes within 10 s.
   stop_grace_period: 15s
-  environment:
-    LOGRAFT_DEFAULT_REPLICATION_FACTOR: 3
-    LOGRAFT_MIN_INSYNC_REPLICAS: 2
+  read_only: true
+  cap_drop: [ALL]
 
-x-voters: &voters 1@lograft-1:9093,2@lograft-2:9093,3@lograft-3:9093
+x-settings: &settings
+  LOGRAFT_CONTROLLER_QUORUM_VOTERS: 1@lograft-1:9093,2@lograft-2:9093,3@lograft-3:9093
+  LOGRAFT_LISTENERS: PLAINTEXT://:9092,HOST://:9094
+  LOGRAFT_LISTENER_SECURITY_PROTOCOL_MAP: PLAINTEXT:PLAINTEXT,HOST:PLAINTEXT
+  LOGRAFT_DEFAULT_REPLICATION_FACTOR: 3
+  LOGRAFT_MIN_INSYNC_REPLICAS: 2
+  LOGRAFT_LOGRAFT_HTTP_ALLOW_ANONYMOUS: 'true'
 
 services:
   lograft-1:
     <<: *broker
     hostname: lograft-1
-    command: [--node-id, '1', --advertised, '${LOGRAFT_HOST:-127.0.0.1}:19092', --voters, *voters]
-    ports: ['19092:9092']
+    environment:
+      <<: *settings
+      LOGRAFT_NODE_ID: 1
+      LOGRAFT_ADVERTISED_LISTENERS: PLAINTEXT://lograft-1:9092,HOST://${LOGRAFT_HOST:-127.0.0.1}:19092
+    ports: ['${LOGRAFT_BIND:-127.0.0.1}:19092:9094', '127.0.0.1:18081:8081']
     volumes: ['lograft-1:/data']
   lograft-2:
     <<: *broker
     hostname: lograft-2
-    command: [--node-id, '2', --advertised, '${LOGRAFT_HOST:-127.0.0.1}:29092', --voters, *voters]
-    ports: ['29092:9092']
+    environment:
+      <<: *settings
+      LOGRAFT_NODE_ID: 2
+      LOGRAFT_ADVERTISED_LISTENERS: PLAINTEXT://lograft-2:9092,HOST://${LOGRAFT_HOST:-127.0.0.1}:29092
+    ports: ['${LOGRAFT_BIND:-127.0.0.1}:29092:9094', '127.0.0.1:28081:8081']
     volumes: ['lograft-2:/data']
   lograft-3:
     <<: *broker
     hostname: lograft-3
-    command: [--node-id, '3', --advertised, '${LOGRAFT_HOST:-127.0.0.1}:39092', --voters, *voters]
-    ports: ['39092:9092']
+    environment:
+      <<: *settings
+      LOGRAFT_NODE_ID: 3
+      LOGRAFT_ADVERTISED_LISTENERS: PLAINTEXT://lograft-3:9092,HOST://${LOGRAFT_HOST:-127.0.0.1}:39092
+    ports: ['${LOGRAFT_BIND:-127.0.0.1}:39092:9094', '127.0.0.1:38081:8081']
     volumes: ['lograft-3:/data']
+
+  prometheus:
+    profiles: [monitoring]
+    image: prom/prometheus:v3.5.0
+    restart: unless-stopped
+    command: [--config.file=/etc/prometheus/prometheus.yml, --storage.tsdb.path=/prometheus]
+    ports: ['127.0.0.1:9090:9090']
+    volumes:
+      - ./monitoring/prometheus.yml:/etc/prometheus/prometheus.yml:ro
+      - ./monitoring/alerts.yml:/etc/prometheus/alerts.yml:ro
+      - prometheus:/prometheus
+  grafana:
+    profiles: [monitoring]
+    image: grafana/grafana:12.1.0
+    restart: unless-stopped
+    environment:
+      GF_AUTH_ANONYMOUS_ENABLED: 'true'
+      GF_DASHBOARDS_DEFAULT_HOME_DASHBOARD_PATH: /etc/grafana/dashboards/lograft.json
+    ports: ['127.0.0.1:3000:3000']
+    volumes:
+      - ./monitoring/grafana-datasource.yml:/etc/grafana/provisioning/datasources/lograft.yml:ro
+      - ./monitoring/grafana-provider.yml:/etc/grafana/provisioning/dashboards/lograft.yml:ro
+      - ./monitoring/grafana-dashboard.json:/etc/grafana/dashboards/lograft.json:ro
 
 volumes:
   lograft-1:
   lograft-2:
   lograft-3:
+  prometheus:

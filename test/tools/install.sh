@@ -8,6 +8,8 @@
 #   openapi  schemathesis, in a virtual environment of its own; needs Python 3.10 or newer
 #   go       the Go clients, into Go's own caches; needs Go
 #   node     ts-jest, TypeScript 5, NestJS and the package linters, for the tests of the packed tarball
+#   image    the Node and npm of the Dockerfile's base image, for the tests of docker/; needs Linux
+#   compose  Docker Compose, from conda-forge; needs micromamba
 #   releases builds of earlier releases, for the upgrade tests; needs the git history
 #
 # Jars, releases and the virtual environments go to $LOGRAFT_TEST_TOOLS, by default ~/.cache/lograft.
@@ -23,6 +25,8 @@ packages=(
   iproute2 strace # the nemesis drops links and fails syncs with them
   chromium        # the console
   prometheus      # promtool checks the metrics
+  g++ make        # the Dockerfile compiles lz4
+  systemd         # systemd-analyze checks the unit
 )
 
 fail() {
@@ -85,6 +89,27 @@ install_node() {
   mark_current node node/package-lock.json
 }
 
+install_image() {
+  if is_current base-image base-image.txt; then return; fi
+  need npm 'install Node'
+  local folder=$cache/base-image node
+  node=node-linux-$(node -p process.arch)
+  rm -rf "$folder"
+  # base-image.txt has the placeholder NODE because the name of the package depends on the processor.
+  sed "s/^NODE/$node/" base-image.txt | xargs npm install --global --prefix "$folder" --silent --ignore-scripts
+  ln -sf "../lib/node_modules/$node/bin/node" "$folder/bin/node"
+  ln -s "lib/node_modules/$node/include" "$folder/include"
+  mark_current base-image base-image.txt
+}
+
+install_compose() {
+  if is_current compose compose.txt; then return; fi
+  need micromamba 'install it, see mamba.readthedocs.io'
+  rm -rf "${cache:?}/compose"
+  micromamba create --quiet --yes --prefix "$cache/compose" --override-channels -c conda-forge --file compose.txt
+  mark_current compose compose.txt
+}
+
 install_releases() {
   local commit folder
   for commit in 718c09a 68264e8; do
@@ -98,12 +123,12 @@ install_releases() {
   done
 }
 
-[ $# -gt 0 ] || set -- debian kafka flink python openapi go node releases
+[ $# -gt 0 ] || set -- debian kafka flink python openapi go node image compose releases
 for part in "$@"; do
   echo "install: $part"
   case $part in
-    debian | python | openapi | go | node | releases) "install_$part" ;;
+    debian | python | openapi | go | node | image | compose | releases) "install_$part" ;;
     kafka | flink) install_jars "$part" ;;
-    *) fail "there is no part $part: the parts are debian, kafka, flink, python, openapi, go, node and releases" ;;
+    *) fail "there is no part $part: the parts are debian, kafka, flink, python, openapi, go, node, image, compose and releases" ;;
   esac
 done

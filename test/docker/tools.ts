@@ -1,0 +1,23 @@
+/** What the tests of docker/ need, and the namespaces in which they run. */
+import { existsSync } from 'node:fs'
+import { join } from 'node:path'
+import { isInNamespaces, runInNamespaces, whyNoNamespaces } from '../nemesis/namespaces.ts'
+import { notInstalled, toolsFolder } from '../tools/cache.ts'
+
+/** Stands in for /usr/local of the base image: Node, its headers, and npm. */
+export const baseImageNode = join(toolsFolder, 'base-image')
+export const composeProgram = join(toolsFolder, 'compose/bin/docker-compose')
+
+/**
+ * Runs the calling test file again in namespaces of its own, whose only way out is the file system, and ends this process
+ * with its result. Returns in those namespaces, or with the reason to skip.
+ */
+export async function enterNamespaces(...programs: readonly string[]): Promise<string | false> {
+  if (isInNamespaces()) return false
+  if (process.getuid?.() !== 0) return 'platform: containers with a user of their own need root'
+  const reason = whyNoNamespaces()
+  if (reason !== false) return `platform: ${reason}`
+  const absent = [baseImageNode, ...programs].filter((path) => !existsSync(path))
+  if (absent.length > 0) return notInstalled(absent.join(', '))
+  return process.exit(await runInNamespaces(process.argv[1] ?? '', []))
+}
