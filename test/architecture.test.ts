@@ -74,6 +74,20 @@ const mayImport: { readonly [folder: string]: readonly string[] } = {
     'src/executor',
     'src/broker',
   ],
+  // Reads a cluster as a client, and writes the data folder of a stopped broker.
+  'src/backup': [
+    'src/base',
+    'src/io',
+    'src/config',
+    'src/protocol',
+    'src/records',
+    'src/log',
+    'src/machines',
+    'src/replica',
+    'src/broker',
+    'src/recovery',
+    'client',
+  ],
   // Handlers speak the protocol and ask the broker; settings they only show and check.
   'src/handlers': [
     'src/base',
@@ -128,6 +142,7 @@ const mayImport: { readonly [folder: string]: readonly string[] } = {
     'src/main.ts',
     'src/embedded',
     'src/recovery',
+    'src/backup',
     'src/registry',
     'client',
   ],
@@ -144,6 +159,7 @@ const pure = ['src/base', 'src/config', 'src/protocol', 'src/records', 'src/raft
 /** Pure functions of bytes that Node or native code does better; loading code is all they touch. */
 const nativeAllowed: { readonly [file: string]: readonly string[] } = {
   'src/authentication/hashing.ts': ['node:crypto'],
+  'src/backup/format/checksum.ts': ['node:crypto'],
   'src/base/native.ts': ['node:module'],
   'src/peers/proof.ts': ['node:crypto'],
   'src/protocol/scram.ts': ['node:crypto'],

@@ -7,6 +7,7 @@ import { readFileSync } from 'node:fs'
 import { Command, CommanderError, Option } from 'commander'
 import { Faulted } from '../base/errors.ts'
 import { addAcl } from './acl-program.ts'
+import { addBackup } from './backup-program.ts'
 import { addClientFlags } from './client-flags.ts'
 import { CommandError, exitCodes } from './errors.ts'
 import { addGroup } from './group-program.ts'
@@ -79,6 +80,7 @@ export function program(words: readonly string[]): Command {
   addUser(root)
   addQuota(root)
   addCluster(root)
+  addBackup(root)
   addLog(root)
   for (const command of [root, ...root.commands]) if (command.commands.length > 0) addHelp(command)
   return root

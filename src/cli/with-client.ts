@@ -20,21 +20,32 @@ export interface ClientFlags {
 }
 
 /** @throws CommandError in place of any KafkaError */
-export async function withClient(
+export function withClient(
   flags: ClientFlags,
   command: (client: Client, registry: RegistrySettings | undefined) => Promise<void>,
 ): Promise<void> {
-  let client: Client | undefined
+  return withClientOptions(flags, async (options, registry) => {
+    const client = new Client(options)
+    try {
+      await command(client, registry)
+    } finally {
+      await client.close({ timeoutMs: 5_000 })
+    }
+  })
+}
+
+/** As `withClient`, for a command that opens and closes its connections itself. */
+export async function withClientOptions(
+  flags: ClientFlags,
+  command: (options: ClientOptions, registry: RegistrySettings | undefined) => Promise<void>,
+): Promise<void> {
   try {
     const path = flags.commandConfig
     const config =
       path === undefined ? null : (await import('./command-config/command-config.ts')).readCommandConfig(path)
-    client = new Client(clientOptionsOf(flags, config))
-    await command(client, config?.registry)
+    await command(clientOptionsOf(flags, config), config?.registry)
   } catch (error) {
     throw toCommandError(error)
-  } finally {
-    await client?.close({ timeoutMs: 5_000 })
   }
 }
 

@@ -3,6 +3,10 @@
  * README come from this list.
  */
 
+import { describeLogsHandler } from './backup/describe-logs.ts'
+import { exportClusterHandler } from './backup/export-cluster.ts'
+import { exportGroupsHandler } from './backup/export-groups.ts'
+import { holdCommitsHandler } from './backup/hold-commits.ts'
 import { alterPartitionReassignmentsHandler } from './cluster/alter-partition-reassignments.ts'
 import { alterReplicaLogDirsHandler } from './cluster/alter-replica-log-dirs.ts'
 import { apiVersionsHandler } from './cluster/api-versions.ts'
@@ -134,4 +138,9 @@ export const apiHandlers: readonly ApiHandler[] = [
   writeTxnMarkersHandler,
   describeTransactionsHandler,
   listTransactionsHandler,
+  // backups
+  exportClusterHandler,
+  describeLogsHandler,
+  exportGroupsHandler,
+  holdCommitsHandler,
 ]

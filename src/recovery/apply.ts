@@ -14,7 +14,7 @@ import type { StoppedBroker } from './stopped-broker.ts'
 /** More than the lost brokers can have used: clients ignore a leader whose epoch is below one that they know. */
 const skippedEpochs = 1_000_000
 /** More than the lost part of the log can have allocated: a reused id would make new records look like duplicates. */
-const skippedProducerIds = 1_000_000_000
+export const skippedProducerIds = 1_000_000_000
 const batchBytesMax = 262_144
 
 /** @throws Faulted */
@@ -67,12 +67,17 @@ async function forceClusterLog(broker: StoppedBroker, plan: RecoveryPlan): Promi
 
 async function force(broker: StoppedBroker, name: string, append: (log: Log) => void): Promise<void> {
   await broker.withLog(name, async (log) => {
-    // A repair of a lost broker's log has taken its epoch from the clock (log/recovery/salvage.ts).
-    const epoch = Math.max(log.lastEpoch, Math.floor(broker.world.clock.now() / 60_000)) + skippedEpochs
-    await forceOnlyVoter(log, { ...broker.folder.identity, epoch })
+    await forceLog(broker, log)
     append(log)
     await flush(log)
   })
+}
+
+/** Makes the broker the only voter of a log, in an epoch that no other broker has used. @throws Faulted */
+export async function forceLog(broker: StoppedBroker, log: Log): Promise<void> {
+  // A repair of a lost broker's log has taken its epoch from the clock (log/recovery/salvage.ts).
+  const epoch = Math.max(log.lastEpoch, Math.floor(broker.world.clock.now() / 60_000)) + skippedEpochs
+  await forceOnlyVoter(log, { ...broker.folder.identity, epoch })
 }
 
 function changesOf(state: ClusterState, { survivors, partitions }: RecoveryPlan): ClusterChange[] {

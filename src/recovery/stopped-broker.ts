@@ -63,9 +63,14 @@ export class StoppedBroker {
 
   /**
    * Opens a log as a start does, or creates it, and closes it after `work`.
+   * @param configs of its topic, which decide the size of new segments
    * @throws Faulted; 'bytes' when the replica is damaged or lost
    */
-  async withLog<T>(name: string, work: (log: Log) => T | Promise<T>): Promise<T> {
+  async withLog<T>(
+    name: string,
+    work: (log: Log) => T | Promise<T>,
+    configs?: ReadonlyMap<string, string>,
+  ): Promise<T> {
     const { world, files } = this
     const { inventory, lostReplicas } = this.folder
     const folder = this.folder.partitionFolder(name)
@@ -81,7 +86,7 @@ export class StoppedBroker {
       isLevel1: () => this.folder.identity.featureLevel === 1,
       // Producers must not expire by a default that the broker overrides.
       settings: {
-        ...logSettings(this.settingsOf(), this.#settings),
+        ...logSettings(this.settingsOf(configs), this.#settings),
         producerExpirationMs: Infinity,
         producersMax: Infinity,
       },

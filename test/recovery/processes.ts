@@ -57,15 +57,23 @@ export class Processes {
   /** Sets the flags with which a broker starts from now on. */
   add(id: number, flags: ClusterFlags): BrokerNode {
     const [port = 0, peerPort = 0, httpPort = 0] = this.#ports.slice(3 * id - 3)
-    const peerOf = (other: number): string => `${host}:${this.#ports[3 * other - 2]}`
     const node = new BrokerNode({
       ...{ id, host, port, peerPort, httpPort, settings, prefix: [] },
       dataDir: join(this.folder, `broker-${id}`),
-      voters: flags.voters?.map((voter) => `${voter}@${peerOf(voter)}`).join() || null,
-      ...(flags.join !== undefined && { join: peerOf(flags.join) }),
+      voters: this.votersOf(flags.voters ?? []) || null,
+      ...(flags.join !== undefined && { join: this.#peerOf(flags.join) }),
     })
     this.#nodes.set(id, node)
     return node
+  }
+
+  /** The value of --voters. */
+  votersOf(ids: readonly number[]): string {
+    return ids.map((id) => `${id}@${this.#peerOf(id)}`).join()
+  }
+
+  #peerOf(id: number): string {
+    return `${host}:${this.#ports[3 * id - 2]}`
   }
 
   node(id: number): BrokerNode {

@@ -38,7 +38,7 @@ export interface ClusterControllerOptions {
   readonly settings: Settings
   readonly topics: Pick<HostedTopics, 'underWay' | 'beginning' | 'offline'>
   readonly membership: Pick<Controller, 'unregisterBroker'>
-  readonly commands: Pick<Commands, 'execute'>
+  readonly commands: Pick<Commands, 'execute' | 'catchUp'>
   readonly peers: Pick<ClusterPeers, 'isAlive'>
   readonly leadership: Pick<Controller, 'transferLeadership'>
   /** How many controllers the cluster began with. */
@@ -158,6 +158,10 @@ export class ClusterController implements Controller {
   async deleteScramCredential(credential: Parameters<Controller['deleteScramCredential']>[0]): Promise<void> {
     checkScramEnabled(this.#options.image)
     await this.#options.commands.execute({ type: 'deleteScramCredential', ...credential })
+  }
+
+  catchUp(): Promise<void> {
+    return this.#options.commands.catchUp()
   }
 
   async allocateProducerIds(): Promise<ClusterReplies['allocateProducerIds']> {

@@ -47,6 +47,8 @@ export interface Controller {
   ): Promise<boolean>
   /** @throws Refused RESOURCE_NOT_FOUND; UNSUPPORTED_VERSION below the feature level */
   deleteScramCredential(credential: Without<Asked<'deleteScramCredential'>, 'type'>): Promise<void>
+  /** Resolves when this broker's image has every change that was committed before the call. @throws Refused */
+  catchUp(): Promise<void>
   /** A block of producer ids for this broker alone. */
   allocateProducerIds(): Promise<ClusterReplies['allocateProducerIds']>
   /**

@@ -13,6 +13,7 @@
  *     refused-by-<node id>             that controller knows this broker with a different disk (cluster/founding.ts)
  *     fenced                           the cluster was recovered without this broker (admission/admission.ts)
  *     recovery.json                    `lograft cluster recover` has not finished here (recovery/cluster-recovery.ts)
+ *     restore.json                     `lograft backup restore` has not finished here (backup/restore/restore.ts)
  *     accept-loss-<topic id>-<index>   created by an operator (accepted-losses.ts)
  */
 
@@ -311,7 +312,7 @@ export class DataFolder {
  * Makes a folder and its parents, and syncs each parent, because a file is lost when the name of a folder
  * around it is. The caller syncs `path` itself after it has put something into it.
  */
-async function makeFolder(disk: Disk, path: string): Promise<void> {
+export async function makeFolder(disk: Disk, path: string): Promise<void> {
   const changed: string[] = []
   for (let at = path; at !== dirname(at) && disk.stat(at) === null; at = dirname(at))
     changed.push(dirname(at))

@@ -1,15 +1,21 @@
-/** The two files by which a recovery of the cluster keeps a broker from starting (decision 45). */
+/** The files by which a recovery of the cluster (decision 45) or a restore keeps a broker from starting. */
 import type { Disk } from '../../io/world.ts'
 import { DataFolderRefused } from './identity.ts'
 
 export const fencedName = 'fenced'
 export const recoveryPlanName = 'recovery.json'
+export const restorePlanName = 'restore.json'
 
 /** @throws DataFolderRefused */
 export function checkStartable(disk: Disk, folder: string): void {
   if (disk.stat(`${folder}/${recoveryPlanName}`) !== null) {
     throw new DataFolderRefused(
       `the recovery of ${folder} was interrupted: run \`lograft cluster recover\` for this directory again`,
+    )
+  }
+  if (disk.stat(`${folder}/${restorePlanName}`) !== null) {
+    throw new DataFolderRefused(
+      `the restore into ${folder} is incomplete: run the same \`lograft backup restore\` again`,
     )
   }
   if (disk.stat(`${folder}/${fencedName}`) !== null) throw fenced(folder)

@@ -21,12 +21,13 @@ import type { ProducerIds } from '../controller/producer-ids.ts'
 import type { FeatureLevels } from '../features/feature-levels.ts'
 import { groupPartition } from '../groups/coordinators.ts'
 import { transactionsTopicName } from '../partitions/internal-topics.ts'
+import { CommitHolds } from './commit-holds.ts'
 import type { Completions } from './completions.ts'
 import type { TransactionExecutor } from './transaction-executor.ts'
 import type { TransactionsTopic } from './transactions-topic.ts'
 
 export interface TransactionCoordinatorsOptions {
-  readonly clock: Pick<Clock, 'monotonic'>
+  readonly clock: Pick<Clock, 'monotonic' | 'setTimer'>
   readonly image: Readonly<ClusterState>
   readonly topic: Pick<TransactionsTopic, 'executors'>
   readonly completions: Pick<Completions, 'whenComplete' | 'unmarked'>
@@ -60,11 +61,15 @@ type WithoutProducerId<C> = C extends unknown ? Omit<C, 'freshProducerId'> : nev
  */
 const completionWaitMs = 500
 
+const isCommit = (command: IdentifiedCommand): boolean => command.type === 'endTxn' && command.isCommit
+
 export class TransactionCoordinators {
+  readonly holds: CommitHolds
   readonly #options: TransactionCoordinatorsOptions
 
   constructor(options: TransactionCoordinatorsOptions) {
     this.#options = options
+    this.holds = new CommitHolds(options.clock)
     options.calls.serve(peerCalls.joinTransaction, (partition) => this.#joinHere(partition))
   }
 
@@ -118,6 +123,7 @@ export class TransactionCoordinators {
     const { transactionalId } = command
     const endMs = clock.monotonic() + completionWaitMs
     for (;;) {
+      while (this.holds.isHeld && isCommit(command)) await this.holds.whenReleased()
       const coordinator = this.coordinatorOf(transactionalId)
       try {
         return await coordinator.execute<T>(command as never)
@@ -132,6 +138,27 @@ export class TransactionCoordinators {
         if (isIncomplete) await completions.whenComplete(transactionalId, leftMs)
       }
     }
+  }
+
+  /**
+   * Resolves when every transaction that a coordinator has committed has all of its markers.
+   * @throws Refused REQUEST_TIMED_OUT when the hold ends first; as the coordinator does
+   */
+  async whenCommitsComplete(index: number, holdId: string): Promise<void> {
+    const { topic, completions } = this.#options
+    while (this.holds.has(holdId)) {
+      const coordinator = topic.executors[index]
+      if (coordinator === undefined) throw new Refused('COORDINATOR_LOAD_IN_PROGRESS')
+      const [listed] = await coordinator.execute<'listTransactions'>({
+        type: 'listTransactions',
+        phases: ['PrepareCommit'],
+      })
+      if (listed === undefined) return
+      const { transactionalId } = listed
+      const phase = coordinator.query(({ transactions }) => transactions.get(transactionalId)?.phase)
+      if (phase === 'PrepareCommit') await completions.whenComplete(transactionalId, completionWaitMs)
+    }
+    throw new Refused('REQUEST_TIMED_OUT', 'a committed transaction still lacks markers')
   }
 
   /** Of a transaction that has ended, names only the partitions without a marker, as Kafka does. */

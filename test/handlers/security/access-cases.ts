@@ -11,6 +11,7 @@ import { AlterReplicaLogDirs } from '../../../src/protocol/apis/alter-replica-lo
 import { AlterShareGroupOffsets } from '../../../src/protocol/apis/alter-share-group-offsets.ts'
 import { AlterUserScramCredentials } from '../../../src/protocol/apis/alter-user-scram-credentials.ts'
 import { ApiVersions } from '../../../src/protocol/apis/api-versions.ts'
+import { DescribeLogs, ExportCluster, ExportGroups, HoldCommits } from '../../../src/protocol/apis/backup.ts'
 import { ConditionalProduce } from '../../../src/protocol/apis/conditional-produce.ts'
 import { ConsumerGroupDescribe } from '../../../src/protocol/apis/consumer-group-describe.ts'
 import { ConsumerGroupHeartbeat } from '../../../src/protocol/apis/consumer-group-heartbeat.ts'
@@ -194,6 +195,12 @@ export const accessCases: readonly AccessCase[] = [
   })),
   of(DescribeProducers, (targets) => ({ topics: withPartitions(targets, 0) })),
   of(DescribeRetention, (targets) => ({ topics: withPartitions(targets, 0), settings: [] })),
+  of(ExportCluster, () => ({ includeCredentials: false })),
+  of(DescribeLogs, ({ topics }) => ({
+    partitions: [{ topicId: topics[0].topicId, index: 0, fromOffset: 0 }],
+  })),
+  of(ExportGroups, () => ({ index: 0 })),
+  of(HoldCommits, ({ topics }) => ({ holdId: topics[0].topicId, durationMs: 1, partitions: [] })),
   of(DescribeLogDirs, () => ({ topics: null }), { variant: 'of all topics', withoutRights: 'nothing' }),
   of(DescribeLogDirs, (targets) => ({ topics: withPartitions(targets, 0) }), { minVersion: 3 }),
   of(AlterReplicaLogDirs, (targets) => ({

@@ -1,0 +1,191 @@
+/**
+ * The files of a backup directory:
+ *
+ *     catalog.json            the cluster, and which backups are complete; replacing it commits a backup
+ *     manifests/N.json        the objects that backup N consists of
+ *     objects/ab/abcdef...    chunks of logs and images of state, named by their SHA-256 and shared between backups
+ *     checkpoint.json         what an unfinished backup has copied
+ *     lock                    held by `backup create`
+ *
+ * A file is durable before another one refers to it, and is removed only when none does.
+ */
+import type { Static, TSchema } from '@sinclair/typebox'
+import { sizeOf } from '../../base/buffers.ts'
+import { makeFolder } from '../../broker/storage/data-folder.ts'
+import type { Disk } from '../../io/world.ts'
+import { FilePool } from '../../log/files/file-pool.ts'
+import { temporarySuffix } from '../../log/files/names.ts'
+import { readWholeFile, replaceWholeFile } from '../../log/files/whole-file.ts'
+import { BackupDamaged, BackupFailed } from '../errors.ts'
+import { sha256Of } from './checksum.ts'
+import {
+  type BackupCheckpoint,
+  type Catalog,
+  catalogSchema,
+  checkpointSchema,
+  decodeDocument,
+  encodeDocument,
+  type Manifest,
+  manifestSchema,
+  type StoredObject,
+} from './documents.ts'
+
+const catalogName = 'catalog.json'
+const checkpointName = 'checkpoint.json'
+const manifestName = (number: number): string => `manifests/${number}.json`
+const objectName = (sha256: string): string => `objects/${sha256.slice(0, 2)}/${sha256}`
+
+/** The names in a directory that count as content. A volume has `lost+found`, and macOS leaves `.DS_Store`. */
+export function entriesExcept(disk: Disk, path: string, ignored: readonly string[]): string[] {
+  return disk.list(path).filter((name) => !['lock', 'lost+found', '.DS_Store', ...ignored].includes(name))
+}
+
+export class BackupFolder {
+  readonly #disk: Disk
+  readonly #files: { readonly disk: Disk; readonly files: FilePool }
+  /** By checksum. Equal objects would share their temporary file. */
+  readonly #writes = new Map<string, Promise<void>>()
+
+  constructor(
+    disk: Disk,
+    readonly path: string,
+  ) {
+    this.#disk = disk
+    this.#files = { disk, files: new FilePool({ disk, openMax: 64 }) }
+  }
+
+  /** Creates the directory if necessary. @throws BackupFailed when it is in use, or holds other files; Faulted */
+  async lock(): Promise<{ release(): void }> {
+    const { path } = this
+    await makeFolder(this.#disk, path)
+    const [other] = this.#has(catalogName)
+      ? []
+      : entriesExcept(this.#disk, path, [catalogName + temporarySuffix])
+    if (other !== undefined)
+      throw new BackupFailed(`${path} holds '${other}' and no ${catalogName}: choose an empty directory`)
+    const lock = this.#disk.lock(`${path}/lock`)
+    if (lock === null)
+      throw new BackupFailed(`another backup is being written to ${path}: wait for it to end`)
+    return lock
+  }
+
+  /** null for a new directory. @throws BackupDamaged, as do all reads */
+  catalog(): Catalog | null {
+    return this.#has(catalogName) ? this.#read(catalogName, catalogSchema) : null
+  }
+
+  /** @throws BackupFailed when there is none */
+  completeBackups(): number[] {
+    const { path } = this
+    if (this.#disk.stat(path)?.isFolder !== true) throw new BackupFailed(`${path} is not a directory`)
+    const backups = this.catalog()?.backups
+    if (backups === undefined) throw new BackupFailed(`${path} holds no backup: it has no ${catalogName}`)
+    if (backups.length === 0)
+      throw new BackupFailed(`the first backup in ${path} is incomplete: run \`lograft backup create\` again`)
+    return backups
+  }
+
+  hasManifest(number: number): boolean {
+    return this.#has(manifestName(number))
+  }
+
+  manifest(number: number): Manifest {
+    const manifest = this.#read(manifestName(number), manifestSchema)
+    if (manifest.number === number) return manifest
+    throw new BackupDamaged(`${this.path}/${manifestName(number)} describes backup ${manifest.number}`)
+  }
+
+  checkpoint(): BackupCheckpoint | null {
+    return this.#has(checkpointName) ? this.#read(checkpointName, checkpointSchema) : null
+  }
+
+  /** Checks the size only. */
+  hasObject({ sha256, bytes }: StoredObject): boolean {
+    return this.#disk.stat(`${this.path}/${objectName(sha256)}`)?.size === bytes
+  }
+
+  async readObject({ sha256, bytes }: StoredObject): Promise<Buffer> {
+    const path = `${this.path}/${objectName(sha256)}`
+    const size = this.#disk.stat(path)?.size
+    if (size === undefined) throw new BackupDamaged(`${path} is missing`)
+    if (size !== bytes)
+      throw new BackupDamaged(`${path} is damaged: it has ${size} bytes instead of ${bytes}`)
+    const content = Buffer.allocUnsafe(bytes)
+    const file = this.#disk.open(path, 'read')
+    const read = await file.readAsync(content, 0).finally(() => file.close())
+    if (sha256Of([content.subarray(0, read)]) === sha256) return content
+    throw new BackupDamaged(`${path} is damaged: its checksum does not match`)
+  }
+
+  /** Durable when it resolves. @throws Faulted, as do all writes */
+  async writeObject(parts: readonly Buffer[]): Promise<StoredObject> {
+    const sha256 = sha256Of(parts)
+    const write =
+      this.#writes.get(sha256) ??
+      this.#write(objectName(sha256), parts).finally(() => this.#writes.delete(sha256))
+    this.#writes.set(sha256, write)
+    await write
+    return { sha256, bytes: sizeOf(parts) }
+  }
+
+  writeCatalog(catalog: Catalog): Promise<void> {
+    return this.#write(catalogName, [encodeDocument(catalog)])
+  }
+
+  writeManifest(manifest: Manifest): Promise<void> {
+    return this.#write(manifestName(manifest.number), [encodeDocument(manifest)])
+  }
+
+  writeCheckpoint(checkpoint: BackupCheckpoint): Promise<void> {
+    return this.#write(checkpointName, [encodeDocument(checkpoint)])
+  }
+
+  async removeCheckpoint(): Promise<void> {
+    this.#disk.remove(`${this.path}/${checkpointName}`)
+    await this.#disk.syncFolder(this.path)
+  }
+
+  removeManifestsExcept(kept: readonly number[]): void {
+    const names = new Set(kept.map(manifestName))
+    for (const name of this.#list('manifests', /^\d+\.json(\.tmp)?$/))
+      if (!names.has(name)) this.#disk.remove(`${this.path}/${name}`)
+  }
+
+  /** @param kept checksums */
+  removeObjectsExcept(kept: ReadonlySet<string>): void {
+    for (const folder of this.#list('objects', /^[0-9a-f]{2}$/)) {
+      for (const name of this.#list(folder, /^[0-9a-f]{64}(\.tmp)?$/))
+        if (!kept.has(name.slice(folder.length + 1))) this.#disk.remove(`${this.path}/${name}`)
+    }
+  }
+
+  /** Files with other names are not ours. */
+  #list(folder: string, pattern: RegExp): string[] {
+    const names = this.#has(folder) ? this.#disk.list(`${this.path}/${folder}`) : []
+    return names.filter((name) => pattern.test(name)).map((name) => `${folder}/${name}`)
+  }
+
+  #has(name: string): boolean {
+    return this.#disk.stat(`${this.path}/${name}`) !== null
+  }
+
+  #read<S extends TSchema>(name: string, schema: S): Static<S> {
+    const path = `${this.path}/${name}`
+    if (!this.#has(name)) throw new BackupDamaged(`${path} is missing`)
+    return decodeDocument(schema, readWholeFile(this.#files, path), path)
+  }
+
+  async #write(name: string, parts: readonly Buffer[]): Promise<void> {
+    const path = `${this.path}/${name}`
+    const folder = path.slice(0, path.lastIndexOf('/'))
+    await makeFolder(this.#disk, folder)
+    try {
+      await replaceWholeFile(this.#files, path, parts)
+    } catch (error) {
+      // On a full disk this leaves room for the checkpoint.
+      this.#disk.remove(path + temporarySuffix)
+      throw error
+    }
+    await this.#disk.syncFolder(folder)
+  }
+}

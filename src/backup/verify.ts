@@ -1,0 +1,75 @@
+/** Reads backups whole and compares every checksum. It writes nothing, so the directory may be read-only. */
+import { Faulted, UpgradeRequired } from '../base/errors.ts'
+import { newestLevel } from '../machines/cluster/features.ts'
+import { clusterImage } from '../machines/cluster/image.ts'
+import { groupsImage } from '../machines/groups/image.ts'
+import { BackupDamaged, BackupFailed } from './errors.ts'
+import type { BackupFolder } from './format/backup-folder.ts'
+import { bytesOf, type Manifest, objectsOf } from './format/documents.ts'
+import type { BackupProgress } from './progress.ts'
+
+export interface Verification {
+  readonly backup: number
+  /** null when it is damaged itself. */
+  readonly manifest: Manifest | null
+  /** A message for each damaged file. */
+  readonly problems: readonly string[]
+}
+
+/**
+ * A given number is not looked up in the catalog, so that a damaged catalog does not make all backups useless.
+ * @throws BackupFailed
+ */
+export function chooseBackup(folder: BackupFolder, number: number | undefined): number {
+  if (number !== undefined && folder.hasManifest(number)) return number
+  const backups = folder.completeBackups()
+  if (number === undefined || backups.includes(number)) return number ?? Math.max(...backups)
+  throw new BackupFailed(`${folder.path} has no backup ${number}, only ${backups.join(', ')}`)
+}
+
+/** Reads an object once, however many backups share it. @throws BackupFailed or Faulted for a newer format */
+export async function verifyBackups(
+  folder: BackupFolder,
+  numbers: readonly number[],
+  progress: BackupProgress,
+): Promise<Verification[]> {
+  const manifests = await Promise.all(numbers.map((number) => orProblem(() => folder.manifest(number))))
+  const intact = manifests.filter((manifest) => typeof manifest !== 'string')
+  const objects = new Map(intact.flatMap(objectsOf).map((object) => [object.sha256, object]))
+  const damaged = new Map<string, string>()
+  await progress.begin('verifying', bytesOf([...objects.values()]))
+  for (const [sha256, object] of objects) {
+    const read = await orProblem(() => folder.readObject(object))
+    if (typeof read === 'string') damaged.set(sha256, read)
+    progress.advance(object.bytes)
+  }
+  const verifications: Verification[] = []
+  for (const [at, manifest] of manifests.entries()) {
+    const backup = numbers[at] as number
+    if (typeof manifest === 'string') {
+      verifications.push({ backup, manifest: null, problems: [manifest] })
+      continue
+    }
+    const problems = [...new Set(objectsOf(manifest).flatMap(({ sha256 }) => damaged.get(sha256) ?? []))]
+    if (problems.length === 0) await checkReadable(folder, manifest)
+    verifications.push({ backup, manifest, problems })
+  }
+  return verifications
+}
+
+/** @throws UpgradeRequired when newer brokers wrote the images */
+async function checkReadable(folder: BackupFolder, { cluster, groups }: Manifest): Promise<void> {
+  const { finalizedLevel } = clusterImage.decode(await folder.readObject(cluster))
+  if (finalizedLevel > newestLevel) throw new UpgradeRequired(`a backup of feature level ${finalizedLevel}`)
+  for (const image of groups) groupsImage.decode(await folder.readObject(image))
+}
+
+async function orProblem<T>(read: () => T | Promise<T>): Promise<T | string> {
+  try {
+    return await read()
+  } catch (error) {
+    if (error instanceof BackupDamaged || (error instanceof Faulted && error.door === 'disk'))
+      return error.message
+    throw error
+  }
+}
