@@ -8,7 +8,7 @@ import { keepMemoryFull, settleMachine } from './page-cache.ts'
 export type Row = Readonly<Record<string, string | number>>
 export type Suite = (options: { isQuick: boolean }) => Promise<Row[]>
 
-interface Kept {
+export interface Kept {
   readonly machine: Row
   readonly suites: Readonly<Record<string, { measured: string; isQuick: boolean; rows: Row[] }>>
 }
