@@ -18,7 +18,7 @@ export function settingsPage(): string {
 A setting has Kafka's name, or one that begins with \`lograft.\`. Later sources in this list override earlier ones:
 
 1. a file in Kafka's format: \`lograft start --config server.properties\`,
-2. the environment: \`LOGRAFT_LOG_SEGMENT_BYTES=1048576\` for \`log.segment.bytes\`,
+2. the environment: \`LOGRAFT_LOG_SEGMENT_BYTES=1048576\` for \`log.segment.bytes\`, and [the variables of Kafka's images](environment.md),
 3. the command line: \`--set log.segment.bytes=1048576\`,
 4. AlterConfigs while the broker runs (\`lograft topic alter\`, \`kafka-configs\`), where the table says so.
 

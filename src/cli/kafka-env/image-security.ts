@@ -1,6 +1,6 @@
 /**
  * The variables from which the images derive the settings of TLS and SASL. A setting that is given directly wins.
- * @source docker/resources/common-scripts/configure of Apache Kafka, which follows Confluent's; libkafka.sh of Bitnami
+ * @source the configure script of apache/kafka, which follows Confluent's; libkafka.sh of Bitnami
  */
 import { listItems } from '../../config/values.ts'
 import type { ImageConfig } from './image-config.ts'

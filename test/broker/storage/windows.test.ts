@@ -1,3 +1,4 @@
+// @integration takes several seconds
 /** The life of brokers on disks that refuse what Windows refuses. */
 import t from 'tap'
 import { SimulatedCluster, values } from './simulated-cluster.ts'

@@ -1,5 +1,5 @@
 /**
- * The environments of widely copied compose files: docker/examples of Apache Kafka, cp-all-in-one of Confluent,
+ * The environments of widely copied compose files: the examples of Apache Kafka, cp-all-in-one of Confluent,
  * kafka-stack-docker-compose of Conduktor, and the files and variables of Bitnami's image. By the host name of each service.
  */
 export type Variables = Readonly<Record<string, string>>

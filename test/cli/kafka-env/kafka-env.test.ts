@@ -151,7 +151,7 @@ t.test('refusals name the variable, and never a password', async (t) => {
   const sasl = { KAFKA_CFG_LISTENERS: 'SASL_PLAINTEXT://:9092' }
   for (const [variables, message] of [
     [{ KAFKA_NUM_PARTITIONS: 'many' }, /KAFKA_NUM_PARTITIONS: .* whole number/],
-    [{ KAFKA_CREATE_TOPIC_POLICY_CLASS_NAME: 'Policy' }, /POLICY_CLASS_NAME: .*no policies/],
+    [{ KAFKA_CREATE_TOPIC_POLICY_CLASS_NAME: 'Policy' }, /POLICY_CLASS_NAME: .*would be ignored/],
     [{ KAFKA_ADVERTISED_HOST_NAME: 'kafka' }, /set KAFKA_ADVERTISED_LISTENERS=/],
     [{ KAFKA_BROKER_ID_COMMAND: 'hostname' }, /Put the result into KAFKA_BROKER_ID$/],
     [{ KAFKA_ZOOKEEPER_CONNECT: 'z:2181', KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR: '3' }, /FACTOR suggests/],
