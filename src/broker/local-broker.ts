@@ -74,6 +74,7 @@ interface Opened {
   readonly image: ClusterState
   readonly features: FeatureLevels
   readonly follower: ImageFollower
+  readonly leaders: Leaders
   readonly partitions: HostedPartitions
   readonly clusterLog: ClusterLog
 }
@@ -128,11 +129,12 @@ export class LocalBroker implements Broker {
     let broker: LocalBroker | null = null
     const image = emptyClusterState()
     const features = new FeatureLevels({ image, settings, folder, onEvent })
+    const leaders = new Leaders(clock)
     const host = new ReplicaHost({
       world,
       nodeId,
       diskId,
-      throttle: new ReplicationThrottle({ nodeId, clock, settings, image }),
+      throttle: new ReplicationThrottle({ nodeId, clock, settings, image, leaders }),
       outbox: peerOutbox(() => network),
       settings: hostSettings(settings),
       onEvent,
@@ -157,6 +159,7 @@ export class LocalBroker implements Broker {
         image,
         features,
         follower,
+        leaders,
         partitions,
         clusterLog,
       })
@@ -185,7 +188,7 @@ export class LocalBroker implements Broker {
     this.features = features
     this.tls = options.tls
     this.authorizer = ClusterAuthorizer.of({ ...options, image })
-    this.leaders = new Leaders(clock)
+    this.leaders = opened.leaders
     this.purgatory = new Purgatory(clock, loopBudget, settings.knobs)
     this.fetchSessions = new FetchSessions(world, settings)
     const threads = options.validationThreads ?? []

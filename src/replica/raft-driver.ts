@@ -336,16 +336,19 @@ export class RaftDriver {
     return this.raft.inSyncVoters(this.host.nowMs()).includes(follower) ? null : throttle
   }
 
-  async #read({ to, from, bytesMax, epoch }: LogRead): Promise<void> {
+  async #read({ to, from, bytesMax: wanted, epoch }: LogRead): Promise<void> {
     const { log, raft } = this
+    const throttle = this.#throttleOf(to)
+    const bytesMax = Math.min(wanted, throttle?.readBytesMax(this.member.name, to) ?? wanted)
+    // Charged in advance, or the reads of all partitions would pass the throttle before the first has completed.
+    throttle?.sent(this.member.name, to, bytesMax)
     const isCurrent = (): boolean => !this.#isStopped && raft.epoch === epoch && raft.role === 'leader'
     try {
       const boundPosition = log.writtenPosition
       const read = await readLogEntries(log, { from, boundPosition, bytesMax }, isCurrent)
-      if (read !== null) {
-        this.#throttleOf(to)?.sent(this.member.name, to, read.bytes)
-        this.step({ type: 'read', to, from, epoch, ...read })
-      } else if (isCurrent()) this.step({ type: 'connectionLost', peer: to })
+      throttle?.sent(this.member.name, to, (read?.bytes ?? 0) - bytesMax)
+      if (read !== null) this.step({ type: 'read', to, from, epoch, ...read })
+      else if (isCurrent()) this.step({ type: 'connectionLost', peer: to })
     } catch (error) {
       // The log was trimmed above `from` during the read. The core asks the follower anew for its position.
       if (error instanceof Refused) this.step({ type: 'connectionLost', peer: to })

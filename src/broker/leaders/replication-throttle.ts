@@ -2,8 +2,7 @@
  * The throttles of reassignments, as `kafka-reassign-partitions --throttle` sets them. The topic's
  * `leader.replication.throttled.replicas` and `follower.replication.throttled.replicas` list PARTITION:BROKER, or '*'
  * for all, and the rates are settings of brokers: for all that a leader sends to throttled replicas, and for what a
- * follower receives. In Kafka followers fetch, so one rate holds for all that a follower receives; here it holds for
- * each leader.
+ * follower receives. Leaders push here, so those that move partitions to a follower divide its rate equally.
  * @source KIP-73
  */
 import { unlimited } from '../../config/row.ts'
@@ -11,16 +10,22 @@ import type { Settings } from '../../config/settings.ts'
 import type { Clock } from '../../io/world.ts'
 import type { ClusterState } from '../../machines/cluster/state.ts'
 import type { FollowerThrottle } from '../../replica/follower-throttle.ts'
+import type { Leaders } from '../cluster/leaders.ts'
 
 export interface ReplicationThrottleOptions {
   readonly nodeId: number
   readonly clock: Pick<Clock, 'monotonic'>
   readonly settings: Settings
   readonly image: Readonly<ClusterState>
+  readonly leaders: Pick<Leaders, 'leaderOf'>
 }
 
 /** The rates may change while a leader waits. */
 const delayMsMax = 1000
+/** One read takes this much of the rate. As much unused time is credited, which makes up for late timers. */
+const sliceMs = 100
+/** Counting the leaders that send to a follower visits every topic. */
+const sendersMaxAgeMs = 250
 
 /** What was sent and is not paid for at the present rate. */
 class Debt {
@@ -33,9 +38,10 @@ class Debt {
 
   /** Returns the time until the debt is paid, in ms. */
   payMs(bytesPerSecond: number, nowMs: number): number {
-    this.#bytes = Math.max(0, this.#bytes - ((nowMs - this.#atMs) / 1000) * bytesPerSecond)
+    const bytesPerMs = bytesPerSecond / 1000
+    this.#bytes = Math.max(-sliceMs * bytesPerMs, this.#bytes - (nowMs - this.#atMs) * bytesPerMs)
     this.#atMs = nowMs
-    return this.#bytes === 0 ? 0 : (this.#bytes / bytesPerSecond) * 1000
+    return this.#bytes <= 0 ? 0 : this.#bytes / bytesPerMs
   }
 }
 
@@ -44,6 +50,8 @@ export class ReplicationThrottle implements FollowerThrottle {
   readonly #sent = new Debt()
   /** By the broker that received. */
   readonly #received = new Map<number, Debt>()
+  /** By follower: the leaders of the partitions that are being moved to it. */
+  #senders = { atMs: -Infinity, of: new Map<number, Set<number>>() }
 
   constructor(options: ReplicationThrottleOptions) {
     this.#options = options
@@ -57,6 +65,11 @@ export class ReplicationThrottle implements FollowerThrottle {
     const nowMs = this.#options.clock.monotonic()
     const delays = this.#debtsOf(replica, follower).map(([debt, rate]) => debt.payMs(rate, nowMs))
     return Math.min(Math.max(0, ...delays), delayMsMax)
+  }
+
+  readBytesMax(replica: string, follower: number): number {
+    const rate = Math.min(...this.#debtsOf(replica, follower).map(([, bytesPerSecond]) => bytesPerSecond))
+    return Math.max(1, Math.floor((rate * sliceMs) / 1000))
   }
 
   sent(replica: string, follower: number, bytes: number): void {
@@ -81,9 +94,27 @@ export class ReplicationThrottle implements FollowerThrottle {
     if (followerRate < unlimited && isListed('follower.replication.throttled.replicas', follower)) {
       const debt = this.#received.get(follower) ?? new Debt()
       this.#received.set(follower, debt)
-      debts.push([debt, followerRate])
+      debts.push([debt, followerRate / this.#senderCount(follower)])
     }
     return debts
+  }
+
+  /** Includes this broker. */
+  #senderCount(follower: number): number {
+    const { clock, image, leaders, nodeId } = this.#options
+    const atMs = clock.monotonic()
+    if (atMs - this.#senders.atMs >= sendersMaxAgeMs) {
+      const of = new Map<number, Set<number>>()
+      for (const topic of image.topics.all()) {
+        for (const [index, { from, to }] of topic.reassignments) {
+          const leader = leaders.leaderOf(topic.id, index) ?? nodeId
+          for (const id of to)
+            if (!from.includes(id)) of.set(id, (of.get(id) ?? new Set([nodeId])).add(leader))
+        }
+      }
+      this.#senders = { atMs, of }
+    }
+    return this.#senders.of.get(follower)?.size ?? 1
   }
 
   #followerRate(follower: number): number {

@@ -22,7 +22,13 @@ t.test('listed replicas share the rate, and others have none', async (t) => {
   image.topics.add(added)
   const settings = settingsOf({ 'leader.replication.throttled.rate': 1000 })
   let nowMs = 0
-  const throttle = new ReplicationThrottle({ nodeId: 1, clock: { monotonic: () => nowMs }, settings, image })
+  const throttle = new ReplicationThrottle({
+    nodeId: 1,
+    clock: { monotonic: () => nowMs },
+    settings,
+    image,
+    leaders: { leaderOf: () => 1 },
+  })
   t.equal(throttle.delayMs('id-0', 2), 0)
   throttle.sent('id-0', 2, 500)
   throttle.sent('id-2', 2, 1_000_000)
@@ -65,3 +71,37 @@ t.test('a reassignment copies no faster than the throttle of either side allows'
     )
   }
 })
+
+for (const [side, leaders] of [
+  ['leader', [1]],
+  ['follower', [1, 2]],
+] as const) {
+  t.test(
+    `concurrent moves of small partitions share the ${side}'s rate (${leaders.length} leaders)`,
+    async (t) => {
+      const brokers = await Brokers.start(t, 3)
+      const client = brokers.client()
+      const admin = client.admin()
+      const partitions = Array.from({ length: 10 }, (_, partition) => ({ topic, partition }))
+      const moveTo = async (targets: readonly number[]): Promise<void> => {
+        await admin.alterPartitionReassignments(
+          partitions.map((one, at) => ({ ...one, replicas: [targets[at % targets.length] ?? 0] })),
+        )
+        await admin.awaitReassignments(partitions)
+      }
+      await admin.createTopics([{ name: topic, partitions: partitions.length, replicationFactor: 1 }])
+      await moveTo(leaders)
+      const value = Buffer.alloc(20_000)
+      await client
+        .producer({ batchBytesMax: 25_000 })
+        .sendAll(partitions.flatMap((one) => Array.from({ length: 8 }, () => ({ ...one, value }))))
+      const prefix = `${side}.replication.throttled`
+      await admin.alterConfigs({ type: 'broker', name: '' }, { [`${prefix}.rate`]: String(bytesPerSecond) })
+      await admin.alterConfigs({ type: 'topic', name: topic }, { [`${prefix}.replicas`]: '*' })
+      const beganMs = brokers.clock.monotonic()
+      await moveTo([3])
+      const tookMs = brokers.clock.monotonic() - beganMs
+      t.ok(tookMs > 1300, `1.6 MB took ${tookMs} ms`)
+    },
+  )
+}
