@@ -10,6 +10,7 @@ import type { Settings } from '../config/settings.ts'
 import type { LoopBudget } from '../io/loop-budget.ts'
 import type { World } from '../io/world.ts'
 import { retireBroker } from '../machines/cluster/brokers.ts'
+import { namedControllers } from '../machines/cluster/controllers.ts'
 import type { ClusterState, Topic } from '../machines/cluster/state.ts'
 import type { PeerNetwork } from '../peers/peer-network.ts'
 import { Admission } from './admission/admission.ts'
@@ -22,6 +23,7 @@ import type { ClusterLog } from './controller/cluster-log.ts'
 import { ClusterQuorum, type ClusterQuorumDescription } from './controller/cluster-quorum.ts'
 import { Commands } from './controller/commands.ts'
 import { serveControllerCalls } from './controller/controller-calls.ts'
+import { GrownQuorum } from './controller/grown-quorum.ts'
 import type { HostedTopics } from './controller/hosted-topics.ts'
 import type { FeatureLevels } from './features/feature-levels.ts'
 import { Finalization } from './features/finalization.ts'
@@ -72,6 +74,7 @@ export class ClusterMembership implements PartitionListener {
   readonly #options: ClusterMembershipOptions
   readonly #registration: Registration
   readonly #promotion: Promotion
+  readonly #grown: GrownQuorum
   readonly #quorum: ClusterQuorum
   readonly #broadcast: LeadershipBroadcast
   readonly #reassignments: Reassignments
@@ -94,7 +97,8 @@ export class ClusterMembership implements PartitionListener {
     this.#registration = new Registration({ ...options, commands, peers, admission: this.admission })
     this.#promotion = new Promotion({ ...options, clock })
     this.finalization = new Finalization({ ...options, commands, registration: this.#registration })
-    this.#quorum = new ClusterQuorum({ ...options, clock, replica, peers })
+    this.#grown = new GrownQuorum({ ...options, peers })
+    this.#quorum = new ClusterQuorum({ ...options, clock, replica, peers, grown: this.#grown })
     this.#broadcast = new LeadershipBroadcast({ ...options, clock, peers })
     this.#reassignments = new Reassignments({
       ...options,
@@ -139,10 +143,21 @@ export class ClusterMembership implements PartitionListener {
   /** To be called when all partitions that are placed here are open. */
   start(): void {
     this.leadership.start()
-    if (!this.peers.isAlone) void this.#promotion.run()
+    if (!this.peers.isAlone) this.#requestPromotion()
+    void this.#grown.maybeRecord()
     this.readiness.start()
     this.#scrubber.start()
     this.#upgradeCheck.start()
+  }
+
+  #requestPromotion(): void {
+    void this.#promotion.run()
+  }
+
+  /** An operator may have named this broker as a controller. */
+  brokerConfigsChanged(): void {
+    const { image, nodeId } = this.#options
+    if (namedControllers(image).includes(nodeId)) this.#requestPromotion()
   }
 
   /** This broker and another one are connected in both directions. */

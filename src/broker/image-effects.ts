@@ -75,6 +75,7 @@ export class ImageEffects implements ImageListener {
     const { settings, image, nodeId, onEvent } = this.#options
     applyBrokerConfigs(settings, image, nodeId, onEvent)
     this.#options.tls.reload()
+    this.#options.membership.brokerConfigsChanged()
     for (const topic of image.topics.all()) this.topicConfigsChanged(topic)
   }
 }

@@ -282,6 +282,14 @@ export const table = {
       min: 1,
     },
   ),
+  'lograft.controllers': text(
+    '',
+    'The ids of the brokers that become controllers, in place of those that the cluster began with. `lograft cluster add-controllers` sets it; only the dynamic default of all brokers counts.',
+    {
+      scope: 'dynamic',
+      format: { pattern: /^(\d{1,10}(,\d{1,10})*)?$/, description: 'broker ids separated by commas' },
+    },
+  ),
   'lograft.reassignments.max': int(
     16,
     'How many of the partitions that a broker leads may be reassigned at the same time. Lower it when reassignments slow clients down.',

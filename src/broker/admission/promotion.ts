@@ -1,4 +1,7 @@
-/** Asks for a place among the controllers, which is vacant after a disk was replaced or the cluster recovered. */
+/**
+ * Asks for a place among the controllers, which is vacant after a disk was replaced, the cluster was recovered, or an
+ * operator has added controllers.
+ */
 import { Refused } from '../../base/errors.ts'
 import { Pauses } from '../../io/waiting.ts'
 import type { Clock } from '../../io/world.ts'
@@ -21,6 +24,9 @@ export class Promotion {
   readonly #pauses: Pauses
   #isClosed = false
   #isSettled = false
+  #isRunning = false
+  /** The last response may be from before the place became vacant. */
+  #isDue = false
 
   constructor(options: PromotionOptions) {
     this.#options = options
@@ -34,7 +40,14 @@ export class Promotion {
 
   /** To be called when the broker is registered, so that its log has caught up. */
   async run(): Promise<void> {
-    while (!this.#isClosed && !(await this.#request())) await this.#pauses.wait(retryMs)
+    this.#isDue = true
+    if (this.#isRunning) return
+    this.#isRunning = true
+    while (this.#isDue) {
+      this.#isDue = false
+      while (!this.#isClosed && !(await this.#request())) await this.#pauses.wait(retryMs)
+    }
+    this.#isRunning = false
     this.#isSettled = true
   }
 

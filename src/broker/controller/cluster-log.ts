@@ -144,7 +144,7 @@ function checkPresence(folder: DataFolder): void {
   )
 }
 
-function isOnlyController({ identity }: DataFolder): boolean {
+export function isOnlyController({ identity }: DataFolder): boolean {
   return identity.seeds.length === 0 && identity.voters.every(({ id }) => id === identity.nodeId)
 }
 

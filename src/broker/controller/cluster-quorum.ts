@@ -4,10 +4,12 @@
  */
 import { Refused } from '../../base/errors.ts'
 import type { Clock } from '../../io/world.ts'
+import { namedControllers } from '../../machines/cluster/controllers.ts'
 import type { ClusterState } from '../../machines/cluster/state.ts'
 import type { Replica } from '../../replica/replica.ts'
 import type { ClusterPeers } from '../cluster/cluster-peers.ts'
 import type { DataFolder } from '../storage/data-folder.ts'
+import type { GrownQuorum } from './grown-quorum.ts'
 
 /** One replica of a log as its leader knows it. Times are of the wall clock; -1 means never. */
 export interface QuorumReplicaState {
@@ -32,6 +34,7 @@ export interface ClusterQuorumOptions {
   readonly image: Readonly<ClusterState>
   readonly peers: Pick<ClusterPeers, 'isAlive'>
   readonly folder: Pick<DataFolder, 'identity'>
+  readonly grown: Pick<GrownQuorum, 'maybeRecord'>
 }
 
 /** A broker that asks to be promoted has the whole log already. */
@@ -85,26 +88,34 @@ export class ClusterQuorum {
   }
 
   /**
-   * Adds a broker to the voters when it has caught up, if there are fewer than the cluster began with.
+   * Adds a broker to the voters when it has caught up, if there are fewer than the cluster should have.
    * @throws Refused as Replica.changeVoters
    */
   async promote(id: number): Promise<void> {
-    const { replica, image, folder, clock } = this.#options
+    const { replica, image, clock } = this.#options
     await replica.confirmLeadership()
     const voters = replica.voters.filter((voter) => voter !== id && !image.retired.has(voter))
     const taken = voters.length + this.#keptPlaces().filter((kept) => kept !== id).length
-    if (!replica.voters.includes(id) && taken >= folder.identity.voters.length) return
+    if (!replica.voters.includes(id) && taken >= this.#intendedVoters().length) return
     // A broker that fails meanwhile must not block all later changes.
     const timer = clock.setTimer(promotionMs, () => replica.cancelVoterChange())
     await replica.changeVoters([...voters, id]).finally(() => timer.cancel())
+    await this.#options.grown.maybeRecord()
   }
 
-  /** The first controllers that are registered and do not vote, as far as the voters are too few. */
+  /** The controllers that an operator has named, or else those that the cluster began with. */
+  #intendedVoters(): number[] {
+    const { image, folder } = this.#options
+    const named = namedControllers(image)
+    return named.length > 0 ? named : folder.identity.voters.map(({ id }) => id)
+  }
+
+  /** The intended controllers that are registered and do not vote, as far as the voters are too few. */
   #keptPlaces(): number[] {
-    const { replica, image, folder } = this.#options
-    const first = folder.identity.voters.map(({ id }) => id)
-    const missing = first.filter((id) => image.brokers.has(id) && !replica.voters.includes(id))
-    return missing.slice(0, Math.max(0, first.length - replica.voters.length))
+    const { replica, image } = this.#options
+    const intended = this.#intendedVoters()
+    const missing = intended.filter((id) => image.brokers.has(id) && !replica.voters.includes(id))
+    return missing.slice(0, Math.max(0, intended.length - replica.voters.length))
   }
 
   /** @throws Refused NOT_LEADER_OR_FOLLOWER unless this broker leads the cluster */

@@ -6,6 +6,7 @@ import { Refused } from '../../base/errors.ts'
 import { isSettingName } from '../../config/settings.ts'
 import type { ClusterChange } from './changes.ts'
 import type { ClusterCommand } from './commands.ts'
+import { checkNamedControllers } from './controllers.ts'
 import { featureLevels, isEnabled } from './features.ts'
 import type { ClusterState, RegisteredBroker } from './state.ts'
 import { checkDynamic, storedBrokerConfig } from './stored-configs.ts'
@@ -115,6 +116,7 @@ export function alterBrokerConfigs(state: Readonly<ClusterState>, command: Comma
     configs.delete(name)
   }
   for (const [name, value] of command.set) configs.set(name, storedBrokerConfig(state, name, value))
+  checkNamedControllers(state, command.broker, command.set)
   const change: ClusterChange = { type: 'brokerConfigsChanged', broker: command.broker, configs }
   return { changes: command.validateOnly ? [] : [change], reply: null }
 }

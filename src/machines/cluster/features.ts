@@ -17,6 +17,8 @@ export const featureLevels = {
   acls: 3,
   /** Leaders send consumers to followers, which earlier releases do not serve (KIP-392). */
   followerFetch: 3,
+  /** The setting `lograft.controllers` adds voters to the cluster's quorum. */
+  addedControllers: 3,
   /** Disks have epochs, and a broker with a new disk keeps its id. */
   diskReplacement: 3,
   finalizedLevels: 3,

@@ -16,6 +16,14 @@ export const clusterLog = 'partitions/00000000-0000-0000-0000-000000000001-0'
 
 const simulatedMsMax = 200_000
 
+export interface SimulatedClusterOptions {
+  readonly brokers: number
+  /** The first brokers, up to this number, found the cluster. Defaults to 3. */
+  readonly controllers?: number
+  readonly settings?: SettingValues
+  readonly seed?: number
+}
+
 export class SimulatedCluster {
   readonly clock = new VirtualClock()
   readonly net: SimNet
@@ -26,10 +34,10 @@ export class SimulatedCluster {
 
   /** Runs `scenario` with brokers that are not started yet, and advances the clock until it has ended. */
   static async run<T>(
-    options: { readonly brokers: number; readonly settings?: SettingValues; readonly seed?: number },
+    options: SimulatedClusterOptions,
     scenario: (cluster: SimulatedCluster) => Promise<T>,
   ): Promise<T> {
-    const cluster = new SimulatedCluster(options.brokers, options.settings ?? {}, options.seed ?? 1)
+    const cluster = new SimulatedCluster(options)
     let isDone = false
     const running = scenario(cluster)
     void Promise.allSettled([running]).then(() => {
@@ -42,7 +50,7 @@ export class SimulatedCluster {
     return await running
   }
 
-  private constructor(brokers: number, settings: SettingValues, seed: number) {
+  private constructor({ brokers, controllers = 3, settings = {}, seed = 1 }: SimulatedClusterOptions) {
     const { clock } = this
     this.#random = new SeededRandom(seed)
     this.net = new SimNet({ clock, random: this.#random })
@@ -50,7 +58,7 @@ export class SimulatedCluster {
     for (const nodeId of this.ids) {
       const machine = new Machine({
         nodeId,
-        voters: brokers === 1 ? [] : this.ids.slice(0, 3),
+        voters: brokers === 1 ? [] : this.ids.slice(0, controllers),
         clock,
         net: this.net,
         random: this.#random.fork(`machine ${nodeId}`),

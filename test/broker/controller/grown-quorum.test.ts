@@ -1,0 +1,60 @@
+/** A cluster that began with one controller gets more. */
+import t from 'tap'
+import { SimulatedCluster } from '../storage/simulated-cluster.ts'
+
+const name = (cluster: SimulatedCluster, ids: string, broker = '') =>
+  cluster.withClient((client) =>
+    client.admin().alterConfigs({ type: 'broker', name: broker }, { 'lograft.controllers': ids }),
+  )
+
+t.test('the named brokers become controllers, and each of them may lose its disk', (t) =>
+  SimulatedCluster.run({ brokers: 4, controllers: 1 }, async (cluster) => {
+    await cluster.start()
+    await cluster.untilControllers(1)
+    await name(cluster, '1,3,4')
+    await cluster.untilControllers(1, 3, 4)
+    await cluster.pass(500)
+    await cluster.stop(1)
+    cluster.machine(1).join = [3, 4]
+    await t.resolves(cluster.start(1), 'the first controller accepts --join')
+    for (const id of [1, 3, 4]) {
+      cluster.machine(id).kill()
+      await cluster.pass(2000)
+      await cluster.createTopic(`without-${id}`, 3)
+      cluster.machine(id).wipeDisk()
+      cluster.machine(id).join = [2]
+      await cluster.start(id)
+      await cluster.untilControllers(1, 3, 4)
+      await cluster.untilInSync()
+    }
+    await cluster.stop()
+    await cluster.start()
+    const topics = await cluster.withClient((client) => client.admin().listTopics())
+    t.equal(topics.length, 3)
+  }),
+)
+
+t.test('the first controller records that it is no longer the only one', (t) =>
+  SimulatedCluster.run({ brokers: 3, controllers: 1 }, async (cluster) => {
+    const seeds = (): unknown[] => JSON.parse(String(cluster.files(1).get('identity.json'))).seeds ?? []
+    await cluster.start()
+    t.equal(seeds().length, 0)
+    await name(cluster, '1,2,3')
+    await cluster.untilControllers(1, 2, 3)
+    await cluster.pass(500)
+    t.equal(seeds().length, 3)
+  }),
+)
+
+t.test('an unknown broker, a setting for one broker and a low feature level are refused', async (t) => {
+  await SimulatedCluster.run({ brokers: 1 }, async (cluster) => {
+    await cluster.start()
+    await t.rejects(name(cluster, '1,2,3'), { code: 'INVALID_CONFIG', message: /there is no broker 2/ })
+    await t.rejects(name(cluster, '1', '1'), { code: 'INVALID_CONFIG', message: /applies to the cluster/ })
+    await t.rejects(name(cluster, 'one'), { code: 'INVALID_CONFIG' })
+  })
+  await SimulatedCluster.run({ brokers: 1, settings: { featureLevelMax: 2 } }, async (cluster) => {
+    await cluster.start()
+    await t.rejects(name(cluster, '1'), { message: /requires feature level 3/ })
+  })
+})
