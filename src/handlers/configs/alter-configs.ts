@@ -58,6 +58,13 @@ export const incrementalAlterConfigsHandler = handler(
   },
 )
 
+/** Internal topics are reassigned like any other, so they can be throttled. */
+function isOnlyThrottles({ set, remove, replace }: Alteration): boolean {
+  return (
+    !replace && [...set.keys(), ...remove].every((name) => name.endsWith('.replication.throttled.replicas'))
+  )
+}
+
 async function alter(
   resource: Resource,
   all: readonly Resource[],
@@ -73,7 +80,7 @@ async function alter(
       ).length
       refuseRepeated(times > 1, `'${resourceName}'`)
       if (type === resourceType.topic) {
-        if (isInternalTopic(resourceName)) {
+        if (isInternalTopic(resourceName) && !isOnlyThrottles(alteration())) {
           throw new Refused('INVALID_REQUEST', `topic '${resourceName}' is internal: its settings are fixed`)
         }
         await broker.controller.alterTopicConfigs({ topic: resourceName, ...alteration() })
