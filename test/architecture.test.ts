@@ -133,6 +133,7 @@ const mayImport: { readonly [folder: string]: readonly string[] } = {
   // The command line is an ordinary user of the client; `start` and `run` start brokers, `log` reads segments offline.
   // `acl check` runs the broker's pure authorizer; `produce` and `consume` use the registry's value codecs.
   'src/cli': [
+    'src/protocol',
     'src/tls',
     'src/base',
     'src/machines',

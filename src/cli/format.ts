@@ -35,3 +35,10 @@ export function duration(ms: number): string {
   const [unitMs, unit] = units.find(([size]) => Math.abs(ms) >= size) ?? [1, 'ms']
   return `${Math.trunc(ms / unitMs)} ${unit}`
 }
+
+/** Returns a size in decimal units: '512 B', '1.5 MB'. */
+export function byteSize(bytes: number): string {
+  const names = ['B', 'kB', 'MB', 'GB', 'TB']
+  const power = Math.min(Math.floor(Math.log10(Math.max(1, bytes)) / 3), names.length - 1)
+  return `${(bytes / 1000 ** power).toFixed(power === 0 ? 0 : 1)} ${names[power]}`
+}

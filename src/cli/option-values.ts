@@ -23,6 +23,26 @@ export function integer(
   }
 }
 
+/** Returns a parser for sizes such as 4096, 50MB or 1.5GiB. A unit may end with /s. */
+export function byteCount(
+  subject: string,
+  min: number,
+  max = Number.MAX_SAFE_INTEGER,
+): (text: string) => number {
+  return (text) => {
+    // A lower-case b may mean bits.
+    const [, number, prefix, binary] =
+      /^(\d+(?:\.\d+)?) ?(?:(?:([kKMG])(i)?)?B(?:\/s)?)?$/.exec(text.trim()) ?? []
+    const power = prefix === undefined ? 0 : 'KMG'.indexOf(prefix.toUpperCase()) + 1
+    const bytes = Math.round(Number(number) * (binary === undefined ? 1000 : 1024) ** power)
+    if (bytes >= min && bytes <= max) return bytes
+    const bounds = max === Number.MAX_SAFE_INTEGER ? `at least ${min}` : `from ${min} to ${max}`
+    throw new InvalidArgumentError(
+      `${subject} must be ${bounds} bytes, optionally in kB, MB, GB, KiB, MiB or GiB.`,
+    )
+  }
+}
+
 export const parsePort = integer('A port', 0, 65535)
 
 /**

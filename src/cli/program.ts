@@ -14,6 +14,7 @@ import { addGroup } from './group-program.ts'
 import { addHelp } from './help-program.ts'
 import * as values from './option-values.ts'
 import { addQuota } from './quota-program.ts'
+import { addClusterRebalance } from './rebalance-program.ts'
 import { addInputFlags, addOutputFlags } from './record-flags.ts'
 import { addClusterRecover, addLogRepair } from './recovery-program.ts'
 import { addRun } from './run-program.ts'
@@ -317,6 +318,7 @@ cluster would otherwise soon transfer the leadership back.`,
         options,
       ),
     )
+  addClusterRebalance(cluster)
   const concurrentMoves = values.integer('The number of moves', 1, 10_000)
   addClientFlags(cluster.command('decommission'))
     .description('Move all replicas off a broker and remove it from the cluster.')
