@@ -8,6 +8,7 @@ import { Command, CommanderError, Option } from 'commander'
 import { Faulted } from '../base/errors.ts'
 import { addAcl } from './acl-program.ts'
 import { addBackup } from './backup-program.ts'
+import { addBench } from './bench-program.ts'
 import { addClientFlags } from './client-flags.ts'
 import { CommandError, exitCodes } from './errors.ts'
 import { addGroup } from './group-program.ts'
@@ -83,6 +84,7 @@ export function program(words: readonly string[]): Command {
   addCluster(root)
   addBackup(root)
   addLog(root)
+  addBench(root, positionHelp)
   for (const command of [root, ...root.commands]) if (command.commands.length > 0) addHelp(command)
   return root
 }

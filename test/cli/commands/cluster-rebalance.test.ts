@@ -133,7 +133,7 @@ const bulk = Array.from({ length: 200 }, (_, n) => ({
 }))
 await client.producer({ batchBytesMax: 21_000 }).sendAll(bulk)
 await admin.resetOffsets('readers', { topics: ['bulk'], to: 'end' })
-await admin.fenceProducer('load')
+await client.producer({ transactionalId: 'load' }).initTransactions()
 await nodes.get(1)?.stop()
 await startNode(1, { voters: `1@${peerOf(1)}` })
 await Promise.all([2, 3].map((id) => startNode(id, { join: peerOf(1) })))
