@@ -4,8 +4,8 @@ import { byteSize, count, duration } from '../format.ts'
 import { addedBy } from '../rebalance/plan.ts'
 import { bytesToCopy, type Proposal } from '../rebalance/proposal.ts'
 import {
+  type ClusterRebalanceOptions,
   type RebalanceObserver,
-  type RebalanceOptions,
   type RebalanceProgress,
   rebalance,
 } from '../rebalance/rebalance.ts'
@@ -13,7 +13,7 @@ import { StatusLine } from '../status-line.ts'
 import { interruptSignal, print, printJson, printMessage, printTable } from '../terminal.ts'
 import { type ClientFlags, withClient } from '../with-client.ts'
 
-export interface RebalanceFlags extends ClientFlags, RebalanceOptions {}
+export interface RebalanceFlags extends ClientFlags, ClusterRebalanceOptions {}
 
 export function runClusterRebalance(flags: RebalanceFlags): Promise<void> {
   const signal = interruptSignal()

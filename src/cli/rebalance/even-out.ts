@@ -8,7 +8,7 @@
  */
 import { groupBy } from '../../base/group-by.ts'
 
-export interface Role<Item> {
+export interface BalancedRole<Item> {
   holders(item: Item): readonly number[]
   canMove(item: Item, from: number, to: number): boolean
   move(item: Item, from: number, to: number): void
@@ -23,7 +23,7 @@ interface OfTopic {
 export function evenOut<Item extends OfTopic>(
   items: readonly Item[],
   brokers: readonly number[],
-  role: Role<Item>,
+  role: BalancedRole<Item>,
 ): void {
   const spread = new Spread(items, brokers, role)
   for (const topic of spread.topics.values()) spread.level(topic)
@@ -79,9 +79,9 @@ class Spread<Item extends OfTopic> {
   readonly all = new Holdings<Item>()
   readonly topics = new Map<string, Holdings<Item>>()
   readonly #brokers: readonly number[]
-  readonly #role: Role<Item>
+  readonly #role: BalancedRole<Item>
 
-  constructor(items: readonly Item[], brokers: readonly number[], role: Role<Item>) {
+  constructor(items: readonly Item[], brokers: readonly number[], role: BalancedRole<Item>) {
     this.#brokers = brokers
     this.#role = role
     for (const [topic, ofTopic] of groupBy(items, (item) => item.topic)) {

@@ -33,11 +33,11 @@ export async function readLayout(admin: Admin): Promise<ClusterLayout> {
 }
 
 /** The replicas before a reassignment in progress. */
-export function sourceOf({ replicas, reassignment }: LaidOutPartition): readonly number[] {
+export function replicasBefore({ replicas, reassignment }: LaidOutPartition): readonly number[] {
   return reassignment?.replicas.filter((id) => !reassignment.adding.includes(id)) ?? replicas
 }
 
 /** The replicas after a reassignment in progress. */
-export function targetOf({ replicas, reassignment }: LaidOutPartition): readonly number[] {
+export function replicasAfter({ replicas, reassignment }: LaidOutPartition): readonly number[] {
   return reassignment?.replicas.filter((id) => !reassignment.removing.includes(id)) ?? replicas
 }

@@ -5,7 +5,7 @@ import { partitionName } from '../../../client/base/partition.ts'
 import { snapshotsTopicOf } from '../../protocol/snapshot-format.ts'
 import { CommandError } from '../errors.ts'
 import { byteSize } from '../format.ts'
-import { type ClusterLayout, type LaidOutPartition, sourceOf, targetOf } from './layout.ts'
+import { type ClusterLayout, type LaidOutPartition, replicasAfter, replicasBefore } from './layout.ts'
 import { addedBy, planRebalance } from './plan.ts'
 
 export interface RebalanceRequest {
@@ -52,19 +52,19 @@ export function propose(
   const topics = selectTopics(partitions, request.topic)
   const selected = partitions.filter(({ topic }) => topics.has(topic))
   const down = new Set(
-    selected.flatMap(targetOf).filter((id) => !layout.brokers.has(id) && !exclude.includes(id)),
+    selected.flatMap(replicasAfter).filter((id) => !layout.brokers.has(id) && !exclude.includes(id)),
   )
   if (down.size > 0) throw brokersDown([...down].sort((a, b) => a - b))
   const brokers = [...layout.brokers.values()].filter(({ nodeId }) => !exclude.includes(nodeId))
-  const placed = partitions.map((one) => ({ ...one, replicas: targetOf(one) }))
+  const placed = partitions.map((one) => ({ ...one, replicas: replicasAfter(one) }))
   const planned = planRebalance(placed, { brokers, replicationFactor, topics })
   const targets = new Map(planned.map((move) => [partitionName(move), move.to]))
   const sizes = sizesOf(logDirs)
   const outcomes = partitions.map((one): Outcome => {
     const name = partitionName(one)
-    const to = targets.get(name) ?? targetOf(one)
+    const to = targets.get(name) ?? replicasAfter(one)
     const leaderAfter = topics.has(one.topic) ? (to[0] ?? -1) : one.leader
-    return { ...one, from: sourceOf(one), to, leaderAfter, bytes: sizes.get(name) ?? 0 }
+    return { ...one, from: replicasBefore(one), to, leaderAfter, bytes: sizes.get(name) ?? 0 }
   })
   const loads = loadsOf(layout, outcomes)
   checkDiskSpace(loads, logDirs)

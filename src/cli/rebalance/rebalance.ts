@@ -12,13 +12,13 @@ import { Pauses } from '../../io/waiting.ts'
 import type { Clock } from '../../io/world.ts'
 import { CommandError } from '../errors.ts'
 import { duration } from '../format.ts'
-import { type ClusterLayout, readLayout, targetOf } from './layout.ts'
+import { type ClusterLayout, readLayout, replicasAfter } from './layout.ts'
 import { MoveQueue } from './move-queue.ts'
 import { MoveThrottle } from './move-throttle.ts'
 import { addedBy, isSameOrder } from './plan.ts'
 import { bytesToCopy, type Proposal, propose, type RebalanceRequest, type SizedMove } from './proposal.ts'
 
-export interface RebalanceOptions extends RebalanceRequest {
+export interface ClusterRebalanceOptions extends RebalanceRequest {
   readonly dryRun?: boolean
   /** Bytes per second. */
   readonly throttle?: number
@@ -64,7 +64,7 @@ const settleMs = 30_000
 /** Resolves with null after a dry run. @throws CommandError, KafkaError */
 export async function rebalance(
   context: RebalanceContext,
-  options: RebalanceOptions,
+  options: ClusterRebalanceOptions,
 ): Promise<RebalanceResult | null> {
   const { client, signal, observer } = context
   const reader = client.admin({ signal })
@@ -81,7 +81,7 @@ export async function rebalance(
 
 class Run {
   readonly #context: RebalanceContext
-  readonly #options: RebalanceOptions
+  readonly #options: ClusterRebalanceOptions
   readonly #proposal: Proposal
   readonly #throttle: MoveThrottle
   readonly #queue: MoveQueue
@@ -94,7 +94,7 @@ class Run {
 
   constructor(
     context: RebalanceContext,
-    options: RebalanceOptions,
+    options: ClusterRebalanceOptions,
     proposal: Proposal,
     throttle: MoveThrottle,
     layout: ClusterLayout,
@@ -232,7 +232,7 @@ class Run {
       const { partitions } = await readLayout(this.#admin)
       const ongoing = this.#queue.running.filter((move) => {
         const now = partitions.get(partitionName(move))
-        return now?.reassignment !== undefined && (move.isResumed || isSameOrder(targetOf(now), move.to))
+        return now?.reassignment !== undefined && (move.isResumed || isSameOrder(replicasAfter(now), move.to))
       })
       const resumed = ongoing.filter(({ isResumed }) => isResumed)
       if (resumed.length > 0)

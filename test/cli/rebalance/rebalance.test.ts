@@ -4,7 +4,7 @@ import t from 'tap'
 import type { Admin, Client } from '../../../client/client.ts'
 import { partitionsOf } from '../../../client/connection/metadata.ts'
 import {
-  type RebalanceOptions,
+  type ClusterRebalanceOptions,
   type RebalanceProgress,
   rebalance,
 } from '../../../src/cli/rebalance/rebalance.ts'
@@ -28,7 +28,7 @@ class Scene {
   }
 
   /** @param midway runs once, when something has been copied */
-  rebalance(options: Partial<RebalanceOptions> = {}, midway?: () => unknown) {
+  rebalance(options: Partial<ClusterRebalanceOptions> = {}, midway?: () => unknown) {
     this.interrupter = new AbortController()
     let action = midway
     const observer = {
