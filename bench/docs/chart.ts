@@ -1,9 +1,9 @@
 /** A horizontal bar chart in SVG, with a pair of bars for each workload. */
 import { type Comparison, formatNumber } from './results.ts'
 
-const width = 720
+const width = 750
 const margin = 16
-const barsLeft = 250
+const barsLeft = 280
 /** Leaves space for the value after the longest bar. */
 const barWidthMax = width - barsLeft - 70
 const barHeight = 15

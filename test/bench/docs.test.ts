@@ -51,7 +51,7 @@ t.test('partial results give the rows and charts that were measured', async (t) 
 
 t.test('bars are proportional to their values', async (t) => {
   const chart = generateDocuments(partial, read).get('docs/images/throughput.svg') ?? ''
-  const lengths = [...chart.matchAll(/<rect x="250" y="\d+" width="(\d+)"/g)].map(([, length]) =>
+  const lengths = [...chart.matchAll(/<rect x="280" y="\d+" width="(\d+)"/g)].map(([, length]) =>
     Number(length),
   )
   t.strictSame(lengths, [400, 200, 10, 20])
