@@ -204,15 +204,9 @@ export class Delivery implements PartitionWatcher, WrittenState {
   async #load(): Promise<void> {
     const opened = await this.#loader.load(this)
     if (opened === null || this.isClosed) return
-    const { stateEpoch, version, endOffset } = opened
-    const { highWatermark } = this.partition
+    const { stateEpoch, version } = opened
     this.#stored = { stateEpoch, version }
     this.#share = new SharePartition(opened)
-    // The log has lost records, or the group's offset was set beyond its end.
-    if (endOffset > highWatermark) {
-      this.#share.truncateTo(highWatermark)
-      this.#writer.markDirty()
-    }
     this.partitionChanged()
   }
 

@@ -155,13 +155,6 @@ export class SharePartition {
     return true
   }
 
-  /** Forgets the offsets from `logEnd` on, which the log has lost and will assign to new records. */
-  truncateTo(logEnd: number): void {
-    this.#split(logEnd)
-    this.#finish((span) => span.first >= logEnd)
-    this.#endOffset = Math.min(this.#endOffset, logEnd)
-  }
-
   /**
    * Applies all acknowledgements or none. Those below the start offset are ignored, as in Kafka.
    * @param renewedUntilMs the new deadline of the locks that are renewed

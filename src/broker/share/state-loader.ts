@@ -58,12 +58,15 @@ export class StateLoader {
         index,
         leaderEpoch: replica.epoch,
         initialOffset,
+        intactEnd: partition.highWatermark,
       }
       const found = await this.#store.open({ ...request, replaces: noStateEpoch })
       this.failure = null
       if (found.isOwned) return found
       await replica.confirmLeadership()
-      return this.#isClosed ? null : await this.#store.open({ ...request, replaces: found.stateEpoch })
+      if (this.#isClosed || !partition.isReady) return null
+      const intactEnd = intactEndOf(partition, found)
+      return await this.#store.open({ ...request, intactEnd, replaces: found.stateEpoch })
     } catch (error) {
       if (error instanceof Faulted) this.failure = new Refused('KAFKA_STORAGE_ERROR', error.description)
       else if (!(error instanceof Refused)) throw error
@@ -89,4 +92,14 @@ export class StateLoader {
     )
     return found?.offset ?? end
   }
+}
+
+/**
+ * An owner cannot have passed the end of its leader epoch. Progress beyond it is about records that the log has lost,
+ * and whose offsets new records may have by now. A reset can name any offset, so only the end of the log bounds it.
+ */
+function intactEndOf(partition: Partition, { leaderEpoch, version }: OpenedShareState): number {
+  const { highWatermark } = partition
+  const { endOffset } = partition.epochEnd(leaderEpoch)
+  return version === 0 || endOffset < 0 ? highWatermark : Math.min(endOffset, highWatermark)
 }

@@ -8,6 +8,7 @@ import {
   type ShareState,
   type StoredProgress,
   storedProgress,
+  truncated,
 } from './state.ts'
 
 export interface OpenShareState extends SharePartitionId {
@@ -17,12 +18,15 @@ export interface OpenShareState extends SharePartitionId {
   readonly replaces: number
   /** Where the group starts if it has no state. */
   readonly initialOffset: number
+  /** Stored progress from this offset on is dropped, because it is not about the records that the log has now. */
+  readonly intactEnd: number
 }
 
 export interface OpenedShareState extends ShareProgress {
   /** When false, `stateEpoch` is that of the current owner. */
   readonly isOwned: boolean
   readonly stateEpoch: number
+  readonly leaderEpoch: number
   readonly version: number
 }
 
@@ -92,10 +96,18 @@ function open(state: Readonly<ShareState>, command: OpenShareState): Outcome {
   if (stored !== undefined && stored.stateEpoch !== command.replaces) {
     return { changes: [], reply: { ...stored, unfinished: [], isOwned: false } }
   }
-  const { endOffset = command.initialOffset, unfinished = [], version = 0 } = stored ?? {}
-  const owned = { endOffset, unfinished, version, stateEpoch: state.lastStateEpoch + 1 }
+  const progress =
+    stored === undefined
+      ? { endOffset: command.initialOffset, unfinished: [] }
+      : truncated(stored, command.intactEnd)
+  const owned = {
+    ...progress,
+    leaderEpoch,
+    version: (stored?.version ?? 0) + 1,
+    stateEpoch: state.lastStateEpoch + 1,
+  }
   return {
-    changes: [{ type: 'shareStateSet', groupId, topicId, index, topic, leaderEpoch, ...owned }],
+    changes: [{ type: 'shareStateSet', groupId, topicId, index, topic, ...owned }],
     reply: { ...owned, isOwned: true },
   }
 }

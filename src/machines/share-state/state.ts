@@ -29,9 +29,9 @@ export interface StoredProgress extends ShareProgress {
   readonly topic: string
   /** Identifies the one leader that may write. It changes with each new owner and each reset, and is never reused. */
   readonly stateEpoch: number
-  /** Orders the writes of the owner. */
+  /** Orders the writes of the owner; 0 from a reset until there is one. */
   readonly version: number
-  /** The leader epoch of the owner, for DescribeShareGroupOffsets. */
+  /** The leader epoch of the last owner. */
   readonly leaderEpoch: number
 }
 
@@ -79,6 +79,16 @@ export function sharedTopics({ groups }: Readonly<ShareState>): { name: string; 
 /** The share-partition start offset: everything before it is finished. */
 export function startOffsetOf({ endOffset, unfinished }: ShareProgress): number {
   return unfinished[0]?.firstOffset ?? endOffset
+}
+
+/** The progress without the offsets from `end` on. */
+export function truncated({ endOffset, unfinished }: ShareProgress, end: number): ShareProgress {
+  return {
+    endOffset: Math.min(endOffset, end),
+    unfinished: unfinished
+      .filter(({ firstOffset }) => firstOffset < end)
+      .map((range) => ({ ...range, lastOffset: Math.min(range.lastOffset, end - 1) })),
+  }
 }
 
 /** The number of offsets in the log that are not finished. @source KIP-1226 */

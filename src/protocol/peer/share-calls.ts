@@ -21,8 +21,9 @@ export const shareCalls = {
       leaderEpoch: int32,
       replaces: int64,
       initialOffset: int64,
+      intactEnd: int64,
     },
-    response: { ...versionedProgress, isOwned: bool },
+    response: { ...versionedProgress, leaderEpoch: int32, isOwned: bool },
   }),
   writeState: peerCall({
     kind: 69,

@@ -30,6 +30,7 @@ const commands: fc.Arbitrary<GroupCommand> = fc.oneof(
     leaderEpoch: numberOf(1),
     replaces: numberOf(0, current),
     initialOffset: offset,
+    intactEnd: offset,
   }),
   command('writeShareState', {
     groupId,
