@@ -59,6 +59,7 @@ import { DiskSpace } from './storage/disk-space.ts'
 import { checkStartable } from './storage/fence.ts'
 import { withDisks } from './storage/identity.ts'
 import { Completions } from './transactions/completions.ts'
+import { InterruptedTransactions } from './transactions/interrupted-transactions.ts'
 import { Markers } from './transactions/markers.ts'
 import { PartitionJoins } from './transactions/partition-joins.ts'
 import { TransactionCoordinators } from './transactions/transaction-coordinators.ts'
@@ -109,6 +110,7 @@ export class LocalBroker implements Broker {
   readonly removalOffsets: RemovalOffsets
   readonly #transactionsTopic: TransactionsTopic
   readonly #completions: Completions
+  readonly #interrupted: InterruptedTransactions
   readonly retention: Retention
   readonly space: DiskSpace
   readonly features: FeatureLevels
@@ -261,6 +263,7 @@ export class LocalBroker implements Broker {
     this.markers = markers
     this.#transactionsTopic = topic
     this.#completions = completions
+    this.#interrupted = new InterruptedTransactions({ ...options, ...opened, clock, topic, markers, calls })
   }
 
   get forwarding(): PeerNetwork | null {
@@ -312,6 +315,7 @@ export class LocalBroker implements Broker {
     this.logCleaner.start()
     this.removalOffsets.start()
     this.snapshots.start()
+    this.#interrupted.start()
     membership.start()
   }
 
@@ -376,6 +380,7 @@ export class LocalBroker implements Broker {
       this.authorizer?.close()
       space.stop()
       await Promise.all([this.retention.stop(), this.snapshots.stop()])
+      const interrupted = this.#interrupted.stop()
       await this.releaseWaiting()
       clusterLog.executor.close()
       // A compaction ends when its log is closed.
@@ -384,7 +389,7 @@ export class LocalBroker implements Broker {
       await host.close()
       await replicas.closeWal()
       // A call to a broker that does not respond ends when the network closes.
-      await Promise.all([this.removalOffsets.stop(), this.membership.close()])
+      await Promise.all([this.removalOffsets.stop(), interrupted, this.membership.close()])
     } finally {
       folder.close()
     }

@@ -4,6 +4,7 @@ import { clusterLogName } from '../broker/controller/cluster-log.ts'
 import { ChangeBatch } from '../executor/change-batch.ts'
 import type { Log } from '../log/log.ts'
 import { type ClusterChange, clusterChanges } from '../machines/cluster/changes.ts'
+import { nextProducerIdRange } from '../machines/cluster/producer-id-ranges.ts'
 import type { ClusterState } from '../machines/cluster/state.ts'
 import { stamp } from '../records/batch.ts'
 import { emptyBatch } from '../records/empty-batch.ts'
@@ -13,7 +14,7 @@ import type { StoppedBroker } from './stopped-broker.ts'
 
 /** More than the lost brokers can have used: clients ignore a leader whose epoch is below one that they know. */
 const skippedEpochs = 1_000_000
-/** More than the lost part of the log can have allocated: a reused id would make new records look like duplicates. */
+/** More than a cluster can have allocated since its backup: a reused id would make new records look like duplicates. */
 export const skippedProducerIds = 1_000_000_000
 const batchBytesMax = 262_144
 
@@ -81,9 +82,7 @@ export async function forceLog(broker: StoppedBroker, log: Log): Promise<void> {
 }
 
 function changesOf(state: ClusterState, { survivors, partitions }: RecoveryPlan): ClusterChange[] {
-  const changes: ClusterChange[] = [
-    { type: 'producerIdsAllocated', next: state.nextProducerId + skippedProducerIds },
-  ]
+  const changes: ClusterChange[] = [{ type: 'producerIdsAllocated', next: nextProducerIdRange(state) }]
   // The lost part of the log may have given a survivor its present disk.
   for (const { nodeId, diskId, diskEpoch } of survivors) {
     const known = state.brokers.get(nodeId)

@@ -12,6 +12,7 @@ import { type ErrorName, errorCode } from '../../base/error-codes.ts'
 import { Refused } from '../../base/errors.ts'
 import type { Clock } from '../../io/world.ts'
 import { isEnabled } from '../../machines/cluster/features.ts'
+import { isFromBeforeRecovery } from '../../machines/cluster/producer-id-ranges.ts'
 import type { ClusterState } from '../../machines/cluster/state.ts'
 import { epochBumpSince } from '../../machines/transactions/transitions.ts'
 import { peerCalls } from '../../protocol/peer/call-kinds.ts'
@@ -34,6 +35,8 @@ export interface MarkerRequest extends EndTransactionMarker {
   readonly transactionVersion: number
   readonly partitions: readonly TopicPartition[]
 }
+
+export type OpenTransaction = Omit<EndTransactionMarker, 'isCommit'>
 
 export interface MarkersOptions {
   readonly nodeId: number
@@ -63,6 +66,25 @@ export class Markers {
     return await Promise.all(request.partitions.map((partition) => this.#outcome(request, partition)))
   }
 
+  /** The transactions that await a marker in a partition; null while this broker does not serve it. */
+  openTransactions({ topic, index }: TopicPartition): OpenTransaction[] | null {
+    const { image, partitions, groups } = this.#options
+    if (topic === groupsTopicName) {
+      const coordinator = groups.forPartition(index)
+      if (coordinator?.isReady !== true) return null
+      return [...coordinator.query(({ producers }) => producers)]
+        .filter(([, { pending }]) => pending.size > 0)
+        .map(([producerId, { epoch, coordinatorEpoch }]) => ({
+          producerId,
+          producerEpoch: epoch,
+          coordinatorEpoch,
+        }))
+    }
+    const partition = partitions.get(image.topics.byName(topic)?.id ?? '', index)
+    if (partition?.isReady !== true) return null
+    return partition.replica.log.producers.list().filter((one) => one.currentTransactionStart >= 0)
+  }
+
   /** @throws Refused when the sender cannot be asked */
   async #writeConfirmed(request: MarkerRequest, from: number): Promise<ErrorName[]> {
     const { producerId, partitions } = request
@@ -90,12 +112,29 @@ export class Markers {
 
   async #outcome(request: MarkerRequest, partition: TopicPartition): Promise<ErrorName> {
     try {
-      await this.#write(request, partition)
+      await this.#write(
+        this.#endsEarlier(request, partition) ? { ...request, isCommit: false } : request,
+        partition,
+      )
       return 'NONE'
     } catch (error) {
       if (!(error instanceof Refused)) throw error
       return error.code
     }
+  }
+
+  /**
+   * Whether the open transaction is older than that of the marker. The partition has then lost its marker in a
+   * recovery, and it may have been aborted.
+   */
+  #endsEarlier(
+    { producerId, producerEpoch, transactionVersion }: MarkerRequest,
+    partition: TopicPartition,
+  ): boolean {
+    if (!isFromBeforeRecovery(this.#options.image, producerId)) return false
+    const recordsEpoch = transactionVersion >= epochBumpSince ? producerEpoch - 1 : producerEpoch
+    const open = this.openTransactions(partition)?.find((one) => one.producerId === producerId)
+    return open !== undefined && open.producerEpoch < recordsEpoch
   }
 
   async #write(request: MarkerRequest, { topic: name, index }: TopicPartition): Promise<void> {

@@ -4,6 +4,7 @@
  */
 import { Refused } from '../../base/errors.ts'
 import type { Clock } from '../../io/world.ts'
+import { isFromBeforeRecovery, producerIdRangeStart } from '../../machines/cluster/producer-id-ranges.ts'
 import type { ClusterState } from '../../machines/cluster/state.ts'
 import type {
   EndTxnCommand,
@@ -121,6 +122,7 @@ export class TransactionCoordinators {
   async execute<T extends IdentifiedCommand['type']>(command: CommandOf<T>): Promise<TransactionReplies[T]> {
     const { clock, completions } = this.#options
     const { transactionalId } = command
+    this.#checkNotInterrupted(command)
     const endMs = clock.monotonic() + completionWaitMs
     for (;;) {
       while (this.holds.isHeld && isCommit(command)) await this.holds.whenReleased()
@@ -161,6 +163,20 @@ export class TransactionCoordinators {
     throw new Refused('REQUEST_TIMED_OUT', 'a committed transaction still lacks markers')
   }
 
+  /**
+   * A recovery fences all transactional producers: a transaction may have lost records, and the coordinator may have
+   * forgotten epochs that the partitions know. @throws Refused PRODUCER_FENCED
+   */
+  #checkNotInterrupted(command: IdentifiedCommand): void {
+    if (command.type === 'describeTransaction') return
+    const producer = command.type === 'initProducerId' ? command.current : command
+    if (producer === null || !isFromBeforeRecovery(this.#options.image, producer.producerId)) return
+    throw new Refused(
+      'PRODUCER_FENCED',
+      `the cluster was recovered after producer ${producer.producerId} had started: start a new producer`,
+    )
+  }
+
   /** Of a transaction that has ended, names only the partitions without a marker, as Kafka does. */
   async describe(transactionalId: string): Promise<TransactionDescription> {
     const described = await this.execute({ type: 'describeTransaction', transactionalId })
@@ -177,9 +193,14 @@ export class TransactionCoordinators {
   async executeWithProducerId(
     command: WithoutProducerId<InitProducerIdCommand | EndTxnCommand>,
   ): Promise<Extract<ProducerIdReply, { type: 'producerId' }>> {
+    const producerIdMin = producerIdRangeStart(this.#options.image)
     let freshProducerId: number | null = null
     for (;;) {
-      const reply: ProducerIdReply = await this.execute<typeof command.type>({ ...command, freshProducerId })
+      const reply: ProducerIdReply = await this.execute<typeof command.type>({
+        ...command,
+        freshProducerId,
+        ...(command.type === 'initProducerId' && { producerIdMin }),
+      })
       if (reply.type === 'producerId') return reply
       freshProducerId = await this.#options.producerIds.next()
     }

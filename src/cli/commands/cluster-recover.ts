@@ -142,11 +142,11 @@ function nextSteps({ survivors, lostBrokers }: RecoveryPlan, local: readonly Sto
     ...(lostBrokers.length > 0
       ? [
           `Then start ${brokersNamed(lostBrokers)} with empty data directories, or add other brokers and decommission the lost ones.`,
-          'A broker that --voters names as the only controller needs --join instead, or it creates a new cluster.',
+          'Start them only while the survivors run. If --voters names no survivor, use --join instead, or they create a new cluster.',
           'Until then, topics with min.insync.replicas above 1 may reject writes with acks=all.',
         ]
       : []),
-    'With transactions, check `lograft transaction find-hanging`.',
+    'Restart transactional producers: they are fenced, and their open transactions are aborted.',
   ].join('\n')
 }
 

@@ -25,7 +25,7 @@ export function initProducerId(
   token: Token,
   settings: TransactionSettings,
 ): TransactionDecision {
-  const { transactionalId, timeoutMs, current, freshProducerId } = command
+  const { transactionalId, timeoutMs, current, freshProducerId, producerIdMin = 0 } = command
   checkStorable(transactionalId)
   if (timeoutMs <= 0 || timeoutMs > settings.timeoutMaxMs) {
     throw new Refused(
@@ -53,7 +53,7 @@ export function initProducerId(
       ],
     }
   }
-  const isIdNeeded = known === undefined || isExhausted(known, current)
+  const isIdNeeded = known === undefined || known.producerId < producerIdMin || isExhausted(known, current)
   if (isIdNeeded && freshProducerId === null) return answer(token, { type: 'producerIdRequired' })
   const evicted = known === undefined ? evictions(state, settings) : []
   const transaction: Transaction = {

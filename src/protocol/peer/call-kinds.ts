@@ -146,6 +146,14 @@ export const peerCalls = {
     response: { isCurrent: bool },
   }),
 
+  /** To the leader of a partition of the transactions' topic: the producers whose commit it is completing. */
+  preparedCommits: peerCall({
+    kind: 96,
+    timeoutMs: 3000,
+    request: { index: int32 },
+    response: { producerIds: array(int64) },
+  }),
+
   /** To the leader of a partition: advance the log start offset, at most to the high watermark. */
   logStart: peerCall({
     kind: 20,

@@ -1,11 +1,12 @@
 /** Whole brokers and a real client on simulated machines and in virtual time, for tests that change their disks. */
 import type { Test } from 'tap'
-import type { Stream, Transport } from '../../../client/base/transport.ts'
 import { Client } from '../../../client/client.ts'
 import type { BrokerEvent } from '../../../src/base/event.ts'
+import { ProcessClock } from '../../../src/sim/process-clock.ts'
 import { SeededRandom } from '../../../src/sim/seeded-random.ts'
 import { SimNet } from '../../../src/sim/sim-net.ts'
 import { VirtualClock } from '../../../src/sim/virtual-clock.ts'
+import { simulatedTransport } from '../../../src/testing/simulated-transport.ts'
 import type { SettingValues } from '../../settings.ts'
 import { hostOf, Machine, port } from '../../sim/machine.ts'
 
@@ -112,28 +113,17 @@ export class SimulatedCluster {
   async withClient<T>(work: (client: Client) => Promise<T>): Promise<T> {
     const client = new Client({
       bootstrap: this.ids.filter((id) => this.machine(id).isUp).map((id) => `${hostOf(id)}:${port}`),
-      transport: this.#transport(),
+      transport: simulatedTransport(
+        this.net.at('client'),
+        new ProcessClock(this.clock),
+        this.#random.fork('client'),
+      ),
       logger: { debug() {}, info() {}, warn() {}, error() {} },
     })
     try {
       return await work(client)
     } finally {
       await client.close({ timeoutMs: 0 })
-    }
-  }
-
-  #transport(): Transport {
-    const { clock } = this
-    const net = this.net.at('client')
-    return {
-      clock: {
-        now: () => Math.floor(clock.now()),
-        monotonic: () => clock.monotonic(),
-        setTimer: (delayMs, callback) => clock.setTimer(delayMs, callback),
-        soon: (callback) => clock.soon(callback),
-      },
-      net: { connect: async (to) => (await net.connect(to)) as Stream },
-      random: this.#random.fork('client'),
     }
   }
 
