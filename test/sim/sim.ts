@@ -12,6 +12,7 @@ Simulates whole clusters, each from a seed.
     npm run sim -- --minutes 30 --from 5000      as many seeds as fit into that time
     npm run sim -- --seeds 1000 --transactions   only seeds whose plan has transactions
     npm run sim -- --seeds 1000 --groups         only seeds with a consumer group or a share group
+    npm run sim -- --seeds 1000 --disasters      only seeds in which a majority is lost
     npm run sim -- --seed 42 --trace             one seed with everything that happened
     npm run sim -- --seed 42 --plan --counts     its plan, and how often each notable event happened
     npm run sim -- --bugs                        plants each bug, and prints the seeds to record
@@ -31,6 +32,7 @@ const values = argumentsOf(usage, {
   processes: { type: 'string' },
   transactions: { type: 'boolean', default: false },
   groups: { type: 'boolean', default: false },
+  disasters: { type: 'boolean', default: false },
   trace: { type: 'boolean', default: false },
   plan: { type: 'boolean', default: false },
   counts: { type: 'boolean', default: false },
@@ -95,9 +97,10 @@ async function runSeeds(from: number, count: number, forMs: number): Promise<boo
   const begunMs = performance.now()
   function* tasks(): Generator<Task> {
     for (let seed = from; started < count && performance.now() - begunMs < forMs; seed++) {
-      const { transactions, consumerGroup, queue } = planFor(seed)
+      const { transactions, consumerGroup, queue, disaster } = planFor(seed)
       if (values.transactions && transactions === null) continue
       if (values.groups && consumerGroup === null && queue === null) continue
+      if (values.disasters && disaster == null) continue
       started++
       last = seed
       yield taskOf(seed)

@@ -20,6 +20,7 @@ import type { Anomaly } from './checker/history.ts'
 import { Cluster } from './cluster.ts'
 import { sleep } from './context.ts'
 import { Disaster } from './disaster/disaster.ts'
+import { Ledger } from './disaster/ledger.ts'
 import { reducedForDisaster } from './disaster/plan.ts'
 import { clockSkewMs } from './faults.ts'
 import type { GroupContext } from './groups/client-process.ts'
@@ -130,6 +131,7 @@ class Simulation {
   readonly #cluster: Cluster
   readonly #injector: Injector
   readonly #phases: Phases
+  readonly #ledger: Ledger | null
   readonly #workloads: ReadonlyMap<string, Workload>
 
   constructor(plan: Plan, clock: VirtualClock, recorder: Recorder, stateChecker: StateChecker) {
@@ -153,7 +155,9 @@ class Simulation {
     }
     this.#injector = new Injector(this.#context, cluster)
     this.#phases = new Phases(this.#context, cluster, this.#injector)
-    this.#workloads = workloadsOf(this.#context)
+    this.#ledger = plan.disaster?.hasLedger === true ? new Ledger(this.#context) : null
+    this.#workloads =
+      this.#ledger === null ? workloadsOf(this.#context) : new Map([['the ledger', this.#ledger]])
   }
 
   end(): void {
@@ -178,7 +182,7 @@ class Simulation {
     if (this.#plan.disaster != null) {
       this.#enter('disaster')
       const parts = { context, cluster: this.#cluster, injector: this.#injector, phases: this.#phases }
-      return await new Disaster(parts, this.#plan.disaster).run(workloads)
+      return await new Disaster({ ...parts, ledger: this.#ledger }, this.#plan.disaster).run(workloads)
     }
     this.#enter('liveness')
     // The workloads end here, because producers that do not wait for answers can write more than a slow disk

@@ -22,6 +22,7 @@ import type { Machine } from '../machine.ts'
 import type { Phases } from '../phases.ts'
 import { probe } from '../workloads/probes.ts'
 import { produce } from '../workloads/producers.ts'
+import type { Ledger } from './ledger.ts'
 import type { DisasterPlan } from './plan.ts'
 import { PromisedRecords } from './promised-records.ts'
 
@@ -30,6 +31,7 @@ export interface DisasterOptions {
   readonly cluster: Cluster
   readonly injector: Injector
   readonly phases: Phases
+  readonly ledger: Ledger | null
 }
 
 export class Disaster {
@@ -49,7 +51,8 @@ export class Disaster {
 
   /** @param clients those that are running */
   async run(clients: readonly Promise<void>[]): Promise<void> {
-    const { context, phases } = this.#options
+    const { context, phases, ledger } = this.#options
+    const checks = ledger === null ? [this.#promised] : [this.#promised, ledger]
     const { operations } = context.recorder
     await this.#strike()
     context.isStopping = true
@@ -60,10 +63,11 @@ export class Disaster {
     await this.#returnLost()
     this.#promised.addFromAfter(operations.splice(0))
     await phases.converge()
-    await phases.checkReplicas([this.#promised])
+    if (ledger !== null) await phases.eventually('the ledger', () => ledger.check())
+    await phases.checkReplicas(checks)
     await phases.restartAll()
     await phases.converge()
-    await phases.checkReplicas([this.#promised])
+    await phases.checkReplicas(checks)
   }
 
   async #strike(): Promise<void> {
@@ -135,12 +139,15 @@ export class Disaster {
   }
 
   async #returnLost(): Promise<void> {
-    const { context, cluster, injector, phases } = this.#options
+    const { context, cluster, injector, phases, ledger } = this.#options
+    const survivors = this.#survivors.map(({ nodeId }) => nodeId)
     context.isStopping = false
     const producers = [0, 1].map((i) => produce(context, `late-producer-${i}`))
+    producers.push(...(ledger?.resume() ?? []))
     for (const machine of this.#lost) {
       machine.wipeDisk()
-      if (context.plan.voters.length === 1) machine.join = this.#survivors.map(({ nodeId }) => nodeId)
+      // With --voters that name no survivor, they would found a cluster of their own.
+      if (!context.plan.voters.some((id) => survivors.includes(id))) machine.join = survivors
       void injector.bringUp(machine)
     }
     const random = context.random.fork('aftershocks')
@@ -149,6 +156,10 @@ export class Disaster {
       await injector.bringDown(cluster.machine(node), 'losePower')
       await sleep(context, random.below(200))
       void injector.bringUp(cluster.machine(node))
+    }
+    if (ledger !== null) {
+      await phases.eventually('the topics of the ledger', () => ledger.createTopic())
+      await phases.eventually('a commit of each writer', () => ledger.stalledWriter())
     }
     await sleep(context, 1000)
     context.isStopping = true

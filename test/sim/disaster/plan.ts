@@ -3,6 +3,7 @@ import type { SeededRandom } from '../../../src/sim/seeded-random.ts'
 import { pick } from '../context.ts'
 import { type Fault, type Shutdown, shuffled } from '../faults.ts'
 import { noFeatures } from '../features.ts'
+import { groupSettings } from '../groups/plans.ts'
 import type { Plan } from '../plan.ts'
 
 export interface Survivor {
@@ -19,6 +20,8 @@ export interface DisasterPlan {
   readonly skipOffsets: number
   /** These brokers lose their power, one after the other, while the lost ones rejoin. */
   readonly aftershocks: readonly number[]
+  /** Transactions, compaction and groups are in use (ledger.ts). */
+  readonly hasLedger?: boolean
 }
 
 /** A tenth of the clusters of three or more lose at least half of their brokers. */
@@ -35,8 +38,11 @@ export function disasterOf(brokers: readonly number[], random: SeededRandom): Di
     zombies: order.filter(() => random.chance(0.6)),
     skipOffsets: pick([0, 0, 1000], random),
     aftershocks: Array.from({ length: random.below(4) }, () => pick(brokers, random)),
+    hasLedger: random.chance(0.6),
   }
 }
+
+const ledgerSettings = { ...groupSettings, 'log.cleaner.backoff.ms': 20 }
 
 const losesData = ({ kind }: Fault): boolean => kind === 'removeFiles' || kind === 'wipeDisk'
 const needsFeatures = (fault: Fault): boolean =>
@@ -53,6 +59,7 @@ export function reducedForDisaster(plan: Plan): Plan {
   return {
     ...plan,
     ...noFeatures,
+    settings: { ...plan.settings, ...(plan.disaster?.hasLedger === true && ledgerSettings) },
     topics,
     clients: { ...plan.clients, deletesRecords: false },
     faults: plan.faults.filter((fault) => !losesData(fault) && !needsFeatures(fault)),
