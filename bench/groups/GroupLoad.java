@@ -86,7 +86,7 @@ public class GroupLoad {
 
   /** A new consumer group, whose members all start at once. It has settled when each owns an equal share. */
   static class Members extends Group {
-    final String bootstrap, id = UUID.randomUUID().toString();
+    final String bootstrap, id;
     final List<KafkaConsumer<byte[], byte[]>> consumers = new ArrayList<>();
     final Map<TopicPartition, Integer> owners = new HashMap<>();
     final int[] owned;
@@ -94,6 +94,8 @@ public class GroupLoad {
 
     Members(String bootstrap, String topic, int count, int partitions) {
       this.bootstrap = bootstrap;
+      // The consumers log their group id, which thereby tells the broker.
+      id = bootstrap + "-" + UUID.randomUUID();
       owned = new int[count];
       share = partitions / count;
       for (int i = 0; i < count; i++) {
