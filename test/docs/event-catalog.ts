@@ -109,6 +109,7 @@ export const eventCatalog: Readonly<Record<string, Readonly<Record<string, Entry
     'producers.limit': ['warn', 'A partition has reached `lograft.partition.producers.max`, so the least recently used producers expire early.', 'Raise the limit, or lower `producer.id.expiration.ms`.'],
     'transactional.ids.limit': ['warn', 'A coordinator has reached its share of `lograft.transactional.ids.max`, so idle ids expire early.', 'Raise the limit, or lower `transactional.id.expiration.ms`.'],
     'transaction.incomplete': ['warn', 'A transaction has ended, but its marker cannot be written to a partition. Its producer and `read_committed` consumers wait.', 'Find out why the partition has no leader.'],
+    'transaction.interrupted': ['warn', 'A transaction was open in a partition when the cluster was recovered, and is now aborted there.', 'If it was committed on the lost brokers, other partitions may hold a part of it: check the application.'],
     'group.join': ['debug', 'A member asks to join a group.'],
     'group.leave': ['debug', 'A member leaves a group.'],
     'groups.limit': ['warn', 'A coordinator has reached its share of `lograft.groups.max`. New groups get POLICY_VIOLATION.', 'Raise the limit, or delete unused groups.'],
