@@ -159,7 +159,13 @@ export class LogReader {
     if (floor === offset) return position
     const isNearEnd = this.#log.segments.bytesAfter(segment, position, exactBytes) <= exactBytes
     const isExact = isNearEnd && this.#segmentReader.isCached(segment, position)
-    return isExact ? segment.locate(offset).position : position
+    try {
+      return isExact ? segment.locate(offset).position : position
+    } catch (error) {
+      // An estimate does for the callers, and the read that follows reports the fault.
+      if (error instanceof Faulted) return position
+      throw error
+    }
   }
 
   /** See Log.offsetForTime. */

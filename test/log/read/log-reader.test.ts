@@ -126,6 +126,18 @@ t.test('a damaged batch fails only the reads that reach it', async (t) => {
   }
 })
 
+t.test('bytes between two offsets are estimated while the segment cannot be read', async (t) => {
+  let isFailing = false
+  const bench = new Bench({
+    settings: { segmentBytesMax: 3000, indexIntervalBytes: 500 },
+    warmBytes: 1 << 20,
+    onOperation: ({ kind }) => (isFailing && kind === 'read' ? { code: 'EIO' } : undefined),
+  })
+  const log = await filled(bench)
+  isFailing = true
+  for (let from = 0; from < 20; from++) t.ok(log.bytesBetween(from, log.end) > 0)
+})
+
 t.test('bytes between two offsets: exact near the end, where a consumer waits for more', async (t) => {
   const bench = new Bench({
     settings: { segmentBytesMax: 3000, indexIntervalBytes: 500 },
