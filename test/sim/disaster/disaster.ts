@@ -142,7 +142,9 @@ export class Disaster {
     const { context, cluster, injector, phases, ledger } = this.#options
     const survivors = this.#survivors.map(({ nodeId }) => nodeId)
     context.isStopping = false
-    const producers = [0, 1].map((i) => produce(context, `late-producer-${i}`))
+    // They end before the ledger's writers, because a slow network takes long to copy what they write.
+    const late = { ...context, isStopping: false }
+    const producers = [0, 1].map((i) => produce(late, `late-producer-${i}`))
     producers.push(...(ledger?.resume() ?? []))
     for (const machine of this.#lost) {
       machine.wipeDisk()
@@ -157,11 +159,12 @@ export class Disaster {
       await sleep(context, random.below(200))
       void injector.bringUp(cluster.machine(node))
     }
+    await sleep(context, 1000)
+    late.isStopping = true
     if (ledger !== null) {
       await phases.eventually('the topics of the ledger', () => ledger.createTopic())
       await phases.eventually('a commit of each writer', () => ledger.stalledWriter())
     }
-    await sleep(context, 1000)
     context.isStopping = true
     await Promise.all(producers)
     await phases.eventually('the controllers', async () => {
