@@ -4,6 +4,7 @@ import { clusterLogName } from '../broker/controller/cluster-log.ts'
 import { ChangeBatch } from '../executor/change-batch.ts'
 import type { Log } from '../log/log.ts'
 import { type ClusterChange, clusterChanges } from '../machines/cluster/changes.ts'
+import { lostDiskId } from '../machines/cluster/placement.ts'
 import { nextProducerIdRange } from '../machines/cluster/producer-id-ranges.ts'
 import type { ClusterState } from '../machines/cluster/state.ts'
 import { stamp } from '../records/batch.ts'
@@ -81,12 +82,19 @@ export async function forceLog(broker: StoppedBroker, log: Log): Promise<void> {
   await forceOnlyVoter(log, { ...broker.folder.identity, epoch })
 }
 
-function changesOf(state: ClusterState, { survivors, partitions }: RecoveryPlan): ClusterChange[] {
+function changesOf(
+  state: ClusterState,
+  { survivors, lostBrokers, partitions }: RecoveryPlan,
+): ClusterChange[] {
   const changes: ClusterChange[] = [{ type: 'producerIdsAllocated', next: nextProducerIdRange(state) }]
   // The lost part of the log may have given a survivor its present disk.
   for (const { nodeId, diskId, diskEpoch } of survivors) {
     const known = state.brokers.get(nodeId)
     if (known !== undefined) changes.push({ type: 'brokerRegistered', ...known, diskId, diskEpoch })
+  }
+  for (const nodeId of lostBrokers) {
+    const known = state.brokers.get(nodeId)
+    if (known !== undefined) changes.push({ type: 'brokerRegistered', ...known, diskId: lostDiskId })
   }
   let id = state.nextReassignmentId
   for (const { topicId, index, replicas: to } of partitions.filter(({ isMoved }) => isMoved)) {

@@ -223,6 +223,21 @@ t.test('a consumer group gets the records at the offsets of lost ones that it ha
   }),
 )
 
+t.test('no partition is created that needs lost brokers for its majority', (t) =>
+  Scenario.run(async (scenario, cluster) => {
+    await scenario.strike()
+    await t.rejects(cluster.createTopic('new', 3), { message: /recovered without [23], [23]/ })
+    await cluster.createTopic('small', 1)
+    // The first producer creates the topic of the transactions.
+    const committing = scenario.commit('a')
+    await cluster.pass(2000)
+    for (const id of [2, 3]) cluster.machine(id).wipeDisk()
+    await cluster.start(2, 3)
+    await committing
+    t.strictSame(await scenario.committed(), ['a'])
+  }),
+)
+
 t.test('ACLs stay in force, also on brokers that rejoin with empty disks', (t) =>
   Scenario.run(
     async (scenario, cluster) => {

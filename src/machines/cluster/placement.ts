@@ -37,6 +37,7 @@ export function place(
     const shift = (start + index) % brokers.length
     placements.push(spread([...brokers.slice(shift), ...brokers.slice(0, shift)], replicationFactor))
   }
+  checkNotOnLostBrokers(state, placements)
   return placements
 }
 
@@ -87,6 +88,27 @@ export function checkAssignment(state: Readonly<ClusterState>, assignment: Repli
     throw new Refused(
       'INVALID_REPLICA_ASSIGNMENT',
       `partition ${index}: all partitions must have the same number of replicas`,
+    )
+  }
+  checkNotOnLostBrokers(state, assignment)
+}
+
+/** A recovery registers the lost brokers with this disk, until they return with an empty one. */
+export const lostDiskId = 'ffffffff-ffff-ffff-ffff-ffffffffffff'
+
+/**
+ * A broker that returns with an empty disk has lost every replica that is placed on it, so a new partition that needs it
+ * for a majority would never elect a leader.
+ * @throws Refused INVALID_REPLICATION_FACTOR
+ */
+function checkNotOnLostBrokers({ brokers }: Readonly<ClusterState>, assignment: ReplicaAssignment): void {
+  for (const replicas of assignment) {
+    const lost = replicas.filter((id) => brokers.get(id)?.diskId === lostDiskId)
+    if (2 * lost.length < replicas.length) continue
+    throw new Refused(
+      'INVALID_REPLICATION_FACTOR',
+      `a partition on brokers ${replicas.join(', ')} would have no majority, because the cluster was recovered without ` +
+        `${lost.join(', ')}: start the lost brokers with empty data directories first, or use fewer replicas`,
     )
   }
 }
