@@ -224,6 +224,11 @@ export class Fetcher {
       this.#followerFailed(reader, refused(response.errorCode, `partition ${reader.name}`))
       return
     }
+    if (response.preferredReadReplica >= 0) {
+      // A follower of lograft names the leader when it cannot serve.
+      this.#readReplicas.failed(reader)
+      return
+    }
     this.#readReplicas.served(reader)
     // A follower learns of a commit later than the leader, which may have reported it already.
     const highWatermark = Math.max(response.highWatermark, reader.highWatermark)

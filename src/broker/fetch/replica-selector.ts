@@ -7,8 +7,10 @@ import { rackAwareSelector } from '../../config/fetch-table.ts'
 import type { Settings } from '../../config/settings.ts'
 import { isEnabled } from '../../machines/cluster/features.ts'
 import type { ClusterState } from '../../machines/cluster/state.ts'
+import type { Leaders } from '../cluster/leaders.ts'
 import { hasMachine } from '../partitions/internal-topics.ts'
 import type { Partition } from '../partitions/partition.ts'
+import type { PartitionToFetch } from './fetch-session.ts'
 
 /** The consumer stays with the broker that it has asked. */
 export const noReadReplica = -1
@@ -17,6 +19,7 @@ interface SelectingBroker {
   readonly nodeId: number
   readonly settings: Settings
   readonly image: Readonly<ClusterState>
+  readonly leaders: Pick<Leaders, 'of'>
   isAlive(nodeId: number): boolean
   endpoint(nodeId: number, listener: string): object | undefined
 }
@@ -59,4 +62,21 @@ export function preferredReadReplica(
     .filter(({ id, durableOffset }) => nearby.includes(id) && durableOffset >= fetchOffset)
     .sort((one, other) => other.durableOffset - one.durableOffset || one.id - other.id)
   return best?.id ?? noReadReplica
+}
+
+/**
+ * Where a follower that cannot serve sends a consumer with a rack. An error would not do: while the leader stays the
+ * same, librdkafka and franz-go retry the follower for minutes. The leader need not be reachable from here.
+ */
+export function leaderToReturnTo(
+  { settings, leaders, nodeId }: SelectingBroker,
+  topicId: string,
+  { partition, currentLeaderEpoch }: PartitionToFetch,
+): number {
+  const leader = leaders.of(topicId, partition)
+  if (settings.get('replica.selector.class') !== rackAwareSelector || leader === undefined)
+    return noReadReplica
+  // In a different epoch an error makes the consumer look up the leader.
+  const isSameEpoch = currentLeaderEpoch < 0 || currentLeaderEpoch === leader.epoch
+  return isSameEpoch && leader.leaderId >= 0 && leader.leaderId !== nodeId ? leader.leaderId : noReadReplica
 }

@@ -128,6 +128,8 @@ export class FetchResponse {
   /** Fills in all fields but the records. Returns the partition if the client may read it. */
   #prepare(status: FetchStatus, response: PartitionResponse): Partition | null {
     const { topic, partition } = status
+    response.preferredReadReplica = status.readReplica
+    if (partition === null && status.error === null) return null
     if (partition === null || !partition.isReadable) {
       // For a leader that is not ready, OFFSET_NOT_AVAILABLE would be more precise, but is newer than many clients.
       this.#fail(topic, response, status.error ?? 'NOT_LEADER_OR_FOLLOWER')
@@ -137,7 +139,6 @@ export class FetchResponse {
     response.lastStableOffset = partition.lastStableOffset
     response.logStartOffset = partition.start
     response.divergingEpoch = status.diverging ?? undefined
-    response.preferredReadReplica = status.readReplica
     return status.isUrgent ? null : partition
   }
 

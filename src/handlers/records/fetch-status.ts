@@ -2,7 +2,7 @@
 import type { ErrorName } from '../../base/error-codes.ts'
 import { Refused } from '../../base/errors.ts'
 import type { PartitionToFetch, SessionEntry } from '../../broker/fetch/fetch-session.ts'
-import { noReadReplica, preferredReadReplica } from '../../broker/fetch/replica-selector.ts'
+import { leaderToReturnTo, noReadReplica, preferredReadReplica } from '../../broker/fetch/replica-selector.ts'
 import type { EpochEnd } from '../../broker/partitions/epoch-end.ts'
 import type { Partition } from '../../broker/partitions/partition.ts'
 import type { Topic } from '../../machines/cluster/state.ts'
@@ -15,12 +15,12 @@ import { isolationOf } from './isolation.ts'
 export interface FetchStatus {
   /** null when it is unknown or denied. */
   readonly topic: Topic | null
-  /** null with an error. */
+  /** null when this broker does not serve it. */
   readonly partition: Partition | null
   readonly error: ErrorName | null
   /** Where the client's log differs from this one (KIP-595). */
   readonly diverging: EpochEnd | null
-  /** The follower that the client is to fetch from instead (KIP-392). */
+  /** The replica that the client is to fetch from instead (KIP-392). */
   readonly readReplica: number
   /** The client has to act on one of the three fields above, and gets no records. */
   readonly isUrgent: boolean
@@ -29,6 +29,19 @@ export interface FetchStatus {
 }
 
 export function fetchStatus(
+  request: RequestOf<typeof Fetch>,
+  context: RequestContext,
+  topic: Topic | ErrorName,
+  entry: SessionEntry,
+): FetchStatus {
+  const status = localStatus(request, context, topic, entry)
+  const isElsewhere = status.error === 'NOT_LEADER_OR_FOLLOWER' || status.error === 'KAFKA_STORAGE_ERROR'
+  if (!isElsewhere || request.rackId === '' || status.topic === null) return status
+  const readReplica = leaderToReturnTo(context.broker, status.topic.id, entry.requested)
+  return readReplica === noReadReplica ? status : { ...status, error: null, readReplica }
+}
+
+function localStatus(
   request: RequestOf<typeof Fetch>,
   { broker, listener }: RequestContext,
   topic: Topic | ErrorName,

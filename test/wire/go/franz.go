@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"os"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
@@ -9,7 +10,7 @@ import (
 type franz struct{ target }
 
 func (f franz) connect(options ...kgo.Opt) *kgo.Client {
-	client, err := kgo.NewClient(append(options, kgo.SeedBrokers(f.brokers...))...)
+	client, err := kgo.NewClient(append(options, kgo.SeedBrokers(f.brokers...), kgo.Rack(os.Getenv("RACK")))...)
 	check(err)
 	return client
 }

@@ -4,7 +4,7 @@
 //	consume  reads as a member of the group named TOPIC until every partition has had the key "end", and commits
 //	read     reads partition 0 with read_committed, without a group, until the key "end"
 //
-// Records are JSON, one per line.
+// Records are JSON, one per line. The variable RACK sets client.rack for franz-go and sarama.
 package main
 
 import (

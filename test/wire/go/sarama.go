@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"os"
 	"sync"
 
 	"github.com/IBM/sarama"
@@ -18,6 +19,7 @@ func saramaConfig() *sarama.Config {
 	config.Net.MaxOpenRequests = 1
 	config.Consumer.Offsets.Initial = sarama.OffsetOldest
 	config.Consumer.IsolationLevel = sarama.ReadCommitted
+	config.RackID = os.Getenv("RACK")
 	return config
 }
 
