@@ -8,6 +8,7 @@ import type { Link } from './faults.ts'
 import { settingsFor } from './features.ts'
 import { hostOf, Machine } from './machine.ts'
 import type { Plan } from './plan.ts'
+import { rackSettings } from './racks.ts'
 import type { Recorder } from './recorder.ts'
 import type { StateChecker } from './state-checker.ts'
 import { deliveryTimeoutMs } from './workloads/producers.ts'
@@ -42,7 +43,7 @@ export class Cluster {
         clock,
         net: this.net,
         random: random.fork(`machine ${nodeId}`),
-        settings,
+        settings: { ...settings, ...rackSettings(plan, nodeId) },
         onEvent: (event) => {
           recorder.trace(`n${nodeId} ${event.level} ${event.event} ${event.message}`)
           // The broker has survived an exception, which is a bug all the same.

@@ -62,6 +62,10 @@ export interface Features {
   readonly expiry: ExpiryPlan
   /** The brokers begin as the previous release; see upgrades.ts. */
   readonly startsAtPreviousLevel: boolean
+  /** Each broker has a rack of its own, and so have the consumers that use the client library; see racks.ts. */
+  readonly hasRacks: boolean
+  /** A client compares a fetch session with full fetches. */
+  readonly checksSessions: boolean
 }
 
 export const noFeatures: Features = {
@@ -73,6 +77,8 @@ export const noFeatures: Features = {
   queue: null,
   expiry: { producerMs: null, transactionalIdMs: null, offsetsMs: null },
   startsAtPreviousLevel: false,
+  hasRacks: false,
+  checksSessions: false,
 }
 
 export function featuresOf(brokers: number, random: SeededRandom): Features {
@@ -88,6 +94,8 @@ export function featuresOf(brokers: number, random: SeededRandom): Features {
     // Share groups need the newest feature level.
     queue: startsAtPreviousLevel ? null : queueOf(replicas, random.fork('queue')),
     startsAtPreviousLevel,
+    checksSessions: random.fork('sessions').chance(0.3),
+    hasRacks: random.fork('racks').chance(0.5),
   }
 }
 

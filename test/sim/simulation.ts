@@ -34,6 +34,7 @@ import { StateChecker } from './state-checker.ts'
 import { transactionContext } from './transaction-context.ts'
 import { deleteRecords, manageTopics, type TopicStates } from './workloads/admin.ts'
 import { CompactionWorkload } from './workloads/compaction.ts'
+import { checkSessions } from './workloads/fetch-sessions.ts'
 import { joinGroup } from './workloads/group-members.ts'
 import { requestMetadata } from './workloads/metadata-requests.ts'
 import { commitOffsets } from './workloads/offset-commits.ts'
@@ -217,6 +218,7 @@ class Simulation {
       ...several(clients.producers, (i) => produce(context, `producer-${i}`)),
       ...several(clients.rawProducers, (i) => produceRaw(context, `raw-${i}`)),
       ...several(clients.readers, (i) => read(context, `reader-${i}`)),
+      ...several(this.#plan.checksSessions ? 1 : 0, () => checkSessions(context, 'session')),
       ...several(clients.offsetCommitters, (i) => commitOffsets(context, `group-${i}`)),
       ...several(clients.groupMembers, (i) => joinGroup(context, `member-${i}`, 'shared')),
       ...several(clients.offsetListers, (i) => listOffsets(context, `lister-${i}`)),

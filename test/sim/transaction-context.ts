@@ -1,6 +1,7 @@
 import { ListOffsets } from '../../src/protocol/apis/list-offsets.ts'
 import { ClusterClient } from './cluster-client.ts'
 import { type Context, sleep } from './context.ts'
+import { consumerRack } from './racks.ts'
 import { clientOf } from './workloads/producers.ts'
 import { sendStaleMarkers } from './workloads/stale-markers.ts'
 import type { TransactionContext } from './workloads/transactions.ts'
@@ -25,6 +26,7 @@ export function transactionContext(context: Context): TransactionContext {
       return row?.errorCode === 0 ? row.offset : `error ${row?.errorCode}`
     },
     sendStaleMarkers: (stale) => sendStaleMarkers(context, stale),
+    rackOf: (name) => consumerRack(context, name),
     count: (event) => recorder.count(event),
     trace: (line) => recorder.trace(line),
     violate: (what) => recorder.violate(what),

@@ -5,6 +5,7 @@ import type { Bug } from './bug.ts'
 import { clusterBugs } from './cluster.ts'
 import { compactionBugs } from './compaction.ts'
 import { disasterBugs } from './disasters.ts'
+import { fetchBugs } from './fetch.ts'
 import { fullDiskBugs } from './full-disk.ts'
 import { groupBugs } from './groups.ts'
 import { lostStateBugs } from './lost-state.ts'
@@ -27,5 +28,6 @@ export const editedBugs: readonly Bug[] = [
   ...replacedDiskBugs,
   ...groupBugs,
   ...disasterBugs,
+  ...fetchBugs,
   ...writeAheadLogBugs,
 ]

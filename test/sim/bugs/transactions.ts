@@ -4,7 +4,7 @@ import { type Bug, edit } from './bug.ts'
 import { clusterWith, every, threeBrokers } from './scenarios.ts'
 
 /** Several producers and consumers of transactions, and hardly anything else. */
-const transactional =
+export const transactional =
   (scenario: (plan: Plan) => Plan, transactionalIds = 3) =>
   (plan: Plan): Plan => {
     const clients = { producers: 0, rawProducers: 1, readers: 1, offsetCommitters: 0, offsetListers: 0 }

@@ -5,9 +5,11 @@
  * - group-unsettled: the group is stable, has only the living members, and each partition has one owner
  * - group-unread: some member has read each acknowledged record
  */
+
 import type { TopicPartition } from '../../../client/base/partition.ts'
 import { ClusterClient } from '../cluster-client.ts'
 import { pick, sleep } from '../context.ts'
+import { consumerRack } from '../racks.ts'
 import { createTopic } from '../workloads/probes.ts'
 import { clientOf } from '../workloads/producers.ts'
 import type { Workload } from '../workloads/workload.ts'
@@ -70,6 +72,7 @@ export class ConsumerGroupWorkload implements Workload {
       ...protocol,
       ...(slot < staticMembers && { groupInstanceId: `instance-${slot}` }),
       from: 'beginning',
+      rack: consumerRack(context, name),
       rebalanceTimeoutMs: sessionMs,
       autoCommitIntervalMs: 300,
       rebalance: {

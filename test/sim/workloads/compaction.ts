@@ -3,6 +3,7 @@
  * transactions. Each works on a few keys and then leaves them for good, so that no later write hides what a replica
  * got wrong.
  */
+
 import type { RecordMetadata } from '../../../client/client.ts'
 import type { Outcome } from '../checker/history.ts'
 import { finalAnomalies, readAnomalies, type TableRead, type TableWrite } from '../checker/table.ts'
@@ -10,6 +11,7 @@ import { ClusterClient } from '../cluster-client.ts'
 import { type Context, sleep } from '../context.ts'
 import type { CompactionPlan } from '../features.ts'
 import { compactedJobsTopic } from '../groups/plans.ts'
+import { consumerRack } from '../racks.ts'
 import type { ReplicaView } from '../replica-views.ts'
 import { boundsOf, createTopic } from './probes.ts'
 import { clientOf } from './producers.ts'
@@ -132,7 +134,12 @@ export class CompactionWorkload implements Workload {
     this.#reads.push(read)
     const client = clientOf(this.#context, process)
     try {
-      const options = { from: 'beginning', isolation: 'read_committed', stopAtEnd: true } as const
+      const options = {
+        from: 'beginning',
+        isolation: 'read_committed',
+        stopAtEnd: true,
+        rack: consumerRack(this.#context, process),
+      } as const
       for await (const { key, value, offset } of client.consumer({ topics: [compactedTopic], ...options }))
         records.push({ offset, key: String(key), number: numberOf(value?.toString() ?? null) })
       return read

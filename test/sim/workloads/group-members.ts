@@ -2,6 +2,7 @@
 
 import { partitionName } from '../../../client/base/partition.ts'
 import { type Context, sleep } from '../context.ts'
+import { consumerRack } from '../racks.ts'
 import { clientOf } from './producers.ts'
 import { textOf } from './readers.ts'
 
@@ -24,6 +25,7 @@ async function consume(context: Context, process: string, group: string): Promis
     rebalanceTimeoutMs: 2000,
     autoCommitIntervalMs: 300,
     fetchWaitMs: 100,
+    rack: consumerRack(context, process),
     onTruncated: ({ topic, partition, divergedAt }) => {
       const key = partitionName({ topic, partition })
       if (!recorder.unsynced.has(key)) recorder.violate(`${process}: ${key} was truncated at ${divergedAt}`)

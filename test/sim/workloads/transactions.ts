@@ -53,6 +53,8 @@ export interface TransactionContext {
   /** Resolves with the end offset for consumers of an isolation level, or with the name of the error. */
   endOffset(topic: string, partition: number, isolationLevel: 0 | 1): Promise<number | string>
   sendStaleMarkers?(stale: StaleMarkers): Promise<void>
+  /** The rack of a consumer. */
+  rackOf?(name: string): string
   count(event: string): void
   trace(line: string): void
   violate(what: string): void
@@ -234,6 +236,7 @@ export class TransactionWorkload {
       isolation: 'read_committed',
       stopAtEnd,
       fetchWaitMs: 100,
+      rack: context.rackOf?.(process) ?? '',
       onTruncated: ({ partition }) => context.violate(`${process}: ${topic}-${partition} was truncated`),
     })
     try {

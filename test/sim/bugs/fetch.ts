@@ -1,0 +1,27 @@
+/** Bugs of fetch sessions and of fetching from followers. */
+import { type Bug, edit } from './bug.ts'
+import { threeBrokers } from './scenarios.ts'
+import { transactional } from './transactions.ts'
+
+export const fetchBugs: readonly Bug[] = [
+  {
+    name: 'a fetch session does not watch its idle partitions',
+    caughtBy: /^session-stale:/,
+    seed: 0,
+    scenario: (plan) => ({ ...threeBrokers()(plan), hasRacks: true, checksSessions: true }),
+    edits: [edit('broker/fetch/fetch-session', 'entry.watch(partition);', 'entry.watch(null);')],
+  },
+  {
+    name: 'a follower serves open transactions',
+    caughtBy: /^(early|aborted)-read:/,
+    seed: 0,
+    scenario: (plan) => ({ ...transactional(threeBrokers())(plan), hasRacks: true }),
+    edits: [
+      edit(
+        'broker/partitions/partition',
+        'log.producers.lastStableOffset(highWatermark)',
+        'this.isReadableFollower ? highWatermark : log.producers.lastStableOffset(highWatermark)',
+      ),
+    ],
+  },
+]
