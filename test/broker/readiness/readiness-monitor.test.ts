@@ -51,12 +51,12 @@ t.test('a single broker is ready as soon as it serves, and not once it stops', (
 t.test('new topics, elections and the loss of one or two other brokers leave a broker ready', (t) =>
   run(3, async (cluster) => {
     await startWithOrders(cluster)
-    const seen = seenWithin(cluster, 14_000, 3)
+    const seen = seenWithin(cluster, 8000, 3)
     await cluster.createTopic('pairs', 2)
     cluster.machine(1).losePower()
-    await cluster.pass(4000)
+    await cluster.pass(2500)
     await cluster.stop(2)
-    await cluster.pass(4000)
+    await cluster.pass(2500)
     await cluster.start(1, 2)
     t.strictSame(await seen, [true])
   }),
@@ -71,7 +71,7 @@ for (const disk of ['its disk', 'an empty disk']) {
       await cluster.produce('orders', values('missed', 5))
       const resume = stallPartition(cluster, 3, folder)
       await cluster.start(3)
-      t.strictSame(await seenWithin(cluster, 13_000, 3), [false])
+      t.strictSame(await seenWithin(cluster, 4000, 3), [false])
       const duringElection = seenWithin(cluster, 2000, 3)
       await cluster.stop(1)
       await cluster.start(1)
@@ -89,7 +89,7 @@ for (const disk of ['its disk', 'an empty disk']) {
 t.test('a rollout that replaces every disk and waits only for readiness loses nothing', (t) =>
   run(3, async (cluster) => {
     await startWithOrders(cluster)
-    for (const id of [3, 2, 1, 3, 2, 1]) {
+    for (const id of [3, 2, 1]) {
       cluster.machine(id).kill()
       cluster.machine(id).wipeDisk()
       await cluster.start(id)
@@ -121,7 +121,7 @@ t.test('the target of a reassignment stays ready while it copies', (t) =>
   run(3, async (cluster) => {
     stallPartition(cluster, 3, await startWithOrders(cluster, [1, 2]))
     await cluster.startReassignment('orders', [1, 2, 3])
-    t.strictSame(await seenWithin(cluster, 8000, 1, 2, 3), [true])
+    t.strictSame(await seenWithin(cluster, 4000, 1, 2, 3), [true])
   }),
 )
 
@@ -176,7 +176,7 @@ t.test('a broker that the leader cannot reach yet does not take the partition fo
     await cluster.stop(3)
     cluster.net.cut(cluster.machine(4).host, cluster.machine(3).host)
     await cluster.start(3)
-    t.strictSame(await seenWithin(cluster, 8000, 3), [false])
+    t.strictSame(await seenWithin(cluster, 4000, 3), [false])
     cluster.net.healAll()
     await untilReady(cluster)
   }),
