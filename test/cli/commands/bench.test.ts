@@ -88,6 +88,9 @@ t.test(
     t.ok(latencyMs.sendDelay.p90 > 900, `sent late: ${JSON.stringify(latencyMs.sendDelay)}`)
     // From the actual send, only the quarter of the records that the buffer held would show the stall.
     t.ok(latencyMs.acknowledgement.p50 > 1000, JSON.stringify(latencyMs.acknowledgement))
+    // A slow machine meets that bound either way, but each latency must also contain the record's own send delay.
+    for (const at of ['p50', 'p90', 'max'] as const)
+      t.ok(latencyMs.acknowledgement[at] >= latencyMs.sendDelay[at], `${at} includes the send delay`)
   },
 )
 
