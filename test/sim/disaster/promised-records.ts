@@ -19,10 +19,14 @@ export class PromisedRecords {
 
   addFromBefore(operations: readonly Operation[], plan: RecoveryPlan, committedOn: CommittedOn): void {
     for (const { id, name: topic, partitions } of plan.metadata.topics) {
-      for (const [partition, { replicas }] of partitions.entries()) {
+      for (const [partition, { replicas, adding }] of partitions.entries()) {
         const quorum = `${id}-${partition}`
         const loss = plan.partitions.find(({ name }) => name === quorum)?.loss
-        const holders = plan.survivors.filter(({ nodeId }) => replicas.includes(nodeId))
+        // The high watermark of a broker that is being added again may be that of a replica that it has deleted.
+        const holders = plan.survivors.filter(
+          ({ nodeId, replicas: held }) =>
+            replicas.includes(nodeId) && !(adding.includes(nodeId) && (held[quorum]?.endOffset ?? 0) === 0),
+        )
         const committed = Math.max(0, ...holders.map(({ nodeId }) => committedOn(quorum, nodeId)))
         for (const record of acknowledged(operations)) {
           if (record.key !== partitionName({ topic, partition })) continue
