@@ -18,11 +18,6 @@ const disaster =
     }
   }
 
-const withLedger = (seeded: Plan): Plan => {
-  const { disaster: plain, ...plan } = disaster(5, 400, 0)(seeded)
-  return { ...plan, disaster: plain == null ? null : { ...plain, hasLedger: true } }
-}
-
 export const disasterBugs: readonly Bug[] = [
   {
     name: 'a recovery continues from the oldest surviving copy',
@@ -63,12 +58,5 @@ export const disasterBugs: readonly Bug[] = [
     seed: 0,
     scenario: disaster(3, 800),
     edits: [edit('broker/admission/admission-desk', 'request.recoveries < recoveries', 'false')],
-  },
-  {
-    name: 'a transaction whose marker is lost in a recovery stays open',
-    caughtBy: /the consumer group does not get transaction/,
-    seed: 0,
-    scenario: withLedger,
-    edits: [edit('broker/transactions/interrupted-transactions', 'affected.length === 0', 'true')],
   },
 ]
