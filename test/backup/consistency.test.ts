@@ -1,6 +1,8 @@
+// @integration runs clusters under load for several seconds
 /** The guarantee across partitions. */
 import t from 'tap'
 import { settingsOf } from '../../client/base/settings.ts'
+import { Client } from '../../client/client.ts'
 import { Cluster } from '../../client/connection/cluster.ts'
 import { Source } from '../../src/backup/create/source.ts'
 import { CommitHolds } from '../../src/broker/transactions/commit-holds.ts'
@@ -104,7 +106,10 @@ t.test(
   'a commit waits for the release of a hold, and the release fails after a restart of the coordinator',
   async (t) => {
     const site = await Site.start(t, { topics: ['orders'] })
-    const transaction = site.client.producer({ transactionalId: 'writer' }).transaction()
+    // A held commit delays the other requests on its connection.
+    const writer = new Client(site.clientOptions)
+    t.teardown(() => writer.close({ timeoutMs: 0 }))
+    const transaction = writer.producer({ transactionalId: 'writer' }).transaction()
     await transaction.send({ topic: 'orders', value: 'held' })
     const cluster = new Cluster(settingsOf(site.clientOptions))
     t.teardown(() => cluster.close())

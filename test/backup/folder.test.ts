@@ -1,4 +1,6 @@
+// @integration restores many times, which takes several seconds
 /** Damage, interruptions and full disks, in the backup directory and in the data directory of a restore. */
+import { once } from 'node:events'
 import t, { type Test } from 'tap'
 import { BackupDamaged } from '../../src/backup/errors.ts'
 import { SeededRandom } from '../../src/sim/seeded-random.ts'
@@ -27,12 +29,20 @@ const flipped = (bytes: Buffer): Buffer => {
 }
 
 /** Cuts the power at a change of the disk. Resolves with whether `work` got that far. */
-async function losesPower(site: Site, at: number, work: () => Promise<unknown>): Promise<boolean> {
+async function losesPower(
+  site: Site,
+  at: number,
+  work: (ended: AbortSignal) => Promise<unknown>,
+): Promise<boolean> {
+  const process = new AbortController()
   let changes = 0
-  site.onOperation = ({ kind }) => (kind !== 'read' && ++changes === at ? 'powerOff' : undefined)
-  await work().catch((error: unknown) => {
-    if (changes < at) throw error
-  })
+  site.onOperation = ({ kind }) => {
+    if (kind === 'read' || ++changes !== at) return undefined
+    process.abort()
+    return 'powerOff'
+  }
+  // Disk operations in flight never complete.
+  await Promise.race([once(process.signal, 'abort'), work(process.signal)])
   site.onOperation = () => undefined
   site.disk.losePower(new SeededRandom(at))
   return changes >= at
@@ -177,7 +187,13 @@ t.test(
     let losses = 0
     for (
       let at = 1;
-      await losesPower(site, at, () => site.backup({ isFull: true, chunkBytes: 700 + 300 * (at % 3) }));
+      await losesPower(site, at, (signal) =>
+        site.backup({
+          client: { ...site.clientOptions, signal },
+          isFull: true,
+          chunkBytes: 700 + 300 * (at % 3),
+        }),
+      );
       at += isLongRun ? 1 : 4
     ) {
       losses++

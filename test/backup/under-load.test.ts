@@ -16,7 +16,8 @@ const memoryMiBMax = 400
 const topic = 'bulk'
 const partitions = [0, 1, 2, 3, 4, 5]
 const valueBytes = 50_000
-t.setTimeout(300_000 + sizeBytes / 1000)
+const timeout = 300_000 + sizeBytes / 1000
+t.setTimeout(4 * timeout)
 
 const cluster = await Processes.start(t, 3)
 const path = join(cluster.folder, 'backups')
@@ -80,7 +81,7 @@ const waitMs = 60_000 + sizeBytes / 5000
 let firstBytes = 0
 let sentBeforeBackup = 0
 
-await t.test('a backup under load outlasts a killed broker', async (t) => {
+await t.test('a backup under load outlasts a killed broker', { timeout }, async (t) => {
   await cluster.fill()
   await cluster.withClient(async (client) => {
     await client.admin().createTopics([{ name: topic, partitions: partitions.length, replicationFactor: 3 }])
@@ -99,7 +100,7 @@ await t.test('a backup under load outlasts a killed broker', async (t) => {
   t.ok(firstBytes >= sizeBytes)
 })
 
-await t.test('a second backup copies only what is new', async (t) => {
+await t.test('a second backup copies only what is new', { timeout }, async (t) => {
   const before = sent
   await cluster.withClient((client) => produce(client, () => sent >= before + 20, 20))
   const stored = storedBytes()
@@ -113,6 +114,7 @@ await t.test('a second backup copies only what is new', async (t) => {
 
 await t.test(
   'a killed restore is completed, has equal records and offsets, and grows to three brokers',
+  { timeout },
   async (t) => {
     const restored = await Processes.start(t, 0)
     const first = restored.add(1, { voters: [1, 2, 3] })
@@ -164,7 +166,7 @@ await t.test(
   },
 )
 
-await t.test('a damaged backup is refused', async (t) => {
+await t.test('a damaged backup is refused', { timeout }, async (t) => {
   const [file = ''] = objects().sort((a, b) => statSync(b).size - statSync(a).size)
   const bytes = readFileSync(file)
   bytes.writeUInt8(bytes.readUInt8(1000) ^ 1, 1000)

@@ -12,6 +12,7 @@
 import type { Static, TSchema } from '@sinclair/typebox'
 import { sizeOf } from '../../base/buffers.ts'
 import { makeFolder } from '../../broker/storage/data-folder.ts'
+import { dirname } from '../../io/paths.ts'
 import type { Disk } from '../../io/world.ts'
 import { FilePool } from '../../log/files/file-pool.ts'
 import { temporarySuffix } from '../../log/files/names.ts'
@@ -177,7 +178,7 @@ export class BackupFolder {
 
   async #write(name: string, parts: readonly Buffer[]): Promise<void> {
     const path = `${this.path}/${name}`
-    const folder = path.slice(0, path.lastIndexOf('/'))
+    const folder = dirname(path)
     await makeFolder(this.#disk, folder)
     try {
       await replaceWholeFile(this.#files, path, parts)

@@ -12,7 +12,7 @@ import { messageOf, OutOfResources } from '../../base/errors.ts'
 import { nodeWorld } from '../../io/node-world.ts'
 import { DataFolderRefused } from '../../recovery/stopped-broker.ts'
 import { CommandError, UsageError } from '../errors.ts'
-import { count } from '../format.ts'
+import { byteSize, count } from '../format.ts'
 import type { VoterAddress } from '../option-values.ts'
 import {
   interruptSignal,
@@ -59,7 +59,7 @@ export async function runBackupCreate(dir: string, flags: CreateFlags): Promise<
       throw signal.aborted ? new CommandError('interrupted: run the command again to continue') : error
     })
     if (flags.json === true) return await printJson(toJson(created))
-    await print(`${describe(created)}, of which ${formatBytes(created.copiedBytes)} were copied now\n`)
+    await print(`${describe(created)}, of which ${byteSize(created.copiedBytes)} were copied now\n`)
     if (created.omittedCredentials > 0)
       printMessage('The SCRAM credentials of users were left out; --include-credentials includes them.')
   })
@@ -157,13 +157,10 @@ async function withProgress<T>(work: (progress: BackupProgress) => Promise<T>): 
   }
 }
 
-const formatBytes = (bytes: number): string =>
-  bytes < 1e6 ? count(bytes, 'byte') : `${(bytes / 1e6).toFixed(1)} MB`
-
 function toJson({ createdMs, ...summary }: BackupSummary) {
   return { ...summary, createdAt: new Date(createdMs).toISOString() }
 }
 
 function describe({ backup, createdMs, partitions, sizeBytes }: BackupSummary): string {
-  return `backup ${backup} of ${new Date(createdMs).toISOString()}, ${count(partitions, 'partition')}, ${formatBytes(sizeBytes)}`
+  return `backup ${backup} of ${new Date(createdMs).toISOString()}, ${count(partitions, 'partition')}, ${byteSize(sizeBytes)}`
 }
