@@ -103,9 +103,9 @@ t.test('groups of all three types keep their offsets and lose their members', as
     t.equal(value?.records[0]?.offset, 2, protocol)
   }
   const worker = restored.client.shareConsumer({ groupId: 'share', topics: ['orders'] })
-  const offset = await new Promise((resolve, reject) =>
-    worker.run((record) => resolve(record.offset)).catch(reject),
-  )
+  const offset = await new Promise((resolve, reject) => {
+    worker.run((record) => resolve(record.offset)).catch(reject)
+  })
   t.equal(offset, 1)
 })
 
