@@ -28,13 +28,14 @@ export class LogRepair {
     readonly index: number,
     endOffsetMin: number,
   ) {
-    const { world, files, nodeId } = broker
+    const { world, files, walFiles, nodeId } = broker
     this.#broker = broker
     this.#name = keyOf(topic.id, index)
     const folder = broker.folder.partitionFolder(this.#name)
     this.#options = {
       ...world,
       files,
+      walFiles,
       folder,
       nodeId,
       hasMachine: hasMachine(topic.name),

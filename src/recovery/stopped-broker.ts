@@ -25,9 +25,7 @@ export type OfflineWorld = Pick<World, 'disk' | 'clock'>
 const openFilesMax = 64
 
 export class StoppedBroker {
-  readonly files: FilePool
   readonly #settings = new Settings()
-  #walFiles: WalFiles | null = null
 
   /** @throws DataFolderRefused when the folder is in use, or holds no data of a cluster; Faulted */
   static async open(world: OfflineWorld, path: string): Promise<StoppedBroker> {
@@ -39,18 +37,23 @@ export class StoppedBroker {
     if (lock === null)
       throw new DataFolderRefused(`${path} is in use by another broker process: stop it first`)
     lock.release()
-    return new StoppedBroker(
-      world,
-      await DataFolder.open(world, path, identity.nodeId, () => identity.diskId),
-    )
+    const folder = await DataFolder.open(world, path, identity.nodeId, () => identity.diskId)
+    const { disk } = world
+    const files = new FilePool({ disk, openMax: openFilesMax })
+    try {
+      return new StoppedBroker(world, folder, files, await WalFiles.open({ disk, files, dataDir: path }))
+    } catch (error) {
+      folder.close()
+      throw error
+    }
   }
 
   private constructor(
     readonly world: OfflineWorld,
     readonly folder: DataFolder,
-  ) {
-    this.files = new FilePool({ disk: world.disk, openMax: openFilesMax })
-  }
+    readonly files: FilePool,
+    readonly walFiles: WalFiles,
+  ) {}
 
   get nodeId(): number {
     return this.folder.identity.nodeId
@@ -71,14 +74,13 @@ export class StoppedBroker {
     work: (log: Log) => T | Promise<T>,
     configs?: ReadonlyMap<string, string>,
   ): Promise<T> {
-    const { world, files } = this
+    const { world, files, walFiles } = this
     const { inventory, lostReplicas } = this.folder
     const folder = this.folder.partitionFolder(name)
     if (lostReplicas.of(name) === 'damaged') throw new Faulted('bytes', `a start found ${folder} damaged`)
     inventory.check(name)
-    this.#walFiles ??= await WalFiles.open({ disk: world.disk, files, dataDir: this.folder.path })
     const log = await openLog({
-      walFiles: this.#walFiles,
+      walFiles,
       world,
       folder,
       files,
@@ -123,6 +125,7 @@ export class StoppedBroker {
   }
 
   close(): void {
+    this.walFiles.closeFiles()
     this.folder.close()
   }
 }

@@ -119,13 +119,14 @@ export class LocalReplicas {
   }
 
   #salvageOptions({ name, hasMachine }: ReplicaOptions, endOffsetMin: number): SalvageOptions {
-    const { world, files, folder: dataFolder, onEvent } = this.#options
+    const { world, files, walFiles, folder: dataFolder, onEvent } = this.#options
     const { disk, clock } = world
     const { nodeId } = dataFolder.identity
     return {
       disk,
       clock,
       files,
+      walFiles,
       folder: dataFolder.partitionFolder(name),
       onEvent,
       nodeId,

@@ -11,6 +11,7 @@
  * bytes that are left out go to `*.cut` files. After a crash the salvage can be repeated.
  */
 import { Faulted } from '../../base/errors.ts'
+import { nextOffset } from '../../records/batch.ts'
 import { emptyBatch } from '../../records/empty-batch.ts'
 import { completeSwaps } from '../compaction/segment-swap.ts'
 import * as names from '../files/names.ts'
@@ -21,6 +22,9 @@ import { Barrier } from '../state/barrier.ts'
 import { type CleanState, decodeCleanMarker } from '../state/clean-marker.ts'
 import { ImageFiles } from '../state/images.ts'
 import { Journal } from '../state/journal.ts'
+import type { WalBatch } from '../wal/frames.ts'
+import { continuationOf } from '../wal/replay.ts'
+import type { WalFiles } from '../wal/wal-files.ts'
 import { LostMarkers, type ReplacedMarker } from './lost-markers.ts'
 import { gapsIn, type IntactRun, type OffsetRange, Survey, type SurveyedSegment } from './survey.ts'
 
@@ -30,6 +34,7 @@ export interface SalvageOptions extends Pick<LogContext, 'disk' | 'clock' | 'fil
   readonly hasMachine: boolean
   /** The log continues at this offset or above. */
   readonly endOffsetMin: number
+  readonly walFiles: Pick<WalFiles, 'batchesOf'>
 }
 
 export interface Loss {
@@ -117,9 +122,12 @@ class Salvage {
   async plan(): Promise<Plan> {
     const { hasMachine, endOffsetMin } = this.#options
     const { marks } = this.#journal
-    const segments = await this.#survey()
+    const copies = await this.#options.walFiles.batchesOf(names.logNameOf(this.#options.folder))
+    let segments = await this.#survey()
+    if (await this.#replay(segments.at(-1)?.runs.at(-1), copies)) segments = await this.#survey()
     const intact = segments.flatMap(({ runs }) => runs)
-    const knownEnd = this.#knownEnd(intact)
+    const lastCopy = copies.at(-1)?.bytes
+    const knownEnd = Math.max(this.#knownEnd(intact), lastCopy === undefined ? 0 : nextOffset(lastCopy, 0))
     const { kept, end } = hasMachine
       ? this.#keptForMachine(intact)
       : { kept: intact, end: Math.max(knownEnd, endOffsetMin) }
@@ -174,6 +182,23 @@ class Salvage {
     const durable = this.#clean ?? this.#barrier?.durable ?? { offset: 0, position: 0 }
     const survey = new Survey({ ...this.#options, journal: this.#journal, durable })
     return survey.segments(names.offsetsIn(this.#fileNames, names.segmentSuffixes.batches))
+  }
+
+  /** Writes what continues `last` back to its place, as opening the log would. Returns whether there was any. */
+  async #replay(last: IntactRun | undefined, copies: readonly WalBatch[]): Promise<boolean> {
+    if (last === undefined) return false
+    const { marks } = this.#journal
+    const { to: offset, lastCrc } = last
+    const end = { offset, position: marks.positionOf(offset), epoch: marks.epochAt(offset), lastCrc }
+    const batches = continuationOf(end, copies).map(({ bytes }) => bytes)
+    if (batches.length === 0) return false
+    const file = this.#options.files.open(last.path, 'write')
+    try {
+      await file.writeAsync(batches, last.endPosition)
+    } finally {
+      file.close()
+    }
+    return true
   }
 
   /** Leaves each run in a segment of its own. */

@@ -19,6 +19,8 @@ export interface IntactRun extends OffsetRange {
   readonly path: string
   readonly position: number
   readonly endPosition: number
+  /** The CRC of the last batch. */
+  readonly lastCrc: number
 }
 
 export interface SurveyedSegment {
@@ -72,11 +74,15 @@ export class Survey {
       let isCorrupt = false
       let start: Place | null = { position: 0, offset: baseOffset }
       while (start !== null && start.offset < nextBase) {
+        let lastCrc = 0
         const { position, nextOffset } = await scanFile(file, {
           ...start,
           fileSize,
           misplaced: (buffer, at) => (this.#fitsJournal(buffer, at) ? null : 'it contradicts the journal'),
-          onBatch: (buffer, at) => this.#startEpoch(buffer, at),
+          onBatch: (buffer, at) => {
+            lastCrc = batch.crc(buffer, at)
+            this.#startEpoch(buffer, at)
+          },
         })
         if (nextOffset > Math.max(start.offset, journal.marks.base.offset))
           runs.push({
@@ -85,6 +91,7 @@ export class Survey {
             path,
             position: start.position,
             endPosition: position,
+            lastCrc,
           })
         if (position === fileSize || (await isZeros(file, position, fileSize))) break
         isCorrupt = true

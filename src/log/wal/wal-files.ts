@@ -56,7 +56,7 @@ export class WalFiles {
     try {
       await opened.#load()
     } catch (error) {
-      for (const file of opened.#inUse) file.close()
+      opened.closeFiles()
       throw error
     }
     return opened
@@ -132,6 +132,10 @@ export class WalFiles {
     this.#startCheckpoint()
     await this.#checkpoint
     if (this.#spare !== null) this.#remove(this.#spare)
+    this.closeFiles()
+  }
+
+  closeFiles(): void {
     for (const file of this.#inUse) file.close()
   }
 

@@ -1,0 +1,34 @@
+/** The repair of an only replica whose end was durable through the write-ahead log. */
+import t from 'tap'
+import { salvageLog } from '../../../src/log/recovery/salvage.ts'
+import { WalFiles } from '../../../src/log/wal/wal-files.ts'
+import { Store } from './fixture.ts'
+
+/** Five batches of two records, of which the segment has synced the first two. */
+async function salvagedAfter(damage: (segment: Buffer, batchBytes: number) => Buffer) {
+  const store = new Store({ partitions: 1 })
+  const { bench, first } = store
+  await store.prepare()
+  await store.rounds(1)
+  await first.log.sync()
+  await store.rounds(3)
+  const batchBytes = first.log.sizeBytes / 5
+  bench.kill()
+  bench.disk.damage(`${first.folder}/${'0'.repeat(20)}.log`, (segment) => damage(segment, batchBytes))
+  const { mount: disk, files, clock } = bench
+  const walFiles = await WalFiles.open({ disk, files, dataDir: '/data' })
+  const options = { disk, files, clock, walFiles, folder: first.folder, nodeId: 1, onEvent: () => {} }
+  const { lost } = await salvageLog({ ...options, hasMachine: false, endOffsetMin: 0 }, () => {})
+  await store.start()
+  return { lost, end: first.log.end }
+}
+
+t.test('the tail is restored after a corrupt batch', async (t) => {
+  const salvaged = await salvagedAfter((segment, bytes) => segment.subarray(0, 2 * bytes).fill(1, 70, 80))
+  t.same(salvaged, { lost: [{ from: 0, to: 2 }], end: 10 })
+})
+
+t.test('offsets are not reused when the tail continues nothing', async (t) => {
+  const salvaged = await salvagedAfter((segment) => segment.subarray(0, 0))
+  t.same(salvaged, { lost: [{ from: 0, to: 10 }], end: 10 })
+})
