@@ -156,7 +156,7 @@ await t.test(
       restored.bootstrap,
     ])
     t.equal(reassigned.code, 0, reassigned.stderr)
-    await restored.untilInSync(3)
+    await restored.untilInSync(3, waitMs)
     await restored.kill(1)
     t.strictSame(await digestsOf(restored), digests)
     t.strictSame(await restored.contents(), { ...filled, transactionalIds: [] })

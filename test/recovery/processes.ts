@@ -169,7 +169,7 @@ export class Processes {
   }
 
   /** Resolves when all replicas are in sync, and `controllers` brokers vote for the controller. */
-  async untilInSync(controllers = 3): Promise<void> {
+  async untilInSync(controllers = 3, timeoutMs = 60_000): Promise<void> {
     await this.withClient((client) =>
       until(
         'all replicas are in sync',
@@ -184,7 +184,7 @@ export class Processes {
             )
           )
         },
-        60_000,
+        timeoutMs,
       ),
     )
   }
