@@ -29,7 +29,7 @@ import { DurationHistogram } from './io/duration-histogram.ts'
 import { EventCounter } from './io/event-counter.ts'
 import { LoopBudget } from './io/loop-budget.ts'
 import { LoopDelay } from './io/loop-delay.ts'
-import { cpuClock } from './io/node-cpu.ts'
+import { cpuTime } from './io/node-cpu.ts'
 import { nodeDownload } from './io/node-download.ts'
 import { memoryLimit, openFilesLimit } from './io/node-limits.ts'
 import { nodeWorld } from './io/node-world.ts'
@@ -342,7 +342,7 @@ async function openHttp(
 function measureLoop({ clock }: World, { settings, onEvent }: StartOptions): LoopDelay {
   return new LoopDelay({
     clock,
-    cpu: cpuClock(),
+    cpu: cpuTime,
     everyMs: loopIntervalMs,
     idleEveryMs: loopIdleIntervalMs,
     windowMs: loopWindowMs,

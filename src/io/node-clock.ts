@@ -1,5 +1,6 @@
 import { performance } from 'node:perf_hooks'
 import timers from 'node:timers'
+import { cpuTime } from './node-cpu.ts'
 import type { Clock, Timer } from './world.ts'
 
 /**
@@ -20,6 +21,10 @@ export class NodeClock implements Clock {
 
   monotonic(): number {
     return monotonic()
+  }
+
+  cpuWaitMs(): number {
+    return cpuTime().waitedMs
   }
 
   setTimer(delayMs: number, callback: () => void): Timer {

@@ -7,11 +7,15 @@ export interface CpuTime {
   readonly waitedMs: number
 }
 
-/**
- * Returns a function that reads the CPU time of this thread on Linux, and that of the process elsewhere. One
- * call takes 10 us.
- */
-export function cpuClock(): () => CpuTime {
+let read: (() => CpuTime) | undefined
+
+/** The CPU time of this thread on Linux, and that of the process elsewhere. One call takes 10 us. */
+export function cpuTime(): CpuTime {
+  read ??= cpuClock()
+  return read()
+}
+
+function cpuClock(): () => CpuTime {
   const file = openSchedule()
   if (file === null) return ofProcess
   const text = Buffer.alloc(128)

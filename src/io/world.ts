@@ -45,6 +45,8 @@ export interface Clock {
    * back.
    */
   monotonic(): number
+  /** For how long this thread has waited for a CPU so far, in ms. It takes 10 us. Absent: it never does. */
+  cpuWaitMs?(): number
   /** Calls back once, after `delayMs`. A pending timer does not keep the process alive. */
   setTimer(delayMs: number, callback: () => void): Timer
   /**

@@ -10,25 +10,26 @@
 import type { Clock, Disk } from '../io/world.ts'
 
 export interface WriteOffloadOptions {
-  readonly clock: Pick<Clock, 'monotonic'>
+  readonly clock: Pick<Clock, 'monotonic' | 'cpuWaitMs'>
   readonly disk: Pick<Disk, 'isBusy'>
   /** Writes of at least this size run in the thread pool. */
   readonly bytesMin: number
 }
 
-/**
- * A write on the event loop that takes this long has waited for the disk. Losing the core for a moment takes
- * less.
- */
+/** A write on the event loop that takes this long, without its wait for a CPU, has waited for the disk. */
 const slowMs = 15
 /** The same in the thread pool, where a write also waits for a thread and for the event loop. */
 const slowPoolMs = 35
 /** How long all writes run in the thread pool after a slow one. */
 const backOffMs = 10_000
+/** The wait for a CPU is sampled this often, because that takes as long as a write. */
+const sampleMs = 20
 
 export class WriteOffload {
   readonly #options: WriteOffloadOptions
   #backOffEndMs = -Infinity
+  #sampledMs = -Infinity
+  #cpuWaitMs = 0
 
   constructor(options: WriteOffloadOptions) {
     this.#options = options
@@ -43,8 +44,19 @@ export class WriteOffload {
   /** @param startMs the monotonic time at which the write began */
   writeCompleted(startMs: number, inThreadPool: boolean): void {
     const nowMs = this.#options.clock.monotonic()
-    if (nowMs - startMs < (inThreadPool ? slowPoolMs : slowMs)) return
+    const excessMs = nowMs - startMs - (inThreadPool ? slowPoolMs : slowMs)
+    if (excessMs < 0 && nowMs - this.#sampledMs < sampleMs) return
+    // On busy cores the thread pool would only make matters worse.
+    if (excessMs < this.#newCpuWaitMs(nowMs)) return
     // A large write may be slow by itself, so in the pool a slow write only prolongs the time.
     if (!inThreadPool || nowMs < this.#backOffEndMs) this.#backOffEndMs = nowMs + backOffMs
+  }
+
+  /** The wait for a CPU since the last sample. */
+  #newCpuWaitMs(nowMs: number): number {
+    const before = this.#cpuWaitMs
+    this.#cpuWaitMs = this.#options.clock.cpuWaitMs?.() ?? 0
+    this.#sampledMs = nowMs
+    return this.#cpuWaitMs - before
   }
 }

@@ -1,7 +1,7 @@
 import t from 'tap'
 import { LoopDelay, type LoopWindow } from '../../src/io/loop-delay.ts'
 import { NodeClock } from '../../src/io/node-clock.ts'
-import { type CpuTime, cpuClock } from '../../src/io/node-cpu.ts'
+import { type CpuTime, cpuTime } from '../../src/io/node-cpu.ts'
 
 /** Time passes when the test says so, and timers may fire late. */
 class BusyClock {
@@ -114,7 +114,7 @@ t.test('work of a real event loop shows in its delays', async (t) => {
   const window = await new Promise<LoopWindow>((resolve) => {
     const loop = new LoopDelay({
       clock,
-      cpu: cpuClock(),
+      cpu: cpuTime,
       everyMs: 10,
       idleEveryMs: 10,
       windowMs: 300,
@@ -124,7 +124,7 @@ t.test('work of a real event loop shows in its delays', async (t) => {
       },
     })
     setTimeout(() => {
-      const cpu = cpuClock()
+      const cpu = cpuTime
       const { usedMs } = cpu()
       while (cpu().usedMs - usedMs < 80); // 80 ms of work, however long that takes here
     }, 50)

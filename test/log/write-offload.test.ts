@@ -4,12 +4,18 @@ import { WriteOffload } from '../../src/log/write-offload.ts'
 /** `write` returns where a write of this size ran, which took so many ms. */
 function create() {
   let nowMs = 0
+  let cpuWaitMs = 0
   const disk = { isBusy: false }
-  const offload = new WriteOffload({ clock: { monotonic: () => nowMs }, disk, bytesMin: 1000 })
-  const write = (bytes: number, ms: number): 'pool' | 'loop' => {
+  const offload = new WriteOffload({
+    clock: { monotonic: () => nowMs, cpuWaitMs: () => cpuWaitMs },
+    disk,
+    bytesMin: 1000,
+  })
+  const write = (bytes: number, ms: number, withoutCpuMs = 0): 'pool' | 'loop' => {
     const startMs = nowMs
     const inThreadPool = offload.appliesTo(bytes)
     nowMs += ms
+    cpuWaitMs += withoutCpuMs
     offload.writeCompleted(startMs, inThreadPool)
     return inThreadPool ? 'pool' : 'loop'
   }
@@ -41,4 +47,11 @@ t.test('after a slow write all run in the thread pool until none was slow for 10
   t.equal(write(1, 1), 'pool')
   wait(1)
   t.equal(write(1, 1), 'loop')
+})
+
+t.test('a write that has waited for a CPU is not slow', async (t) => {
+  const { write } = create()
+  write(1, 40, 30)
+  t.equal(write(1, 50, 30), 'loop')
+  t.equal(write(1, 1), 'pool')
 })
