@@ -87,7 +87,7 @@ export class WalFiles {
     if (isDue) this.#startCheckpoint()
     this.#freeUnheld()
     const spare = this.#spare
-    const hasRoom = (room?.spareBytes ?? Infinity) >= filesMax * fileBytes
+    const hasRoom = Math.min(room?.spareBytes ?? Infinity, disk.freeBytes(dataDir)) >= filesMax * fileBytes
     if (spare === null && (this.#inUse.length >= filesMax || !hasRoom)) return null
 
     const name = { generation: this.#nextGeneration++, id: random.bytes(fileIdBytes) }

@@ -26,6 +26,8 @@ t.test('the named brokers become controllers, and each of them may lose its disk
       await cluster.start(id)
       await cluster.untilControllers(1, 3, 4)
       await cluster.untilInSync()
+      // Until the change of voters is complete, it needs both of the other controllers.
+      await cluster.pass(500)
     }
     await cluster.stop()
     await cluster.start()

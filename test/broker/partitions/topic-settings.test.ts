@@ -63,7 +63,7 @@ t.test('flush.messages: acks=all waits for a sync, or only for the write', async
   const id = await node.createTopic('orders')
   let syncs = 0
   node.onDisk = ({ kind, path }) => {
-    if (kind === 'sync' && path.includes(id)) syncs++
+    if (kind === 'sync' && (path.includes(id) || path.endsWith('.wal'))) syncs++
     return undefined
   }
   const write = async () => {
@@ -281,5 +281,26 @@ t.test("a setting that tunes Kafka's threads is accepted at run time, described,
       node.events.findLast(({ event }) => event === 'config.ignored'),
       { names: [name] },
     )
+  }
+})
+
+t.test('the syncs for records to all partitions do not grow with the number of partitions', async (t) => {
+  for (const partitions of [1, 10, 100]) {
+    const node = await Node.start(t)
+    await node.createTopic('orders', partitions)
+    const clients = await Promise.all(Array.from({ length: partitions }, () => node.connect()))
+    const round = () =>
+      Promise.all(clients.map((client, partition) => client.produce('orders', ['x'], { partition })))
+    // The first rounds create the segments and the write-ahead log.
+    await round()
+    await round()
+    let syncs = 0
+    node.onDisk = ({ kind }) => {
+      if (kind.startsWith('sync')) syncs++
+      return undefined
+    }
+    t.strictSame(new Set(await round()), new Set([2]))
+    t.equal(syncs, 1, `${partitions} partitions`)
+    await node.stop()
   }
 })

@@ -37,7 +37,8 @@ t.test('a damaged partition is offline and reported once, and the others are ser
   node.kill()
   const file = `${node.folderOf(orders, 1)}/00000000000000000000.log`
   node.disk.damage(file, (bytes) => {
-    bytes[100] = (bytes[100] ?? 0) ^ 1
+    // In the first batch: the write-ahead log would restore the later ones.
+    bytes[65] = (bytes[65] ?? 0) ^ 1
     return bytes
   })
   await node.start()
@@ -89,7 +90,9 @@ t.test('a failed sync takes one partition offline at once, and no acknowledged r
   const parked = (await node.connect()).fetch('orders', { offset: 5, maxWaitMs: 60_000 })
   let isFailing = true
   node.onDisk = ({ kind, path }) =>
-    isFailing && kind === 'sync' && path.includes(`${orders}-0`) ? { code: 'EIO' } : undefined
+    isFailing && kind === 'sync' && (path.includes(`${orders}-0`) || path.endsWith('.wal'))
+      ? { code: 'EIO' }
+      : undefined
   t.equal(await node.produce('orders', ['lost?']), 'KAFKA_STORAGE_ERROR')
   isFailing = false
   t.equal(await parked, 'KAFKA_STORAGE_ERROR', 'the waiting fetch is answered')

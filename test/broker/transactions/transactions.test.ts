@@ -195,7 +195,7 @@ t.test('an operator learns of a transaction that cannot be completed', async (t)
   const { topics } = await node.metadata([topic])
   for (const partition of [0, 1]) t.equal(await producer.produce(topic, ['a'], { partition }), 'NONE')
   node.onDisk = ({ kind, path }) =>
-    kind === 'sync' && path.startsWith(node.folderOf(topics[0]?.topicId ?? '', 1))
+    kind === 'write' && path.startsWith(node.folderOf(topics[0]?.topicId ?? '', 1))
       ? { code: 'EIO' }
       : undefined
   t.equal(await producer.end(true), 'NONE')

@@ -53,6 +53,8 @@ async function followSession(context: Context, broker: WireClient, name: string)
     for (const [key, { highWatermark, logStartOffset }] of rowsOf(before)) {
       const row = known.get(key)
       if (row?.errorCode !== 0 || recorder.unsynced.has(key)) continue
+      // A follower that sends the consumer back to the leader reports no offsets.
+      if (row.preferredReadReplica >= 0 && row.highWatermark < 0) continue
       if (row.highWatermark >= highWatermark && row.logStartOffset >= logStartOffset) continue
       recorder.violate(
         `session-stale: ${key} is ${logStartOffset}-${highWatermark}, and a session says ${row.logStartOffset}-${row.highWatermark}`,
