@@ -6,7 +6,7 @@
  * - A file cannot be replaced while it is open. The broker closes its own first, but a virus scanner may have it open.
  * - A directory cannot be renamed while a file in it is open.
  *
- * @source fs__open, fs__unlink and fs__rename in src/win/fs.c of libuv
+ * @source fs__open, fs__unlink and fs__rename in fs.c for Windows of libuv
  */
 import { diskFault, Faulted } from '../base/errors.ts'
 import { ForwardingDisk } from './forwarding-disk.ts'

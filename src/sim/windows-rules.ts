@@ -1,7 +1,7 @@
 /**
  * A disk that refuses what Windows refuses under Node 20. Later versions free the name of a removed file at once,
  * on NTFS only.
- * @source src/win/fs.c of libuv; the documentation of MoveFileExW, DeleteFileW and FlushFileBuffers
+ * @source fs.c for Windows of libuv; the documentation of MoveFileExW, DeleteFileW and FlushFileBuffers
  */
 import { ForwardingDisk } from '../io/forwarding-disk.ts'
 import type { File } from '../io/world.ts'

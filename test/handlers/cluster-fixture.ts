@@ -8,6 +8,7 @@ import { Refused } from '../../src/base/errors.ts'
 import type { Broker } from '../../src/broker/broker.ts'
 import { Leaders } from '../../src/broker/cluster/leaders.ts'
 import type { ClusterQuorumDescription } from '../../src/broker/controller/cluster-quorum.ts'
+import { FetchSessions } from '../../src/broker/fetch/fetch-sessions.ts'
 import { Settings } from '../../src/config/settings.ts'
 import { apiHandlers } from '../../src/handlers/table.ts'
 import { cluster } from '../../src/machines/cluster/cluster.ts'
@@ -16,6 +17,7 @@ import { newestLevel } from '../../src/machines/cluster/features.ts'
 import { decodeResponseHeader } from '../../src/protocol/header.ts'
 import type { AnyApi, RequestInput, ResponseOf } from '../../src/protocol/notation.ts'
 import { Dispatch } from '../../src/server/dispatch.ts'
+import { SeededRandom } from '../../src/sim/seeded-random.ts'
 import { frameOf } from '../server/fixture.ts'
 import { ManualClock } from '../server/world.ts'
 
@@ -75,6 +77,7 @@ export function startCluster(placements: Readonly<Record<string, string>>) {
     dataDir: '/data',
     world: { clock },
     settings: new Settings(),
+    fetchSessions: new FetchSessions({ clock, random: new SeededRandom(1) }, new Settings()),
     image,
     leaders,
     controllerId: 2,

@@ -1,6 +1,9 @@
 /** The access that the APIs for backups require: ClusterAction, with which Kafka's brokers copy each other's state. */
 import { onCluster } from '../../base/acl.ts'
-import { DescribeLogs, ExportCluster, ExportGroups, HoldCommits } from '../../protocol/apis/backup.ts'
+import { DescribeLogs } from '../../protocol/apis/describe-logs.ts'
+import { ExportCluster } from '../../protocol/apis/export-cluster.ts'
+import { ExportGroups } from '../../protocol/apis/export-groups.ts'
+import { HoldCommits } from '../../protocol/apis/hold-commits.ts'
 import { accessTo } from '../access.ts'
 import type { ErrorFields } from '../request-parts.ts'
 

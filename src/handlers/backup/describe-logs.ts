@@ -1,6 +1,6 @@
 import { Faulted, Refused } from '../../base/errors.ts'
 import type { Broker } from '../../broker/broker.ts'
-import { DescribeLogs } from '../../protocol/apis/backup.ts'
+import { DescribeLogs } from '../../protocol/apis/describe-logs.ts'
 import type { RequestOf } from '../../protocol/notation.ts'
 import { handler } from '../handler.ts'
 import { untilCommitted } from '../records/until-committed.ts'

@@ -1,7 +1,7 @@
 import { Refused } from '../../base/errors.ts'
 import { clusterImage } from '../../machines/cluster/image.ts'
 import { allScramCredentials, emptyScramState } from '../../machines/security/scram-credentials.ts'
-import { ExportCluster } from '../../protocol/apis/backup.ts'
+import { ExportCluster } from '../../protocol/apis/export-cluster.ts'
 import { handler } from '../handler.ts'
 import { catchRefused, noError } from '../request-parts.ts'
 import { exportClusterAccess, withoutCluster } from './access.ts'

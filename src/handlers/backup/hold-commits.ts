@@ -1,7 +1,7 @@
 import { Refused } from '../../base/errors.ts'
 import type { Broker } from '../../broker/broker.ts'
 import { transactionsTopicName } from '../../broker/partitions/internal-topics.ts'
-import { HoldCommits } from '../../protocol/apis/backup.ts'
+import { HoldCommits } from '../../protocol/apis/hold-commits.ts'
 import type { RequestOf } from '../../protocol/notation.ts'
 import { handler } from '../handler.ts'
 import { catchRefused, noError } from '../request-parts.ts'
