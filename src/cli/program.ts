@@ -46,7 +46,7 @@ async function runCommand(words: readonly string[]): Promise<number> {
       return error.exitCode
     }
     if (error instanceof Faulted) {
-      printMessage(`lograft: ${error.message}`)
+      printMessage(`lograft: ${error.description}`)
       return exitCodes.failed
     }
     printMessage(

@@ -19,7 +19,8 @@ export async function withStoppedBrokers(
     for (const folder of folders) brokers.push(await StoppedBroker.open(world, folder))
     await work(brokers)
   } catch (error) {
-    if (error instanceof DataFolderRefused || error instanceof Faulted) throw new CommandError(error.message)
+    if (error instanceof DataFolderRefused) throw new CommandError(error.message)
+    if (error instanceof Faulted) throw new CommandError(error.description)
     throw error
   } finally {
     clearInterval(keepAlive)

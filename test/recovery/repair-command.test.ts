@@ -1,7 +1,8 @@
 // @integration runs a broker and commands in processes
 /** `lograft log repair`, as docs/recovery.md describes it. */
-import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import t from 'tap'
+import { FrameBuilder, fileIdBytes } from '../../src/log/wal/frames.ts'
 import { jsonLines, lograft } from '../cli/executable.ts'
 import { filled, Processes } from './processes.ts'
 
@@ -46,4 +47,21 @@ t.test('the damaged range is listed and given up, and everything else is kept', 
   t.strictSame([await cluster.produce('fourth', 'corrupt'), await cluster.produce('b', 'missing')], [3, 50])
   t.strictSame(await cluster.consume('corrupt'), ['first', 'third', 'fourth'])
   t.strictSame(await cluster.contents(), filled)
+})
+
+t.test('start and repair name a corrupt write-ahead log in plain words', async (t) => {
+  const cluster = await Processes.start(t, 1)
+  const { dataDir } = cluster.node(1)
+  await cluster.node(1).stop()
+  const id = Buffer.alloc(fileIdBytes, 1)
+  const frame = new FrameBuilder()
+  frame.add(Buffer.from('t-0'), { position: 0, previousCrc: 0, appendedMs: 0, batches: [] })
+  // An intact frame follows a page that was lost.
+  const content = Buffer.concat([Buffer.alloc(4096), frame.finish(id)])
+  mkdirSync(`${dataDir}/wal`, { recursive: true })
+  writeFileSync(`${dataDir}/wal/${'0'.repeat(20)}-${id.toString('hex')}.wal`, content)
+
+  const refusal = { code: 1, stderr: /^lograft: the write-ahead log \S+ is corrupt at byte 0/m }
+  t.match(await lograft(['start', '--data-dir', dataDir, '--port', '0', '--no-http']), refusal, 'start')
+  t.match(await lograft(['log', 'repair', dataDir, '--dry-run']), refusal, 'repair')
 })

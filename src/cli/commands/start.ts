@@ -1,6 +1,6 @@
 /** `lograft start`: runs a broker in this process until it receives a signal. */
 import { existsSync, lstatSync, readlinkSync } from 'node:fs'
-import { messageOf } from '../../base/errors.ts'
+import { Faulted, messageOf } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'
 import { openPortEvent } from '../../config/exposure.ts'
 import { primaryOf } from '../../config/listeners.ts'
@@ -127,6 +127,7 @@ function describeStartError(error: unknown, options: BrokerOptions): string {
     case 'EEXIST':
       return `--data-dir ${dataDir} is not a directory: ${messageOf(error)}`
     default:
+      if (error instanceof Faulted) return error.description
       return isBug(error) ? `internal error: ${(error as Error).stack ?? messageOf(error)}` : messageOf(error)
   }
 }
