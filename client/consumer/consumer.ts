@@ -206,8 +206,8 @@ export class Consumer implements AsyncIterable<ConsumerRecord> {
 
   /** @internal Whether the loop is processing this batch, and its partition is not about to be revoked. */
   isProcessing({ topic, partition }: ConsumerBatch): boolean {
-    const { current } = this.#delivery
-    return current?.topic === topic && current.partition === partition && !current.isRevoked
+    const { current, isClosing } = this.#delivery
+    return !isClosing && current?.topic === topic && current.partition === partition && !current.isRevoked
   }
 
   /**

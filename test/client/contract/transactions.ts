@@ -255,6 +255,20 @@ export async function transactions(
     t.strictSame(await read(target), ['0/0', '0/1', '0/2'])
   })
 
+  await t.test('transform ends when its consumer is closed in the middle of a batch', async (t) => {
+    const [source, target] = [await newTopic(), await newTopic()]
+    await fill(source, 3)
+    const groupId = `contract-${randomUUID()}`
+    const consumer = client.consumer({ topics: [source], groupId, from: 'beginning', autoCommit: false })
+    let calls = 0
+    await newProducer(t).transform(consumer, async (_, transaction) => {
+      if (++calls > 1) throw new Error('the batch is processed again')
+      await transaction.send({ topic: target, value: 'aborted' })
+      await consumer.close({ timeoutMs: 100 })
+    })
+    t.strictSame(await read(target), [])
+  })
+
   await t.test('a producer that takes over continues with the batch of the fenced one', async (t) => {
     const [source, target] = [await newTopic(), await newTopic()]
     await fill(source, 3)
