@@ -1,6 +1,6 @@
 /**
- * Checks logs offline, for `lograft log verify`. It reads every segment, the journal and the barrier, changes
- * nothing, and reports with each finding how a broker would treat it at its next start.
+ * Checks logs offline, for `lograft log verify`. It reads every segment, the journal, the barrier and the
+ * write-ahead log, changes nothing, and reports with each finding how a broker would treat it at its next start.
  */
 import { Faulted, Refused } from '../../base/errors.ts'
 import { groupBy } from '../../base/group-by.ts'
@@ -13,13 +13,14 @@ import * as names from '../files/names.ts'
 import { Barrier, type DurableEnd } from '../state/barrier.ts'
 import { Journal } from '../state/journal.ts'
 import type { Marks } from '../state/marks.ts'
+import { WalFiles } from '../wal/wal-files.ts'
 import { type BatchSummary, batchesOf, type SegmentFile, segmentFiles } from './dump.ts'
 
 export interface Finding {
   /**
    * - `damage`: durable bytes have changed. A broker does not open this log.
-   * - `torn`: the bytes lie above the barrier. A broker truncates them at its next start, and no acknowledged
-   *   record is lost.
+   * - `torn`: the bytes lie above the barrier. A broker truncates them at its next start, and restores what
+   *   was acknowledged from the write-ahead log.
    * - `unreadable`: the batch is as the producer sent it, but its records do not parse. Consumers fail at it.
    */
   readonly kind: 'damage' | 'torn' | 'unreadable'
@@ -60,7 +61,24 @@ export async function verify(options: VerifyOptions): Promise<VerifyReport> {
     const context = isOneFile ? nothingKnown : contextOf(disk, folder, state.findings)
     await new FolderCheck(options, context, state).run(segments, () => onProgress?.(state.bytes, total))
   }
+  if (!isOneFile) state.findings.push(...(await walFindings(disk, path)))
   return state
+}
+
+/** None unless `dataDir` is a data folder. */
+async function walFindings(disk: Disk, dataDir: string): Promise<Finding[]> {
+  try {
+    const walFiles = await WalFiles.open({
+      disk,
+      files: new FilePool({ disk, openMax: filesOpenMax }),
+      dataDir,
+    })
+    walFiles.closeFiles()
+    return []
+  } catch (error) {
+    if (!(error instanceof Faulted)) throw error
+    return [{ kind: 'damage', path: `${dataDir}/wal`, position: null, detail: error.description }]
+  }
 }
 
 /** What the journal and the barrier say about the segments; null if they are missing or damaged. */
@@ -179,7 +197,7 @@ class FolderCheck {
     }
   }
 
-  /** Whether `offset` lies above the barrier, where nothing was acknowledged as durable. */
+  /** Whether `offset` lies above the barrier, where only the write-ahead log can have made it durable. */
   #isAboveBarrier(offset: number): boolean {
     const { durable } = this.#context
     return durable !== null && offset >= durable.offset

@@ -1,3 +1,4 @@
+// @integration some thousand crashes
 /** A power loss, a failed sync or a full disk at every disk operation loses nothing that was durable. */
 import t from 'tap'
 import type { DiskFault, DiskOperation } from '../../../src/sim/sim-disk.ts'

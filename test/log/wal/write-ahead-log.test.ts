@@ -1,4 +1,5 @@
 import t from 'tap'
+import { verify } from '../../../src/log/recovery/verify.ts'
 import { compactionOptions } from '../compaction/keyed-log.ts'
 import { LogModel } from '../model.ts'
 import { Store, type StoreOptions } from './fixture.ts'
@@ -168,6 +169,8 @@ t.test('a corrupt frame before an intact one is refused; a torn last frame is no
       store.bench.disk.damage(path, (bytes) => bytes.fill(~(bytes[at] ?? 0), at, at + 1))
     }
     flip(4096 + 100)
+    const { findings } = await verify({ disk: store.bench.mount, path: '/data', expandedBytesMax: 1 << 20 })
+    t.match(findings, [{ kind: 'damage', path: '/data/wal' }], 'log verify reports it')
     await t.rejects(store.start(), {
       door: 'bytes',
       message: /\.wal is corrupt at byte 4096.*docs\/recovery\.md/,
