@@ -136,7 +136,8 @@ export class QueueWorkload implements Workload {
     const context = this.#context
     const random = context.random.fork('jobs')
     const client = clientOf(context, 'producer of jobs')
-    const producer = client.producer({ deliveryTimeoutMs: 8000 })
+    // After a deletion it would create the topic with one partition.
+    const producer = client.producer({ deliveryTimeoutMs: 8000, createTopics: false })
     while (!context.isStopping) {
       for (let left = 1 + random.below(5); left > 0; left--)
         void producer.send(this.#nextJob(random).record).catch(() => {})

@@ -17,7 +17,12 @@ export async function writeTransactions(
   const random = context.random.fork(`${transactionalId} decisions`)
   for (let start = 1; !context.isStopping; start++) {
     const client = clientOf(context, `${transactionalId}.${start}`)
-    const producer = client.producer({ transactionalId, transactionTimeoutMs: 3000, lingerMs: 0 })
+    const producer = client.producer({
+      transactionalId,
+      transactionTimeoutMs: 3000,
+      lingerMs: 0,
+      createTopics: false,
+    })
     try {
       await producer.initTransactions()
       for (let isAlive = true; isAlive && !context.isStopping; ) {
