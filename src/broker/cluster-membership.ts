@@ -211,6 +211,10 @@ export class ClusterMembership implements PartitionListener {
     return this.#repairs.repair(topic, index, fault)
   }
 
+  partitionOffline(topic: Topic, index: number): void {
+    this.#broadcast.partitionOffline(topic.id, index)
+  }
+
   /** @throws Refused NOT_CONTROLLER while the cluster has no leader */
   async describeQuorum(): Promise<ClusterQuorumDescription> {
     if (this.#options.clusterLog.replica.isReady) return this.#quorum.describe()

@@ -34,6 +34,12 @@ interface Entry {
   readonly isr: readonly number[]
 }
 
+/**
+ * In the entry of an offline replica, which may not know the epoch that it led in before its restart. Earlier releases
+ * ignore the entry as outdated.
+ */
+const anyEpoch = -1
+
 /** How often the in-sync replicas are compared with what was published. */
 export const sweepMs = 1000
 /**
@@ -63,8 +69,7 @@ export class LeadershipBroadcast {
   constructor(options: LeadershipBroadcastOptions) {
     this.#options = options
     options.calls.serve(peerCalls.leaders, ({ partitions }, from) => {
-      for (const entry of partitions)
-        options.leaders.update(entry.topicId, entry.index, leaderIn(from, entry))
+      for (const entry of partitions) this.#receive(entry, from)
     })
   }
 
@@ -105,6 +110,13 @@ export class LeadershipBroadcast {
     }
   }
 
+  /** An only replica has no successor, so other brokers would go on naming this one as the leader. */
+  partitionOffline(topicId: string, index: number): void {
+    const entry = { topicId, index, epoch: anyEpoch, isr: [] }
+    this.#enqueue(entry)
+    this.#receive(entry, this.#options.nodeId)
+  }
+
   /** The partition has no replica here any more. */
   forget(topicId: string, index: number): void {
     this.#published.delete(keyOf(topicId, index))
@@ -116,11 +128,19 @@ export class LeadershipBroadcast {
     this.#newLeadersTimer?.cancel()
   }
 
+  #receive(entry: Entry, from: number): void {
+    const { leaders } = this.#options
+    const { topicId, index } = entry
+    const known = leaders.of(topicId, index)
+    if (entry.epoch !== anyEpoch) leaders.update(topicId, index, leaderIn(from, entry))
+    else if (known?.leaderId === from) leaders.update(topicId, index, { ...known, leaderId: -1, isr: [] })
+  }
+
   /** The published entries that still hold: another broker may lead by now what this one led. */
   #led(): [string, Entry][] {
     const { leaders, nodeId } = this.#options
     return [...this.#published].filter(
-      ([, { topicId, index }]) => leaders.leaderOf(topicId, index) === nodeId,
+      ([, { topicId, index, epoch }]) => epoch === anyEpoch || leaders.leaderOf(topicId, index) === nodeId,
     )
   }
 
@@ -129,9 +149,13 @@ export class LeadershipBroadcast {
     const { topic, index, replica } = partition
     partition.publishedEpoch = epoch
     const entry = { topicId: topic.id, index, epoch, isr: [...replica.inSync] }
-    const key = keyOf(topic.id, index)
-    this.#published.set(key, entry)
+    this.#enqueue(entry)
     leaders.update(topic.id, index, leaderIn(nodeId, entry))
+  }
+
+  #enqueue(entry: Entry): void {
+    const key = keyOf(entry.topicId, entry.index)
+    this.#published.set(key, entry)
     for (const pending of this.#pending.values()) pending.set(key, entry)
     this.#scheduleSend()
   }

@@ -43,6 +43,8 @@ export interface PartitionListener {
   partitionChanged(partition: Partition): void
   /** The log of a partition is damaged. Returns whether the replica is being repaired. */
   partitionDamaged(topic: Topic, index: number, fault: Faulted): boolean
+  /** The replica could not be opened or has failed, and is not being repaired. */
+  partitionOffline(topic: Topic, index: number): void
 }
 
 interface Hosted {
@@ -218,6 +220,7 @@ export class HostedPartitions {
     const { topic, index } = hosted
     const isDamaged = error.door === 'bytes'
     if (isDamaged && this.#listener?.partitionDamaged(topic, index, error) === true) return
+    this.#listener?.partitionOffline(topic, index)
     const partition = `${topic.name}-${index}`
     const name = keyOf(topic.id, index)
     const folder = this.#options.folder.partitionFolder(name)

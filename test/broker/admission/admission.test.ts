@@ -154,6 +154,27 @@ t.test('the only replica of a partition stays offline until an operator accepts 
   }),
 )
 
+t.test('no broker names a leader for a partition whose only replica is offline', (t) =>
+  run(3, async (cluster) => {
+    await cluster.start()
+    const folder = await cluster.createTopic('single', 1)
+    await cluster.reassign('single', [3])
+    await cluster.produce('single', ['a'])
+    const leaders = async () => {
+      const found = []
+      for (const id of [1, 2, 3]) found.push(await cluster.leaderNamedBy(id, 'single'))
+      return found
+    }
+    await replaceDisk(cluster, 3)
+    t.strictSame(await leaders(), [-1, -1, -1])
+    await cluster.stop(3)
+    cluster.acceptLoss(3, folder)
+    await cluster.start(3)
+    await cluster.pass(1500)
+    t.strictSame(await leaders(), [3, 3, 3])
+  }),
+)
+
 t.test('an empty broker does not take over the id of one that is running', (t) =>
   run(3, async (cluster) => {
     await startWithOrders(cluster)

@@ -109,10 +109,10 @@ export class SimulatedCluster {
     await Promise.all((ids.length > 0 ? ids : this.ids).map((id) => this.machine(id).stop()))
   }
 
-  /** Runs `work` with a client of the brokers that serve now. */
-  async withClient<T>(work: (client: Client) => Promise<T>): Promise<T> {
+  /** Runs `work` with a client that bootstraps from those of `ids` that serve now. */
+  async withClient<T>(work: (client: Client) => Promise<T>, ids = this.ids): Promise<T> {
     const client = new Client({
-      bootstrap: this.ids.filter((id) => this.machine(id).isUp).map((id) => `${hostOf(id)}:${port}`),
+      bootstrap: ids.filter((id) => this.machine(id).isUp).map((id) => `${hostOf(id)}:${port}`),
       transport: simulatedTransport(
         this.net.at('client'),
         new ProcessClock(this.clock),
@@ -125,6 +125,12 @@ export class SimulatedCluster {
     } finally {
       await client.close({ timeoutMs: 0 })
     }
+  }
+
+  /** The leader of the topic's first partition in the metadata of broker `id`; -1 for none. */
+  async leaderNamedBy(id: number, topic: string): Promise<number | undefined> {
+    const topics = await this.withClient((client) => client.admin().listTopics(), [id])
+    return topics.find(({ name }) => name === topic)?.partitions[0]?.leader
   }
 
   /** Creates a topic of one partition. Resolves with the relative path of its folder. */
