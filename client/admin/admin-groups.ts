@@ -47,15 +47,20 @@ function offsetsOf(
   cluster: Cluster,
   groupId: string,
   type: GroupType | undefined,
+  requireStable = true,
 ): Promise<(TopicPartition & { readonly offset: number; readonly lag?: number })[]> {
-  return type === 'share' ? startOffsets(cluster, groupId) : committedOffsets(cluster, groupId, null)
+  return type === 'share'
+    ? startOffsets(cluster, groupId)
+    : committedOffsets(cluster, groupId, null, requireStable)
 }
 
 /** Returns the lag of every partition that has an offset or an owner. */
 export async function groupOffsets(cluster: Cluster, group: DescribedGroup): Promise<GroupOffset[]> {
   const rows = new Map<string, Pick<GroupOffset, 'topic' | 'partition' | 'committed' | 'member'>>()
   const lags = new Map<string, number | undefined>()
-  for (const { topic, partition, offset, lag } of await offsetsOf(cluster, group.groupId, group.type)) {
+  // A busy exactly-once application nearly always has offsets pending, and a stuck one for minutes.
+  const offsets = await offsetsOf(cluster, group.groupId, group.type, false)
+  for (const { topic, partition, offset, lag } of offsets) {
     rows.set(partitionName({ topic, partition }), { topic, partition, committed: offset, member: null })
     lags.set(partitionName({ topic, partition }), lag)
   }

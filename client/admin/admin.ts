@@ -214,8 +214,15 @@ export class Admin {
     return this.#run('groupOffsets', (cluster) => groups.groupOffsets(cluster, group))
   }
 
-  committedOffsets(groupId: string): Promise<CommittedOffset[]> {
-    return this.#run('committedOffsets', (cluster) => committedOffsets(cluster, groupId, null))
+  /** Waits for open transactions that commit offsets of the group, unless `requireStable` is false. */
+  committedOffsets(
+    groupId: string,
+    options: { readonly requireStable?: boolean } = {},
+  ): Promise<CommittedOffset[]> {
+    return this.#run('committedOffsets', (cluster) => {
+      checkOptions('committedOffsets', options, ['requireStable'])
+      return committedOffsets(cluster, groupId, null, options.requireStable)
+    })
   }
 
   resetOffsets(groupId: string, options: groups.ResetOptions): Promise<groups.OffsetReset[]> {

@@ -58,12 +58,14 @@ export function outsideGroup(groupId: string): GroupMembership {
 /**
  * Leaves out partitions without a committed offset.
  * @param partitions null for all partitions
+ * @param requireStable waits while a transaction that commits offsets is open (KIP-447)
  * @throws KafkaError
  */
 export function committedOffsets(
   cluster: Cluster,
   groupId: string,
   partitions: readonly TopicPartition[] | null,
+  requireStable = true,
 ): Promise<CommittedOffset[]> {
   return cluster.retry(`offsets of group ${groupId}`, async () => {
     const topics =
@@ -75,8 +77,7 @@ export function committedOffsets(
           }))
     const response = await cluster.requestCoordinator(groupId, OffsetFetch, (version) => ({
       ...(version >= 8 ? { groups: [{ groupId, topics }] } : { groupId, topics }),
-      // Makes the broker answer with an error while a transaction that commits offsets is open (KIP-447).
-      ...(version >= 7 && { requireStable: true }),
+      ...(version >= 7 && { requireStable }),
     }))
     const group = response.groups[0] ?? response
     expectNoError(group.errorCode, `group ${groupId}`)

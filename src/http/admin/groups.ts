@@ -136,7 +136,7 @@ async function positionsOf(
 ): Promise<{ topic: string; position: GroupPosition }[]> {
   const admin = readerOf(request)
   if (type !== 'share') {
-    const offsets = await admin.committedOffsets(groupId)
+    const offsets = await admin.committedOffsets(groupId, { requireStable: false })
     return offsets.map(({ topic, partition, offset }) => ({
       topic,
       position: committedAt(partition, offset),

@@ -35,6 +35,21 @@ t.test('the last record moves the position past the markers and aborted records 
   t.match(await admin.groupOffsets({ groupId: 'g', members: [] }), [{ committed: 4, lag: 0 }])
 })
 
+t.test('the lag of a group is reported while a transaction has pending offsets', async (t) => {
+  const cluster = await clusterFor(t, { topics: [{ name: 'orders', partitions: 1 }] })
+  const client = clientFor(t, cluster)
+  const producer = client.producer({ transactionalId: 'p' })
+  const at = (offset: number) => ({ groupId: 'g', offsets: [{ topic: 'orders', partition: 0, offset }] })
+  await producer.transaction((transaction) => transaction.commitOffsets(at(1)))
+  const admin = client.admin({ timeoutMs: 5000 })
+  await admin.committedOffsets('g')
+  const open = producer.transaction()
+  await open.commitOffsets(at(2))
+  t.match(await admin.groupOffsets({ groupId: 'g', members: [] }), [{ committed: 1 }])
+  t.match(await admin.committedOffsets('g', { requireStable: false }), [{ offset: 1 }])
+  await open.abort()
+})
+
 t.test('the position passes an aborted transaction that arrives while the loop is busy', async (t) => {
   const { write, consumer } = await transactions(t)
   await write('commit')
