@@ -52,15 +52,18 @@ export class LogRepair {
     return this.topic.placements[this.index]?.length ?? 0
   }
 
-  /** Reads the whole log. @throws Faulted */
+  /** Reads the whole log. An only replica that ends below `endOffsetMin` has lost its tail. @throws Faulted */
   async isDamaged(): Promise<boolean> {
     const { folder } = this.#broker
     if (!folder.hasPartition(this.#name) && !folder.inventory.lists(this.#name)) return false
     if ((await unlessDamaged(hasHiddenDamage(this.#options))) !== false) return true
     const opened = this.#broker.withLog(this.#name, (log) => {
       if (this.#options.hasMachine) requireImage(this.#options, log.start)
+      return log.end
     })
-    return (await unlessDamaged(opened)) === null
+    const end = await unlessDamaged(opened)
+    const { hasMachine, endOffsetMin } = this.#options
+    return end === null || (this.replicas === 1 && !hasMachine && end < endOffsetMin)
   }
 
   /** What `apply` would give up. @throws Faulted 'bytes' when the log cannot be repaired */

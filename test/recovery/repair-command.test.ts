@@ -35,7 +35,10 @@ t.test('the damaged range is listed and given up, and everything else is kept', 
   t.match(await repair(), { code: 2, stderr: /nothing was changed/ })
   t.strictSame(readFileSync(segment), damaged)
 
-  t.match(await repair('--topic', 'missing', '--partition', '0', '--next-offset', '50', '--yes'), { code: 0 })
+  const continueAt = (offset: string) =>
+    repair('--topic', 'missing', '--partition', '0', '--next-offset', offset, '--yes')
+  t.match(await continueAt('20'), { code: 0 })
+  t.match(await continueAt('50'), { code: 0, stdout: /the next offset is 50/ }, 'also for an intact log')
   t.match(await repair('--yes'), { code: 0, stdout: /^corrupt-0: .*offsets 1 to 1 are lost\n$/ })
   const kept = readdirSync(corrupt).filter((name) => name.endsWith('.cut'))
   t.match(

@@ -32,7 +32,10 @@ async function repair(broker: StoppedBroker, flags: LogRepairFlags): Promise<voi
   broker.checkStartable()
   const logs = await selectLogs(broker, flags)
   const damaged = await findDamaged(logs)
-  if (damaged.length === 0) return printMessage(`Checked ${count(logs.length, 'log')}: none is damaged.`)
+  if (damaged.length === 0) {
+    const unused = flags.nextOffset === undefined ? '' : ' Nothing was changed for --next-offset.'
+    return printMessage(`Checked ${count(logs.length, 'log')}: none is damaged.${unused}`)
+  }
   const repairable: LogRepair[] = []
   for (const log of damaged) {
     const outcome = await planOf(log)
