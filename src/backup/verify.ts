@@ -22,9 +22,20 @@ export interface Verification {
  */
 export function chooseBackup(folder: BackupFolder, number: number | undefined): number {
   if (number !== undefined && folder.hasManifest(number)) return number
-  const backups = folder.completeBackups()
+  const backups = listBackups(folder)
   if (number === undefined || backups.includes(number)) return number ?? Math.max(...backups)
   throw new BackupFailed(`${folder.path} has no backup ${number}, only ${backups.join(', ')}`)
+}
+
+function listBackups(folder: BackupFolder): number[] {
+  try {
+    return folder.completeBackups()
+  } catch (error) {
+    if (!(error instanceof BackupDamaged)) throw error
+    throw new BackupDamaged(
+      `${error.message}. Choose a backup with --backup N, where manifests/N.json exists`,
+    )
+  }
 }
 
 /** Reads an object once, however many backups share it. @throws BackupFailed or Faulted for a newer format */

@@ -78,6 +78,7 @@ t.test(
     await site.backup()
     site.disk.damage(`${backupPath}/catalog.json`, flipped)
     await t.rejects(site.backup(), BackupDamaged)
+    await t.rejects(site.restoreInto('/one'), /catalog.json is damaged.*--backup N/)
     t.match(await site.restoreInto('/one', { backup: 1 }), { backup: 1 })
     site.disk.damage(`${backupPath}/manifests/1.json`, () => Buffer.from('{"version":2}'))
     await t.rejects(site.restoreInto('/two', { backup: 1 }), /format version 2.*upgrade lograft/)
