@@ -48,8 +48,12 @@ rebalance that was killed.`,
     .action(async (options) => (await import('./commands/cluster-rebalance.ts')).runClusterRebalance(options))
   addClientFlags(cluster.command('add-controllers'))
     .description('Make running brokers controllers too, such as two more for a single broker.')
-    .argument('<ID,...>', '', values.parseBrokerIds)
-    .addHelpText('after', '\nThe number of controllers must be odd afterwards. No broker needs a restart.')
+    // commander takes a name that ends in '...' for a variadic argument.
+    .argument('<IDS>', '', values.parseBrokerIds)
+    .addHelpText(
+      'after',
+      '\nIDS is a list such as 2,3. The number of controllers must be odd afterwards. No broker needs a\nrestart.',
+    )
     .action(async (ids, options) =>
       (await import('./commands/cluster-add-controllers.ts')).runClusterAddControllers(ids, options),
     )

@@ -123,6 +123,8 @@ t.test('invalid command lines', async (t) => {
     [['cluster', 'reassign', '--topic', 't'], /needs --topic and --replicas/],
     [['cluster', 'reassign', '--topic', 't', '--replicas', '1,1'], /'--replicas <ID,...>'.*twice/],
     [['cluster', 'reassign', '--topic', 't', '--replicas', 'a'], /'--replicas <ID,...>'.*broker ids/],
+    [['cluster', 'add-controllers', '2', 'x'], /too many arguments/],
+    [['cluster', 'add-controllers'], /missing required argument 'IDS'/],
     [['cluster', 'reassign', '--partition', '1', '--replicas', '1'], /--partition needs --topic/],
     [['cluster', 'reassign', '--file', 'p', '--topic', 't'], /--file cannot be used with --topic/],
     [['cluster', 'reassign', '--file', 'p', '--replicas', '1'], /--replicas cannot be used with --file/],
