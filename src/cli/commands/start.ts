@@ -114,7 +114,7 @@ function describeStartError(error: unknown, options: BrokerOptions): string {
   const { host } = other ?? options
   switch (cause?.code) {
     case 'EADDRINUSE':
-      return `port ${port} of ${host} is in use by another program: choose another with ${other === undefined ? flagOfPort(port, options) : `the setting 'listeners', for ${other.name}`}`
+      return `port ${port}${host === '' ? '' : ` of ${host}`} is in use by another program: choose another with ${other === undefined ? flagOfPort(port, options) : `the setting 'listeners', for ${other.name}`}`
     case 'EADDRNOTAVAIL':
     case 'ENOTFOUND':
       return `${originOfHost(cause, options)} is not an address of this machine`

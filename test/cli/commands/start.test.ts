@@ -258,6 +258,10 @@ t.test('a broker that cannot start exits with 1 and names the reason', async (t)
     await sentence('--port', port, '--data-dir', join(folder, 'a')),
     `lograft: port ${port} of 127.0.0.1 is in use by another program: choose another with --port`,
   )
+  t.match(
+    await sentence('--set', `listeners=PLAINTEXT://:${port}`, '--data-dir', join(folder, 'all')),
+    `lograft: port ${port} is in use by another program`,
+  )
   for (const [words, flag] of [
     [['--http-port', port], '--http-port'],
     [['--peer-port', port], '--peer-port'],
