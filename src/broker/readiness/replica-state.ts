@@ -34,7 +34,8 @@ export function replicaState(facts: ReplicaFacts, topic: Topic, index: number): 
   const { nodeId, partitions, leaders, peers, repairs } = facts
   const placement = topic.placements[index] ?? []
   if (!placement.includes(nodeId)) return null
-  const replicas = topic.reassignments.get(index)?.from ?? placement
+  const reassignment = topic.reassignments.get(index)
+  const replicas = reassignment?.from ?? placement
   if (!replicas.includes(nodeId)) return null
   const fault = partitions.fault(topic.id, index)
   // A replica that lacks disk space or a descriptor is opened again by itself, so it is only behind.
@@ -50,6 +51,8 @@ export function replicaState(facts: ReplicaFacts, topic: Topic, index: number): 
     if (isLost) return 'lost'
     return connected > replicas.length / 2 ? 'leaderUnknown' : 'leaderless'
   }
+  // The leader stops sending to a replica that moves away before the controller has recorded the move.
+  if (reassignment?.to.every((id) => id !== nodeId && leader.isr.includes(id)) === true) return null
   if (hasFault) return 'lost'
   const isInSync =
     !isLost &&

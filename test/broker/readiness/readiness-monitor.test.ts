@@ -117,6 +117,18 @@ t.test('a replica that falls behind makes its broker unready, and the event name
   }),
 )
 
+t.test('a broker whose replica has moved away stays ready until the controller has recorded that', (t) =>
+  run(5, async (cluster) => {
+    const resume = stallPartition(cluster, 1, await startWithOrders(cluster, [4, 5]))
+    await cluster.startReassignment('orders', [4, 1])
+    await cluster.pass(500)
+    await cluster.stop(2)
+    await cluster.stop(3)
+    resume()
+    t.strictSame(await seenWithin(cluster, 8000, 5), [true])
+  }),
+)
+
 t.test('the target of a reassignment stays ready while it copies', (t) =>
   run(3, async (cluster) => {
     stallPartition(cluster, 3, await startWithOrders(cluster, [1, 2]))
