@@ -3,10 +3,12 @@ import type { Plan } from '../plan.ts'
 import { type Bug, edit } from './bug.ts'
 import {
   attackLeaders,
-  attackNewLeaders,
+  clusterWith,
   every,
   onePartition,
+  powerFailures,
   threeBrokers,
+  withoutWal,
   withSettings,
 } from './scenarios.ts'
 import * as violations from './violations.ts'
@@ -33,8 +35,8 @@ export const asyncWriteBugs: readonly Bug[] = [
   {
     name: 'a write in progress counts as written',
     caughtBy: violations.lostAtRestart,
-    seed: 1,
-    scenario: (plan) => asyncWrites(threeBrokers(...attackNewLeaders('losePower'))(plan)),
+    seed: 0,
+    scenario: (plan) => withoutWal(asyncWrites(clusterWith(1, powerFailures)(plan))),
     edits: [
       edit(
         'log/log-writer',
@@ -61,7 +63,7 @@ export const asyncWriteBugs: readonly Bug[] = [
   {
     name: 'a buffer is reused while the log is writing it',
     caughtBy: violations.releasedBuffer,
-    seed: 0,
+    seed: 1,
     scenario: asyncWrites,
     edits: [
       edit('log/append-queue', 'this.#inFlight = { write,', 'releaseAll(batches); this.#inFlight = { write,'),

@@ -37,7 +37,7 @@ export const clusterBugs: readonly Bug[] = [
   {
     name: 'a vote is sent before it is durable',
     caughtBy: violations.twoLeaders,
-    seed: 3,
+    seed: 6,
     scenario: (plan) => ({
       ...threeBrokers(...attackNewLeaders('isolateAndCrashVoters'))(plan),
       syncMaxMs: 60,
@@ -139,7 +139,7 @@ export const clusterBugs: readonly Bug[] = [
   {
     name: 'a follower acknowledges entries that its leader does not have',
     caughtBy: violations.overestimatedVoter,
-    seed: 2,
+    seed: 4,
     scenario: threeBrokers(...attackNewLeaders('isolate', 500, 60)),
     edits: [
       edit(
@@ -152,7 +152,7 @@ export const clusterBugs: readonly Bug[] = [
   {
     name: 'a follower commits entries that its leader does not have',
     caughtBy: violations.committedTwice,
-    seed: 2,
+    seed: 4,
     scenario: threeBrokers(...attackNewLeaders('isolate', 500, 60)),
     edits: [
       edit(

@@ -81,7 +81,7 @@ export const groupBugs: readonly Bug[] = [
   {
     name: 'a heartbeat that changes nothing does not extend the session',
     caughtBy: /^group-expelled:/,
-    seed: 1,
+    seed: 2,
     scenario: withGroup(),
     edits: [
       edit(

@@ -34,6 +34,9 @@ export const withSettings = (plan: Plan, settings: Plan['settings']): Plan => ({
   settings: { ...plan.settings, ...settings },
 })
 
+/** For bugs in the sync of a segment, which the write-ahead log makes rare. */
+export const withoutWal = (plan: Plan): Plan => withSettings(plan, { walRecordBytesMax: 0 })
+
 export const withElectionTimeout = (plan: Plan, electionTimeoutMs: number): Plan => ({
   ...withSettings(plan, {
     'lograft.election.timeout.ms': electionTimeoutMs,

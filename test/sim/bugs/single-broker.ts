@@ -38,7 +38,7 @@ export const singleBrokerBugs: readonly Bug[] = [
   {
     name: 'records are acknowledged before they are synced',
     caughtBy: violations.lostAtRestart,
-    seed: 2,
+    seed: 4,
     plant: getter(LogWriter.prototype, 'durablePosition', function () {
       return this.writtenPosition
     }),

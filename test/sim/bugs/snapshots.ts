@@ -23,7 +23,7 @@ export const snapshotBugs: readonly Bug[] = [
   {
     name: 'records are removed before the snapshot that replaces them exists',
     caughtBy: /follows a state at offset|^the state lacks|^snapshots: /,
-    seed: 1,
+    seed: 6,
     scenario: kills,
     edits: [
       edit(

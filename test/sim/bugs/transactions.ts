@@ -104,7 +104,7 @@ export const transactionBugs: readonly Bug[] = [
   {
     name: 'a new coordinator does not complete transactions',
     caughtBy: /is decided up to|is in state Prepare/,
-    seed: 0,
+    seed: 2,
     scenario: slowRestarts,
     edits: [edit('broker/transactions/transactions-topic', 'of listed', 'of []')],
   },
@@ -124,7 +124,7 @@ export const transactionBugs: readonly Bug[] = [
   {
     name: 'a transaction has no time-out',
     caughtBy: /is decided up to|is in state Ongoing/,
-    seed: 2,
+    seed: 5,
     scenario: calm,
     edits: [edit('machines/transactions/expiry', "transaction?.phase !== 'Ongoing'", 'true')],
   },
