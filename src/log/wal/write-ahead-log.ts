@@ -106,7 +106,8 @@ export class WriteAheadLog {
       file ??= await files.rotate(this.#options)
       if (file === null) return false
       for (const run of ends.keys()) if (!run.isAbandoned) file.holders.add(run.name)
-      await file.append(frame.finish(file.id), writeOffload.appliesTo(frame.bytes))
+      // Whatever its size: on a busy event loop, the return from the thread pool takes longer than the write.
+      await file.append(frame.finish(file.id), writeOffload.appliesTo(1))
       this.#hasFailed = false
       return true
     } catch (error) {
