@@ -24,6 +24,9 @@ const imports =
 /** Worker threads name their program relative to the bundle, or to the file that starts them. */
 const threadPrograms = /["']([\w./-]+-thread\.js)["']/g
 
+/** The Dockerfile runs these. */
+const imagePrograms = ['docker/entrypoint.js', 'docker/healthcheck.js']
+
 const pathsIn = (value: unknown): string[] =>
   typeof value === 'string' ? [value] : Object.values(value as object).flatMap(pathsIn)
 
@@ -34,7 +37,9 @@ export function shippedCode(folder: string): ShippedCode {
   const scripts = [...page.matchAll(/<script[^>]* src="([^"]+)"/g)].map(
     ([, src]) => `build/bundle/console/${src}`,
   )
-  const reached = new Set(pathsIn([manifest.bin, manifest.exports, scripts]).map((path) => join(path)))
+  const reached = new Set(
+    pathsIn([manifest.bin, manifest.exports, scripts, imagePrograms]).map((path) => join(path)),
+  )
   const packages = new Set<string>()
   for (const file of reached) {
     const text = read(file)

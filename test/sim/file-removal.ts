@@ -110,7 +110,10 @@ export class FileRemover {
       mount.stat(folder) === null ? [] : mount.list(folder).sort()
     if (of === 'dataFolder') {
       // Without the inventory, a new replica that has no peers to restore it waits for an operator (decision 24).
-      const names = namesIn(dataDir).filter((name) => name !== 'partitions' && name !== 'inventory')
+      // An operator removes `wal-in-use` to accept the loss of the write-ahead log.
+      const names = namesIn(dataDir).filter(
+        (name) => !['partitions', 'inventory', 'wal-in-use'].includes(name),
+      )
       return oneOf(names, random).map((name) => `${dataDir}/${name}`)
     }
     const redundant = this.#stateChecker.redundantOn(nodeId).filter((name) => !this.mayShrinkTo(name, nodeId))

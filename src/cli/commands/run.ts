@@ -75,7 +75,8 @@ async function execute(file: string, args: readonly string[], env: NodeJS.Proces
       })
     }
     // On Windows, npm and most of its commands are .cmd files, which Node does not run.
-    const start = isWindows ? (createRequire(import.meta.url)('cross-spawn') as typeof spawn) : spawn
+    const require = createRequire(import.meta.url)
+    const start = isWindows ? (require('cross-spawn') as typeof spawn) : spawn
     const child = start(file, args, { env, stdio: 'inherit' })
     const [code, signal] = (await once(child, 'exit')) as [number | null, NodeJS.Signals]
     return code ?? shellExitCodes.signalBase + constants.signals[signal]

@@ -8,6 +8,7 @@ import type { FilePool } from '../files/file-pool.ts'
 import type { SharedRoom } from '../log-context.ts'
 import { fileIdBytes, type WalBatch } from './frames.ts'
 import { parseWalFileName, WalFile } from './wal-file.ts'
+import { WalPresence } from './wal-presence.ts'
 
 /** With so many files in use, logs sync their own segments until a checkpoint has freed one. */
 const filesMax = 4
@@ -37,6 +38,7 @@ export class WalFiles {
   readonly openLogs = new Map<string, CheckpointedLog>()
   readonly #options: WalFilesOptions
   readonly #folder: string
+  readonly #presence: WalPresence
   /** The active file and all that have holders, oldest first. */
   #inUse: WalFile[] = []
   #active: WalFile | null = null
@@ -48,9 +50,10 @@ export class WalFiles {
   private constructor(options: WalFilesOptions) {
     this.#options = options
     this.#folder = `${options.dataDir}/wal`
+    this.#presence = new WalPresence(options.disk, options.dataDir)
   }
 
-  /** Reads what an earlier process has left. @throws Faulted; 'bytes' when a file is corrupt */
+  /** Reads what an earlier process has left. @throws Faulted; 'bytes' when it is corrupt or missing */
   static async open(options: WalFilesOptions): Promise<WalFiles> {
     const opened = new WalFiles(options)
     try {
@@ -64,6 +67,7 @@ export class WalFiles {
 
   async #load(): Promise<void> {
     const { disk, files } = this.#options
+    this.#presence.check()
     if (disk.stat(this.#folder) === null) return
     for (const name of disk.list(this.#folder).flatMap((entry) => parseWalFileName(entry) ?? [])) {
       const file = new WalFile(files, this.#folder, name, 'read')
@@ -98,9 +102,8 @@ export class WalFiles {
     try {
       if (spare !== null) spare.reuse(name)
       else {
-        disk.mkdir(this.#folder)
+        await this.#presence.mark()
         file.create()
-        await disk.syncFolder(dataDir)
       }
       await disk.syncFolder(this.#folder)
     } catch (error) {
@@ -133,6 +136,10 @@ export class WalFiles {
     await this.#checkpoint
     if (this.#spare !== null) this.#remove(this.#spare)
     this.closeFiles()
+    if (this.#inUse.length > 0) return
+    await this.#presence.clear().catch((error: unknown) => {
+      if (!(error instanceof Faulted)) throw error // the next start finds an empty write-ahead log
+    })
   }
 
   closeFiles(): void {

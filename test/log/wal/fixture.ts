@@ -113,7 +113,12 @@ export class Store {
 
   get walPaths(): string[] {
     const { mount } = this.bench
-    return mount.stat('/data/wal') === null ? [] : mount.list('/data/wal').map((name) => `/data/wal/${name}`)
+    return mount.stat('/data/wal') === null
+      ? []
+      : mount
+          .list('/data/wal')
+          .filter((name) => name.endsWith('.wal'))
+          .map((name) => `/data/wal/${name}`)
   }
 
   async start(): Promise<void> {

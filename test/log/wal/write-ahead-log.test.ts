@@ -181,3 +181,18 @@ t.test('a corrupt frame before an intact one is refused; a torn last frame is no
     t.equal(store.first.log.end, 8)
   }),
 )
+
+t.test('its removal is noticed after a crash, and does no harm after a clean stop', (t) =>
+  withStore({}, async (store) => {
+    const { bench } = store
+    bench.losePower()
+    bench.mount.rename('/data/wal', '/data/away')
+    await t.rejects(store.start(), { door: 'bytes', message: /wal is missing or was emptied/ })
+    bench.mount.rename('/data/away', '/data/wal')
+    await store.start()
+    await store.stop()
+    t.same(bench.mount.list('/data/wal'), [])
+    await bench.mount.removeFolder('/data/wal')
+    t.same(await store.problemsAfterPowerLoss(), [])
+  }),
+)

@@ -49,7 +49,7 @@ test("a serde that returns a promise of Node's realm", async () => {
 test('a batch that decompresses beyond the limit is named as such', async () => {
   await client.producer({ compression: 'gzip' }).send({ topic: 'large', value: 'a'.repeat(500_000) })
   const consumer = client.consumer({ topics: ['large'], from: 'beginning', expandedBytesMax: 100_000 })
-  await expect(consumer[Symbol.asyncIterator]().next()).rejects.toThrow(/beyond 100000 bytes/)
+  await expect(consumer[Symbol.asyncIterator]().next()).rejects.toThrow(/more than 100000 bytes/)
 })
 
 test('an error names the system error that caused it', async () => {
