@@ -41,7 +41,7 @@ export const replacedDiskBugs: readonly Bug[] = [
   {
     name: 'an admitted broker stores its new identity before it marks its replicas as lost',
     caughtBy: violations.lostAtRestart,
-    seed: 0,
+    seed: 1,
     scenario: threeBrokers(...replace('olderCopy', [6, 8, 10, 12, 14, 16, 18, 20])),
     edits: [
       edit(

@@ -80,7 +80,7 @@ export const singleBrokerBugs: readonly Bug[] = [
   {
     name: 'a failure is reported as an acknowledgement',
     caughtBy: violations.lostWrite,
-    seed: 1,
+    seed: 2,
     faults: failedSyncs,
     plant: method(
       Waiters.prototype,
@@ -95,7 +95,7 @@ export const singleBrokerBugs: readonly Bug[] = [
   {
     name: 'the high watermark includes uncommitted records',
     caughtBy: /was called out of range|^hw-regress /,
-    seed: 1,
+    seed: 3,
     faults: powerFailures,
     plant: getter(QuorumMember.prototype, 'highWatermark', function () {
       return this.log.offsetAt(this.log.writtenPosition)
@@ -104,7 +104,7 @@ export const singleBrokerBugs: readonly Bug[] = [
   {
     name: 'a fetch reads above the high watermark',
     caughtBy: /^read-above-hw /,
-    seed: 1,
+    seed: 3,
     faults: powerFailures,
     plant: method(
       LogReader.prototype,
@@ -194,7 +194,7 @@ export const singleBrokerBugs: readonly Bug[] = [
   {
     name: 'records are removed before the decision is durable',
     caughtBy: /^final reading: .* no leader/,
-    seed: 7,
+    seed: 9,
     faults: powerFailures,
     scenario: withConfigs({ 'retention.bytes': '3000' }),
     plant: () => {
