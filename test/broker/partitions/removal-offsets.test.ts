@@ -71,13 +71,14 @@ t.test('a replica that has the tombstone but has not compacted holds it back', a
   await cluster.untilStored(3, 'gone=null')
   await cluster.churn([1, 2])
   t.strictSame(cluster.storedOn(1), ['gone=null'])
+  // One response decides, because the leader may learn of the tombstone between two.
+  let heldBy: readonly { nodeId: number }[] = []
   await until('the leader has learned that broker 2 has compacted', async () => {
     const [described] = await cluster.admin.describeRetention([partition])
-    return !described?.tombstones?.heldBy.some(({ nodeId }) => nodeId === 2)
+    heldBy = described?.tombstones?.heldBy ?? []
+    return heldBy.length > 0 && heldBy.every(({ nodeId }) => nodeId !== 2)
   })
-  t.match(await cluster.admin.describeRetention([partition]), [
-    { tombstones: { heldBy: [{ nodeId: 3, reason: 'compaction' }] } },
-  ])
+  t.match(heldBy, [{ nodeId: 3, reason: 'compaction' }])
 })
 
 t.test(
