@@ -18,12 +18,9 @@ export function Dialog({ title, shape, onClose, children }: DialogProps) {
   const id = useId()
   useLayoutEffect(() => {
     const dialog = element.current
+    dialog?.showModal()
     return () => dialog?.close()
   }, [])
-  // On every render: Escape closes the element at once, and the next link may keep this component mounted.
-  useLayoutEffect(() => {
-    if (element.current?.open === false) element.current.showModal()
-  })
   return (
     <dialog
       ref={element}
