@@ -51,7 +51,7 @@ export async function computeAssignment(
 
 /**
  * The partition counts behind the current assignment, for a static leader that returns without computing one
- * (KIP-814). The current counts would hide partitions that were added while it was away.
+ * (KIP-814). The current counts would hide partitions that were added while it was offline.
  * @throws KafkaError
  */
 export async function assignedCountsOf(

@@ -23,7 +23,7 @@ import {
 export interface Cut {
   readonly createdMs: number
   readonly cluster: ExportedCluster
-  /** Images, by partition of `__consumer_offsets`. */
+  /** The serialized state of the groups, by partition of `__consumer_offsets`. */
   readonly groups: readonly Buffer[]
   readonly logs: ReadonlyMap<SourcePartition, LogDescription>
 }

@@ -160,7 +160,7 @@ export class BackupFolder {
     }
   }
 
-  /** Files with other names are not ours. */
+  /** Files with other names were not written by a backup. */
   #list(folder: string, pattern: RegExp): string[] {
     const names = this.#has(folder) ? this.#disk.list(`${this.path}/${folder}`) : []
     return names.filter((name) => pattern.test(name)).map((name) => `${folder}/${name}`)

@@ -98,7 +98,7 @@ export class LogRestorer {
     }
   }
 
-  /** No coordinator knows them any more, so they would block read_committed consumers for ever. */
+  /** No coordinator knows them any more, so they would block read_committed consumers forever. */
   #abortOpenTransactions(log: Log): void {
     for (const { producerId, producerEpoch, currentTransactionStart } of log.producers.list()) {
       if (currentTransactionStart < 0) continue

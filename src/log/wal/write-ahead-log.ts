@@ -68,7 +68,7 @@ export class WriteAheadLog {
     return bytes <= recordBytesMax && this.#next.frame.bytes + bytes <= frameBytesMax && isEnabled()
   }
 
-  /** Adds the last record of `run`, which `accepts` has allowed, to the next commit round. */
+  /** Adds `record`, the newest of `run`, to the next commit round. The caller has checked `accepts`. */
   append(run: WalRun, record: WalRecord): void {
     this.#next.frame.add(run.encodedName, record)
     this.#next.ends.set(run, run.end)
