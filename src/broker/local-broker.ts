@@ -13,7 +13,6 @@ import type { Settings } from '../config/settings.ts'
 import type { LoopBudget } from '../io/loop-budget.ts'
 import type { World } from '../io/world.ts'
 import { FilePool } from '../log/files/file-pool.ts'
-import { WalFiles } from '../log/wal/wal-files.ts'
 import { type ClusterState, emptyClusterState } from '../machines/cluster/state.ts'
 import type { PeerNetwork } from '../peers/peer-network.ts'
 import { ReplicaHost } from '../replica/replica-host.ts'
@@ -58,6 +57,7 @@ import { DataFolder } from './storage/data-folder.ts'
 import { DiskSpace } from './storage/disk-space.ts'
 import { checkStartable } from './storage/fence.ts'
 import { withDisks } from './storage/identity.ts'
+import { openWalFiles } from './storage/open-wal-files.ts'
 import { Completions } from './transactions/completions.ts'
 import { InterruptedTransactions } from './transactions/interrupted-transactions.ts'
 import { Markers } from './transactions/markers.ts'
@@ -146,7 +146,7 @@ export class LocalBroker implements Broker {
       const files = new FilePool({ disk, openMax: openFilesMax })
       const freeBytesMin = settings.get('lograft.disk.free.bytes.min')
       const space = new DiskSpace({ clock, disk, path: dataDir, freeBytesMin, onEvent })
-      const walFiles = await WalFiles.open({ disk, files, dataDir })
+      const walFiles = await openWalFiles({ disk, files, dataDir })
       const replicas = new LocalReplicas({ ...options, folder, host, files, walFiles, space })
       const partitions = new HostedPartitions({ ...options, clock, image, folder, replicas, space })
       const follower = new ImageFollower(image)

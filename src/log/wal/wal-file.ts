@@ -51,6 +51,10 @@ export class WalFile {
     return this.#file.path
   }
 
+  get name(): string {
+    return this.path.slice(this.#folder.length + 1)
+  }
+
   get id(): Buffer {
     return this.#id
   }

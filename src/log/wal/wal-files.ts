@@ -8,7 +8,7 @@ import type { FilePool } from '../files/file-pool.ts'
 import type { SharedRoom } from '../log-context.ts'
 import { fileIdBytes, type WalBatch } from './frames.ts'
 import { parseWalFileName, WalFile } from './wal-file.ts'
-import { WalPresence } from './wal-presence.ts'
+import { WalMarkers } from './wal-markers.ts'
 
 /** With so many files in use, logs sync their own segments until a checkpoint has freed one. */
 const filesMax = 4
@@ -38,19 +38,22 @@ export class WalFiles {
   readonly openLogs = new Map<string, CheckpointedLog>()
   readonly #options: WalFilesOptions
   readonly #folder: string
-  readonly #presence: WalPresence
-  /** The active file and all that have holders, oldest first. */
+  readonly #markers: WalMarkers
+  /** The active file and all that have holders or a marker, oldest first. */
   #inUse: WalFile[] = []
   #active: WalFile | null = null
   #spare: WalFile | null = null
   #nextGeneration = 0
   #checkpoint: Promise<void> | null = null
   #isCheckpointDue = false
+  #freeing = Promise.resolve()
+  #hasFolders = false
+  #isClosed = false
 
   private constructor(options: WalFilesOptions) {
     this.#options = options
     this.#folder = `${options.dataDir}/wal`
-    this.#presence = new WalPresence(options.disk, options.dataDir)
+    this.#markers = new WalMarkers(options.disk, options.dataDir)
   }
 
   /** Reads what an earlier process has left. @throws Faulted; 'bytes' when it is corrupt or missing */
@@ -67,14 +70,14 @@ export class WalFiles {
 
   async #load(): Promise<void> {
     const { disk, files } = this.#options
-    this.#presence.check()
-    if (disk.stat(this.#folder) === null) return
-    for (const name of disk.list(this.#folder).flatMap((entry) => parseWalFileName(entry) ?? [])) {
+    const entries = disk.stat(this.#folder) === null ? [] : disk.list(this.#folder)
+    for (const name of entries.flatMap((entry) => parseWalFileName(entry) ?? [])) {
       const file = new WalFile(files, this.#folder, name, 'read')
       this.#inUse.push(file)
       this.#nextGeneration = name.generation + 1
       await file.load()
     }
+    this.#markers.check(this.#inUse)
   }
 
   /** The active file, if it has room for so many bytes. A frame that is larger than a file gets an empty one. */
@@ -89,7 +92,7 @@ export class WalFiles {
     const isDue = this.#active !== null || this.#inUse.length >= filesMax
     this.#active = null
     if (isDue) this.#startCheckpoint()
-    this.#freeUnheld()
+    await this.#freeUnheld()
     const spare = this.#spare
     const hasRoom = Math.min(room?.spareBytes ?? Infinity, disk.freeBytes(dataDir)) >= filesMax * fileBytes
     if (spare === null && (this.#inUse.length >= filesMax || !hasRoom)) return null
@@ -102,7 +105,7 @@ export class WalFiles {
     try {
       if (spare !== null) spare.reuse(name)
       else {
-        await this.#presence.mark()
+        await this.#createFolders()
         file.create()
       }
       await disk.syncFolder(this.#folder)
@@ -111,6 +114,13 @@ export class WalFiles {
       throw error
     }
     return file
+  }
+
+  /** Writes and syncs a frame. @throws Faulted */
+  async append(file: WalFile, frame: Buffer, inThreadPool: boolean): Promise<void> {
+    const isFirst = file.end === 0
+    await file.append(frame, inThreadPool)
+    if (isFirst) await this.#markers.add(file)
   }
 
   isHeldBy(name: string): boolean {
@@ -126,7 +136,7 @@ export class WalFiles {
   /** All records of this log are durable in its segments. */
   release(name: string): void {
     for (const { holders } of this.#inUse) holders.delete(name)
-    this.#freeUnheld()
+    this.#freeing = this.#freeUnheld()
   }
 
   /** Removes the files that no log needs. No commit round may be in progress. */
@@ -136,14 +146,20 @@ export class WalFiles {
     await this.#checkpoint
     if (this.#spare !== null) this.#remove(this.#spare)
     this.closeFiles()
-    if (this.#inUse.length > 0) return
-    await this.#presence.clear().catch((error: unknown) => {
-      if (!(error instanceof Faulted)) throw error // the next start finds an empty write-ahead log
-    })
   }
 
   closeFiles(): void {
+    this.#isClosed = true
     for (const file of this.#inUse) file.close()
+  }
+
+  async #createFolders(): Promise<void> {
+    if (this.#hasFolders) return
+    const { disk, dataDir } = this.#options
+    disk.mkdir(this.#folder)
+    this.#markers.createFolder()
+    await disk.syncFolder(dataDir)
+    this.#hasFolders = true
   }
 
   #startCheckpoint(): void {
@@ -159,7 +175,7 @@ export class WalFiles {
         for (const name of names) await this.#checkpointLog(name)
       }
       await Promise.all(Array.from({ length: checkpointSyncsMax }, work))
-      this.#freeUnheld()
+      await this.#freeUnheld()
       for (const file of this.#inUse) file.unload()
     }
     this.#checkpoint = null
@@ -188,13 +204,26 @@ export class WalFiles {
     return this.#inUse.filter((file) => file !== this.#active)
   }
 
-  #freeUnheld(): void {
-    const free = this.#closedFiles.filter(({ holders }) => holders.size === 0)
-    this.#inUse = this.#inUse.filter((file) => !free.includes(file))
-    for (const file of free) {
-      if (file.isReusable && this.#spare === null) this.#spare = file
-      else this.#remove(file)
+  /** Calls are serialized, so that no file is freed twice. */
+  #freeUnheld(): Promise<void> {
+    this.#freeing = this.#freeing.then(async () => {
+      for (const file of this.#closedFiles) if (file.holders.size === 0) await this.#free(file)
+    })
+    return this.#freeing
+  }
+
+  async #free(file: WalFile): Promise<void> {
+    if (this.#isClosed) return
+    try {
+      await this.#markers.remove(file)
+    } catch (error) {
+      if (error instanceof Faulted) return // The file stays in use until the next attempt.
+      throw error
     }
+    if (this.#isClosed) return
+    this.#inUse = this.#inUse.filter((other) => other !== file)
+    if (file.isReusable && this.#spare === null) this.#spare = file
+    else this.#remove(file)
   }
 
   /** A file that stays, or returns after a power loss, does no harm: replay skips what the logs have. */

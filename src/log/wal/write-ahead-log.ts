@@ -107,7 +107,7 @@ export class WriteAheadLog {
       if (file === null) return false
       for (const run of ends.keys()) if (!run.isAbandoned) file.holders.add(run.name)
       // Whatever its size: on a busy event loop, the return from the thread pool takes longer than the write.
-      await file.append(frame.finish(file.id), writeOffload.appliesTo(1))
+      await files.append(file, frame.finish(file.id), writeOffload.appliesTo(1))
       this.#hasFailed = false
       return true
     } catch (error) {

@@ -106,7 +106,7 @@ function kindsOf(path: string, files: Files): string[] {
 /** Files that say nothing that the others do not. */
 const derived = /\.index|\.producers|^(clean|watermark|compacted-offset|deleted|inventory)\b/
 /** Files whose loss is a loss of records or of promises. */
-const essential = /\.log|^(journal|vote|folder|identity\.json|partitions$)/
+const essential = /\.log|^(wal\/|journal|vote|folder|identity\.json|partitions$)/
 
 /** A file of any other kind may go either way. */
 export function assertVerdict(t: Test, { kind }: Loss, isNoticed: boolean): void {

@@ -187,12 +187,43 @@ t.test('its removal is noticed after a crash, and does no harm after a clean sto
     const { bench } = store
     bench.losePower()
     bench.mount.rename('/data/wal', '/data/away')
-    await t.rejects(store.start(), { door: 'bytes', message: /wal is missing or was emptied/ })
+    await t.rejects(store.start(), { door: 'bytes', message: /\.wal is missing after a crash/ })
     bench.mount.rename('/data/away', '/data/wal')
     await store.start()
     await store.stop()
     t.same(bench.mount.list('/data/wal'), [])
     await bench.mount.removeFolder('/data/wal')
+    t.same(await store.problemsAfterPowerLoss(), [])
+  }),
+)
+
+for (const how of ['removed', 'emptied', 'zeroed'] as const) {
+  t.test(`a single file that is ${how} after a crash is refused, until the loss is accepted`, (t) =>
+    withStore({ fileBytes: 16_384 }, async (store) => {
+      const { bench } = store
+      await store.rounds(9)
+      bench.kill()
+      const path = store.walPaths.at(-1) ?? ''
+      if (how === 'removed') bench.mount.remove(path)
+      else bench.disk.damage(path, (bytes) => Buffer.alloc(how === 'zeroed' ? bytes.length : 0))
+      await t.rejects(store.start(), { door: 'bytes', message: new RegExp(`${path} is (missing|empty)`) })
+      await bench.mount.removeFolder('/data/wal-in-use')
+      await store.start()
+      t.equal(store.first.log.end, 22, 'the segments have all records, because only the process was killed')
+    }),
+  )
+}
+
+t.test('the number of files is bounded while their markers cannot be synced', (t) =>
+  withStore({ fileBytes: 8192 }, async (store) => {
+    store.fault = ({ kind, path }) =>
+      kind.startsWith('sync') && path.endsWith('wal-in-use') ? { code: 'EIO' } : undefined
+    for (let second = 0; second < 10; second++) {
+      await store.rounds(3)
+      await store.bench.clock.advance(1000)
+    }
+    t.equal(store.walPaths.length, 4)
+    store.fault = () => undefined
     t.same(await store.problemsAfterPowerLoss(), [])
   }),
 )
