@@ -106,6 +106,7 @@ export class LocalBroker implements Broker {
   readonly #opened: Opened
   readonly #topics: HostedTopics
   readonly #groups: GroupsTopic
+  readonly replicas: Pick<LocalReplicas, 'walMetrics'>
   readonly logCleaner: LogCleaner
   readonly removalOffsets: RemovalOffsets
   readonly #transactionsTopic: TransactionsTopic
@@ -200,6 +201,7 @@ export class LocalBroker implements Broker {
     const calls = new PeerCalls({ nodeId, network: opened.network, leaders })
     this.calls = calls
     this.removalOffsets = new RemovalOffsets({ ...options, clock, partitions, calls })
+    this.replicas = opened.replicas
     this.logCleaner = new LogCleaner({ ...options, clock, partitions, removalOffsets: this.removalOffsets })
     const topics = new HostedTopics({ ...options, clock, image, partitions, folder, leaders })
     const known = folder.identity.voters

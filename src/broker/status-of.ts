@@ -14,6 +14,7 @@ export function statusOf(broker: LocalBroker, traffic?: Traffic): BrokerStatus {
     authorization: () =>
       broker.authorizer && { acls: broker.image.acls.size, denials: broker.authorizer.denials },
     compaction: () => broker.logCleaner.figures,
+    wal: () => broker.replicas.walMetrics,
   }
 }
 

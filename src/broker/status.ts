@@ -1,6 +1,7 @@
 /** What the HTTP port may know of the brokers: values only, and nothing through which a partition could be reached. */
 import type { DenialCount } from '../base/authorizer.ts'
 import type { Readiness } from '../base/readiness.ts'
+import type { WalMetrics } from '../base/wal-metrics.ts'
 import type { ShareProgress } from '../machines/share-state/state.ts'
 
 /** The replicas of one topic on this broker. */
@@ -97,6 +98,7 @@ export interface BrokerStatus {
   isAlive(nodeId: number): boolean
   topics(): readonly TopicStatus[]
   compaction(): CompactionTotals
+  wal(): WalMetrics
   /** null without an authorizer. */
   authorization(): { readonly acls: number; readonly denials: readonly DenialCount[] } | null
 }

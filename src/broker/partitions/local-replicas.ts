@@ -4,6 +4,7 @@
  */
 import { Faulted } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'
+import type { WalMetrics } from '../../base/wal-metrics.ts'
 import type { Settings } from '../../config/settings.ts'
 import type { TopicSettings } from '../../config/topic-settings.ts'
 import type { World } from '../../io/world.ts'
@@ -257,6 +258,10 @@ export class LocalReplicas {
   configure(replica: Replica, settings: TopicSettings): void {
     replica.configure(replicaSettings(settings, this.#options.settings))
     replica.log.configure(logSettings(settings, this.#options.settings))
+  }
+
+  get walMetrics(): WalMetrics {
+    return this.#wal.metrics
   }
 
   /** To be called when all replicas are closed. */

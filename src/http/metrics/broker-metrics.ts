@@ -104,6 +104,24 @@ export const storageMetrics: Metrics = [
     [{}, syncs],
   ]),
   counter(
+    'lograft_wal_commits_total',
+    [],
+    'Syncs of the write-ahead log, each for the small writes of any number of partitions.',
+    ({ status }) => status.wal().rounds,
+  ),
+  counter(
+    'lograft_wal_written_bytes_total',
+    [],
+    'Bytes written to the write-ahead log, in addition to the segments.',
+    ({ status }) => status.wal().bytes,
+  ),
+  counter(
+    'lograft_wal_fallbacks_total',
+    [],
+    'Times that the write-ahead log was full or failed, so that each partition synced its own segment for a second.',
+    ({ status }) => status.wal().fallbacks,
+  ),
+  counter(
     'lograft_compaction_removed_bytes_total',
     [],
     'Bytes that compaction has removed.',

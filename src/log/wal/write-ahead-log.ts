@@ -8,6 +8,7 @@
  */
 import { Faulted, OutOfResources } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'
+import type { WalMetrics } from '../../base/wal-metrics.ts'
 import { nextTurn } from '../../io/waiting.ts'
 import type { Clock } from '../../io/world.ts'
 import type { WriteOffload } from '../write-offload.ts'
@@ -52,6 +53,7 @@ class Round {
 
 export class WriteAheadLog {
   readonly #options: WriteAheadLogOptions
+  readonly #metrics = { rounds: 0, bytes: 0, fallbacks: 0 }
   #next = new Round()
   #current = new Round()
   #running: Promise<void> | null = null
@@ -60,6 +62,10 @@ export class WriteAheadLog {
 
   constructor(options: WriteAheadLogOptions) {
     this.#options = options
+  }
+
+  get metrics(): WalMetrics {
+    return { ...this.#metrics }
   }
 
   accepts(bytes: number): boolean {
@@ -88,6 +94,7 @@ export class WriteAheadLog {
       this.#current = round
       const isDurable = await this.#commit(round)
       this.#backOffEndMs = isDurable ? null : this.#options.clock.monotonic() + backOffMs
+      this.#count(round, isDurable)
       for (const [run, end] of round.ends) {
         if (isDurable) run.committed(end)
         else run.aborted()
@@ -116,6 +123,13 @@ export class WriteAheadLog {
       this.#report(error)
       return false
     }
+  }
+
+  #count({ frame }: Round, isDurable: boolean): void {
+    if (isDurable) {
+      this.#metrics.rounds++
+      this.#metrics.bytes += frame.bytes
+    } else this.#metrics.fallbacks++
   }
 
   #report(fault: Faulted): void {

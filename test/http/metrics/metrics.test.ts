@@ -71,3 +71,22 @@ t.test('a partition without a leader does not hold up the others', async (t) => 
   const retention = await fetch(`${cluster.brokers[0]?.http}/api/topics/orders/retention`, { signal })
   t.equal(((await retention.json()) as unknown[]).length, 2)
 })
+
+t.test('the write-ahead log counts its syncs and bytes', async (t) => {
+  const cluster = await startCluster({ dataDir: t.testdir(), http: true, topics: ['orders'] })
+  const client = new Client({ bootstrap: cluster.bootstrap })
+  try {
+    const producer = client.producer()
+    // The first write is synced in its new segment.
+    for (const value of ['a', 'b', 'c']) await producer.send({ topic: 'orders', value })
+    const text = await (await fetch(`${cluster.brokers[0]?.http}/metrics`)).text()
+    t.strictSame(text.match(/^lograft_wal_.*/gm), [
+      'lograft_wal_commits_total 2',
+      'lograft_wal_written_bytes_total 8192',
+      'lograft_wal_fallbacks_total 0',
+    ])
+  } finally {
+    await client.close()
+    await cluster.stop()
+  }
+})

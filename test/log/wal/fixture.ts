@@ -111,6 +111,10 @@ export class Store {
     return this.partitions[0] as Partition
   }
 
+  get metrics() {
+    return this.#wal.metrics
+  }
+
   get walPaths(): string[] {
     const { mount } = this.bench
     return mount.stat('/data/wal') === null

@@ -126,6 +126,7 @@ t.test('after a failed sync of the write-ahead log, logs sync their segments unt
     store.operations = []
     await store.rounds(1)
     t.same(syncsIn(store), ['wal'])
+    t.same(store.metrics, { rounds: 3, bytes: 3 * 4096, fallbacks: 1 })
     t.notOk(store.walPaths.includes(failed ?? ''), 'the file is not reused')
     t.same(await store.problemsAfterPowerLoss(), [])
   }),
