@@ -44,10 +44,21 @@ export function linkWith(changes: ParameterChanges): string {
   return linkTo(section, name, { ...Object.fromEntries(parameters), ...changes })
 }
 
-export const navigate = (link: string): void => location.assign(link)
+/**
+ * `hashchange` comes in a later task, by which time a link may have changed the address again. The address in between
+ * would never be rendered, so a dialog that Escape has closed would stay mounted, and closed, for the next link.
+ */
+const navigations = new EventTarget()
+
+export function navigate(link: string, { replace = false } = {}): void {
+  if (replace) location.replace(link)
+  else location.assign(link)
+  navigations.dispatchEvent(new Event('change'))
+}
 
 /** Changes parameters without an entry in the history, as a filter does while it is typed. */
-export const replaceParameters = (changes: ParameterChanges): void => location.replace(linkWith(changes))
+export const replaceParameters = (changes: ParameterChanges): void =>
+  navigate(linkWith(changes), { replace: true })
 
 /** The application renders again whenever the address changes, so any component may call this. */
 export const parameter = (name: string): string => parseAddress(location.hash).parameters.get(name) ?? ''
@@ -65,9 +76,12 @@ export function useAddress(): Address {
   const [, setHash] = useState(location.hash)
   useEffect(() => {
     const update = (): void => setHash(location.hash)
-    addEventListener('hashchange', update)
+    const controller = new AbortController()
+    const { signal } = controller
+    addEventListener('hashchange', update, { signal })
+    navigations.addEventListener('change', update, { signal })
     update()
-    return () => removeEventListener('hashchange', update)
+    return () => controller.abort()
   }, [])
   return parseAddress(location.hash)
 }

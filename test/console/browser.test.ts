@@ -7,6 +7,7 @@ import { chromiumPath, launchBrowser } from './browser.ts'
 import { createShop } from './sample-shop.ts'
 import { accessTasks } from './tasks/access.ts'
 import { clusterTasks } from './tasks/cluster.ts'
+import { dialogTasks } from './tasks/dialogs.ts'
 import { groupTasks } from './tasks/groups.ts'
 import { recordTasks } from './tasks/records.ts'
 import { retentionTasks } from './tasks/retention.ts'
@@ -31,6 +32,7 @@ else {
     retentionTasks,
     groupTasks,
     schemaTasks,
+    dialogTasks,
     shellTasks,
     clusterTasks,
     accessTasks,

@@ -9,6 +9,7 @@ interface DialogProps {
   readonly title: string
   /** A drawer fills the right edge of the window. */
   readonly shape?: 'wide' | 'drawer'
+  /** Has to unmount the dialog in the same task: after Escape the browser closes the element in any case. */
   readonly onClose: () => void
   readonly children: ComponentChildren
 }
@@ -108,7 +109,9 @@ interface DialogButtonProps {
 
 /** A button that opens a dialog, which starts with fresh state each time. */
 export function DialogButton({ label, description, icon, children, ...button }: DialogButtonProps) {
-  const [isOpen, setOpen] = useState(false)
+  const [opening, setOpening] = useState<symbol | null>(null)
+  // The request of a dismissed form may complete after the button has opened the next one.
+  const close = (): void => setOpening((current) => (current === opening ? null : current))
   return (
     <>
       <button
@@ -116,12 +119,12 @@ export function DialogButton({ label, description, icon, children, ...button }: 
         aria-haspopup="dialog"
         aria-label={description}
         {...button}
-        onClick={() => setOpen(true)}
+        onClick={() => setOpening(Symbol())}
       >
         {icon !== undefined && <Icon name={icon} />}
         {label}
       </button>
-      {isOpen && children(() => setOpen(false))}
+      {opening !== null && children(close)}
     </>
   )
 }

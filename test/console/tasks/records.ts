@@ -97,7 +97,6 @@ export function recordTasks(t: Test, context: TaskContext): void {
     await tab.sees(Buffer.from(value).toString('base64'))
     await tab.page.keyboard.press('Escape')
     await tab.page.waitForURL((url) => !url.hash.includes('record='))
-    await tab.page.locator('dialog.drawer').waitFor({ state: 'detached' })
 
     await tab.go(`topics/${topic}?record=0-7`)
     await tab.sees('Not found')
