@@ -3,11 +3,11 @@
  */
 import { DescribeQuorum } from '../../src/protocol/apis/describe-quorum.ts'
 import { UnregisterBroker } from '../../src/protocol/apis/unregister-broker.ts'
-import { asKafkaError, expectNoError, refused } from '../base/errors.ts'
+import { asKafkaError, expectNoError } from '../base/errors.ts'
 import { partitionName, type TopicPartition } from '../base/partition.ts'
 import type { Cluster } from '../connection/cluster.ts'
-import { groupByLeader } from '../consumer/list-offsets.ts'
-import { itemResult, retryFailedItems } from './item-results.ts'
+import { missingFromResponse } from '../connection/missing-from-response.ts'
+import { requestFromLeaders } from './leader-requests.ts'
 
 export interface QuorumDescription {
   /** The active controller; -1 when unknown. */
@@ -39,7 +39,7 @@ export function describeQuorum(cluster: Cluster): Promise<QuorumDescription> {
     })
     expectNoError(response.errorCode, what, response.errorMessage)
     const row = response.topics[0]?.partitions[0]
-    if (row === undefined) throw refused(-1, what, 'it is missing from the response')
+    if (row === undefined) throw missingFromResponse(what)
     expectNoError(row.errorCode, what, row.errorMessage)
     return toQuorum(row)
   })
@@ -47,33 +47,28 @@ export function describeQuorum(cluster: Cluster): Promise<QuorumDescription> {
 
 export interface PartitionQuorum extends QuorumDescription, TopicPartition {}
 
-/** Only brokers of lograft answer this: in Kafka, partitions have no quorum. */
+/** Only brokers of lograft support this: in Kafka, partitions have no quorum. */
 export async function describeQuorums(
   cluster: Cluster,
   partitions: readonly TopicPartition[],
 ): Promise<PartitionQuorum[]> {
-  const found = new Map<string, PartitionQuorum>()
-  await retryFailedItems(cluster, 'quorums of partitions', partitions, async (left) => {
-    const leaders = await groupByLeader(cluster, left)
-    const results = await Promise.all(
-      [...leaders].map(async ([leader, items]) => {
-        const topics = items.map(({ topic, partition }) => ({
-          topicName: topic,
-          partitions: [{ partitionIndex: partition }],
-        }))
-        const response = await cluster.request(leader, DescribeQuorum, { topics })
-        return items.map((item, i) => {
-          const what = `partition ${partitionName(item)}`
-          const row = response.topics[i]?.partitions[0]
-          if (row === undefined) return { item, error: refused(-1, what, 'it is missing from the response') }
-          if (row.errorCode === 0) found.set(partitionName(item), { ...item, ...toQuorum(row) })
-          return itemResult(item, row, what)
-        })
-      }),
-    )
-    return results.flat()
+  const rows = await requestFromLeaders(
+    cluster,
+    'quorums of partitions',
+    partitions,
+    async (leader, items) => {
+      const topics = items.map(({ topic, partition }) => ({
+        topicName: topic,
+        partitions: [{ partitionIndex: partition }],
+      }))
+      const response = await cluster.request(leader, DescribeQuorum, { topics })
+      return response.topics.map((topic) => topic.partitions[0])
+    },
+  )
+  return partitions.flatMap((item) => {
+    const row = rows.get(partitionName(item))
+    return row === undefined ? [] : { ...item, ...toQuorum(row) }
   })
-  return partitions.flatMap((partition) => found.get(partitionName(partition)) ?? [])
 }
 
 type Row = ReturnType<typeof DescribeQuorum.decodeResponse>['topics'][number]['partitions'][number]

@@ -1,11 +1,9 @@
 /** What retention does with the segments of a topic. Brokers of lograft answer this, others do not. */
 import { DescribeRetention } from '../../src/protocol/apis/describe-retention.ts'
-import { refused } from '../base/errors.ts'
 import { checkOptions } from '../base/options.ts'
 import { partitionName, type TopicPartition } from '../base/partition.ts'
 import type { Cluster } from '../connection/cluster.ts'
-import { groupByLeader } from '../consumer/list-offsets.ts'
-import { itemResult, retryFailedItems } from './item-results.ts'
+import { requestFromLeaders } from './leader-requests.ts'
 
 export interface SegmentRetention {
   readonly baseOffset: number
@@ -63,32 +61,21 @@ export async function describeRetention(
 ): Promise<PartitionRetention[]> {
   checkOptions('describeRetention', options, ['settings'])
   const settings = Object.entries(options.settings ?? {}).map(([name, value]) => ({ name, value }))
-  const found = new Map<string, PartitionRetention>()
-  await retryFailedItems(cluster, 'retention of partitions', partitions, async (left) => {
-    const leaders = await groupByLeader(cluster, left)
-    const results = await Promise.all(
-      [...leaders].map(([leader, items]) => describeAtLeader(cluster, leader, items, settings, found)),
-    )
-    return results.flat()
-  })
-  return partitions.flatMap((partition) => found.get(partitionName(partition)) ?? [])
-}
-
-async function describeAtLeader(
-  cluster: Cluster,
-  leader: number,
-  items: readonly TopicPartition[],
-  settings: readonly { readonly name: string; readonly value: string }[],
-  found: Map<string, PartitionRetention>,
-) {
-  const topics = items.map(({ topic, partition }) => ({ name: topic, partitions: [partition] }))
-  const response = await cluster.request(leader, DescribeRetention, { topics, settings })
-  return items.map((item, i) => {
-    const what = `partition ${partitionName(item)}`
-    const row = response.topics[i]?.partitions[0]
-    if (row === undefined) return { item, error: refused(-1, what, 'it is missing from the response') }
-    if (row.errorCode === 0) found.set(partitionName(item), toRetention(item, row, response.timeMs))
-    return itemResult(item, row, what)
+  const rows = await requestFromLeaders(
+    cluster,
+    'retention of partitions',
+    partitions,
+    async (leader, items) => {
+      const topics = items.map(({ topic, partition }) => ({ name: topic, partitions: [partition] }))
+      const response = await cluster.request(leader, DescribeRetention, { topics, settings })
+      return response.topics.map(
+        ({ partitions: [row] }) => row && { ...row, responseTimeMs: response.timeMs },
+      )
+    },
+  )
+  return partitions.flatMap((item) => {
+    const row = rows.get(partitionName(item))
+    return row === undefined ? [] : toRetention(item, row, row.responseTimeMs)
   })
 }
 

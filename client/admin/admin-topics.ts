@@ -4,13 +4,13 @@ import { CreateTopics } from '../../src/protocol/apis/create-topics.ts'
 import { DeleteRecords } from '../../src/protocol/apis/delete-records.ts'
 import { DeleteTopics } from '../../src/protocol/apis/delete-topics.ts'
 import { zeroUuid } from '../../src/protocol/notation.ts'
-import { asKafkaError, BrokerRefused, type KafkaError, refused, throwErrors } from '../base/errors.ts'
+import { asKafkaError, BrokerRefused, type KafkaError, throwErrors } from '../base/errors.ts'
 import { checkList, checkOptions } from '../base/options.ts'
 import { distinctPartitions, groupByTopic, partitionName, type TopicPartition } from '../base/partition.ts'
 import type { Cluster } from '../connection/cluster.ts'
 import type { TopicMetadata } from '../connection/metadata.ts'
-import { groupByLeader } from '../consumer/list-offsets.ts'
 import { type ItemResult, itemResult, retryFailedItems } from './item-results.ts'
+import { requestFromLeaders } from './leader-requests.ts'
 
 export interface NewTopic {
   readonly name: string
@@ -199,28 +199,21 @@ export async function deleteRecords(
   cluster: Cluster,
   wanted: readonly RecordsToDelete[],
 ): Promise<DeletedRecords[]> {
-  const done = new Map<string, DeletedRecords>()
   checkList('deleteRecords', wanted)
   for (const item of wanted) checkOptions('deleteRecords', item, ['topic', 'partition', 'before'])
   // Of several bounds for a partition the largest includes the others.
   const bound = ({ before }: RecordsToDelete): number => (before === 'end' ? Infinity : before)
   const largest = distinctPartitions([...wanted].sort((a, b) => bound(a) - bound(b)))
-  await retryFailedItems(cluster, 'deletion of records', largest, async (left) => {
-    const leaders = await groupByLeader(cluster, left)
-    const outcomes = await Promise.all(
-      [...leaders].map(([leader, items]) => deleteFromLeader(cluster, leader, items, done)),
-    )
-    return outcomes.flat()
+  const rows = await requestFromLeaders(cluster, 'deletion of records', largest, (leader, items) =>
+    deleteFromLeader(cluster, leader, items),
+  )
+  return wanted.flatMap(({ topic, partition }) => {
+    const row = rows.get(partitionName({ topic, partition }))
+    return row === undefined ? [] : { topic, partition, lowWatermark: row.lowWatermark }
   })
-  return wanted.flatMap((item) => done.get(partitionName(item)) ?? [])
 }
 
-async function deleteFromLeader(
-  cluster: Cluster,
-  leader: number,
-  items: readonly RecordsToDelete[],
-  done: Map<string, DeletedRecords>,
-) {
+async function deleteFromLeader(cluster: Cluster, leader: number, items: readonly RecordsToDelete[]) {
   const response = await cluster.request(leader, DeleteRecords, {
     topics: [...groupByTopic(items)].map(([name, list]) => ({
       name,
@@ -231,15 +224,9 @@ async function deleteFromLeader(
     })),
     timeoutMs: cluster.settings.requestTimeoutMs,
   })
-  return items.map((item) => {
-    const row = response.topics
+  return items.map((item) =>
+    response.topics
       .find(({ name }) => name === item.topic)
-      ?.partitions.find(({ partitionIndex }) => partitionIndex === item.partition)
-    const what = `partition ${partitionName(item)}`
-    if (row === undefined) return { item, error: refused(-1, what, 'it is missing from the response') }
-    const { topic, partition } = item
-    if (row.errorCode === 0)
-      done.set(partitionName(item), { topic, partition, lowWatermark: row.lowWatermark })
-    return itemResult(item, row, what)
-  })
+      ?.partitions.find(({ partitionIndex }) => partitionIndex === item.partition),
+  )
 }

@@ -4,9 +4,10 @@ import { DescribeTransactions } from '../../src/protocol/apis/describe-transacti
 import { InitProducerId } from '../../src/protocol/apis/init-producer-id.ts'
 import { ListTransactions } from '../../src/protocol/apis/list-transactions.ts'
 import { WriteTxnMarkers } from '../../src/protocol/apis/write-txn-markers.ts'
-import { BrokerRefused, expectNoError, KafkaError, refused } from '../base/errors.ts'
+import { BrokerRefused, expectNoError, KafkaError } from '../base/errors.ts'
 import { addTo, groupByTopic, partitionName, type TopicPartition } from '../base/partition.ts'
 import type { Cluster } from '../connection/cluster.ts'
+import { missingFromResponse } from '../connection/missing-from-response.ts'
 import { listTopics } from './admin-topics.ts'
 
 export interface TransactionListing {
@@ -84,7 +85,7 @@ export function describeTransaction(
       transactionalIds: [transactionalId],
     })
     const [found] = response.transactionStates
-    if (found === undefined) throw refused(-1, what)
+    if (found === undefined) throw missingFromResponse(what)
     expectNoError(found.errorCode, what)
     return {
       transactionalId,

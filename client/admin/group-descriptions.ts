@@ -7,10 +7,11 @@ import { ListGroups } from '../../src/protocol/apis/list-groups.ts'
 import { ShareGroupDescribe } from '../../src/protocol/apis/share-group-describe.ts'
 import type { ResponseOf } from '../../src/protocol/notation.ts'
 import { describeValue } from '../base/describe-value.ts'
-import { asKafkaError, BrokerRefused, expectNoError, InvalidArgument, refused } from '../base/errors.ts'
+import { asKafkaError, BrokerRefused, expectNoError, InvalidArgument } from '../base/errors.ts'
 import { checkList, checkOptions } from '../base/options.ts'
 import type { TopicPartition } from '../base/partition.ts'
 import type { Cluster } from '../connection/cluster.ts'
+import { missingFromResponse } from '../connection/missing-from-response.ts'
 import { decodeAssignedPartitions } from '../consumer/subscription.ts'
 
 const groupTypes = ['classic', 'consumer', 'share'] as const
@@ -116,7 +117,7 @@ async function describeClassicGroup(
 ): Promise<GroupDescription | null> {
   const response = await cluster.request(coordinator, DescribeGroups, { groups: [groupId] })
   const [group] = response.groups
-  if (group === undefined) throw refused(-1, `group ${groupId}`)
+  if (group === undefined) throw missingFromResponse(`group ${groupId}`)
   if (errorName(group.errorCode) === 'GROUP_ID_NOT_FOUND' || group.groupState === 'Dead') return null
   expectNoError(group.errorCode, `group ${groupId}`)
   return {

@@ -14,6 +14,7 @@ import {
 import { checkList } from '../base/options.ts'
 import { partitionName, type TopicPartition } from '../base/partition.ts'
 import type { Cluster } from '../connection/cluster.ts'
+import { missingFromResponse } from '../connection/missing-from-response.ts'
 
 export interface ItemResult<Item> {
   readonly item: Item
@@ -97,6 +98,6 @@ export function itemResult<Item>(
   row: { errorCode: number; errorMessage?: string | null } | undefined,
   what: string,
 ): ItemResult<Item> {
-  if (row === undefined) return { item, error: refused(-1, what, 'it is missing from the response') }
+  if (row === undefined) return { item, error: missingFromResponse(what) }
   return { item, error: row.errorCode === 0 ? null : refused(row.errorCode, what, row.errorMessage) }
 }

@@ -4,9 +4,10 @@ import type { Produce } from '../../src/protocol/apis/produce.ts'
 import type { ResponseOf } from '../../src/protocol/notation.ts'
 import { responseMs } from '../base/delay-warnings.ts'
 import { channels } from '../base/diagnostics.ts'
-import { BrokerRefused, type KafkaError, TimedOut } from '../base/errors.ts'
+import { type KafkaError, TimedOut } from '../base/errors.ts'
 import type { Cluster } from '../connection/cluster.ts'
 import type { LeaderHint } from '../connection/metadata.ts'
+import { missingFromResponse } from '../connection/missing-from-response.ts'
 import type { PartitionQueue } from './partition-queue.ts'
 import {
   isSequenceGap,
@@ -37,11 +38,7 @@ export class BatchCompletion {
     for (const batch of batches) {
       const partition = produceResponseOf(batch, response)
       if (partition === undefined) {
-        const { name } = batch.partition
-        this.#retryOrFailBatch(
-          batch,
-          new BrokerRefused('UNKNOWN_SERVER_ERROR', name, 'it is missing from the response'),
-        )
+        this.#retryOrFailBatch(batch, missingFromResponse(batch.partition.name))
       } else if (partition.errorCode === 0) {
         this.succeed(batch, partition.baseOffset, partition.logAppendTimeMs)
       } else if (errorName(partition.errorCode) === 'DUPLICATE_SEQUENCE_NUMBER') {

@@ -15,6 +15,7 @@ import { partitionName } from '../base/partition.ts'
 import type { ConnectionPurpose } from '../connection/broker-pool.ts'
 import type { Cluster } from '../connection/cluster.ts'
 import type { Connection } from '../connection/connection.ts'
+import { missingFromResponse } from '../connection/missing-from-response.ts'
 import type { PartitionId } from '../consumer/member-session.ts'
 import { byTopicId, type NamedPartition, partitionKey } from '../consumer/topic-names.ts'
 import { acknowledgedTopics, type PartitionAcknowledgements } from './acknowledgements.ts'
@@ -289,7 +290,5 @@ function errorOf(
   if (code === 0) return null
   const record = items.find(({ lock }) => lock !== null)?.lock?.record
   const what = record === undefined ? 'acknowledgement' : `acknowledgement in ${partitionName(record)}`
-  return code === undefined
-    ? refused(-1, what, 'it is missing from the response')
-    : refused(code, what, message)
+  return code === undefined ? missingFromResponse(what) : refused(code, what, message)
 }
