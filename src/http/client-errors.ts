@@ -2,6 +2,7 @@
 import { type Server, type ServerResponse, STATUS_CODES } from 'node:http'
 import type { Duplex } from 'node:stream'
 import type { Clock } from '../io/world.ts'
+import { problemDocument, problemMediaType } from './problem-document.ts'
 
 /** Closing a socket with unread data resets it, and the client would lose the response. */
 const lingerMs = 2000
@@ -25,9 +26,9 @@ export function respondToClientErrors(server: Server, clock: Pick<Clock, 'setTim
     if (reason === null || !socket.writable || isResponding) return void socket.destroy()
     rejected.add(socket)
     const [status, detail] = reason
-    const title = STATUS_CODES[status]
-    const body = JSON.stringify({ type: 'about:blank', title, status, detail })
-    const headers = `connection: close\r\ncontent-type: application/problem+json\r\ncontent-length: ${body.length}`
+    const title = STATUS_CODES[status] ?? ''
+    const body = JSON.stringify(problemDocument(status, title, detail))
+    const headers = `connection: close\r\ncontent-type: ${problemMediaType}\r\ncontent-length: ${body.length}`
     socket.end(`HTTP/1.1 ${status} ${title}\r\n${headers}\r\n\r\n${body}`)
     const timer = clock.setTimer(lingerMs, () => socket.destroy())
     socket.once('close', () => timer.cancel())

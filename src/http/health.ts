@@ -6,6 +6,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Readiness } from '../base/readiness.ts'
 import { protectiveHeaders } from './access/cross-site.ts'
 import type { HttpContext } from './context.ts'
+import { problemDocument, problemMediaType } from './problem-document.ts'
 
 export type Probe = 'live' | 'ready'
 
@@ -34,7 +35,7 @@ export function sendUnavailable(response: ServerResponse, phase: 'starting' | 's
       ? ['Starting', 'this broker is waiting for its cluster or opening its logs: try again']
       : ['Stopping', 'this broker is shutting down: try another one']
   response.setHeader('retry-after', 1).setHeader('connection', 'close')
-  sendJson(response, 503, 'application/problem+json', { type: 'about:blank', title, status: 503, detail })
+  sendJson(response, 503, problemMediaType, problemDocument(503, title, detail))
 }
 
 function sendJson(response: ServerResponse, status: number, type: string, value: object): void {

@@ -5,20 +5,10 @@ import { KafkaError } from '../../client/client.ts'
 import { isError } from '../base/errors.ts'
 import type { BrokerEvent } from '../base/event.ts'
 import { TaskFailed } from '../io/workers.ts'
+import { type ProblemBody, problemDocument, problemMediaType } from './problem-document.ts'
 import { RecordFault } from './records/record-fault.ts'
 
-interface Problem {
-  /** 'about:blank' says that the status code is all there is to know about the kind of problem. */
-  readonly type: string
-  readonly title: string
-  readonly status: number
-  /** A sentence that names the cause. */
-  readonly detail: string
-  /** The error code of Kafka's table, where the broker refused the request. */
-  readonly code?: string
-}
-
-/** Thrown by routes; becomes the answer. */
+/** Thrown by routes; becomes the response. */
 export class HttpProblem extends Error {
   override name = 'HttpProblem'
   constructor(
@@ -76,17 +66,10 @@ const statusOfCode: Readonly<Record<string, number>> = {
   KAFKA_STORAGE_ERROR: 503,
 }
 
-export function problemOf(error: unknown): Problem {
+export function problemOf(error: unknown): ProblemBody {
   if (error instanceof HttpProblem) {
     const { status, title, detail, code, extensions } = error
-    return {
-      type: 'about:blank',
-      title,
-      status,
-      detail,
-      ...(code === undefined ? {} : { code }),
-      ...extensions,
-    }
+    return { ...problemDocument(status, title, detail, code), ...extensions }
   }
   if (error instanceof RecordFault)
     return problemOf(new HttpProblem(error.status, 'Invalid record', error.message, error.code, error.place))
@@ -94,31 +77,20 @@ export function problemOf(error: unknown): Problem {
   if (error instanceof KafkaError) {
     const status =
       statusOfCode[error.code] ?? (error.code === 'INVALID_ARGUMENT' ? 400 : error.retriable ? 503 : 409)
-    return {
-      type: 'about:blank',
-      title: status === 504 ? 'Timed out, outcome unknown' : 'Refused by the broker',
-      status,
-      detail: error.message,
-      code: error.code,
-    }
+    const title = status === 504 ? 'Timed out, outcome unknown' : 'Refused by the broker'
+    return problemDocument(status, title, error.message, error.code)
   }
   const { statusCode = 500, message = 'unknown error' } = (error ?? {}) as {
     statusCode?: number
     message?: string
   }
   // What fastify itself refuses (validation, broken JSON, a body that is too large) has a status code below 500.
-  if (statusCode < 500)
-    return { type: 'about:blank', title: 'Invalid request', status: statusCode, detail: message }
-  return {
-    type: 'about:blank',
-    title: 'Internal error',
-    status: 500,
-    detail: 'a bug in the broker: its log has the details',
-  }
+  if (statusCode < 500) return problemDocument(statusCode, 'Invalid request', message)
+  return problemDocument(500, 'Internal error', 'a bug in the broker: its log has the details')
 }
 
-export function sendProblem(reply: FastifyReply, problem: Problem): FastifyReply {
-  return reply.code(problem.status).type('application/problem+json').send(JSON.stringify(problem))
+export function sendProblem(reply: FastifyReply, problem: ProblemBody): FastifyReply {
+  return reply.code(problem.status).type(problemMediaType).send(JSON.stringify(problem))
 }
 
 export function answerWithProblems(app: FastifyInstance, onEvent: (event: BrokerEvent) => void): void {
@@ -138,12 +110,8 @@ export function answerWithProblems(app: FastifyInstance, onEvent: (event: Broker
     }
     return sendProblem(reply, problem)
   })
-  app.setNotFoundHandler((request, reply) =>
-    sendProblem(reply, {
-      type: 'about:blank',
-      title: 'Not found',
-      status: 404,
-      detail: `there is no ${request.method} on this path; /api/openapi.json lists the routes`,
-    }),
-  )
+  app.setNotFoundHandler((request, reply) => {
+    const detail = `there is no ${request.method} on this path; /api/openapi.json lists the routes`
+    return sendProblem(reply, problemDocument(404, 'Not found', detail))
+  })
 }
