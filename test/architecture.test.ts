@@ -20,21 +20,12 @@ const mayImport: { readonly [folder: string]: readonly string[] } = {
   'src/records': ['src/base'],
   'src/raft': ['src/base'],
   'src/log': ['src/base', 'src/io', 'src/config', 'src/records'],
-  'src/machines': ['src/base', 'src/config', 'src/protocol', 'src/records'],
+  'src/machines': ['src/base', 'src/config', 'src/protocol'],
   // The broker's side of SASL, and the verification of passwords and tokens for HTTP.
   'src/authentication': ['src/base', 'src/io', 'src/config', 'src/protocol', 'src/machines'],
-  'src/replica': ['src/base', 'src/io', 'src/config', 'src/records', 'src/raft', 'src/log'],
+  'src/replica': ['src/base', 'src/io', 'src/records', 'src/raft', 'src/log'],
   // Runs a machine on the replica that leads.
-  'src/executor': [
-    'src/base',
-    'src/io',
-    'src/config',
-    'src/protocol',
-    'src/records',
-    'src/log',
-    'src/machines',
-    'src/replica',
-  ],
+  'src/executor': ['src/base', 'src/io', 'src/records', 'src/log', 'src/machines', 'src/replica'],
   // What replicas say to each other, as bytes between brokers.
   'src/peers': [
     'src/base',
@@ -216,7 +207,7 @@ interface Source {
 function filesBelow(folder: string): string[] {
   return readdirSync(join(root, folder), { withFileTypes: true }).flatMap((entry) => {
     const path = `${folder}/${entry.name}`
-    return entry.isDirectory() ? filesBelow(path) : path.endsWith('.ts') ? [path] : []
+    return entry.isDirectory() ? filesBelow(path) : /\.tsx?$/.test(path) ? [path] : []
   })
 }
 
@@ -353,7 +344,7 @@ t.test(
 t.test('imports name files, with their ending', async (t) => {
   const wrong = sources.flatMap((source) =>
     source.imports
-      .filter((specifier) => specifier.startsWith('.') && !specifier.endsWith('.ts'))
+      .filter((specifier) => specifier.startsWith('.') && !/\.tsx?$/.test(specifier))
       .map((s) => `${source.path}: ${s}`),
   )
   t.strictSame(wrong, [])
@@ -411,7 +402,7 @@ t.test('names are the nouns of the field', async (t) => {
     for (const match of code.matchAll(/\b(?:class|interface|type|function)\s+(\w+)/g)) {
       if (forbiddenNames.test(match[1] ?? '')) wrong.push(`${path}: ${match[1]}`)
     }
-    if (!/^[a-z0-9-]+(\.d)?\.ts$/.test(path.split('/').at(-1) ?? ''))
+    if (!/^[a-z0-9-]+(\.d)?\.tsx?$/.test(path.split('/').at(-1) ?? ''))
       wrong.push(`${path}: file names are kebab-case`)
     if (/export default/.test(code)) wrong.push(`${path}: default export`)
   }
