@@ -58,7 +58,7 @@ function offsetsOf(
 export async function groupOffsets(cluster: Cluster, group: DescribedGroup): Promise<GroupOffset[]> {
   const rows = new Map<string, Pick<GroupOffset, 'topic' | 'partition' | 'committed' | 'member'>>()
   const lags = new Map<string, number | undefined>()
-  // A busy exactly-once application nearly always has offsets pending, and a stuck one for minutes.
+  // Stable offsets are not awaited: an exactly-once application nearly always has some in an open transaction.
   const offsets = await offsetsOf(cluster, group.groupId, group.type, false)
   for (const { topic, partition, offset, lag } of offsets) {
     rows.set(partitionName({ topic, partition }), { topic, partition, committed: offset, member: null })

@@ -1,7 +1,7 @@
 /**
  * A consumer's fetch session with one broker (KIP-227). Requests list only the partitions that differ from the
- * previous request, and responses only those with news. Every request is a full one as long as the broker grants no
- * session.
+ * previous request, and responses only those with records, new offsets or an error. Every request is a full one as
+ * long as the broker grants no session.
  */
 import { errorName } from '../../src/base/error-codes.ts'
 import { Fetch, fetchSessionEpoch } from '../../src/protocol/apis/fetch.ts'
@@ -34,7 +34,7 @@ interface Entry {
 }
 
 export interface FetchResult {
-  /** The partitions with news whose position is still the requested one. */
+  /** The partitions that have a response, unless their position has changed since the request. */
   readonly partitions: readonly (readonly [PartitionReader, PartitionFetchResponse])[]
   readonly nodeEndpoints: FetchResponse['nodeEndpoints']
 }
@@ -73,7 +73,7 @@ export class FetchSession {
   }
 
   /**
-   * One fetch at a time. A lost session is no error: the result is empty, and the next request opens a new one.
+   * One fetch at a time. A lost session is not an error: the result is empty, and the next request opens a new one.
    * @throws KafkaError
    */
   async fetch(connection: Connection, wanted: WantedPartitions, timeoutMs: number): Promise<FetchResult> {
@@ -89,7 +89,7 @@ export class FetchSession {
     }
     const changed = this.#update(wanted)
     const request = this.#request(changed, this.#removeUnwanted(), wanted.rackId)
-    // Without a response it is unknown what the broker has applied, and what it has reported.
+    // If the response is lost, the broker's state of the session is unknown, so the next request is a full one.
     this.#epoch = fetchSessionEpoch.open
     const response = await connection.send(Fetch, request, version, timeoutMs)
     if (response.errorCode !== 0) {
@@ -99,10 +99,13 @@ export class FetchSession {
     }
     this.#id = response.sessionId
     if (this.#id !== noSessionId) this.#epoch = (epoch % epochMax) + 1
-    return { partitions: this.#newsOf(response, version, changed), nodeEndpoints: response.nodeEndpoints }
+    return {
+      partitions: this.#partitionsOf(response, version, changed),
+      nodeEndpoints: response.nodeEndpoints,
+    }
   }
 
-  /** Frees the broker's slot without waiting for a response. Otherwise the broker evicts the session in time. */
+  /** Frees the broker's slot without waiting for a response. Otherwise the broker evicts the session eventually. */
   close(): void {
     if (this.#id === noSessionId || this.#sent?.connection.pendingCount !== 0) return
     const request = { ...this.#request([], [], ''), maxWaitMs: 0, sessionEpoch: fetchSessionEpoch.none }
@@ -114,7 +117,7 @@ export class FetchSession {
     return entry !== undefined && entry.topicId !== (topicId ?? zeroUuid)
   }
 
-  /** Returns the entries that the broker has to be told. */
+  /** Returns the entries that are new or have changed, which the request has to list. */
   #update(wanted: WantedPartitions): Entry[] {
     const wantedBy = ++this.#requests
     const changed: Entry[] = []
@@ -183,10 +186,15 @@ export class FetchSession {
     }
   }
 
-  #newsOf(response: FetchResponse, version: number, changed: readonly Entry[]): FetchResult['partitions'] {
-    const news = new Map<Entry, PartitionFetchResponse>()
-    // The broker does not repeat offsets, which a reader may have missed through a seek or a new assignment.
-    for (const entry of changed) if (entry.offsets !== null) news.set(entry, entry.offsets)
+  #partitionsOf(
+    response: FetchResponse,
+    version: number,
+    changed: readonly Entry[],
+  ): FetchResult['partitions'] {
+    const rows = new Map<Entry, PartitionFetchResponse>()
+    // The broker omits a partition whose offsets are unchanged, but after a seek or a new assignment the reader
+    // needs them again.
+    for (const entry of changed) if (entry.offsets !== null) rows.set(entry, entry.offsets)
     for (const { topic: name, topicId, partitions } of response.responses) {
       const topic = version >= topicIdsSince ? (this.#topicNames.get(topicId) ?? '') : name
       for (const row of partitions) {
@@ -194,10 +202,10 @@ export class FetchSession {
         if (entry === undefined) continue
         const hasOffsets = row.errorCode === 0 && row.preferredReadReplica < 0
         entry.offsets = hasOffsets ? { ...row, records: [], abortedTransactions: null } : null
-        news.set(entry, row)
+        rows.set(entry, row)
       }
     }
-    return [...news]
+    return [...rows]
       .filter(
         ([{ reader, version, fetchOffset }]) => reader.version === version && reader.position === fetchOffset,
       )

@@ -218,7 +218,7 @@ export class Fetcher {
     return found
   }
 
-  /** The leader decides what an error means, OFFSET_OUT_OF_RANGE above all. */
+  /** After an error the consumer returns to the leader: a follower's OFFSET_OUT_OF_RANGE may only mean that it lags. */
   #handleFollowerResponse(reader: PartitionReader, response: PartitionFetchResponse): void {
     if (response.errorCode !== 0) {
       this.#followerFailed(reader, refused(response.errorCode, `partition ${reader.name}`))

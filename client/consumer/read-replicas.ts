@@ -10,7 +10,7 @@ interface Preference {
 }
 
 interface Fallback {
-  /** In a row. */
+  /** Consecutive failures of a follower. */
   readonly failures: number
   /** Monotonic milliseconds. */
   readonly endsAt: number
@@ -46,6 +46,7 @@ export class ReadReplicas {
     this.#preferences.set(reader, { nodeId, leaderEpoch: reader.checkedEpoch, expiresAt })
   }
 
+  /** A follower has responded without an error, so the next fallback is short again. */
   served(reader: PartitionReader): void {
     this.#fallbacks.delete(reader)
   }
@@ -54,7 +55,7 @@ export class ReadReplicas {
     this.#preferences.delete(reader)
   }
 
-  /** The leader may not see what is wrong with the follower, and would name it again at once. */
+  /** Falls back to the leader for a while: it may not see the follower's failure, and would name it again at once. */
   failed(reader: PartitionReader): void {
     const failures = this.#fallbacks.get(reader)?.failures ?? 0
     const fallbackMs = Math.min(firstFallbackMs * 2 ** failures, Math.max(this.#maxAgeMs, firstFallbackMs))

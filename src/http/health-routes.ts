@@ -1,4 +1,7 @@
-/** Puts the probes into the OpenAPI document, and serves the spellings of their paths that `probeOf` does not know. */
+/**
+ * The probes as routes, for the OpenAPI document. The port responds to them itself (health.ts), except when the path
+ * is percent-encoded or the host name is unknown.
+ */
 import type { FastifyInstance } from 'fastify'
 import type { HttpContext } from './context.ts'
 import { readinessOf } from './health.ts'

@@ -1,7 +1,7 @@
 /**
  * The HTTP port of a broker. It serves the health probes from before the broker opens its logs until it has closed
  * them, and everything else between `serve` and `drain`. The routes are loaded with the first request that is not
- * a probe: a broker that nobody asks over HTTP pays neither the time nor the memory for them.
+ * a probe: a broker without HTTP clients pays neither the time nor the memory for them.
  *
  *     open ──► secure ──► serve ──► drain ──► close
  */
@@ -31,8 +31,8 @@ export interface HttpPortOptions extends HttpSecurityOptions {
   /** 0 picks a free one. */
   readonly port: number
   /**
-   * Nobody has asked for this port, so it is not opened off loopback for the health probes alone, and the broker
-   * runs without it when it cannot be opened.
+   * True for the default port, which the operator has not named. It is not opened off loopback for the health probes
+   * alone, and the broker runs without it when it cannot be opened.
    */
   readonly isOptional: boolean
   /** Whether the port and its connections keep the process alive. */
@@ -85,7 +85,7 @@ export class HttpPort {
     this.#options = options
   }
 
-  /** Listens at once on a port that was asked for. Whether an optional one is opened depends on `secure`. */
+  /** Listens immediately, unless the port is optional: then `secure` decides whether to open it. */
   static async open(options: HttpPortOptions): Promise<HttpPort> {
     const port = new HttpPort(options)
     if (options.isOptional) return port
@@ -205,7 +205,7 @@ export class HttpPort {
   #respond(request: IncomingMessage, response: ServerResponse): void {
     const phase = this.#draining === null ? 'starting' : 'stopping'
     const served = this.#draining === null ? this.#served : null
-    // The routes reject an unknown host name.
+    // A probe with an unknown host name is left to the routes, which reject it.
     const isHostKnown = served?.security.policy.hostNames?.accepts(request.headers.host) ?? true
     const probe = isHostKnown ? probeOf(request) : null
     if (probe === 'live') sendLiveness(response)
