@@ -20,7 +20,14 @@ async function run(
   steps: readonly Step[],
   options: Partial<ConsumerOptions> = {},
 ): Promise<string[]> {
-  const { broker, consumer } = await fixture(t, new Log(), { topics: ['orders', 'returns'], ...options })
+  // A topic whose metadata has expired is left out of a request until it has been refreshed.
+  const client = { metadataMaxAgeMs: 300_000 }
+  const { broker, consumer } = await fixture(
+    t,
+    new Log(),
+    { topics: ['orders', 'returns'], ...options },
+    client,
+  )
   const names = new Map(
     broker.metadata({ topics: null } as never).topics.map(({ topicId, name }) => [topicId, name]),
   )

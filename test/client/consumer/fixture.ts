@@ -125,7 +125,12 @@ export class Log {
   }
 }
 
-export async function fixture(t: Test, log: Log, options: Partial<ConsumerOptions> = {}) {
+export async function fixture(
+  t: Test,
+  log: Log,
+  options: Partial<ConsumerOptions> = {},
+  { metadataMaxAgeMs = 50 } = {},
+) {
   const broker = await ScriptedBroker.listen(t, { orders: 1, returns: 1 })
   log.serve(broker)
   const served = broker.apiVersions()
@@ -135,7 +140,7 @@ export async function fixture(t: Test, log: Log, options: Partial<ConsumerOption
       row.apiKey === Fetch.key ? { ...row, maxVersion: Math.min(row.maxVersion, log.fetchVersionMax) } : row,
     ),
   })
-  const client = new Client({ bootstrap: broker.bootstrap, retryBackoffMs: 5, metadataMaxAgeMs: 50 })
+  const client = new Client({ bootstrap: broker.bootstrap, retryBackoffMs: 5, metadataMaxAgeMs })
   t.teardown(() => client.close({ timeoutMs: 100 }))
   const consumer = client.consumer({ topics: ['orders'], from: 'beginning', ...options })
   return { broker, client, consumer }
