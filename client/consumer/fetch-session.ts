@@ -4,7 +4,7 @@
  * long as the broker grants no session.
  */
 import { errorName } from '../../src/base/error-codes.ts'
-import { Fetch, fetchSessionEpoch } from '../../src/protocol/apis/fetch.ts'
+import { Fetch, fetchSessionEpoch, nextSessionEpoch } from '../../src/protocol/apis/fetch.ts'
 import { type RequestInput, zeroUuid } from '../../src/protocol/notation.ts'
 import { refused } from '../base/errors.ts'
 import { groupByTopic, partitionName } from '../base/partition.ts'
@@ -47,7 +47,6 @@ export interface WantedPartitions {
 }
 
 const noSessionId = 0
-const epochMax = 2 ** 31 - 1
 const sessionErrors: ReadonlySet<string> = new Set([
   'FETCH_SESSION_ID_NOT_FOUND',
   'INVALID_FETCH_SESSION_EPOCH',
@@ -98,7 +97,7 @@ export class FetchSession {
       throw refused(response.errorCode, `fetch from broker ${this.#nodeId}`)
     }
     this.#id = response.sessionId
-    if (this.#id !== noSessionId) this.#epoch = (epoch % epochMax) + 1
+    if (this.#id !== noSessionId) this.#epoch = nextSessionEpoch(epoch)
     return {
       partitions: this.#partitionsOf(response, version, changed),
       nodeEndpoints: response.nodeEndpoints,

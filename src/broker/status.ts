@@ -1,5 +1,6 @@
 /** What the HTTP port may know of the brokers: values only, and nothing through which a partition could be reached. */
 import type { DenialCount } from '../base/authorizer.ts'
+import type { CompactionTotals } from '../base/compaction-totals.ts'
 import type { Readiness } from '../base/readiness.ts'
 import type { WalMetrics } from '../base/wal-metrics.ts'
 import type { ShareProgress } from '../machines/share-state/state.ts'
@@ -79,14 +80,6 @@ export interface ClusterReports {
   /** The groups that this broker coordinates. */
   localGroups(): Promise<readonly GroupReport[]>
   loads(): Promise<Gathered<LoadReport>>
-}
-
-export interface CompactionTotals {
-  readonly bytesRemoved: number
-  readonly recordsRemoved: number
-  readonly failedPartitions: number
-  readonly heldPartitions: number
-  readonly dirtyRatioMax: number
 }
 
 export interface BrokerStatus {

@@ -6,7 +6,8 @@
  *
  * A request without a session gets one that ends with its response.
  */
-import type { Fetch } from '../../protocol/apis/fetch.ts'
+import { topicNameLengthMax } from '../../machines/cluster/topic-name.ts'
+import { type Fetch, nextSessionEpoch } from '../../protocol/apis/fetch.ts'
 import type { RequestOf } from '../../protocol/notation.ts'
 import type { Partition, PartitionWatcher } from '../partitions/partition.ts'
 
@@ -72,9 +73,6 @@ export class SessionEntry implements PartitionWatcher {
   }
 }
 
-const epochMax = 2 ** 31 - 1
-const topicNameLengthMax = 249
-
 export class FetchSession {
   /** The epoch of the next request. */
   epoch = 1
@@ -117,7 +115,7 @@ export class FetchSession {
   }
 
   advanceEpoch(): void {
-    this.epoch = this.epoch === epochMax ? 1 : this.epoch + 1
+    this.epoch = nextSessionEpoch(this.epoch)
   }
 
   /** Adds or changes the partitions that a request lists. */

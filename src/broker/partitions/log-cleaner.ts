@@ -3,7 +3,9 @@
  * does this for itself, but removes tombstones and markers only below its removal offset (removal-offsets.ts).
  * @source org.apache.kafka.storage.internals.log.LogCleanerManager#grabFilthiestCompactedLog
  */
+
 import { describeHolders } from '../../base/compaction-holders.ts'
+import type { CompactionTotals } from '../../base/compaction-totals.ts'
 import { Faulted, OutOfResources, Refused } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'
 import type { Settings } from '../../config/settings.ts'
@@ -32,18 +34,6 @@ export interface LogCleanerOptions {
   /** Absent: large batches are compressed on the event loop, too. */
   readonly recompressionThread?: RecompressionThread | undefined
   readonly onEvent: (event: BrokerEvent) => void
-}
-
-/** What the cleaner has done since the start of the broker. */
-export interface LogCleanerFigures {
-  readonly bytesRemoved: number
-  readonly recordsRemoved: number
-  /** The partitions whose last round has failed. */
-  readonly failedPartitions: number
-  /** The partitions that keep expired tombstones or markers for another replica. */
-  readonly heldPartitions: number
-  /** Of the log that needs compaction most: its part that is not compacted, 0 to 1. */
-  readonly dirtyRatioMax: number
 }
 
 /** A partition whose compaction has failed is left alone for so long. */
@@ -84,7 +74,7 @@ export class LogCleaner {
     this.#options.recompressionThread?.close()
   }
 
-  get figures(): LogCleanerFigures {
+  get figures(): CompactionTotals {
     return {
       bytesRemoved: this.#bytesRemoved,
       recordsRemoved: this.#recordsRemoved,

@@ -1,9 +1,8 @@
 /** The partitions that one member fetches from this broker, and the order of its requests. @source KIP-932 */
 import { Refused } from '../../base/errors.ts'
+import { nextSessionEpoch } from '../../protocol/apis/fetch.ts'
 import type { PartitionId } from '../cluster/peer-calls.ts'
 import type { Delivery } from './delivery.ts'
-
-const epochMax = 2 ** 31 - 1
 
 export const partitionKey = ({ topicId, index }: PartitionId): string => `${topicId}-${index}`
 
@@ -65,7 +64,7 @@ export class ShareSession implements SessionKey {
         'INVALID_SHARE_SESSION_EPOCH',
         `the share session expects epoch ${this.epoch}, not ${epoch}`,
       )
-    this.epoch = epoch === epochMax ? 1 : epoch + 1
+    this.epoch = nextSessionEpoch(epoch)
   }
 
   /** @throws Refused INVALID_REQUEST */

@@ -3,7 +3,7 @@ import { Refused } from '../../base/errors.ts'
 import type { ClusterState } from './state.ts'
 
 const legal = /^[a-zA-Z0-9._-]+$/
-const topicNameLengthMax = 249
+export const topicNameLengthMax = 249
 
 /**
  * Returns why `name` is no valid topic name, or null. Names never reach the file system:

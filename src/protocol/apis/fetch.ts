@@ -117,6 +117,9 @@ export const Fetch = api({
 /** The session epochs of a full request, which also closes the session that it names. */
 export const fetchSessionEpoch = { open: 0, none: -1 } as const
 
+/** The epoch wraps around to 1, because 0 opens a session. Share sessions count in the same way. */
+export const nextSessionEpoch = (epoch: number): number => (epoch % (2 ** 31 - 1)) + 1
+
 export function isFullFetch({ sessionEpoch }: { readonly sessionEpoch: number }): boolean {
   return sessionEpoch === fetchSessionEpoch.open || sessionEpoch === fetchSessionEpoch.none
 }

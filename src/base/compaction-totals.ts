@@ -1,0 +1,11 @@
+/** What the log cleaner has done since the start of the broker. */
+export interface CompactionTotals {
+  readonly bytesRemoved: number
+  readonly recordsRemoved: number
+  /** The partitions whose last round has failed. */
+  readonly failedPartitions: number
+  /** The partitions that keep expired tombstones or markers for another replica. */
+  readonly heldPartitions: number
+  /** Of the log that needs compaction most: its part that is not compacted, 0 to 1. */
+  readonly dirtyRatioMax: number
+}
