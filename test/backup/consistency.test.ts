@@ -99,7 +99,10 @@ t.test('a backup fails, and names the partition, while one has no leader', async
   const { leader } = await site.client.admin().describeQuorum()
   await site.cluster.brokers.find(({ nodeId }) => nodeId !== leader)?.kill()
   const client = { ...site.clientOptions, callTimeoutMs: 1000, requestTimeoutMs: 1500 }
-  await t.rejects(site.backup({ client }), /partition orders-\d/)
+  await t.rejects(site.backup({ client }), {
+    name: 'BackupFailed',
+    message: /^partition orders-\d is offline .*lograft cluster status.*start their brokers/,
+  })
 })
 
 t.test(

@@ -1,5 +1,5 @@
 /** The cluster that is backed up. Each request makes one attempt; callers wrap their steps in `retry`. */
-import { BrokerRefused, refused, UnsupportedVersion } from '../../../client/base/errors.ts'
+import { BrokerRefused, refused, TimedOut, UnsupportedVersion } from '../../../client/base/errors.ts'
 import type { Cluster, RequestTarget } from '../../../client/connection/cluster.ts'
 import type { RequestForVersion } from '../../../client/connection/connection-types.ts'
 import { errorCode } from '../../base/error-codes.ts'
@@ -72,7 +72,7 @@ export class Source {
   retry<T>(what: string, attempt: () => Promise<T>): Promise<T> {
     const { callTimeoutMs, requestTimeoutMs } = this.#cluster.settings
     let attempts = 0
-    return this.#cluster.retry(
+    const retried = this.#cluster.retry(
       what,
       async () => {
         if (attempts++ > 0 || this.#exported === null) {
@@ -83,6 +83,7 @@ export class Source {
       },
       { timeoutMs: callTimeoutMs + requestTimeoutMs },
     )
+    return retried.catch(explainOffline)
   }
 
   async refresh(): Promise<ExportedCluster> {
@@ -201,6 +202,24 @@ export class Source {
 /** An error after which `retry` makes another attempt. */
 export function changed(what: string, detail: string): BrokerRefused {
   return new BrokerRefused('OFFSET_NOT_AVAILABLE', what, detail)
+}
+
+const offlineCodes: readonly string[] = [
+  'LEADER_NOT_AVAILABLE',
+  'NOT_LEADER_OR_FOLLOWER',
+  'KAFKA_STORAGE_ERROR',
+]
+
+/** The advice of a timeout, to check the load of the brokers, does not help with an offline partition. */
+function explainOffline(error: unknown): never {
+  const cause = error instanceof TimedOut ? error.cause : undefined
+  if (!(cause instanceof BrokerRefused) || !offlineCodes.includes(cause.code)) throw error
+  throw new BackupFailed(
+    `${cause.what} is offline (${cause.code}), and a backup needs every partition. \`lograft cluster status\` lists ` +
+      'the offline ones: start their brokers, or recover them (docs/recovery.md), and run the command again. ' +
+      'Earlier backups are intact',
+    { cause: error },
+  )
 }
 
 function check(row: { errorCode: number; errorMessage?: string | null }, what: string): void {
