@@ -28,12 +28,13 @@ export class DelayWarnings {
 
   /**
    * Reports an error that will be retried, if work has been failing for a while.
+   * @param subject a label, which may be a plural or a verb phrase: 'offsets of group billing', 'join group billing'
    * @param since monotonic milliseconds
    */
   retrying(subject: string, error: KafkaError, since: number, hasConnected = true): void {
     if (this.#clock.monotonic() - since < (hasConnected ? errorsMs : connectErrorsMs)) return
     const advice = error.advice === '' || error.advice === 'retry' ? '' : `; ${error.advice}`
-    this.warn({ code: error.code }, `${subject} is waiting and will retry: ${error.message}${advice}`)
+    this.warn({ code: error.code }, `${subject}: retrying after an error: ${error.message}${advice}`)
   }
 
   /** Reports each message at most twice a minute. */

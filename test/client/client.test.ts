@@ -130,7 +130,7 @@ t.test('the log says why a call waits', async (t) => {
   await until('it has warned', () => warnings.length > 0)
   t.match(
     warnings[0],
-    /^producer for orders-0 is waiting .* too few replicas are in sync .* bring the missing/,
+    /^producer for orders-0: retrying after an error: .* too few replicas are in sync .* bring the missing/,
   )
   await producer.close({ timeoutMs: 0 })
   await sent
@@ -142,7 +142,7 @@ t.test('the log says why a call waits', async (t) => {
   const listed = failure(createClient(t, bootstrap, { logger }).admin({ timeoutMs: 3_000 }).listTopics())
   await until('it has warned', () => warnings.length > 0)
   t.ok(performance.now() - started < 2_000)
-  t.match(warnings[0], /^list of topics is waiting .* refused the connection/)
+  t.match(warnings[0], /^list of topics: retrying after an error: .* refused the connection/)
   await listed
   t.equal(warnings.length, 1, 'once')
 })
