@@ -11,6 +11,7 @@ import { chooseBackup, verifyBackups } from '../../backup/verify.ts'
 import { messageOf, OutOfResources } from '../../base/errors.ts'
 import { nodeWorld } from '../../io/node-world.ts'
 import { DataFolderRefused } from '../../recovery/stopped-broker.ts'
+import { checkApart, checkOutsideDataDirs } from '../backup-paths.ts'
 import { CommandError, UsageError } from '../errors.ts'
 import { byteSize, count } from '../format.ts'
 import type { VoterAddress } from '../option-values.ts'
@@ -49,6 +50,7 @@ const listedProblemsMax = 20
 export async function runBackupCreate(dir: string, flags: CreateFlags): Promise<void> {
   const { keep, full: isFull, includeCredentials } = flags
   const path = pathOf(dir)
+  checkOutsideDataDirs(path)
   const signal = interruptSignal()
   await withClientOptions(flags, async (options) => {
     createPrivateFolder(path)
@@ -97,6 +99,7 @@ export async function runBackupRestore(dir: string, flags: RestoreFlags): Promis
   if (voters.length > 0 && !voters.some(({ id }) => id === nodeId))
     throw new UsageError(`--voters must name the restored broker, whose --node-id is ${nodeId}`)
   const [path, dataDir] = [pathOf(dir), pathOf(flags.dataDir)]
+  checkApart(path, dataDir)
   const restored = await withProgress((progress) =>
     restoreBackup({ world: nodeWorld(), path, dataDir, progress, backup, nodeId, voters }),
   )
