@@ -92,6 +92,8 @@ export interface StartOptions {
   readonly http?: { readonly port: number; readonly isOptional?: boolean } | undefined
   readonly settings: Settings
   readonly onEvent: (event: BrokerEvent) => void
+  /** Warns of an even number of controllers, and of too few brokers. Tests choose such sizes on purpose. */
+  readonly checksClusterSize?: boolean
   /** Aborts a start that is waiting for the controllers of its cluster. */
   readonly signal?: AbortSignal
   /** Node's clock, disk, network and randomness by default. */
@@ -291,6 +293,7 @@ async function start(options: StartOptions, events: EventCounter): Promise<Runni
       onEvent,
     })
     tls.reportUnused()
+    if (options.checksClusterSize === true) broker.membership.checkSize()
     const stop = once(async () => {
       tls.close()
       loop?.stop()

@@ -8,7 +8,7 @@ import type { BrokerEvent } from '../base/event.ts'
 import type { Listener } from '../config/listeners.ts'
 import type { Settings } from '../config/settings.ts'
 import type { LoopBudget } from '../io/loop-budget.ts'
-import type { World } from '../io/world.ts'
+import type { Timer, World } from '../io/world.ts'
 import { retireBroker } from '../machines/cluster/brokers.ts'
 import { namedControllers } from '../machines/cluster/controllers.ts'
 import type { ClusterState, Topic } from '../machines/cluster/state.ts'
@@ -19,6 +19,7 @@ import { Promotion } from './admission/promotion.ts'
 import { ClusterPeers, type PeerPort } from './cluster/cluster-peers.ts'
 import type { Leaders } from './cluster/leaders.ts'
 import type { PeerCalls } from './cluster/peer-calls.ts'
+import { checkClusterSize } from './cluster-size.ts'
 import type { ClusterLog } from './controller/cluster-log.ts'
 import { ClusterQuorum, type ClusterQuorumDescription } from './controller/cluster-quorum.ts'
 import { Commands } from './controller/commands.ts'
@@ -81,6 +82,7 @@ export class ClusterMembership implements PartitionListener {
   readonly #repairs: Repairs
   readonly #scrubber: Scrubber
   readonly #upgradeCheck: UpgradeCheck
+  #sizeCheck: Timer | null = null
 
   constructor(options: ClusterMembershipOptions) {
     this.#options = options
@@ -148,6 +150,14 @@ export class ClusterMembership implements PartitionListener {
     this.readiness.start()
     this.#scrubber.start()
     this.#upgradeCheck.start()
+  }
+
+  /** To be called after `start`. */
+  checkSize(): void {
+    const { world, settings, image, clusterLog, folder, onEvent } = this.#options
+    const founders = folder.identity.voters.map(({ id }) => id)
+    const read = () => ({ settings, image, voters: clusterLog.replica.voters, founders })
+    this.#sizeCheck = checkClusterSize(world.clock, this.peers.address === null, read, onEvent)
   }
 
   #requestPromotion(): void {
@@ -245,6 +255,7 @@ export class ClusterMembership implements PartitionListener {
   /** Begins nothing new. The connections stay open until `close`, because what is under way may need them. */
   async stop(): Promise<void> {
     this.readiness.close()
+    this.#sizeCheck?.cancel()
     this.#registration.close()
     this.admission.close()
     this.#promotion.close()

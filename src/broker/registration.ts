@@ -33,6 +33,12 @@ export interface RegistrationOptions {
 /** The time until a broker that finds no controller reports that, and between two such reports. */
 const firstReportMs = 5000
 const nextReportMs = 30_000
+/** The controller's decisions about a broker. Other refusals, such as that of a full disk, may pass. */
+const verdicts: readonly Refused['code'][] = [
+  'DUPLICATE_BROKER_REGISTRATION',
+  'STALE_BROKER_EPOCH',
+  'UNSUPPORTED_VERSION',
+]
 
 export class Registration {
   readonly #options: RegistrationOptions
@@ -64,6 +70,7 @@ export class Registration {
       if (!(error instanceof Refused) || this.#isClosed) throw error
       throw new DataFolderRefused(
         `the cluster does not accept the data directory ${folder.path}: ${error.detail}`,
+        { isTemporary: !verdicts.includes(error.code) },
       )
     } finally {
       reports.cancel()

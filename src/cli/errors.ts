@@ -4,7 +4,13 @@ export const exitCodes = { done: 0, failed: 1, usage: 2 } as const
 
 export class CommandError extends Error {
   override name = 'CommandError'
-  readonly exitCode: number = exitCodes.failed
+
+  constructor(
+    message: string,
+    readonly exitCode: number = exitCodes.failed,
+  ) {
+    super(message)
+  }
 }
 
 /** The command line or a setting is wrong. The message names the flag or the setting. */

@@ -140,6 +140,11 @@ function addStart(root: Command): void {
     .option('--no-http', 'do not serve HTTP')
     .option('--set <NAME=VALUE>', 'change a setting; may be repeated', values.collectNameValue)
     .option('--json', 'print one line of JSON when the broker is ready')
+    .option(
+      '--permanent-exit-code <N>',
+      'the exit code after a failure that no restart resolves, such as a refused data directory (default: 1)',
+      values.integer('An exit code', 1, 125),
+    )
     .addHelpText(
       'after',
       `

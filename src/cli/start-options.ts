@@ -39,6 +39,7 @@ export interface StartFlags {
   readonly httpPort?: number
   readonly set?: Readonly<Record<string, string>>
   readonly json?: boolean
+  readonly permanentExitCode?: number
 }
 
 export interface BrokerOptions extends Quorum {
@@ -53,6 +54,8 @@ export interface BrokerOptions extends Quorum {
   readonly peerPort: number | null
   readonly http: { readonly port: number; readonly isOptional: boolean } | undefined
   readonly settings: Settings
+  /** By the name of a setting, the environment variable that its value comes from. */
+  readonly variables: ReadonlyMap<string, string>
   /** What the operator should know about the configuration, in full sentences. */
   readonly warnings: readonly string[]
 }
@@ -82,12 +85,15 @@ export function brokerOptions(
   const values: FlagSettings = {}
   const problems: string[] = []
   const warnings: string[] = []
+  const variables = new Map<string, string>()
   const apply = (
     name: string,
     text: string,
     source: 'file' | 'environment' | 'flag',
     where: string,
   ): void => {
+    if (source === 'environment') variables.set(name, where)
+    else variables.delete(name)
     if ((flagSettings as readonly string[]).includes(name)) {
       values[name as keyof FlagSettings] = text.trim()
       return
@@ -104,7 +110,7 @@ export function brokerOptions(
   }
   const names = [...settingNames, ...flagSettings]
   const { values: fromVariables, unknown } = fromEnvironment(environment, names)
-  for (const [name, text] of fromVariables) apply(name, text, 'environment', 'environment')
+  for (const [name, text] of fromVariables) apply(name, text, 'environment', variableOf(name))
   const isKafkaEnv = flags.kafkaEnv === true || parseKafkaEnv(environment.LOGRAFT_KAFKA_ENV, problems)
   if (isKafkaEnv) {
     const image = readKafkaEnvironment(environment, names, files)
@@ -114,7 +120,7 @@ export function brokerOptions(
       !image.settings.has('advertised.listeners') &&
       fromVariables.has('advertised.listeners')
     ) {
-      apply('advertised.listeners', '', 'environment', 'environment')
+      apply('advertised.listeners', '', 'environment', variableOf('advertised.listeners'))
       warnings.push(
         "LOGRAFT_ADVERTISED_LISTENERS has no effect with Kafka's listeners: set KAFKA_ADVERTISED_LISTENERS",
       )
@@ -129,7 +135,7 @@ export function brokerOptions(
   for (const variable of unknown) {
     const scoped = scopedNameOfVariable(variable, listenerNames)
     if (scoped !== null) {
-      apply(scoped, environment[variable] ?? '', 'environment', 'environment')
+      apply(scoped, environment[variable] ?? '', 'environment', variable)
       continue
     }
     const nearest = mostSimilar(variable, names.map(variableOf))
@@ -158,10 +164,19 @@ export function brokerOptions(
     ...quorumOf({ flags, values, nodeId, settings, listeners, isKafkaEnv, problems, warnings }),
     http: httpOf(flags),
     settings,
+    variables,
     warnings,
   }
-  if (problems.length > 0) throw new UsageError(problems.join('\n  '))
+  if (problems.length > 0)
+    throw new UsageError(problems.map((problem) => withVariable(problem, variables)).join('\n  '))
   return options
+}
+
+/** Puts the variable before a message that begins with its setting: the operator has to change the variable. */
+export function withVariable(message: string, variables: BrokerOptions['variables']): string {
+  const [, name = ''] = /^setting '([^']+)'/.exec(message) ?? []
+  const variable = variables.get(name)
+  return variable === undefined ? message : `${variable}: ${message}`
 }
 
 /** Without --http-port, the broker starts without HTTP if another program uses the default port. */
@@ -180,8 +195,9 @@ function readConfig(path: string): Map<string, string> {
 }
 
 function parseNodeId(values: FlagSettings, problems: string[]): number {
-  const text = values['node.id'] ?? values['broker.id'] ?? '1'
-  if (!/^\d{1,9}$/.test(text)) problems.push(`setting 'node.id' must be a whole number, not '${text}'`)
+  const name = values['node.id'] === undefined ? 'broker.id' : 'node.id'
+  const text = values[name] ?? '1'
+  if (!/^\d{1,9}$/.test(text)) problems.push(`setting '${name}' must be a whole number, not '${text}'`)
   return Number(text)
 }
 
@@ -196,10 +212,11 @@ function absolute(path: string): string {
 }
 
 function parseDataDir(values: FlagSettings, problems: string[]): string {
-  const text = values['log.dirs'] ?? values['log.dir'] ?? './data'
+  const name = values['log.dirs'] === undefined ? 'log.dir' : 'log.dirs'
+  const text = values[name] ?? './data'
   // No shell has removed quotes or replaced ~ in a file, such as that of `docker run --env-file`.
   if (text === '' || /^["']|^~(\/|$)|,/.test(text))
-    problems.push(`setting 'log.dirs' must be a single directory, without quotes or ~, not '${text}'`)
+    problems.push(`setting '${name}' must be a single directory, without quotes or ~, not '${text}'`)
   return text
 }
 

@@ -177,7 +177,7 @@ t.test('invalid command lines', async (t) => {
     env: { LOGRAFT_NUM_PARTITIONS: 'x' },
   })
   t.equal(code, 2)
-  t.match(stderr, /environment: setting 'num.partitions' must be a whole number/)
+  t.match(stderr, /LOGRAFT_NUM_PARTITIONS: setting 'num.partitions' must be a whole number/)
 })
 
 t.test('errors for an address without a broker', async (t) => {

@@ -79,10 +79,13 @@ t.test('the unit', { skip }, async (t) => {
     },
   )
 
-  await t.test('a wrong setting ends it with the status that prevents restarts', async (t) => {
-    t.match(await start(`${sample}log.retention.ms=soon\n`).ended, {
-      code: Number(valueIn('RestartPreventExitStatus')),
-      output: /log\.retention\.ms/,
-    })
+  await t.test('a wrong setting ends it with a status that prevents restarts', async (t) => {
+    const codes = []
+    for (const name of ['log.retention.ms', 'lograft.peer.secret.file']) {
+      const { code, output } = await start(`${sample}${name}=/nonsense\n`).ended
+      t.match(output, `setting '${name}'`)
+      codes.push(code)
+    }
+    t.equal(codes.join(' '), valueIn('RestartPreventExitStatus'))
   })
 })

@@ -14,6 +14,8 @@ export const eventCatalog: Readonly<Record<string, Readonly<Record<string, Entry
   },
   'Cluster membership': {
     'cluster.leader': ['info', 'The cluster has a new controller.'],
+    'cluster.controllers.even': ['warn', 'The cluster has an even number of controllers, which tolerates no more failures than one controller less. Checked when a broker starts.', 'Add one with `lograft cluster add-controllers`.'],
+    'cluster.brokers.few': ['warn', '`default.replication.factor` is set above the number of brokers, so topics cannot be created with it. Checked when a single broker starts, and a minute after the start in a cluster.', 'Add brokers, or lower or remove the setting.'],
     'cluster.waiting': ['warn', 'The broker is not ready, because no controller has registered it yet.', 'Start a majority of the controllers, and check `--voters`.'],
     'cluster.admission.waits': ['warn', 'The broker is waiting for the cluster to admit it.', 'See the reason in the message, and [recovery](recovery.md#a-lost-disk).'],
     'cluster.founding.waits': ['warn', 'A controller accepts connections but does not respond, so no new cluster is created without it.', 'Resume or stop that controller.'],

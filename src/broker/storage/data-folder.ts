@@ -87,6 +87,7 @@ export class DataFolder {
       throw new DataFolderRefused(
         `the data directory ${path} is in use by another broker process: stop that one, or choose a different ` +
           'directory with --data-dir',
+        { isTemporary: true },
       )
     }
     try {

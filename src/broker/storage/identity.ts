@@ -10,6 +10,13 @@ import { newestLevel } from '../../machines/cluster/features.ts'
 /** This broker cannot use the data folder. The message says why, and what to do. */
 export class DataFolderRefused extends Error {
   override name = 'DataFolderRefused'
+  /** Another start may succeed without an operator. */
+  readonly isTemporary: boolean
+
+  constructor(message: string, { isTemporary = false } = {}) {
+    super(message)
+    this.isTemporary = isTemporary
+  }
 }
 
 export interface FolderIdentity {

@@ -1,13 +1,13 @@
 /** `lograft start`: runs a broker in this process until it receives a signal. */
 import { existsSync, lstatSync, readlinkSync } from 'node:fs'
-import { Faulted, messageOf } from '../../base/errors.ts'
+import { Faulted, messageOf, Refused } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'
 import { openPortEvent } from '../../config/exposure.ts'
 import { primaryOf } from '../../config/listeners.ts'
 import type { Figures, RunningBroker, RunningListener } from '../../main.ts'
 import { BrokerLog, isLogLevel, type LogLevel } from '../broker-log.ts'
-import { CommandError, exitCodes, systemErrorOf, UsageError } from '../errors.ts'
-import { type BrokerOptions, brokerOptions, type StartFlags } from '../start-options.ts'
+import { CommandError, exitCodes, systemErrorCode, systemErrorOf, UsageError } from '../errors.ts'
+import { type BrokerOptions, brokerOptions, type StartFlags, withVariable } from '../start-options.ts'
 import { printJson, printMessage } from '../terminal.ts'
 
 /** Documented in the help text: service managers rely on it. */
@@ -31,9 +31,10 @@ export async function runStart(flags: StartFlags, version: string): Promise<void
   // Until a port is open, the start may wait for timers that do not keep the process alive.
   const keepAlive = setInterval(() => {}, 60_000)
   const stopped = firstSignal()
+  const permanentCode = flags.permanentExitCode ?? exitCodes.failed
   const notices: BrokerEvent[] = []
   const noticesOf = (name: string) => notices.filter(({ event }) => event === name)
-  const broker = await Promise.race([open(options, log, notices), stopped]).finally(() =>
+  const broker = await Promise.race([open(options, log, notices, permanentCode), stopped]).finally(() =>
     clearInterval(keepAlive),
   )
   // Stopped before it was ready: no client has connected yet, and the next start recovers from the data on
@@ -66,7 +67,7 @@ export async function runStart(flags: StartFlags, version: string): Promise<void
   const [fence] = noticesOf(fencedEvent)
   if (fence !== undefined) printMessage(`lograft: ${fence.message}`)
   // Exits even if a handle was left open by mistake.
-  process.exit(fence === undefined ? exitCodes.done : exitCodes.failed)
+  process.exit(fence === undefined ? exitCodes.done : permanentCode)
 }
 
 /** Whether `bootstrap` says all that there is to say. */
@@ -86,19 +87,36 @@ async function reportFigures(figures: Figures, log: BrokerLog, isJson: boolean):
 }
 
 /** @param notices receives the events that are repeated outside the log */
-async function open(options: BrokerOptions, log: BrokerLog, notices: BrokerEvent[]): Promise<RunningBroker> {
-  const { startBroker } = await import('../../main.ts')
+async function open(
+  options: BrokerOptions,
+  log: BrokerLog,
+  notices: BrokerEvent[],
+  permanentCode: number,
+): Promise<RunningBroker> {
+  const { DataFolderRefused, startBroker } = await import('../../main.ts')
   for (const message of options.warnings) log.write({ level: 'warn', event: 'config.ignored', message })
   try {
     const onEvent = (event: BrokerEvent): void => {
       if (event.event === openPortEvent || event.event === fencedEvent) notices.push(event)
       log.write(event)
     }
-    return await startBroker({ ...options, onEvent })
+    return await startBroker({ ...options, onEvent, checksClusterSize: true })
   } catch (error) {
     await log.open()
-    throw new CommandError(describeStartError(error, options))
+    const isPermanent = error instanceof DataFolderRefused ? !error.isTemporary : needsOperator(error)
+    const message = withVariable(describeStartError(error, options), options.variables)
+    throw new CommandError(
+      message,
+      isPermanent && !isDanglingLink(options.dataDir) ? permanentCode : exitCodes.failed,
+    )
   }
+}
+
+/** Whether every start would fail in the same way. A port, an address or disk space may become available. */
+function needsOperator(error: unknown): boolean {
+  if (error instanceof Refused) return error.code === 'INVALID_CONFIG'
+  if (error instanceof Faulted && (error.door === 'bytes' || error.door === 'version')) return true
+  return ['EACCES', 'EPERM', 'ENOTDIR', 'EEXIST'].includes(systemErrorCode(error) ?? '')
 }
 
 function describeStartError(error: unknown, options: BrokerOptions): string {
@@ -128,6 +146,7 @@ function describeStartError(error: unknown, options: BrokerOptions): string {
       return `--data-dir ${dataDir} is not a directory: ${messageOf(error)}`
     default:
       if (error instanceof Faulted) return error.description
+      if (error instanceof Refused && error.code === 'INVALID_CONFIG') return error.detail
       return isBug(error) ? `internal error: ${(error as Error).stack ?? messageOf(error)}` : messageOf(error)
   }
 }

@@ -9,6 +9,7 @@ import { networkInterfaces, tmpdir } from 'node:os'
 import { join } from 'node:path'
 import t, { type Test } from 'tap'
 import { Client } from '../../../client/client.ts'
+import { freePorts } from '../../ports.ts'
 import { executable, lograft, type Outcome, outcomeOf, start } from '../executable.ts'
 
 async function folderFor(t: Test): Promise<string> {
@@ -242,6 +243,29 @@ t.test(
     )
   },
 )
+
+t.test('a value that turns out to be unusable during the start is reported with its variable', async (t) => {
+  const folder = await folderFor(t)
+  const env = { KAFKA_LISTENERS: 'SSL://127.0.0.1:0', KAFKA_SSL_KEYSTORE_LOCATION: join(folder, 'none') }
+  t.match(await lograft(['start', '--kafka-env', '--no-http', '--data-dir', folder], { env }), {
+    code: 1,
+    stderr: /lograft: KAFKA_SSL_KEYSTORE_LOCATION: setting 'ssl.keystore.location'/,
+  })
+})
+
+t.test('two controllers, and a single broker with a replication factor of 3, get a warning', async (t) => {
+  const [a, b] = await freePorts(2)
+  const voters = ['--voters', `1@127.0.0.1:${a},2@127.0.0.1:${b}`]
+  const started = await Promise.all(
+    [voters, [...voters, '--node-id', '2'], ['--set', 'default.replication.factor=3']].map(async (words) =>
+      startBroker(t, ['--data-dir', await folderFor(t), '--no-http', ...words]),
+    ),
+  )
+  for (const { child } of started) child.kill('SIGTERM')
+  const even = { stderr: /has 2 controllers \(1, 2\) and needs 2 of them/ }
+  const few = { stderr: /default.replication.factor is 3, but the cluster has only 1 broker,/ }
+  t.match(await Promise.all(started.map(({ outcome }) => outcome)), [even, even, few])
+})
 
 t.test('a broker that cannot start exits with 1 and names the reason', async (t) => {
   const folder = await folderFor(t)

@@ -206,3 +206,29 @@ t.test(
     t.equal(containerOptions({ ...broker, KAFKA_CONTROLLER_QUORUM_VOTERS: '1@a:1,2@b:1' }).voters.length, 2)
   },
 )
+
+t.test('an invalid value is reported with its variable', async (t) => {
+  for (const [variable, value] of Object.entries({
+    KAFKA_NUM_PARTITIONS: 'x',
+    KAFKA_NODE_ID: 'one',
+    KAFKA_BROKER_ID: 'one',
+    KAFKA_CFG_LOG_DIRS: '/a,/b',
+    KAFKA_LISTENERS: 'PLAINTEXT:9092',
+    KAFKA_ADVERTISED_LISTENERS: 'PLAINTEXT://0.0.0.0:9092',
+    KAFKA_LISTENER_SECURITY_PROTOCOL_MAP: 'PLAINTEXT:PLAIN',
+    KAFKA_CONTROLLER_QUORUM_VOTERS: 'broker:9093',
+    KAFKA_PROCESS_ROLES: 'controller',
+    LOGRAFT_BROKER_ID: 'one',
+    LOGRAFT_LISTENERS: 'PLAINTEXT:9092',
+  }))
+    t.throws(
+      () => containerOptions({ [variable]: value }),
+      { message: new RegExp(`^${variable}: setting '`) },
+      variable,
+    )
+  t.throws(
+    () => containerOptions({ KAFKA_NODE_ID: '1' }, {}, { set: { 'node.id': 'one' } }),
+    { message: /^setting 'node.id'/ },
+    'a variable that a flag overrides is not blamed',
+  )
+})

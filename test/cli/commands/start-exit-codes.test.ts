@@ -1,0 +1,69 @@
+// @integration starts many processes
+/** `lograft start --permanent-exit-code`: a service manager can tell whether a restart may help. */
+import { mkdirSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import t, { type Test } from 'tap'
+import { Client } from '../../../client/client.ts'
+import { BrokerNode } from '../../nemesis/node.ts'
+import { freePorts } from '../../ports.ts'
+import { temporaryFolder } from '../../tls/fixture.ts'
+import { until } from '../../until.ts'
+import { lograft } from '../executable.ts'
+
+const flag = ['--permanent-exit-code', '78']
+const start = (dataDir: string, ...words: string[]) =>
+  lograft(['start', '--no-http', '--port', '0', '--data-dir', dataDir, ...words])
+
+async function startNode(t: Test, id: number, port: number, peerPort: number, voters: string | null) {
+  const dataDir = temporaryFolder()
+  const node = new BrokerNode({
+    id,
+    dataDir,
+    host: '127.0.0.1',
+    port,
+    peerPort,
+    voters,
+    settings: {},
+    prefix: [],
+  })
+  t.teardown(() => node.kill())
+  await node.start()
+  return node
+}
+
+t.test('a decommissioned broker', async (t) => {
+  const [a = 0, b = 0, c = 0, d = 0] = await freePorts(4)
+  const voters = `1@127.0.0.1:${b}`
+  const one = await startNode(t, 1, a, b, voters)
+  const two = await startNode(t, 2, c, d, voters)
+  t.match(await lograft(['cluster', 'decommission', '2', '--bootstrap', one.bootstrap]), { code: 0 })
+  await until('it has stopped', () => !two.isRunning)
+  t.equal(two.exitCode, 0)
+  const words = ['--node-id', '2', '--peer-port', `${d}`, '--voters', voters]
+  const stderr = /broker 2 was removed from this cluster/
+  t.match(await start(two.dataDir, ...words, ...flag), { code: 78, stderr })
+  t.match(await start(two.dataDir, ...words), { code: 1, stderr }, 'without the flag')
+})
+
+t.test('failures that may pass, and those that need an operator', async (t) => {
+  const [port = 0] = await freePorts(1)
+  const node = await startNode(t, 1, port, 0, null)
+  const { dataDir } = node
+  const expect = async (code: number, stderr: RegExp, folder: string, ...words: string[]) =>
+    t.match(await start(folder, ...words, ...flag), { code, stderr }, `${stderr}`)
+  await expect(1, /in use by another broker process/, dataDir)
+  await expect(1, /in use by another program/, temporaryFolder(), '--port', `${port}`)
+  await using client = new Client({ bootstrap: node.bootstrap })
+  await client.producer().send({ topic: 'orders', value: 'a' })
+  await node.kill()
+
+  await expect(78, /belongs to node 1/, dataDir, '--node-id', '2')
+  await expect(78, /is not a directory/, join(dataDir, 'identity.json'))
+  await expect(78, /secret/, dataDir, '--set', `lograft.peer.secret.file=${join(dataDir, 'none')}`)
+  await expect(2, /whole number/, dataDir, '--set', 'num.partitions=x')
+  mkdirSync(join(dataDir, 'wal-in-use'), { recursive: true })
+  writeFileSync(join(dataDir, 'wal-in-use', `${'0'.repeat(20)}-${'0'.repeat(16)}.wal`), '')
+  await expect(78, /write-ahead log/, dataDir)
+  writeFileSync(join(dataDir, 'fenced'), '')
+  await expect(78, /is fenced/, dataDir)
+})
