@@ -48,6 +48,8 @@ export class BrokerNode {
   text = ''
   /** The program of the next start. */
   executable = executable
+  /** Further settings of the next start. */
+  addedSettings: Readonly<Record<string, string>> = {}
   readonly #options: NodeOptions
   #child: ChildProcess | null = null
   #isPaused = false
@@ -99,7 +101,10 @@ export class BrokerNode {
    */
   async start(withinMs = readyWithinMs): Promise<number> {
     const { id, host, port, peerPort, httpPort, voters, join, settings, prefix } = this.#options
-    const sets = Object.entries(settings).flatMap(([name, value]) => ['--set', `${name}=${value}`])
+    const sets = Object.entries({ ...settings, ...this.addedSettings }).flatMap(([name, value]) => [
+      '--set',
+      `${name}=${value}`,
+    ])
     const tp = ['--node-id', `${id}`, '--data-dir', this.dataDir, '--host', host, '--port', `${port}`]
     const others = join === undefined ? ['--voters', voters ?? ''] : ['--join', join]
     const peers = (join ?? voters) === null ? [] : ['--peer-port', `${peerPort}`, ...others]

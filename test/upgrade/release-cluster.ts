@@ -60,9 +60,10 @@ export class ReleaseCluster {
     this.client = new Client({ bootstrap: this.bootstrap })
   }
 
-  /** Restarts a broker with a different build, and waits until all replicas are in sync again. */
-  async restart(node: BrokerNode, build: string): Promise<void> {
+  /** Restarts a broker with a different build and added settings, and waits until all replicas are in sync again. */
+  async restart(node: BrokerNode, build: string, settings: Record<string, string> = {}): Promise<void> {
     await node.stop()
+    node.addedSettings = settings
     node.executable = build
     await node.start()
     await until('all replicas are in sync', async () => {
