@@ -6,7 +6,8 @@ import { text } from 'node:stream/consumers'
 const entries = (...calls: string[]) => calls.map((call) => `syscalls:sys_enter_${call}`)
 
 const events = {
-  syncs: entries('fsync', 'fdatasync', 'msync'),
+  /** lograft's direct writes are durable, so each counts as a sync, too. */
+  syncs: [...entries('fsync', 'fdatasync', 'msync'), 'iomap:iomap_dio_rw_begin'],
   /** To files and sockets. */
   writes: entries('write', 'writev', 'pwrite64', 'pwritev'),
   syscalls: ['raw_syscalls:sys_enter'],

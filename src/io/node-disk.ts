@@ -2,6 +2,7 @@ import * as fs from 'node:fs'
 import { dirname } from 'node:path'
 import { sizeOf } from '../base/buffers.ts'
 import { diskFault, Faulted } from '../base/errors.ts'
+import { DirectWriter } from './direct-writer.ts'
 import { lockFile } from './node-lock.ts'
 import { spaceOf } from './node-space.ts'
 import type { Disk, File } from './world.ts'
@@ -141,6 +142,8 @@ class NodeFile implements File {
    */
   #pending = 0
   #isClosed = false
+  /** Opened by the first `writeThrough`. */
+  #direct: DirectWriter | null | undefined
 
   constructor(path: string, fd: number) {
     this.path = path
@@ -233,6 +236,21 @@ class NodeFile implements File {
     })
   }
 
+  writeThrough(bytes: Buffer, position: number): Promise<boolean> {
+    const operation = `write and sync ${this.path}`
+    return new Promise((resolve, reject) => {
+      attempt(operation, () => this.#checkOpen())
+      if (this.#direct === undefined) this.#direct = DirectWriter.open(this.#fd)
+      if (this.#direct?.accepts(bytes.length, position) !== true) return resolve(false)
+      this.#begin(operation)
+      this.#direct.write(bytes, position, (cause, isWritten) => {
+        this.#finish()
+        if (cause === null) resolve(isWritten)
+        else reject(new Faulted('disk', operation, { cause }))
+      })
+    })
+  }
+
   truncate(size: number): void {
     attempt(`truncate ${this.path}`, () => {
       this.#checkOpen()
@@ -252,7 +270,12 @@ class NodeFile implements File {
   close(): void {
     if (this.#isClosed) return
     this.#isClosed = true
-    if (this.#pending === 0) attempt(`close ${this.path}`, () => fs.closeSync(this.#fd))
+    if (this.#pending === 0) attempt(`close ${this.path}`, () => this.#closeDescriptors())
+  }
+
+  #closeDescriptors(): void {
+    this.#direct?.close()
+    fs.closeSync(this.#fd)
   }
 
   #begin(operation: string): void {
@@ -262,7 +285,7 @@ class NodeFile implements File {
 
   #finish(): void {
     this.#pending--
-    if (this.#isClosed && this.#pending === 0) fs.closeSync(this.#fd)
+    if (this.#isClosed && this.#pending === 0) this.#closeDescriptors()
   }
 
   #checkOpen(): void {

@@ -21,6 +21,14 @@ export class TimedDisk extends ForwardingDisk {
       await sync()
       this.#syncs.add(this.#clock.monotonic() - beganMs)
     }
+    const writeThrough = file.writeThrough?.bind(file)
+    if (writeThrough === undefined) return file
+    file.writeThrough = async (bytes, position) => {
+      const beganMs = this.#clock.monotonic()
+      const isWritten = await writeThrough(bytes, position)
+      if (isWritten) this.#syncs.add(this.#clock.monotonic() - beganMs)
+      return isWritten
+    }
     return file
   }
 }

@@ -125,6 +125,11 @@ export interface File {
    * dirty pages.
    */
   sync(): Promise<void>
+  /**
+   * Overwrites a range of a synced file and makes it durable, at a lower cost than `write` and `sync`. Resolves with
+   * false if the caller has to use those instead. A failure is final, as that of `sync`.
+   */
+  writeThrough?(bytes: Buffer, position: number): Promise<boolean>
   /** Keeps `modifiedMs`, which is the time of the last write. */
   truncate(size: number): void
   size(): number

@@ -178,6 +178,8 @@ export class SimMount implements Disk {
   }
 }
 
+const writeThroughBytesMax = 4096
+
 class SimFile implements File {
   readonly path: string
   readonly #mount: SimMount
@@ -244,6 +246,14 @@ class SimFile implements File {
     if (fault === null) return this.#content.makeDurable(count)
     this.#content.dropPending()
     throw new Faulted('disk', `sync ${this.path}`, { cause: simulated(fault.code) })
+  }
+
+  /** Declines larger writes, so that simulations cover both outcomes. */
+  async writeThrough(bytes: Buffer, position: number): Promise<boolean> {
+    if (bytes.length > writeThroughBytesMax) return false
+    await this.writeAsync([bytes], position)
+    await this.sync()
+    return true
   }
 
   truncate(size: number): void {

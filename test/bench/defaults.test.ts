@@ -35,7 +35,11 @@ t.test("perf's counts are summed by kind, and a missing count is an error", asyn
   const calls = ['fsync', 'fdatasync', 'msync', 'write', 'writev', 'pwrite64', 'pwritev']
   const lines = calls.map((call, index) => `${2 ** index},,syscalls:sys_enter_${call},1000,100.00,,`)
   const outputWith = (total: string) =>
-    [...lines, `${total},,raw_syscalls:sys_enter,1000,100.00,,`].join('\n')
-  t.strictSame(parseCounts(outputWith('500')), { syncs: 7, writes: 120, syscalls: 500 })
+    [
+      ...lines,
+      '1000,,iomap:iomap_dio_rw_begin,1000,100.00,,',
+      `${total},,raw_syscalls:sys_enter,1000,100.00,,`,
+    ].join('\n')
+  t.strictSame(parseCounts(outputWith('500')), { syncs: 1007, writes: 120, syscalls: 500 })
   t.throws(() => parseCounts(outputWith('<not counted>')), /perf has not counted raw_syscalls:sys_enter/)
 })

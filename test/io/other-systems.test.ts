@@ -1,35 +1,14 @@
 /** src/io with the system calls of Windows and macOS imitated on this machine. */
 import { execFileSync } from 'node:child_process'
 import fs from 'node:fs'
-import { syncBuiltinESMExports } from 'node:module'
 import { join } from 'node:path'
 import t, { type Test } from 'tap'
 import { NodeDisk } from '../../src/io/node-disk.ts'
 import { openFilesLimit } from '../../src/io/node-limits.ts'
+import { imitating } from './imitating.ts'
 
 const real = { ...fs }
 const failure = (code: string) => Object.assign(new Error(code), { code })
-
-/** Returns the result of `work`, which runs on `platform` with these functions of node:fs. */
-function imitating<T>(
-  platform: NodeJS.Platform,
-  calls: { [N in keyof typeof fs]?: unknown },
-  work: () => T,
-): T {
-  const own = process.platform
-  const originals = Object.fromEntries(Object.keys(calls).map((name) => [name, Reflect.get(fs, name)]))
-  const become = (value: NodeJS.Platform, functions: object): void => {
-    Object.defineProperty(process, 'platform', { value })
-    Object.assign(fs, functions)
-    syncBuiltinESMExports()
-  }
-  become(platform, calls)
-  try {
-    return work()
-  } finally {
-    become(own, originals)
-  }
-}
 
 t.test('a directory is synced through a writable handle on Windows, where that is possible', async (t) => {
   const folder = t.testdir()

@@ -226,10 +226,26 @@ class PooledFile implements File {
       this.#syncedWrites = Math.max(this.#syncedWrites, writes)
       if (this.handle !== null) this.#pool.updateRing(this)
     } catch (error) {
-      // Without a descriptor no sync began.
-      if (!(error instanceof OutOfResources)) this.#failure = error as Faulted
-      throw error
+      this.#syncFailed(error)
     }
+  }
+
+  async writeThrough(bytes: Buffer, position: number): Promise<boolean> {
+    this.#checkWritable()
+    try {
+      return await this.#pool.run(
+        this,
+        (handle) => handle.writeThrough?.(bytes, position) ?? Promise.resolve(false),
+      )
+    } catch (error) {
+      return this.#syncFailed(error)
+    }
+  }
+
+  #syncFailed(error: unknown): never {
+    // Without a descriptor no sync began.
+    if (!(error instanceof OutOfResources)) this.#failure = error as Faulted
+    throw error
   }
 
   truncate(size: number): void {

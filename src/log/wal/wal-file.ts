@@ -95,10 +95,14 @@ export class WalFile {
   /** Writes and syncs a frame. @throws Faulted */
   async append(frame: Buffer, inThreadPool: boolean): Promise<void> {
     const end = this.#end + frame.length
-    if (inThreadPool) await this.#file.writeAsync([frame], this.#end)
-    else if (end <= this.#allocatedEnd) this.#file.write([frame], this.#end)
-    else this.#preallocation.write([frame], this.#end, zerosAhead)
-    await this.#file.sync()
+    const isAllocated = end <= this.#allocatedEnd
+    const isDurable = isAllocated && (await this.#file.writeThrough?.(frame, this.#end)) === true
+    if (!isDurable) {
+      if (inThreadPool) await this.#file.writeAsync([frame], this.#end)
+      else if (isAllocated) this.#file.write([frame], this.#end)
+      else this.#preallocation.write([frame], this.#end, zerosAhead)
+      await this.#file.sync()
+    }
     this.#end = end
     this.#allocatedEnd = Math.max(this.#allocatedEnd, end)
   }

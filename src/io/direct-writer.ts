@@ -1,0 +1,59 @@
+/**
+ * Small durable writes in one system call, with O_DIRECT and O_DSYNC. Compared with a write and an fdatasync, that
+ * saves the write-back of dirty pages, which is a fifth of the CPU time of a broker that commits small rounds.
+ * @source open(2), "O_DIRECT": buffer, position and length must be aligned, or the write fails with EINVAL
+ */
+import * as fs from 'node:fs'
+
+const pageBytes = 4096
+/** Larger writes were slower than through the page cache. */
+const bytesMax = 131_072
+/** ext4 and XFS (statfs(2)). Others may ignore the flags, or leave them to a server, as FUSE and NFS do. */
+const trustedFileSystems = [0xef53, 0x58465342]
+
+export class DirectWriter {
+  readonly #fd: number
+  readonly #aligned = alignedBuffer(bytesMax)
+  #isAvailable = true
+
+  /** Opens the file of `fd` a second time, even if it was renamed. null where direct writes are not available. */
+  static open(fd: number): DirectWriter | null {
+    if (process.platform !== 'linux') return null
+    const { O_DIRECT, O_DSYNC, O_WRONLY } = fs.constants
+    const path = `/proc/self/fd/${fd}`
+    try {
+      if (!trustedFileSystems.includes(fs.statfsSync(path).type)) return null
+      return new DirectWriter(fs.openSync(path, O_WRONLY | O_DIRECT | O_DSYNC))
+    } catch {
+      return null
+    }
+  }
+
+  private constructor(fd: number) {
+    this.#fd = fd
+  }
+
+  accepts(bytes: number, position: number): boolean {
+    return this.#isAvailable && bytes <= bytesMax && bytes % pageBytes === 0 && position % pageBytes === 0
+  }
+
+  /** The caller has checked `accepts`. `isWritten` is false without an error if the write has to be repeated in another way. */
+  write(bytes: Buffer, position: number, done: (error: Error | null, isWritten: boolean) => void): void {
+    this.#isAvailable = false
+    this.#aligned.set(bytes)
+    fs.write(this.#fd, this.#aligned, 0, bytes.length, position, (error, written) => {
+      const isWritten = error === null && written === bytes.length
+      this.#isAvailable = isWritten
+      done(error?.code === 'EINVAL' ? null : error, isWritten)
+    })
+  }
+
+  close(): void {
+    fs.closeSync(this.#fd)
+  }
+}
+
+/** Node has no aligned allocation, but V8 maps whole pages for a resizable ArrayBuffer. */
+function alignedBuffer(bytes: number): Uint8Array {
+  return new Uint8Array(Reflect.construct(ArrayBuffer, [bytes, { maxByteLength: bytes }]) as ArrayBuffer)
+}
