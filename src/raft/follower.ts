@@ -98,10 +98,12 @@ export class Follower<Entries> implements Role<Entries> {
     switch (message.type) {
       case 'appendRequest':
         this.#leaderHeard(from, nowMs)
+        this.#state.maybeSetCopyTarget(message.highWatermark)
         this.#append(from, message)
         break
       case 'heartbeatRequest':
         this.#leaderHeard(from, nowMs)
+        this.#state.maybeSetCopyTarget(message.highWatermark)
         this.#advanceHighWatermark(message.highWatermark)
         this.#receivePromise(message)
         this.#state.sendAfterBallot(from, {
@@ -115,6 +117,7 @@ export class Follower<Entries> implements Role<Entries> {
         break
       case 'advance':
         this.#leaderHeard(from, nowMs)
+        this.#state.maybeSetCopyTarget(message.highWatermark)
         this.#advanceHighWatermark(message.highWatermark)
         break
       case 'installRequest':

@@ -80,7 +80,7 @@ export class Raft<Entries> implements Transitions {
   get isSingleVoter(): boolean {
     return this.#state.isSingleVoter
   }
-  /** False while this member replaces a lost one and no membership names its disk. */
+  /** See `State.isNamed`. */
   get isNamed(): boolean {
     return this.#state.isNamed
   }

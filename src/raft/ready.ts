@@ -43,6 +43,26 @@ export interface Ready<Entries> {
 export interface Ballot {
   readonly epoch: number
   readonly votedFor: number
+  /** Only on a member that has copied the log from its start. */
+  readonly copyTarget?: CopyTarget
+}
+
+/**
+ * The epoch and the high watermark of the leader when a member began to copy the log. Memberships before that point
+ * which name the member mean an earlier replica on its broker (R-52).
+ */
+export interface CopyTarget {
+  readonly epoch: number
+  readonly position: number
+}
+
+/** Compares as an election does: the log of a later leader has everything that was committed before. */
+export function isBelowTarget(
+  log: { lastEpoch: number; end: number },
+  target: CopyTarget | undefined,
+): boolean {
+  if (target === undefined) return false
+  return log.lastEpoch < target.epoch || (log.lastEpoch === target.epoch && log.end < target.position)
 }
 
 export type Operation<Entries> =

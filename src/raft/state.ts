@@ -3,7 +3,15 @@ import { LogState } from './log-state.ts'
 import { isSingleVoter, isVoter, MembershipHistory, type PlacedMembership } from './membership.ts'
 import type { Envelope, EpochRange, InstallRequest, Message } from './message.ts'
 import { noLiveness, type PeerLiveness, type RaftOptions, type RaftSettings } from './options.ts'
-import type { Ballot, ImagePieceRequest, LogRead, Operation, Ready } from './ready.ts'
+import {
+  type Ballot,
+  type CopyTarget,
+  type ImagePieceRequest,
+  isBelowTarget,
+  type LogRead,
+  type Operation,
+  type Ready,
+} from './ready.ts'
 
 const nothing: readonly never[] = []
 const nothingReady: Ready<never> = {
@@ -39,6 +47,7 @@ export class State<Entries> {
   readonly #hasLostLog: boolean
   /** undefined once a membership has named it. */
   #replacementDisk: string | undefined
+  #copyTarget: CopyTarget | undefined
   readonly #areBallotsDelayed: () => boolean
   readonly #membershipsIn: (entries: Entries) => readonly PlacedMembership[]
   readonly #diskMismatches = new Set<number>()
@@ -70,6 +79,7 @@ export class State<Entries> {
     this.mayLoseCommitted = options.mayLoseCommitted ?? (() => false)
     this.#hasLostLog = options.hasLostLog ?? false
     this.#replacementDisk = options.replacementDisk
+    this.#copyTarget = ballot.copyTarget
     this.#areBallotsDelayed = options.areBallotsDelayed ?? (() => false)
     // The log has a newer epoch than the ballot when this member was a single voter, which writes no ballot
     // (see raft.ts), or received entries of a new leader just before a crash. That epoch has its leader, so
@@ -116,8 +126,10 @@ export class State<Entries> {
   get isSingleVoter(): boolean {
     return isSingleVoter(this.membership, this.id) && this.isNamed
   }
-  /** Remembered, because the memberships that this member appends as the leader have no disks. */
+  /** False while this member's id in a membership may mean an earlier replica on its broker. */
   get isNamed(): boolean {
+    if (isBelowTarget(this.log, this.#copyTarget)) return false
+    // The result is remembered, because the memberships that this member appends as the leader have no disks.
     const disk = this.#replacementDisk
     if (disk !== undefined && this.memberships.namesDisk(disk)) this.#replacementDisk = undefined
     return this.#replacementDisk === undefined
@@ -187,6 +199,26 @@ export class State<Entries> {
     if (this.#votedFor === candidate) return
     this.#votedFor = candidate
     this.#isBallotDue = true
+  }
+
+  /**
+   * A member that begins to copy the log stores how far it has to come before it may campaign. A later leader raises
+   * that target, because the first one may have been deposed already.
+   */
+  maybeSetCopyTarget(leaderHighWatermark: number): void {
+    const target = this.#copyTarget
+    const isDue =
+      target === undefined
+        ? this.log.end === 0 && (!this.isVoter || this.#hasLostLog)
+        : target.epoch < this.#epoch && isBelowTarget(this.log, target)
+    if (!isDue) return
+    this.#copyTarget = { epoch: this.#epoch, position: leaderHighWatermark }
+    this.#isBallotDue = true
+  }
+
+  #ballot(): Ballot {
+    const ballot = { epoch: this.#epoch, votedFor: this.#votedFor }
+    return this.#copyTarget === undefined ? ballot : { ...ballot, copyTarget: this.#copyTarget }
   }
 
   /** Returns whether the high watermark has risen. */
@@ -290,7 +322,7 @@ export class State<Entries> {
     if (outputs === 0 && !this.#isBallotDue && this.#confirmedQuestion < 0 && !this.#mustEndSession) {
       return nothingReady
     }
-    const ballot: Ballot | null = this.#isBallotDue ? { epoch: this.#epoch, votedFor: this.#votedFor } : null
+    const ballot = this.#isBallotDue ? this.#ballot() : null
     const ready: Ready<Entries> = {
       operations: this.#operations,
       ballot,

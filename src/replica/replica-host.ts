@@ -95,6 +95,8 @@ export interface OpenOptions {
   readonly hasLostLog?: boolean
   /** See `RaftOptions.replacementDisk`. */
   readonly isReplacement?: boolean
+  /** See `BallotFileOptions`. */
+  readonly storesCopyTarget?: () => boolean
   readonly settings: ReplicaSettings
 }
 
@@ -179,7 +181,8 @@ export class ReplicaHost implements MemberHost {
     assert(!this.#isClosed, 'members are opened before their host closes')
     assert(!this.#members.has(name), `'${name}' is opened once`)
     const { world, nodeId } = this.#options
-    const ballotFile = new BallotFile({ disk: world.disk, files: this.#files, folder })
+    const { storesCopyTarget } = options
+    const ballotFile = new BallotFile({ disk: world.disk, files: this.#files, folder, storesCopyTarget })
     const watermarkFile = new WatermarkFile({ disk: world.disk, files: this.#files, folder })
     let opened: QuorumMember | null = null
     const raft = new Raft<LogEntries>({

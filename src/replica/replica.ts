@@ -22,7 +22,7 @@ export interface Replica {
   readonly leaderId: number
   /** During a change of voters the new ones, although the old ones have to agree, too. */
   readonly voters: readonly number[]
-  /** It replaces a lost replica and was not added yet, so its id among `voters` means its predecessor. */
+  /** It is still copying the log, so its id among `voters` means an earlier replica on this broker. */
   readonly isUnnamed?: boolean
   /** This member leads and commits without any other. That is never so in a joint configuration. */
   readonly isSingleVoter: boolean

@@ -228,6 +228,7 @@ export class LocalReplicas {
         requiredFiles: inventory.requiredFiles(name),
         hasLostLog: inventory.hasLostLog(name),
         isReplacement,
+        storesCopyTarget: () => this.#options.folder.storedFeatureLevel >= featureLevels.copyTargets,
         settings: replicaSettings(settings, this.#options.settings),
       })
     } catch (error) {

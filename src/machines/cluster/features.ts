@@ -19,6 +19,8 @@ export const featureLevels = {
   followerFetch: 3,
   /** The setting `lograft.controllers` adds voters to the cluster's quorum. */
   addedControllers: 3,
+  /** The ballot of a replica that copies a log says how far it has to come (R-52). */
+  copyTargets: 3,
   /** Disks have epochs, and a broker with a new disk keeps its id. */
   diskReplacement: 3,
   finalizedLevels: 3,

@@ -1,0 +1,60 @@
+/** A replica that copies a log from its start passes the memberships in which its broker has voted before. */
+import t from 'tap'
+import { SimulatedCluster } from '../storage/simulated-cluster.ts'
+
+const topic = 'orders'
+const settings = { appendBytesMax: 1000 }
+
+/** Leaves a long log in which broker 1 is the only voter at first. The log is copied slowly from then on. */
+async function writeAlone(cluster: SimulatedCluster): Promise<string> {
+  await cluster.start()
+  const folder = await cluster.createTopic(topic, 1, { 'leader.replication.throttled.replicas': '*' })
+  for (const id of [2, 1]) await cluster.reassign(topic, [id])
+  await cluster.produce(
+    topic,
+    Array.from({ length: 20 }, () => '.'.repeat(1000)),
+  )
+  return folder
+}
+
+function throttle(cluster: SimulatedCluster, rate: string | null) {
+  return cluster.withClient((client) =>
+    client.admin().alterConfigs({ type: 'broker', name: '' }, { 'leader.replication.throttled.rate': rate }),
+  )
+}
+
+async function restartWhileCopying(cluster: SimulatedCluster): Promise<void> {
+  await cluster.pass(3000)
+  await cluster.stop(1)
+  await cluster.start(1)
+  await cluster.pass(2000)
+  await cluster.withClient((client) => client.producer().send({ topic, value: 'new' }), [1])
+  await throttle(cluster, null)
+  await cluster.untilInSync()
+}
+
+t.test('a broker that gets a partition back does not lead from a part of the log', (t) =>
+  SimulatedCluster.run({ brokers: 3, settings }, async (cluster) => {
+    await writeAlone(cluster)
+    await cluster.reassign(topic, [2])
+    await throttle(cluster, '2000')
+    await cluster.startReassignment(topic, [1])
+    await restartWhileCopying(cluster)
+    const records = await cluster.consume(topic)
+    t.strictSame([records.length, records.at(-1)], [21, '20 new'])
+  }),
+)
+
+t.test('a damaged replica that is restored does not lead from a part of the log', (t) =>
+  SimulatedCluster.run({ brokers: 3, settings }, async (cluster) => {
+    const folder = await writeAlone(cluster)
+    await cluster.reassign(topic, [1, 2, 3])
+    await throttle(cluster, '2000')
+    await cluster.stop(1)
+    await cluster.remove(1, folder)
+    await cluster.start(1)
+    await restartWhileCopying(cluster)
+    const records = await cluster.consume(topic)
+    t.strictSame([records.length, records.at(-1)], [21, '20 new'])
+  }),
+)
