@@ -16,7 +16,7 @@ import { isEnabled } from '../../machines/cluster/features.ts'
 import type { ClusterState } from '../../machines/cluster/state.ts'
 import { admissionOutcomes, peerCalls } from '../../protocol/peer/call-kinds.ts'
 import type { ClusterPeers } from '../cluster/cluster-peers.ts'
-import type { PartitionId, PeerCalls } from '../cluster/peer-calls.ts'
+import type { PeerCalls } from '../cluster/peer-calls.ts'
 import type { ClusterLog } from '../controller/cluster-log.ts'
 import type { ClusterQuorum } from '../controller/cluster-quorum.ts'
 import type { DataFolder } from '../storage/data-folder.ts'
@@ -73,7 +73,7 @@ export class AdmissionDesk {
   }
 
   async #replace(id: number): Promise<AdmissionResponse> {
-    const { world, image, clusterLog, quorum, peers, onEvent } = this.#options
+    const { world, clusterLog, quorum, peers, onEvent } = this.#options
     if (peers.isAlive(id)) {
       throw new Refused(
         'DUPLICATE_BROKER_REGISTRATION',
@@ -82,12 +82,11 @@ export class AdmissionDesk {
     }
     await quorum.demote(id)
     const diskId = uuidOf(world.random.bytes(16))
-    const { diskEpoch } = await clusterLog.executor.execute<'replaceDisk'>({
+    const { diskEpoch, lostReplicas } = await clusterLog.executor.execute<'replaceDisk'>({
       type: 'replaceDisk',
       id,
       freshDiskId: diskId,
     })
-    const lostReplicas = replicasOn(image, id)
     onEvent({
       level: 'warn',
       event: 'broker.disk.replaced',
@@ -113,10 +112,4 @@ export class AdmissionDesk {
       lostReplicas: [],
     }
   }
-}
-
-function replicasOn({ topics }: Readonly<ClusterState>, broker: number): PartitionId[] {
-  return [...topics.all()].flatMap(({ id, placements }) =>
-    placements.flatMap((replicas, index) => (replicas.includes(broker) ? [{ topicId: id, index }] : [])),
-  )
 }

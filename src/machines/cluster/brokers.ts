@@ -57,13 +57,19 @@ export function isOutdated(known: BrokerDisk, { diskId, diskEpoch = 0 }: BrokerD
   return diskId !== known.diskId || diskEpoch < (known.diskEpoch ?? 0)
 }
 
-/** The old disk may have stored the next epoch without registering it, so the new one skips that. */
+/**
+ * The old disk may have stored the next epoch without registering it, so the new one skips that. The lost replicas are
+ * part of the decision: a partition that is created after it has never been on the old disk.
+ */
 export function replaceDisk(state: Readonly<ClusterState>, { id, freshDiskId }: Command<'replaceDisk'>) {
   const known = state.brokers.get(id)
   const diskEpoch = (known?.diskEpoch ?? 0) + 2
   const changes: ClusterChange[] =
     known === undefined ? [] : [{ type: 'brokerRegistered', ...known, diskId: freshDiskId, diskEpoch }]
-  return { changes, reply: { diskEpoch } }
+  const lostReplicas = [...state.topics.all()].flatMap(({ id: topicId, placements }) =>
+    placements.flatMap((replicas, index) => (replicas.includes(id) ? [{ topicId, index }] : [])),
+  )
+  return { changes, reply: { diskEpoch, lostReplicas } }
 }
 
 function isSame(known: RegisteredBroker, broker: RegisteredBroker): boolean {

@@ -196,7 +196,7 @@ const replies = {
   allocateProducerIds: layout({ first: int64, count: int32 }, v0),
   reassignPartition: nothing,
   finishReassignment: nothing,
-  replaceDisk: layout({ diskEpoch: int32 }, v0),
+  replaceDisk: layout({ diskEpoch: int32, lostReplicas: array({ topicId: uuid, index: int32 }) }, v0),
   retireBroker: nothing,
   finalizeLevel: nothing,
 } as const

@@ -137,7 +137,7 @@ export type ClusterReplies = {
   allocateProducerIds: { readonly first: number; readonly count: number }
   reassignPartition: null
   finishReassignment: null
-  replaceDisk: { readonly diskEpoch: number }
+  replaceDisk: { readonly diskEpoch: number; readonly lostReplicas: { topicId: string; index: number }[] }
   retireBroker: null
   finalizeLevel: null
   idle: null

@@ -36,7 +36,9 @@ export const replacedDiskBugs: readonly Bug[] = [
     caughtBy: violations.lostAtRestart,
     seed: 0,
     scenario: threeBrokers(...replace('empty')),
-    edits: [edit('broker/admission/admission-desk', 'replicasOn(image, id);', '[];')],
+    edits: [
+      edit('machines/cluster/brokers', '{ diskEpoch, lostReplicas }', '{ diskEpoch, lostReplicas: [] }'),
+    ],
   },
   {
     name: 'an admitted broker stores its new identity before it marks its replicas as lost',

@@ -1,0 +1,51 @@
+/** The controller's side of an admission. */
+import t from 'tap'
+import {
+  AdmissionDesk,
+  type AdmissionDeskOptions,
+  type AdmissionRequest,
+  type AdmissionResponse,
+} from '../../../src/broker/admission/admission-desk.ts'
+import { replaceDisk } from '../../../src/machines/cluster/brokers.ts'
+import { newestLevel } from '../../../src/machines/cluster/features.ts'
+import { emptyClusterState } from '../../../src/machines/cluster/state.ts'
+import { SeededRandom } from '../../../src/sim/seeded-random.ts'
+
+type Admit = (request: AdmissionRequest, from: number) => Promise<AdmissionResponse>
+
+t.test(
+  'a topic that is created while a disk replacement commits is not lost with the old disk',
+  async (t) => {
+    const image = { ...emptyClusterState(), finalizedLevel: newestLevel }
+    const create = (id: string): void =>
+      image.topics.add({
+        name: id,
+        id,
+        placements: [[1, 2]],
+        configs: new Map(),
+        reassignments: new Map(),
+        origins: new Map(),
+      })
+    const execute = async (command: Parameters<typeof replaceDisk>[1]) => {
+      const { reply } = replaceDisk(image, command)
+      create('later')
+      return reply
+    }
+    const served: Admit[] = []
+    new AdmissionDesk({
+      world: { random: new SeededRandom(1) },
+      folder: { identity: { clusterId: 'cluster', recoveries: 0, voters: [{ id: 2 }] } },
+      image,
+      clusterLog: { executor: { isReady: true, execute }, replica: { confirmLeadership: async () => {} } },
+      quorum: { demote: async () => {} },
+      peers: { isAlive: () => false, addresses: () => [] },
+      calls: { serve: (_: unknown, admit: Admit) => served.push(admit) },
+      onEvent: () => {},
+    } as unknown as AdmissionDeskOptions)
+    create('earlier')
+
+    const request = { diskId: 'new', diskEpoch: 0, recoveries: 0, hasCluster: false, mayReplace: true }
+    const response = await served[0]?.(request, 2)
+    t.strictSame(response?.lostReplicas, [{ topicId: 'earlier', index: 0 }])
+  },
+)
