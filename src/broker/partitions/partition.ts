@@ -182,13 +182,21 @@ export class Partition {
     return { ...appendMarker(this.replica, marker, options), logAppendTimeMs: -1, sequence: null }
   }
 
-  /** See `Log.abortedTransactions`. */
+  /**
+   * See `Log.abortedTransactions`.
+   * @throws Refused OFFSET_OUT_OF_RANGE when the log start offset has passed `from`: the caller may still hold deleted
+   *   records, and the log no longer knows which of them were aborted
+   */
   abortedTransactions(
     from: number,
     to: number,
   ): readonly AbortedTransaction[] | Promise<readonly AbortedTransaction[]> {
+    const ifComplete = (aborted: readonly AbortedTransaction[]): readonly AbortedTransaction[] => {
+      if (from >= this.start) return aborted
+      throw new Refused('OFFSET_OUT_OF_RANGE', `offset ${from} was deleted during the read`)
+    }
     const found = this.replica.log.abortedTransactions(from, to)
-    return found instanceof Promise ? this.#readFaults.report(found) : found
+    return found instanceof Promise ? this.#readFaults.report(found).then(ifComplete) : ifComplete(found)
   }
 
   /** Bytes appended and not committed yet. */
