@@ -78,7 +78,9 @@ async function force(broker: StoppedBroker, name: string, append: (log: Log) => 
 /** Makes the broker the only voter of a log, in an epoch that no other broker has used. @throws Faulted */
 export async function forceLog(broker: StoppedBroker, log: Log): Promise<void> {
   // A repair of a lost broker's log has taken its epoch from the clock (log/recovery/salvage.ts).
-  const epoch = Math.max(log.lastEpoch, Math.floor(broker.world.clock.now() / 60_000)) + skippedEpochs
+  const minutes = Math.floor(broker.world.clock.now() / 60_000)
+  // A partial copy knows of later epochs than its log has.
+  const epoch = Math.max(log.lastEpoch, broker.ballotOf(log.folder)?.epoch ?? 0, minutes) + skippedEpochs
   await forceOnlyVoter(log, { ...broker.folder.identity, epoch })
 }
 

@@ -5,6 +5,7 @@ import { clusterLogName } from '../broker/controller/cluster-log.ts'
 import { DataFolderRefused } from '../broker/storage/identity.ts'
 import type { Log } from '../log/log.ts'
 import type { ClusterState } from '../machines/cluster/state.ts'
+import { isBelowTarget } from '../raft/ready.ts'
 import { membershipsIn } from '../replica/log-summary.ts'
 import { type StoppedBroker, unlessDamaged } from './stopped-broker.ts'
 
@@ -20,6 +21,8 @@ const replicaSchema = Type.Object({
   membership: orNull(Type.Object({ voters: ids, outgoing: ids, disks: Type.Array(Type.String()) })),
   /** It replaces a lost replica, so it is none of the first voters. */
   isReplacement: Type.Boolean(),
+  /** It has not finished copying the log, so its membership may mean an earlier replica. */
+  isPartial: Type.Boolean(),
 })
 
 const metadataSchema = Type.Object({
@@ -57,8 +60,7 @@ export async function inspect(broker: StoppedBroker): Promise<Inspection> {
   const state = folder.hasFiles(clusterLogName) ? await unlessDamaged(broker.clusterState()) : null
   const replicas: Inspection['replicas'] = {}
   for (const name of folder.replicaNames()) {
-    const isReplacement = folder.inventory.isRejoining(name) || folder.lostReplicas.of(name) === 'new'
-    replicas[name] = await unlessDamaged(broker.withLog(name, (log) => ({ ...describe(log), isReplacement })))
+    replicas[name] = await unlessDamaged(broker.withLog(name, (log) => describe(broker, name, log)))
   }
   const metadata = state === null || state.clusterId === '' ? null : metadataOf(state)
   return { version: 1, nodeId, clusterId, diskId, diskEpoch, recoveries, metadata, replicas }
@@ -73,13 +75,19 @@ export function checkInspection(value: unknown, source: string): Inspection {
   )
 }
 
-function describe(log: Log): Omit<InspectedReplica, 'isReplacement'> {
+function describe(broker: StoppedBroker, name: string, log: Log): InspectedReplica {
+  const { inventory, lostReplicas } = broker.folder
+  const { lastEpoch, endPosition } = log
   const newest = membershipsIn(log.marksBetween(0, log.endPosition)).at(-1)
   const membership =
     newest === undefined
       ? null
       : { voters: [...newest.voters], outgoing: [...newest.outgoing], disks: [...newest.disks] }
-  return { lastEpoch: log.lastEpoch, endPosition: log.endPosition, endOffset: log.end, membership }
+  const isReplacement = inventory.isRejoining(name) || lostReplicas.of(name) === 'new'
+  const isPartial =
+    (inventory.hasLostLog(name) && endPosition === 0) ||
+    isBelowTarget({ lastEpoch, end: endPosition }, broker.ballotOf(log.folder)?.copyTarget)
+  return { lastEpoch, endPosition, endOffset: log.end, membership, isReplacement, isPartial }
 }
 
 function metadataOf({ brokers, topics }: ClusterState): InspectedMetadata {

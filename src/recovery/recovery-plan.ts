@@ -66,6 +66,7 @@ const untouched: InspectedReplica = {
   endOffset: 0,
   membership: null,
   isReplacement: false,
+  isPartial: false,
 }
 
 /** @throws DataFolderRefused when the survivors are not those of one cluster, or none has its metadata */
@@ -158,9 +159,11 @@ function lossOf(
   copies: readonly Copy[],
   { replicas, firstVoters, adding }: InspectedMetadata['topics'][number]['partitions'][number],
 ): 'none' | 'tail' | null {
+  if (best.isPartial) return 'tail'
   const { voters, outgoing, disks } = best.membership ?? { voters: firstVoters, outgoing: [], disks: [] }
   const members = [...voters, ...outgoing]
-  const counts = ({ nodeId, diskId, isReplacement }: Copy): boolean =>
+  const counts = ({ nodeId, diskId, isReplacement, isPartial }: Copy): boolean =>
+    !isPartial &&
     // A replica that is being added may have copied only the part of the log in which it was a voter before.
     !adding.includes(nodeId) &&
     (best.membership === null ? !isReplacement : (disks[members.indexOf(nodeId)] || diskId) === diskId)

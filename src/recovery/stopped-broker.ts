@@ -16,6 +16,8 @@ import { openLog } from '../log/segmented-log.ts'
 import { WalFiles } from '../log/wal/wal-files.ts'
 import { cluster } from '../machines/cluster/cluster.ts'
 import type { ClusterState } from '../machines/cluster/state.ts'
+import type { Ballot } from '../raft/ready.ts'
+import { BallotFile } from '../replica/ballot-file.ts'
 
 export { DataFolderRefused }
 
@@ -97,6 +99,20 @@ export class StoppedBroker {
       return await work(log)
     } finally {
       await log.close()
+    }
+  }
+
+  /** Returns null when the file is damaged, which is no reason to give up the log next to it. @throws Faulted */
+  ballotOf(folder: string): Ballot | null {
+    let file: BallotFile | undefined
+    try {
+      file = new BallotFile({ disk: this.world.disk, files: this.files, folder })
+      return file.read()
+    } catch (error) {
+      if (error instanceof Faulted && error.door === 'bytes') return null
+      throw error
+    } finally {
+      file?.close()
     }
   }
 

@@ -63,6 +63,22 @@ t.test('one survivor of three serves, and the others rejoin with empty disks', (
   }),
 )
 
+t.test(
+  'a survivor whose loss was accepted, and that has copied nothing since, does not vouch for the log',
+  (t) =>
+    run(3, async (cluster) => {
+      await cluster.start()
+      const folder = await cluster.createTopic('pair', 2)
+      await cluster.produce('pair', ['a'])
+      await cluster.stop(1, 2)
+      await cluster.remove(1, folder)
+      cluster.acceptLoss(1, folder)
+      await cluster.start(1)
+      await cluster.stop(1, 3)
+      t.strictSame(lossesOf(await recoverOn(cluster, [1])), { pair: 'tail 0 on 1' })
+    }),
+)
+
 t.test('two lost brokers are decommissioned one after the other', (t) =>
   run(5, async (cluster) => {
     await cluster.start(1, 2, 3)

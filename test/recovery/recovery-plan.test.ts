@@ -6,7 +6,7 @@ import { planRecovery } from '../../src/recovery/recovery-plan.ts'
 const id = '11111111-1111-1111-1111-111111111111'
 
 function lossOf(voters: number[], outgoing: number[], adding: number[]): string {
-  const log = { lastEpoch: 1, endPosition: 9, endOffset: 5, isReplacement: false }
+  const log = { lastEpoch: 1, endPosition: 9, endOffset: 5, isReplacement: false, isPartial: false }
   const partitions = [{ replicas: [1, 2, 3], firstVoters: [1], adding }]
   const survivor = {
     ...({ version: 1, nodeId: 1, clusterId: 'c', diskId: id, diskEpoch: 1, recoveries: 0 } as const),

@@ -25,3 +25,14 @@ t.test('the first vote of a partition survives a loss of power, though its folde
     t.same(open().read(), ballot, `seed ${seed}`)
   }
 })
+
+t.test('a copy target is stored unless an earlier release may read the file (R-52, R-60)', async (t) => {
+  const copying = { ...ballot, copyTarget: { epoch: 1, position: 2 ** 40 } }
+  for (const isStored of [true, false]) {
+    const disk = new SimDisk({}).mount()
+    const options = { disk, files: new FilePool({ disk, openMax: 8 }), folder: '/partitions/t-0' }
+    disk.mkdir(options.folder)
+    await new BallotFile({ ...options, storesCopyTarget: () => isStored }).store(copying)
+    t.strictSame(new BallotFile(options).read(), isStored ? copying : ballot)
+  }
+})

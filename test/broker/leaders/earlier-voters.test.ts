@@ -1,5 +1,6 @@
 /** A replica that copies a log from its start passes the memberships in which its broker has voted before. */
 import t from 'tap'
+import { recover } from '../../recovery/offline.ts'
 import { SimulatedCluster } from '../storage/simulated-cluster.ts'
 
 const topic = 'orders'
@@ -21,6 +22,15 @@ function throttle(cluster: SimulatedCluster, rate: string | null) {
   return cluster.withClient((client) =>
     client.admin().alterConfigs({ type: 'broker', name: '' }, { 'leader.replication.throttled.rate': rate }),
   )
+}
+
+async function loseReplica(cluster: SimulatedCluster): Promise<void> {
+  const folder = await writeAlone(cluster)
+  await cluster.reassign(topic, [1, 2, 3])
+  await throttle(cluster, '2000')
+  await cluster.stop(1)
+  await cluster.remove(1, folder)
+  await cluster.start(1)
 }
 
 async function restartWhileCopying(cluster: SimulatedCluster): Promise<void> {
@@ -47,14 +57,21 @@ t.test('a broker that gets a partition back does not lead from a part of the log
 
 t.test('a damaged replica that is restored does not lead from a part of the log', (t) =>
   SimulatedCluster.run({ brokers: 3, settings }, async (cluster) => {
-    const folder = await writeAlone(cluster)
-    await cluster.reassign(topic, [1, 2, 3])
-    await throttle(cluster, '2000')
-    await cluster.stop(1)
-    await cluster.remove(1, folder)
-    await cluster.start(1)
+    await loseReplica(cluster)
     await restartWhileCopying(cluster)
     const records = await cluster.consume(topic)
     t.strictSame([records.length, records.at(-1)], [21, '20 new'])
+  }),
+)
+
+t.test('a recovery continues from a partial copy, and says that it may lose the rest', (t) =>
+  SimulatedCluster.run({ brokers: 3, settings }, async (cluster) => {
+    await loseReplica(cluster)
+    await cluster.pass(3000)
+    for (const id of cluster.ids) cluster.machine(id).kill()
+    const [forced] = (await recover(cluster.clock, [cluster.machine(1)])).partitions
+    t.match(forced, { topic, loss: 'tail' })
+    await cluster.start(1)
+    t.equal(await cluster.produce(topic, ['new']), forced?.endOffset)
   }),
 )
