@@ -1,6 +1,6 @@
 /**
  * Slows down replication to followers that are not in sync, so that a reassignment leaves the network to clients.
- * Followers in sync are never slowed down: commits wait for them.
+ * Followers that commits wait for are never slowed down: those in sync, and all voters while no majority is in sync.
  */
 export interface FollowerThrottle {
   appliesTo(replica: string, follower: number): boolean

@@ -12,6 +12,7 @@ import type { Log, Mark } from '../log/log.ts'
 import type { Event } from '../raft/event.ts'
 import { isJoint } from '../raft/membership.ts'
 import type { Envelope, InstallRequest } from '../raft/message.ts'
+import { majority } from '../raft/quorum.ts'
 import type { Raft } from '../raft/raft.ts'
 import type { ImagePieceRequest, LogRead, Operation, Ready } from '../raft/ready.ts'
 import { BackgroundWork } from './background-work.ts'
@@ -329,11 +330,14 @@ export class RaftDriver {
     if (delayMs > 0) this.host.scheduleReady(this.member, delayMs)
   }
 
-  /** null for a follower that is in sync. */
+  /** Returns null for a follower that is in sync, and for a voter without which there is no majority in sync. */
   #throttleOf(follower: number): FollowerThrottle | null {
     const { throttle } = this.host
     if (throttle?.appliesTo(this.member.name, follower) !== true) return null
-    return this.raft.inSyncVoters(this.host.nowMs()).includes(follower) ? null : throttle
+    const { voters } = this.raft.membership
+    const inSync = this.raft.inSyncVoters(this.host.nowMs())
+    const isNeeded = voters.includes(follower) && inSync.length < majority(voters.length)
+    return isNeeded || inSync.includes(follower) ? null : throttle
   }
 
   async #read({ to, from, bytesMax: wanted, epoch }: LogRead): Promise<void> {

@@ -4,6 +4,7 @@ import { ReplicationThrottle } from '../../../src/broker/leaders/replication-thr
 import { emptyClusterState } from '../../../src/machines/cluster/state.ts'
 import { settingsOf } from '../../settings.ts'
 import { Brokers } from '../brokers.ts'
+import { SimulatedCluster } from '../storage/simulated-cluster.ts'
 
 const topic = 'orders'
 const bytesPerSecond = 1_000_000
@@ -105,3 +106,25 @@ for (const [side, leaders] of [
     },
   )
 }
+
+t.test('a voter is not throttled while commits wait for it', (t) =>
+  SimulatedCluster.run({ brokers: 3 }, async (cluster) => {
+    await cluster.start()
+    await cluster.createTopic(topic, 3, { 'leader.replication.throttled.replicas': '*' })
+    await cluster.withClient((client) =>
+      client
+        .admin()
+        .alterConfigs({ type: 'broker', name: '' }, { 'leader.replication.throttled.rate': '1000' }),
+    )
+    await cluster.stop(3)
+    await cluster.produce(topic, Array(20).fill('.'.repeat(1000)))
+    await cluster.pass(1000)
+    await cluster.start(3)
+    await cluster.pass(1500)
+    cluster.machine(2).kill()
+    const beganMs = cluster.clock.monotonic()
+    await cluster.produce(topic, ['a'])
+    const tookMs = cluster.clock.monotonic() - beganMs
+    t.ok(tookMs < 5000, `the commit took ${tookMs} ms; 40 kB take 40 s at the throttled rate`)
+  }),
+)
