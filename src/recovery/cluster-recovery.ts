@@ -71,7 +71,7 @@ function isPending(broker: StoppedBroker, plan: RecoveryPlan): boolean {
   return recoveries !== plan.recoveries || recoveryId !== plan.recoveryId || readInput(broker) !== null
 }
 
-/** The other machines plan with the exported inspection. */
+/** Refuses a folder that differs from its exported inspection, because the other machines plan with that. */
 async function checkUnchanged(broker: StoppedBroker, { survivors }: RecoveryPlan): Promise<void> {
   const planned = survivors.find(({ nodeId }) => nodeId === broker.nodeId)
   if (Value.Equal(planned, await inspect(broker))) return

@@ -83,7 +83,7 @@ export class LogRepair {
     return loss
   }
 
-  /** The files of an older copy say where the log ended at that time. */
+  /** The end of an older copy counts as unknown, because its files only say where the log ended at that time. */
   #qualified(loss: Loss): Loss {
     return this.#broker.folder.inventory.wasOnReplacedDisk(this.#name) ? { ...loss, isEndKnown: false } : loss
   }

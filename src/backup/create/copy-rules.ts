@@ -39,7 +39,7 @@ export function batchIdentity(bytes: Buffer): NonNullable<PartitionCopy['lastBat
 }
 
 export interface Selection {
-  /** Those with records. */
+  /** The batches that have records. */
   readonly batches: readonly Buffer[]
   readonly nextOffset: number
   /** Whether an offset has no record, as after compaction. */

@@ -60,7 +60,7 @@ export class History {
     return whole
   }
 
-  /** Its objects are durable. @throws Faulted */
+  /** Commits a backup, whose objects must be durable already. @throws Faulted */
   async add(manifest: Manifest): Promise<void> {
     await this.#folder.writeManifest(manifest)
     await this.#store([...this.#catalog.backups, manifest.number])
@@ -89,7 +89,7 @@ export class History {
     )
     for (const number of backups) {
       const manifest = this.#manifest(number)
-      // An operator may still find an intact copy of the manifest.
+      // Nothing is removed while a manifest is damaged, because an operator may still find an intact copy of it.
       if (manifest === null) return
       for (const { sha256 } of objectsOf(manifest)) used.add(sha256)
     }

@@ -14,7 +14,7 @@ export interface LogCopiesOptions extends CopierOptions {
 
 type Logs = ReadonlyMap<SourcePartition, LogDescription>
 
-/** Each has one chunk in memory. */
+/** Each concurrent copy holds one chunk in memory. */
 const concurrentCopies = 4
 /** A checkpoint lists all chunks, so a large backup writes one less often. */
 const chunksPerCheckpoint = (chunks: number): number => Math.max(4, chunks / 100)

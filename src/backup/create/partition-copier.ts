@@ -93,7 +93,10 @@ export class PartitionCopier {
     this.#isMatched = true
   }
 
-  /** Epochs alone would not tell: a single broker that starts from an older copy of its data uses them again. */
+  /**
+   * Whether the log still has the last batch of the copy. Comparing epochs is not enough, because a single broker that
+   * starts from an older copy of its data uses them again.
+   */
   async #hasLastBatch(connection: number): Promise<boolean> {
     const { lastBatch, chunks } = this.copy
     const { startOffset, leaderEpoch } = this.#log

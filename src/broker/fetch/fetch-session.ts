@@ -163,7 +163,7 @@ export class FetchSession {
     return this.usesTopicIds ? topicId : topic
   }
 
-  /** Under different conditions than the last fetch, no partition is known to be idle. */
+  /** Makes all partitions pending if the conditions differ from those of the last fetch. */
   beginFetch(fetch: ActiveFetch, conditions: FetchConditions): void {
     const before = this.#conditions ?? conditions
     this.#fetch = fetch
@@ -193,10 +193,10 @@ export class FetchSession {
     if (this.#pending.delete(entry)) this.#pending.add(entry)
   }
 
-  /** For SessionEntry. */
+  /** Called by an entry whose partition has changed. */
   partitionChanged(entry: SessionEntry): void {
     this.#pending.add(entry)
-    // Once is enough between fetches. So a session that its client has abandoned does not slow down producers.
+    // Between fetches a pending entry needs no further notice, so an abandoned session does not slow down producers.
     if (this.#fetch === null) entry.watch(null)
     else this.#fetch.partitionChanged(entry)
   }

@@ -24,7 +24,7 @@ export interface ReplicationThrottleOptions {
 const delayMsMax = 1000
 /** One read takes this much of the rate. As much unused time is credited, which makes up for late timers. */
 const sliceMs = 100
-/** Counting the leaders that send to a follower visits every topic. */
+/** The leaders that send to a follower are cached for this long, because counting them visits every topic. */
 const sendersMaxAgeMs = 250
 
 /** What was sent and is not paid for at the present rate. */
@@ -99,7 +99,7 @@ export class ReplicationThrottle implements FollowerThrottle {
     return debts
   }
 
-  /** Includes this broker. */
+  /** The number of leaders that share the follower's rate, including this broker. */
   #senderCount(follower: number): number {
     const { clock, image, leaders, nodeId } = this.#options
     const atMs = clock.monotonic()

@@ -39,7 +39,7 @@ const intervalMs = 1000
 export class InterruptedTransactions {
   readonly #options: InterruptedTransactionsOptions
   readonly #loop: BackgroundLoop
-  /** The leader epoch in which a partition was found to have none. */
+  /** The leader epoch in which a partition was found to have no interrupted transaction. */
   readonly #clearIn = new WeakMap<Partition, number>()
 
   constructor(options: InterruptedTransactionsOptions) {
@@ -89,7 +89,7 @@ export class InterruptedTransactions {
     return interrupted?.map((transaction) => ({ ...transaction, partition })) ?? []
   }
 
-  /** Resolves with their producer ids, or with null while any coordinator is unavailable. */
+  /** Resolves with the producer ids of the prepared commits, or with null while any coordinator is unavailable. */
   async #preparedCommits(): Promise<Set<number> | null> {
     const { image, calls } = this.#options
     const topic = image.topics.byName(transactionsTopicName)

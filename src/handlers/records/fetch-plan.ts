@@ -84,7 +84,7 @@ export class FetchPlan implements ActiveFetch {
     this.#hasWaited = true
   }
 
-  /** For the purgatory, which watches the plan in place of all partitions. */
+  /** Called by the purgatory, which watches the plan in place of all its partitions. */
   watch(watcher: PartitionWatcher): void {
     this.#watcher = watcher
   }

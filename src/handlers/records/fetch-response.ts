@@ -193,7 +193,7 @@ export class FetchResponse {
     return bytes
   }
 
-  /** Returns that no bytes were read. */
+  /** Puts the error into the response, and returns 0 as the number of bytes read. */
   #readFailed(partition: Partition, response: PartitionResponse, error: unknown): 0 {
     if (!(error instanceof Refused) && !(error instanceof Faulted)) throw error
     this.#fail(partition.topic, response, error instanceof Refused ? error.code : 'KAFKA_STORAGE_ERROR')
