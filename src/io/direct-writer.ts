@@ -1,6 +1,6 @@
 /**
  * Small durable writes in one system call, with O_DIRECT and O_DSYNC. Compared with a write and an fdatasync, that
- * saves the write-back of dirty pages, which is a fifth of the CPU time of a broker that commits small rounds.
+ * saves the write-back of dirty pages, a tenth to a fifth of the CPU time of a broker that commits small rounds.
  * @source open(2), "O_DIRECT": buffer, position and length must be aligned, or the write fails with EINVAL
  */
 import * as fs from 'node:fs'
