@@ -100,6 +100,9 @@ export class StateLoader {
  */
 function intactEndOf(partition: Partition, { leaderEpoch, version }: OpenedShareState): number {
   const { highWatermark } = partition
+  if (version === 0) return highWatermark
+  // The leader is confirmed, so only a log that has lost its history has a lower epoch. Any record in it may be new.
+  if (leaderEpoch > partition.replica.epoch) return partition.start
   const { endOffset } = partition.epochEnd(leaderEpoch)
-  return version === 0 || endOffset < 0 ? highWatermark : Math.min(endOffset, highWatermark)
+  return endOffset < 0 ? highWatermark : Math.min(endOffset, highWatermark)
 }

@@ -1,0 +1,126 @@
+/** Share groups and consumer groups where an operator recovers, repairs, moves or upgrades their partitions. */
+import t from 'tap'
+import { newestLevel } from '../../../src/machines/cluster/features.ts'
+import { LogRepair } from '../../../src/recovery/log-repair.ts'
+import { recover, withStopped } from '../../recovery/offline.ts'
+import type { SettingValues } from '../../settings.ts'
+import { SimulatedCluster, without } from '../storage/simulated-cluster.ts'
+import { readAll, workUntil } from './workers.ts'
+
+function run(
+  brokers: number,
+  scenario: (cluster: SimulatedCluster, folder: string) => Promise<void>,
+  more?: SettingValues,
+): Promise<void> {
+  const settings = { 'offsets.topic.num.partitions': 1, ...more }
+  return SimulatedCluster.run({ brokers, settings }, async (cluster) => {
+    await cluster.start()
+    await scenario(cluster, await cluster.createTopic('jobs', Math.min(brokers, 3)))
+  })
+}
+
+/** Produces the values, and returns what the share group and the consumer group get. */
+async function deliver(cluster: SimulatedCluster, ...values: string[]): Promise<string[]> {
+  await cluster.produce('jobs', values)
+  return await cluster.withClient(async (client) => [
+    (await workUntil(client, values.at(-1) ?? '')).join(' '),
+    (await readAll(client)).join(' '),
+  ])
+}
+
+/** Recovers broker 1 alone. */
+async function loseMajority(cluster: SimulatedCluster, skipOffsets: number, damage = async () => {}) {
+  await cluster.pass(500)
+  await cluster.stop(1)
+  for (const id of [2, 3]) cluster.machine(id).kill()
+  await damage()
+  await recover(cluster.clock, [cluster.machine(1)], { skipOffsets })
+  await cluster.start(1)
+}
+
+async function repairWithout(cluster: SimulatedCluster, path: string, nextOffset = 0): Promise<void> {
+  await cluster.stop(1)
+  await cluster.remove(1, path)
+  await withStopped(cluster.clock, [cluster.machine(1)], async ([broker]) => {
+    const topic = (await broker?.clusterState())?.topics.byName('jobs')
+    if (broker === undefined || topic === undefined) throw new Error('there is no topic to repair')
+    await new LogRepair(broker, topic, 0, nextOffset).apply()
+  })
+  await cluster.start(1)
+}
+
+t.test('groups pass the offsets that a recovery has skipped in place of records that they had', (t) =>
+  run(3, async (cluster, folder) => {
+    await deliver(cluster, 'a')
+    await cluster.stop(1)
+    const earlier = [...cluster.files(1)].filter(([path]) => path.startsWith(folder))
+    await cluster.start(1)
+    await cluster.untilInSync()
+    await deliver(cluster, 'lost')
+    await loseMajority(cluster, 1e9, () =>
+      cluster.setFiles(1, new Map([...without(cluster.files(1), [folder]), ...earlier])),
+    )
+    t.strictSame(await deliver(cluster, 'b', 'c'), ['b c', 'b c'])
+    t.strictSame(await cluster.consume('jobs'), ['0 a', '1000000001 b', '1000000002 c'])
+  }),
+)
+
+for (const nextOffset of [0, 5e9]) {
+  t.test(`groups get all new records of a lost log that is repaired to continue at ${nextOffset}`, (t) =>
+    run(1, async (cluster, folder) => {
+      await deliver(cluster, 'a', 'b')
+      await repairWithout(cluster, folder, nextOffset)
+      t.strictSame(await deliver(cluster, 'c', 'd', 'e'), ['c d e', 'c d e'])
+    }),
+  )
+}
+
+t.test('a share group gets all new records of a log whose repair has lowered the leader epoch', (t) =>
+  run(3, async (cluster, folder) => {
+    await deliver(cluster, 'a')
+    await loseMajority(cluster, 0)
+    await deliver(cluster, 'b')
+    await repairWithout(cluster, folder)
+    await cluster.produce('jobs', ['c', 'd', 'e'])
+    t.strictSame(await cluster.withClient((client) => workUntil(client, 'e')), ['c', 'd', 'e'])
+  }),
+)
+
+t.test('a worker gets every record while its partition and its coordinator move', (t) =>
+  run(4, async (cluster) => {
+    await cluster.reassign('jobs', [1])
+    await deliver(cluster, 'a')
+    const working = cluster.withClient((client) => workUntil(client, 'd'))
+    for (const [value, to] of [
+      ['b', 4],
+      ['c', 2],
+    ] as const) {
+      await cluster.produce('jobs', [value])
+      await cluster.pass(2000)
+      await Promise.all([cluster.reassign('jobs', [to]), cluster.reassign('__consumer_offsets', [to])])
+    }
+    await cluster.produce('jobs', ['d'])
+    t.strictSame(await working, ['b', 'c', 'd'])
+  }),
+)
+
+t.test('after an upgrade from level 2, groups of both new types work on the old coordinator log', (t) =>
+  run(
+    1,
+    async (cluster) => {
+      await cluster.produce('jobs', ['a'])
+      await cluster.withClient((client) =>
+        client.admin().resetOffsets('readers', { topics: ['jobs'], to: 1 }),
+      )
+      await cluster.stop()
+      cluster.machine(1).featureLevelMax = newestLevel
+      await cluster.start()
+      await cluster.withClient((client) => client.admin().updateFeatures({ 'lograft.version': newestLevel }))
+      t.strictSame(await deliver(cluster, 'b'), ['a b', 'b'])
+      await cluster.stop()
+      await cluster.start()
+      t.strictSame(await deliver(cluster, 'c'), ['c', 'c'])
+    },
+    { featureLevelMax: 2 },
+  ),
+)
