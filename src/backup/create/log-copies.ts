@@ -63,7 +63,7 @@ export class LogCopies {
       const { copy, disturbances } = this.#copierOf(partition, log)
       const isCovered = copy.startOffset <= log.startOffset && copy.endOffset === log.endOffset
       if (!isCovered || disturbances !== before.get(partition)) return { missed: partition }
-      copies.push(trimmed(copy, log.startOffset))
+      copies.push({ ...trimmed(copy, log.startOffset), leaderEpoch: log.leaderEpoch })
     }
     return { copies }
   }

@@ -23,6 +23,8 @@ const partitionCopy = Type.Object({
   chunks: Type.Array(chunk),
   /** Identifies the last batch, by which the next backup recognizes the log. */
   lastBatch: Type.Union([Type.Null(), Type.Object({ baseOffset: count, leaderEpoch: count, crc: count })]),
+  /** The leader's epoch at the cut. Groups may have stored it although no record of the copy has it. */
+  leaderEpoch: Type.Optional(count),
   /** The leader's state of compaction when the copy began. */
   compaction: Type.Object({ leaderEpoch: count, cleanOffset: count }),
 })

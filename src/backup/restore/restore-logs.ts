@@ -35,7 +35,6 @@ export class LogRestorer {
     copy: PartitionCopy,
     configs: ReadonlyMap<string, string>,
   ): Promise<void> {
-    if (copy.endOffset === 0) return
     const write = async (log: Log): Promise<void> => {
       const { startOffset } = copy
       for (const chunk of copy.chunks) {
@@ -45,6 +44,8 @@ export class LogRestorer {
       }
       await this.#begin(log, startOffset, startOffset)
       this.#fillGap(log, copy.endOffset)
+      // The new epoch must exceed those that groups have stored, or they cannot tell which records are new.
+      this.#enterEpoch(log, copy.leaderEpoch ?? 0)
       await forceLog(this.broker, log)
       this.#abortOpenTransactions(log)
       await flush(log)
