@@ -3,6 +3,7 @@
 import { clusterLogName } from '../broker/controller/cluster-log.ts'
 import { ChangeBatch } from '../executor/change-batch.ts'
 import type { Log } from '../log/log.ts'
+import { epochAfterRecovery } from '../log/recovery/forced-epochs.ts'
 import { type ClusterChange, clusterChanges } from '../machines/cluster/changes.ts'
 import { lostDiskId } from '../machines/cluster/placement.ts'
 import { nextProducerIdRange } from '../machines/cluster/producer-id-ranges.ts'
@@ -13,8 +14,6 @@ import { flush, forceOnlyVoter } from '../replica/force-voters.ts'
 import type { ForcedPartition, RecoveryPlan } from './recovery-plan.ts'
 import type { StoppedBroker } from './stopped-broker.ts'
 
-/** More than the lost brokers can have used: clients ignore a leader whose epoch is below one that they know. */
-const skippedEpochs = 1_000_000
 /** More than a cluster can have allocated since its backup: a reused id would make new records look like duplicates. */
 export const skippedProducerIds = 1_000_000_000
 const batchBytesMax = 262_144
@@ -77,10 +76,9 @@ async function force(broker: StoppedBroker, name: string, append: (log: Log) => 
 
 /** Makes the broker the only voter of a log, in an epoch that no other broker has used. @throws Faulted */
 export async function forceLog(broker: StoppedBroker, log: Log): Promise<void> {
-  // A repair of a lost broker's log has taken its epoch from the clock (log/recovery/salvage.ts).
-  const minutes = Math.floor(broker.world.clock.now() / 60_000)
   // A partial copy knows of later epochs than its log has.
-  const epoch = Math.max(log.lastEpoch, broker.ballotOf(log.folder)?.epoch ?? 0, minutes) + skippedEpochs
+  const knownEpoch = Math.max(log.lastEpoch, broker.ballotOf(log.folder)?.epoch ?? 0)
+  const epoch = epochAfterRecovery(knownEpoch, broker.world.clock.now())
   await forceOnlyVoter(log, { ...broker.folder.identity, epoch })
 }
 

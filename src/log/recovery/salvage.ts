@@ -25,6 +25,7 @@ import { Journal } from '../state/journal.ts'
 import type { WalBatch } from '../wal/frames.ts'
 import { continuationOf } from '../wal/replay.ts'
 import type { WalFiles } from '../wal/wal-files.ts'
+import { epochAfterRepair } from './forced-epochs.ts'
 import { LostMarkers, type ReplacedMarker } from './lost-markers.ts'
 import { gapsIn, type IntactRun, type OffsetRange, Survey, type SurveyedSegment } from './survey.ts'
 
@@ -290,9 +291,7 @@ class Salvage {
   async #commit(end: number): Promise<void> {
     const { disk, clock, folder, nodeId } = this.#options
     const journal = this.#journal
-    // Clients ignore an epoch below one that they know, and the newest may be among what was lost. No partition
-    // has had an election for every minute since 1970.
-    const epoch = Math.max(journal.marks.lastEpoch + 1, Math.floor(clock.now() / 60_000))
+    const epoch = epochAfterRepair(journal.marks.lastEpoch, clock.now())
     this.#appendMark({ kind: 'epochStart', leaderId: nodeId }, end, epoch)
     this.#appendMark({ kind: 'voters', voters: [nodeId], outgoing: [], disks: [''] }, end, epoch)
     await disk.syncFolder(folder)

@@ -86,6 +86,17 @@ t.test('a share group gets all new records of a log whose repair has lowered the
   }),
 )
 
+t.test('groups get all new records of a log that is repaired minutes after a recovery', (t) =>
+  run(3, async (cluster, folder) => {
+    await deliver(cluster, 'a')
+    await loseMajority(cluster, 0)
+    await deliver(cluster, 'b')
+    await cluster.pass(2 * 60_000)
+    await repairWithout(cluster, folder)
+    t.strictSame(await deliver(cluster, 'c', 'd', 'e'), ['c d e', 'c d e'])
+  }),
+)
+
 t.test('a worker gets every record while its partition and its coordinator move', (t) =>
   run(4, async (cluster) => {
     await cluster.reassign('jobs', [1])
