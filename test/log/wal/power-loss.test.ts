@@ -1,5 +1,5 @@
 // @integration some thousand crashes
-/** A power loss, a failed sync or a full disk at every disk operation loses nothing that was durable. */
+/** A crash or a failure at any disk operation loses nothing that was durable, and the logs open again. */
 import t from 'tap'
 import type { DiskFault, DiskOperation } from '../../../src/sim/sim-disk.ts'
 import { isLongRun } from '../../long-run.ts'
@@ -95,6 +95,9 @@ const scripts: Record<string, Script> = {
 
 const faults: Record<string, (operation: DiskOperation) => DiskFault | undefined> = {
   'a power loss': () => 'powerOff',
+  'a killed process': () => 'powerOff',
+  'a failed change of a directory': ({ kind }) =>
+    ['create', 'mkdir', 'rename', 'remove', 'syncFolder'].includes(kind) ? { code: 'EIO' } : undefined,
   'a failed sync': ({ kind }) => (kind === 'sync' ? { code: 'EIO' } : undefined),
   'a full disk': ({ kind, bytes }) =>
     kind === 'write' ? { code: 'ENOSPC', written: bytes >> 1 } : undefined,
@@ -128,8 +131,9 @@ async function problemsOf(script: Script, fault: string, at: number, seed: numbe
   await store.prepare()
   const isHit = await runUntilOff(store, () => script.run(store), at, fault)
   if (!isHit && fault !== 'a power loss') return null
-  // A second power loss interrupts the replay.
-  store.bench.losePower()
+  if (fault === 'a killed process') store.bench.kill()
+  else store.bench.losePower()
+  // A power loss interrupts the replay.
   await runUntilOff(store, () => store.start(), 1 + store.bench.random.below(30), 'a power loss')
   return await store.problemsAfterPowerLoss()
 }
