@@ -371,9 +371,8 @@ export class LogWriter {
     this.queue.clear()
     await this.#diskQueue.enqueue(async () => {
       await this.writer.writeCompleted()
-      this.#journal.close()
-      this.segments.close()
-      this.#recovered.barrier.close()
+      const { barrier, snapshots } = this.#recovered
+      for (const part of [this.#journal, this.segments, barrier, snapshots]) part.close()
     })
   }
 

@@ -83,11 +83,17 @@ export async function openLog(options: OpenLogOptions): Promise<face.Log> {
     wal: options.wal,
   }
   disk.mkdir(folder)
-  const recovered = await recover(context, options.wasSynced, walFiles?.isHeldBy(logNameOf(folder)))
-  const log = new SegmentedLog(context, recovered, current, options)
-  await log.finishRecovery(recovered.obsolete)
-  if (walFiles !== undefined) await log.attach(walFiles, context)
-  return log
+  try {
+    const recovered = await recover(context, options.wasSynced, walFiles?.isHeldBy(logNameOf(folder)))
+    const log = new SegmentedLog(context, recovered, current, options)
+    await log.finishRecovery(recovered.obsolete)
+    if (walFiles !== undefined) await log.attach(walFiles, context)
+    return log
+  } catch (error) {
+    // On Windows, an open file would keep the folder from being deleted or moved aside.
+    files.releaseFolder(folder)
+    throw error
+  }
 }
 
 /** LogWriter implements the half of `Log` that writes. This class adds reading, look-ups and images. */

@@ -60,6 +60,13 @@ export class FilePool {
     file.path = path
   }
 
+  /** Closes the descriptors of the idle files in `folder`. A file that is used again gets a new one. @throws Faulted */
+  releaseFolder(folder: string): void {
+    const prefix = `${folder}/`
+    for (const file of [...this.#clean.files, ...this.#dirty.files])
+      if (file.busy === 0 && file.path.startsWith(prefix)) this.release(file)
+  }
+
   /** Returns the descriptor of `file`, which it opens if necessary. For PooledFile. */
   acquire(file: PooledFile): File {
     if (file.handle === null) {
@@ -140,6 +147,10 @@ class ClockRing {
 
   get size(): number {
     return this.#files.size
+  }
+
+  get files(): Iterable<PooledFile> {
+    return this.#files
   }
 
   add(file: PooledFile): void {

@@ -174,6 +174,10 @@ export class ProducerSnapshots {
     await Promise.all(unsynced.map(([offset, file]) => this.#sync(offset, file)))
   }
 
+  close(): void {
+    for (const file of this.#unsynced.values()) file.close()
+  }
+
   async #sync(offset: number, file: File): Promise<void> {
     this.#syncing.set(offset, file)
     try {
