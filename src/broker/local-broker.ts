@@ -147,7 +147,7 @@ export class LocalBroker implements Broker {
       const files = new FilePool({ disk, openMax: openFilesMax })
       const freeBytesMin = settings.get('lograft.disk.free.bytes.min')
       const space = new DiskSpace({ clock, disk, path: dataDir, freeBytesMin, onEvent })
-      const walFiles = await openWalFiles({ disk, files, dataDir })
+      const walFiles = await openWalFiles({ disk, files, dataDir, inventory: folder.inventory })
       const replicas = new LocalReplicas({ ...options, folder, host, files, walFiles, space })
       const partitions = new HostedPartitions({ ...options, clock, image, folder, replicas, space })
       const follower = new ImageFollower(image)

@@ -20,6 +20,8 @@ export interface WalFilesOptions {
   readonly files: FilePool
   /** The data folder, with `wal/` and `partitions/`. */
   readonly dataDir: string
+  /** A log that it lists is not deleted when its folder is missing: an operator may put the folder back. */
+  readonly inventory?: { lists(name: string): boolean }
 }
 
 /** What is needed to add files. */
@@ -189,7 +191,8 @@ export class WalFiles {
   }
 
   async #isDeleted(name: string): Promise<boolean> {
-    const { disk, dataDir } = this.#options
+    const { disk, dataDir, inventory } = this.#options
+    if (inventory?.lists(name) === true) return false
     try {
       if (disk.stat(`${dataDir}/partitions/${name}`) !== null) return false
       await disk.syncFolder(`${dataDir}/partitions`)
