@@ -98,12 +98,12 @@ export class Follower<Entries> implements Role<Entries> {
     switch (message.type) {
       case 'appendRequest':
         this.#leaderHeard(from, nowMs)
-        this.#state.maybeSetCopyTarget(message.highWatermark)
+        this.#state.maybeSetCopyTarget(from, message.highWatermark)
         this.#append(from, message)
         break
       case 'heartbeatRequest':
         this.#leaderHeard(from, nowMs)
-        this.#state.maybeSetCopyTarget(message.highWatermark)
+        this.#state.maybeSetCopyTarget(from, message.highWatermark)
         this.#advanceHighWatermark(message.highWatermark)
         this.#receivePromise(message)
         this.#state.sendAfterBallot(from, {
@@ -117,7 +117,7 @@ export class Follower<Entries> implements Role<Entries> {
         break
       case 'advance':
         this.#leaderHeard(from, nowMs)
-        this.#state.maybeSetCopyTarget(message.highWatermark)
+        this.#state.maybeSetCopyTarget(from, message.highWatermark)
         this.#advanceHighWatermark(message.highWatermark)
         break
       case 'installRequest':
@@ -216,6 +216,8 @@ export class Follower<Entries> implements Role<Entries> {
       this.#refuse(from, request)
       return
     }
+    // These entries were meant for an earlier replica on this broker. The leader sends them again.
+    if (state.awaitsCopyTarget && request.entries !== null) return
     const until = request.epochRanges.at(-1)?.until ?? request.from
     if (until > matchedAtLeast) {
       const position = log.firstDifference(Math.max(request.from, matchedAtLeast), request.epochRanges)
@@ -253,7 +255,7 @@ export class Follower<Entries> implements Role<Entries> {
   #install(request: InstallRequest): void {
     const state = this.#state
     const { position, positionEpoch } = request
-    if (state.isInstalling) return
+    if (state.isInstalling || state.awaitsCopyTarget) return
     if (position <= state.matchedAtLeast || this.#agrees(position, positionEpoch)) {
       this.#matched = Math.max(this.#matched, position)
       this.#isReplyDue = true

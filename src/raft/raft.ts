@@ -25,7 +25,7 @@
  * either before they are durable. So a restart writes nothing for an unused partition.
  *
  * An observer receives the log and does not vote. It still answers vote requests, because the candidate may
- * know a newer membership (R-12).
+ * know a newer membership (R-12), unless the candidate's log shows that it knows an older one (R-52).
  *
  * @source "In Search of an Understandable Consensus Algorithm (Extended Version)", cited as Raft; Diego
  * Ongaro's dissertation "Consensus: Bridging Theory and Practice", cited as thesis; docs/reliability.md for
@@ -186,6 +186,7 @@ export class Raft<Entries> implements Transitions {
         if (this.#state.log.maybeDurable(event.position, event.truncations)) role.logDurable()
         break
       case 'ballotDurable':
+        this.#state.ballotDurable(event.epoch)
         if (role instanceof Candidate && event.epoch === this.epoch) role.ballotDurable(event.nowMs)
         break
       case 'read':
@@ -289,6 +290,7 @@ export class Raft<Entries> implements Transitions {
     const { preVote } = request
     // The candidate's disk may have lost entries that were committed with its help.
     if (state.hasDiskMismatch(from)) return
+    if (state.isMistakenBy(request)) return
     const mayReplaceLeader = request.transfer || !this.#role.hasLeader(nowMs)
     // This member enters the candidate's epoch only if it may vote in it. Otherwise a candidate that cannot
     // hear the leader would depose it again and again.

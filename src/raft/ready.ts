@@ -49,7 +49,7 @@ export interface Ballot {
 
 /**
  * The epoch and the high watermark of the leader when a member began to copy the log. Memberships before that point
- * which name the member mean an earlier replica on its broker (R-52).
+ * which name the member mean an earlier replica on its broker, in its own log and in a candidate's (R-52).
  */
 export interface CopyTarget {
   readonly epoch: number

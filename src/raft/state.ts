@@ -1,7 +1,7 @@
 import { assert } from '../base/assert.ts'
 import { LogState } from './log-state.ts'
 import { isSingleVoter, isVoter, MembershipHistory, type PlacedMembership } from './membership.ts'
-import type { Envelope, EpochRange, InstallRequest, Message } from './message.ts'
+import type { Envelope, EpochRange, InstallRequest, Message, VoteRequest } from './message.ts'
 import { noLiveness, type PeerLiveness, type RaftOptions, type RaftSettings } from './options.ts'
 import {
   type Ballot,
@@ -48,6 +48,7 @@ export class State<Entries> {
   /** undefined once a membership has named it. */
   #replacementDisk: string | undefined
   #copyTarget: CopyTarget | undefined
+  #isCopyTargetDurable: boolean
   readonly #areBallotsDelayed: () => boolean
   readonly #membershipsIn: (entries: Entries) => readonly PlacedMembership[]
   readonly #diskMismatches = new Set<number>()
@@ -80,6 +81,7 @@ export class State<Entries> {
     this.#hasLostLog = options.hasLostLog ?? false
     this.#replacementDisk = options.replacementDisk
     this.#copyTarget = ballot.copyTarget
+    this.#isCopyTargetDurable = ballot.copyTarget !== undefined
     this.#areBallotsDelayed = options.areBallotsDelayed ?? (() => false)
     // The log has a newer epoch than the ballot when this member was a single voter, which writes no ballot
     // (see raft.ts), or received entries of a new leader just before a crash. That epoch has its leader, so
@@ -203,17 +205,43 @@ export class State<Entries> {
 
   /**
    * A member that begins to copy the log stores how far it has to come before it may campaign. A later leader raises
-   * that target, because the first one may have been deposed already.
+   * that target, because the first one may have been deposed already. One that this member has voted for does not:
+   * it may crash before its epoch is in any log, and then needs that vote again.
    */
-  maybeSetCopyTarget(leaderHighWatermark: number): void {
+  maybeSetCopyTarget(leader: number, leaderHighWatermark: number): void {
     const target = this.#copyTarget
     const isDue =
       target === undefined
-        ? this.log.end === 0 && (!this.isVoter || this.#hasLostLog)
-        : target.epoch < this.#epoch && isBelowTarget(this.log, target)
+        ? this.#isBeforeCopy
+        : target.epoch < this.#epoch && this.#votedFor !== leader && isBelowTarget(this.log, target)
     if (!isDue) return
     this.#copyTarget = { epoch: this.#epoch, position: leaderHighWatermark }
     this.#isBallotDue = true
+  }
+
+  ballotDurable(epoch: number): void {
+    if (epoch >= (this.#copyTarget?.epoch ?? Infinity)) this.#isCopyTargetDurable = true
+  }
+
+  /** A crash must not leave a part of the log without the target that says so. */
+  get awaitsCopyTarget(): boolean {
+    return this.#isBeforeCopy && !this.#isCopyTargetDurable
+  }
+
+  get #isBeforeCopy(): boolean {
+    return this.log.end === 0 && (!this.isVoter || this.#hasLostLog)
+  }
+
+  /**
+   * Whether a candidate counts on an earlier replica on this broker, whose log would have kept it from winning (R-52).
+   * A candidate that means this member has the mark that added it, which follows the target.
+   */
+  isMistakenBy({ lastEpoch, endPosition }: VoteRequest): boolean {
+    // An operator has decided that this member votes in place of the earlier one.
+    if (this.#hasLostLog) return false
+    // No leader adds a member before that has entered its epoch.
+    if (this.#epoch === 0 && this.membership.voters.length === 0) return true
+    return isBelowTarget({ lastEpoch, end: endPosition }, this.#copyTarget)
   }
 
   #ballot(): Ballot {

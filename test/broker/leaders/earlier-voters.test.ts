@@ -75,3 +75,34 @@ t.test('a recovery continues from a partial copy, and says that it may lose the 
     t.equal(await cluster.produce(topic, ['new']), forced?.endOffset)
   }),
 )
+
+for (const copied of ['nothing', 'a part']) {
+  t.test(`a replica that has copied ${copied} does not elect a voter that has missed its removal`, (t) =>
+    SimulatedCluster.run({ brokers: 4, settings }, async (cluster) => {
+      await cluster.start()
+      await cluster.createTopic(topic, 3, { 'leader.replication.throttled.replicas': '*' })
+      await cluster.reassign(topic, [1, 2, 3])
+      await cluster.produce(
+        topic,
+        Array.from({ length: 20 }, () => '.'.repeat(1000)),
+      )
+      await cluster.untilInSync()
+      await cluster.stop(3)
+      await cluster.reassign(topic, [2, 3, 4])
+      await cluster.produce(topic, ['on 2 and 4'])
+      await throttle(cluster, '2000')
+      if (copied === 'nothing') await cluster.stop(4)
+      await cluster.pass(1000)
+      await cluster.startReassignment(topic, [1, 2, 3, 4])
+      await cluster.pass(2000)
+      for (const id of [2, 4]) cluster.machine(id).kill()
+      await cluster.start(3)
+      await cluster.pass(3000)
+      t.equal(await cluster.leaderNamedBy(3, topic), -1)
+      await cluster.start(2, 4)
+      await throttle(cluster, null)
+      await cluster.untilInSync()
+      t.equal((await cluster.consume(topic)).at(-1), '20 on 2 and 4')
+    }),
+  )
+}
