@@ -143,8 +143,8 @@ export class LocalBroker implements Broker {
       onEvent,
     })
     network = createPeerNetwork({ ...options, folder, host, features }, () => broker?.membership)
+    const files = new FilePool({ disk, openMax: openFilesMax })
     try {
-      const files = new FilePool({ disk, openMax: openFilesMax })
       const freeBytesMin = settings.get('lograft.disk.free.bytes.min')
       const space = new DiskSpace({ clock, disk, path: dataDir, freeBytesMin, onEvent })
       const walFiles = await openWalFiles({ disk, files, dataDir, inventory: folder.inventory })
@@ -170,6 +170,7 @@ export class LocalBroker implements Broker {
     } catch (error) {
       // The caller needs the reason why the broker did not open, and not a failure to close it.
       await Promise.allSettled([host.close(), network?.close()])
+      files.releaseFolder(dataDir)
       folder.close()
       throw error
     }
