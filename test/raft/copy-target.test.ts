@@ -58,14 +58,17 @@ t.test('it votes only for a log that has reached its target', async (t) => {
   t.ok(copy.votesFor(3, 8, { lastEpoch: 5, endPosition: 20 }))
 })
 
-t.test('it votes again for a leader that has crashed before the start of its epoch was durable', async (t) => {
-  const copy = new Copy()
-  const log = { lastEpoch: 5, endPosition: 22 }
-  copy.hears(2, 5, 20)
-  t.ok(copy.votesFor(2, 6, log))
-  copy.hears(2, 6, 20)
-  t.ok(copy.votesFor(2, 7, log))
-})
+t.test(
+  'it votes again for a leader that has crashed before the start of its epoch was durable',
+  async (t) => {
+    const copy = new Copy()
+    const log = { lastEpoch: 5, endPosition: 22 }
+    copy.hears(2, 5, 20)
+    t.ok(copy.votesFor(2, 6, log))
+    copy.hears(2, 6, 20)
+    t.ok(copy.votesFor(2, 7, log))
+  },
+)
 
 t.test('a voter whose loss was accepted votes whatever it has copied', async (t) => {
   const copy = new Copy({ hasLostLog: true })

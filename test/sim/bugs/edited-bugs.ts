@@ -9,6 +9,7 @@ import { fetchBugs } from './fetch.ts'
 import { fullDiskBugs } from './full-disk.ts'
 import { groupBugs } from './groups.ts'
 import { lostStateBugs } from './lost-state.ts'
+import { partialCopyBugs } from './partial-copies.ts'
 import { recreationBugs } from './recreation.ts'
 import { replacedDiskBugs } from './replaced-disks.ts'
 import { snapshotBugs } from './snapshots.ts'
@@ -26,6 +27,7 @@ export const editedBugs: readonly Bug[] = [
   ...lostStateBugs,
   ...recreationBugs,
   ...replacedDiskBugs,
+  ...partialCopyBugs,
   ...groupBugs,
   ...disasterBugs,
   ...fetchBugs,
