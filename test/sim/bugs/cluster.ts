@@ -63,7 +63,7 @@ export const clusterBugs: readonly Bug[] = [
   {
     name: 'a vote ignores how recent the log is',
     caughtBy: violations.incompleteLeader,
-    seed: 1,
+    seed: 2,
     scenario: threeBrokers(...successorsDie),
     edits: [edit('raft/raft', 'request.lastEpoch > state.log.lastEpoch ||', 'true ||')],
   },

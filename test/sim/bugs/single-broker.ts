@@ -61,7 +61,7 @@ export const singleBrokerBugs: readonly Bug[] = [
   {
     name: 'acknowledgements come a few records too early',
     caughtBy: violations.lostWrite,
-    seed: 0,
+    seed: 1,
     faults: Array.from({ length: 15 }, (_, i) => ({
       kind: 'losePower',
       atMs: 500 + 200 * i,

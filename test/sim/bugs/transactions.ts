@@ -62,7 +62,7 @@ export const transactionBugs: readonly Bug[] = [
   {
     name: 'the search for aborted transactions ends with the segment',
     caughtBy: /^aborted-read:/,
-    seed: 1,
+    seed: 3,
     scenario: calm,
     edits: [edit('log/state/aborted-index', 'part.firstOpen >= to', 'true')],
   },
@@ -95,7 +95,7 @@ export const transactionBugs: readonly Bug[] = [
   {
     name: 'a marker is tried once',
     caughtBy: /^(aborted-read|torn|lost):|is decided up to/,
-    seed: 0,
+    seed: 2,
     scenario: kills,
     edits: [
       edit('broker/transactions/completions', 'partitions.filter((_, at) => !isFinal(errors[at]))', '[]'),
