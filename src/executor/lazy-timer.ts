@@ -62,12 +62,14 @@ export class LazyTimer {
 
   /** The time of a command that is decided now. */
   now(): Now {
-    return { wallMs: this.#clock.now(), monotonicMs: this.arrivedMs(), isAdvanced: this.#clock.isAdvanced }
+    const clock = this.#clock
+    const nowMs = clock.monotonic()
+    const monotonicMs = this.arrivedMs(nowMs)
+    return { wallMs: clock.now(), monotonicMs, stalledMs: nowMs - monotonicMs, isAdvanced: clock.isAdvanced }
   }
 
   /** The monotonic time from which deadlines count for a request that is read now. */
-  arrivedMs(): number {
-    const nowMs = this.#clock.monotonic()
+  arrivedMs(nowMs = this.#clock.monotonic()): number {
     if (nowMs - this.#expectedMs >= stallMsMin) return this.#expectedMs
     return nowMs < this.#stall.readMs ? this.#stall.dueMs : nowMs
   }

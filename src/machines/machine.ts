@@ -70,6 +70,8 @@ export interface Now {
   readonly wallMs: number
   /** Monotonic clock of this process, for sessions and rebalances. */
   readonly monotonicMs: number
+  /** By how much `monotonicMs` is dated back, for a command that has probably waited through a stall of the process. */
+  readonly stalledMs?: number
   /** See `Clock.isAdvanced`. */
   readonly isAdvanced?: boolean | undefined
 }

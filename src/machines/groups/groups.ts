@@ -199,13 +199,17 @@ function tick(context: Context): GroupDecision {
 }
 
 /** The wall clock may step, the coordinator's time does not. */
-function timeOf({ timeZeroMs }: Readonly<GroupsState>, { monotonicMs, wallMs, isAdvanced }: Now): Now {
-  return { monotonicMs, wallMs: Math.round(isAdvanced === true ? wallMs : timeZeroMs + monotonicMs) }
+function timeOf({ timeZeroMs }: Readonly<GroupsState>, now: Now): Now {
+  const { monotonicMs, wallMs, isAdvanced } = now
+  return { monotonicMs, wallMs: Math.round(isAdvanced === true ? wallMs : timeZeroMs + presentMs(now)) }
 }
+
+/** A timestamp that was dated back by a stall would make its offset expire early. */
+const presentMs = ({ monotonicMs, stalledMs = 0 }: Now): number => monotonicMs + stalledMs
 
 function lead(state: GroupsState, wallNow: Now, settings: GroupSettings, cluster: ClusterReader): void {
   const newest = newestMs(state)
-  state.timeZeroMs = (newest < 0 ? wallNow.wallMs : newest) - wallNow.monotonicMs
+  state.timeZeroMs = (newest < 0 ? wallNow.wallMs : newest) - presentMs(wallNow)
   const now = timeOf(state, wallNow)
   for (const [groupId, record] of state.groups) {
     if (record.modern !== null) {
