@@ -7,7 +7,7 @@
  */
 import { assert } from '../base/assert.ts'
 import { releaseAll } from '../base/buffer-pool.ts'
-import { Refused } from '../base/errors.ts'
+import { OutOfResources, Refused } from '../base/errors.ts'
 import type { Log, Mark } from '../log/log.ts'
 import type { Event } from '../raft/event.ts'
 import { isJoint } from '../raft/membership.ts'
@@ -32,6 +32,7 @@ import type { VoterDisks } from './voter-disks.ts'
 import type { WatermarkFile } from './watermark-file.ts'
 
 const noBytes = Buffer.alloc(0)
+const shortageRetryMs = 100
 
 export interface RaftDriverOptions {
   readonly host: MemberHost
@@ -64,7 +65,7 @@ export class RaftDriver {
   readonly #sync: LogSync
   readonly #imageSender: ImageSender
   readonly #imageReceiver: ImageReceiver
-  /** Reads for followers that wait until the log is written that far, or until their throttle allows them. */
+  /** Reads for followers that wait until the log is written that far, for their throttle, or for a descriptor. */
   #readsDue: LogRead[] = []
   #isStopped = false
   /** The log is being replaced, so that its positions and those of the core do not match. */
@@ -356,7 +357,13 @@ export class RaftDriver {
     } catch (error) {
       // The log was trimmed above `from` during the read. The core asks the follower anew for its position.
       if (error instanceof Refused) this.step({ type: 'connectionLost', peer: to })
-      else this.member.fail(error)
+      else if (error instanceof OutOfResources && this.startAdvances.hasMachine) {
+        // Going offline would stop the machine, and nothing reopens the metadata log before a restart.
+        throttle?.sent(this.member.name, to, -bytesMax)
+        if (!isCurrent()) return
+        this.#readsDue.push({ to, from, bytesMax: wanted, epoch })
+        this.host.scheduleReady(this.member, shortageRetryMs)
+      } else this.member.fail(error)
     }
   }
 }
