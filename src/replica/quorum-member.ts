@@ -325,7 +325,9 @@ export class QuorumMember implements Replica, HostedMember {
     this.#acknowledgements.release()
     this.#driver.startAdvances.maybeAdvance(Math.min(this.#raft.highWatermark, log.durablePosition))
     if (isReady) this.#listeners.resolveReady()
-    if (hasChanged || watermarkChange !== 'same') this.#listeners.notify(this)
+    // Readers see a new log start at once, long before its files are removed and the next turn begins.
+    const hasAdvanced = log.start !== this.#notified.start
+    if (hasChanged || hasAdvanced || watermarkChange !== 'same') this.#listeners.notify(this)
   }
 
   #maybeHandOver(): void {

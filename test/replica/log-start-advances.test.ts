@@ -78,3 +78,25 @@ t.test(
     t.equal(replica.log.start, 50)
   },
 )
+
+t.test('listeners hear of a new log start while its files are still being removed', async (t) => {
+  const broker = new Broker()
+  const replica = await broker.open()
+  await broker.clock.advance(0)
+  for (let round = 0; round < 60; round++) propose(replica, [], `value ${round} ${'.'.repeat(60)}`)
+  await broker.clock.advance(0)
+  const starts: number[] = []
+  replica.onChange(({ log }) => starts.push(log.start))
+  const held: (() => void)[] = []
+  broker.device = () =>
+    replica.log.start === 0 ? Promise.resolve() : new Promise((resolve) => held.push(resolve))
+  const advanced = replica.advanceLogStart(40)
+  await broker.clock.advance(0)
+  t.ok(held.length > 0, 'the removal waits for the disk')
+  t.equal(replica.log.start, 40)
+  t.equal(starts.at(-1), 40)
+
+  broker.device = () => Promise.resolve()
+  for (const release of held) release()
+  await Promise.all([advanced, broker.clock.advance(0)])
+})
