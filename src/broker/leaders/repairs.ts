@@ -90,7 +90,10 @@ export class Repairs {
    */
   repair(topic: Topic, index: number, fault: Faulted): boolean {
     const key = keyOf(topic.id, index)
-    const replicasMin = this.#options.inventory.wasOnReplacedDisk(key) ? 2 : repairableReplicasMin
+    const { inventory, lostReplicas } = this.#options
+    // A stop while the empty replica is created leaves it marked as damaged, but no longer as replaced.
+    const wasInterrupted = lostReplicas.of(key) === 'damaged' && inventory.isRejoining(key)
+    const replicasMin = inventory.wasOnReplacedDisk(key) || wasInterrupted ? 2 : repairableReplicasMin
     if ((topic.placements[index]?.length ?? 0) < replicasMin) return false
     if (this.#rejoining.has(key)) this.#rejoining.set(key, fault)
     else this.#begin(topic, index, () => this.#repair(topic, index, fault))

@@ -119,6 +119,36 @@ t.test('a partition of two replicas is restored from the other one', (t) =>
   }),
 )
 
+t.test('one of two replicas is restored although its broker crashes while it creates the empty one', (t) =>
+  run(3, async (cluster) => {
+    await startWithOrders(cluster, 2)
+    await cluster.reassign('orders', [1, 2])
+    const machine = cluster.machine(2)
+    machine.kill()
+    machine.wipeDisk()
+    // The first change of the marker after the quarantine is the one from 'damaged' to 'new'.
+    const isInterrupted = new Promise<void>((resolve) => {
+      machine.onDisk = ({ path }) => {
+        const events = cluster.eventsOf(2, 'partition.quarantined')
+        if (!path.includes('/forgotten/') || !events.some(({ partition }) => partition === 'orders-0'))
+          return undefined
+        machine.onDisk = null
+        cluster.clock.soon(resolve)
+        return 'powerOff'
+      }
+    })
+    void machine.start()
+    await isInterrupted
+    machine.losePower()
+    await cluster.start(2)
+    await cluster.pass(1500)
+    t.strictSame(cluster.eventsOf(2, 'partition.offline'), [])
+    await cluster.untilInSync()
+    await cluster.produce('orders', ['b'])
+    t.strictSame(await cluster.consume('orders'), ['0 a', '1 b'])
+  }),
+)
+
 for (const afterMs of [0, 2000]) {
   t.test(`one of two replicas is restored although it was reassigned ${afterMs} ms after its loss`, (t) =>
     run(4, async (cluster) => {
