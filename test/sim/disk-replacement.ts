@@ -13,6 +13,7 @@ import type { DiskFaults } from './disk-faults.ts'
 import type { Fault, Shutdown } from './faults.ts'
 import type { FileRemover } from './file-removal.ts'
 import type { Machine } from './machine.ts'
+import type { Upgrades } from './upgrades.ts'
 import { type Placement, placements, reassigning } from './workloads/probes.ts'
 
 export interface Processes {
@@ -26,6 +27,7 @@ export interface DiskReplacerOptions {
   readonly processes: Processes
   readonly disks: DiskFaults
   readonly remover: FileRemover
+  readonly upgrades: Pick<Upgrades, 'isAtNewestLevel'>
 }
 
 const quorumOf = ({ topicId, partition }: Placement): string => `${topicId}-${partition}`
@@ -95,7 +97,8 @@ export class DiskReplacer {
 
   /** Makes the broker the victim, if all of its replicas can be restored. */
   async #claim({ nodeId, mount, dataDir }: Machine): Promise<boolean> {
-    const { context, cluster, remover } = this.#options
+    const { context, cluster, remover, upgrades } = this.#options
+    if (!upgrades.isAtNewestLevel) return false
     if (readIdentity(mount, dataDir)?.featureLevel !== newestLevel) return false
     const placed = await this.#placedOn(nodeId)
     if (placed === null || this.#victim !== null || remover.victim !== null) return false

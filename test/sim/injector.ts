@@ -50,14 +50,15 @@ export class Injector {
     this.#operator = new Operator(context)
     this.#disks = new DiskFaults(context, this.#operator)
     this.remover = new FileRemover(context, cluster.stateChecker)
+    this.upgrades = new Upgrades(context)
     this.replacer = new DiskReplacer({
       context,
       cluster,
+      upgrades: this.upgrades,
       processes: this,
       disks: this.#disks,
       remover: this.remover,
     })
-    this.upgrades = new Upgrades(context)
     if (context.plan.startsAtPreviousLevel)
       for (const machine of cluster.machines) this.upgrades.install(machine, 'previous')
     cluster.stateChecker.onEvent = (event) => this.#onQuorumEvent(event)

@@ -20,6 +20,11 @@ export class Upgrades {
     this.#context = context
   }
 
+  /** Whether the newest level is known to be in force. Data folders record it earlier, when they are fenced. */
+  get isAtNewestLevel(): boolean {
+    return !this.#context.plan.startsAtPreviousLevel || this.#isFinalized
+  }
+
   /** Takes effect at the next start. No operator rolls a broker back after asking for the new level. */
   install(machine: Machine, release: 'previous' | 'newest'): void {
     if (release === 'newest') machine.featureLevelMax = newestLevel
