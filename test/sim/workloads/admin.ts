@@ -53,7 +53,8 @@ export async function manageTopics(context: Context, name: string, topics: Topic
     // The broker that confirmed a change must know of it until its process ends. Others may hear of it later.
     const { connection } = broker
     const listed = await topicsOn(broker)
-    if (listed !== null && broker.connection === connection) compareConfirmed(context, topics, listed, broker)
+    if (listed !== null && broker.connection === connection)
+      compare(context, confirmedBy(broker, topics), listed)
     await sleep(context, random.below(800))
   }
   client.close()
@@ -92,24 +93,28 @@ async function deleteTopic(
   if (answer?.responses[0]?.errorCode === 0) confirm(topics, topic, 'deleted', broker)
 }
 
-/** The topics that were confirmed over each connection. */
-const confirmedOver = new WeakMap<object, Set<string>>()
+/** What was last confirmed of each topic over each connection. */
+const confirmedOver = new WeakMap<object, TopicStates>()
 
-function confirm(topics: TopicStates, topic: string, state: TopicState, { connection }: WireClient): void {
+type Connected = Pick<WireClient, 'connection'>
+
+export function confirm(
+  topics: TopicStates,
+  topic: string,
+  state: TopicState,
+  { connection }: Connected,
+): void {
   topics.set(topic, state)
   if (connection === null) return
-  const confirmed = confirmedOver.get(connection) ?? new Set()
-  confirmedOver.set(connection, confirmed.add(topic))
+  const confirmed = confirmedOver.get(connection) ?? new Map()
+  confirmedOver.set(connection, confirmed.set(topic, state))
 }
 
-function compareConfirmed(
-  context: Context,
-  topics: TopicStates,
-  listed: ReadonlySet<string>,
-  broker: WireClient,
-): void {
+/** The topics whose latest state this broker has confirmed itself. */
+export function confirmedBy(broker: Connected, topics: TopicStates): TopicStates {
   const confirmed = broker.connection === null ? undefined : confirmedOver.get(broker.connection)
-  compare(context, new Map([...topics].filter(([topic]) => confirmed?.has(topic) === true)), listed)
+  // A broker that confirmed a creation may not have heard of the deletion that another one confirmed.
+  return new Map([...topics].filter(([topic, state]) => confirmed?.get(topic) === state))
 }
 
 async function topicsOn(broker: WireClient): Promise<ReadonlySet<string> | null> {
