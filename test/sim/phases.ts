@@ -131,13 +131,16 @@ export class Phases {
     await this.#startAll()
   }
 
-  /** Reads the committed state of every replica, and compares it with the others and with the history. */
-  async checkReplicas(workloads: readonly Pick<Workload, 'anomaliesOf'>[]): Promise<void> {
+  /**
+   * Reads the committed state of every replica, and compares it with the others and with the history. A leader
+   * copies its log to one of the `emptyBrokers` after the other, so each of them has the whole time.
+   */
+  async checkReplicas(workloads: readonly Pick<Workload, 'anomaliesOf'>[], emptyBrokers = 0): Promise<void> {
     const { plan, recorder } = this.#context
     const client = new ClusterClient(this.#context, 'prober')
     const clusterLog = { topic: 'cluster', topicId: clusterTopicId, partition: clusterPartition, leader: -1 }
     const checked = new Set<string>()
-    await this.eventually('replicas', async () => {
+    const compare = async (): Promise<string | null> => {
       const moving = await reassigning(client, plan.brokers[0] ?? 1)
       const placed = await placements(client, plan.brokers[0] ?? 1)
       if (moving === null || placed === null) return 'no answer'
@@ -158,7 +161,8 @@ export class Phases {
         for (const finding of [...differencesOf(views), ...anomalies]) recorder.violate(finding)
       }
       return problem
-    })
+    }
+    await this.eventually('replicas', compare, Math.max(1, emptyBrokers) * recoveryTimeoutMs)
     client.close()
   }
 
@@ -245,13 +249,17 @@ export class Phases {
    * Tries until `attempt` returns null, and reports a violation with its last problem when that takes too
    * long.
    */
-  async eventually(what: string, attempt: () => Promise<string | null>): Promise<void> {
-    const deadlineMs = this.#context.clock.monotonic() + recoveryTimeoutMs
+  async eventually(
+    what: string,
+    attempt: () => Promise<string | null>,
+    timeoutMs = recoveryTimeoutMs,
+  ): Promise<void> {
+    const deadlineMs = this.#context.clock.monotonic() + timeoutMs
     for (;;) {
       const problem = await attempt()
       if (problem === null) return
       if (this.#context.clock.monotonic() > deadlineMs) {
-        this.#context.recorder.violate(`${what}: not within ${recoveryTimeoutMs / 1000} s: ${problem}`)
+        this.#context.recorder.violate(`${what}: not within ${timeoutMs / 1000} s: ${problem}`)
         return
       }
       await sleep(this.#context, 100)

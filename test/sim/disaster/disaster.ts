@@ -64,7 +64,7 @@ export class Disaster {
     this.#promised.addFromAfter(operations.splice(0))
     await phases.converge()
     if (ledger !== null) await phases.eventually('the ledger', () => ledger.check())
-    await phases.checkReplicas(checks)
+    await phases.checkReplicas(checks, this.#lost.length)
     await phases.restartAll()
     await phases.converge()
     await phases.checkReplicas(checks)
