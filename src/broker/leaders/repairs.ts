@@ -47,7 +47,7 @@ export interface RepairsOptions {
   readonly lostReplicas: Pick<LostReplicas, 'of' | 'clear'>
   readonly inventory: Pick<Inventory, 'isRejoining' | 'wasOnReplacedDisk'>
   readonly acceptedLosses: Pick<AcceptedLosses, 'advice'>
-  readonly leaders: Pick<Leaders, 'leaderOf'>
+  readonly leaders: Pick<Leaders, 'leaderOf' | 'of'>
   readonly calls: Pick<PeerCalls, 'serve' | 'call'>
   readonly commands: Pick<Commands, 'catchUp'>
   readonly onEvent: (event: BrokerEvent) => void
@@ -72,7 +72,7 @@ export class Repairs {
   /** As the leader: partitions that are adding the replica of another broker to their voters. */
   readonly #adding = new Map<string, Replica>()
   readonly #pauses: Pauses
-  /** The replacement replicas that hear from no leader. */
+  /** The replicas that hear from no leader. */
   readonly #leaderless = new Set<Replica>()
   #isClosed = false
 
@@ -108,22 +108,26 @@ export class Repairs {
     const { topic, index, replica } = partition
     if (this.#isMissing(topic, index, replica) || this.#wasAddedBack(topic, index, replica))
       this.#begin(topic, index, () => this.#rejoin(topic, index, replica))
-    else if (replica.leaderId < 0 && this.#options.inventory.isRejoining(keyOf(topic.id, index)))
-      void this.#seekLeader(partition)
+    else if (replica.leaderId < 0) void this.#seekLeader(partition)
   }
 
   /**
    * A replacement that has copied only the beginning of the log finds itself among the voters of that time. If
-   * the leader changes then, the new one does not know of it. The request changes nothing for a real voter.
+   * the leader changes then, the new one does not know of it. Nor does a leader know of a replica that a
+   * reassignment removed while it was offline, if another one then kept it in place. The request changes nothing
+   * for a real voter.
    */
   async #seekLeader(partition: Partition): Promise<void> {
     const { topic, index, replica } = partition
-    if (this.#leaderless.has(replica)) return
+    const { nodeId, inventory, leaders } = this.#options
+    const isReplacement = inventory.isRejoining(keyOf(topic.id, index))
+    if (this.#leaderless.has(replica) || (!isReplacement && replica.voters.length < 2)) return
     this.#leaderless.add(replica)
     for (;;) {
       await this.#pauses.wait(retryMs)
       if (this.#isClosed || partition.isClosed || replica.fault !== null || replica.leaderId >= 0) break
-      await this.#request(topic, index, false)
+      const isLeftOut = leaders.of(topic.id, index)?.isr.includes(nodeId) === false
+      if (isReplacement || isLeftOut) await this.#request(topic, index, false)
     }
     this.#leaderless.delete(replica)
   }

@@ -90,3 +90,23 @@ for (const target of [[3], [1, 3], [1, 3, 4]]) {
     }),
   )
 }
+
+t.test('a voter that was removed while it was offline votes again when the reassignment is replaced', (t) =>
+  SimulatedCluster.run({ brokers: 4 }, async (cluster) => {
+    await createOrders(cluster)
+    await cluster.stop(3)
+    await cluster.pass(2000)
+    await cluster.withClient(async (client) => {
+      const moveTo = (replicas: readonly number[]) =>
+        client.admin().alterPartitionReassignments([{ topic: 'orders', partition: 0, replicas }])
+      const seen = cluster.events.length
+      const isJoint = () => cluster.events.slice(seen).some(({ event }) => event === 'replica.voters')
+      const started = moveTo([1, 2])
+      while (!isJoint()) await cluster.pass(0.1)
+      await Promise.all([started, moveTo([1, 2, 3, 4])])
+      await client.admin().awaitReassignments([{ topic: 'orders', partition: 0 }])
+    })
+    await cluster.start(3)
+    await assertMoved(t, cluster, [1, 2, 3, 4])
+  }),
+)
