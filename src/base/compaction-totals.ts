@@ -2,7 +2,7 @@
 export interface CompactionTotals {
   readonly bytesRemoved: number
   readonly recordsRemoved: number
-  /** The partitions whose last round has failed. */
+  /** The number of partitions whose last compaction failed. */
   readonly failedPartitions: number
   /** The partitions that keep expired tombstones or markers for another replica. */
   readonly heldPartitions: number

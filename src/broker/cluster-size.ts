@@ -10,7 +10,7 @@ export interface ClusterSize {
   readonly image: Readonly<ClusterState>
   /** The controllers that vote at present. */
   readonly voters: readonly number[]
-  /** The controllers that the cluster began with. */
+  /** The initial voters of the metadata log, including those that do not vote at present. */
   readonly founders: readonly number[]
 }
 

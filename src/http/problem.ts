@@ -8,7 +8,7 @@ import { TaskFailed } from '../io/workers.ts'
 import { type ProblemBody, problemDocument, problemMediaType } from './problem-document.ts'
 import { RecordFault } from './records/record-fault.ts'
 
-/** Thrown by routes; becomes the response. */
+/** A route throws this error to send an error response. */
 export class HttpProblem extends Error {
   override name = 'HttpProblem'
   constructor(

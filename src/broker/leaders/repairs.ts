@@ -72,7 +72,7 @@ export class Repairs {
   /** As the leader: partitions that are adding the replica of another broker to their voters. */
   readonly #adding = new Map<string, Replica>()
   readonly #pauses: Pauses
-  /** The replicas that hear from no leader. */
+  /** The leaderless replicas for which `#seekLeader` is running, so that each has only one such loop. */
   readonly #leaderless = new Set<Replica>()
   #isClosed = false
 

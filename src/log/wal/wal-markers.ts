@@ -43,7 +43,7 @@ export class WalMarkers {
     await this.#disk.syncFolder(this.#folder)
   }
 
-  /** Afterwards the file may be removed or reused. @throws Faulted */
+  /** Must complete before the file is removed or reused, or the next start would report it as lost. @throws Faulted */
   async remove({ name }: WalFile): Promise<void> {
     if (this.#disk.stat(this.#folder) === null) return
     this.#disk.remove(`${this.#folder}/${name}`)
