@@ -2,6 +2,7 @@
 import t from 'tap'
 import type { Message } from '../../src/raft/message.ts'
 import { Raft } from '../../src/raft/raft.ts'
+import { emptyMember } from './empty-member.ts'
 
 class Copy {
   readonly raft: Raft<string>
@@ -10,18 +11,7 @@ class Copy {
     this.raft = new Raft<string>({
       id: 1,
       memberships: [{ voters: [], outgoing: [], disks: [], position: -1 }],
-      membershipsIn: () => [],
-      ballot: { epoch: 0, votedFor: -1 },
-      log: { start: 0, startEpoch: 0, end: 0, durable: 0, epochs: [] },
-      settings: {
-        electionTimeoutMs: 100,
-        heartbeatMs: 10,
-        appendBytesMax: 1,
-        inflightBytesMax: 1,
-        inflightAppendsMax: 1,
-      },
-      random: () => 0,
-      nowMs: 0,
+      ...emptyMember,
       ...options,
     })
   }
