@@ -4,10 +4,14 @@
  * length of the text times the size of the compiled pattern.
  */
 import { Refused } from '../base/errors.ts'
+import { foldedRanges, unrolledLength } from './pattern-cost.ts'
 
 const patternLengthMax = 2000
 /** Repetitions are unrolled, so a short pattern can compile to a long program. */
 const instructionsMax = 3000
+/** Far above `instructionsMax`, since the engine merges some alternatives. */
+const unrolledLengthMax = 20_000
+const foldedRangesMax = 16
 
 export interface Pattern {
   /** Whether the pattern matches the whole text. */
@@ -17,9 +21,9 @@ export interface Pattern {
 
 /** @throws Refused INVALID_REGULAR_EXPRESSION */
 export async function compilePattern(pattern: string): Promise<Pattern> {
-  if (pattern.length > patternLengthMax) {
-    throw invalidPattern(`the pattern has ${pattern.length} characters, and the limit is ${patternLengthMax}`)
-  }
+  checkLimit(pattern.length, patternLengthMax, 'characters')
+  checkLimit(unrolledLength(pattern), unrolledLengthMax, 'elements when its repetitions are written out')
+  checkLimit(foldedRanges(pattern), foldedRangesMax, 'case-insensitive ranges beyond Latin-1')
   // Few brokers ever see a pattern, so the engine is not loaded at startup.
   const { RE2JS, RE2JSException } = await import('re2js')
   try {
@@ -30,6 +34,10 @@ export async function compilePattern(pattern: string): Promise<Pattern> {
   } catch (error) {
     throw error instanceof RE2JSException ? invalidPattern(error.message) : error
   }
+}
+
+function checkLimit(count: number, limit: number, what: string): void {
+  if (count > limit) throw invalidPattern(`the pattern has ${count} ${what}, and the limit is ${limit}`)
 }
 
 function invalidPattern(detail: string): Refused {

@@ -1,3 +1,4 @@
+import { RE2JS } from 're2js'
 import t from 'tap'
 import { compilePattern } from '../../src/io/patterns.ts'
 import { SeededRandom } from '../../src/sim/seeded-random.ts'
@@ -65,4 +66,35 @@ t.test('rejects invalid and oversized patterns', async (t) => {
   for (const pattern of wrong) {
     await t.rejects(compilePattern(pattern), { code: 'INVALID_REGULAR_EXPRESSION' }, pattern.slice(0, 30))
   }
+})
+
+t.test('does not compile a pattern whose compilation would stall the broker', async (t) => {
+  const compilations = t.capture(RE2JS, 'compile', () => RE2JS.prototype)
+  const long = 'a'.repeat(1000)
+  const slow = [
+    'a{1000}'.repeat(285),
+    `(?:${long}){1000}`,
+    `(${long}){1000,}`,
+    `(${'()'.repeat(900)}){1000}`,
+    `((${long}){0,30}){30}`,
+    `(${long})(?i)\\Q\\E{1000}`,
+    `(${long}\\)[)][])][[:alpha:])][\\d-[:alpha:])]\\Q)\\E){1000}`,
+    `[A-[:alpha:](${long}){1000}]`,
+    `(?i)[${'B-\u{1e942}'.repeat(400)}]`,
+    `(?si:${'[B-\\x{1e942}]'.repeat(100)})`,
+  ]
+  for (const pattern of slow) {
+    await t.rejects(compilePattern(pattern), { code: 'INVALID_REGULAR_EXPRESSION' }, pattern.slice(-30))
+  }
+  t.equal(compilations().length, 0)
+})
+
+t.test('accepts long patterns with many repetitions', async (t) => {
+  const uuid = '([0-9a-f]){8}(-[0-9a-f]{4}){3}-([0-9a-f]){12}'
+  const fine = [
+    Array.from({ length: 30 }, (_, n) => `t${n}-${uuid}`).join('|'),
+    `${'a'.repeat(900)}[${'a-z'.repeat(100)}]{1,249}\\x{1000}`,
+    `(?i)${'[a-zа-я]-'.repeat(10)}`,
+  ]
+  for (const pattern of fine) await t.resolves(compilePattern(pattern), pattern.slice(-30))
 })
