@@ -3,6 +3,7 @@
 import { onTopic } from '../../base/acl.ts'
 import { assert } from '../../base/assert.ts'
 import type { Authorizer } from '../../base/authorizer.ts'
+import type { LoopBudget } from '../../io/loop-budget.ts'
 import { compilePattern, type Pattern } from '../../io/patterns.ts'
 import type { ClusterState, Topic } from '../../machines/cluster/state.ts'
 import type { ModernMember, Profile } from '../../machines/groups/modern/member.ts'
@@ -26,10 +27,11 @@ export class RegexMatches {
   }
 
   /** Compiles the members' regular expressions, and forgets all others. */
-  async prepare(members: readonly ModernMember[]): Promise<void> {
+  async prepare(members: readonly ModernMember[], loopBudget: LoopBudget): Promise<void> {
     const matchers = new Map<string, Matcher>()
     for (const regex of new Set(members.map(({ profile }) => profile.subscription.regex))) {
       if (regex === '') continue
+      await loopBudget.yieldIfSpent()
       matchers.set(
         regex,
         this.#matchers.get(regex) ?? { pattern: await compilePattern(regex), verdicts: new WeakMap() },

@@ -33,6 +33,8 @@ interface Tracking {
   /** The versions of the topics and ACLs for which the target is known to be right. */
   topicsVersion: number
   aclsVersion: object | null
+  /** The target that they apply to. Another broker, with an older image, may have coordinated the group since. */
+  assignmentEpoch: number
   running: Promise<void> | null
   readonly matches: RegexMatches
 }
@@ -84,6 +86,7 @@ export class TargetAssignments {
     const tracking = {
       topicsVersion: -1,
       aclsVersion: null,
+      assignmentEpoch: -1,
       running: null,
       matches: new RegexMatches(this.#cluster.image),
     }
@@ -93,7 +96,8 @@ export class TargetAssignments {
 
   #isDue(group: Readonly<ModernGroup>, tracking: Tracking): boolean {
     const { topics, acls } = this.#cluster.image
-    if (isTargetStale(group) || tracking.topicsVersion !== topics.version) return true
+    if (isTargetStale(group) || tracking.assignmentEpoch !== group.assignmentEpoch) return true
+    if (tracking.topicsVersion !== topics.version) return true
     if (tracking.aclsVersion === acls.version) return false
     if (hasRegex(group)) return true
     tracking.aclsVersion = acls.version
@@ -126,7 +130,7 @@ export class TargetAssignments {
     const topicsVersion = image.topics.version
     const aclsVersion = image.acls.version
     const snapshot = snapshotOf(group)
-    if (snapshot.hasRegex) await tracking.matches.prepare(snapshot.members)
+    if (snapshot.hasRegex) await tracking.matches.prepare(snapshot.members, host.loopBudget)
     const steps = computeTarget(snapshot, {
       topics: image.topics,
       consumerAssignors: listItems(host.settings.get('group.consumer.assignors')),
@@ -137,6 +141,7 @@ export class TargetAssignments {
     // The group may have been deleted or converted, or its state loaded again.
     if (coordinator.query(({ groups }) => groups.get(group.id)?.modern) !== group) return
     if (step.value !== null && !(await coordinator.execute(step.value))) return
+    tracking.assignmentEpoch = step.value === null ? snapshot.epoch : group.assignmentEpoch
     tracking.topicsVersion = topicsVersion
     tracking.aclsVersion = aclsVersion
   }
