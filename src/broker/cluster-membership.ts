@@ -29,6 +29,7 @@ import type { HostedTopics } from './controller/hosted-topics.ts'
 import type { FeatureLevels } from './features/feature-levels.ts'
 import { Finalization } from './features/finalization.ts'
 import { serveContinueAlone } from './leaders/continue-alone.ts'
+import { CopyTargets } from './leaders/copy-targets.ts'
 import { LeadershipBroadcast } from './leaders/leadership-broadcast.ts'
 import { LeadershipTransfers } from './leaders/leadership-transfers.ts'
 import { LeftoverReplicas } from './leaders/leftover-replicas.ts'
@@ -79,6 +80,7 @@ export class ClusterMembership implements PartitionListener {
   readonly #quorum: ClusterQuorum
   readonly #broadcast: LeadershipBroadcast
   readonly #reassignments: Reassignments
+  readonly #copyTargets: CopyTargets
   readonly #repairs: Repairs
   readonly #scrubber: Scrubber
   readonly #upgradeCheck: UpgradeCheck
@@ -109,6 +111,7 @@ export class ClusterMembership implements PartitionListener {
       commands,
       leftovers: new LeftoverReplicas(options),
     })
+    this.#copyTargets = new CopyTargets({ ...options, clock })
     this.leadership = new LeadershipTransfers({ ...options, clock, peers })
     this.#repairs = new Repairs({
       ...options,
@@ -212,6 +215,7 @@ export class ClusterMembership implements PartitionListener {
   partitionChanged(partition: Partition): void {
     const { topic, index } = partition
     this.#broadcast.partitionChanged(partition)
+    this.#copyTargets.reconcile(partition)
     if (topic.reassignments.size > 0 && topic.reassignments.has(index))
       this.#reassignments.reconcile(topic, index)
     else this.#repairs.reconcile(partition)
@@ -261,6 +265,7 @@ export class ClusterMembership implements PartitionListener {
     this.#promotion.close()
     this.leadership.close()
     this.#reassignments.close()
+    this.#copyTargets.close()
     this.#repairs.close()
     this.#broadcast.close()
     this.#options.leaders.close()

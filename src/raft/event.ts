@@ -4,6 +4,7 @@
  */
 import type { PlacedMembership } from './membership.ts'
 import type { Message } from './message.ts'
+import type { CopyTarget } from './ready.ts'
 
 /** Times are monotonic milliseconds. */
 export type Event<Entries> =
@@ -38,6 +39,8 @@ export type Event<Entries> =
       readonly entries: Entries
       readonly epoch: number
     }
+  /** From a leader that a majority has confirmed since this member was created. See `Raft.needsCopyTarget`. */
+  | { readonly type: 'copyTarget'; readonly target: CopyTarget; readonly nowMs: number }
   /** Campaign now, beginning with a pre-vote, without waiting for the election time-out. */
   | { readonly type: 'campaign'; readonly nowMs: number }
   /**

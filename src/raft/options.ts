@@ -31,6 +31,11 @@ export interface RaftOptions<Entries> {
    */
   readonly replacementDisk?: string | undefined
   /**
+   * A member that was added later and has no state yet ignores all messages until the event `copyTarget` (R-52).
+   * Absent: it takes its target from the first leader that it hears, which may be a deposed one.
+   */
+  readonly asksForCopyTarget?: boolean | undefined
+  /**
    * Whether ballots wait long for the disk, as when very many quorums elect leaders at once. Absent: they never do.
    */
   readonly areBallotsDelayed?: () => boolean

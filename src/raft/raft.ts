@@ -84,6 +84,13 @@ export class Raft<Entries> implements Transitions {
   get isNamed(): boolean {
     return this.#state.isNamed
   }
+  /**
+   * This member cannot tell a deposed leader from the real one, because the epoch that would have fenced it is gone
+   * with an earlier replica on its broker. So it responds to nothing until the event `copyTarget` (R-52).
+   */
+  get needsCopyTarget(): boolean {
+    return this.#state.needsCopyTarget
+  }
   /** The membership in force for the entry at `position`. */
   membershipAt(position: number): PlacedMembership {
     return this.#state.memberships.at(position)
@@ -195,6 +202,11 @@ export class Raft<Entries> implements Transitions {
       case 'confirmLeadership':
         if (role instanceof Leader) role.confirmLeadership(event.question, event.nowMs)
         break
+      case 'copyTarget':
+        if (!this.needsCopyTarget) break
+        this.follow(event.target.epoch, -1, event.nowMs)
+        this.#state.setCopyTarget(event.target)
+        break
       case 'campaign':
         if (this.#state.mayCampaign && !(role instanceof Leader)) this.campaign('preVote', event.nowMs)
         break
@@ -261,6 +273,7 @@ export class Raft<Entries> implements Transitions {
   }
 
   #receive(from: number, message: Message<Entries>, nowMs: number): void {
+    if (this.needsCopyTarget) return
     if (message.type === 'voteRequest') {
       this.#answerVote(from, message, nowMs)
       return

@@ -45,6 +45,7 @@ export class State<Entries> {
   /** On the leader: the voters that have lost entries, and the position at which each counts again. */
   readonly catchingUp = new Map<number, number>()
   readonly #hasLostLog: boolean
+  readonly #asksForCopyTarget: boolean
   /** undefined once a membership has named it. */
   #replacementDisk: string | undefined
   #copyTarget: CopyTarget | undefined
@@ -79,6 +80,7 @@ export class State<Entries> {
     this.liveness = options.liveness ?? noLiveness
     this.mayLoseCommitted = options.mayLoseCommitted ?? (() => false)
     this.#hasLostLog = options.hasLostLog ?? false
+    this.#asksForCopyTarget = options.asksForCopyTarget ?? false
     this.#replacementDisk = options.replacementDisk
     this.#copyTarget = ballot.copyTarget
     this.#isCopyTargetDurable = ballot.copyTarget !== undefined
@@ -214,9 +216,21 @@ export class State<Entries> {
       target === undefined
         ? this.#isBeforeCopy
         : target.epoch < this.#epoch && this.#votedFor !== leader && isBelowTarget(this.log, target)
-    if (!isDue) return
-    this.#copyTarget = { epoch: this.#epoch, position: leaderHighWatermark }
+    if (isDue) this.setCopyTarget({ epoch: this.#epoch, position: leaderHighWatermark })
+  }
+
+  setCopyTarget(target: CopyTarget): void {
+    this.#copyTarget = target
     this.#isBallotDue = true
+  }
+
+  get needsCopyTarget(): boolean {
+    return this.#asksForCopyTarget && !this.#hasLostLog && this.#isBlank
+  }
+
+  /** This member was added after the quorum began, and has entered no epoch yet. */
+  get #isBlank(): boolean {
+    return this.#epoch === 0 && this.membership.voters.length === 0
   }
 
   ballotDurable(epoch: number): void {
@@ -240,7 +254,7 @@ export class State<Entries> {
     // An operator has decided that this member votes in place of the earlier one.
     if (this.#hasLostLog) return false
     // No leader adds a member before that has entered its epoch.
-    if (this.#epoch === 0 && this.membership.voters.length === 0) return true
+    if (this.#isBlank) return true
     return isBelowTarget({ lastEpoch, end: endPosition }, this.#copyTarget)
   }
 

@@ -15,12 +15,13 @@ import type { Raft } from '../raft/raft.ts'
 import { batchSize, stamp } from '../records/batch.ts'
 import { type AckLevel, Acknowledgements } from './acknowledgements.ts'
 import type { LivenessEvent } from './broker-heartbeats.ts'
+import { copyStartOf } from './copy-start.ts'
 import { HighWatermark } from './high-watermark.ts'
 import { areBatchesIntact, type LogEntries } from './log-entries.ts'
 import type { HostEvent, HostedMember, MemberHost } from './member-host.ts'
 import { RaftDriver, type RaftDriverOptions } from './raft-driver.ts'
 import { isClosed, isOffline, leadershipLost, notLeader, tooMuchUncommitted } from './refusals.ts'
-import type { Proposed, Replica, ReplicaSettings, ReplicaStatus } from './replica.ts'
+import type { CopyStart, Proposed, Replica, ReplicaSettings, ReplicaStatus } from './replica.ts'
 import type { ReplicaEvent } from './replica-event.ts'
 import { ReplicaListeners } from './replica-listeners.ts'
 import { replicationStatus } from './replication-status.ts'
@@ -47,6 +48,7 @@ interface Notified {
 export class QuorumMember implements Replica, HostedMember {
   readonly name: string
   readonly log: Log
+  readonly copyStart: CopyStart
   isDirty = false
   readonly #host: MemberHost
   readonly #raft: Raft<LogEntries>
@@ -74,6 +76,7 @@ export class QuorumMember implements Replica, HostedMember {
     this.#notified = { role: '', epoch: -1, isReady: false, leaderId: -1, start: log.start }
     this.#slowLeader = slowLeader && new SlowLeader(slowLeader, raft, host)
     this.#driver = new RaftDriver(this, options)
+    this.copyStart = copyStartOf(this, this.#driver)
     this.#voterChanges = new VoterChanges(this.#driver, options.voterDisks)
     this.#voterChanges.checkDisks()
     this.#driver.startAdvances.recover()
@@ -157,21 +160,18 @@ export class QuorumMember implements Replica, HostedMember {
   propose(batch: Buffer): Proposed {
     assert(batchSize(batch, 0) === batch.length, 'one batch is proposed at a time')
     this.#checkLeads()
-    if (!this.#uncommitted.hasRoomFor(batch.length)) {
+    if (!this.#uncommitted.hasRoomFor(batch.length))
       throw tooMuchUncommitted(this.name, this.#uncommitted.bytes)
-    }
-    const { log } = this
+    const { log, epoch } = this
     const baseOffset = log.end
-    const { epoch } = this.#raft
     stamp(batch, 0, { baseOffset, leaderEpoch: epoch })
     try {
       this.#driver.proposeBatch(batch)
     } catch (error) {
       throw this.fail(error)
     }
-    const endOffset = log.end
     this.#uncommitted.add(batch.length)
-    return { baseOffset, endOffset, epoch }
+    return { baseOffset, endOffset: log.end, epoch }
   }
 
   onCommitted(endOffset: number, epoch: number, callback: OnSettled): void {

@@ -95,6 +95,8 @@ export interface OpenOptions {
   readonly hasLostLog?: boolean
   /** See `RaftOptions.replacementDisk`. */
   readonly isReplacement?: boolean
+  /** See `RaftOptions.asksForCopyTarget`. */
+  readonly asksForCopyTarget?: boolean | undefined
   /** See `BallotFileOptions`. */
   readonly storesCopyTarget?: () => boolean
   readonly settings: ReplicaSettings
@@ -198,6 +200,7 @@ export class ReplicaHost implements MemberHost {
       mayLoseCommitted: () => opened?.isWrittenDurable ?? settings.flushMessages > 1,
       hasLostLog: options.hasLostLog ?? false,
       replacementDisk: options.isReplacement === true ? this.#options.diskId : undefined,
+      asksForCopyTarget: options.asksForCopyTarget,
       areBallotsDelayed: () => this.syncs.delayMs >= this.#raftSettings.electionTimeoutMs / 4,
       liveness: this.#brokerHeartbeats,
       nowMs: this.nowMs(),

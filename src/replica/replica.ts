@@ -11,6 +11,16 @@
 import type { Faulted, Refused } from '../base/errors.ts'
 import type { Log } from '../log/log.ts'
 import type { FollowerSync } from '../raft/follower-lag.ts'
+import type { CopyTarget } from '../raft/ready.ts'
+
+/** How a new replica learns where its quorum stands; see `Raft.needsCopyTarget`. */
+export interface CopyStart {
+  /** The replica ignores its quorum until `begin` is called. */
+  readonly needsTarget: boolean
+  /** On the leader: the target for a replica that was created before this call. @throws as `confirmLeadership` */
+  confirmTarget(): Promise<CopyTarget>
+  begin(target: CopyTarget): void
+}
 
 export interface Replica {
   /** '<topic id>-<partition>', for logs and metrics. */
@@ -24,6 +34,7 @@ export interface Replica {
   readonly voters: readonly number[]
   /** It is still copying the log, so its id among `voters` means an earlier replica on this broker. */
   readonly isUnnamed?: boolean
+  readonly copyStart: CopyStart
   /** This member leads and commits without any other. That is never so in a joint configuration. */
   readonly isSingleVoter: boolean
   /** `voters` are committed, and no former voter counts any more. */

@@ -14,6 +14,11 @@ interface Waiter {
 }
 
 export class FakeReplica implements Replica {
+  readonly copyStart = {
+    needsTarget: false,
+    confirmTarget: () => Promise.resolve({ epoch: this.epoch, position: this.highWatermark }),
+    begin() {},
+  }
   readonly name = 'fake'
   readonly batches: Buffer[] = []
   role: Replica['role'] = 'leader'

@@ -7,7 +7,7 @@ import { emptyMember } from './empty-member.ts'
 class Copy {
   readonly raft: Raft<string>
 
-  constructor(options: { hasLostLog?: boolean } = {}) {
+  constructor(options: { hasLostLog?: boolean; asksForCopyTarget?: boolean } = {}) {
     this.raft = new Raft<string>({
       id: 1,
       memberships: [{ voters: [], outgoing: [], disks: [], position: -1 }],
@@ -40,6 +40,29 @@ t.test('it does not vote before it has heard a leader', async (t) => {
   t.notOk(copy.votesFor(3, 3, { lastEpoch: 1, endPosition: 10 }), 'a candidate is no leader')
 })
 
+t.test(
+  'one that asks for its target responds to no leader before, and fences a deposed one after',
+  async (t) => {
+    const copy = new Copy({ asksForCopyTarget: true })
+    const deposed = { type: 'heartbeatRequest', epoch: 1, sentMs: 0, highWatermark: 10, session: 0 } as const
+    const ignored = copy.receive(3, deposed)
+    t.strictSame([ignored.ballot, ignored.messagesAfterBallot], [null, []])
+    const target = { epoch: 5, position: 20 }
+    copy.raft.step({ type: 'copyTarget', target, nowMs: 0 })
+    const fenced = copy.receive(3, deposed)
+    t.strictSame(fenced.ballot, { epoch: 5, votedFor: -1, copyTarget: target })
+    t.strictSame(fenced.messagesAfterBallot, [{ to: 3, message: { type: 'fenced', epoch: 5 } }])
+  },
+)
+
+t.test('a late message of the same leader does not lower the target that it has asked for', async (t) => {
+  const copy = new Copy({ asksForCopyTarget: true })
+  copy.raft.step({ type: 'copyTarget', target: { epoch: 5, position: 20 }, nowMs: 0 })
+  copy.hears(2, 5, 10)
+  t.notOk(copy.votesFor(3, 6, { lastEpoch: 5, endPosition: 19 }))
+  t.ok(copy.votesFor(3, 7, { lastEpoch: 5, endPosition: 20 }))
+})
+
 t.test('it votes only for a log that has reached its target', async (t) => {
   const copy = new Copy()
   copy.hears(2, 5, 20)
@@ -61,7 +84,7 @@ t.test(
 )
 
 t.test('a voter whose loss was accepted votes whatever it has copied', async (t) => {
-  const copy = new Copy({ hasLostLog: true })
+  const copy = new Copy({ hasLostLog: true, asksForCopyTarget: true })
   const log = { lastEpoch: 5, endPosition: 22 }
   t.ok(copy.votesFor(2, 6, log))
   copy.hears(2, 6, 20)

@@ -12,6 +12,7 @@ import { type TopicSettings, topicSettings } from '../../config/topic-settings.t
 import type { LoopBudget } from '../../io/loop-budget.ts'
 import { Pauses, Semaphore } from '../../io/waiting.ts'
 import type { Clock } from '../../io/world.ts'
+import { isEnabled } from '../../machines/cluster/features.ts'
 import { type ClusterState, type Topic, votersAtOpen } from '../../machines/cluster/state.ts'
 import { haveSameMembers } from '../../raft/membership.ts'
 import type { Replica } from '../../replica/replica.ts'
@@ -203,6 +204,7 @@ export class HostedPartitions {
       disks: new Map(disks.filter(([, disk]) => disk !== '')),
       isOnlyReplica: topic.placements[index].length === 1,
       wasReassigned: !haveSameMembers(voters, topic.placements[index]),
+      asksForCopyTarget: isEnabled(image, 'copyTargets'),
       settings,
       hasMachine: hasMachine(topic.name),
       onlyVoterEpoch,

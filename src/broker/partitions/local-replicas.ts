@@ -48,6 +48,8 @@ export interface ReplicaOptions {
   readonly isOnlyReplica: boolean
   /** `voters` are not the brokers that have the replicas now. */
   readonly wasReassigned?: boolean
+  /** See `RaftOptions.asksForCopyTarget`. */
+  readonly asksForCopyTarget?: boolean
   readonly settings: TopicSettings
   /**
    * Whether a replicated machine grows from the log, which is then trimmed only below an image of the
@@ -228,6 +230,7 @@ export class LocalReplicas {
         requiredFiles: inventory.requiredFiles(name),
         hasLostLog: inventory.hasLostLog(name),
         isReplacement,
+        asksForCopyTarget: options.asksForCopyTarget,
         storesCopyTarget: () => this.#options.folder.storedFeatureLevel >= featureLevels.copyTargets,
         settings: replicaSettings(settings, this.#options.settings),
       })

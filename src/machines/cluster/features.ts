@@ -19,7 +19,7 @@ export const featureLevels = {
   followerFetch: 3,
   /** The setting `lograft.controllers` adds voters to the cluster's quorum. */
   addedControllers: 3,
-  /** The ballot of a replica that copies a log says how far it has to come (R-52). */
+  /** A replica that copies a log asks the leader how far it has to come, and stores that in its ballot (R-52). */
   copyTargets: 3,
   /** Disks have epochs, and a broker with a new disk keeps its id. */
   diskReplacement: 3,

@@ -199,6 +199,14 @@ export const peerCalls = {
     response: { offsets: array(int64) },
   }),
 
+  /** From a new replica to the leader of its partition: its epoch and high watermark, confirmed by a majority. */
+  copyTarget: peerCall({
+    kind: 43,
+    timeoutMs: 2000,
+    request: partition,
+    response: { epoch: int32, position: int64 },
+  }),
+
   /** To the leader of `_schemas`: responds when it is the caller's turn to write to the schema registry. */
   takeRegistryTurn: peerCall({ kind: 74, timeoutMs: 3000, request: {} }),
 
