@@ -8,7 +8,7 @@ import type { ShareConfig } from '../../config/group-settings.ts'
 import { Pauses } from '../../io/waiting.ts'
 import type { Clock } from '../../io/world.ts'
 import type { OpenedShareState } from '../../machines/share-state/commands.ts'
-import { noStateEpoch } from '../../machines/share-state/state.ts'
+import { noLeaderEpoch, noStateEpoch } from '../../machines/share-state/state.ts'
 import type { Partition } from '../partitions/partition.ts'
 import { backoffMs, type StateStore } from './state-store.ts'
 
@@ -95,12 +95,12 @@ export class StateLoader {
 }
 
 /**
- * An owner cannot have passed the end of its leader epoch. Progress beyond it is about records that the log has lost,
- * and whose offsets new records may have by now. A reset can name any offset, so only the end of the log bounds it.
+ * Neither an owner nor a reset can know of records after the end of its leader epoch. Progress beyond it is about
+ * records that the log has lost, and whose offsets new records may have by now.
  */
-function intactEndOf(partition: Partition, { leaderEpoch, version }: OpenedShareState): number {
+function intactEndOf(partition: Partition, { leaderEpoch }: OpenedShareState): number {
   const { highWatermark } = partition
-  if (version === 0) return highWatermark
+  if (leaderEpoch === noLeaderEpoch) return highWatermark
   // The leader is confirmed, so only a log that has lost its history has a lower epoch. Any record in it may be new.
   if (leaderEpoch > partition.replica.epoch) return partition.start
   const { endOffset } = partition.epochEnd(leaderEpoch)

@@ -6,7 +6,7 @@ import type { StartOffset } from '../../machines/share-state/commands.ts'
 import { AlterShareGroupOffsets } from '../../protocol/apis/alter-share-group-offsets.ts'
 import type { ResponseInput } from '../../protocol/notation.ts'
 import { handler } from '../handler.ts'
-import { errorFields, noError } from '../request-parts.ts'
+import { errorFields, mapBounded, noError } from '../request-parts.ts'
 import { alterShareGroupOffsetsAccess } from './access.ts'
 import { askShareCoordinator } from './share-coordinator.ts'
 
@@ -18,7 +18,7 @@ export const alterShareGroupOffsetsHandler = handler(
       context,
       groupId,
       async (coordinator) => {
-        const offsets = new Map<string, StartOffset>()
+        const offsets = new Map<string, Omit<StartOffset, 'leaderEpoch'>>()
         const responses = topics.map(({ topicName, partitions }) => {
           const topic = context.broker.image.topics.byName(topicName)
           const topicId = topic?.id ?? zeroUuid
@@ -30,7 +30,15 @@ export const alterShareGroupOffsetsHandler = handler(
           })
           return { topicName, topicId, partitions: rows }
         })
-        await coordinator.execute({ type: 'alterShareOffsets', groupId, offsets: [...offsets.values()] })
+        const { image, shareGroups } = context.broker
+        // The epoch tells the next owner whether the log has lost records since the reset.
+        const withEpochs = await mapBounded([...offsets.values()], async (offset) => ({
+          ...offset,
+          leaderEpoch: await shareGroups.store.leaderEpochOf(offset),
+        }))
+        // A topic may have been deleted meanwhile, and its state with it.
+        const existing = withEpochs.filter(({ topicId }) => image.topics.byId(topicId) !== undefined)
+        await coordinator.execute({ type: 'alterShareOffsets', groupId, offsets: existing })
         return { ...noError, responses }
       },
       (error) => ({ ...error, responses: [] }),

@@ -40,6 +40,7 @@ export interface StartOffset {
   readonly topicId: string
   readonly index: number
   readonly startOffset: number
+  readonly leaderEpoch: number
 }
 
 export type ShareCommand =
@@ -75,10 +76,14 @@ export function decideShareCommand(state: Readonly<ShareState>, command: ShareCo
       return { changes: [], reply: { partitions: listProgress(groupId, state.groups.get(groupId)) } }
     case 'alterShareOffsets': {
       const reset = { groupId, stateEpoch: state.lastStateEpoch + 1, version: 0, unfinished: [] }
-      const changes = command.offsets.map(({ startOffset, ...partition }): ShareChange => {
-        const leaderEpoch = storedProgress(state, { groupId, ...partition })?.leaderEpoch ?? 0
-        return { type: 'shareStateSet', ...partition, ...reset, leaderEpoch, endOffset: startOffset }
-      })
+      const changes = command.offsets.map(
+        ({ startOffset: endOffset, ...partition }): ShareChange => ({
+          type: 'shareStateSet',
+          ...partition,
+          ...reset,
+          endOffset,
+        }),
+      )
       return { changes, reply: null }
     }
     case 'deleteShareOffsets': {

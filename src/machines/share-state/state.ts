@@ -31,7 +31,7 @@ export interface StoredProgress extends ShareProgress {
   readonly stateEpoch: number
   /** Orders the writes of the owner; 0 from a reset until there is one. */
   readonly version: number
-  /** The leader epoch of the last owner. */
+  /** The leader epoch of the last owner, or of the partition at a reset. `noLeaderEpoch` if it had no leader then. */
   readonly leaderEpoch: number
 }
 
@@ -46,6 +46,8 @@ export interface ShareState {
 
 /** The state epoch of a share partition without state. */
 export const noStateEpoch = 0
+
+export const noLeaderEpoch = -1
 
 export function emptyShareState(): ShareState {
   return { groups: new Map(), lastStateEpoch: noStateEpoch }

@@ -1,4 +1,4 @@
-/** From the leader of a partition to the coordinator of a share group. See src/machines/share-state/commands.ts. */
+/** Between the leader of a partition and the coordinator of a share group. See src/machines/share-state/commands.ts. */
 import { array, bool, int8, int32, int64, string, uuid } from '../notation.ts'
 import { peerCall } from './peer-call.ts'
 
@@ -29,5 +29,12 @@ export const shareCalls = {
     kind: 69,
     timeoutMs: 3000,
     request: { ...sharePartitionShape, ...versionedProgress },
+  }),
+  /** To the leader of a partition, which responds once a majority has confirmed it. */
+  leaderEpoch: peerCall({
+    kind: 70,
+    timeoutMs: 2000,
+    request: { topicId: uuid, index: int32 },
+    response: { leaderEpoch: int32 },
   }),
 } as const

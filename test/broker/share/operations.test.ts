@@ -49,6 +49,15 @@ async function repairWithout(cluster: SimulatedCluster, path: string, nextOffset
   await cluster.start(1)
 }
 
+async function restart(cluster: SimulatedCluster): Promise<void> {
+  await cluster.stop()
+  await cluster.start()
+}
+
+async function resetTo(cluster: SimulatedCluster, to: number): Promise<void> {
+  await cluster.withClient((client) => client.admin().resetOffsets('workers', { topics: ['jobs'], to }))
+}
+
 t.test('groups pass the offsets that a recovery has skipped in place of records that they had', (t) =>
   run(3, async (cluster, folder) => {
     await deliver(cluster, 'a')
@@ -74,6 +83,27 @@ for (const nextOffset of [0, 5e9]) {
     }),
   )
 }
+
+t.test('a reset that no fetch has followed does not skip the new records of a repaired log', (t) =>
+  run(1, async (cluster, folder) => {
+    await deliver(cluster, 'a', 'b')
+    await resetTo(cluster, 2)
+    await repairWithout(cluster, folder)
+    await cluster.produce('jobs', ['c', 'd', 'e'])
+    t.strictSame(await cluster.withClient((client) => workUntil(client, 'e')), ['c', 'd', 'e'])
+  }),
+)
+
+t.test('a reset to a record of a later leader than the last owner holds through a restart', (t) =>
+  run(1, async (cluster) => {
+    await deliver(cluster, 'a')
+    await restart(cluster)
+    await cluster.produce('jobs', ['b', 'c'])
+    await resetTo(cluster, 2)
+    await restart(cluster)
+    t.strictSame(await cluster.withClient((client) => workUntil(client, 'c')), ['c'])
+  }),
+)
 
 t.test('a share group gets all new records of a log whose repair has lowered the leader epoch', (t) =>
   run(3, async (cluster, folder) => {
@@ -128,8 +158,7 @@ t.test('after an upgrade from level 2, groups of both new types work on the old 
       await cluster.start()
       await cluster.withClient((client) => client.admin().updateFeatures({ 'lograft.version': newestLevel }))
       t.strictSame(await deliver(cluster, 'b'), ['a b', 'b'])
-      await cluster.stop()
-      await cluster.start()
+      await restart(cluster)
       t.strictSame(await deliver(cluster, 'c'), ['c', 'c'])
     },
     { featureLevelMax: 2 },

@@ -21,7 +21,7 @@ const topic = fc.constant('jobs')
 const commands: fc.Arbitrary<GroupCommand> = fc.oneof(
   command('alterShareOffsets', {
     groupId,
-    offsets: listOf(fields({ ...partition, topic, startOffset: offset })),
+    offsets: listOf(fields({ ...partition, topic, startOffset: offset, leaderEpoch: numberOf(-1, 1) })),
   }),
   command('openShareState', {
     groupId,
