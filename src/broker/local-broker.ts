@@ -239,7 +239,15 @@ export class LocalBroker implements Broker {
     const offsets = new PeerOffsets({ image, partitions, calls, coordinators: this.coordinators })
     this.snapshots = new Snapshots({ ...options, clock, image, partitions, offsets, space: opened.space })
     const { coordinators, producerIds } = this
-    this.shareGroups = new ShareGroups({ clock, settings, image, calls, coordinators, partitions })
+    this.shareGroups = new ShareGroups({
+      clock,
+      settings,
+      image,
+      calls,
+      coordinators,
+      partitions,
+      controller,
+    })
     const markers = new Markers({
       nodeId,
       clock,

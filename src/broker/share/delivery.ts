@@ -20,7 +20,7 @@ import { StateWriter, type WrittenState } from './state-writer.ts'
 
 export interface DeliveryHost {
   readonly clock: Clock
-  readonly store: Pick<StateStore, 'open' | 'write'>
+  readonly store: Pick<StateStore, 'open' | 'write' | 'catchUp'>
   readonly counters: ShareCounters
   configOf(groupId: string): ShareConfig
   deliveryClosed(delivery: Delivery): void

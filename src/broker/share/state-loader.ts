@@ -9,7 +9,7 @@ import { Pauses } from '../../io/waiting.ts'
 import type { Clock } from '../../io/world.ts'
 import type { OpenedShareState } from '../../machines/share-state/commands.ts'
 import { noLeaderEpoch, noStateEpoch } from '../../machines/share-state/state.ts'
-import type { Partition } from '../partitions/partition.ts'
+import type { IsolationLevel, Partition } from '../partitions/partition.ts'
 import { backoffMs, type StateStore } from './state-store.ts'
 
 export interface LoadedPartition {
@@ -18,15 +18,22 @@ export interface LoadedPartition {
   readonly config: ShareConfig
 }
 
+type ReadableEnds = Readonly<Record<IsolationLevel, number>>
+
+/** No state has this epoch, so a call that replaces it only learns the current one. */
+const unknownEpoch = -1
+
 export class StateLoader {
   /** Why the last attempt has failed, if waiting is unlikely to help. */
   failure: Refused | null = null
   readonly #clock: Clock
-  readonly #store: Pick<StateStore, 'open'>
+  readonly #store: Pick<StateStore, 'open' | 'catchUp'>
   readonly #pauses: Pauses
+  /** Taken at the first attempt, so that `latest` skips no record that arrives while the state is loaded. */
+  #firstEnds: ReadableEnds | null = null
   #isClosed = false
 
-  constructor(clock: Clock, store: Pick<StateStore, 'open'>) {
+  constructor(clock: Clock, store: Pick<StateStore, 'open' | 'catchUp'>) {
     this.#clock = clock
     this.#store = store
     this.#pauses = new Pauses(clock)
@@ -47,26 +54,23 @@ export class StateLoader {
     this.#pauses.close()
   }
 
-  async #attempt({ groupId, partition, config }: LoadedPartition): Promise<OpenedShareState | null> {
+  async #attempt(target: LoadedPartition): Promise<OpenedShareState | null> {
+    const { groupId, partition } = target
     const { topic, index, replica } = partition
+    this.#firstEnds ??= {
+      read_uncommitted: partition.highWatermark,
+      read_committed: partition.lastStableOffset,
+    }
     try {
-      const initialOffset = await this.#initialOffset(partition, config)
-      const request = {
-        groupId,
-        topic: topic.name,
-        topicId: topic.id,
-        index,
-        leaderEpoch: replica.epoch,
-        initialOffset,
-        intactEnd: partition.highWatermark,
-      }
-      const found = await this.#store.open({ ...request, replaces: noStateEpoch })
+      const id = { groupId, topic: topic.name, topicId: topic.id, index, leaderEpoch: replica.epoch }
+      const found = await this.#store.open({ ...id, replaces: unknownEpoch, initialOffset: 0, intactEnd: 0 })
       this.failure = null
-      if (found.isOwned) return found
+      const initialOffset =
+        found.stateEpoch === noStateEpoch ? await this.#initialOffset(target, this.#firstEnds) : 0
       await replica.confirmLeadership()
       if (this.#isClosed || !partition.isReady) return null
       const intactEnd = intactEndOf(partition, found)
-      return await this.#store.open({ ...request, intactEnd, replaces: found.stateEpoch })
+      return await this.#store.open({ ...id, replaces: found.stateEpoch, initialOffset, intactEnd })
     } catch (error) {
       if (error instanceof Faulted) this.failure = new Refused('KAFKA_STORAGE_ERROR', error.description)
       else if (!(error instanceof Refused)) throw error
@@ -78,12 +82,13 @@ export class StateLoader {
     }
   }
 
-  async #initialOffset(
-    partition: Partition,
-    { autoOffsetReset, isolationLevel }: ShareConfig,
-  ): Promise<number> {
-    // A transaction that is open now may still commit, and its records are new to a read_committed group.
-    const end = partition.readableEnd(isolationLevel)
+  async #initialOffset(target: LoadedPartition, ends: ReadableEnds): Promise<number> {
+    // The choice is final, and a worker sets share.auto.offset.reset through any broker just before it fetches.
+    await this.#store.catchUp()
+    const { partition } = target
+    const { autoOffsetReset, isolationLevel } = target.config
+    // A transaction that was open may still commit, and its records are new to a read_committed group.
+    const end = ends[isolationLevel]
     if (autoOffsetReset === 'latest') return end
     if (autoOffsetReset === 'earliest') return partition.start
     const found = await partition.offsetForTime(

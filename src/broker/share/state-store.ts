@@ -9,6 +9,7 @@ import type {
 import { noLeaderEpoch } from '../../machines/share-state/state.ts'
 import { shareCalls } from '../../protocol/peer/share-calls.ts'
 import type { PartitionId, PeerCalls } from '../cluster/peer-calls.ts'
+import type { Controller } from '../controller/controller.ts'
 import { type Coordinators, groupPartition } from '../groups/coordinators.ts'
 import type { HostedPartitions } from '../partitions/hosted-partitions.ts'
 import { groupsTopicName } from '../partitions/internal-topics.ts'
@@ -18,6 +19,7 @@ export interface StateStoreOptions {
   readonly calls: Pick<PeerCalls, 'callLeader' | 'serve'>
   readonly coordinators: Pick<Coordinators, 'forGroup'>
   readonly partitions: Pick<HostedPartitions, 'get'>
+  readonly controller: Pick<Controller, 'catchUp'>
 }
 
 export class StateStore {
@@ -48,6 +50,11 @@ export class StateStore {
   /** Resolves when the state is committed. @throws Refused FENCED_STATE_EPOCH; others while the coordinator is unavailable */
   async write(request: WriteShareState): Promise<void> {
     await this.#options.calls.callLeader(this.#coordinatorOf(request), shareCalls.writeState, request)
+  }
+
+  /** Resolves when this broker knows every group config that was set before the call. @throws Refused */
+  catchUp(): Promise<void> {
+    return this.#options.controller.catchUp()
   }
 
   /** The current leader epoch of a partition; `noLeaderEpoch` when no leader responds. */

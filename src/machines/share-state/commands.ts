@@ -3,6 +3,8 @@ import { Refused } from '../../base/errors.ts'
 import type { ShareChange } from './changes.ts'
 import {
   listProgress,
+  noLeaderEpoch,
+  noStateEpoch,
   type SharePartitionId,
   type ShareProgress,
   type ShareState,
@@ -14,7 +16,7 @@ import {
 export interface OpenShareState extends SharePartitionId {
   readonly topic: string
   readonly leaderEpoch: number
-  /** The state epoch that the caller replaces. Ownership is taken only if it is still the current one. */
+  /** The state epoch that the caller replaces, or `noStateEpoch`. Ownership is taken only if it is still the current one. */
   readonly replaces: number
   /** Where the group starts if it has no state. */
   readonly initialOffset: number
@@ -98,8 +100,9 @@ export function decideShareCommand(state: Readonly<ShareState>, command: ShareCo
 function open(state: Readonly<ShareState>, command: OpenShareState): Outcome {
   const { groupId, topicId, index, topic, leaderEpoch } = command
   const stored = storedProgress(state, command)
-  if (stored !== undefined && stored.stateEpoch !== command.replaces) {
-    return { changes: [], reply: { ...stored, unfinished: [], isOwned: false } }
+  const current = stored ?? { stateEpoch: noStateEpoch, leaderEpoch: noLeaderEpoch, version: 0, endOffset: 0 }
+  if (current.stateEpoch !== command.replaces) {
+    return { changes: [], reply: { ...current, unfinished: [], isOwned: false } }
   }
   const progress =
     stored === undefined
@@ -108,7 +111,7 @@ function open(state: Readonly<ShareState>, command: OpenShareState): Outcome {
   const owned = {
     ...progress,
     leaderEpoch,
-    version: (stored?.version ?? 0) + 1,
+    version: current.version + 1,
     stateEpoch: state.lastStateEpoch + 1,
   }
   return {

@@ -110,14 +110,10 @@ export class SimulatedCluster {
   }
 
   /** Runs `work` with a client that bootstraps from those of `ids` that serve now. */
-  async withClient<T>(work: (client: Client) => Promise<T>, ids = this.ids): Promise<T> {
+  async withClient<T>(work: (client: Client) => Promise<T>, ids = this.ids, host = 'client'): Promise<T> {
     const client = new Client({
       bootstrap: ids.filter((id) => this.machine(id).isUp).map((id) => `${hostOf(id)}:${port}`),
-      transport: simulatedTransport(
-        this.net.at('client'),
-        new ProcessClock(this.clock),
-        this.#random.fork('client'),
-      ),
+      transport: simulatedTransport(this.net.at(host), new ProcessClock(this.clock), this.#random.fork(host)),
       logger: { debug() {}, info() {}, warn() {}, error() {} },
     })
     try {
