@@ -1,6 +1,6 @@
 /** Declares `lograft bench`. */
 import { type Command, InvalidArgumentError, Option } from 'commander'
-import { addClientFlags } from './client-flags.ts'
+import { addClientFlags, isolationOption } from './client-flags.ts'
 import * as values from './option-values.ts'
 
 const recordBytesMax = 16 * 1024 * 1024
@@ -23,11 +23,7 @@ export function addBench(root: Command, positionHelp: string): void {
     .addOption(
       new Option('--from <POSITION>', positionHelp).argParser(values.parsePosition).default('beginning'),
     )
-    .addOption(
-      new Option('--isolation <LEVEL>', 'with read_committed, leave out records of aborted transactions')
-        .choices(['read_uncommitted', 'read_committed'])
-        .default('read_uncommitted'),
-    )
+    .addOption(isolationOption())
     .action(async (topic, options) => (await import('./commands/bench.ts')).runBenchConsume(topic, options))
   addLoadFlags(bench.command('end-to-end <TOPIC>'), stampBytes)
     .description('Send records at a fixed rate, and measure the time until a consumer has them.')

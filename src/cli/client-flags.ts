@@ -1,5 +1,5 @@
-/** The flags of all commands that connect to brokers. */
-import type { Command } from 'commander'
+/** The flags shared by commands that connect to brokers. */
+import { type Command, Option } from 'commander'
 import { checkBootstrap, notEmpty } from './option-values.ts'
 
 export function addClientFlags(command: Command): Command {
@@ -11,4 +11,10 @@ export function addClientFlags(command: Command): Command {
     )
     .option('--command-config <FILE>', "TLS, SASL and brokers in Kafka's client.properties format", notEmpty)
     .option('--json', 'print JSON, one value per line')
+}
+
+export function isolationOption(): Option {
+  return new Option('--isolation <LEVEL>', 'with read_committed, leave out records of aborted transactions')
+    .choices(['read_uncommitted', 'read_committed'])
+    .default('read_uncommitted')
 }

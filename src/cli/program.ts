@@ -9,7 +9,7 @@ import { Faulted } from '../base/errors.ts'
 import { addAcl } from './acl-program.ts'
 import { addBackup } from './backup-program.ts'
 import { addBench } from './bench-program.ts'
-import { addClientFlags } from './client-flags.ts'
+import { addClientFlags, isolationOption } from './client-flags.ts'
 import { CommandError, exitCodes } from './errors.ts'
 import { addGroup } from './group-program.ts'
 import { addHelp } from './help-program.ts'
@@ -256,11 +256,7 @@ function addConsume(root: Command): void {
     .option('--count <N>', 'stop after this number of records', values.integer('The count', 1))
     .option('--format <FORMAT>', 'the format of a record, see below (default: %v\\n)')
     .option('--exit-at-end', 'stop at the end offsets that the partitions had when the command started')
-    .addOption(
-      new Option('--isolation <LEVEL>', 'with read_committed, leave out records of aborted transactions')
-        .choices(['read_uncommitted', 'read_committed'])
-        .default('read_uncommitted'),
-    )
+    .addOption(isolationOption())
     .addHelpText(
       'after',
       `
