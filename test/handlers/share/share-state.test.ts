@@ -191,3 +191,18 @@ t.test('DeleteRecords finishes the records that it removes, acquired or not', as
   t.match(await queue.offsets(), /lag 3$/)
   t.equal(await (await queue.member('b')).fetch(), '9-11#1')
 })
+
+t.test('retention frees the locks of the records that it removes', async (t) => {
+  const queue = await startQueue(t, {
+    topicConfigs: { 'segment.bytes': '1024', 'retention.ms': '5000' },
+    settings: { 'log.retention.check.interval.ms': 1000 },
+    configs: { 'share.partition.max.record.locks': '100' },
+  })
+  await queue.produce(100, 100)
+  const a = await queue.member('a')
+  t.equal(await a.fetch(), '0-99#1')
+  await queue.node.clock.advance(4000)
+  await queue.produce(100)
+  await queue.node.clock.advance(3500)
+  t.equal(await a.fetch(), '200-299#1')
+})
