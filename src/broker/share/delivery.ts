@@ -9,6 +9,8 @@ import { Refused } from '../../base/errors.ts'
 import type { ShareCounters } from '../../base/share-metrics.ts'
 import type { ShareConfig } from '../../config/group-settings.ts'
 import type { Clock, Timer } from '../../io/world.ts'
+import type { WriteShareState } from '../../machines/share-state/commands.ts'
+import type { SharePartitionId } from '../../machines/share-state/state.ts'
 import type { Partition, PartitionWatcher } from '../partitions/partition.ts'
 import type { Acknowledgement } from './acknowledgements.ts'
 import type { Acquisition } from './acquisition.ts'
@@ -26,6 +28,9 @@ export interface DeliveryHost {
   deliveryClosed(delivery: Delivery): void
 }
 
+/** The longest that a session which only waits for records can miss a reset of its group. */
+const ownershipCheckMs = 30_000
+
 export class Delivery implements PartitionWatcher, WrittenState {
   readonly groupId: string
   readonly partition: Partition
@@ -39,6 +44,8 @@ export class Delivery implements PartitionWatcher, WrittenState {
   /** null until the state is loaded. */
   #share: SharePartition | null = null
   #stored = { stateEpoch: 0, version: 0 }
+  /** When the coordinator was last asked in a way that reveals a reset, in monotonic ms. */
+  #checkedAtMs: number
   #sessions = 0
   #claimant: object | null = null
   #expiry: { readonly timer: Timer; readonly atMs: number } | null = null
@@ -48,6 +55,7 @@ export class Delivery implements PartitionWatcher, WrittenState {
     this.groupId = groupId
     this.partition = partition
     this.#leaderEpoch = partition.replica.epoch
+    this.#checkedAtMs = host.clock.monotonic()
     this.#loader = new StateLoader(host.clock, host.store)
     this.#writer = new StateWriter(host.clock, this)
     this.#reader = new BatchReader(partition)
@@ -80,6 +88,21 @@ export class Delivery implements PartitionWatcher, WrittenState {
   detach(): void {
     this.#sessions--
     this.#closeIfUnused()
+  }
+
+  /**
+   * A session can outlast the membership of its consumer, and so a reset or deletion of the group. Without new records
+   * it causes no write that would reveal that.
+   */
+  async checkOwnership(): Promise<void> {
+    if (this.#share === null || this.#host.clock.monotonic() < this.#checkedAtMs + ownershipCheckMs) return
+    try {
+      // The coordinator checks the state epoch of an outdated version, and stores nothing.
+      await this.#store({ ...this.#stored, version: 0, endOffset: 0, unfinished: [] })
+    } catch (error) {
+      if (!(error instanceof Refused)) throw error
+      if (error.code === 'FENCED_STATE_EPOCH') this.fenced()
+    }
   }
 
   /** Whether `claimant` may `acquire` now. If so, it has to `unclaim` soon. */
@@ -166,14 +189,12 @@ export class Delivery implements PartitionWatcher, WrittenState {
   }
 
   async write(): Promise<void> {
-    const { groupId, partition } = this
-    const { store, counters } = this.#host
+    const { counters } = this.#host
     // Each attempt has a new version, so that its success proves that the state was ours after it began.
     this.#stored.version++
     counters.stateWrites++
     try {
-      const id = { groupId, topicId: partition.topic.id, index: partition.index }
-      await store.write({ ...id, ...this.#stored, ...this.#loaded().progress() })
+      await this.#store({ ...this.#stored, ...this.#loaded().progress() })
     } catch (error) {
       counters.failedStateWrites++
       throw error
@@ -208,6 +229,12 @@ export class Delivery implements PartitionWatcher, WrittenState {
     this.#stored = { stateEpoch, version }
     this.#share = new SharePartition(opened)
     this.partitionChanged()
+  }
+
+  #store(state: Omit<WriteShareState, keyof SharePartitionId>): Promise<void> {
+    const { groupId, partition } = this
+    this.#checkedAtMs = this.#host.clock.monotonic()
+    return this.#host.store.write({ groupId, topicId: partition.topic.id, index: partition.index, ...state })
   }
 
   #loaded(): SharePartition {

@@ -90,6 +90,7 @@ export class ShareFetchPlan {
         const partition = ledPartition(entry, this.#context)
         const delivery =
           entry.delivery ?? entry.attach(this.#context.broker.shareGroups.open(groupId, partition))
+        void delivery.checkOwnership()
         sources.push({ entry, partition: delivery })
       } catch (error) {
         if (!(error instanceof Refused)) throw error

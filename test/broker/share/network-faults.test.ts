@@ -30,3 +30,26 @@ t.test('a new group starts where its config says, although the leader learns of 
     t.strictSame(await working, ['a', 'b'])
   }),
 )
+
+t.test('a worker that was cut off from its group during a reset gets the records again', (t) =>
+  run(async (cluster) => {
+    let deliveries = 0
+    const working = cluster.withClient(
+      async (client) => {
+        const worker = client.shareConsumer({ groupId: 'workers', topics: ['jobs'], from: 'beginning' })
+        await worker.run(() => {
+          if (++deliveries === 2) void worker.close()
+        })
+      },
+      [leader],
+      'worker',
+    )
+    await cluster.until(() => deliveries === 1)
+    cluster.net.cut('worker', hostOf(coordinator))
+    await cluster.pass(50_000)
+    await cluster.withClient((client) => client.admin().resetOffsets('workers', { topics: ['jobs'], to: 0 }))
+    cluster.net.healAll()
+    await working
+    t.equal(deliveries, 2)
+  }),
+)
