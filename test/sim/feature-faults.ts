@@ -16,7 +16,7 @@ export function featureFaultsOf(options: FaultOptions, features: Features): Faul
     ...replacementsOf(options),
     ...movesOf(options, topicsOf(features)),
     ...groupFaultsOf(options, features),
-    ...(features.startsAtPreviousLevel ? upgradeOf(options) : []),
+    ...(features.startsAtPreviousLevel ? upgradeOf(options, features) : []),
   ]
 }
 
@@ -124,8 +124,8 @@ function topicsOf({ transactions, snapshots, compaction, recreation }: Features)
   ]
 }
 
-/** A rolling upgrade in the first half of the run, in which one broker may be rolled back. Most are finalized. */
-function upgradeOf({ brokers, durationMs, random: parent }: FaultOptions): Fault[] {
+/** A rolling upgrade in the first half of the run, in which one broker may be rolled back. Most are finalized, and all with a queue. */
+function upgradeOf({ brokers, durationMs, random: parent }: FaultOptions, { queue }: Features): Fault[] {
   const random = parent.fork('upgrade')
   const order = shuffled(brokers, random)
   const steps = order.map((node): [number, 'previous' | 'newest'] => [node, 'newest'])
@@ -135,7 +135,7 @@ function upgradeOf({ brokers, durationMs, random: parent }: FaultOptions): Fault
   const faults = steps.map(([node, release], i): Fault => {
     return { kind: 'install', atMs: 400 + i * stepMs, node, release, shutdown: pick(shutdowns, random) }
   })
-  return random.chance(0.8)
+  return random.chance(0.8) || queue !== null
     ? [...faults, { kind: 'finalizeLevel', atMs: 400 + steps.length * stepMs }]
     : faults
 }

@@ -91,8 +91,7 @@ export function featuresOf(brokers: number, random: SeededRandom): Features {
     recreation: recreationOf(replicas, random.fork('recreation')),
     expiry: expiryOf(random.fork('expiry')),
     consumerGroup: consumerGroupOf(replicas, random.fork('consumer group')),
-    // Share groups need the newest feature level.
-    queue: startsAtPreviousLevel ? null : queueOf(replicas, random.fork('queue')),
+    queue: queueOf(replicas, startsAtPreviousLevel, random.fork('queue')),
     startsAtPreviousLevel,
     checksSessions: random.fork('sessions').chance(0.3),
     hasRacks: random.fork('racks').chance(0.5),
@@ -106,10 +105,13 @@ export function settingsFor({
   expiry,
   consumerGroup,
   queue,
+  startsAtPreviousLevel,
 }: Features): SettingValues {
   const { producerMs, transactionalIdMs, offsetsMs } = expiry
   return {
     ...((consumerGroup ?? queue) !== null && groupSettings),
+    ...(queue !== null &&
+      startsAtPreviousLevel && { 'group.share.delivery.count.limit': queue.deliveryLimit }),
     ...((compaction !== null || queue?.hazards.includes('compaction')) && { 'log.cleaner.backoff.ms': 20 }),
     ...(snapshots !== null && { 'lograft.snapshot.upload.timeout.ms': 1000 }),
     ...(producerMs !== null && { 'producer.id.expiration.ms': producerMs }),

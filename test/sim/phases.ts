@@ -170,7 +170,6 @@ export class Phases {
   async checkAll(topics: TopicStates, workloads: readonly Workload[]): Promise<void> {
     const context = this.#context
     const { plan, recorder, partitions } = context
-    await this.eventually('the feature level', () => this.#injector.upgrades.check())
     await this.eventually('final reading', () => readAll(context, 'final'))
     const groups = Array.from({ length: plan.clients.offsetCommitters }, (_, i) => `group-${i}`)
     await this.eventually('committed offsets', () => readCommitted(context, 'final', groups))

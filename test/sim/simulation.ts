@@ -197,6 +197,7 @@ class Simulation {
     await this.#phases.checkReplicas([...this.#workloads.values()])
     await this.#phases.restartAll()
     this.#enter('final checks')
+    await this.#phases.eventually('the feature level', () => this.#injector.upgrades.check())
     for (const [name, workload] of this.#workloads)
       await this.#phases.eventually(name, () => workload.check())
     await this.#phases.checkAll(topics, [...this.#workloads.values()])

@@ -57,14 +57,15 @@ export function consumerGroupOf(replicas: number, random: SeededRandom): Consume
   }
 }
 
-export function queueOf(replicas: number, random: SeededRandom): QueuePlan | null {
+/** Before an upgrade a group can have no configs, and the isolation level has no broker setting. */
+export function queueOf(replicas: number, isUpgraded: boolean, random: SeededRandom): QueuePlan | null {
   if (!random.chance(0.4)) return null
   const hazards = ['transactions', 'compaction', 'retention', 'recreation'] as const
   return {
     workers: 1 + random.below(3),
     partitions: 1 + random.below(2),
     deliveryLimit: pick([2, 3, 5], random),
-    isReadCommitted: random.chance(0.7),
+    isReadCommitted: random.chance(0.7) && !isUpgraded,
     hazards: hazards.filter((hazard) => random.chance(hazard === 'transactions' ? 0.5 : 0.25)),
     replicas,
   }

@@ -56,6 +56,7 @@ export class QueueWorkload implements Workload {
 
   /** The group's configs come first, so that a broker that knows the topic knows them too. */
   async createTopic(): Promise<string | null> {
+    if (this.#context.plan.startsAtPreviousLevel) return await this.#createTopic()
     const problem = await this.#withClient('configurer of the queue', async (client) => {
       await client.admin().alterConfigs(
         { type: 'group', name: groupId },
@@ -111,7 +112,9 @@ export class QueueWorkload implements Workload {
     const random = context.random.fork(`${name} choices`)
     const process = new ClientProcess(context, name, this.#deliveries.tapsOf(name))
     const options = { concurrency: pick([1, 4, 16], random), retryDelayMs: pick([0, 100], random) }
-    const worker = process.client.shareConsumer({ groupId, topics: [this.#topic], ...options })
+    // Until the level is finalized each worker fails, and its slot starts the next.
+    const start = context.plan.startsAtPreviousLevel ? ({ from: 'beginning' } as const) : {}
+    const worker = process.client.shareConsumer({ groupId, topics: [this.#topic], ...options, ...start })
     const handle = async ({ partition, offset, value }: ShareRecord): Promise<void> => {
       const text = value === null ? '' : textOf(value)
       this.#handled.add(text)
