@@ -109,7 +109,7 @@ export class ClusterMembership implements PartitionListener {
       peers,
       clock,
       commands,
-      leftovers: new LeftoverReplicas(options),
+      leftovers: new LeftoverReplicas({ ...options, commands }),
     })
     this.#copyTargets = new CopyTargets({ ...options, clock })
     this.leadership = new LeadershipTransfers({ ...options, clock, peers })

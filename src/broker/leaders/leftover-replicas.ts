@@ -11,6 +11,7 @@ import type { ClusterState } from '../../machines/cluster/state.ts'
 import { UnsupportedCall } from '../../peers/unsupported-call.ts'
 import { peerCalls } from '../../protocol/peer/call-kinds.ts'
 import type { PartitionId, PeerCalls } from '../cluster/peer-calls.ts'
+import type { Commands } from '../controller/commands.ts'
 import type { HostedTopics } from '../controller/hosted-topics.ts'
 import type { HostedPartitions } from '../partitions/hosted-partitions.ts'
 import type { Partition } from '../partitions/partition.ts'
@@ -20,6 +21,7 @@ export interface LeftoverReplicasOptions {
   readonly partitions: Pick<HostedPartitions, 'get'>
   readonly topics: Pick<HostedTopics, 'discard'>
   readonly calls: Pick<PeerCalls, 'serve' | 'call'>
+  readonly commands: Pick<Commands, 'catchUp'>
   readonly onEvent: (event: BrokerEvent) => void
 }
 
@@ -60,7 +62,9 @@ export class LeftoverReplicas {
   }
 
   async #discard({ topicId, index, epoch, highWatermark }: LeftoverRequest): Promise<void> {
-    const { partitions, topics, onEvent } = this.#options
+    const { partitions, topics, commands, onEvent } = this.#options
+    // With an image from before its removal, this broker would open the empty replica as one of the first voters.
+    await commands.catchUp()
     const partition = partitions.get(topicId, index)
     if (partition === undefined) throw new Refused('REPLICA_NOT_AVAILABLE', 'the new replica is not open yet')
     const { name, replica, endOffsetAtOpen } = partition
