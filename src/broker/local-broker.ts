@@ -239,24 +239,9 @@ export class LocalBroker implements Broker {
     const offsets = new PeerOffsets({ image, partitions, calls, coordinators: this.coordinators })
     this.snapshots = new Snapshots({ ...options, clock, image, partitions, offsets, space: opened.space })
     const { coordinators, producerIds } = this
-    this.shareGroups = new ShareGroups({
-      clock,
-      settings,
-      image,
-      calls,
-      coordinators,
-      partitions,
-      controller,
-    })
-    const markers = new Markers({
-      nodeId,
-      clock,
-      image,
-      features,
-      partitions,
-      groups: coordinators,
-      calls,
-    })
+    const common = { clock, image, partitions, calls }
+    this.shareGroups = new ShareGroups({ ...common, settings, coordinators, controller })
+    const markers = new Markers({ ...common, nodeId, features, groups: coordinators })
     const completions = new Completions({ ...options, clock, image, commands, calls })
     const topic = new TransactionsTopic({ ...options, clock }, completions)
     topics.runMachines(transactionsTopicName, topic)
