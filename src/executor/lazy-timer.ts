@@ -5,19 +5,15 @@
  *
  * After a stall of the process, timers may run before or after the requests that have arrived meanwhile are read.
  * So a deadline that has passed in a stall is put off once, by as long as the stall has lasted and at most by
- * `putOffMsMax`: members that are still there can send a heartbeat. Heartbeats that arrived in the stall count from
- * when the timer was due, because their senders may have given up since and joined again as new members, for whom the
- * group would wait until the old sessions end.
+ * `stallGraceMs`: members that are still there can send a heartbeat.
  */
 import type { Clock, Timer } from '../io/world.ts'
-import type { Now } from '../machines/machine.ts'
+import { type Now, stallGraceMs } from '../machines/machine.ts'
 
 /** A timer that fires so late was held up by a stall. */
 const stallMsMin = 100
 /** Requests that are read within this time after a stall have probably arrived during it. */
 const backlogMs = 250
-/** Members that are still there send a heartbeat within this time: by default they do every 3 s. */
-const putOffMsMax = 3500
 const pauseMs = {
   /** No descriptor is left. */
   shortage: 500,
@@ -37,8 +33,8 @@ export class LazyTimer {
   #expectedMs = Infinity
   /** The end of the time by which a stall has put deadlines off. */
   #notBeforeMs = -Infinity
-  /** When the timer was due that the last stall has held up, and when all is read that has arrived in the stall. */
-  #stall = { dueMs: -Infinity, readMs: -Infinity }
+  /** When everything is read that has arrived in the last stall. */
+  #backlogEndMs = -Infinity
 
   /** `fire` checks whether the deadline has really passed, and sets the next one. */
   constructor(clock: Clock, fire: () => void) {
@@ -63,15 +59,9 @@ export class LazyTimer {
   /** The time of a command that is decided now. */
   now(): Now {
     const clock = this.#clock
-    const nowMs = clock.monotonic()
-    const monotonicMs = this.arrivedMs(nowMs)
-    return { wallMs: clock.now(), monotonicMs, stalledMs: nowMs - monotonicMs, isAdvanced: clock.isAdvanced }
-  }
-
-  /** The monotonic time from which deadlines count for a request that is read now. */
-  arrivedMs(nowMs = this.#clock.monotonic()): number {
-    if (nowMs - this.#expectedMs >= stallMsMin) return this.#expectedMs
-    return nowMs < this.#stall.readMs ? this.#stall.dueMs : nowMs
+    const monotonicMs = clock.monotonic()
+    const isBacklog = monotonicMs - this.#expectedMs >= stallMsMin || monotonicMs < this.#backlogEndMs
+    return { wallMs: clock.now(), monotonicMs, isBacklog, isAdvanced: clock.isAdvanced }
   }
 
   /** Fires after a pause. */
@@ -85,8 +75,8 @@ export class LazyTimer {
     const nowMs = this.#clock.monotonic()
     const stallMs = nowMs - expectedMs
     if (stallMs >= stallMsMin && dueMs !== this.#notBeforeMs) {
-      this.#notBeforeMs = nowMs + Math.min(stallMs, putOffMsMax)
-      this.#stall = { dueMs: expectedMs, readMs: nowMs + backlogMs }
+      this.#notBeforeMs = nowMs + Math.min(stallMs, stallGraceMs)
+      this.#backlogEndMs = nowMs + backlogMs
       this.set(dueMs)
     } else this.#fire()
   }

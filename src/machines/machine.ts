@@ -70,11 +70,14 @@ export interface Now {
   readonly wallMs: number
   /** Monotonic clock of this process, for sessions and rebalances. */
   readonly monotonicMs: number
-  /** By how much `monotonicMs` is dated back, for a command that has probably waited through a stall of the process. */
-  readonly stalledMs?: number
+  /** The process has just stalled, so the command may be old, and its sender may have given up. */
+  readonly isBacklog?: boolean | undefined
   /** See `Clock.isAdvanced`. */
   readonly isAdvanced?: boolean | undefined
 }
+
+/** After a stall, members that are still there send a heartbeat within this time: by default they do every 3 s. */
+export const stallGraceMs = 3500
 
 /** Identifies a caller that waits for a reply. */
 export type Token = number

@@ -13,11 +13,11 @@ t.test('a deadline that passes while the process is stalled is put off once, by 
   clock.pause()
   await time.advance(2000)
   clock.resume()
-  t.equal(timer.arrivedMs(), 1000, 'what has arrived in the stall is old')
+  t.match(timer.now(), { monotonicMs: 2500, isBacklog: true }, 'what is read now may be old')
   timer.set(1000) // A request that is read now sets the timer again.
   await time.advance(1499)
   t.same(fired, [], 'heartbeats that arrived during the stall come first')
-  t.equal(timer.arrivedMs(), 3999)
+  t.match(timer.now(), { monotonicMs: 3999, isBacklog: false })
   await time.advance(2)
   t.same(fired, [4000])
   timer.set(5000)

@@ -200,16 +200,14 @@ function tick(context: Context): GroupDecision {
 
 /** The wall clock may step, the coordinator's time does not. */
 function timeOf({ timeZeroMs }: Readonly<GroupsState>, now: Now): Now {
-  const { monotonicMs, wallMs, isAdvanced } = now
-  return { monotonicMs, wallMs: Math.round(isAdvanced === true ? wallMs : timeZeroMs + presentMs(now)) }
+  const { monotonicMs, isBacklog } = now
+  const wallMs = Math.round(now.isAdvanced === true ? now.wallMs : timeZeroMs + monotonicMs)
+  return { monotonicMs, wallMs, isBacklog }
 }
-
-/** A timestamp that was dated back by a stall would make its offset expire early. */
-const presentMs = ({ monotonicMs, stalledMs = 0 }: Now): number => monotonicMs + stalledMs
 
 function lead(state: GroupsState, wallNow: Now, settings: GroupSettings, cluster: ClusterReader): void {
   const newest = newestMs(state)
-  state.timeZeroMs = (newest < 0 ? wallNow.wallMs : newest) - presentMs(wallNow)
+  state.timeZeroMs = (newest < 0 ? wallNow.wallMs : newest) - wallNow.monotonicMs
   const now = timeOf(state, wallNow)
   for (const [groupId, record] of state.groups) {
     if (record.modern !== null) {

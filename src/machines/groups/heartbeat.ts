@@ -1,6 +1,6 @@
 /** Heartbeat: renews the member's session, and tells the member whether it must join again. */
 import { Refused } from '../../base/errors.ts'
-import type { Now, Token } from '../machine.ts'
+import { type Now, stallGraceMs, type Token } from '../machine.ts'
 import type { GroupVolatile } from './apply.ts'
 import type { HeartbeatCommand } from './commands.ts'
 import type { GroupDecision } from './draft.ts'
@@ -18,6 +18,8 @@ export function heartbeat(
   if (command.generation !== group.generation) {
     throw new Refused('ILLEGAL_GENERATION', `group '${group.id}' is in generation ${group.generation}`)
   }
+  if (now.isBacklog === true && (group.sessions.get(member.id) ?? Infinity) <= now.monotonicMs)
+    return askToRetry(group, member, now, token)
   const volatile = [renewal(group, member, now)]
   if (group.phase === 'PreparingRebalance') {
     const detail = `group '${group.id}' is rebalancing: join again`
@@ -26,12 +28,30 @@ export function heartbeat(
   return { changes: [], volatile, replies: [{ to: token, reply: null }] }
 }
 
+/**
+ * The session has ended in a stall. The client may have given up and joined as a new member, and then the group must not
+ * wait a whole session for the old one. A success would promise that session, so the member has to show that it is there.
+ */
+function askToRetry(group: Readonly<Group>, member: Member, now: Now, token: Token): GroupDecision {
+  const detail = `the coordinator of group '${group.id}' has stalled: send the heartbeat again`
+  return {
+    changes: [],
+    volatile: [renewal(group, member, now, Math.min(stallGraceMs, member.sessionTimeoutMs))],
+    replies: [{ to: token, refused: 'COORDINATOR_NOT_AVAILABLE', detail }],
+  }
+}
+
 /** Renews a session without copying the group, because every member sends a heartbeat every few seconds. */
-export function renewal(group: Readonly<Group>, member: Member, now: Now): GroupVolatile {
+export function renewal(
+  group: Readonly<Group>,
+  member: Member,
+  now: Now,
+  forMs = member.sessionTimeoutMs,
+): GroupVolatile {
   return {
     type: 'sessionRenewed',
     groupId: group.id,
     memberId: member.id,
-    deadlineMs: now.monotonicMs + member.sessionTimeoutMs,
+    deadlineMs: now.monotonicMs + forMs,
   }
 }

@@ -43,8 +43,8 @@ export function commitOffsets(
     topics,
   } as const
   const member = group.members.get(command.memberId)
-  // A commit counts as a heartbeat. (In CompletingRebalance commits are refused.)
-  const volatile = member === undefined ? [] : [renewal(group, member, now)]
+  // A commit counts as a heartbeat, unless its sender may have given up. (In CompletingRebalance commits are refused.)
+  const volatile = member === undefined || now.isBacklog === true ? [] : [renewal(group, member, now)]
   return { changes: topics.length > 0 ? [committed] : [], volatile, replies: [{ to: token, reply }] }
 }
 
