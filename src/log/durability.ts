@@ -158,15 +158,16 @@ export class Durability implements WalTailListener {
     return this.#position
   }
 
-  /** To be awaited when the log start has advanced: a barrier below it requires no segment. @throws Faulted */
-  async syncBarrierForLogStart(): Promise<void> {
-    if (this.#needsBarrierSync) await this.#barrier.sync()
-  }
-
+  /**
+   * A barrier at or below the log start requires no segment. An advance may be durable as soon as it is written, so the
+   * barrier is synced together with the mark that announces it.
+   */
   get #needsBarrierSync(): boolean {
     const { offset } = this.#barrier.durable
     const last = this.#segments.list.findLast(({ baseOffset }) => baseOffset < offset)
-    return this.#barrier.needsSyncFor(Math.max(last?.baseOffset ?? Infinity, this.#journal.marks.base.offset))
+    return this.#barrier.needsSyncFor(
+      Math.max(last?.baseOffset ?? Infinity, this.#journal.marks.announcedStart),
+    )
   }
 
   /**

@@ -32,7 +32,6 @@ export class ObsoleteSegments {
       journal.write()
       if (journal.isWorthCompacting && (await this.#compactJournal())) await durability.syncFolder()
       else if (journal.isDirty) await journal.sync()
-      await durability.syncBarrierForLogStart()
     })
     // Closed segments go first, because on a full disk the snapshot that the active one needs has no room before.
     const { active } = writer

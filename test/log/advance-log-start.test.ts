@@ -1,7 +1,7 @@
-/** The log is truncated and appended to between any two steps of advanceLogStart. */
+/** The log is truncated, appended to or loses its power between any two steps of advanceLogStart. */
 import t from 'tap'
 import type { Log } from '../../src/log/log.ts'
-import { append, Bench, flush, folder, readAll, startEpoch } from './fixture.ts'
+import { append, Bench, flush, folder, readAll, segmentPath, startEpoch } from './fixture.ts'
 
 t.test('a truncation in the middle removes nothing that is appended afterwards', async (t) => {
   for (let steps = 0; steps < 40; steps++) {
@@ -107,3 +107,34 @@ t.test('what is appended while the journal is compacted is kept', async (t) => {
     await again.close()
   }
 })
+
+for (const isBatchAfterMark of [false, true]) {
+  const where = isBatchAfterMark ? 'after' : 'before'
+  t.test(
+    `a lost segment is noticed after a power loss in the middle, with a batch ${where} the mark`,
+    async (t) => {
+      for (let seed = 0; seed < 20; seed++) {
+        const bench = new Bench({ seed })
+        const log = await bench.open()
+        startEpoch(log)
+        for (let i = 0; i < 3; i++) {
+          append(log)
+          await flush(log)
+        }
+        const start = log.end
+        const steps = [() => log.appendMark({ kind: 'logStart', offset: start }, 1), () => append(log)]
+        for (const step of isBatchAfterMark ? steps : steps.reverse()) {
+          step()
+          await flush(log)
+        }
+        void log.advanceLogStart(start).catch(() => {})
+        log.appendMark({ kind: 'logStart', offset: start }, 1)
+        log.write()
+        bench.losePower()
+
+        bench.mount.remove(segmentPath(0))
+        await t.rejects(bench.open(), { name: 'Faulted' }, `seed ${seed}`)
+      }
+    },
+  )
+}

@@ -3,7 +3,7 @@
  * above the barrier for a write that was torn by a crash, and truncates them. Bad bytes below it are damage:
  * the log does not open.
  *
- * The barrier is written after each sync, but synced itself only once for each segment and when the log start
+ * The barrier is written after each sync, but synced itself only once for each segment and before the log start
  * passes it, so that the loss of a whole segment is always noticed. If it is too low after a crash, damage of the
  * last writes is taken for a torn tail.
  * It must never be too high, so it is lowered, durably, before a truncation below it changes a file.
@@ -77,11 +77,11 @@ export class Barrier {
     this.#durable = durable
   }
 
-  /** Whether a power loss could leave a barrier that requires neither the journal nor the records from `offset` on. */
+  /** Whether a power loss could set the barrier back so far that it requires no journal, or no record from `offset` on. */
   needsSyncFor(offset: number): boolean {
     const [now, synced] = [this.#durable, this.#synced]
     if (synced.position === 0) return now.position > 0
-    return now.offset > offset && synced.offset <= offset
+    return synced.offset <= offset && synced.offset < now.offset
   }
 
   /** After a clean close the file has been synced as far as `needsSyncFor` asks. */

@@ -19,6 +19,7 @@ export class Marks {
   /** Ascending by position; the first `#below` marks lie below the base. */
   #list: PlacedMark[]
   #below: number
+  #announcedStart = 0
 
   constructor(base: Base, kept: readonly PlacedMark[] = []) {
     this.#base = base
@@ -33,6 +34,11 @@ export class Marks {
   /** The log start offset, which lies in the first batch that is kept. */
   get start(): number {
     return this.#base.start
+  }
+
+  /** The log start will not pass this offset before another mark is appended. */
+  get announcedStart(): number {
+    return Math.max(this.#announcedStart, this.start)
   }
 
   /** All marks in order, including those below the base. */
@@ -62,6 +68,8 @@ export class Marks {
       'epochs grow, by the marks that start them',
     )
     this.#list.push(placed)
+    if (placed.mark.kind === 'logStart')
+      this.#announcedStart = Math.max(this.#announcedStart, placed.mark.offset)
   }
 
   /** Removes the marks at and above `position`. Returns whether there were any. */
