@@ -12,6 +12,7 @@ import { groupsTopicName } from '../partitions/internal-topics.ts'
 import { type ClusterMetadata, forgetDeletedTopics } from './deleted-topics.ts'
 import type { GroupExecutor } from './group-executor.ts'
 import type { GroupsTopic } from './groups-topic.ts'
+import { PendingHeartbeats } from './pending-heartbeats.ts'
 import { TargetAssignments } from './target-assignments.ts'
 
 export interface CoordinatorsOptions extends ClusterMetadata {
@@ -22,6 +23,7 @@ export interface CoordinatorsOptions extends ClusterMetadata {
 
 export class Coordinators {
   readonly targets: TargetAssignments
+  readonly heartbeats = new PendingHeartbeats()
   readonly #options: CoordinatorsOptions
 
   constructor(options: CoordinatorsOptions) {

@@ -21,7 +21,7 @@ export const consumerGroupHeartbeatHandler = handler(
   ConsumerGroupHeartbeat,
   consumerGroupHeartbeatAccess,
   (request, context) =>
-    respondToHeartbeat(context, async () => {
+    respondToHeartbeat(context, request, async () => {
       const { broker } = context
       checkEnabled(broker.image, 'consumerGroups', 'group.protocol=consumer', broker.features.level)
       validate(request, context)

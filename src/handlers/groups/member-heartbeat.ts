@@ -1,5 +1,6 @@
 /** What ConsumerGroupHeartbeat and ShareGroupHeartbeat share. */
 import { Refused } from '../../base/errors.ts'
+import type { GroupMemberId } from '../../broker/groups/pending-heartbeats.ts'
 import type {
   ConsumerHeartbeatCommand,
   MemberStatus,
@@ -17,14 +18,18 @@ type Heartbeat = ConsumerHeartbeatCommand | ShareHeartbeatCommand
 /** @param commandOf validates the request, and throws Refused */
 export async function respondToHeartbeat(
   { broker }: RequestContext,
+  member: GroupMemberId,
   commandOf: () => Heartbeat | Promise<Heartbeat>,
 ): Promise<Response> {
+  const pending = broker.coordinators.heartbeats.begin(member)
   try {
     const command = await commandOf()
     const { groupId } = command
     const coordinator = broker.coordinators.forGroup(groupId)
-    const execute = (deferred: object | null) =>
-      coordinator.execute<Heartbeat['type']>({ ...command, canDefer: deferred === null })
+    const execute = (deferred: object | null) => {
+      pending.checkLatest()
+      return coordinator.execute<Heartbeat['type']>({ ...command, canDefer: deferred === null })
+    }
     const { targets } = broker.coordinators
     if (command.memberEpoch >= joinEpoch) await targets.update(coordinator, groupId, broker)
     const status = await targets.executeMember<MemberStatus>(coordinator, groupId, broker, execute)
@@ -48,6 +53,8 @@ export async function respondToHeartbeat(
     }
   } catch (error) {
     return coordinatorErrorFields(error)
+  } finally {
+    pending.end()
   }
 }
 

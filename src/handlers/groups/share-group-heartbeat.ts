@@ -13,7 +13,7 @@ export const shareGroupHeartbeatHandler = handler(
   ShareGroupHeartbeat,
   shareGroupHeartbeatAccess,
   (request, context) =>
-    respondToHeartbeat(context, () => {
+    respondToHeartbeat(context, request, () => {
       const { image, features } = context.broker
       const { groupId, memberId, memberEpoch, rackId, subscribedTopicNames: topics } = request
       checkEnabled(image, 'shareGroups', 'a share group', features.level)

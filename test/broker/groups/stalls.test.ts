@@ -2,13 +2,12 @@
 import t from 'tap'
 import { errorName } from '../../../src/base/error-codes.ts'
 import { ConsumerGroupHeartbeat } from '../../../src/protocol/apis/consumer-group-heartbeat.ts'
-import { FindCoordinator } from '../../../src/protocol/apis/find-coordinator.ts'
 import { Heartbeat } from '../../../src/protocol/apis/heartbeat.ts'
 import { JoinGroup } from '../../../src/protocol/apis/join-group.ts'
 import { SyncGroup } from '../../../src/protocol/apis/sync-group.ts'
-import { hostOf, port } from '../../sim/machine.ts'
-import { WireClient } from '../../sim/wire-client.ts'
+import type { WireClient } from '../../sim/wire-client.ts'
 import { SimulatedCluster } from '../storage/simulated-cluster.ts'
+import { coordinatorOf, groupId } from './simulated-coordinator.ts'
 
 const settings = {
   'offsets.topic.num.partitions': 1,
@@ -16,24 +15,12 @@ const settings = {
   'offsets.retention.check.interval.ms': 1000,
 }
 
-const groupId = 'g'
 const sessionMs = 45_000
 
 async function stall(cluster: SimulatedCluster, ms: number): Promise<void> {
   cluster.machine(1).pause()
   await cluster.pass(ms)
   cluster.machine(1).resume()
-}
-
-async function coordinatorOf(cluster: SimulatedCluster): Promise<WireClient> {
-  await cluster.start()
-  const { clock, net } = cluster
-  const client = new WireClient({ net: net.at('member'), clock, host: hostOf(1), port, timeoutMs: 5000 })
-  await cluster.until(async () => {
-    const response = await client.ask(FindCoordinator, { keyType: 0, coordinatorKeys: [groupId] })
-    return response?.coordinators[0]?.errorCode === 0
-  })
-  return client
 }
 
 /** Each joins the group, and resolves with a function that sends a heartbeat and returns its error code. */
@@ -70,6 +57,7 @@ for (const [protocol, stallMs] of [
 ] as const) {
   t.test(`a ${protocol} heartbeat right after a stall of ${stallMs} ms renews the whole session`, (t) =>
     SimulatedCluster.run({ brokers: 1, settings }, async (cluster) => {
+      await cluster.start()
       const heartbeat = await members[protocol](await coordinatorOf(cluster))
       await stall(cluster, stallMs)
       t.equal(await heartbeat(), 'NONE')
@@ -85,6 +73,7 @@ for (const [silenceMs, outcome] of [
 ] as const) {
   t.test(`a classic member whose session ended in a stall retries after ${silenceMs} ms: ${outcome}`, (t) =>
     SimulatedCluster.run({ brokers: 1, settings }, async (cluster) => {
+      await cluster.start()
       const heartbeat = await members.classic(await coordinatorOf(cluster))
       await stall(cluster, 60_000)
       t.equal(await heartbeat(), 'COORDINATOR_NOT_AVAILABLE')
