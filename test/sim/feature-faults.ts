@@ -16,6 +16,7 @@ export function featureFaultsOf(options: FaultOptions, features: Features): Faul
     ...replacementsOf(options),
     ...movesOf(options, topicsOf(features)),
     ...groupFaultsOf(options, features),
+    ...slowCoordinatorsOf(options, features),
     ...(features.startsAtPreviousLevel ? upgradeOf(options, features) : []),
   ]
 }
@@ -109,6 +110,22 @@ function groupFaultsOf(options: FaultOptions, { consumerGroup, queue }: Features
     return [
       { kind: 'reassign', atMs, partition, replicas: shuffled(options.brokers, random).slice(0, 3) },
       { kind: 'transferLeadership', atMs: atMs + 200, partition },
+    ]
+  })
+}
+
+/** Requests pile up in a coordinator that keeps its role, because all brokers are slow, while clients reconnect. */
+function slowCoordinatorsOf(options: FaultOptions, { consumerGroup, queue }: Features): Fault[] {
+  if (consumerGroup === null && queue === null) return []
+  const random = options.random.fork('slow coordinators')
+  return sometimes(options, random, { share: 0.3, countMax: 3 }, (atMs) => {
+    const forMs = 200 + random.below(1000)
+    const slowness = random.chance(0.5)
+      ? ({ kind: 'pause' } as const)
+      : ({ kind: 'slowDisk', syncMaxMs: forMs / 2 } as const)
+    return [
+      ...options.brokers.map((node): Fault => ({ ...slowness, atMs, node, forMs })),
+      { kind: 'resetConnections', atMs: atMs + random.below(forMs), probability: random.float() },
     ]
   })
 }
