@@ -142,7 +142,7 @@ export class LocalBroker implements Broker {
       settings: hostSettings(settings),
       onEvent,
     })
-    network = createPeerNetwork({ ...options, folder, host, features }, () => broker?.membership)
+    network = createPeerNetwork({ ...options, folder, host, features, image }, () => broker?.membership)
     const files = new FilePool({ disk, openMax: openFilesMax })
     try {
       const freeBytesMin = settings.get('lograft.disk.free.bytes.min')

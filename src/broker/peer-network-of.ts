@@ -1,4 +1,5 @@
 /** Connects the network between brokers with the parts of this broker that it delivers to. */
+import type { Registrations } from '../peers/known-peers.ts'
 import { PeerNetwork } from '../peers/peer-network.ts'
 import { peerSettingsOf } from '../peers/settings.ts'
 import type { ReplicaHost } from '../replica/replica-host.ts'
@@ -13,6 +14,7 @@ interface NetworkParts extends Pick<LocalBrokerOptions, 'world' | 'settings' | '
   readonly folder: DataFolder
   readonly host: ReplicaHost
   readonly features: FeatureLevels
+  readonly image: Registrations
 }
 
 /**
@@ -20,7 +22,7 @@ interface NetworkParts extends Pick<LocalBrokerOptions, 'world' | 'settings' | '
  * @param membership is created after the network
  */
 export function createPeerNetwork(
-  { world, settings, peer, onEvent, folder, host, features }: NetworkParts,
+  { world, settings, peer, onEvent, folder, host, features, image }: NetworkParts,
   membership: () => ClusterMembership | undefined,
 ): PeerNetwork | null {
   const { voters, seeds } = folder.identity
@@ -31,6 +33,7 @@ export function createPeerNetwork(
     world: { ...world, net: peer.net },
     folder,
     levels: features,
+    image,
     secret: peer.secret,
     settings: peerSettingsOf(settings),
     inbox: peerInbox(host, folder, founding, features, onEvent),

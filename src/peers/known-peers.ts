@@ -15,15 +15,22 @@ export interface Peer {
 
 type PeerDisk = Pick<BrokerIdentity, 'diskId' | 'diskEpoch'>
 
+/** The registrations that this broker has applied so far. While it starts, they may be ahead of its peers. */
+export interface Registrations {
+  readonly brokers: ReadonlyMap<number, Pick<Peer, 'diskEpoch'>>
+}
+
 /** The other brokers of the cluster, and the disk by which each is recognised (R-32). */
 export class KnownPeers {
   readonly #inbox: Pick<PeerInbox, 'identify'>
+  readonly #image: Registrations | undefined
   readonly #peers = new Map<number, Peer>()
   /** The disks that peers have connected with, and that the cluster's image does not name yet. */
   readonly #learnedDisks = new Map<number, PeerDisk>()
 
-  constructor(inbox: Pick<PeerInbox, 'identify'>) {
+  constructor(inbox: Pick<PeerInbox, 'identify'>, image?: Registrations) {
     this.#inbox = inbox
+    this.#image = image
   }
 
   /** The disk that `peers` names for a broker replaces the one that was learned, unless it is older. */
@@ -82,12 +89,12 @@ export class KnownPeers {
       throw refuse('it has not taken part in the last recovery of this cluster')
     if (recoveries > own.recoveries) throw refuse('its cluster was recovered without this broker')
     const known = this.#diskOf(nodeId)
-    if (known === null) return
-    if (known.diskId !== diskId && diskEpoch <= known.diskEpoch)
+    if (known !== null && known.diskId !== diskId && diskEpoch <= known.diskEpoch)
       throw refuse(
         `it has disk ${diskId}, but is registered with disk ${known.diskId}, epoch ${known.diskEpoch}`,
       )
-    if (diskEpoch < known.diskEpoch) throw refuse('its data directory is an older copy')
+    const epochMin = Math.max(known?.diskEpoch ?? 0, this.#image?.brokers.get(nodeId)?.diskEpoch ?? 0)
+    if (diskEpoch < epochMin) throw refuse('its data directory is an older copy')
   }
 
   /** The peer has completed a handshake. Before this, none of its messages is delivered. */

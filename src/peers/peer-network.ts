@@ -44,7 +44,7 @@ import type { DialOutcome } from './dial-outcome.ts'
 import { beginForwarded, type Forwarding, type ForwardingTarget } from './forwarding.ts'
 import type { PeerAddress } from './handshake.ts'
 import type { PeerRequestHandler } from './inbound-connection.ts'
-import { KnownPeers, type Peer } from './known-peers.ts'
+import { KnownPeers, type Peer, type Registrations } from './known-peers.ts'
 import { type LocalFolder, type LocalLevels, LocalPeer } from './local-peer.ts'
 import { PeerConnections, type PeerConnectionsOwner } from './peer-connections.ts'
 import { eventIntervalMs, type PeerEvent } from './peer-event.ts'
@@ -56,6 +56,7 @@ export interface PeerNetworkOptions {
   readonly world: Pick<World, 'clock' | 'net' | 'random' | 'buffers'>
   readonly folder: LocalFolder
   readonly levels: LocalLevels
+  readonly image?: Registrations
   /** The secret that all brokers of the cluster share; null for none. */
   readonly secret: PeerSecret | null
   readonly settings: PeerSettings
@@ -99,7 +100,7 @@ export class PeerNetwork implements Outbox, Forwarding, PeerConnectionsOwner, Pe
     const { clock, random } = world
     this.#options = options
     this.#events = new EventLimiter({ clock, onEvent, countMax: 1, intervalMs: eventIntervalMs })
-    this.#knownPeers = new KnownPeers(inbox)
+    this.#knownPeers = new KnownPeers(inbox, options.image)
     const knownPeers = this.#knownPeers
     this.#local = new LocalPeer({
       folder,

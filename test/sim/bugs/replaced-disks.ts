@@ -8,7 +8,7 @@ const replace = (disk: 'empty' | 'olderCopy', crashes: readonly number[] = []): 
   [1, 2, 3].map((node) => ({ kind: 'wipeDisk', atMs: 1000 * node - 300, node, disk, crashes, forMs: 50 }))
 
 const epochsIgnored = [
-  edit('peers/known-peers', 'diskEpoch < known.diskEpoch', 'false'),
+  edit('peers/known-peers', 'diskEpoch < epochMin', 'false'),
   edit('machines/cluster/brokers', 'diskEpoch < (known.diskEpoch ?? 0)', 'false'),
 ]
 
