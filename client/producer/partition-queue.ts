@@ -120,9 +120,10 @@ export class PartitionQueue {
   reenqueue(batch: ProducerBatch, retryAt: number): void {
     this.#remove(batch)
     this.#insert(batch)
+    // Batches that were in flight together fail together, which must not multiply the backoff.
+    if (!this.#isRecovering) this.failures++
     this.#isRecovering = true
     this.retryAt = Math.max(this.retryAt, retryAt)
-    this.failures++
   }
 
   /** Replaces a batch that was too large for the broker by its parts. */
