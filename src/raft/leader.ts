@@ -90,8 +90,9 @@ export class Leader<Entries> implements Role<Entries> {
   get needsEpochStart(): boolean {
     return this.#epochStart === Infinity
   }
+  /** The mark that removes this leader stays its last entry, so that a voter has the whole log when it resigns. */
   get acceptsProposals(): boolean {
-    return !this.#transfer.isActive
+    return !this.#transfer.isActive && this.#state.isVoter
   }
 
   /** The members that receive the log and do not vote. */
