@@ -152,7 +152,7 @@ export function faultsOf(options: FaultOptions): Fault[] {
     const generate = generators[random.below(generators.length)]
     if (generate !== undefined) faults.push(generate(atMs))
   }
-  return [...faults, ...shortagesOf(options)]
+  return [...withoutSlowClocks(faults), ...shortagesOf(options)]
 }
 
 /** A quarter of the runs each have a disk that others fill slowly, and too few descriptors. */
@@ -275,12 +275,21 @@ export function shuffled<T>(items: readonly T[], random: SeededRandom): T[] {
   return order
 }
 
-/**
- * Up to an hour back, since brokers refuse timestamps that are further ahead of their clock; or up to two days
- * forward.
- */
+const hourMs = 3_600_000
+
+/** Drops the jumps that would set a clock back by an hour in total: its broker would reject the timestamps of all clients. */
+function withoutSlowClocks(faults: readonly Fault[]): Fault[] {
+  const behindMs = new Map<number, number>()
+  return faults.filter((fault) => {
+    if (fault.kind !== 'jumpClock' || fault.byMs >= 0) return true
+    const totalMs = (behindMs.get(fault.node) ?? 0) - fault.byMs
+    if (totalMs < hourMs) behindMs.set(fault.node, totalMs)
+    return totalMs < hourMs
+  })
+}
+
+/** Up to an hour back, or up to two days forward. */
 function clockStepMs(random: SeededRandom): number {
-  const hourMs = 3_600_000
   const stepMs = random.below(2 * hourMs) - hourMs
   return stepMs < 0 ? stepMs : 48 * stepMs
 }
