@@ -216,9 +216,11 @@ export class Durability implements WalTailListener {
 
   async #syncFiles(): Promise<void> {
     const work = this.#segmentSyncs()
+    const isJournalNew = this.#journal.isDirty && this.#filePosition === 0
     if (this.#journal.isDirty) work.push(this.#journal.sync())
     if (this.#snapshots.isDirty) work.push(this.#snapshots.sync())
-    if (this.#isFolderDirty) work.push(this.syncFolder())
+    // The first entry creates the journal, which a full disk may have delayed until after a sync of the folder.
+    if (this.#isFolderDirty || isJournalNew) work.push(this.syncFolder())
     if (this.#isParentDirty) work.push(this.#syncParent())
     await allOf(work)
   }

@@ -144,6 +144,8 @@ export class SegmentWriter {
     const { durability, recovered, settings } = this.#options
     const { baseOffset, appendedMs } = write
     durability.markSegmentDirty(segment, false)
+    // The first write creates the file. After a wait for room or for a thread, the folder may have been synced without it.
+    if (baseOffset === segment.baseOffset) durability.markFolderDirty()
     if (durability.tail === null) return
     const { marks } = recovered.journal
     const position = marks.positionOf(baseOffset)
@@ -206,11 +208,10 @@ export class SegmentWriter {
   #beginSegment(baseOffset: number, producers: readonly ProducerEntry[]): void {
     this.seal(baseOffset, producers)
     this.#active = this.#options.recovered.segments.add(baseOffset, null)
-    this.#options.durability.markFolderDirty()
   }
 
   async #writeAsync(segment: Segment, write: PendingWrite): Promise<void> {
-    const { clock, diskQueue, writeOffload, durability, onWriteCompleted } = this.#options
+    const { clock, diskQueue, writeOffload, onWriteCompleted } = this.#options
     const startMs = clock.monotonic()
     const batches = this.queue.beginWrite()
     let shortage: OutOfResources | null = null
@@ -236,8 +237,6 @@ export class SegmentWriter {
         this.#written(segment, write, written)
       }
       this.queue.endWrite()
-      // The file may have been created after the last sync of the folder began.
-      if (write.newSegment !== null) durability.markFolderDirty()
     }
     onWriteCompleted(shortage)
   }

@@ -146,3 +146,25 @@ t.test('a log on a full disk can be closed and truncated', async (t) => {
     ['v0'],
   )
 })
+
+for (const suffix of ['.log', journalName]) {
+  t.test(`a file '${suffix}' whose creation had to wait for room survives a power loss`, async (t) => {
+    for (let seed = 0; seed < 10; seed++) {
+      let isFull = true
+      const made = new Bench({
+        seed,
+        onOperation: ({ kind, path }) =>
+          isFull && kind === 'create' && path.endsWith(suffix) ? { code: 'ENOSPC' } : undefined,
+      })
+      const log = await made.open()
+      startEpoch(log)
+      if (suffix === '.log') append(log)
+      await flush(log)
+      t.equal(codeOf(log.shortage), 'ENOSPC')
+      isFull = false
+      t.equal(await log.sync(), log.endPosition)
+      made.losePower()
+      t.equal((await made.open()).endPosition, log.endPosition, `seed ${seed}`)
+    }
+  })
+}
