@@ -2,6 +2,7 @@
 /** Runs seeds on all cores: no acknowledged record may be lost, and the same seed must give the same run. */
 import t from 'tap'
 import { isLongRun } from '../long-run.ts'
+import type { Plan } from './plan.ts'
 import { runAll } from './pool.ts'
 import { findingsOf, planFor, simulate } from './simulation.ts'
 
@@ -35,7 +36,9 @@ t.test('three seeds give the same trace in this process and in another', patienc
 })
 
 t.test('a plan can be changed: with fewer faults it is another run', patience, async (t) => {
-  const seed = [...Array(50).keys()].find((one) => planFor(one).faults.length > 3) ?? 0
+  // The steps of an upgrade are faults too, and a queue does not work without them.
+  const isSuitable = ({ faults, startsAtPreviousLevel }: Plan) => faults.length > 3 && !startsAtPreviousLevel
+  const seed = [...Array(50).keys()].find((one) => isSuitable(planFor(one))) ?? 0
   const plan = planFor(seed)
   const shorter = { ...plan, faults: plan.faults.slice(0, 1) }
   const verdict = await simulate(seed, { plan: shorter })

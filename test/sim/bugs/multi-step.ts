@@ -113,7 +113,7 @@ export const multiStepBugs: readonly Bug[] = [
   {
     name: 'a sync that began before a truncation counts',
     caughtBy: /\d+ durable and \d+ written|count as durable/,
-    seed: 4,
+    seed: 2,
     scenario: (plan) => onePartition(threeBrokers(...attackLeaders('isolateWithSlowDisk', 700, 350))(plan)),
     edits: [
       edit('raft/log-state', 'truncations !== this.#truncations ||', ''),
