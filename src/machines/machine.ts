@@ -76,7 +76,7 @@ export interface Now {
   readonly isAdvanced?: boolean | undefined
 }
 
-/** After a stall, members that are still there send a heartbeat within this time: by default they do every 3 s. */
+/** Live members get this long to send a heartbeat after a stall. It exceeds the default heartbeat interval of 3 s. */
 export const stallGraceMs = 3500
 
 /** Identifies a caller that waits for a reply. */

@@ -90,7 +90,7 @@ export class Leader<Entries> implements Role<Entries> {
   get needsEpochStart(): boolean {
     return this.#epochStart === Infinity
   }
-  /** The mark that removes this leader stays its last entry, so that a voter has the whole log when it resigns. */
+  /** A leader appends nothing after its own removal, so a voter has the whole log and can take over once that commits. */
   get acceptsProposals(): boolean {
     return !this.#transfer.isActive && this.#state.isVoter
   }

@@ -33,7 +33,7 @@ interface Tracking {
   /** The versions of the topics and ACLs for which the target is known to be right. */
   topicsVersion: number
   aclsVersion: object | null
-  /** The target that they apply to. Another broker, with an older image, may have coordinated the group since. */
+  /** The epoch of the target that was checked. Another coordinator may have replaced that target, using older metadata. */
   assignmentEpoch: number
   running: Promise<void> | null
   readonly matches: RegexMatches

@@ -28,7 +28,7 @@ export interface DeliveryHost {
   deliveryClosed(delivery: Delivery): void
 }
 
-/** The longest that a session which only waits for records can miss a reset of its group. */
+/** An idle share session checks this often whether its group's offsets were reset, because it writes no state. */
 const ownershipCheckMs = 30_000
 
 export class Delivery implements PartitionWatcher, WrittenState {

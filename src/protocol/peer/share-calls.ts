@@ -1,4 +1,4 @@
-/** Between the leader of a partition and the coordinator of a share group. See src/machines/share-state/commands.ts. */
+/** The calls between a partition's leader and a share group's coordinator. See src/machines/share-state/commands.ts. */
 import { array, bool, int8, int32, int64, string, uuid } from '../notation.ts'
 import { peerCall } from './peer-call.ts'
 
