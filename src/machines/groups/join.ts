@@ -153,6 +153,10 @@ function joinAgain(draft: Draft, command: JoinCommand, member: Member, token: To
   const isSettled = offersTheSame(member, command.protocols) && group.phase !== 'PreparingRebalance'
   // A group leader that joins again wants a new assignment, for a reason that its metadata does not show.
   const wantsAssignment = group.phase === 'Stable' && group.leader === member.id
-  if (isSettled && !wantsAssignment) draft.reply(token, joined(group, member))
-  else parkJoin(draft, { ...member, ...offerOf(command) }, token)
+  if (isSettled && !wantsAssignment) {
+    draft.renew(member)
+    draft.reply(token, joined(group, member))
+  } else {
+    parkJoin(draft, { ...member, ...offerOf(command) }, token)
+  }
 }

@@ -5,6 +5,7 @@ import { markSynced } from './apply.ts'
 import type { SyncCommand, SyncReply } from './commands.ts'
 import { Draft, type GroupDecision, type GroupReply } from './draft.ts'
 import { type Group, memberOf } from './group.ts'
+import { renewal } from './heartbeat.ts'
 import { type Member, noAssignment } from './member.ts'
 import type { GroupSettings } from './settings.ts'
 
@@ -40,7 +41,7 @@ export function sync(
     })
   }
   const synced = { type: 'synced', groupId: group.id, memberId: member.id, waiting } as const
-  return { changes: [], volatile: [synced], replies }
+  return { changes: [], volatile: [synced, renewal(group, member, now)], replies }
 }
 
 function check(group: Readonly<Group>, { generation, protocolType, protocol }: SyncCommand): void {

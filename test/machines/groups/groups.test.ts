@@ -893,6 +893,19 @@ t.test('when the coordinator moves', async (t) => {
     harness.advance(10_000)
     t.equal(harness.phase(), 'Empty', 'and no longer than that')
   })
+  t.test('a retried JoinGroup or SyncGroup that succeeds renews the session', async (t) => {
+    for (const request of ['join', 'sync'] as const) {
+      const harness = new GroupsHarness()
+      const [leader, follower] = [new Client(harness, 'a'), new Client(harness, 'b')]
+      stabilize(leader, follower)
+      harness.failOver()
+      harness.advance(9000)
+      leader.heartbeat()
+      t.ok(follower[request]().value, request)
+      harness.advance(9000)
+      t.equal(follower.heartbeat().reply, null, request)
+    }
+  })
   t.test('a generation that was being formed starts over, and nobody waits in vain', async (t) => {
     const harness = new GroupsHarness()
     const a = new Client(harness, 'a')
