@@ -1,6 +1,7 @@
 /**
  * A broker that was offline when a partition moved off it still has the files. No tombstone or marker has been kept
- * for them since, so a reassignment back to that broker must not continue from them.
+ * for them since, so a reassignment back to that broker must not continue from them. A broker that was only cut off
+ * may even have the replica still open, because it applies both reassignments at once.
  *
  * The leader asks for their removal before it replicates, because only it knows that the broker does not vote.
  */
@@ -33,6 +34,8 @@ interface LeftoverRequest extends PartitionId {
 
 export class LeftoverReplicas {
   readonly #options: LeftoverReplicasOptions
+  /** The reassignment during which each replica was found empty. Tombstones are kept for it while that lasts. */
+  readonly #emptyDuring = new WeakMap<Partition, number>()
 
   constructor(options: LeftoverReplicasOptions) {
     this.#options = options
@@ -67,10 +70,15 @@ export class LeftoverReplicas {
     await commands.catchUp()
     const partition = partitions.get(topicId, index)
     if (partition === undefined) throw new Refused('REPLICA_NOT_AVAILABLE', 'the new replica is not open yet')
-    const { name, replica, endOffsetAtOpen } = partition
+    const { name, topic, replica } = partition
     // A later leader may count on this replica already. The caller cannot replicate to it any more.
     if (replica.epoch > epoch) return
-    if (endOffsetAtOpen === 0 || replica.log.end >= highWatermark) return
+    const reassignment = topic.reassignments.get(index)
+    // The request is late, and the replica may be a voter by now.
+    if (reassignment === undefined) return
+    if (replica.log.end === 0) this.#emptyDuring.set(partition, reassignment.id)
+    if (this.#emptyDuring.get(partition) === reassignment.id) return
+    if (replica.log.end >= highWatermark) return
     await topics.discard(partition)
     onEvent({
       level: 'info',

@@ -23,9 +23,6 @@ t.test('brokers that have not heard of their removal elect no leader with an emp
       )
     await send('a')
     await cluster.pass(500)
-    // Only files that a replica has found at its start count as leftovers.
-    await cluster.stop(3, 4)
-    await cluster.start(3, 4)
     await cluster.untilInSync()
     // The leader adds nobody while this broker is offline.
     await cluster.stop(5)
