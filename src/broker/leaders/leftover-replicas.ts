@@ -78,7 +78,8 @@ export class LeftoverReplicas {
     if (reassignment === undefined) return
     if (replica.log.end === 0) this.#emptyDuring.set(partition, reassignment.id)
     if (this.#emptyDuring.get(partition) === reassignment.id) return
-    if (replica.log.end >= highWatermark) return
+    // A log of an earlier epoch may owe its length to uncommitted records, which the leader would truncate.
+    if (replica.log.lastEpoch === epoch && replica.log.end >= highWatermark) return
     await topics.discard(partition)
     onEvent({
       level: 'info',

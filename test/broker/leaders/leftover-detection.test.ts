@@ -66,6 +66,25 @@ t.test('a broker that learns of its removal and its return at once copies the wh
   }),
 )
 
+t.test('uncommitted records do not make a leftover replica look complete', (t) =>
+  SimulatedCluster.run(options, async (cluster) => {
+    await startLedBy3(cluster)
+    await cluster.withClient(async (client) => {
+      const producer = client.producer({ acks: 1, idempotent: false })
+      await producer.send({ topic, key: 'filler', value: 'x' })
+      for (const id of [1, 2]) cluster.net.cut(hostOf(3), hostOf(id))
+      await Promise.all(
+        Array.from({ length: 200 }, () => producer.send({ topic, key: 'filler', value: 'x' })),
+      )
+    })
+    await cluster.stop(3)
+    await deleteWithout3(cluster)
+    cluster.net.healAll()
+    await cluster.start(3)
+    t.strictSame(await storedOn3(cluster), ['kept'])
+  }),
+)
+
 t.test('a new replica keeps its partial copy when the leader changes', (t) =>
   SimulatedCluster.run(options, async (cluster) => {
     await startLedBy3(cluster)
