@@ -11,10 +11,16 @@ const operationTimeoutMs = 500
 export class DiskFaults {
   readonly #context: Context
   readonly #operator: Operator
+  #resets = 0
 
   constructor(context: Context, operator: Operator) {
     this.#context = context
     this.#operator = operator
+  }
+
+  /** Another fault resets connections, perhaps that of the operator. */
+  noteReset(): void {
+    this.#resets++
   }
 
   async fill(machine: Machine, { atMs, forMs, leftBytes }: Extract<Fault, { kind: 'fillDisk' }>) {
@@ -38,7 +44,10 @@ export class DiskFaults {
   async #makeRoom(topic: string, untilMs: number): Promise<void> {
     const { clock, recorder } = this.#context
     for (let error: string | null = null; error === null; ) {
+      const resets = this.#resets
       error = await this.#operator.deleteTopic(topic)
+      // A response that a reset has lost says nothing about the broker. The disk stays full for the next attempt.
+      if (error === null && this.#resets > resets) continue
       const isDeleted = error === 'NONE' || error === 'UNKNOWN_TOPIC_OR_PARTITION'
       recorder.count(`topic deleted on a full disk: ${isDeleted}`)
       if (!isDeleted && clock.monotonic() >= untilMs)

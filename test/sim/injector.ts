@@ -170,6 +170,7 @@ export class Injector {
         await this.#swizzleClog(fault)
         return
       case 'resetConnections':
+        this.#disks.noteReset()
         this.#cluster.net.resetSome(fault.probability)
         return
       case 'reassign':
