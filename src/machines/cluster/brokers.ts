@@ -8,6 +8,7 @@ import type { ClusterChange } from './changes.ts'
 import type { ClusterCommand } from './commands.ts'
 import { checkNamedControllers } from './controllers.ts'
 import { featureLevels, isEnabled } from './features.ts'
+import { isLost } from './placement.ts'
 import type { ClusterState, RegisteredBroker } from './state.ts'
 import { checkDynamic, storedBrokerConfig } from './stored-configs.ts'
 
@@ -45,8 +46,13 @@ export function registerBroker(state: Readonly<ClusterState>, command: Command<'
     changes.push({ type: 'clusterFormed', clusterId })
     if (maxLevel >= featureLevels.finalizedLevels) changes.push({ type: 'levelFinalized', level: maxLevel })
   }
-  if (known === undefined || !isSame(known, broker) || mayBeIncomplete(state, broker))
-    changes.push({ type: 'brokerRegistered', ...broker })
+  if (
+    known === undefined ||
+    known.isReturning === true ||
+    !isSame(known, broker) ||
+    mayBeIncomplete(state, broker)
+  )
+    changes.push({ type: 'brokerRegistered', ...broker, isReturning: false })
   return { changes, reply: { clusterId } }
 }
 
@@ -64,8 +70,9 @@ export function isOutdated(known: BrokerDisk, { diskId, diskEpoch = 0 }: BrokerD
 export function replaceDisk(state: Readonly<ClusterState>, { id, freshDiskId }: Command<'replaceDisk'>) {
   const known = state.brokers.get(id)
   const diskEpoch = (known?.diskEpoch ?? 0) + 2
+  const replaced = { diskId: freshDiskId, diskEpoch, isReturning: isLost(known) }
   const changes: ClusterChange[] =
-    known === undefined ? [] : [{ type: 'brokerRegistered', ...known, diskId: freshDiskId, diskEpoch }]
+    known === undefined ? [] : [{ type: 'brokerRegistered', ...known, ...replaced }]
   const lostReplicas = [...state.topics.all()].flatMap(({ id: topicId, placements }) =>
     placements.flatMap((replicas, index) => (replicas.includes(id) ? [{ topicId, index }] : [])),
   )

@@ -1,7 +1,7 @@
 /** The changes that the controller replicates, and their layouts. */
 
 import type { Acl } from '../../base/acl.ts'
-import { array, int16, int32, int64, layout, string, uuid } from '../../protocol/notation.ts'
+import { array, bool, int16, int32, int64, layout, string, uuid } from '../../protocol/notation.ts'
 import { changeCodec } from '../change-codec.ts'
 import { entityQuotasShape, type QuotasChanged } from '../security/alter-quotas.ts'
 import type { ScramChange } from '../security/scram-credentials.ts'
@@ -27,6 +27,7 @@ export type ClusterChange =
       readonly peerPort: number
       readonly maxLevel: number
       readonly endpoints?: readonly Endpoint[]
+      readonly isReturning?: boolean
     }
   | { readonly type: 'brokerRetired'; readonly id: number }
   | {
@@ -83,6 +84,8 @@ export const brokerShape = {
   endpoints: array({ name: string, protocol: string, host: string, port: int32 }).tag(1),
   diskEpoch: int32.tag(2),
 } as const
+/** What a broker says of itself, and what the controller adds. */
+export const registrationShape = { ...brokerShape, isReturning: bool.tag(3) } as const
 export const topicShape = {
   name: string,
   id: uuid,
@@ -105,7 +108,7 @@ const same = <T>(fields: T): T => fields
 
 export const clusterChanges = changeCodec<ClusterChange>({
   clusterFormed: { kind: 1, layout: layout({ clusterId: string }, v0), toWire: same, fromWire: same },
-  brokerRegistered: { kind: 2, layout: layout(brokerShape, v0), toWire: same, fromWire: same },
+  brokerRegistered: { kind: 2, layout: layout(registrationShape, v0), toWire: same, fromWire: same },
   topicCreated: {
     kind: 3,
     layout: layout(topicShape, v0),

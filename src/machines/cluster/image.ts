@@ -8,11 +8,11 @@ import { entityQuotasShape } from '../security/alter-quotas.ts'
 import { scramImageOf, scramImageShape, scramStateOf } from '../security/scram-credentials.ts'
 import { aclsShape } from './acl-layouts.ts'
 import {
-  brokerShape,
   configShape,
   configsOf,
   pairsOf,
   placementsOf,
+  registrationShape,
   replicasOf,
   topicShape,
 } from './changes.ts'
@@ -22,7 +22,7 @@ import { type ClusterState, emptyClusterState } from './state.ts'
 const imageLayout = layout(
   {
     clusterId: string,
-    brokers: array(brokerShape),
+    brokers: array(registrationShape),
     topics: array(
       struct({
         ...topicShape,

@@ -97,13 +97,21 @@ export function checkAssignment(state: Readonly<ClusterState>, assignment: Repli
 export const lostDiskId = 'ffffffff-ffff-ffff-ffff-ffffffffffff'
 
 /**
+ * Whether a recovery has given up this broker, and it is not back yet. An admission does not end that: a broker that
+ * misses the response, or crashes before it has stored it, is admitted again and loses what was placed on it meanwhile.
+ */
+export function isLost(broker: RegisteredBroker | undefined): boolean {
+  return broker?.diskId === lostDiskId || broker?.isReturning === true
+}
+
+/**
  * A broker that returns with an empty disk has lost every replica that is placed on it, so a new partition that needs it
  * for a majority would never elect a leader.
  * @throws Refused INVALID_REPLICATION_FACTOR
  */
 function checkNotOnLostBrokers({ brokers }: Readonly<ClusterState>, assignment: ReplicaAssignment): void {
   for (const replicas of assignment) {
-    const lost = replicas.filter((id) => brokers.get(id)?.diskId === lostDiskId)
+    const lost = replicas.filter((id) => isLost(brokers.get(id)))
     if (2 * lost.length < replicas.length) continue
     throw new Refused(
       'INVALID_REPLICATION_FACTOR',

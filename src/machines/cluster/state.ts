@@ -47,6 +47,8 @@ export interface RegisteredBroker {
   readonly maxLevel: number
   /** The advertised listeners, of which `host` and `port` are the primary one. Releases below level 3 have none. */
   readonly endpoints?: readonly Endpoint[]
+  /** A recovery has given it up, and it has been admitted with a new disk but has not registered with that yet. */
+  readonly isReturning?: boolean
 }
 
 export interface Endpoint {
