@@ -11,8 +11,8 @@
  */
 import type { Static, TSchema } from '@sinclair/typebox'
 import { sizeOf } from '../../base/buffers.ts'
-import { makeFolder } from '../../broker/storage/data-folder.ts'
 import { dirname } from '../../io/paths.ts'
+import { syncParents } from '../../io/sync-parents.ts'
 import type { Disk } from '../../io/world.ts'
 import { FilePool } from '../../log/files/file-pool.ts'
 import { temporarySuffix } from '../../log/files/names.ts'
@@ -46,6 +46,8 @@ export class BackupFolder {
   readonly #files: { readonly disk: Disk; readonly files: FilePool }
   /** By checksum. Equal objects would share their temporary file. */
   readonly #writes = new Map<string, Promise<void>>()
+  /** Relative to `path`. Others may exist and not be durable: an interrupted or concurrent write has created them. */
+  readonly #durableFolders = new Set(['.'])
 
   constructor(
     disk: Disk,
@@ -58,7 +60,8 @@ export class BackupFolder {
   /** Creates the directory if necessary. @throws BackupFailed when it is in use, or holds other files; Faulted */
   async lock(): Promise<{ release(): void }> {
     const { path } = this
-    await makeFolder(this.#disk, path)
+    this.#disk.mkdir(path)
+    await syncParents(this.#disk, path)
     const [other] = this.#has(catalogName)
       ? []
       : entriesExcept(this.#disk, path, [catalogName + temporarySuffix])
@@ -176,10 +179,19 @@ export class BackupFolder {
     return decodeDocument(schema, readWholeFile(this.#files, path), path)
   }
 
+  async #createFolder(name: string): Promise<void> {
+    if (this.#durableFolders.has(name)) return
+    await this.#createFolder(dirname(name))
+    const path = `${this.path}/${name}`
+    this.#disk.mkdir(path)
+    await this.#disk.syncFolder(dirname(path))
+    this.#durableFolders.add(name)
+  }
+
   async #write(name: string, parts: readonly Buffer[]): Promise<void> {
     const path = `${this.path}/${name}`
     const folder = dirname(path)
-    await makeFolder(this.#disk, folder)
+    await this.#createFolder(dirname(name))
     try {
       await replaceWholeFile(this.#files, path, parts)
     } catch (error) {

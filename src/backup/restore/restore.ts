@@ -8,7 +8,7 @@ import { uuidOf } from '../../base/uuid.ts'
 import { clusterLogName } from '../../broker/controller/cluster-log.ts'
 import { groupsTopicName } from '../../broker/partitions/internal-topics.ts'
 import { keyOf } from '../../broker/partitions/partition-table.ts'
-import { DataFolder, makeFolder } from '../../broker/storage/data-folder.ts'
+import { DataFolder } from '../../broker/storage/data-folder.ts'
 import { restorePlanName } from '../../broker/storage/fence.ts'
 import type { Voter } from '../../broker/storage/identity.ts'
 import type { World } from '../../io/world.ts'
@@ -107,7 +107,8 @@ async function storePlan(options: RestoreOptions, manifest: Manifest): Promise<P
   const { world, dataDir, nodeId } = options
   const { disk, random } = world
   const source = { clusterId: manifest.clusterId, backup: manifest.number, createdMs: manifest.createdMs }
-  await makeFolder(disk, dataDir)
+  // `DataFolder.open` makes its name durable.
+  disk.mkdir(dataDir)
   const lock = disk.lock(`${dataDir}/lock`)
   if (lock === null) throw new BackupFailed(`${dataDir} is in use by a broker or another restore`)
   try {

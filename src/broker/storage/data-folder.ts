@@ -18,7 +18,7 @@
  */
 
 import { moveFolder } from '../../io/move-folder.ts'
-import { dirname } from '../../io/paths.ts'
+import { syncParents } from '../../io/sync-parents.ts'
 import type { Disk, World } from '../../io/world.ts'
 import { anyNode } from '../../protocol/peer/handshake.ts'
 import { AcceptedLosses } from './accepted-losses.ts'
@@ -81,7 +81,7 @@ export class DataFolder {
     join: readonly Omit<Voter, 'id'>[] = [],
   ): Promise<DataFolder> {
     const { disk } = world
-    await makeFolder(disk, `${path}/partitions`)
+    disk.mkdir(`${path}/partitions`)
     const lock = disk.lock(`${path}/lock`)
     if (lock === null) {
       throw new DataFolderRefused(
@@ -131,6 +131,8 @@ export class DataFolder {
           voters: [],
           seeds: join.map(({ host, port }) => ({ id: anyNode, host, port })),
         }
+      // No partition is created before this has succeeded once.
+      if (!hasPartitions) await syncParents(disk, `${path}/partitions`)
       if (found === null) await inventory.create()
       if (identity !== found) await writeIdentity(disk, path, identity)
       disk.mkdir(`${path}/deleted`)
@@ -276,7 +278,8 @@ export class DataFolder {
   async setAside(name: string, nowMs: number): Promise<string> {
     const to = `${this.path}/damaged/${name}.${nowMs}`
     if (this.hasPartition(name)) {
-      await makeFolder(this.#disk, `${this.path}/damaged`)
+      this.#disk.mkdir(`${this.path}/damaged`)
+      await this.#disk.syncFolder(this.path)
       await moveFolder(this.#world, this.partitionFolder(name), to)
       await this.#disk.syncFolder(`${this.path}/damaged`)
     }
@@ -307,16 +310,4 @@ export class DataFolder {
   close(): void {
     this.#lock.release()
   }
-}
-
-/**
- * Makes a folder and its parents, and syncs each parent, because a file is lost when the name of a folder
- * around it is. The caller syncs `path` itself after it has put something into it.
- */
-export async function makeFolder(disk: Disk, path: string): Promise<void> {
-  const changed: string[] = []
-  for (let at = path; at !== dirname(at) && disk.stat(at) === null; at = dirname(at))
-    changed.push(dirname(at))
-  disk.mkdir(path)
-  for (const folder of changed) await disk.syncFolder(folder)
 }
