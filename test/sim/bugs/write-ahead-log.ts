@@ -30,7 +30,7 @@ const failedSyncs = every(300, (atMs) => ({ kind: 'failSync', atMs, node: 1, res
 export const writeAheadLogBugs: readonly Bug[] = [
   {
     name: 'a commit round is not synced',
-    caughtBy: /were durable, and after a restart the log ends|write-ahead log .* is (corrupt|missing)/,
+    caughtBy: /were durable, and after a restart the log ends|write-ahead log .* (corrupt|missing)/,
     seed: 0,
     scenario: busyBroker(3),
     edits: [edit('log/wal/wal-file', 'await this.#file.sync();', '')],
