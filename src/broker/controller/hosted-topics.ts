@@ -75,8 +75,8 @@ export class HostedTopics {
   /** Opens all partitions that the image places here. Folders of unknown topics are moved aside first. */
   async openAll(): Promise<void> {
     const { topics } = this.#options.image
-    this.#moveOrphansAside()
-    await this.#reconcileInventory()
+    // Both read the image in this turn, before a change of it can open a partition.
+    await Promise.all([this.#moveOrphansAside(), this.#reconcileInventory()])
     for (const topic of topics.all()) this.open(topic)
     await Promise.all(this.#underWay.values())
   }
@@ -240,13 +240,13 @@ export class HostedTopics {
     })
   }
 
-  #moveOrphansAside(): void {
+  async #moveOrphansAside(): Promise<void> {
     const { image, folder, clock, onEvent } = this.#options
     const known = new Set([clusterLogName])
     for (const topic of image.topics.all()) {
       for (const index of topic.placements.keys()) known.add(keyOf(topic.id, index))
     }
-    for (const path of folder.moveOrphansAside(known, clock.now())) {
+    for (const path of await folder.moveOrphansAside(known, clock.now())) {
       onEvent({
         level: 'warn',
         event: 'folder.orphan',

@@ -297,14 +297,18 @@ export class DataFolder {
   /**
    * Moves every partition folder that is not in `known` to `orphans/`. Returns the new paths. @throws Faulted
    */
-  moveOrphansAside(known: ReadonlySet<string>, nowMs: number): string[] {
+  async moveOrphansAside(known: ReadonlySet<string>, nowMs: number): Promise<string[]> {
     const orphans = this.#disk.list(`${this.path}/partitions`).filter((name) => !known.has(name))
-    return orphans.map((name) => {
-      this.#disk.mkdir(`${this.path}/orphans`)
+    if (orphans.length === 0) return []
+    this.#disk.mkdir(`${this.path}/orphans`)
+    const moved = orphans.map((name) => {
       const to = `${this.path}/orphans/${name}.${nowMs}`
       this.#disk.rename(this.partitionFolder(name), to)
       return to
     })
+    await this.#disk.syncFolder(this.path)
+    await this.#disk.syncFolder(`${this.path}/orphans`)
+    return moved
   }
 
   close(): void {

@@ -74,3 +74,14 @@ t.test('a replica that is set aside survives a power loss, although damaged/ exi
   node.disk.losePower(new Unlucky(1))
   t.ok(node.disk.mount().stat(aside)?.isFolder)
 })
+
+t.test('a directory that is moved to orphans/ survives a power loss', async (t) => {
+  const node = new Node()
+  const world = { disk: node.mount, clock: node.clock }
+  const folder = await DataFolder.open(world, dataDir, 1, () => '00000000-0000-4000-8000-000000000001')
+  node.mount.mkdir(folder.partitionFolder('unknown-0'))
+  const [aside = ''] = await folder.moveOrphansAside(new Set(), 0)
+  await node.mount.syncFolder(`${dataDir}/partitions`)
+  node.disk.losePower(new Unlucky(1))
+  t.ok(node.disk.mount().stat(aside)?.isFolder)
+})
