@@ -114,7 +114,9 @@ export class Disaster {
   async #serve({ metadata }: RecoveryPlan): Promise<void> {
     const { context, injector, phases } = this.#options
     for (const machine of this.#survivors) void injector.bringUp(machine)
-    const client = new ClusterClient(context, 'prober')
+    // Picking among all brokers, the prober could spend its time on lost ones.
+    const brokers = this.#survivors.map(({ nodeId }) => nodeId)
+    const client = new ClusterClient({ ...context, plan: { ...context.plan, brokers } }, 'prober')
     for (const tp of context.partitions) {
       if (!metadata.topics.some(({ name }) => name === tp.topic)) continue
       await phases.eventually(`${partitionName(tp)} on the survivors`, () => probe(context, client, tp))
