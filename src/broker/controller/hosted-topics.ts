@@ -116,12 +116,10 @@ export class HostedTopics {
    */
   quarantine(topic: Topic, index: number): Promise<string> {
     const { partitions, folder, clock } = this.#options
-    return new Promise((resolve, reject) => {
-      void this.#enqueue(topic.name, async () => {
-        this.#closeMachine(topic, index)
-        await partitions.takeOffline(topic, index)
-        await folder.quarantine(keyOf(topic.id, index), clock.now()).then(resolve, reject)
-      })
+    return this.#enqueueFallible(topic.name, async () => {
+      this.#closeMachine(topic, index)
+      await partitions.takeOffline(topic, index)
+      return await folder.quarantine(keyOf(topic.id, index), clock.now())
     })
   }
 
@@ -130,10 +128,14 @@ export class HostedTopics {
     const { image, partitions, folder } = this.#options
     await folder.inventory.replace(keyOf(topic.id, index))
     await folder.lostReplicas.set(keyOf(topic.id, index), 'new')
-    await partitions.reset(topic, index)
-    // The topic may have been deleted meanwhile, and nothing would remove this replica again.
-    if (image.topics.byId(topic.id) === undefined) await partitions.remove(topic, [index])
-    else this.open(topic)
+    await this.#enqueueFallible(topic.name, async () => {
+      // A reassignment may have opened a replica meanwhile.
+      this.#closeMachine(topic, index)
+      await partitions.reset(topic, index)
+      // The topic may have been deleted meanwhile, and nothing would remove this replica again.
+      if (image.topics.byId(topic.id) === undefined) await partitions.remove(topic, [index])
+      else this.open(topic)
+    })
   }
 
   /** Replaces a replica that does not vote by an empty one. */
@@ -192,6 +194,11 @@ export class HostedTopics {
       if (this.#underWay.get(topic) === done) this.#underWay.delete(topic)
     })
     return done
+  }
+
+  /** For an operation whose caller handles its faults. */
+  #enqueueFallible<T>(topic: string, act: () => Promise<T>): Promise<T> {
+    return new Promise((resolve, reject) => void this.#enqueue(topic, () => act().then(resolve, reject)))
   }
 
   async #open(topic: Topic): Promise<void> {

@@ -22,34 +22,27 @@ import { Faulted, OutOfResources, Refused } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'
 import { Pauses } from '../../io/waiting.ts'
 import type { Clock } from '../../io/world.ts'
-import type { ClusterState, Topic } from '../../machines/cluster/state.ts'
+import type { Topic } from '../../machines/cluster/state.ts'
 import { peerCalls } from '../../protocol/peer/call-kinds.ts'
-import { haveSameMembers } from '../../raft/membership.ts'
 import type { Replica } from '../../replica/replica.ts'
 import type { Leaders } from '../cluster/leaders.ts'
-import type { PeerCalls } from '../cluster/peer-calls.ts'
-import type { Commands } from '../controller/commands.ts'
 import type { HostedTopics } from '../controller/hosted-topics.ts'
-import type { HostedPartitions } from '../partitions/hosted-partitions.ts'
 import type { Partition } from '../partitions/partition.ts'
 import { keyOf } from '../partitions/partition-table.ts'
 import type { AcceptedLosses } from '../storage/accepted-losses.ts'
 import type { Inventory } from '../storage/inventory.ts'
 import type { LostReplicas } from '../storage/lost-replicas.ts'
 import { settledReplicas } from './continue-alone.ts'
+import { RepairDesk, type RepairDeskOptions } from './repair-desk.ts'
 
-export interface RepairsOptions {
+export interface RepairsOptions extends RepairDeskOptions {
   readonly nodeId: number
   readonly clock: Clock
-  readonly image: Readonly<ClusterState>
-  readonly partitions: Pick<HostedPartitions, 'get'>
   readonly topics: Pick<HostedTopics, 'quarantine' | 'recreate'>
   readonly lostReplicas: Pick<LostReplicas, 'of' | 'clear'>
   readonly inventory: Pick<Inventory, 'isRejoining' | 'wasOnReplacedDisk'>
   readonly acceptedLosses: Pick<AcceptedLosses, 'advice'>
   readonly leaders: Pick<Leaders, 'leaderOf' | 'of'>
-  readonly calls: Pick<PeerCalls, 'serve' | 'call'>
-  readonly commands: Pick<Commands, 'catchUp'>
   readonly onEvent: (event: BrokerEvent) => void
 }
 
@@ -69,8 +62,7 @@ export class Repairs {
   readonly #underWay = new Set<string>()
   /** Those of them whose replica is rejoining its quorum, with the damage that it has reported meanwhile. */
   readonly #rejoining = new Map<string, Faulted | null>()
-  /** As the leader: partitions that are adding the replica of another broker to their voters. */
-  readonly #adding = new Map<string, Replica>()
+  readonly #desk: RepairDesk
   readonly #pauses: Pauses
   /** The leaderless replicas for which `#seekLeader` is running, so that each has only one such loop. */
   readonly #leaderless = new Set<Replica>()
@@ -79,9 +71,7 @@ export class Repairs {
   constructor(options: RepairsOptions) {
     this.#options = options
     this.#pauses = new Pauses(options.clock)
-    options.calls.serve(peerCalls.restore, ({ topicId, index, isLost }, from) =>
-      this.restore(from, topicId, index, isLost),
-    )
+    this.#desk = new RepairDesk(options)
   }
 
   /**
@@ -137,70 +127,9 @@ export class Repairs {
    * finished the repair continues, also on a replica that receives nothing from its leader.
    */
   replicasMoved(topic: Topic, index: number): void {
-    if (topic.reassignments.has(index)) this.#adding.get(keyOf(topic.id, index))?.cancelVoterChange()
+    if (topic.reassignments.has(index)) this.#desk.cancelAdding(topic, index)
     const partition = this.#options.partitions.get(topic.id, index)
     if (partition !== undefined) this.reconcile(partition)
-  }
-
-  /**
-   * As the leader of the partition: broker `from` has lost its replica, or has an empty one again. Resolves
-   * when the quorum continues without the replica, or when the leader has begun to add it.
-   * @throws Refused when this broker does not lead, when another change of the voters is under way, or when
-   *   `from` should have no replica
-   */
-  async restore(
-    from: number,
-    topicId: string,
-    index: number,
-    isLost: boolean,
-    isImageCurrent = false,
-  ): Promise<void> {
-    const topic = this.#options.image.topics.byId(topicId)
-    if (topic === undefined) throw new Refused('UNKNOWN_TOPIC_ID')
-    const replica = this.#options.partitions.get(topicId, index)?.replica
-    const placement = topic.placements[index] ?? []
-    if (replica?.isReady !== true) throw new Refused('NOT_LEADER_OR_FOLLOWER')
-    if (topic.reassignments.has(index) && !isLost)
-      throw new Refused('REASSIGNMENT_IN_PROGRESS', 'a reassignment is changing the voters')
-    if (!placement.includes(from)) {
-      throw new Refused(
-        'INVALID_REPLICA_ASSIGNMENT',
-        `broker ${from} should have no replica of ${topic.name}-${index}`,
-      )
-    }
-    const others = placement.filter((id) => id !== from)
-    const { voters } = replica
-    if (isLost && !voters.includes(from)) await this.#releaseObserver(replica, from)
-    else if (isLost) {
-      // A change that waits is started again by whoever asked for it.
-      replica.cancelVoterChange()
-      await replica.changeVoters(voters.filter((id) => id !== from))
-    } else if (!voters.includes(from)) {
-      if (!voters.every((id) => others.includes(id)))
-        throw new Refused('REASSIGNMENT_IN_PROGRESS', 'the voters differ from the planned ones')
-      if (isImageCurrent || haveSameMembers(others, voters))
-        return this.#add(
-          topic,
-          index,
-          replica,
-          placement.filter((id) => id === from || voters.includes(id)),
-        )
-      // Either another replica is missing too, or the image is older than the quorum.
-      await this.#options.commands.catchUp()
-      await this.restore(from, topicId, index, isLost, true)
-    }
-  }
-
-  /**
-   * A lost replica that is no voter may start over: its removal is complete, or a reassignment was still copying
-   * the log to it and would otherwise wait indefinitely. @throws Refused unless that is certain
-   */
-  async #releaseObserver(replica: Replica, id: number): Promise<void> {
-    await replica.confirmLeadership()
-    if (replica.voters.includes(id) || !replica.areVotersFinal)
-      throw new Refused('REASSIGNMENT_IN_PROGRESS', 'the voters are being changed')
-    // A change that waits may count on what the replica had. It is started again by whoever asked for it.
-    replica.cancelVoterChange()
   }
 
   isUnderWay(topicId: string, index: number): boolean {
@@ -241,7 +170,7 @@ export class Repairs {
   }
 
   async #repair(topic: Topic, index: number, fault: Faulted): Promise<void> {
-    const { topics, inventory, acceptedLosses, onEvent } = this.#options
+    const { topics, partitions, inventory, acceptedLosses, onEvent } = this.#options
     const partition = `${topic.name}-${index}`
     await this.#transferLeadership(topic, index)
     const path = await this.#retryOnShortage(topic, index, () => topics.quarantine(topic, index))
@@ -261,6 +190,8 @@ export class Repairs {
     })
     for (;;) {
       if (this.#isClosed || !this.#isPlaced(topic, index)) return
+      // The partition has moved away and back, and the new replica is intact.
+      if (partitions.get(topic.id, index) !== undefined) return
       if (await this.#request(topic, index, true)) break
       if (isDiskReplaced) await this.#releaseOtherHalf(topic, index)
       await this.#pauses.wait(retryMs)
@@ -383,18 +314,5 @@ export class Repairs {
     replica.transferLeadership(to)
     const endMs = clock.monotonic() + transferMs
     while (replica.isReady && clock.monotonic() < endMs) await this.#pauses.wait(transferPollMs)
-  }
-
-  #add(topic: Topic, index: number, replica: Replica, voters: readonly number[]): void {
-    const key = keyOf(topic.id, index)
-    if (this.#adding.get(key) === replica) return
-    this.#adding.set(key, replica)
-    const done = (): void => void this.#adding.delete(key)
-    // After a refusal (leadership was lost, or a reassignment has begun) the missing replica sends its
-    // request again.
-    replica.changeVoters(voters).then(done, (error: unknown) => {
-      done()
-      if (!(error instanceof Refused)) throw error
-    })
   }
 }

@@ -110,3 +110,37 @@ t.test('a voter that was removed while it was offline votes again when the reass
     await assertMoved(t, cluster, [1, 2, 3, 4])
   }),
 )
+
+t.test('a replica that moves away and back during its repair is kept, and coordinates its groups', (t) =>
+  SimulatedCluster.run({ brokers: 3, settings: { 'offsets.topic.num.partitions': 1 } }, async (cluster) => {
+    const topic = '__consumer_offsets'
+    await cluster.start()
+    const id = await cluster.withClient(async (client) => {
+      await client.admin().committedOffsets('billing')
+      return (await client.admin().describeTopics([topic]))[0]?.topicId
+    })
+    await cluster.untilInSync()
+    await cluster.stop(3)
+    await cluster.remove(3, `partitions/${id}-0`)
+    await cluster.pass(1000)
+    await cluster.start(3)
+    const moves = () => cluster.events.filter(({ event }) => event === 'partition.moved').length
+    const moveTo = async (replicas: readonly number[]) => {
+      const before = moves()
+      await cluster.startReassignment(topic, replicas)
+      for (let ms = 0; ms < 200 && moves() === before; ms += 5) await cluster.pass(5)
+    }
+    // Both fit into the pause after the repair's first request, for which no leader is known yet.
+    await moveTo([1, 2])
+    await moveTo([1, 2, 3])
+    await cluster.pass(50)
+    const seen = cluster.events.length
+    await cluster.pass(3000)
+    t.strictSame(
+      cluster.events.slice(seen).filter(({ event }) => event === 'replica.voters'),
+      [],
+    )
+    await cluster.reassign(topic, [3])
+    t.strictSame(await cluster.withClient((client) => client.admin().committedOffsets('billing')), [])
+  }),
+)
