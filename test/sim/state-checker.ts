@@ -239,9 +239,16 @@ export class StateChecker {
 
   #check(member: QuorumMember, raft: Raft<LogEntries>): void {
     const { name, log } = member
-    // While an image is installed the core still describes the old log.
-    if (member.fault !== null || raft.isInstalling || raft.endPosition !== log.endPosition) return
     const node = nodeOf(log.folder)
+    if (member.fault !== null) {
+      // The fault may have interrupted a truncation, which is then done in part.
+      const last = this.#quorums.get(name)?.members.get(node)
+      if (last?.member === member && raft.truncations !== last.truncations)
+        last.durable = Math.min(last.durable, log.durablePosition)
+      return
+    }
+    // While an image is installed the core still describes the old log.
+    if (raft.isInstalling || raft.endPosition !== log.endPosition) return
     if (this.ignored.has(node)) return
     const quorum = this.#quorum(name)
     const violate: Violate = (what) => this.#recorder.violate(`${name} on n${node}: ${what}`)
