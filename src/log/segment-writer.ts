@@ -70,12 +70,14 @@ export class SegmentWriter {
     const { segments, snapshots } = recovered
     const truncatesInFlight = offset < this.queue.inFlightEnd
     const removed = segments.takeFrom(offset)
-    const active = segments.last ?? null
-    const truncatesActive = active !== null && active.endOffset > offset
+    const last = segments.last ?? null
+    const truncatesActive = last !== null && last.endOffset > offset
+    // A sealed segment that stays whole stays sealed, because compaction may be replacing it.
+    const active = truncatesActive || last === this.#active ? last : null
     if (truncatesActive) {
-      const place = active.locate(offset)
+      const place = last.locate(offset)
       assert(place.offset === offset, 'a truncation falls between batches')
-      active.truncate(place)
+      last.truncate(place)
     }
     this.#active = active
     if (this.queue.isEmpty) this.queue.setTarget(active)
