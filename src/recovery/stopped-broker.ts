@@ -18,6 +18,7 @@ import { cluster } from '../machines/cluster/cluster.ts'
 import type { ClusterState } from '../machines/cluster/state.ts'
 import type { Ballot } from '../raft/ready.ts'
 import { BallotFile } from '../replica/ballot-file.ts'
+import { isSupersededBy } from '../replica/force-voters.ts'
 
 export { DataFolderRefused }
 
@@ -122,8 +123,8 @@ export class StoppedBroker {
       requireImage({ disk: this.world.disk, folder: log.folder }, log.start)
       const image = log.images.newest()
       const state = image === null ? cluster.empty() : cluster.image.decode(image.image)
+      if (image !== null && isSupersededBy(image, log)) return state
       let offset = image?.offset ?? 0
-      if (offset > log.end) throw new Faulted('bytes', `${log.folder} ends below its image`)
       while (offset < log.end) {
         const read = await readChanges(log, offset, log.end, (key, value) =>
           cluster.changes.decode(key, value),

@@ -1,4 +1,4 @@
-import type { Log } from '../log/log.ts'
+import type { Log, NewStart } from '../log/log.ts'
 
 export interface OnlyVoter {
   readonly nodeId: number
@@ -13,10 +13,32 @@ export interface OnlyVoter {
  * @throws Faulted
  */
 export async function forceOnlyVoter(log: Log, { nodeId, diskId, epoch }: OnlyVoter): Promise<void> {
+  const voters = { kind: 'voters', voters: [nodeId], outgoing: [], disks: [diskId] } as const
+  await completeInstallation(log, voters)
   const newEpoch = Math.max(epoch, log.lastEpoch + 1)
   log.appendMark({ kind: 'epochStart', leaderId: nodeId }, newEpoch)
-  log.appendMark({ kind: 'voters', voters: [nodeId], outgoing: [], disks: [diskId] }, newEpoch)
+  log.appendMark(voters, newEpoch)
   await flush(log)
+}
+
+/**
+ * Whether a crash came between storing a leader's image and replacing the log. The image is committed, and the log
+ * adds nothing to it.
+ */
+export function isSupersededBy(
+  image: { readonly offset: number; readonly epoch: number },
+  log: Log,
+): boolean {
+  return log.end < image.offset || log.lastEpoch < image.epoch
+}
+
+/** No leader will send the image again. @throws Faulted */
+async function completeInstallation(log: Log, voters: NewStart['voters']): Promise<void> {
+  const image = log.images.newest()
+  if (image === null || !isSupersededBy(image, log)) return
+  const { offset, epoch } = image
+  const position = log.endPosition + offset
+  await log.reset({ offset, start: offset, position, epoch, voters, producers: Buffer.alloc(0) })
 }
 
 /** Makes everything durable that was appended. @throws Faulted, also when the disk is full */

@@ -1,0 +1,30 @@
+/** A crash may come between storing a leader's image and replacing the log. Nobody resends it to an only voter. */
+import t from 'tap'
+import { forceOnlyVoter } from '../../src/replica/force-voters.ts'
+import { append, Bench, flush, startEpoch } from '../log/fixture.ts'
+
+/** Forces a log of epoch 1 next to an image. Resolves with its offsets and epoch after a restart. */
+async function force(records: number, image: { offset: number; epoch: number }) {
+  const bench = new Bench()
+  const log = await bench.open()
+  startEpoch(log, 1)
+  while (log.end < records) append(log, { count: 1 })
+  await flush(log)
+  await log.images.write(image.offset, image.epoch, Buffer.from('state'))
+  await forceOnlyVoter(log, { nodeId: 1, diskId: '00000000-0000-4000-8000-000000000001', epoch: 2 })
+  await log.close()
+  const { start, end, lastEpoch, images } = await bench.open()
+  return { start, end, lastEpoch, imageOffset: images.newest()?.offset }
+}
+
+t.test('a log that ends below its image continues from the image', async (t) => {
+  t.strictSame(await force(2, { offset: 5, epoch: 1 }), { start: 5, end: 5, lastEpoch: 2, imageOffset: 5 })
+})
+
+t.test('records of an earlier epoch than the image were never committed, and are dropped', async (t) => {
+  t.strictSame(await force(8, { offset: 5, epoch: 3 }), { start: 5, end: 5, lastEpoch: 4, imageOffset: 5 })
+})
+
+t.test('a log that continues its image is kept whole', async (t) => {
+  t.strictSame(await force(8, { offset: 5, epoch: 1 }), { start: 0, end: 8, lastEpoch: 2, imageOffset: 5 })
+})
