@@ -80,8 +80,10 @@ export class LogSync implements SyncTask {
       this.#isRetryScheduled = true
       return
     }
-    if (log.shortage === null && !log.needsSync) return
-    if (this.#isDue()) {
+    // Others sync the log too, and do not record its files as required.
+    const isUnrecorded = !this.#isRequired && log.durablePosition > 0
+    if (log.shortage === null && !log.needsSync && !isUnrecorded) return
+    if (isUnrecorded || this.#isDue()) {
       this.#state = 'queued'
       host.syncs.request(this)
     } else if (!this.#isFlushScheduled && this.#settings.flushMs < Infinity) {

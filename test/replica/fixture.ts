@@ -13,6 +13,7 @@ import type { QuorumMember } from '../../src/replica/quorum-member.ts'
 import type { Replica, ReplicaSettings } from '../../src/replica/replica.ts'
 import type { ReplicaEvent } from '../../src/replica/replica-event.ts'
 import { type HostSettings, ReplicaHost } from '../../src/replica/replica-host.ts'
+import { type RequiredFiles, untracked } from '../../src/replica/required-files.ts'
 import { SeededRandom } from '../../src/sim/seeded-random.ts'
 import { type DiskFault, type DiskOperation, SimDisk } from '../../src/sim/sim-disk.ts'
 import { VirtualClock } from '../../src/sim/virtual-clock.ts'
@@ -46,6 +47,7 @@ export class Broker {
   device: (operation: DiskOperation) => Promise<void> = () => Promise.resolve()
   /** Writes of at least so many bytes run in the thread pool. */
   threadPoolWriteBytesMin = Infinity
+  requiredFiles: RequiredFiles = untracked
   /** The number of syncs of segment files. */
   syncs = 0
   host: ReplicaHost
@@ -130,6 +132,7 @@ export class Broker {
       log,
       voters,
       disks,
+      requiredFiles: this.requiredFiles,
       hasMachine,
       settings: own,
     })

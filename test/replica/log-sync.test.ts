@@ -114,3 +114,25 @@ t.test('flush.messages above 1: a complete segment is synced', async (t) => {
   const active = replica.log.segmentSummaries.at(-1)
   t.ok(replica.log.offsetAt(replica.log.durablePosition) >= (active?.baseOffset ?? Infinity))
 })
+
+t.test(
+  'the first records commit when their sync had to wait and another caller has completed it',
+  async (t) => {
+    const broker = new Broker()
+    const required = new Set<string>()
+    broker.requiredFiles = { has: (file) => required.has(file), add: async (file) => void required.add(file) }
+    const replica = await broker.open()
+    await broker.clock.advance(0)
+    const fates: string[] = []
+    broker.fault = ({ kind }) => (kind === 'syncFolder' ? { code: 'EMFILE' } : undefined)
+    propose(replica, fates, 'a')
+    await broker.clock.advance(0)
+    t.same(fates, [])
+    broker.fault = () => undefined
+    // As a checkpoint of the write-ahead log does.
+    await replica.log.sync()
+    await broker.clock.advance(1000)
+    t.same(fates, ['a committed'])
+    t.ok(required.has('barrier'))
+  },
+)
