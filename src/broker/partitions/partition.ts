@@ -185,15 +185,19 @@ export class Partition {
   /**
    * See `Log.abortedTransactions`.
    * @throws Refused OFFSET_OUT_OF_RANGE when the log start offset has passed `from`: the caller may still hold deleted
-   *   records, and the log no longer knows which of them were aborted
+   *   records, and the log no longer knows which of them were aborted. NOT_LEADER_OR_FOLLOWER when a transaction in
+   *   the range is open again
    */
   abortedTransactions(
     from: number,
     to: number,
   ): readonly AbortedTransaction[] | Promise<readonly AbortedTransaction[]> {
     const ifComplete = (aborted: readonly AbortedTransaction[]): readonly AbortedTransaction[] => {
-      if (from >= this.start) return aborted
-      throw new Refused('OFFSET_OUT_OF_RANGE', `offset ${from} was deleted during the read`)
+      if (from < this.start)
+        throw new Refused('OFFSET_OUT_OF_RANGE', `offset ${from} was deleted during the read`)
+      if (from < to && this.replica.log.producers.lastStableOffset(Infinity) < to)
+        throw new Refused('NOT_LEADER_OR_FOLLOWER', 'a transaction marker was truncated during the read')
+      return aborted
     }
     const found = this.replica.log.abortedTransactions(from, to)
     return found instanceof Promise ? this.#readFaults.report(found).then(ifComplete) : ifComplete(found)

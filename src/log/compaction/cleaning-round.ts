@@ -2,7 +2,7 @@
 import type { Chaskey } from '../../base/chaskey.ts'
 import { OutOfResources, Refused } from '../../base/errors.ts'
 import * as batch from '../../records/batch.ts'
-import type { Log } from '../log.ts'
+import type { AbortedTransaction, Log } from '../log.ts'
 import type { LogContext } from '../log-context.ts'
 import type { PageCache } from '../read/page-cache.ts'
 import type { Segment } from '../segment/segment.ts'
@@ -103,9 +103,7 @@ export class CleaningRound {
     const transactions = new CleanedTransactions()
     for (const segment of this.#log.closedSegments) {
       if (segment.endOffset <= from || segment.baseOffset >= end) continue
-      transactions.add(
-        await this.#log.abortedTransactions(Math.max(from, segment.baseOffset), segment.endOffset),
-      )
+      transactions.add(await this.#abortedIn(Math.max(from, segment.baseOffset), segment.endOffset))
       for await (const chunk of chunksOf(segment, from)) {
         for (const at of chunk.positions) {
           await budget.yieldIfSpent()
@@ -163,7 +161,7 @@ export class CleaningRound {
       let appendMs = 0
       for (const segment of group) {
         appendMs = segment.lastAppendMs
-        transactions.add(await this.#log.abortedTransactions(segment.baseOffset, segment.endOffset))
+        transactions.add(await this.#abortedIn(segment.baseOffset, segment.endOffset))
         for await (const chunk of chunksOf(segment)) {
           await cleaner.add(chunk)
           await cleaned.write(appendMs)
@@ -182,6 +180,14 @@ export class CleaningRound {
     } finally {
       if (!segments.list.includes(cleaned.segment)) cleaned.discard()
     }
+  }
+
+  /** Every other transaction in the range counts as committed, so none may be open. @throws LogChanged */
+  async #abortedIn(from: number, to: number): Promise<readonly AbortedTransaction[]> {
+    const aborted = await this.#log.abortedTransactions(from, to)
+    // A truncation may have removed a marker since the round began.
+    if (this.#log.producers.lastStableOffset(Infinity) < to) throw new LogChanged()
+    return aborted
   }
 
   /**

@@ -34,6 +34,7 @@ export class AbortedIndex {
     Segment,
     { readonly end: number; readonly summary: Promise<TransactionSummary> }
   >()
+  #truncations = 0
 
   constructor(options: AbortedIndexOptions) {
     this.#options = options
@@ -43,7 +44,10 @@ export class AbortedIndex {
   find(from: number, to: number): readonly AbortedTransaction[] | Promise<readonly AbortedTransaction[]> {
     const { transactions } = this.#options.producers
     if (from >= transactions.aborted.from) return begunBelow(to, transactions.abortedBetween(from, Infinity))
-    return this.#search(from, to)
+    const truncations = this.#truncations
+    return this.#search(from, to).then((found) =>
+      this.#truncations === truncations ? found : this.find(from, to),
+    )
   }
 
   async #search(from: number, to: number): Promise<readonly AbortedTransaction[]> {
@@ -68,6 +72,7 @@ export class AbortedIndex {
 
   /** The log was truncated: segments that were closed may continue differently. */
   truncated(): void {
+    this.#truncations++
     this.#rebuilt.clear()
   }
 

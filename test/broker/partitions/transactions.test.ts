@@ -190,3 +190,11 @@ t.test('records may be deleted while their transaction is open, as in Kafka', as
   t.match(await fetch(broker, 1), { lastStableOffset: 3, offsets: [1, 2], aborted: [[7, 0]] })
   await broker.close()
 })
+
+t.test('a reader gets no list of aborted transactions for a range in which one is open', async (t) => {
+  const { partition } = await new Machine().open()
+  send(partition)
+  t.throws(() => partition.abortedTransactions(0, 1), { code: 'NOT_LEADER_OR_FOLLOWER' })
+  end(partition, false)
+  t.strictSame(await partition.abortedTransactions(0, 1), [{ producerId: 7, firstOffset: 0 }])
+})

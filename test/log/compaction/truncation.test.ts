@@ -1,7 +1,7 @@
 /** A follower truncates its uncommitted segments while the committed ones are being cleaned. */
 import t from 'tap'
 import { Bench, flush, startEpoch } from '../fixture.ts'
-import { KeyedLog, keyedRecordsOf, tableOf } from './keyed-log.ts'
+import { committedRecordsOf, compactionOptions, KeyedLog, keyedRecordsOf, tableOf } from './keyed-log.ts'
 
 for (const appends of ['during', 'after'] as const) {
   t.test(
@@ -39,3 +39,27 @@ for (const appends of ['during', 'after'] as const) {
     },
   )
 }
+
+t.test(
+  'aborted records do not become committed when their marker is truncated during the round',
+  async (t) => {
+    const keyed = await KeyedLog.open(new Bench({ settings: { segmentMs: 60_000 } }))
+    const { log } = keyed
+    const transaction = { isAborted: true }
+    keyed.append([['a', 'aborted']], { producerId: 7, producerEpoch: 0, baseSequence: 0 }, transaction)
+    await keyed.roll()
+    const { end, endPosition } = log
+    keyed.endTransaction(transaction, 7, 0)
+    await flush(log)
+    // After a restart, a follower's last stable offset does not wait for the markers below its snapshot to commit.
+    await log.compact({
+      ...compactionOptions,
+      boundOffset: end,
+      throttle: { wait: async () => log.truncate(endPosition) },
+    })
+    startEpoch(log)
+    keyed.endTransaction(transaction, 7, 0)
+    await flush(log)
+    t.strictSame(await committedRecordsOf(log, 0), [])
+  },
+)
