@@ -37,6 +37,11 @@ export const transactionBugs: readonly Bug[] = [
     scenario: calm,
     edits: [
       edit('broker/partitions/partition', 'log.producers.lastStableOffset(highWatermark)', 'highWatermark'),
+      edit(
+        'broker/partitions/partition',
+        'lastStableOffset(Infinity) < to',
+        'lastStableOffset(Infinity) < 0',
+      ),
     ],
   },
   {
