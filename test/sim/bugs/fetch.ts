@@ -1,7 +1,7 @@
 /** Bugs of fetch sessions and of fetching from followers. */
 import { type Bug, edit } from './bug.ts'
 import { threeBrokers } from './scenarios.ts'
-import { transactional } from './transactions.ts'
+import { transactional, withoutOpenRangeCheck } from './transactions.ts'
 
 export const fetchBugs: readonly Bug[] = [
   {
@@ -22,6 +22,7 @@ export const fetchBugs: readonly Bug[] = [
         'log.producers.lastStableOffset(highWatermark)',
         'this.isReadableFollower ? highWatermark : log.producers.lastStableOffset(highWatermark)',
       ),
+      withoutOpenRangeCheck,
     ],
   },
 ]

@@ -29,6 +29,13 @@ const restarts = transactional(
 /** Between a decision and the end of its transaction lies at least one sync. */
 const slowRestarts = (plan: Plan): Plan => ({ ...restarts(plan), syncMaxMs: 30 })
 
+/** That check alone would refuse a read above the last stable offset. */
+export const withoutOpenRangeCheck = edit(
+  'broker/partitions/partition',
+  'lastStableOffset(Infinity) < to',
+  'lastStableOffset(Infinity) < 0',
+)
+
 export const transactionBugs: readonly Bug[] = [
   {
     name: 'read_committed ends at the high watermark',
@@ -37,11 +44,7 @@ export const transactionBugs: readonly Bug[] = [
     scenario: calm,
     edits: [
       edit('broker/partitions/partition', 'log.producers.lastStableOffset(highWatermark)', 'highWatermark'),
-      edit(
-        'broker/partitions/partition',
-        'lastStableOffset(Infinity) < to',
-        'lastStableOffset(Infinity) < 0',
-      ),
+      withoutOpenRangeCheck,
     ],
   },
   {
