@@ -90,7 +90,10 @@ export class Leader<Entries> implements Role<Entries> {
   get needsEpochStart(): boolean {
     return this.#epochStart === Infinity
   }
-  /** A leader appends nothing after its own removal, so a voter has the whole log and can take over once that commits. */
+  /**
+   * A leader refuses proposals once it has appended its own removal. When the removal commits, a remaining voter
+   * therefore has the whole log and can take over at once.
+   */
   get acceptsProposals(): boolean {
     return !this.#transfer.isActive && this.#state.isVoter
   }

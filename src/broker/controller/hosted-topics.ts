@@ -129,7 +129,7 @@ export class HostedTopics {
     await folder.inventory.replace(keyOf(topic.id, index))
     await folder.lostReplicas.set(keyOf(topic.id, index), 'new')
     await this.#enqueueFallible(topic.name, async () => {
-      // A reassignment may have opened a replica meanwhile.
+      // A reassignment may have opened a replica since the quarantine. Its state machine must not outlive it.
       this.#closeMachine(topic, index)
       await partitions.reset(topic, index)
       // The topic may have been deleted meanwhile, and nothing would remove this replica again.

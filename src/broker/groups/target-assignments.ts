@@ -33,7 +33,10 @@ interface Tracking {
   /** The versions of the topics and ACLs for which the target is known to be right. */
   topicsVersion: number
   aclsVersion: object | null
-  /** The epoch of the target that was checked. Another coordinator may have replaced that target, using older metadata. */
+  /**
+   * The epoch of the target assignment that was checked. A different epoch needs a new check, because another
+   * coordinator may have computed that assignment from older metadata.
+   */
   assignmentEpoch: number
   running: Promise<void> | null
   readonly matches: RegexMatches

@@ -78,7 +78,7 @@ export class LeftoverReplicas {
     if (reassignment === undefined) return
     if (replica.log.end === 0) this.#emptyDuring.set(partition, reassignment.id)
     if (this.#emptyDuring.get(partition) === reassignment.id) return
-    // A log of an earlier epoch may owe its length to uncommitted records, which the leader would truncate.
+    // The log end offset counts only in the leader's epoch, because an older log may end in uncommitted records.
     if (replica.log.lastEpoch === epoch && replica.log.end >= highWatermark) return
     await topics.discard(partition)
     onEvent({

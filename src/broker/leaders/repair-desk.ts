@@ -18,7 +18,7 @@ export interface RepairDeskOptions {
 
 export class RepairDesk {
   readonly #options: RepairDeskOptions
-  /** Partitions that are adding the replica of another broker to their voters. */
+  /** The leader replicas with a pending voter change that adds a repaired replica. A reassignment cancels that change. */
   readonly #adding = new Map<string, Replica>()
 
   constructor(options: RepairDeskOptions) {
@@ -62,7 +62,7 @@ export class RepairDesk {
     const { voters } = replica
     if (isLost && !voters.includes(from)) await this.#releaseObserver(replica, from)
     else if (isLost) {
-      // A change that waits is started again by whoever asked for it.
+      // A pending voter change would block the removal. Its initiator retries it.
       replica.cancelVoterChange()
       await replica.changeVoters(voters.filter((id) => id !== from))
     } else if (!voters.includes(from)) {
@@ -75,21 +75,21 @@ export class RepairDesk {
           replica,
           placement.filter((id) => id === from || voters.includes(id)),
         )
-      // Either another replica is missing too, or the image is older than the quorum.
+      // A second replica is missing from the voters, or this broker's metadata is stale. Catching up rules out the latter.
       await this.#options.commands.catchUp()
       await this.#restore(from, topicId, index, isLost, true)
     }
   }
 
   /**
-   * A lost replica that is no voter may start over: its removal is complete, or a reassignment was still copying
-   * the log to it and would otherwise wait indefinitely. @throws Refused unless that is certain
+   * Lets a lost replica restart with an empty log, which is safe because it does not vote: it has been removed already,
+   * or a reassignment was still copying the log to it. @throws Refused while a voter change is uncommitted
    */
   async #releaseObserver(replica: Replica, id: number): Promise<void> {
     await replica.confirmLeadership()
     if (replica.voters.includes(id) || !replica.areVotersFinal)
       throw new Refused('REASSIGNMENT_IN_PROGRESS', 'the voters are being changed')
-    // A change that waits may count on what the replica had. It is started again by whoever asked for it.
+    // A pending voter change may rely on entries that the replica has lost. Its initiator retries it.
     replica.cancelVoterChange()
   }
 

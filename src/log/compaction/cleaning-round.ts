@@ -185,7 +185,7 @@ export class CleaningRound {
   /** Every other transaction in the range counts as committed, so none may be open. @throws LogChanged */
   async #abortedIn(from: number, to: number): Promise<readonly AbortedTransaction[]> {
     const aborted = await this.#log.abortedTransactions(from, to)
-    // A truncation may have removed a marker since the round began.
+    // A truncation during the round may have removed an abort marker, and the list then lacks that transaction.
     if (this.#log.producers.lastStableOffset(Infinity) < to) throw new LogChanged()
     return aborted
   }

@@ -99,7 +99,7 @@ export class Transactions {
    * Replaces all by the state in a snapshot. Ended transactions whose markers are not committed are missing, and
    * not needed: a leader serves only when all that it found in its log is committed (R-08). A follower may serve
    * their records earlier, but with their final outcome, which the coordinator had committed before the marker.
-   * A truncation can then open a transaction below the last stable offset again, which readers and compaction check.
+   * Truncating such a marker reopens its transaction, so fetches and compaction check that none is open in their range.
    */
   restore(open: readonly (readonly [number, number])[], aborted: AbortedTransactions): void {
     this.#setOpen(open)

@@ -97,8 +97,8 @@ export function checkAssignment(state: Readonly<ClusterState>, assignment: Repli
 export const lostDiskId = 'ffffffff-ffff-ffff-ffff-ffffffffffff'
 
 /**
- * Whether a recovery has given up this broker, and it is not back yet. An admission does not end that: a broker that
- * misses the response, or crashes before it has stored it, is admitted again and loses what was placed on it meanwhile.
+ * A broker counts as lost from a cluster recovery until it registers again. Admission is not enough: if the broker does
+ * not store the response, it is admitted a second time and loses the replicas that were assigned to it in between.
  */
 export function isLost(broker: RegisteredBroker | undefined): boolean {
   return broker?.diskId === lostDiskId || broker?.isReturning === true

@@ -47,7 +47,7 @@ export interface RegisteredBroker {
   readonly maxLevel: number
   /** The advertised listeners, of which `host` and `port` are the primary one. Releases below level 3 have none. */
   readonly endpoints?: readonly Endpoint[]
-  /** A recovery has given it up, and it has been admitted with a new disk but has not registered with that yet. */
+  /** The broker was lost in a cluster recovery. It has been admitted with a new disk, and has not registered since. */
   readonly isReturning?: boolean
 }
 
