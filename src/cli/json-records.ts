@@ -1,8 +1,8 @@
 /** Reads the lines that `consume --json` writes. */
 import { isUtf8 } from 'node:buffer'
+import { type Framing, framingOf, type HeaderBytes, schemaHeaderOf } from '../../client/avro/wire-format.ts'
 import type { ProducerRecord } from '../../client/base/record.ts'
 import { messageOf } from '../base/errors.ts'
-import { type Framing, framingOf, type HeaderBytes, schemaHeaderOf } from '../registry/framing.ts'
 import { bytesOfJson, describeJson, integerOfJson, isText } from '../registry/json-scalars.ts'
 import { type Json, type JsonObject, normalizeJson, parseMarked, withNumbers } from '../registry/json-text.ts'
 import { encodingFailure, InvalidValue, type ValueCodec } from '../registry/value-codec.ts'

@@ -1,6 +1,7 @@
 /** Decodes the keys and values of `consume` that name a registered schema. */
+
+import { framingOf } from '../../client/avro/wire-format.ts'
 import type { ConsumerRecord } from '../../client/consumer/partition-reader.ts'
-import { framingOf } from '../registry/framing.ts'
 import { normalizeJson } from '../registry/json-text.ts'
 import { InvalidValue, type ValueCodec } from '../registry/value-codec.ts'
 import type { RegistrySettings } from './command-config/registry-options.ts'

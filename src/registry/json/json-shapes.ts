@@ -1,6 +1,7 @@
 /** JSON Schemas as shapes that can be compared: a schema with several constraints is the combination of its parts. */
+
+import { dialectOf } from '../../../client/json-schema/json-dialects.ts'
 import type { Json, JsonObject } from '../json-text.ts'
-import { dialectOf } from './json-dialects.ts'
 import { isObject, type JsonSchema } from './json-schema.ts'
 
 type SimpleKind = 'string' | 'number' | 'boolean' | 'null' | 'object' | 'array' | 'enum' | 'not' | 'if'

@@ -1,9 +1,9 @@
 /** Values of JSON Schemas. They are JSON text already, and keep their numbers and their order as written. */
 import { isUtf8 } from 'node:buffer'
-import type { Ajv, ErrorObject, ValidateFunction } from 'ajv'
+import type { ValidateFunction } from 'ajv'
+import { createValidator, describeViolation, dialectOf } from '../../../client/json-schema/json-dialects.ts'
 import type { Json, JsonObject } from '../json-text.ts'
 import type { PayloadCodec } from '../schema-type.ts'
-import { dialectOf } from './json-dialects.ts'
 import { isObject, type JsonSchema, withSchemasByName } from './json-schema.ts'
 
 export function jsonCodec(schema: JsonSchema): PayloadCodec {
@@ -16,39 +16,14 @@ export function jsonCodec(schema: JsonSchema): PayloadCodec {
       return compact(text)
     },
     encode(json) {
-      validate ??= createAjv(schema).compile(bundle(schema))
-      if (!validate(JSON.parse(json))) throw new Error(describeError(validate.errors?.at(-1)))
+      validate ??= createValidator(schema.root.json).compile(bundle(schema))
+      if (!validate(JSON.parse(json))) throw new Error(describeViolation(validate.errors?.at(-1)))
       return Buffer.from(compact(json))
     },
   }
 }
 
 const compact = (json: string): string => json.replace(/("[^"\\]*(?:\\.[^"\\]*)*")|\s+/g, '$1')
-
-function describeError(error: ErrorObject | undefined): string {
-  const path = error?.instancePath.slice(1).replaceAll('/', '.') || 'the value'
-  const extra: unknown = error?.params.additionalProperty ?? error?.params.unevaluatedProperty
-  return `${path} ${error?.message}${typeof extra === 'string' ? ` (${JSON.stringify(extra)})` : ''}`
-}
-
-function createAjv({ root }: JsonSchema): Ajv {
-  // Patterns that were written for Java often have escapes that are errors with the flag u, such as \-.
-  const regExp = (pattern: string, flags: string): RegExp => {
-    try {
-      return new RegExp(pattern, flags)
-    } catch {
-      return new RegExp(pattern)
-    }
-  }
-  return dialectOf(root.json).create({
-    validateSchema: false,
-    ownProperties: true,
-    logger: false,
-    // Without it, 0.07 is not a multiple of 0.01.
-    multipleOfPrecision: 9,
-    code: { regExp: Object.assign(regExp, { code: 'regExp' }) },
-  })
-}
 
 const withSchemas =
   /^(allOf|anyOf|oneOf|not|if|then|else|items|prefixItems|contains|propertyNames|(additional|unevaluated)(Items|Properties))$/

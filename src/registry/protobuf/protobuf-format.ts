@@ -1,11 +1,5 @@
-/** The tokens of Protobuf schemas, and the layout that releases up to 82d36b2c stored, by which their schemas are found. */
-
-/**
- * A token with the white space before it: comments, strings, names and numbers, and single characters. White space at
- * the end of a text belongs to none, and would be searched again from each of its characters: cut it off before.
- */
-export const protobufTokens =
-  /(\s*)(\/\/.*|\/\*[\s\S]*?\*\/|"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'|[\d.]+[eE][+-]\d+|[\w.]+|\S)/g
+/** The layout in which releases up to 82d36b2c stored Protobuf schemas. A repeated registration finds them by this text. */
+import { protobufTokens } from '../../../client/protobuf/protobuf-tokens.ts'
 
 /** Two spaces a level, a statement a line. Comments stay where they were, behind a statement or above one. */
 export function formatProtobuf(source: string): string {

@@ -1,6 +1,6 @@
 /** Checks what protoc does and a registry by default does not: a file may use only the types that it imports. */
 import type protobuf from 'protobufjs'
-import { builtinFileOf } from './protobuf-builtins.ts'
+import { builtinFileOf } from './protobuf-builtin-paths.ts'
 import {
   definitionOf,
   inPackage,

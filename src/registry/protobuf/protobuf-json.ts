@@ -5,6 +5,7 @@
  * @source https://protobuf.dev/programming-guides/json/
  */
 import protobuf from 'protobufjs'
+import { entryTypeOf } from '../../../client/protobuf/protobuf-root.ts'
 import {
   bytesOfJson,
   describeJson,
@@ -17,12 +18,6 @@ import { markedNumber } from '../json-text.ts'
 import { textForms } from './protobuf-well-known.ts'
 
 type Fields = Readonly<Record<string, unknown>>
-
-/** Marks the message that stands for the entries of a `map`. An entry that the schema declares stays a message. */
-export const mapEntryOption = '(map)'
-
-const entryTypeOf = ({ resolvedType: type, repeated }: protobuf.Field): protobuf.Type | null =>
-  repeated && type instanceof protobuf.Type && type.options?.[mapEntryOption] === true ? type : null
 
 export function messageToJson(type: protobuf.Type, message: object): object {
   const values = message as Fields

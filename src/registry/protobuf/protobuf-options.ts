@@ -3,8 +3,9 @@
  * the last value of a repeated one, so they are parsed here and it gets placeholders.
  * @source https://protobuf.dev/reference/protobuf/textformat-spec/
  */
+
+import { protobufTokens } from '../../../client/protobuf/protobuf-tokens.ts'
 import { sortedJson } from '../json-text.ts'
-import { protobufTokens } from './protobuf-format.ts'
 
 /** All values of each field, so that the ways to write a list are equal. A scalar is its literal. */
 type OptionMessage = Map<string, OptionValue[]>

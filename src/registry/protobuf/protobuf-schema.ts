@@ -3,14 +3,14 @@
  * this file or in those that it imports.
  */
 import protobuf from 'protobufjs'
+import { type MessageOrder, messageOrder } from '../../../client/protobuf/protobuf-order.ts'
 import { messageOf } from '../../base/errors.ts'
 import { invalidSchema } from '../errors.ts'
 import type { ParsedSchema, ReferencedSchema } from '../schema-type.ts'
-import { builtinFileOf } from './protobuf-builtins.ts'
+import { builtinFileOf } from './protobuf-builtin-paths.ts'
 import { textOfDescriptor } from './protobuf-descriptor.ts'
 import { formatProtobuf } from './protobuf-format.ts'
 import { CustomOptions } from './protobuf-options.ts'
-import { messageOrder } from './protobuf-order.ts'
 import { protobufText } from './protobuf-text.ts'
 
 /**
@@ -44,8 +44,7 @@ export interface ProtobufSchema extends ParsedSchema {
   /** Of the file. */
   readonly options: Readonly<Record<string, unknown>>
   readonly declarations: Readonly<Record<string, protobuf.AnyNestedObject>>
-  /** See protobuf-order.ts. */
-  readonly order: ReadonlyMap<string, readonly string[]>
+  readonly order: MessageOrder
   /** This file and all that it imports. */
   readonly files: readonly Pick<ProtobufSchema, 'packageName' | 'declarations'>[]
   /** Those of this file, by the name within its package. */

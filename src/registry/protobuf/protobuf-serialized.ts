@@ -3,6 +3,7 @@
  * Confluent's are carried over.
  */
 import type protobuf from 'protobufjs'
+import { mapEntryName } from '../../../client/protobuf/protobuf-order.ts'
 import type {
   DescriptorOptions,
   EnumDescriptor,
@@ -11,7 +12,6 @@ import type {
   NumberRange,
 } from './protobuf-descriptor.ts'
 import { FileDescriptorProto, isMetaOption, metaOfOption } from './protobuf-meta.ts'
-import { mapEntryName } from './protobuf-order.ts'
 import { definitionOf, isMessage, isScalar, type ProtobufSchema, qualifiedType } from './protobuf-schema.ts'
 
 /** A FileDescriptorProto in base64. */

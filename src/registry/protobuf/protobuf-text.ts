@@ -3,9 +3,10 @@
  * grouped by kind.
  * @source io.confluent.kafka.schemaregistry.protobuf.ProtobufSchemaUtils
  */
+
+import { mapEntryName } from '../../../client/protobuf/protobuf-order.ts'
 import { joinTokens } from './protobuf-format.ts'
 import { OptionParser } from './protobuf-options.ts'
-import { mapEntryName } from './protobuf-order.ts'
 
 export interface TextOptions {
   /** Asks for the normal form. It returns the full name of a type with a leading dot, or else the type as it is. */

@@ -1,9 +1,9 @@
 /** Writes stored records as JSON. What cannot be decoded as asked is text, so that one odd record hides no others. */
 import { isUtf8 } from 'node:buffer'
 import { StringDecoder } from 'node:string_decoder'
+import { framingOf } from '../../../../client/avro/wire-format.ts'
 import { messageOf } from '../../../base/errors.ts'
 import type { RecordView } from '../../../records/records.ts'
-import { framingOf } from '../../../registry/framing.ts'
 import type { ValueCodec } from '../../../registry/value-codec.ts'
 import type { FieldDetails, ReadEncoding } from '../../operations/records.ts'
 import type { RecordFormat, SchemaName } from '../scan-results.ts'
