@@ -78,7 +78,7 @@ export class BatchProducer {
     this.#stickyBytes += bytes
     for (let step = 0; step < partitionCount; step++) {
       const partition = (this.#sticky + step) % partitionCount
-      if (this.#gateway.topics.leaderOf(id, partition) >= 0) return partition
+      if (this.#gateway.topics.leaderOf(id, partition).leaderId >= 0) return partition
     }
     return 0
   }

@@ -40,8 +40,8 @@ export interface KnownTopic {
 /** This broker's view of the topics. It checks no ACL, so its user has to. */
 export interface TopicDirectory {
   find(name: string): KnownTopic | undefined
-  /** -1 without a leader that can be reached. */
-  leaderOf(topicId: string, partition: number): number
+  /** `leaderId` is -1 without a leader that can be reached. */
+  leaderOf(topicId: string, partition: number): { readonly leaderId: number; readonly epoch: number }
   /** What the topic requires of a batch that is produced now. */
   rulesOf(topicId: string): ProduceRules | undefined
 }

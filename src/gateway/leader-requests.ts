@@ -14,7 +14,11 @@ export interface OfPartition {
 }
 
 /** Sends one request for parts that share a leader, and resolves with the errors of those that failed. */
-export type Send<Part> = (connection: Connection, parts: readonly Part[]) => Promise<Map<Part, KafkaError>>
+export type Send<Part> = (
+  connection: Connection,
+  parts: readonly Part[],
+  leader: number,
+) => Promise<Map<Part, KafkaError>>
 
 const retryMs = 50
 /** How far this broker's view may lag behind the one through which a topic was created. */
@@ -62,12 +66,21 @@ export class LeaderRequests {
   byLeader<Part extends OfPartition>(topic: KnownTopic, parts: Iterable<Part>): Map<number, Part[]> {
     const groups = new Map<number, Part[]>()
     for (const part of parts) {
-      const leader = this.#gateway.topics.leaderOf(topic.id, part.partition)
+      const leader = this.#gateway.topics.leaderOf(topic.id, part.partition).leaderId
       const group = groups.get(leader) ?? []
       group.push(part)
       groups.set(leader, group)
     }
     return groups
+  }
+
+  /** The epoch in which `leader` leads the partition. @throws KafkaError when a different broker leads it by now */
+  epochOf({ name, id }: KnownTopic, partition: number, leader: number): number {
+    const { leaderId, epoch } = this.#gateway.topics.leaderOf(id, partition)
+    if (leaderId === leader) return epoch
+    throw new KafkaError('NOT_LEADER_OR_FOLLOWER', `${name}-${partition} has a new leader`, {
+      retriable: true,
+    })
   }
 
   /** -1 stands for no leader. @throws KafkaError */
@@ -117,7 +130,7 @@ export class LeaderRequests {
     send: Send<Part>,
   ): Promise<Map<Part, KafkaError>> {
     try {
-      return await send(await this.connection(leader), parts)
+      return await send(await this.connection(leader), parts, leader)
     } catch (error) {
       this.#scope.throwIfCancelled()
       if (!(error instanceof KafkaError)) throw error

@@ -85,8 +85,8 @@ export class TopicReader {
   /** Returns at once with what there is. @throws KafkaError */
   async fetch<Part extends FetchPart>(parts: readonly Part[]): Promise<FetchResults<Part>> {
     const results: FetchResults<Part> = new Map()
-    const failed = await this.leaders.send(this.topic, parts, leaderWaitMs, (connection, some) =>
-      this.#fetch(connection, some, 0, results),
+    const failed = await this.leaders.send(this.topic, parts, leaderWaitMs, (connection, some, leader) =>
+      this.#fetch(connection, leader, some, 0, results),
     )
     this.throwIfAny(failed)
     return results
@@ -96,7 +96,7 @@ export class TopicReader {
   async poll<Part extends FetchPart>(leader: number, parts: readonly Part[]) {
     const results: FetchResults<Part> = new Map()
     const errors = await this.leaders.sendOnce(leader, parts, (connection) =>
-      this.#fetch(connection, parts, pollMs, results),
+      this.#fetch(connection, leader, parts, pollMs, results),
     )
     return { results, errors }
   }
@@ -118,6 +118,7 @@ export class TopicReader {
 
   async #fetch<Part extends FetchPart>(
     connection: Connection,
+    leader: number,
     parts: readonly Part[],
     maxWaitMs: number,
     results: FetchResults<Part>,
@@ -125,6 +126,8 @@ export class TopicReader {
     const { name, id } = this.topic
     const partitions = parts.map(({ partition, offset, maxBytes }) => ({
       partition,
+      // Without the epoch, a former leader would respond as a follower, which may lack committed records.
+      currentLeaderEpoch: this.leaders.epochOf(this.topic, partition, leader),
       fetchOffset: offset,
       partitionMaxBytes: maxBytes,
     }))

@@ -4,7 +4,7 @@ import { produceRules } from '../broker/partitions/produce-rules.ts'
 import { topicSettings } from '../config/topic-settings.ts'
 import { Produce } from '../protocol/apis/produce.ts'
 import type { ProduceRules } from '../records/validate.ts'
-import { leaderOf } from './partition-state.ts'
+import { leaderOf, type PartitionLeadership } from './partition-state.ts'
 
 export class BrokerTopics {
   readonly #broker: Broker
@@ -18,8 +18,8 @@ export class BrokerTopics {
     return topic === undefined ? undefined : { name, id: topic.id, partitionCount: topic.placements.length }
   }
 
-  leaderOf(topicId: string, partition: number): number {
-    return leaderOf(this.#broker, topicId, partition).leaderId
+  leaderOf(topicId: string, partition: number): PartitionLeadership {
+    return leaderOf(this.#broker, topicId, partition)
   }
 
   rulesOf(topicId: string): ProduceRules | undefined {
