@@ -1,9 +1,10 @@
 /** What CreateTopics and Metadata share: which names are free, and the defaults of a new topic. */
 import { Refused } from '../../base/errors.ts'
+import { schemasTopicName } from '../../base/schemas-topic.ts'
 import type { Broker } from '../../broker/broker.ts'
 import type { TopicToCreate } from '../../broker/controller/controller.ts'
 import { hasMachine, metadataTopicName } from '../../broker/partitions/internal-topics.ts'
-import { isSnapshotsTopic } from '../../protocol/snapshot-format.ts'
+import { isSnapshotsTopic, snapshotsTopicOf } from '../../protocol/snapshot-format.ts'
 
 /** Why no client may create a topic of this name; null if it may. */
 export function reservedNameRefusal(name: string): Refused | null {
@@ -11,10 +12,17 @@ export function reservedNameRefusal(name: string): Refused | null {
     return new Refused('INVALID_REQUEST', `'${name}' is the name of the cluster's log`)
   if (isSnapshotsTopic(name))
     return new Refused('INVALID_TOPIC_EXCEPTION', `topic '${name}' is internal: the broker creates it itself`)
-  // Names collide if they differ only in '.' and '_', so this topic would keep the coordinators from creating theirs.
-  const alike = name.replaceAll('.', '_')
-  if (alike === name || !hasMachine(alike)) return null
-  return new Refused('INVALID_TOPIC_EXCEPTION', `'${name}' collides with the internal topic '${alike}'`)
+  const own = collidingOwnTopic(name)
+  if (own === null || own === name) return null
+  return new Refused('INVALID_TOPIC_EXCEPTION', `'${name}' collides with the internal topic '${own}'`)
+}
+
+/** Names collide if they differ only in '.' and '_', so a topic could keep the broker from creating one of its own. */
+function collidingOwnTopic(name: string): string | null {
+  const metricName = name.replaceAll('.', '_')
+  if (hasMachine(metricName) || metricName === schemasTopicName) return metricName
+  const prefix = snapshotsTopicOf('').replaceAll('.', '_')
+  return metricName.startsWith(prefix) ? snapshotsTopicOf(name.slice(prefix.length)) : null
 }
 
 export function defaultTopic(broker: Broker, name: string): TopicToCreate {

@@ -62,7 +62,14 @@ t.test("Metadata creates a coordinator's topic as its first client would", async
 t.test('no topic takes a reserved name, or one that would collide with it', async (t) => {
   const node = await Node.start(t)
   t.equal(await create(node, '__cluster_metadata'), 'INVALID_REQUEST')
-  const others = ['__consumer.offsets', '..transaction_state', '__snapshots.events']
+  const others = [
+    '__consumer.offsets',
+    '..transaction_state',
+    '.schemas',
+    '__snapshots.events',
+    '__snapshots_events',
+    '._snapshots.events',
+  ]
   for (const name of others) t.equal(await create(node, name), 'INVALID_TOPIC_EXCEPTION', name)
   await node.metadata(['__cluster_metadata', ...others], true)
   t.same((await node.metadata(null, false)).topics, [])
