@@ -79,13 +79,25 @@ export class ShareGroups implements DeliveryHost {
     return session
   }
 
-  /** Ends a session that has grown, if the sessions now exceed their share of the heap. @throws Refused SHARE_SESSION_LIMIT_REACHED */
+  /** Ends a session that has grown beyond a limit. @throws Refused INVALID_REQUEST, SHARE_SESSION_LIMIT_REACHED */
   sessionGrew(session: ShareSession): void {
+    const refusal = this.#sizeRefusal(session)
+    if (refusal === null) return
+    this.#remove(session)
+    throw refusal
+  }
+
+  #sizeRefusal(session: ShareSession): Refused | null {
+    const partitionsMax = Math.max(
+      this.#image.topics.partitions,
+      this.#settings.get('lograft.partitions.max'),
+    )
+    if (session.partitions.size > partitionsMax)
+      return new Refused('INVALID_REQUEST', `a share session can have at most ${partitionsMax} partitions`)
     let partitions = 0
     for (const one of this.#sessions.values()) partitions += one.partitions.size
-    if (partitions * sessionPartitionBytes <= this.#settings.heapShare('share sessions')) return
-    this.#remove(session)
-    throw new Refused(
+    if (partitions * sessionPartitionBytes <= this.#settings.heapShare('share sessions')) return null
+    return new Refused(
       'SHARE_SESSION_LIMIT_REACHED',
       `the share sessions of this broker would have ${partitions} partitions, more than their share of its heap`,
     )

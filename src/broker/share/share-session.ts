@@ -67,13 +67,9 @@ export class ShareSession implements SessionKey {
     this.epoch = nextSessionEpoch(epoch)
   }
 
-  /** @throws Refused INVALID_REQUEST */
-  add(id: PartitionId, partitionsMax: number): void {
+  add(id: PartitionId): void {
     const key = partitionKey(id)
-    if (this.partitions.has(key)) return
-    if (this.partitions.size >= partitionsMax)
-      throw new Refused('INVALID_REQUEST', `a share session can have at most ${partitionsMax} partitions`)
-    this.partitions.set(key, new SessionPartition(id))
+    if (!this.partitions.has(key)) this.partitions.set(key, new SessionPartition(id))
   }
 
   /** The member keeps its locks in the partition, and can still acknowledge them. */

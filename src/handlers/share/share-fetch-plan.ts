@@ -1,4 +1,5 @@
 /** The fetching half of one ShareFetch request: waits until a partition of the session has records, and acquires them. */
+import { onGroup } from '../../base/acl.ts'
 import { Faulted, Refused } from '../../base/errors.ts'
 import { Acquisition } from '../../broker/share/acquisition.ts'
 import type { Delivery } from '../../broker/share/delivery.ts'
@@ -54,7 +55,7 @@ export class ShareFetchPlan {
    * @param written the deliveries whose state the request has just written
    */
   async run(written: ReadonlySet<Delivery>): Promise<boolean> {
-    const { broker } = this.#context
+    const { broker, permissions } = this.#context
     const { maxRecords, deadlineMs } = this.#limits
     let proven = written
     let isOver = false
@@ -69,6 +70,8 @@ export class ShareFetchPlan {
         if (acquired.length > 0 || isOver || this.#isUrgent) return true
         const woken = await this.#wait(waitMs)
         if (woken === 'abandoned') return false
+        // The client chooses the length of the wait. Its next request gets the error for the revoked access.
+        if (permissions?.has(onGroup('Read', this.#session.groupId)) === false) return true
         isOver = woken === 'timeout'
         proven = new Set()
       }

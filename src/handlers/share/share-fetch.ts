@@ -94,14 +94,10 @@ function updateSession(
   { broker }: RequestContext,
 ): void {
   if (request.shareSessionEpoch !== shareSessionEpoch.open) session.advance(request.shareSessionEpoch)
-  const partitionsMax = Math.max(
-    broker.image.topics.partitions,
-    broker.settings.get('lograft.partitions.max'),
-  )
   const { size } = session.partitions
-  for (const id of added) session.add(id, partitionsMax)
-  if (session.partitions.size > size) broker.shareGroups.sessionGrew(session)
+  for (const id of added) session.add(id)
   for (const { topicId, partitions } of request.forgottenTopicsData) {
     for (const index of partitions) session.forget({ topicId, index })
   }
+  if (session.partitions.size > size) broker.shareGroups.sessionGrew(session)
 }

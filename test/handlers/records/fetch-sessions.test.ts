@@ -282,6 +282,16 @@ t.test('the partitions of all sessions are bounded, and so are their names', asy
   t.match(broker.fetchSessions.metrics, { sessions: 1, partitions: 2 })
 })
 
+t.test('a small heap lowers the default limit on the partitions of all sessions', async (t) => {
+  // The sessions get 1/64 of the heap, which is three partitions of 400 bytes.
+  const { connect, broker, session } = onFakes({ heapBytesMax: 64 * 3 * 400 })
+  const other = connect()
+  await session.fetch(both)
+  await other.fetch(both)
+  t.equal(other.id, 0)
+  t.match(broker.fetchSessions.metrics, { sessions: 1, partitions: 2, declined: 1 })
+})
+
 t.test('sessions by name and by id learn of trimming, deletion and re-creation', async (t) => {
   const { node, a, client } = await onNode(t)
   const [byName, byId] = [sessionOf(client), sessionOf(client, { a })]

@@ -79,6 +79,22 @@ t.test(
   },
 )
 
+t.test('a parked share fetch acquires nothing after its access to the group is revoked', async (t) => {
+  const topicId = await admin.createTopic('tasks')
+  await admin.ask(FindCoordinator, { keyType: 0, coordinatorKeys: ['crew'] })
+  const topics = [{ topicName: 'tasks', partitions: [{ partitionIndex: 0, startOffset: 0 }] }]
+  await admin.ask(AlterShareGroupOffsets, { groupId: 'crew', topics })
+  await grant(admin, { resourceName: 'tasks' }, { resourceType: 'Group', resourceName: 'crew' })
+  const member = new Member(ann, { groupId: 'crew', memberId: 'a' }, topicId)
+  const parked = member.fetch({ maxWaitMs: 3_600_000 })
+  await turns()
+  await admin.ask(DeleteAcls, { filters: [encodeAclFilter({ resourceName: 'crew' })] })
+  await admin.produce('tasks', ['after the revocation'])
+  t.equal(await node.inTime(parked), '')
+  t.equal(await node.inTime(member.fetch()), 'GROUP_AUTHORIZATION_FAILED')
+  t.equal(await node.inTime(new Member(admin, { groupId: 'crew', memberId: 'b' }, topicId).fetch()), '0-0#1')
+})
+
 t.test('auto-creation needs Describe, and Create on the topic or the cluster', async (t) => {
   const create = async (name: string) =>
     errorName((await ann.metadata([name], true)).topics[0]?.errorCode ?? -1)
