@@ -7,9 +7,9 @@ import { type AclOperation, onCluster, onTopic, type Permission } from '../../ba
 import type { SubjectAccess } from '../../registry/schema-request.ts'
 import type { RegistryState } from '../../registry/state.ts'
 import type { StoredSchema } from '../../registry/stored-schema.ts'
-import { parseSubject } from '../../registry/subject-names.ts'
+import { parseSubject, splitSubject } from '../../registry/subject-names.ts'
 import type { HttpCaller } from '../access/caller.ts'
-import type { PathParams } from '../access/route-access.ts'
+import { type PathParams, permissionText } from '../access/route-access.ts'
 
 /**
  * A subject has the same ACLs in every context. One that is not named after a topic is treated as a topic of its own
@@ -57,6 +57,22 @@ export function readableHolder(
   const needed = `Read or Write on the topic of a subject that has the schema ${name}`
   caller.require(first === undefined ? onCluster('Describe') : onSubject('Read', first.subject), needed)
   return undefined
+}
+
+/**
+ * A lookup in the default context also searches the subject's namesakes in the others. So starting a namesake of a
+ * read-only subject needs the permission that could make the subject writable.
+ * @throws HttpProblem 403
+ */
+export function requireForNamesake(caller: HttpCaller, state: RegistryState, subject: string): void {
+  const { name } = splitSubject(subject)
+  const isReadOnly = state.modes.get(name)?.startsWith('READONLY') === true
+  if (name === '' || name === subject || !isReadOnly || state.versions(subject).length > 0) return
+  const permission = onSubject('AlterConfigs', name)
+  caller.require(
+    permission,
+    `${permissionText(permission)}, because '${name}' is read-only in the default context`,
+  )
 }
 
 export function subjectAccessOf(caller: HttpCaller): SubjectAccess {

@@ -25,7 +25,7 @@ import {
   versionJson,
   wantsQualified,
 } from './schema-json.ts'
-import { mayDescribeSubject, needsSchemaRead, needsSubject } from './subject-access.ts'
+import { mayDescribeSubject, needsSchemaRead, needsSubject, requireForNamesake } from './subject-access.ts'
 
 const filterOf = (query: DeletionFilter & { deleted_only: boolean }): DeletionFilter => ({
   deleted: query.deleted,
@@ -149,7 +149,9 @@ function changeRoutes(app: FastifyInstance, context: RegistryContext): void {
     const { state, stored } = await call.write((view) => {
       // Forcing has the effect of the compatibility level NONE.
       if (query.force) call.resolve(view.state, call.named(view.state), needsSubject('AlterConfigs'))
-      const { records, reply } = register(view, call.subject(view.state), wanted)
+      const subject = call.subject(view.state)
+      requireForNamesake(call.caller, view.state, subject)
+      const { records, reply } = register(view, subject, wanted)
       return { records, reply: { state: view.state, stored: reply } }
     })
     const { id, version, guid } = stored

@@ -195,6 +195,22 @@ t.test("removing a context's modes needs the right to change each subject's", as
   t.equal((await secured.as('carol')('DELETE', '/mode/:.hr:?recursive=true')).status, 200)
 })
 
+t.test(
+  'a writer cannot get around a read-only subject through a new namesake in another context',
+  async (t) => {
+    await secured.allow('alice', [onTopic('Write', 'frozen')])
+    const registerIn = async (context: string, user = alice, schema = '"long"') =>
+      (await user('POST', `/contexts/${context}/subjects/frozen-value/versions`, { schema })).status
+    t.equal(await registerIn('earlier', alice, '"int"'), 200)
+    await admin('PUT', '/mode/frozen-value', { mode: 'READONLY' })
+    t.equal(await registerIn('own'), 403)
+    // This is how a serializer without auto-registration finds its id.
+    t.equal((await alice('POST', '/subjects/frozen-value', { schema: '"long"' })).status, 404)
+    t.equal(await registerIn('earlier'), 200, 'a namesake that exists has its own mode')
+    t.equal(await registerIn('own', admin), 200)
+  },
+)
+
 t.test('@kafkajs/confluent-schema-registry with Basic authentication', async (t) => {
   const registryOf = (username: string, password = passwordOf(username)) =>
     new library.SchemaRegistry({ host: secured.url(), auth: { username, password }, retry: { retries: 0 } })
