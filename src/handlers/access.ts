@@ -29,8 +29,13 @@ export type Guard<A extends AnyApi> = (
   next: (allowed: RequestOf<A>) => Handled<A>,
 ) => Handled<A>
 
+interface RequiredPermission extends Permission {
+  /** For the error message, where the client would not expect to need this permission. */
+  readonly reason?: string
+}
+
 /** A permission; null when none is needed; an error when the resource cannot be identified. */
-export type Requirement = Permission | ErrorName | null
+export type Requirement = RequiredPermission | ErrorName | null
 
 type ListName<T> = { [K in keyof T]-?: NonNullable<T[K]> extends readonly unknown[] ? K : never }[keyof T]
 type ItemOf<T, K extends keyof T> = NonNullable<T[K]> extends readonly (infer Item)[] ? Item : never
@@ -165,10 +170,8 @@ export function denialOf(requirement: Requirement, { permissions }: GuardContext
     'CLUSTER_AUTHORIZATION_FAILED',
     'the cluster',
   ]
-  return {
-    errorCode: errorCode(code),
-    errorMessage: `authorization failed: the operation ${requirement.operation} on ${resource} is not allowed`,
-  }
+  const { operation, reason = `the operation ${operation} on ${resource} is not allowed` } = requirement
+  return { errorCode: errorCode(code), errorMessage: `authorization failed: ${reason}` }
 }
 
 /** Throwing this closes the connection, which is the only way to tell a client that expects no response. */

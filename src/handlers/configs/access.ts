@@ -4,9 +4,10 @@ import { AlterConfigs } from '../../protocol/apis/alter-configs.ts'
 import { DescribeConfigs } from '../../protocol/apis/describe-configs.ts'
 import { IncrementalAlterConfigs } from '../../protocol/apis/incremental-alter-configs.ts'
 import { ListConfigResources } from '../../protocol/apis/list-config-resources.ts'
-import { accessTo } from '../access.ts'
+import { accessTo, type GuardContext } from '../access.ts'
 import type { ErrorFields } from '../request-parts.ts'
 import { resourceType } from './config-resource.ts'
+import { type TopicConfigChange, toConfigureTopic } from './topic-config-access.ts'
 
 interface Resource {
   readonly resourceType: number
@@ -19,6 +20,12 @@ function onResource(operation: AclOperation, { resourceType: type, resourceName 
 }
 
 const toAlter = (resource: Resource) => onResource('AlterConfigs', resource)
+const toConfigure =
+  (options: Pick<TopicConfigChange, 'isIncremental'>) =>
+  (resource: Resource & Pick<TopicConfigChange, 'configs'>, context: GuardContext) =>
+    resource.resourceType === resourceType.topic
+      ? toConfigureTopic({ topic: resource.resourceName, configs: resource.configs, ...options }, context)
+      : null
 const refused = (error: ErrorFields, { resourceType, resourceName }: Resource) => ({
   ...error,
   resourceType,
@@ -32,14 +39,13 @@ export const describeConfigsAccess = accessTo(DescribeConfigs).each(
   (error, resource) => ({ ...refused(error, resource), configs: [] }),
 )
 
-export const alterConfigsAccess = accessTo(AlterConfigs).each('resources', 'responses', toAlter, refused)
+export const alterConfigsAccess = accessTo(AlterConfigs)
+  .each('resources', 'responses', toAlter, refused)
+  .each('resources', 'responses', toConfigure({ isIncremental: false }), refused)
 
-export const incrementalAlterConfigsAccess = accessTo(IncrementalAlterConfigs).each(
-  'resources',
-  'responses',
-  toAlter,
-  refused,
-)
+export const incrementalAlterConfigsAccess = accessTo(IncrementalAlterConfigs)
+  .each('resources', 'responses', toAlter, refused)
+  .each('resources', 'responses', toConfigure({ isIncremental: true }), refused)
 
 export const listConfigResourcesAccess = accessTo(ListConfigResources).whole(
   () => onCluster('DescribeConfigs'),

@@ -5,6 +5,7 @@ import { isInternalTopic } from '../../broker/partitions/internal-topics.ts'
 import { checkGroupConfigs } from '../../config/group-settings.ts'
 import { isSettingName } from '../../config/settings.ts'
 import { table, topicSettingDefaults } from '../../config/table.ts'
+import { listItems } from '../../config/values.ts'
 import { checkEnabled } from '../../machines/cluster/features.ts'
 import { AlterConfigs } from '../../protocol/apis/alter-configs.ts'
 import { IncrementalAlterConfigs } from '../../protocol/apis/incremental-alter-configs.ts'
@@ -12,7 +13,7 @@ import { handler, type RequestContext } from '../handler.ts'
 import { catchRefused, noError, refuseRepeated } from '../request-parts.ts'
 import { alterConfigsAccess, incrementalAlterConfigsAccess } from './access.ts'
 import { checkStores } from './check-stores.ts'
-import { brokerNameOf, resourceType } from './config-resource.ts'
+import { brokerNameOf, configOperation, isThrottle, resourceType } from './config-resource.ts'
 
 interface Resource {
   readonly resourceType: number
@@ -30,7 +31,7 @@ export const alterConfigsHandler = handler(AlterConfigs, alterConfigsAccess, asy
     request.resources.map((resource) =>
       alter(resource, request.resources, context, () => ({
         ...operationsOf(
-          resource.configs.map((config) => ({ ...config, configOperation: operation.set })),
+          resource.configs.map((config) => ({ ...config, configOperation: configOperation.set })),
           () => '',
         ),
         replace: true,
@@ -60,9 +61,7 @@ export const incrementalAlterConfigsHandler = handler(
 
 /** Internal topics are reassigned like any other, so they can be throttled. */
 function isOnlyThrottles({ set, remove, replace }: Alteration): boolean {
-  return (
-    !replace && [...set.keys(), ...remove].every((name) => name.endsWith('.replication.throttled.replicas'))
-  )
+  return !replace && [...set.keys(), ...remove].every(isThrottle)
 }
 
 async function alter(
@@ -109,8 +108,6 @@ async function alterGroup(broker: Broker, groupId: string, alteration: Alteratio
   await broker.controller.alterGroupConfigs({ groupId, ...alteration, groupsMax })
 }
 
-const operation = { set: 0, delete: 1, append: 2, subtract: 3 } as const
-
 interface Operation {
   readonly name: string
   readonly configOperation: number
@@ -121,36 +118,34 @@ function operationsOf(configs: readonly Operation[], current: (name: string) => 
   const set = new Map<string, string>()
   const remove: string[] = []
   const seen = new Set<string>()
-  for (const { name, configOperation, value } of configs) {
+  for (const { name, configOperation: operation, value } of configs) {
     if (seen.has(name)) throw new Refused('INVALID_REQUEST', `setting '${name}' is named more than once`)
     seen.add(name)
-    switch (configOperation) {
-      case operation.set:
+    switch (operation) {
+      case configOperation.set:
         set.set(name, givenValue(name, value))
         break
-      case operation.delete:
+      case configOperation.delete:
         remove.push(name)
         break
-      case operation.append:
-      case operation.subtract: {
+      case configOperation.append:
+      case configOperation.subtract: {
         if (!isList(name))
           throw new Refused('INVALID_CONFIG', `setting '${name}' is not a list: set it or delete it`)
-        const items = new Set(itemsOf(current(name)))
-        for (const item of itemsOf(givenValue(name, value))) {
-          if (configOperation === operation.append) items.add(item)
+        const items = new Set(listItems(current(name)))
+        for (const item of listItems(givenValue(name, value))) {
+          if (operation === configOperation.append) items.add(item)
           else items.delete(item)
         }
         set.set(name, [...items].join(','))
         break
       }
       default:
-        throw new Refused('INVALID_REQUEST', `there is no config operation ${configOperation}`)
+        throw new Refused('INVALID_REQUEST', `there is no config operation ${operation}`)
     }
   }
   return { set, remove }
 }
-
-const itemsOf = (list: string) => list.split(',').flatMap((item) => item.trim() || [])
 
 /** The current value, which append and subtract change. */
 function currentOf(resource: Resource, name: string, { broker }: RequestContext): string {

@@ -4,6 +4,12 @@ import type { Broker } from '../../broker/broker.ts'
 /** Kafka's ConfigResource.Type. Here topics, brokers and groups have settings. */
 export const resourceType = { topic: 2, broker: 4, brokerLogger: 8, clientMetrics: 16, group: 32 } as const
 
+/** Kafka's AlterConfigOp.OpType. */
+export const configOperation = { set: 0, delete: 1, append: 2, subtract: 3 } as const
+
+/** Whether a topic config selects the replicas that a reassignment throttles. */
+export const isThrottle = (name: string): boolean => name.endsWith('.replication.throttled.replicas')
+
 /**
  * Returns the id of this broker as text, or '' for the defaults of all brokers.
  * @throws Refused INVALID_REQUEST for a resource without settings, or another broker

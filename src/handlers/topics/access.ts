@@ -11,8 +11,10 @@ import { DeleteTopics } from '../../protocol/apis/delete-topics.ts'
 import { DescribeTopicPartitions } from '../../protocol/apis/describe-topic-partitions.ts'
 import { Metadata } from '../../protocol/apis/metadata.ts'
 import { accessTo, type GuardContext, type Requirement, splitByAccess, whenHandled } from '../access.ts'
+import { toConfigureTopic } from '../configs/topic-config-access.ts'
 import { noResponse, type RequestContext } from '../handler.ts'
 import type { ErrorFields } from '../request-parts.ts'
+import { rememberRefusedTopic } from './refused-topics.ts'
 
 interface NamedTopic {
   readonly name: string | null
@@ -86,6 +88,15 @@ export const createTopicsAccess = accessTo(CreateTopics)
     'topics',
     ({ name }) => onTopicOrCluster('Create', name),
     (error, { name }) => ({ name, ...error }),
+  )
+  .each(
+    'topics',
+    'topics',
+    ({ name, configs }, context) => toConfigureTopic({ topic: name, configs, isIncremental: false }, context),
+    (error, { name }, context) => {
+      rememberRefusedTopic(context, name)
+      return { name, ...error }
+    },
   )
   .redact((response, { permissions }) => ({
     ...response,

@@ -73,7 +73,7 @@ export class ConnectionRate {
       [rateSetting, this.#settings.get(rateSetting)],
       [own.nameOf(rateSetting), own.get(rateSetting)],
     ])
-    // Kafka delays a connection by a second at most, so its rate of 0 admits one a second.
+    // A rate of 0 counts as 1. Kafka caps the delay of each connection at one second, so it also admits one per second.
     const accounts = [...rates].map(([setting, rate]) => ledger.ofRateSetting(setting, Math.max(1, rate)))
     return quota === undefined ? accounts : [quota, ...accounts]
   }

@@ -20,7 +20,8 @@ t.test('a caller sees only the topics and groups that it may describe', async (t
   ])
 
   const member = secured.client.consumer({ groupId: 'mine', topics, autoCommit: false })
-  await member[Symbol.asyncIterator]().next()
+  const records = member[Symbol.asyncIterator]()
+  await records.next()
 
   const expected = {
     '/api/stats/topics': { total: 1, items: [{ name: 'open', records: 1 }] },
@@ -35,9 +36,16 @@ t.test('a caller sees only the topics and groups that it may describe', async (t
     t.notMatch(text, 'secret', path)
     t.match((await admin('GET', path)).text, 'secret', path)
   }
+  await records.return?.()
   await member.close()
 
   const pinning = '/api/topics/open/timeline?set=lograft.snapshot.pin.groups='
   t.equal((await secured.as('alice')('GET', `${pinning}mine`)).status, 200)
   t.equal((await secured.as('alice')('GET', `${pinning}mine,secret-group`)).status, 403)
+
+  await secured.allow('alice', [onTopic('AlterConfigs', 'open'), onTopic('Create', 'new')])
+  const configs = { 'lograft.snapshot.pin.groups': 'secret-group' }
+  const denied = { status: 403, text: /lograft\.snapshot\.pin\.groups needs Describe on each group/ }
+  t.match(await secured.as('alice')('PATCH', '/api/topics/open/configs', configs), denied)
+  t.match(await secured.as('alice')('POST', '/api/topics', { name: 'new', configs }), denied)
 })
