@@ -1,6 +1,7 @@
 /**
- * Gives a broker an empty disk or an older copy of its data under its old id (docs/replicas.md). That happens only while
- * the cluster can restore it without an operator, and to one broker at a time.
+ * Gives a broker an empty disk or an older copy of its data under its old id. The metadata log must be able to do
+ * without it; the loss of its majority is a disaster. Outside life-cycle runs the same holds for every partition, and
+ * only one disk is lost at a time.
  */
 import { partitionName } from '../../client/base/partition.ts'
 import { clusterLogName } from '../../src/broker/partitions/internal-topics.ts'
@@ -75,7 +76,7 @@ export class DiskReplacer {
       await processes.bringDown(machine, 'losePower')
     }
     void processes.bringUp(machine)
-    void this.#releaseWhenRestored(machine.nodeId)
+    if (this.#victim !== null) void this.#releaseWhenRestored(machine.nodeId)
   }
 
   /** Copies the disk and restarts the broker. Resolves with null unless all controllers have learned of that start. */
@@ -98,20 +99,26 @@ export class DiskReplacer {
   /** Makes the broker the victim, if all of its replicas can be restored. */
   async #claim({ nodeId, mount, dataDir }: Machine): Promise<boolean> {
     const { context, cluster, remover, upgrades } = this.#options
+    if (context.plan.isLifeCycle === true) return this.#hasOtherControllers(nodeId)
     if (!upgrades.isAtNewestLevel) return false
     if (readIdentity(mount, dataDir)?.featureLevel !== newestLevel) return false
     const placed = await this.#placedOn(nodeId)
     if (placed === null || this.#victim !== null || remover.victim !== null) return false
     const isRedundant = (name: string, voters: number): boolean =>
       cluster.stateChecker.intactVotersOf(name)?.length === voters && !remover.mayShrinkTo(name, nodeId)
-    const { voters } = context.plan
-    if (voters.includes(nodeId) && (voters.length < 3 || !isRedundant(clusterLogName, voters.length)))
-      return false
+    if (!this.#hasOtherControllers(nodeId)) return false
     if (!placed.every((one) => one.replicas.length > 1 && isRedundant(quorumOf(one), one.replicas.length)))
       return false
     this.#victim = nodeId
     this.#hasPair = placed.some(({ replicas }) => replicas.length === 2)
     return true
+  }
+
+  #hasOtherControllers(nodeId: number): boolean {
+    const { context, cluster } = this.#options
+    const { voters } = context.plan
+    if (!voters.includes(nodeId)) return true
+    return voters.length >= 3 && cluster.stateChecker.intactVotersOf(clusterLogName)?.length === voters.length
   }
 
   async #releaseWhenRestored(nodeId: number): Promise<void> {

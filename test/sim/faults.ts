@@ -108,6 +108,18 @@ export type Fault = { readonly atMs: number } & (
     }
   | { readonly kind: 'finalizeLevel' }
   | { readonly kind: 'reassign'; readonly partition: PartitionRef; readonly replicas: readonly number[] }
+  | { readonly kind: 'cancelReassignment'; readonly partition: PartitionRef }
+  /**
+   * One of the brokers that hold the partition, counted round by `holder`, gets another disk or loses these files of its
+   * replica, even if the partition cannot do without it.
+   */
+  | {
+      readonly kind: 'loseReplica'
+      readonly partition: PartitionRef
+      readonly holder: number
+      readonly what: 'empty' | 'olderCopy' | RemovedFiles
+      readonly downMs: number
+    }
   /** The preferred leader of the partition is elected. */
   | { readonly kind: 'transferLeadership'; readonly partition: PartitionRef }
 )

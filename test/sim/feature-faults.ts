@@ -17,11 +17,11 @@ export function featureFaultsOf(options: FaultOptions, features: Features): Faul
     ...movesOf(options, topicsOf(features)),
     ...groupFaultsOf(options, features),
     ...slowCoordinatorsOf(options, features),
-    ...(features.startsAtPreviousLevel ? upgradeOf(options, features) : []),
+    ...(features.startsAtPreviousLevel ? upgradeOf(options, features.queue !== null || undefined) : []),
   ]
 }
 
-const shutdowns: readonly Shutdown[] = ['kill', 'losePower', 'stop']
+export const shutdowns: readonly Shutdown[] = ['kill', 'losePower', 'stop']
 
 /** Up to `countMax` faults at random times, in the given share of the runs. */
 function sometimes(
@@ -141,8 +141,11 @@ function topicsOf({ transactions, snapshots, compaction, recreation }: Features)
   ]
 }
 
-/** A rolling upgrade in the first half of the run, in which one broker may be rolled back. Most are finalized, and all with a queue. */
-function upgradeOf({ brokers, durationMs, random: parent }: FaultOptions, { queue }: Features): Fault[] {
+/** A rolling upgrade in the first half of the run, in which one broker may be rolled back. By default most are finalized. */
+export function upgradeOf(
+  { brokers, durationMs, random: parent }: FaultOptions,
+  isFinalized?: boolean,
+): Fault[] {
   const random = parent.fork('upgrade')
   const order = shuffled(brokers, random)
   const steps = order.map((node): [number, 'previous' | 'newest'] => [node, 'newest'])
@@ -152,7 +155,7 @@ function upgradeOf({ brokers, durationMs, random: parent }: FaultOptions, { queu
   const faults = steps.map(([node, release], i): Fault => {
     return { kind: 'install', atMs: 400 + i * stepMs, node, release, shutdown: pick(shutdowns, random) }
   })
-  return random.chance(0.8) || queue !== null
+  return (isFinalized ?? random.chance(0.8))
     ? [...faults, { kind: 'finalizeLevel', atMs: 400 + steps.length * stepMs }]
     : faults
 }

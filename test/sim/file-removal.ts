@@ -1,5 +1,6 @@
 /** Removes files from a stopped broker, as an operator, a cleanup job or a file system check may. */
 import { clusterLogName } from '../../src/broker/partitions/internal-topics.ts'
+import type { Disk } from '../../src/io/world.ts'
 import type { SeededRandom } from '../../src/sim/seeded-random.ts'
 import { type Context, pick } from './context.ts'
 import type { Fault } from './faults.ts'
@@ -74,6 +75,15 @@ export class FileRemover {
     if (removal.of === 'clusterLog' || removal.of === 'dataFolder') this.#undo.unshift(putBack)
   }
 
+  /** Unlike `remove`, this spares no replica. */
+  removeFrom(machine: Machine, quorum: string, files: RemovedFiles): void {
+    const folder = this.#stateChecker.logOf(quorum, machine.nodeId)?.folder
+    const paths = folder === undefined ? [] : this.#pathsIn(machine.mount, folder, files)
+    if (paths.length === 0) return
+    this.#context.recorder.count(`removed ${files} of any replica`)
+    machine.remove(paths)
+  }
+
   started({ nodeId }: Machine): void {
     if (nodeId !== this.victim) return
     this.#undo = []
@@ -106,14 +116,13 @@ export class FileRemover {
 
   #pathsOf({ nodeId, mount, dataDir }: Machine, { of, files }: Removal): string[] {
     const random = this.#random
-    const namesIn = (folder: string): string[] =>
-      mount.stat(folder) === null ? [] : mount.list(folder).sort()
     if (of === 'dataFolder') {
       // Without the inventory, a new replica that has no peers to restore it waits for an operator (docs/replicas.md).
       // An operator removes `wal-in-use` to accept the loss of the write-ahead log.
-      const names = namesIn(dataDir).filter(
-        (name) => !['partitions', 'inventory', 'wal-in-use'].includes(name),
-      )
+      const names = mount
+        .list(dataDir)
+        .sort()
+        .filter((name) => !['partitions', 'inventory', 'wal-in-use'].includes(name))
       return oneOf(names, random).map((name) => `${dataDir}/${name}`)
     }
     const redundant = this.#stateChecker.redundantOn(nodeId).filter((name) => !this.mayShrinkTo(name, nodeId))
@@ -122,9 +131,16 @@ export class FileRemover {
       .flatMap((name) => this.#stateChecker.logOf(name, nodeId)?.folder ?? [])
       .filter((folder) => mount.stat(folder) !== null)
       .sort()
-    const choose: Choice = choices[files]
     return (of === 'oneReplica' ? oneOf(folders, random) : folders).flatMap((folder) =>
-      choose(namesIn(folder), random).map((name) => (name === '' ? folder : `${folder}/${name}`)),
+      this.#pathsIn(mount, folder, files),
+    )
+  }
+
+  #pathsIn(disk: Disk, folder: string, files: RemovedFiles): string[] {
+    const choose: Choice = choices[files]
+    if (disk.stat(folder) === null) return []
+    return choose(disk.list(folder).sort(), this.#random).map((name) =>
+      name === '' ? folder : `${folder}/${name}`,
     )
   }
 }

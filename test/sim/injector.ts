@@ -11,8 +11,9 @@ import { type Context, sleep } from './context.ts'
 import { DiskFaults } from './disk-faults.ts'
 import { DiskReplacer } from './disk-replacement.ts'
 import { Elections } from './elections.ts'
-import type { Fault, Shutdown } from './faults.ts'
+import type { Fault, PartitionRef, Shutdown } from './faults.ts'
 import { FileRemover } from './file-removal.ts'
+import { Losses } from './life-cycle/losses.ts'
 import type { Machine } from './machine.ts'
 import { Operator } from './operator.ts'
 import type { QuorumEvent } from './state-checker.ts'
@@ -34,6 +35,7 @@ export class Injector {
   readonly remover: FileRemover
   readonly replacer: DiskReplacer
   readonly upgrades: Upgrades
+  readonly losses = new Losses()
   /** The brokers that suffer a fault. */
   readonly #busy = new Set<number>()
   /** How often each broker was started or stopped: a start that is not the last one gives up. */
@@ -149,6 +151,11 @@ export class Injector {
     return partition && quorumNames.get(partitionName(partition))
   }
 
+  /** Resolves with '' when it is unknown. */
+  async #findQuorum(ref: PartitionRef): Promise<string> {
+    return (typeof ref === 'string' ? await this.#operator.quorumOf(ref) : this.#quorumOf(ref)) ?? ''
+  }
+
   #faultsOf(
     { attack, forMs }: Pick<AttackTarget, 'attack' | 'forMs'>,
     { node, name, epoch, voters }: Omit<QuorumEvent, 'type'>,
@@ -181,6 +188,12 @@ export class Injector {
         })
         await this.#operator.reassign(fault.partition, fault.replicas)
         return
+      case 'cancelReassignment':
+        await this.#operator.reassign(fault.partition, null)
+        return
+      case 'loseReplica':
+        await this.#loseReplica(fault)
+        return
       case 'transferLeadership':
         await this.#operator.transferLeadership(fault.partition)
         return
@@ -193,10 +206,7 @@ export class Injector {
       case 'attackAfterEvent':
         return
       case 'attackLeader': {
-        const { partition } = fault
-        const name =
-          typeof partition === 'string' ? await this.#operator.quorumOf(partition) : this.#quorumOf(partition)
-        const leader = this.#cluster.stateChecker.leaderOf(name ?? '')
+        const leader = this.#cluster.stateChecker.leaderOf(await this.#findQuorum(fault.partition))
         if (leader === null) return
         await Promise.all(this.#faultsOf(fault, leader).map((one) => this.#execute(one)))
         return
@@ -204,6 +214,37 @@ export class Injector {
       default:
         await this.#executeOn(this.#cluster.machine(fault.node), fault)
     }
+  }
+
+  async #loseReplica({
+    atMs,
+    partition,
+    holder,
+    what,
+    downMs,
+  }: Extract<Fault, { kind: 'loseReplica' }>): Promise<void> {
+    const quorum = await this.#findQuorum(partition)
+    const holders = this.#cluster.stateChecker.holdersOf(quorum)
+    const node = holders[holder % holders.length]
+    if (node === undefined) return
+    const machine = this.#cluster.machine(node)
+    await this.#exclusively(node, async () => {
+      if (what === 'empty' || what === 'olderCopy') {
+        this.losses.addDisk(node)
+        return await this.replacer.replace(machine, {
+          kind: 'wipeDisk',
+          atMs,
+          node,
+          disk: what,
+          forMs: downMs,
+        })
+      }
+      this.losses.addReplica(quorum, node)
+      await this.bringDown(machine, 'kill')
+      this.remover.removeFrom(machine, quorum, what)
+      await sleep(this.#context, downMs)
+      void this.bringUp(machine)
+    })
   }
 
   /** Unlike other faults it waits its turn, because the level can be finalized only after every restart. */
@@ -214,13 +255,17 @@ export class Injector {
     await this.#executeOn(machine, { kind: shutdown, atMs, node, downMs: 20 })
   }
 
-  async #executeOn(machine: Machine, fault: FaultOfNode): Promise<void> {
-    if (this.#busy.has(fault.node)) return
-    this.#busy.add(fault.node)
+  #executeOn(machine: Machine, fault: FaultOfNode): Promise<void> {
+    return this.#exclusively(fault.node, () => this.#hurt(machine, fault))
+  }
+
+  async #exclusively(node: number, hurt: () => Promise<void>): Promise<void> {
+    if (this.#busy.has(node)) return
+    this.#busy.add(node)
     try {
-      await this.#hurt(machine, fault)
+      await hurt()
     } finally {
-      this.#busy.delete(fault.node)
+      this.#busy.delete(node)
     }
   }
 

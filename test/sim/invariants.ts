@@ -1,7 +1,13 @@
 /** What must hold of one quorum at any time. state-checker.ts checks it after each turn of each member. */
 import { formatMember } from '../../src/base/member.ts'
 import type { Log } from '../../src/log/log.ts'
-import { haveSameMembers, isVoter, type Membership, members } from '../../src/raft/membership.ts'
+import {
+  haveSameMembers,
+  isVoter,
+  type Membership,
+  members,
+  type PlacedMembership,
+} from '../../src/raft/membership.ts'
 import type { Raft } from '../../src/raft/raft.ts'
 import type { LogEntries } from '../../src/replica/log-entries.ts'
 import type { QuorumMember } from '../../src/replica/quorum-member.ts'
@@ -44,6 +50,10 @@ export interface QuorumState {
   highWatermark: number
   /** How far the leader of each epoch has committed. */
   readonly commits: { epoch: number; position: number }[]
+  /** The newest membership that a leader has known to be committed. */
+  membership: PlacedMembership | null
+  /** The members whose files their brokers have deleted. */
+  readonly deleted: Set<number>
   /** The topic acknowledges what is not synced, so that most invariants do not hold after a loss of power. */
   isUnsynced: boolean
 }
@@ -84,6 +94,13 @@ export function* lostAtRestart(
   // A new log promises nothing until the inventory lists it, so the loss of its files may go unnoticed (R-50).
   if (before.raft.durablePosition === 0) return
   yield `${before.durable} were durable, and after a restart the log ends at ${log.endPosition}`
+}
+
+/** No voter of the committed membership is deleted, neither before its commit nor after. */
+export function* deletedVoters({ membership, deleted }: QuorumState): Generator<string> {
+  const voters = membership === null ? [] : members(membership)
+  for (const voter of voters.filter((one) => deleted.has(one)))
+    yield `n${formatMember(voter)} is deleted, and is one of the committed voters ${formatMembers(voters)}`
 }
 
 /** High watermark, log start and epoch never go back while a process runs. */

@@ -7,6 +7,7 @@ import { type Context, sleep } from './context.ts'
 import { compareDisks, readCopies } from './disk-comparison.ts'
 import type { Injector } from './injector.ts'
 import { differencesOf, viewReplicas } from './replica-views.ts'
+import { notSettled } from './settlement.ts'
 import { checkTopics, type TopicStates } from './workloads/admin.ts'
 import { isCompacted } from './workloads/compaction.ts'
 import { readCommitted } from './workloads/offset-commits.ts'
@@ -100,12 +101,9 @@ export class Phases {
    * Nothing is written any more: all replicas must come to hold the same, and all of it must be committed.
    */
   async converge(): Promise<void> {
-    const { stateChecker, machines } = this.#cluster
+    const { stateChecker } = this.#cluster
     this.#injector.isHealed = true
-    await this.eventually('all brokers', async () => {
-      const missing = machines.find(({ isUp }) => !isUp)
-      return missing === undefined ? null : `n${missing.nodeId} does not serve`
-    })
+    await this.allServe()
     await this.eventually('convergence', async () =>
       stateChecker.notConverged((node) => this.#cluster.machine(node).isUp),
     )
@@ -117,6 +115,17 @@ export class Phases {
       return offline === undefined ? null : `${offline.topic}-${offline.partition} has none`
     })
     client.close()
+  }
+
+  async allServe(): Promise<void> {
+    await this.eventually('all brokers', async () => {
+      const missing = this.#cluster.machines.find(({ isUp }) => !isUp)
+      return missing === undefined ? null : `n${missing.nodeId} does not serve`
+    })
+  }
+
+  async settle(): Promise<void> {
+    await this.eventually('settlement', () => notSettled(this.#context.plan, this.#cluster))
   }
 
   /**
@@ -164,10 +173,11 @@ export class Phases {
     }
     await this.eventually('replicas', compare, Math.max(1, emptyBrokers) * recoveryTimeoutMs)
     client.close()
+    await this.settle()
   }
 
   /** Reads everything for the checker of the history, and compares the disks. */
-  async checkAll(topics: TopicStates, workloads: readonly Workload[]): Promise<void> {
+  async checkAll(topics: TopicStates, workloads: readonly Pick<Workload, 'anomaliesOf'>[]): Promise<void> {
     const context = this.#context
     const { plan, recorder, partitions } = context
     await this.eventually('final reading', () => readAll(context, 'final'))

@@ -21,6 +21,8 @@ export interface TopicPlan {
 
 export interface Plan extends Features {
   readonly seed: number
+  /** See life-cycle/plan.ts. */
+  readonly isLifeCycle?: boolean
   readonly durationMs: number
   readonly brokers: readonly number[]
   /** The controllers. Other brokers are observers of the cluster's log. */
@@ -183,7 +185,11 @@ function topicsOf(brokers: number, random: SeededRandom, on: Chance, oneOf: OneO
 }
 
 /** Returns a majority of the controllers and of all brokers, which must be able to serve. */
-function coreOf(brokers: readonly number[], voters: readonly number[], random: SeededRandom): number[] {
+export function coreOf(
+  brokers: readonly number[],
+  voters: readonly number[],
+  random: SeededRandom,
+): number[] {
   const majority = (of: readonly number[]): number => (of.length >>> 1) + 1
   const core = new Set(shuffled(voters, random).slice(0, majority(voters)))
   for (const broker of shuffled(brokers, random)) if (core.size < majority(brokers)) core.add(broker)

@@ -10,6 +10,7 @@ import type { Verdict } from './simulation.ts'
 
 export interface Task {
   readonly seed: number
+  readonly isLifeCycle?: boolean
   /** Use the scenario of this bug, see bugs/bugs.ts. */
   readonly scenario?: string
   /** Plant this bug. */

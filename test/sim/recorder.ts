@@ -64,6 +64,26 @@ export class Recorder {
     this.disruptions.push(++this.#sequence)
   }
 
+  /** The partition may lose records now. Its history so far is checked on its own, under another key. */
+  startOver(key: string): void {
+    const holdsOffsets = key.startsWith('__consumer_offsets-')
+    const isAffected = (one: Operation): boolean =>
+      one.kind === 'commit' || one.kind === 'committed' ? holdsOffsets : one.key === key
+    for (const [i, one] of [...this.operations].entries()) {
+      if (!isAffected(one)) continue
+      const earlier = `${one.key} before the loss of ${key}`
+      const policy = this.policies.get(one.key)
+      if (policy !== undefined) this.policies.set(earlier, policy)
+      // The log may keep any of these records, and the start that a client has asked for.
+      const open = { outcome: 'info', ended: Infinity } as const
+      if (one.outcome !== 'fail' && one.kind === 'send')
+        this.operations.push({ ...one, ...open, offset: null })
+      if (one.outcome !== 'fail' && (one.kind === 'trim' || one.kind === 'commit'))
+        this.operations.push({ ...one, ...open })
+      this.operations[i] = { ...one, key: earlier }
+    }
+  }
+
   begin(process: string): Begun {
     const began = ++this.#sequence
     return {

@@ -6,8 +6,10 @@ import { isDeepStrictEqual } from 'node:util'
 import { AbortedTransactions } from '../../client/consumer/aborted-transactions.ts'
 import { releaseAll } from '../../src/base/buffer-pool.ts'
 import { Faulted, Refused } from '../../src/base/errors.ts'
+import { clusterLogName } from '../../src/broker/partitions/internal-topics.ts'
 import { MachineState } from '../../src/executor/machine-state.ts'
 import type { Log } from '../../src/log/log.ts'
+import type { ClusterState } from '../../src/machines/cluster/state.ts'
 import { runSteps } from '../../src/machines/image-codec.ts'
 import { isControl } from '../../src/records/batch.ts'
 import { readRecords } from '../../src/records/records.ts'
@@ -54,6 +56,13 @@ export async function viewReplicas(
   const ends = views.map((view) => `${view.lastStableOffset} of ${view.highWatermark}`)
   if (new Set(ends).size === 1) return views
   return `${topic}-${partition} is stable up to ${ends.map((end, i) => `${end} on n${replicas[i]}`).join(', ')}`
+}
+
+/** Resolves with the committed metadata on a broker, or with why it cannot be read now. */
+export async function imageOn(checker: StateChecker, node: number): Promise<ClusterState | string> {
+  const replica = checker.openReplica(clusterLogName, node)
+  const view = typeof replica === 'string' ? replica : await viewOf(replica)
+  return typeof view === 'string' ? `the metadata log on n${node} ${view}` : (view.state as ClusterState)
 }
 
 async function viewOf({ member, machine }: OpenReplica) {

@@ -2,6 +2,7 @@ import { argumentsOf } from '../../bench/arguments.ts'
 import type { Bug } from './bugs/bug.ts'
 import { bugs, planAgainst } from './bugs/bugs.ts'
 import { type Attempt, hunt } from './bugs/hunt.ts'
+import { lifeCyclePlanFor } from './life-cycle/plan.ts'
 import { type Result, runAll, type Task } from './pool.ts'
 import { findingsOf, planFor } from './simulation.ts'
 
@@ -13,6 +14,7 @@ Simulates whole clusters, each from a seed.
     npm run sim -- --seeds 1000 --transactions   only seeds whose plan has transactions
     npm run sim -- --seeds 1000 --groups         only seeds with a consumer group or a share group
     npm run sim -- --seeds 1000 --disasters      only seeds in which a majority is lost
+    npm run sim -- --seeds 1000 --life-cycle     other plans, which only move, lose and replace replicas
     npm run sim -- --seed 42 --trace             one seed with everything that happened
     npm run sim -- --seed 42 --plan --counts     its plan, and how often each notable event happened
     npm run sim -- --bugs                        plants each bug, and prints the seeds to record
@@ -33,6 +35,7 @@ const values = argumentsOf(usage, {
   transactions: { type: 'boolean', default: false },
   groups: { type: 'boolean', default: false },
   disasters: { type: 'boolean', default: false },
+  'life-cycle': { type: 'boolean', default: false },
   trace: { type: 'boolean', default: false },
   plan: { type: 'boolean', default: false },
   counts: { type: 'boolean', default: false },
@@ -64,8 +67,11 @@ if (chosen.length === 0) refuse(`no planted bug has '${wanted}' in its name`)
 /** The bug whose scenario the seeds run. */
 const subject = wanted === undefined ? undefined : chosen[0]
 
+const isLifeCycle = values['life-cycle']
+const draw = isLifeCycle ? lifeCyclePlanFor : planFor
+
 function taskOf(seed: number): Task {
-  if (subject === undefined) return { seed }
+  if (subject === undefined) return { seed, isLifeCycle }
   return { seed, scenario: subject.name, ...(values.bug !== undefined && { bug: subject.name }) }
 }
 
@@ -77,7 +83,7 @@ function report(result: Result): boolean {
 }
 
 async function runSeed(seed: number): Promise<boolean> {
-  const plan = subject === undefined ? planFor(seed) : planAgainst(subject, planFor(seed))
+  const plan = subject === undefined ? draw(seed) : planAgainst(subject, planFor(seed))
   if (values.plan) print(JSON.stringify(plan, null, 2))
   let isSound = false
   await runAll([{ ...taskOf(seed), keepsLines: values.trace }], (_, result) => {
@@ -97,7 +103,7 @@ async function runSeeds(from: number, count: number, forMs: number): Promise<boo
   const begunMs = performance.now()
   function* tasks(): Generator<Task> {
     for (let seed = from; started < count && performance.now() - begunMs < forMs; seed++) {
-      const { transactions, consumerGroup, queue, disaster } = planFor(seed)
+      const { transactions, consumerGroup, queue, disaster } = draw(seed)
       if (values.transactions && transactions === null) continue
       if (values.groups && consumerGroup === null && queue === null) continue
       if (values.disasters && disaster == null) continue

@@ -6,7 +6,8 @@
  *     3  convergence   everything is healed, and all replicas must come to hold the same
  *     4  final checks  everything is read, from every replica; the history is checked; the disks are compared
  *
- * In a run with a disaster, disaster/disaster.ts follows the first phase.
+ * In a run with a disaster, disaster/disaster.ts follows the first phase. In a life-cycle run, the operator of
+ * life-cycle/on-call.ts acts before the second.
  *
  * The same plan gives the same trace, byte for byte, because the seed decides time, order and randomness.
  */
@@ -27,6 +28,7 @@ import type { GroupContext } from './groups/client-process.ts'
 import { ConsumerGroupWorkload } from './groups/consumer-group.ts'
 import { QueueWorkload } from './groups/queue.ts'
 import { Injector } from './injector.ts'
+import { OnCall } from './life-cycle/on-call.ts'
 import { Phases } from './phases.ts'
 import { type Plan, planOf } from './plan.ts'
 import { Recorder } from './recorder.ts'
@@ -180,27 +182,35 @@ class Simulation {
     await this.#injector.run(this.#plan.faults, delayMs)
     const leftMs = this.#plan.durationMs + delayMs - context.clock.monotonic()
     if (leftMs > 0) await sleep(context, leftMs)
+    const parts = { context, cluster: this.#cluster, injector: this.#injector, phases: this.#phases }
     if (this.#plan.disaster != null) {
       this.#enter('disaster')
-      const parts = { context, cluster: this.#cluster, injector: this.#injector, phases: this.#phases }
       return await new Disaster({ ...parts, ledger: this.#ledger }, this.#plan.disaster).run(workloads)
     }
-    this.#enter('liveness')
     // The workloads end here, because producers that do not wait for answers can write more than a slow disk
     // takes.
     context.isStopping = true
+    const checks: Pick<Workload, 'anomaliesOf'>[] = [...this.#workloads.values()]
+    if (this.#plan.isLifeCycle === true) {
+      this.#enter('operator')
+      const onCall = new OnCall(parts)
+      await Promise.all(workloads)
+      await onCall.run()
+      checks.push(onCall.promised)
+    }
+    this.#enter('liveness')
     await this.#phases.liveness()
     await Promise.all(workloads)
     this.#enter('convergence')
     await this.#phases.converge()
     // A restart would hide what is wrong only in memory.
-    await this.#phases.checkReplicas([...this.#workloads.values()])
+    await this.#phases.checkReplicas(checks)
     await this.#phases.restartAll()
     this.#enter('final checks')
     await this.#phases.eventually('the feature level', () => this.#injector.upgrades.check())
     for (const [name, workload] of this.#workloads)
       await this.#phases.eventually(name, () => workload.check())
-    await this.#phases.checkAll(topics, [...this.#workloads.values()])
+    await this.#phases.checkAll(topics, checks)
     this.#enter('done')
   }
 

@@ -3,21 +3,19 @@
  * ever committed. After each turn of each member it checks the invariants of the quorum. The name is
  * TigerBeetle's.
  *
- * The code under test knows nothing of it: `attach` wraps three methods. It keeps its state by member
- * (base/member.ts), and speaks of brokers to the rest of the simulation.
+ * It keeps its state by member (base/member.ts), and speaks of brokers to the rest of the simulation.
  */
 import { brokerOf, formatMember } from '../../src/base/member.ts'
 import { clusterLogName } from '../../src/broker/partitions/internal-topics.ts'
-import { Executor } from '../../src/executor/executor.ts'
-import type { MachineState } from '../../src/executor/machine-state.ts'
 import type { Log } from '../../src/log/log.ts'
-import { haveSameMembers, isJoint, isVoter, members } from '../../src/raft/membership.ts'
-import { Raft } from '../../src/raft/raft.ts'
+import { haveSameMembers, isJoint, isVoter, type Membership, members } from '../../src/raft/membership.ts'
+import type { Raft } from '../../src/raft/raft.ts'
 import type { LogEntries } from '../../src/replica/log-entries.ts'
-import { QuorumMember } from '../../src/replica/quorum-member.ts'
-import { isPoisoned } from '../poisoned-buffers.ts'
+import type { QuorumMember } from '../../src/replica/quorum-member.ts'
 import type { QuorumEventType } from './faults.ts'
+import { type AnyMachine, attachHooks } from './hooks.ts'
 import {
+  deletedVoters,
   electableWithout,
   lostAtRestart,
   type MemberState,
@@ -45,7 +43,7 @@ export interface QuorumEvent {
 export interface OpenReplica {
   readonly member: QuorumMember
   /** The state machine that runs on its log. */
-  readonly machine: ConstructorParameters<typeof MachineState<unknown, unknown>>[0] | undefined
+  readonly machine: AnyMachine | undefined
 }
 
 type Violate = (what: string) => void
@@ -55,6 +53,8 @@ export class StateChecker {
   onEvent: (event: QuorumEvent) => void = () => {}
   /** The brokers whose members are not checked. */
   readonly ignored = new Set<number>()
+  /** Whether the cluster has been recovered. */
+  hasStartedOver = false
   readonly #recorder: Recorder
   readonly #quorums = new Map<string, QuorumState>()
   readonly #machines = new WeakMap<object, OpenReplica['machine']>()
@@ -66,41 +66,16 @@ export class StateChecker {
 
   /** Checks each turn of each member in this process from now on. */
   attach(): void {
-    const { processReady } = QuorumMember.prototype
-    const { ready } = Raft.prototype
-    const { open } = Executor
-    const recorder = this.#recorder
-    const rafts = new WeakMap<QuorumMember, Raft<LogEntries>>()
-    let current: QuorumMember | null = null
-    const after = (member: QuorumMember): void => {
-      const raft = rafts.get(member)
-      if (raft !== undefined) this.#check(member, raft)
-    }
-    QuorumMember.prototype.processReady = function checked(this: QuorumMember): void {
-      current = this
-      try {
-        processReady.call(this)
-      } finally {
-        current = null
-      }
-      after(this)
-    }
-    Raft.prototype.ready = function checked(this: Raft<LogEntries>) {
-      if (current !== null) rafts.set(current, this)
-      const result = ready.call(this) as ReturnType<Raft<LogEntries>['ready']>
-      if (result.operations.some((one) => one.type === 'append' && one.entries.batches.some(isPoisoned)))
-        recorder.violate(`${current?.name} appends a released buffer`)
-      return result
-    } as typeof ready
-    Executor.open = (options) => {
-      this.#machines.set(options.replica, options.machine)
-      return open(options)
-    }
-    this.#detach = () => {
-      Executor.open = open
-      QuorumMember.prototype.processReady = processReady
-      Raft.prototype.ready = ready
-    }
+    this.#detach = attachHooks({
+      turnEnded: (member, raft) => this.#check(member, raft),
+      machineOpened: (replica, machine) => this.#machines.set(replica, machine),
+      deleting: (name, member) => {
+        if (this.ignored.has(brokerOf(member))) return
+        this.#quorum(name).deleted.add(member)
+        this.#checkDeletions(this.#quorum(name))
+      },
+      violate: (what) => this.#recorder.violate(what),
+    })
   }
 
   detach(): void {
@@ -122,7 +97,56 @@ export class StateChecker {
 
   /** After a recovery of the cluster, nothing that its quorums have promised holds any more. */
   startOver(): void {
-    this.#quorums.clear()
+    for (const { name, members } of [...this.#quorums.values()]) {
+      this.#quorums.delete(name)
+      // Only what was committed has been trimmed.
+      const starts = [...members.values()].map(({ logStart }) => logStart)
+      this.#quorum(name).highWatermark = Math.max(0, ...starts)
+    }
+    this.hasStartedOver = true
+  }
+
+  /** An operator lets a quorum continue without its lost majority, so only what the intact members have still counts. */
+  forgetCommits(name: string, intact: readonly number[]): void {
+    const before = this.#quorum(name)
+    this.#quorums.delete(name)
+    const quorum = this.#quorum(name)
+    for (const [id, state] of before.members) {
+      if (!intact.includes(id)) continue
+      quorum.members.set(id, state)
+      quorum.latest.set(brokerOf(id), state)
+      quorum.highWatermark = Math.max(quorum.highWatermark, state.member.log.start, state.highWatermark)
+    }
+  }
+
+  /** An operator has accepted its loss, so it starts over under the same id. */
+  forgetMember(name: string, member: number): void {
+    this.#quorum(name).members.delete(member)
+  }
+
+  /** Returns a member if it is open. */
+  running(name: string, member: number): QuorumMember | undefined {
+    const state = this.#quorums.get(name)?.members.get(member)
+    return state?.hasEnded === false && state.member.isOpen ? state.member : undefined
+  }
+
+  /** Returns the brokers on which a member of a quorum is open. */
+  holdersOf(name: string): number[] {
+    const ids = [...(this.#quorums.get(name)?.members.keys() ?? [])]
+    return ids.filter((id) => this.running(name, id) !== undefined).map(brokerOf)
+  }
+
+  /** Returns the memberships under which these members may need votes: that of the longest log, and any committed later. */
+  possibleMemberships(name: string, ids: readonly number[]): Membership[] {
+    const committed = this.#quorums.get(name)?.membership ?? null
+    const [best] = ids
+      .flatMap((id) => this.#quorums.get(name)?.members.get(id) ?? [])
+      .sort(
+        ({ member: { log: a } }, { member: { log: b } }) =>
+          b.lastEpoch - a.lastEpoch || b.endPosition - a.endPosition,
+      )
+    const own = best === undefined ? [] : [best.membership]
+    return committed === null || committed.position <= (best?.configured ?? -2) ? own : [...own, committed]
   }
 
   /** Returns the high watermark of a member, also after its process has ended. */
@@ -232,12 +256,13 @@ export class StateChecker {
   #quorum(name: string): QuorumState {
     let quorum = this.#quorums.get(name)
     if (quorum === undefined) {
-      const committed = { epochs: [], committedFrom: -1, highWatermark: 0, commits: [] }
+      const committed = { epochs: [], committedFrom: -1, highWatermark: 0, commits: [], membership: null }
       quorum = {
         name,
         members: new Map(),
         latest: new Map(),
         leaders: new Map(),
+        deleted: new Set(),
         isUnsynced: false,
         ...committed,
       }
@@ -278,6 +303,7 @@ export class StateChecker {
       violate(`${raft.durablePosition} count as durable, and ${log.durablePosition} are`)
     if (now.role === 'leader' && before?.role !== 'leader') this.#checkElection(quorum, node, now, violate)
     this.#reportEvents(quorum, node, before, now)
+    if (now.role === 'leader' || before?.role === 'leader') this.#noteMembership(quorum, raft)
     if (quorum.isUnsynced) return
     if (now.truncations !== before?.truncations)
       for (const violation of staleMembership(now)) violate(violation)
@@ -285,6 +311,16 @@ export class StateChecker {
     if (now.committed > (before?.committed ?? now.committed)) {
       this.#checkCommit(quorum, now, before, violate)
     }
+  }
+
+  #noteMembership(quorum: QuorumState, { membership, isMembershipCommitted }: Raft<LogEntries>): void {
+    if (!isMembershipCommitted || membership.position <= (quorum.membership?.position ?? -2)) return
+    quorum.membership = membership
+    this.#checkDeletions(quorum)
+  }
+
+  #checkDeletions(quorum: QuorumState): void {
+    for (const violation of deletedVoters(quorum)) this.#recorder.violate(`${quorum.name}: ${violation}`)
   }
 
   /** There is one leader in an epoch, and it has all that was committed in earlier epochs. */

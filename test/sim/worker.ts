@@ -11,6 +11,7 @@ const edits = editedBugs.find((bug) => bug.name === name)?.edits
 if (edits !== undefined) register(new URL('./bugs/loader.js', import.meta.url), { data: edits })
 // Imported only now, because the edits must be registered before the code is loaded.
 const { planAgainst, bugs } = await import('./bugs/bugs.ts')
+const { lifeCyclePlanFor } = await import('./life-cycle/plan.ts')
 const { planFor, simulate } = await import('./simulation.ts')
 bugs.find((bug) => bug.name === name)?.plant?.()
 
@@ -19,9 +20,16 @@ process.on('message', (message) => {
 })
 process.send?.('ready')
 
-async function run({ seed, scenario, keepsLines = false, endsWhenCaught = false }: Task): Promise<Result> {
+async function run({
+  seed,
+  isLifeCycle = false,
+  scenario,
+  keepsLines = false,
+  endsWhenCaught = false,
+}: Task): Promise<Result> {
   const bug = bugs.find((one) => one.name === scenario)
-  const plan = bug === undefined ? planFor(seed) : planAgainst(bug, planFor(seed))
+  const drawn = isLifeCycle ? lifeCyclePlanFor(seed) : planFor(seed)
+  const plan = bug === undefined ? drawn : planAgainst(bug, planFor(seed))
   const end = endsWhenCaught && bug !== undefined && { endsAt: bug.caughtBy }
   const { counts, ...verdict } = await simulate(seed, { plan, keepsLines, ...end })
   return { ...verdict, counts: [...counts] }

@@ -44,7 +44,7 @@ export function disasterOf(brokers: readonly number[], random: SeededRandom): Di
 
 const ledgerSettings = { ...groupSettings, 'log.cleaner.backoff.ms': 20 }
 
-const losesData = ({ kind }: Fault): boolean => kind === 'removeFiles' || kind === 'wipeDisk'
+const losesData = ({ kind }: Fault): boolean => ['removeFiles', 'wipeDisk', 'loseReplica'].includes(kind)
 const needsFeatures = (fault: Fault): boolean =>
   fault.kind === 'install' ||
   fault.kind === 'finalizeLevel' ||

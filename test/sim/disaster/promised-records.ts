@@ -17,6 +17,11 @@ export type CommittedOn = (quorum: string, member: number) => number
 
 export class PromisedRecords {
   readonly #records: Promised[] = []
+  readonly #hasRetention: boolean
+
+  constructor({ hasRetention = false } = {}) {
+    this.#hasRetention = hasRetention
+  }
 
   addFromBefore(operations: readonly Operation[], plan: RecoveryPlan, committedOn: CommittedOn): void {
     for (const { id, name: topic, partitions } of plan.metadata.topics) {
@@ -38,6 +43,13 @@ export class PromisedRecords {
     }
   }
 
+  addCommitted(operations: readonly Operation[], key: string, highWatermark: number): void {
+    for (const record of acknowledged(operations)) {
+      if (record.key === key && record.offset < highWatermark)
+        this.#records.push({ ...record, reason: 'an intact replica had committed it' })
+    }
+  }
+
   addFromAfter(operations: readonly Operation[]): void {
     for (const record of acknowledged(operations))
       this.#records.push({ ...record, reason: 'it was acknowledged after the recovery' })
@@ -47,7 +59,10 @@ export class PromisedRecords {
   *anomaliesOf(replica: ReplicaView): Generator<string> {
     const key = partitionName(replica)
     const held = new Map(replica.records.map(({ offset, value }) => [offset, value]))
-    const lost = this.#records.find((one) => one.key === key && held.get(one.offset) !== one.value)
+    const from = this.#hasRetention ? replica.start : 0
+    const lost = this.#records.find(
+      (one) => one.key === key && one.offset >= from && held.get(one.offset) !== one.value,
+    )
     if (lost !== undefined)
       yield `${key} on n${replica.node} lacks ${lost.value} at ${lost.offset}, although ${lost.reason}`
   }

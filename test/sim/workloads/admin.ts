@@ -67,9 +67,10 @@ async function createTopic(
   topics: TopicStates,
 ): Promise<void> {
   const topic = `scratch-${topics.size}`
-  const { brokers, faults } = context.plan
-  // An only replica on a replaced disk would need an operator.
-  const replicationFactor = brokers.length >= 3 && faults.some(({ kind }) => kind === 'wipeDisk') ? 3 : 1
+  const { brokers, faults, isLifeCycle = false } = context.plan
+  // An only replica on a replaced disk needs an operator, which only life-cycle runs have.
+  const replicasMin = brokers.length >= 3 && faults.some(({ kind }) => kind === 'wipeDisk') ? 3 : 1
+  const replicationFactor = isLifeCycle ? 1 + (topics.size % 3) : replicasMin
   topics.set(topic, 'unknown')
   const answer = await broker.ask(CreateTopics, {
     topics: [{ name: topic, numPartitions: 1, replicationFactor, assignments: [], configs: [] }],

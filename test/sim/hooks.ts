@@ -1,0 +1,76 @@
+/** Lets the state checker watch all brokers of this process. The code under test knows nothing of it. */
+import { memberOf } from '../../src/base/member.ts'
+import { clusterLogName } from '../../src/broker/partitions/internal-topics.ts'
+import { keyOf, parseDirectory } from '../../src/broker/partitions/partition-table.ts'
+import { DataFolder } from '../../src/broker/storage/data-folder.ts'
+import { Executor } from '../../src/executor/executor.ts'
+import type { MachineState } from '../../src/executor/machine-state.ts'
+import type { ClusterChange } from '../../src/machines/cluster/changes.ts'
+import { Raft } from '../../src/raft/raft.ts'
+import type { LogEntries } from '../../src/replica/log-entries.ts'
+import { QuorumMember } from '../../src/replica/quorum-member.ts'
+import { isPoisoned } from '../poisoned-buffers.ts'
+
+export type AnyMachine = ConstructorParameters<typeof MachineState<unknown, unknown>>[0]
+
+export interface Hooks {
+  turnEnded(member: QuorumMember, raft: Raft<LogEntries>): void
+  machineOpened(replica: object, machine: AnyMachine): void
+  /** A broker is about to delete the files of a member. Those of a deleted topic are not reported. */
+  deleting(quorum: string, member: number): void
+  violate(what: string): void
+}
+
+/** Returns a function that removes the hooks. */
+export function attachHooks(hooks: Hooks): () => void {
+  const { processReady } = QuorumMember.prototype
+  const { ready } = Raft.prototype
+  const { open } = Executor
+  const { delete: deleteReplicas } = DataFolder.prototype
+  const rafts = new WeakMap<QuorumMember, Raft<LogEntries>>()
+  const deletedTopics = new Set<string>()
+  let current: QuorumMember | null = null
+  QuorumMember.prototype.processReady = function checked(this: QuorumMember): void {
+    current = this
+    try {
+      processReady.call(this)
+    } finally {
+      current = null
+    }
+    const raft = rafts.get(this)
+    if (raft !== undefined) hooks.turnEnded(this, raft)
+  }
+  Raft.prototype.ready = function checked(this: Raft<LogEntries>) {
+    if (current !== null) rafts.set(current, this)
+    const result = ready.call(this) as ReturnType<Raft<LogEntries>['ready']>
+    if (result.operations.some((one) => one.type === 'append' && one.entries.batches.some(isPoisoned)))
+      hooks.violate(`${current?.name} appends a released buffer`)
+    return result
+  } as typeof ready
+  Executor.open = (options) => {
+    const { replica, machine } = options
+    hooks.machineOpened(replica, machine)
+    if (replica.name !== clusterLogName) return open(options)
+    const apply: typeof machine.apply = (state, change) => {
+      const applied = change as ClusterChange
+      if (applied.type === 'topicDeleted') deletedTopics.add(applied.id)
+      machine.apply(state, change)
+    }
+    return open({ ...options, machine: { ...machine, apply } })
+  }
+  DataFolder.prototype.delete = function checked(this: DataFolder, names) {
+    for (const name of names) {
+      const directory = parseDirectory(name)
+      if (directory === null || deletedTopics.has(directory.topicId) || !this.hasFiles(name)) continue
+      const { topicId, index, incarnation } = directory
+      hooks.deleting(keyOf(topicId, index), memberOf(this.identity.nodeId, incarnation))
+    }
+    return deleteReplicas.call(this, names)
+  }
+  return () => {
+    DataFolder.prototype.delete = deleteReplicas
+    Executor.open = open
+    QuorumMember.prototype.processReady = processReady
+    Raft.prototype.ready = ready
+  }
+}
