@@ -13,14 +13,17 @@ const patience = { timeout: 1_200_000 }
 t.setTimeout(patience.timeout)
 t.comment(`timeout=${patience.timeout}`)
 
-t.test(`seeds 0 to ${seeds - 1} find no violation and no anomaly`, patience, async (t) => {
-  const faults: string[] = []
-  const tasks = Array.from({ length: seeds }, (_, seed) => ({ seed }))
-  await runAll(tasks, ({ seed }, result) => {
-    faults.push(...findingsOf(result).map((finding) => `seed ${seed}: ${finding}`))
+for (const isLifeCycle of [false, true]) {
+  const kind = isLifeCycle ? 'life-cycle seeds' : 'seeds'
+  t.test(`${kind} 0 to ${seeds - 1} find no violation and no anomaly`, patience, async (t) => {
+    const faults: string[] = []
+    const tasks = Array.from({ length: seeds }, (_, seed) => ({ seed, isLifeCycle }))
+    await runAll(tasks, ({ seed }, result) => {
+      faults.push(...findingsOf(result).map((finding) => `seed ${seed}: ${finding}`))
+    })
+    t.same(faults, [])
   })
-  t.same(faults, [])
-})
+}
 
 t.test('three seeds give the same trace in this process and in another', patience, async (t) => {
   const chosen = [3, 44, 45]

@@ -8,6 +8,7 @@ import { disasterBugs } from './disasters.ts'
 import { fetchBugs } from './fetch.ts'
 import { fullDiskBugs } from './full-disk.ts'
 import { groupBugs } from './groups.ts'
+import { lifeCycleBugs } from './life-cycle.ts'
 import { lostStateBugs } from './lost-state.ts'
 import { partialCopyBugs } from './partial-copies.ts'
 import { recreationBugs } from './recreation.ts'
@@ -28,6 +29,7 @@ export const editedBugs: readonly Bug[] = [
   ...recreationBugs,
   ...replacedDiskBugs,
   ...partialCopyBugs,
+  ...lifeCycleBugs,
   ...groupBugs,
   ...disasterBugs,
   ...fetchBugs,
