@@ -13,7 +13,7 @@ import { nextProducerIdRange } from '../machines/cluster/producer-id-ranges.ts'
 import { type ClusterState, placementOf } from '../machines/cluster/state.ts'
 import { stamp } from '../records/batch.ts'
 import { emptyBatch } from '../records/empty-batch.ts'
-import { flush, forceOnlyVoter, type OnlyVoter } from '../replica/force-voters.ts'
+import { type ForcedVoters, flush, forceVoters } from '../replica/force-voters.ts'
 import type { ForcedPartition, RecoveryPlan } from './recovery-plan.ts'
 import type { StoppedBroker } from './stopped-broker.ts'
 
@@ -93,7 +93,7 @@ async function forceClusterLog(broker: StoppedBroker, plan: RecoveryPlan): Promi
 async function force(
   broker: StoppedBroker,
   name: string,
-  voter: Omit<OnlyVoter, 'epoch'>,
+  voter: Omit<ForcedVoters, 'epoch'>,
   append: (log: Log) => void,
 ): Promise<void> {
   await broker.withLog(name, async (log) => {
@@ -108,12 +108,12 @@ async function force(
 export async function forceLog(
   broker: StoppedBroker,
   log: Log,
-  voter: Omit<OnlyVoter, 'epoch'>,
+  voter: Omit<ForcedVoters, 'epoch'>,
 ): Promise<void> {
   // A partial copy knows of later epochs than its log has.
   const knownEpoch = Math.max(log.lastEpoch, broker.ballotOf(log.folder)?.epoch ?? 0)
   const epoch = epochAfterRecovery(knownEpoch, broker.world.clock.now())
-  await forceOnlyVoter(log, { ...voter, epoch })
+  await forceVoters(log, { ...voter, epoch })
 }
 
 function changesOf(state: ClusterState, plan: RecoveryPlan): ClusterChange[] {

@@ -1,9 +1,9 @@
 import { brokerOf } from '../base/member.ts'
 import type { Log, NewStart } from '../log/log.ts'
 
-export interface OnlyVoter {
+export interface ForcedVoters {
   readonly member: number
-  /** Voters that stay beside it. Each is part of every later quorum, and could form none without it. */
+  /** The other voters that stay. They must have been unable to form a quorum without `member`. */
   readonly intact?: readonly number[]
   /** Not above the revision of the member's placement. */
   readonly revision: number
@@ -12,13 +12,13 @@ export interface OnlyVoter {
 }
 
 /**
- * Makes a member the only voter of a log that has no replica on top, except for `intact`, without asking the other
- * voters. Everything in the log will be committed. The caller ensures that the others never form a quorum again.
+ * Makes `member` and `intact` the voters of a closed replica's log, without a quorum. Everything in the log will be
+ * committed. The caller ensures that the dropped voters never form a quorum again.
  * @throws Faulted
  */
-export async function forceOnlyVoter(
+export async function forceVoters(
   log: Log,
-  { member, intact = [], revision, epoch }: OnlyVoter,
+  { member, intact = [], revision, epoch }: ForcedVoters,
 ): Promise<void> {
   const voters = { kind: 'voters', voters: [member, ...intact], outgoing: [], revision } as const
   await completeInstallation(log, voters)

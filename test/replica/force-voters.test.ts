@@ -1,6 +1,6 @@
 /** A crash may come between storing a leader's image and replacing the log. Nobody resends it to an only voter. */
 import t from 'tap'
-import { forceOnlyVoter } from '../../src/replica/force-voters.ts'
+import { forceVoters } from '../../src/replica/force-voters.ts'
 import { append, Bench, flush, startEpoch } from '../log/fixture.ts'
 
 /** Forces a log of epoch 1 next to an image. Resolves with its offsets and epoch after a restart. */
@@ -11,7 +11,7 @@ async function force(records: number, image: { offset: number; epoch: number }) 
   while (log.end < records) append(log, { count: 1 })
   await flush(log)
   await log.images.write(image.offset, image.epoch, Buffer.from('state'))
-  await forceOnlyVoter(log, { member: 1, revision: 0, epoch: 2 })
+  await forceVoters(log, { member: 1, revision: 0, epoch: 2 })
   await log.close()
   const { start, end, lastEpoch, images } = await bench.open()
   return { start, end, lastEpoch, imageOffset: images.newest()?.offset }

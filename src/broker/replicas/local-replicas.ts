@@ -22,7 +22,7 @@ import { WriteAheadLog } from '../../log/wal/write-ahead-log.ts'
 import { WriteOffload } from '../../log/write-offload.ts'
 import { featureLevels } from '../../machines/cluster/features.ts'
 import { BallotFile } from '../../replica/ballot-file.ts'
-import { forceOnlyVoter, type OnlyVoter } from '../../replica/force-voters.ts'
+import { type ForcedVoters, forceVoters } from '../../replica/force-voters.ts'
 import type { Replica } from '../../replica/replica.ts'
 import type { ReplicaHost } from '../../replica/replica-host.ts'
 import { logSettings, replicaSettings } from '../partitions/component-settings.ts'
@@ -68,8 +68,8 @@ export interface ReplicaOptions {
   readonly hasMachine: boolean
   /** Room on the disk that the log keeps for itself, so that it can be written when the disk is full. */
   readonly reservedBytes?: number
-  /** The member becomes the only voter. */
-  readonly forced?: OnlyVoter | undefined
+  /** Replaces the voters of the log before the replica opens. */
+  readonly forced?: ForcedVoters | undefined
 }
 
 export class LocalReplicas {
@@ -217,7 +217,7 @@ export class LocalReplicas {
     try {
       if (hasMachine) requireImage({ disk: world.disk, folder }, log.start)
       await this.#checkEarlierCopy(options, log)
-      if (forced !== undefined) await forceOnlyVoter(log, forced)
+      if (forced !== undefined) await forceVoters(log, forced)
       if (mayStartOver) await this.#skipEpochs(folder)
       await inventory.adopt(directory)
       const replica = await host.open({

@@ -57,7 +57,7 @@ export type LocalStep =
   | { readonly type: 'delete'; readonly member: number }
   | { readonly type: 'setAside'; readonly member: number }
   | {
-      readonly type: 'continueAlone'
+      readonly type: 'dropLostVoter'
       readonly member: number
       readonly membership: Membership
       readonly intact: readonly number[]
@@ -76,7 +76,7 @@ export type Step = LocalStep | RemoteStep | { readonly type: 'wait' }
 const wait: Step = { type: 'wait' }
 
 export function isLocalStep(step: Step): step is LocalStep {
-  return ['open', 'close', 'delete', 'setAside', 'continueAlone'].includes(step.type)
+  return ['open', 'close', 'delete', 'setAside', 'dropLostVoter'].includes(step.type)
 }
 
 export function nextStep(facts: Facts): Step {
@@ -122,7 +122,7 @@ function quorumStep(facts: Facts): Step {
         reportedLost.includes(other) || !placement.members.includes(other)
       const others = othersOfTwo(member, membership)
       const intact = others.filter((other) => !isGone(other))
-      if (intact.length < others.length) return { type: 'continueAlone', member, membership, intact }
+      if (intact.length < others.length) return { type: 'dropLostVoter', member, membership, intact }
       const mayChangeVoters = replica.state === 'leading' && replica.isCommitted && !isJoint(membership)
       return mayChangeVoters ? leaderStep(facts, placement, membership) : wait
     }
@@ -131,7 +131,7 @@ function quorumStep(facts: Facts): Step {
 
 /**
  * A quorum of two cannot remove a voter without it. But it commits only what both have, so the intact one loses
- * nothing by continuing alone. In a joint configuration, both sets must need that one, and a third voter that is intact
+ * nothing by dropping the other. In a joint configuration, both sets must need that one, and a third voter that is intact
  * stays: it may have the membership before or after, and rely on having everything that is committed.
  * @returns the other voters, or none unless every quorum includes `member`
  */

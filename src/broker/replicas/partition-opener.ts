@@ -9,7 +9,7 @@ import type { LoopBudget } from '../../io/loop-budget.ts'
 import { Semaphore } from '../../io/waiting.ts'
 import { historyOf, moveOf, type Topic } from '../../machines/cluster/state.ts'
 import { haveSameMembers } from '../../raft/membership.ts'
-import type { OnlyVoter } from '../../replica/force-voters.ts'
+import type { ForcedVoters } from '../../replica/force-voters.ts'
 import { hasMachine } from '../partitions/internal-topics.ts'
 import { Partition } from '../partitions/partition.ts'
 import { keyOf } from '../partitions/partition-table.ts'
@@ -45,7 +45,7 @@ export interface OpenRequest {
   readonly topic: Topic
   readonly index: number
   readonly member: number
-  readonly forced: OnlyVoter | undefined
+  readonly forced: ForcedVoters | undefined
   readonly onDamaged: (fault: Faulted) => void
 }
 

@@ -12,7 +12,7 @@ import type { Clock } from '../../io/world.ts'
 import { isEnabled } from '../../machines/cluster/features.ts'
 import { type ClusterState, type Placement, placementOf, type Topic } from '../../machines/cluster/state.ts'
 import { isVoter } from '../../raft/membership.ts'
-import type { OnlyVoter } from '../../replica/force-voters.ts'
+import type { ForcedVoters } from '../../replica/force-voters.ts'
 import type { HostedPartitions } from '../partitions/hosted-partitions.ts'
 import type { Partition } from '../partitions/partition.ts'
 import { directoryOf, keyOf } from '../partitions/partition-table.ts'
@@ -200,7 +200,7 @@ export class PartitionRunner {
       else if (step.type === 'close') await this.#closeReleased()
       else if (step.type === 'delete') await this.#delete(step.member)
       else if (step.type === 'setAside') await this.#setAside(step.member)
-      else await this.#continueAlone(step)
+      else await this.#dropLostVoter(step)
       this.#obstacle = null
       return true
     } catch (error) {
@@ -210,7 +210,7 @@ export class PartitionRunner {
     }
   }
 
-  async #open(member: number, forced?: OnlyVoter): Promise<void> {
+  async #open(member: number, forced?: ForcedVoters): Promise<void> {
     const { nodeId, opener, partitions, listener } = this.#context
     const topic = this.#topic
     if (topic === undefined) return
@@ -359,13 +359,13 @@ export class PartitionRunner {
     while (replica.isReady && !isStopped() && clock.monotonic() < endMs) await pauses.wait(transferPollMs)
   }
 
-  async #continueAlone({
+  async #dropLostVoter({
     member,
     membership,
     intact,
-  }: Extract<Step, { type: 'continueAlone' }>): Promise<void> {
+  }: Extract<Step, { type: 'dropLostVoter' }>): Promise<void> {
     const replica = this.#partition?.replica
-    assert(replica !== undefined, 'the replica that continues alone is open')
+    assert(replica !== undefined, 'the replica that drops a lost voter is open')
     await this.#close('close')
     // The replica follows its leader until it is closed, so the decision may be outdated.
     if (replica.membership === membership)

@@ -13,7 +13,7 @@ const checks: readonly Check[] = [
     ...two,
     moves: 1,
     losses: 2,
-    reaches: ['continueAlone', 'accept-loss'],
+    reaches: ['dropLostVoter', 'accept-loss'],
   },
   { title: 'a loss and a deposed leader during a move', ...two, moves: 1, losses: 1, elections: 1 },
   { title: 'a loss during an upgrade', ...two, moves: 1, losses: 1, isUpgrade: true },

@@ -60,10 +60,10 @@ export class AbstractRaft {
   }
 
   /** See replica/force-voters.ts. */
-  continueAlone(state: State, replica: Replica, intact: readonly number[], kind: Kind): Transition<State> {
+  dropLostVoter(state: State, replica: Replica, intact: readonly number[], kind: Kind): Transition<State> {
     const { member, epoch, log } = replica
     const membership = { voters: [member, ...intact], outgoing: [], revision: log.membership.revision }
-    const label = (): string => `${formatMember(member)} continues alone`
+    const label = (): string => `${formatMember(member)} drops a lost voter`
     return { ...this.#append(state, { ...replica, epoch: epoch + 1 }, membership, kind), label }
   }
 

@@ -11,7 +11,7 @@ check(t, {
 check(t, {
   title: 'the intact one of two continues alone',
   ...{ founders: [1, 2], losses: 1, elections: 1 },
-  reaches: ['continueAlone'],
+  reaches: ['dropLostVoter'],
   avoids: operator,
 })
 check(t, {

@@ -312,8 +312,8 @@ export class LifeCycleModel implements System<State> {
         const reported = sorted([...state.reported, step.member])
         return action(() => `reports ${formatMember(step.member)} as lost`, { ...state, reported })
       }
-      case 'continueAlone':
-        return [this.#raft.continueAlone(state, replica, step.intact, kind)]
+      case 'dropLostVoter':
+        return [this.#raft.dropLostVoter(state, replica, step.intact, kind)]
       case 'changeVoters': {
         const isStored = this.#scenario.without !== 'revisions'
         const revision = isStored ? step.revision : 0

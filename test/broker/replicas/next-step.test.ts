@@ -53,7 +53,7 @@ const change = (names: string, revision: number): Step => ({
   revision,
 })
 const alone = (voters: string, intact: number[] = []): Step => ({
-  type: 'continueAlone',
+  type: 'dropLostVoter',
   member: 1,
   membership: following(voters).membership,
   intact,
