@@ -17,8 +17,8 @@ import { partitionName, type TopicPartition, toTopicPartition } from '../base/pa
 import { TimeSlice } from '../base/time-slice.ts'
 import type { Cluster } from '../connection/cluster.ts'
 import { DeadLetters } from '../handlers/dead-letters.ts'
-import { type Decoder, type Handler, type Invoker, invokerOf, tracedInvoker } from '../handlers/handler.ts'
-import { drainTimeOf } from '../handlers/handler-settings.ts'
+import { alreadyRunning, type Decoder, type Handler, type Invoker, invokerOf } from '../handlers/handler.ts'
+import { type DeadLetterOptions, drainTimeOf } from '../handlers/handler-settings.ts'
 import type { Traceable } from '../telemetry/telemetry.ts'
 import { ConsumerGroupMember } from './consumer-group-member.ts'
 import {
@@ -181,7 +181,7 @@ export class Consumer implements AsyncIterable<ConsumerRecord> {
       const batch = this.#takeBatch(reader)
       const { topic, partition, highWatermark, delivered, committed, startedAt, seeks } = reader
       if (batch !== null || startedAt === null || delivered <= Math.max(committed, startedAt)) return batch
-      // The offset of a deleted topic is never committed.
+      // Each position is offered once, because that of a deleted topic is never committed.
       if (offered.get(reader) === `${seeks} ${delivered}`) return null
       offered.set(reader, `${seeks} ${delivered}`)
       return { topic, partition, records: [], highWatermark }
@@ -208,9 +208,8 @@ export class Consumer implements AsyncIterable<ConsumerRecord> {
 
   /** @internal */
   async runDecoded<R>(handler: Handler<R>, decode: Decoder<R>): Promise<void> {
-    const invoke = tracedInvoker(invokerOf(handler, decode), this.#cluster.telemetry, this.#settings.groupId)
-    if (this.#mode === 'run')
-      throw new InvalidArgument('run may be called only once; raise concurrency for more handlers')
+    const invoke = invokerOf(handler, decode, this.#cluster.telemetry, this.#settings.groupId)
+    if (this.#mode === 'run') throw alreadyRunning()
     if (this.#mode === 'loop') throw mixedModes()
     this.#mode = 'run'
     const failures: unknown[] = []
@@ -223,34 +222,41 @@ export class Consumer implements AsyncIterable<ConsumerRecord> {
     if (failures.length > 0) throw failures[0]
   }
 
-  /** @throws KafkaError unless it is due to an outage of brokers, which only delays the handlers */
   async #dispatch(invoke: Invoker, failed: (error: unknown) => void): Promise<void> {
     const [cluster, delivery] = [this.#cluster.within(this.#scope), this.#delivery]
     const { groupId, deadLetter } = this.#settings
-    const deadLetters =
-      deadLetter === undefined
-        ? null
-        : await DeadLetters.open(
-            cluster,
-            groupId,
-            deadLetter.topic,
-            deadLetter.deliveriesMax ?? deliveriesMaxDefault,
-          )
+    const open = ({ topic, deliveriesMax = deliveriesMaxDefault }: DeadLetterOptions) =>
+      this.#outlastOutages(() => DeadLetters.open(cluster, groupId, topic, deliveriesMax), false)
+    const deadLetters = deadLetter === undefined ? null : await open(deadLetter)
+    if (this.#closing !== null) return
     const dispatcher = new Dispatcher(cluster, this.#settings, invoke, deadLetters, {
       roomFreed: () => delivery.fetcher.wake(),
       becameIdle: () => delivery.wake(),
       failed,
     })
-    for (let failures = 0; this.#closing === null; failures++) {
+    delivery.attach(dispatcher)
+    await this.#outlastOutages(() => {
+      this.#start()
+      return delivery.dispatch(dispatcher, () => this.#isFinished())
+    }, this.#member !== null)
+  }
+
+  /**
+   * Repeats `work` until the consumer closes, as long as it fails because brokers that were reached before are unavailable.
+   * @throws KafkaError any other error
+   */
+  async #outlastOutages<T>(work: () => Promise<T>, waitsForTopics: boolean): Promise<T> {
+    const cluster = this.#cluster
+    for (let failures = 0; ; failures++) {
       try {
-        this.#start()
-        return await delivery.dispatch(dispatcher, () => this.#isFinished())
+        return await work()
       } catch (cause) {
         const error = asKafkaError(cause)
-        const isMissingTopic = error.code.startsWith('UNKNOWN_TOPIC') && this.#member === null
+        const isMissingTopic = error.code.startsWith('UNKNOWN_TOPIC') && !waitsForTopics
         if (!error.retriable || !cluster.brokers.hasConnected || isMissingTopic) throw error
         cluster.delays.warn({ code: error.code }, `consumer: retrying after an error: ${error.message}`)
         await this.#scope.sleep(cluster.retryDelayMs(error, failures))
+        if (this.#closing !== null) throw error
       }
     }
   }
@@ -315,20 +321,21 @@ export class Consumer implements AsyncIterable<ConsumerRecord> {
     return this.#delivery.current !== null || this.#delivery.hasHandlers
   }
 
-  /** @internal Neither closed nor at the end of `stopAtEnd`. */
+  /** @internal False when the consumer is closed, or has read to the end with `stopAtEnd`. */
   get isReading(): boolean {
     return !this.#scope.isCancelled && !this.#isFinished()
   }
 
   /** @internal For `Transaction.commitOffsets`. */
-  uncommitted(): UncommittedOffsets {
-    return this.#committer.uncommitted()
+  uncommitted(begunAt: number): UncommittedOffsets {
+    return this.#committer.uncommitted(begunAt)
   }
 
-  /** @internal Whether the loop is processing this batch, and its partition is not about to be revoked. */
+  /** @internal Whether the loop is processing this batch, and its partition is neither revoked nor missing. */
   isProcessing({ topic, partition }: ConsumerBatch): boolean {
     const { current, isClosing } = this.#delivery
-    return !isClosing && current?.topic === topic && current.partition === partition && !current.isRevoked
+    if (isClosing || current?.topic !== topic || current.partition !== partition) return false
+    return !current.isRevoked && current.missingSince === null
   }
 
   /**

@@ -18,15 +18,15 @@ import type { ConsumerRecord, PartitionReader } from './partition-reader.ts'
 export interface DispatcherListener {
   /** A partition may have room for more fetched data. */
   roomFreed(): void
-  /** With `stopAtEnd`: the handlers have run out of records. */
+  /** Every record that was taken is finished, so `run` may have reached its end. Only called with `stopAtEnd`. */
   becameIdle(): void
   /** The consumer cannot continue. */
   failed(error: unknown): void
 }
 
-/** A partition whose window is full, and has not moved for so long, gives its fetched data up for others. */
+/** A partition is stalled when its window is full and its oldest record has been unfinished for this long. */
 const stallMs = 2_000
-/** For so long a drain starts waiting records that close gaps before finished ones. */
+/** How long a drain still starts records that precede finished ones, and waits for dead letters. */
 const catchUpMsMax = 5_000
 
 /** A delivery that occupies a handler. */
@@ -57,7 +57,7 @@ export class Dispatcher {
   readonly #partitions = new Map<PartitionReader, PartitionJobs>()
   /** The partitions that may have a job to start, in the order of their turns. */
   readonly #queue: PartitionJobs[] = []
-  /** In no order. A Set would cost more than the rest of a delivery. */
+  /** Unordered. An array, because a Set would cost more than all the rest of a delivery. */
   readonly #running: Attempt[] = []
   /** Each partition's oldest job at the watchdog's last run, and since when it has been that. */
   readonly #oldestSeen = new WeakMap<PartitionJobs, { readonly job: Job | null; readonly since: number }>()
@@ -87,6 +87,16 @@ export class Dispatcher {
   get isIdle(): boolean {
     for (const { oldest } of this.#partitions.values()) if (oldest !== null) return false
     return true
+  }
+
+  hasUnfinished(reader: PartitionReader): boolean {
+    const jobs = this.#partitions.get(reader)
+    return jobs !== undefined && jobs.oldest !== null && !jobs.isStale
+  }
+
+  /** Ends `run` with this error. */
+  fail(error: KafkaError): void {
+    this.#listener.failed(error)
   }
 
   /** The id of the topic to which the partition's unfinished records belong; undefined when it has none. */
@@ -272,6 +282,7 @@ export class Dispatcher {
     const { jobs, job } = attempt
     const cause: unknown = attempt.isAborted ? attempt.signal.reason : thrown
     const deadLetters = this.#deadLetters
+    job.record = attempt.original()
     if (jobs.reader.isLost || jobs.isStale) jobs.delay(job)
     else if (cause instanceof SerdeUnavailable) this.#awaitSerde(attempt, cause)
     else if (++job.failures >= (deadLetters?.deliveriesMax ?? Infinity) || isRejection(cause))
@@ -310,6 +321,7 @@ export class Dispatcher {
     if (this.#deadLetters === null) return this.#retry(attempt, cause)
     const { jobs, job } = attempt
     this.#warn(attempt, 'goes to the dead-letter topic', cause)
+    jobs.reject(job)
     const isWanted = (): boolean => this.#isCurrent(jobs) && !jobs.isStale
     const isStored = await this.#deadLetters.write(attempt, cause, isWanted)
     if (!this.#isCurrent(jobs)) return
@@ -334,7 +346,10 @@ export class Dispatcher {
     this.#watchdog.runAt(this.#running.reduce((at, { deadline }) => Math.min(at, deadline), now + stallMs))
   }
 
-  /** A retry would overlap with a handler that ignores its signal, so that gets the same time again to return. */
+  /**
+   * The first timeout aborts the handler's signal, and only the second gives up on it: a retry would overlap with a
+   * handler that is still running.
+   */
   #timeOut(attempt: Attempt, now: number): void {
     if (attempt.isAborted) {
       this.#failed(attempt, undefined)

@@ -10,6 +10,7 @@ import { refused } from '../base/errors.ts'
 import { groupByTopic, partitionName } from '../base/partition.ts'
 import type { Connection } from '../connection/connection.ts'
 import type { ConsumerSettings } from './consumer-settings.ts'
+import type { FetchLimits } from './fetch-budget.ts'
 import {
   type FetchResponse,
   fetchVersion,
@@ -39,7 +40,7 @@ export interface FetchResult {
   readonly nodeEndpoints: FetchResponse['nodeEndpoints']
 }
 
-export interface WantedPartitions {
+export interface WantedPartitions extends FetchLimits {
   readonly readers: readonly PartitionReader[]
   /** '' to read from the leader. */
   readonly rackId: string
@@ -87,7 +88,7 @@ export class FetchSession {
       this.#topicNames.clear()
     }
     const changed = this.#update(wanted)
-    const request = this.#request(changed, this.#removeUnwanted(), wanted.rackId)
+    const request = this.#request(changed, this.#removeUnwanted(), wanted)
     // If the response is lost, the broker's state of the session is unknown, so the next request is a full one.
     this.#epoch = fetchSessionEpoch.open
     const response = await connection.send(Fetch, request, version, timeoutMs)
@@ -107,7 +108,8 @@ export class FetchSession {
   /** Frees the broker's slot without waiting for a response. Otherwise the broker evicts the session eventually. */
   close(): void {
     if (this.#id === noSessionId || this.#sent?.connection.pendingCount !== 0) return
-    const request = { ...this.#request([], [], ''), maxWaitMs: 0, sessionEpoch: fetchSessionEpoch.none }
+    const nothing = this.#request([], [], { rackId: '', maxWaitMs: 0, maxBytes: 1 })
+    const request = { ...nothing, sessionEpoch: fetchSessionEpoch.none }
     this.#sent.connection.send(Fetch, request, this.#sent.version, 1000).catch(() => {})
   }
 
@@ -159,8 +161,12 @@ export class FetchSession {
    * The request has no `lastFetchedEpoch`. That field is for followers: a broker that restarted without new records
    * would take a consumer's for a truncation.
    */
-  #request(changed: readonly Entry[], removed: readonly Entry[], rackId: string): RequestInput<typeof Fetch> {
-    const { fetchBytesMin, fetchWaitMs, fetchBytesMax, partitionBytesMax, isolation } = this.#settings
+  #request(
+    changed: readonly Entry[],
+    removed: readonly Entry[],
+    { rackId, maxWaitMs, maxBytes }: FetchLimits & { readonly rackId: string },
+  ): RequestInput<typeof Fetch> {
+    const { fetchBytesMin, partitionBytesMax, isolation } = this.#settings
     const byTopic = <Row>(entries: readonly Entry[], rowOf: (entry: Entry) => Row) =>
       Array.from(groupByTopic(entries), ([topic, list]) => ({
         topic,
@@ -168,9 +174,9 @@ export class FetchSession {
         partitions: list.map(rowOf),
       }))
     return {
-      maxWaitMs: fetchWaitMs,
+      maxWaitMs,
       minBytes: fetchBytesMin,
-      maxBytes: fetchBytesMax,
+      maxBytes,
       isolationLevel: isolation === 'read_committed' ? 1 : 0,
       sessionId: this.#id,
       sessionEpoch: this.#epoch,

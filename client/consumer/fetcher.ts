@@ -12,9 +12,10 @@ import { ScheduledTask } from '../base/scheduled-task.ts'
 import type { ConnectionPurpose } from '../connection/broker-pool.ts'
 import type { Cluster } from '../connection/cluster.ts'
 import type { ConsumerSettings } from './consumer-settings.ts'
+import { FetchBudget, type FetchLimits } from './fetch-budget.ts'
 import { leaderEpochOf, type PartitionFetchResponse } from './fetch-request.ts'
 import { type FetchResult, FetchSession } from './fetch-session.ts'
-import { isOfDeletedTopic, makeRoom, type PartitionReader } from './partition-reader.ts'
+import { isOfDeletedTopic, type PartitionReader } from './partition-reader.ts'
 import { PositionResets } from './position-resets.ts'
 import { ReadReplicas } from './read-replicas.ts'
 import { findStartPositions } from './start-positions.ts'
@@ -23,12 +24,16 @@ import { findTruncations } from './truncation.ts'
 export interface FetcherListener {
   /** A partition has new records or has reached its end. */
   recordsFetched(): void
+  /** Whether the application has taken records of the partition and not finished them. */
+  hasUnfinished(reader: PartitionReader): boolean
   /** Fetching has stopped until `resume`. */
   failed(error: KafkaError): void
 }
 
 /** How often a deleted topic is looked up, in case it is created again. */
 const deletedRetryMs = 1_000
+/** How often a pending reset checks whether the application has finished its records. */
+const resetCheckMs = 100
 
 export class Fetcher {
   readonly #cluster: Cluster
@@ -39,6 +44,7 @@ export class Fetcher {
   readonly #task: ScheduledTask
   readonly #resets: PositionResets
   readonly #readReplicas: ReadReplicas
+  readonly #budget: FetchBudget
   /** By node id. */
   readonly #sessions = new Map<number, FetchSession>()
   #readers: readonly PartitionReader[] = []
@@ -66,7 +72,11 @@ export class Fetcher {
     this.#settings = settings
     this.#scope = scope
     this.#listener = listener
-    this.#resets = new PositionResets(cluster, settings, (error) => this.#fail(error))
+    this.#resets = new PositionResets(cluster, settings, {
+      hasUnfinished: (reader) => listener.hasUnfinished(reader),
+      failed: (error) => this.#fail(error),
+    })
+    this.#budget = new FetchBudget(settings)
     this.#readReplicas = new ReadReplicas(cluster.clock, cluster.settings.metadataMaxAgeMs)
     scope.onCancel(() => {
       for (const session of this.#sessions.values()) session.close()
@@ -106,14 +116,19 @@ export class Fetcher {
     const now = this.#cluster.clock.monotonic()
     const unplaced = this.#readers.filter((reader) => !reader.hasPosition && !this.#finding.has(reader))
     if (unplaced.length > 0) void this.#findPositions(unplaced)
-    const { prefetchBytesMax, partitionBytesMax } = this.#settings
-    if (!makeRoom(this.#readers, prefetchBytesMax)) return
+    const fetchAt = this.#budget.update(this.#readers, now)
+    if (fetchAt > now) this.#task.runAt(fetchAt)
+    else this.#startFetches(now)
+  }
+
+  #startFetches(now: number): void {
     const byBroker = new Map<number, PartitionReader[]>()
+    const fullAt = new Map<number, number>()
     const followed = new Set<PartitionReader>()
     let retryAt = Infinity
     for (const reader of this.#readersInTurn()) {
-      if (!reader.hasPosition || !reader.wantsData || reader.bufferedBytes >= partitionBytesMax) continue
-      if (reader.position >= reader.stopAt) continue
+      if (!reader.hasPosition || !reader.wantsData || reader.position >= reader.stopAt) continue
+      if (reader.isResetPending && this.#resets.defers(reader)) reader.retryAt = now + resetCheckMs
       if (reader.retryAt > now) {
         retryAt = Math.min(retryAt, reader.retryAt)
         continue
@@ -125,10 +140,17 @@ export class Fetcher {
       }
       const nodeId = this.#readReplicas.choose(reader, known.leaderEpoch, now) ?? known.leader
       if (this.#fetchingFrom.has(nodeId)) continue
+      if (!this.#budget.hasRoomFor(reader)) {
+        fullAt.set(nodeId, Math.max(fullAt.get(nodeId) ?? -Infinity, reader.fetchedAt))
+        continue
+      }
       addTo(byBroker, nodeId, reader)
       if (nodeId !== known.leader) followed.add(reader)
     }
-    for (const [nodeId, readers] of byBroker) void this.#fetch(nodeId, readers, followed)
+    for (const [nodeId, readers] of byBroker) {
+      const limits = this.#budget.limits(this.#readers.length, fullAt.get(nodeId) ?? -Infinity, now)
+      void this.#fetch(nodeId, readers, followed, limits)
+    }
     this.#task.runAt(retryAt)
   }
 
@@ -141,11 +163,12 @@ export class Fetcher {
     nodeId: number,
     readers: readonly PartitionReader[],
     followed: ReadonlySet<PartitionReader>,
+    limits: FetchLimits,
   ): Promise<void> {
     this.#fetchingFrom.add(nodeId)
     const versions = readers.map((reader) => reader.version)
     try {
-      const result = await this.#request(nodeId, readers, followed)
+      const result = await this.#request(nodeId, readers, followed, limits)
       if (result === null) return
       for (const [reader, partition] of result.partitions) {
         const hint = { ...partition.currentLeader, endpoints: result.nodeEndpoints }
@@ -173,9 +196,10 @@ export class Fetcher {
     nodeId: number,
     readers: readonly PartitionReader[],
     followed: ReadonlySet<PartitionReader>,
+    limits: FetchLimits,
   ): Promise<FetchResult | null> {
     const { metadata, brokers, settings } = this.#cluster
-    const { rack, fetchWaitMs } = this.#settings
+    const { rack } = this.#settings
     const versions = readers.map((reader) => reader.version)
     const connection = await brokers.connection(nodeId, this.#purpose)
     const hasFollowed = followed.size > 0 && readers.some((reader) => followed.has(reader))
@@ -188,8 +212,8 @@ export class Fetcher {
     const rackId = rack === '' || hasFollowed || !this.#readReplicas.needLeader(led) ? rack : ''
     return await session.fetch(
       connection,
-      { readers: wanted, rackId, leaderEpochOf: (reader) => leaderEpochOf(metadata, reader) },
-      fetchWaitMs + settings.requestTimeoutMs,
+      { ...limits, readers: wanted, rackId, leaderEpochOf: (reader) => leaderEpochOf(metadata, reader) },
+      limits.maxWaitMs + settings.requestTimeoutMs,
     )
   }
 
@@ -270,6 +294,7 @@ export class Fetcher {
       this.#fail(cause instanceof NoOffset ? cause : new KafkaError('CORRUPT_MESSAGE', why, { cause }))
       return
     }
+    if (reader.position > before) reader.fetchedAt = this.#cluster.clock.monotonic()
     if (channels.fetched.hasSubscribers && bytes !== undefined && bytes.length > 0) {
       const { topic, partition, highWatermark, readableEnd, position } = reader
       const lag = Math.max(0, readableEnd - position)
@@ -285,7 +310,7 @@ export class Fetcher {
    */
   async #handleOutOfRange(reader: PartitionReader, error: KafkaError): Promise<void> {
     const { version } = reader
-    // Pauses fetching until the leader has answered.
+    // Pauses fetching until the leader has responded.
     reader.retryAt = Infinity
     try {
       const { metadata } = this.#cluster

@@ -4,7 +4,7 @@ import { zeroUuid } from '../../src/protocol/notation.ts'
 import type { CancellationScope } from '../base/cancellation-scope.ts'
 import { describeValue } from '../base/describe-value.ts'
 import { channels } from '../base/diagnostics.ts'
-import { asKafkaError, InvalidArgument, type KafkaError } from '../base/errors.ts'
+import { asKafkaError, BrokerRefused, InvalidArgument, KafkaError } from '../base/errors.ts'
 import type { OffsetToCommit } from '../base/offsets.ts'
 import { checkPartition, partitionName } from '../base/partition.ts'
 import type { Timer } from '../base/transport.ts'
@@ -34,9 +34,11 @@ export interface UncommittedOffsets {
 /** How far the application is in its partitions. */
 export interface Progress {
   readonly readers: readonly PartitionReader[]
+  /** The partition of the loop's current item. */
+  readonly current: PartitionReader | null
   /** With `run`, records that were delivered may be unfinished in any number. */
   readonly hasHandlers: boolean
-  /** The id of the topic to which the offsets that the application has in hand belong. */
+  /** The id of the topic from which the application's unfinished records come, or else of the position. */
   topicIdOf(reader: PartitionReader): string | null
 }
 
@@ -44,6 +46,14 @@ const topicIdOfPosition = ({ topicId }: PartitionReader): string | null => topic
 /** A deleted topic will not return. */
 const isOfMissingTopic = ({ code }: KafkaError): boolean => code === 'UNKNOWN_TOPIC_OR_PARTITION'
 const noGroup = () => new InvalidArgument('groupId is needed to commit offsets')
+
+function revokedEarly(name: string): KafkaError {
+  const what = `partition ${name} was revoked before the offsets of its records were committed, so they are delivered again`
+  return new KafkaError('REBALANCE_IN_PROGRESS', what, {
+    retriable: true,
+    advice: 'use producer.transform, or commit the transaction in the hook rebalance.revoked',
+  })
+}
 
 export class OffsetCommitter {
   readonly #cluster: Cluster
@@ -56,6 +66,8 @@ export class OffsetCommitter {
   readonly #newest = new Map<string, OffsetToCommit>()
   #timer: Timer | null = null
   #isStopped = false
+  /** The last partition that was revoked with records that were delivered and not committed, at a monotonic time. */
+  #abandoned: { readonly name: string; readonly at: number } | null = null
 
   constructor(
     cluster: Cluster,
@@ -113,11 +125,17 @@ export class OffsetCommitter {
     return this.#commit(offsets, topicIdOfPosition)
   }
 
+  partitionsRevoked(readers: readonly PartitionReader[]): void {
+    const reader = readers.find(({ lastTaken, committed }) => lastTaken >= Math.max(0, committed))
+    if (reader !== undefined) this.#abandoned = { name: reader.name, at: this.#cluster.clock.monotonic() }
+  }
+
   /**
    * What `commitDelivered` would commit, for a transaction that does so instead. It calls `committed` afterwards.
-   * @throws InvalidArgument
+   * @param begunAt when the transaction began, monotonic milliseconds
+   * @throws InvalidArgument; KafkaError when the offsets lack records whose results the transaction may have
    */
-  uncommitted(): UncommittedOffsets {
+  uncommitted(begunAt: number): UncommittedOffsets {
     if (this.#membership === null) throw noGroup()
     if (this.#settings.autoCommit)
       throw new InvalidArgument('a consumer whose offsets are part of transactions needs autoCommit: false')
@@ -125,6 +143,7 @@ export class OffsetCommitter {
       throw new InvalidArgument(
         'the offsets of run(handler) cannot be part of a transaction: use producer.transform',
       )
+    this.#checkIsComplete(begunAt)
     const offsets = this.#deliveredOffsets()
     const topicIds = this.#topicIds(offsets, topicIdOfPosition)
     const seeks = this.#seeks()
@@ -137,6 +156,15 @@ export class OffsetCommitter {
         }),
       committed: () => this.#markCommitted(offsets, topicIds, seeks),
     }
+  }
+
+  /** Records whose results are committed without their offsets would have their effect twice. */
+  #checkIsComplete(begunAt: number): void {
+    const { current, readers } = this.#progress
+    if (current !== null && !readers.includes(current)) throw revokedEarly(current.name)
+    if (this.#abandoned !== null && this.#abandoned.at > begunAt) throw revokedEarly(this.#abandoned.name)
+    if (current !== null && current.missingSince !== null)
+      throw new BrokerRefused('UNKNOWN_TOPIC_OR_PARTITION', `commit of ${current.name}`)
   }
 
   #processedOffsets(): OffsetToCommit[] {

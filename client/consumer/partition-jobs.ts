@@ -2,31 +2,31 @@
  * The records of one partition that `run` has taken and not finished. It decides which of them may be handled next, and
  * keeps the reader's `processed` at the oldest one, so that only a finished prefix is committed.
  *
- *     waiting --> active --> finished
- *        ^          |
- *        '- delayed <
+ *     waiting --> active --------------> finished
+ *        ^          |  '--> rejected -----^
+ *        '- delayed <----------'
  */
 import { estimateSize } from '../base/record.ts'
 import type { ConsumerRecord, PartitionReader } from './partition-reader.ts'
 
 export type Order = 'partition' | 'key'
 
-/** The memory of a job and of its record's objects. */
+/** The memory that a job and its record take in addition to the record's content. */
 const jobBytes = 400
-/** With so many records in their retry delay, more would probably fail as well. */
+/** With so many records that wait for a retry or for their dead letter, more would probably fail as well. */
 const delayedMax = 1_000
 
-/** The lanes of keys without unfinished records are removed when there are this many more than at the last removal. */
+/** Idle lanes are swept whenever the map has grown by so many lanes. */
 const idleLanesMax = 4_096
 
-/** The unfinished records of one key. Most keys come again, and adding and removing a map entry for each record is slow. */
+/** The unfinished records of one key. It outlives them, because most keys recur and a map entry per record is slow. */
 interface Lane {
   newest: Job | null
 }
 
 export class Job {
-  /** `active`: its handler is running, or its dead letter is being written. */
-  state: 'waiting' | 'active' | 'delayed' = 'waiting'
+  /** `active`: its handler is running. `rejected`: its dead letter is being written. */
+  state: 'waiting' | 'active' | 'rejected' | 'delayed' = 'waiting'
   /** The deliveries that have failed through the record's own fault. */
   failures = 0
   /** The attempts in a row in which the record could not be decoded because of an outage. */
@@ -39,12 +39,14 @@ export class Job {
 
   /**
    * @param lane null when the job need not wait for others
-   * @param startEpoch the leader epoch to commit with `offset`
+   * @param startOffset what to commit while this is the oldest job; below `offset` after a gap
+   * @param startEpoch the leader epoch that belongs to `startOffset`
    * @param bytesBefore the size of all records that were taken before this one
    */
   constructor(
-    readonly record: ConsumerRecord,
+    public record: ConsumerRecord,
     readonly lane: Lane | null,
+    readonly startOffset: number,
     readonly startEpoch: number,
     readonly bytesBefore: number,
   ) {
@@ -54,7 +56,7 @@ export class Job {
 
 export class PartitionJobs {
   readonly reader: PartitionReader
-  /** Whether the dispatcher has it in line for a free handler. */
+  /** Whether the partition is in the dispatcher's queue for a free handler. */
   isQueued = false
   /** The topic from which the jobs were taken. The reader may have moved on to its successor. */
   topicId: string | null = null
@@ -66,11 +68,13 @@ export class PartitionJobs {
   /** The waiting jobs that have no unfinished predecessor with their key. */
   #runnable: Job[] = []
   #active = 0
+  #rejected = 0
   #delayed = 0
   #takenBytes = 0
   #highestStarted = -1
   /** Only jobs below this offset are started. It is finite while the partition is drained. */
   #startBelow = Infinity
+  #isStopped = false
   /** The reader's `seeks` to which the jobs belong. */
   #seeks: number
 
@@ -89,8 +93,10 @@ export class PartitionJobs {
     return this.#seeks !== this.reader.seeks
   }
 
+  /** Once stopped, it does not wait for dead letters: their topic may be unavailable for long. */
   get isDrained(): boolean {
-    return this.#active === 0 && (this.#runnable.length === 0 || this.#isHeld())
+    if (this.#active > 0 || (this.#rejected > 0 && !this.#isStopped)) return false
+    return this.#runnable.length === 0 || this.#isHeld()
   }
 
   /**
@@ -99,7 +105,7 @@ export class PartitionJobs {
    */
   hasRoom(windowBytes: number): boolean {
     if (this.#oldest === null) return true
-    if (this.#order === 'partition' || this.#delayed >= delayedMax) return false
+    if (this.#order === 'partition' || this.#delayed + this.#rejected >= delayedMax) return false
     return this.#takenBytes - this.#oldest.bytesBefore < windowBytes
   }
 
@@ -108,7 +114,7 @@ export class PartitionJobs {
    * @throws KafkaError CORRUPT_MESSAGE
    */
   start(windowBytes: number): Job | null {
-    if (this.isStale && this.#active === 0) this.#clear()
+    if (this.isStale && this.#active + this.#rejected === 0) this.#clear()
     if (this.#isHeld()) return null
     const job = this.#runnable.shift() ?? this.#takeRunnable(windowBytes)
     if (job === null) return null
@@ -120,7 +126,7 @@ export class PartitionJobs {
 
   finish(job: Job): void {
     const { previous, next, lane, nextOfKey } = job
-    this.#active--
+    this.#leaveState(job)
     if (previous === null) this.#oldest = next
     else previous.next = next
     if (next === null) this.#newest = previous
@@ -134,10 +140,17 @@ export class PartitionJobs {
     job.nextOfKey = null
   }
 
+  /** The job has failed for good, and holds up its key until its dead letter is stored. */
+  reject(job: Job): void {
+    this.#leaveState(job)
+    job.state = 'rejected'
+    this.#rejected++
+  }
+
   /** The job has failed, and holds up its key until `retry`. */
   delay(job: Job): void {
+    this.#leaveState(job)
     job.state = 'delayed'
-    this.#active--
     this.#delayed++
     if (this.#startBelow < Infinity) this.#startOnlyBelow(job.offset)
   }
@@ -161,7 +174,13 @@ export class PartitionJobs {
 
   /** Starts no more jobs. */
   stop(): void {
+    this.#isStopped = true
     this.#startOnlyBelow(-1)
+  }
+
+  #leaveState({ state }: Job): void {
+    if (state === 'rejected') this.#rejected--
+    else this.#active--
   }
 
   #isHeld(): boolean {
@@ -180,7 +199,7 @@ export class PartitionJobs {
   #takeRunnable(windowBytes: number): Job | null {
     const { reader } = this
     while (this.#startBelow === Infinity && reader.hasData && this.hasRoom(windowBytes)) {
-      const epoch = reader.deliveredEpoch
+      const { delivered, deliveredEpoch } = reader
       const record = reader.take()
       if (record === null) {
         this.#markProcessed()
@@ -188,7 +207,7 @@ export class PartitionJobs {
       }
       reader.soughtTo = null
       this.topicId = reader.topicId
-      const job = this.#append(record, epoch)
+      const job = this.#append(record, delivered, deliveredEpoch)
       if (job.lane === null) return job
       const predecessor = job.lane.newest
       job.lane.newest = job
@@ -213,8 +232,8 @@ export class PartitionJobs {
     return lane
   }
 
-  #append(record: ConsumerRecord, epoch: number): Job {
-    const job = new Job(record, this.#laneOf(record), epoch, this.#takenBytes)
+  #append(record: ConsumerRecord, startOffset: number, startEpoch: number): Job {
+    const job = new Job(record, this.#laneOf(record), startOffset, startEpoch, this.#takenBytes)
     this.#takenBytes += jobBytes + estimateSize(record)
     job.previous = this.#newest
     if (this.#newest === null) this.#oldest = job
@@ -226,7 +245,7 @@ export class PartitionJobs {
   #markProcessed(): void {
     if (this.isStale) return
     if (this.#oldest === null) this.reader.markProcessed()
-    else this.reader.markProcessedBelow(this.#oldest.offset, this.#oldest.startEpoch)
+    else this.reader.markProcessedBelow(this.#oldest.startOffset, this.#oldest.startEpoch)
   }
 
   #clear(): void {

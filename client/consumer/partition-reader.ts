@@ -63,6 +63,8 @@ export class PartitionReader {
   delivered = -1
   processed = -1
   committed = -1
+  /** The offset of the last record that was delivered; `delivered` may have passed markers since. */
+  lastTaken = -1
   highWatermark = -1
   /** The high watermark, or the last stable offset with read_committed. */
   readableEnd = -1
@@ -75,8 +77,12 @@ export class PartitionReader {
   isRevoked = false
   /** The partition was revoked because the membership ended, so it may have another owner already. */
   isLost = false
+  /** `position` is not in the log. It is reset when the application has finished the records before it. */
+  isResetPending = false
   /** The size of fetched data that are not decoded yet. */
   bufferedBytes = 0
+  /** Monotonic milliseconds of the last response that had records. */
+  fetchedAt = 0
   /** Monotonic milliseconds: no fetch starts earlier. */
   retryAt = 0
   failures = 0
@@ -170,6 +176,7 @@ export class PartitionReader {
     this.position = -1
     this.delivered = -1
     this.processed = -1
+    this.lastTaken = -1
     this.lastEpoch = -1
     this.deliveredEpoch = -1
     this.processedEpoch = -1
@@ -236,9 +243,7 @@ export class PartitionReader {
   take(): ConsumerRecord | null {
     const record = this.#peek()
     if (record === null) return null
-    this.#nextRecord++
-    this.delivered = record.offset + 1
-    this.deliveredEpoch = this.#recordsEpoch
+    this.#pass(record)
     if (this.#nextRecord >= this.#records.length) this.#skipHiddenBatches()
     return record
   }
@@ -252,9 +257,7 @@ export class PartitionReader {
     try {
       for (let record = this.#peek(); record !== null && taken.length < max; record = this.#peek()) {
         taken.push(record)
-        this.#nextRecord++
-        this.delivered = record.offset + 1
-        this.deliveredEpoch = this.#recordsEpoch
+        this.#pass(record)
       }
     } catch (error) {
       // The records before a damaged batch are delivered first. The next call meets the error again.
@@ -310,6 +313,13 @@ export class PartitionReader {
     return batch.isControl(bytes, at) || batch.recordCount(bytes, at) === 0
   }
 
+  #pass({ offset }: ConsumerRecord): void {
+    this.#nextRecord++
+    this.lastTaken = offset
+    this.delivered = offset + 1
+    this.deliveredEpoch = this.#recordsEpoch
+  }
+
   #advance(chunk: Chunk): void {
     if (++chunk.next < chunk.batches.length) return
     this.#chunks.shift()
@@ -334,7 +344,10 @@ export class PartitionReader {
     }
     const record = this.#records[this.#nextRecord]
     if (record === undefined || record.offset < this.stopAt) return record ?? null
-    this.delivered = Math.max(this.delivered, this.stopAt)
+    if (this.delivered < this.stopAt) {
+      this.delivered = this.stopAt
+      this.deliveredEpoch = this.#recordsEpoch
+    }
     this.dropFetched()
     return null
   }
@@ -380,6 +393,7 @@ export class PartitionReader {
 
   #discardFetched(): void {
     this.version++
+    this.isResetPending = false
     this.#chunks = []
     this.#records = []
     this.#nextRecord = 0
@@ -391,18 +405,4 @@ export class PartitionReader {
 export function isOfDeletedTopic(reader: PartitionReader, metadata: Metadata): boolean {
   const topicId = metadata.cachedTopic(reader.topic)?.topicId
   return reader.topicId !== null && topicId !== undefined && topicId !== reader.topicId
-}
-
-/**
- * Returns whether the consumer may fetch more. Paused and stalled partitions keep their fetched records, but when these
- * fill the whole buffer and no other partition has any, they are dropped, so that the others can go on.
- */
-export function makeRoom(readers: readonly PartitionReader[], bytesMax: number): boolean {
-  const sizeOf = (sized: readonly PartitionReader[]): number =>
-    sized.reduce((sum, { bufferedBytes }) => sum + bufferedBytes, 0)
-  if (sizeOf(readers) < bytesMax) return true
-  const active = readers.filter(({ wantsData }) => wantsData)
-  if (active.length === 0 || sizeOf(active) > 0) return false
-  for (const reader of readers) if (reader.bufferedBytes > 0) reader.dropFetched()
-  return true
 }

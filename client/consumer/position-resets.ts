@@ -26,23 +26,38 @@ export function startInNewTopic(reader: PartitionReader, settings: ConsumerSetti
   return typeof first === 'number' ? 'beginning' : first
 }
 
+export interface ResetListener {
+  hasUnfinished(reader: PartitionReader): boolean
+  failed(error: KafkaError): void
+}
+
 export class PositionResets {
   readonly #cluster: Cluster
   readonly #settings: ConsumerSettings
-  readonly #fail: (error: KafkaError) => void
+  readonly #listener: ResetListener
 
-  constructor(cluster: Cluster, settings: ConsumerSettings, fail: (error: KafkaError) => void) {
+  constructor(cluster: Cluster, settings: ConsumerSettings, listener: ResetListener) {
     this.#cluster = cluster
     this.#settings = settings
-    this.#fail = fail
+    this.#listener = listener
+  }
+
+  /**
+   * A reset would skip the records that are fetched or unfinished, so it waits for them. The next fetch after that finds
+   * the invalid position again.
+   */
+  defers(reader: PartitionReader): boolean {
+    reader.isResetPending = reader.hasData || this.#listener.hasUnfinished(reader)
+    return reader.isResetPending
   }
 
   /** Continues from the position that `offsetReset` names, because `offset` is outside the log. */
   outOfRange(reader: PartitionReader, offset: number, code: string): void {
+    if (this.defers(reader)) return
     const { offsetReset } = this.#settings
     const what = `offset ${offset} of ${reader.name} is out of range`
     if (offsetReset === 'none') {
-      this.#fail(new NoOffset(`${what}: retention has deleted it, or it was never written`))
+      this.#listener.failed(new NoOffset(`${what}: retention has deleted it, or it was never written`))
       return
     }
     const position = toPosition(offsetReset)
@@ -65,7 +80,9 @@ export class PositionResets {
       const what = `topic ${reader.topic} was deleted and created again`
       const position = startInNewTopic(reader, this.#settings)
       if (position === null) {
-        this.#fail(new NoOffset(`${what}, so the position in ${reader.name} belongs to the deleted topic`))
+        this.#listener.failed(
+          new NoOffset(`${what}, so the position in ${reader.name} belongs to the deleted topic`),
+        )
         return false
       }
       settings.logger.warn(
@@ -80,17 +97,24 @@ export class PositionResets {
 
   /** Reports records that were read and then lost in an unclean leader election. This is never silent. */
   truncated(reader: PartitionReader, truncation: Truncation): void {
+    reader.checkedEpoch = -1
+    if (reader.delivered < reader.position) {
+      // The application has not seen these records. The next fetch checks the position of those that it has seen.
+      reader.dropFetched()
+      return
+    }
+    if (this.defers(reader)) return
     const { offsetReset, onTruncated } = this.#settings
     if (channels.truncated.hasSubscribers) channels.truncated.publish(truncation)
     const error = new LogTruncated(truncation)
     try {
       onTruncated?.(truncation)
     } catch (cause) {
-      this.#fail(asKafkaError(cause))
+      this.#listener.failed(asKafkaError(cause))
       return
     }
     if (offsetReset === 'none') {
-      this.#fail(error)
+      this.#listener.failed(error)
       return
     }
     this.#cluster.settings.logger.warn(

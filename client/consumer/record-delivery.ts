@@ -39,7 +39,7 @@ export class RecordDelivery implements FetcherListener, MemberListener, Progress
   readonly #cluster: Cluster
   readonly #settings: ConsumerSettings
   readonly #scope: CancellationScope
-  /** The partition of the record or batch that the loop is processing. */
+  /** The partition of the record or batch that the loop is processing, even if that has been revoked since. */
   #current: PartitionReader | null = null
   /** The state of that partition before the item was taken. */
   readonly #before = { delivered: -1, epoch: -1, seeks: 0, topicId: null as string | null }
@@ -86,6 +86,11 @@ export class RecordDelivery implements FetcherListener, MemberListener, Progress
 
   get hasHandlers(): boolean {
     return this.#dispatcher !== null
+  }
+
+  hasUnfinished(reader: PartitionReader): boolean {
+    if (reader === this.#current) return reader.seeks === this.#before.seeks
+    return this.#dispatcher?.hasUnfinished(reader) === true
   }
 
   topicIdOf(reader: PartitionReader): string | null {
@@ -145,9 +150,13 @@ export class RecordDelivery implements FetcherListener, MemberListener, Progress
     return { value: undefined, done: true }
   }
 
+  /** From now on records go to handlers, and not to a loop. */
+  attach(dispatcher: Dispatcher): void {
+    this.#dispatcher = dispatcher
+  }
+
   /** Passes the fetched records to the dispatcher, until the consumer is closed or has handled them all. */
   async dispatch(dispatcher: Dispatcher, isFinished: () => boolean): Promise<void> {
-    this.#dispatcher = dispatcher
     while (!this.#hasEnded()) {
       if (!this.#isAssigning && !this.isClosing) dispatcher.offer(this.readers)
       if (isFinished() && dispatcher.isIdle) return
@@ -197,7 +206,8 @@ export class RecordDelivery implements FetcherListener, MemberListener, Progress
   /** Takes back the records of the current item from this offset on. */
   redeliverFrom(offset: number): void {
     if (this.#current?.seeks !== this.#before.seeks) return
-    this.#current.redeliver(offset, this.#before.epoch)
+    // The leader epoch is known only for the start of the item. A wrong one would look like a truncation.
+    this.#current.redeliver(offset, offset === this.#before.delivered ? this.#before.epoch : -1)
     this.fetcher.wake()
   }
 
@@ -243,7 +253,7 @@ export class RecordDelivery implements FetcherListener, MemberListener, Progress
     this.wake()
   }
 
-  /** A partition that is added while the consumer reads its topic has only records after the end that `from` meant. */
+  /** A partition that is added while the consumer reads its topic is read from its beginning: all its records are new. */
   #checkIsNewPartition(reader: PartitionReader): void {
     const count =
       this.#firstCounts.get(reader.topic) ??
@@ -263,12 +273,11 @@ export class RecordDelivery implements FetcherListener, MemberListener, Progress
       reader.isRevoked = true
       reader.isLost ||= isLost
     }
-    const isInUse = (): boolean => this.#current !== null && names.has(this.#current.name)
     const { rebalanceTimeoutMs } = this.#settings
     if (this.#dispatcher !== null) {
       this.#dispatcher.abortLost()
       await this.#dispatcher.drain(revoked, drainTimeOf(rebalanceTimeoutMs))
-    } else if (isInUse()) {
+    } else if (this.#current !== null && revoked.includes(this.#current)) {
       await this.#waitForLoop(
         rebalanceTimeoutMs,
         'a partition was revoked before the loop had processed its current records, which took longer than ' +
@@ -281,10 +290,10 @@ export class RecordDelivery implements FetcherListener, MemberListener, Progress
     const hasLost = isLost || revoked.some((reader) => reader.isLost)
     await this.reportRevoked(revoked.map(toTopicPartition), hasLost)
     if (!hasLost) await this.committer.commitProcessed()
-    if (isInUse()) this.#current = null
     const kept = this.readers.filter((reader) => !names.has(reader.name))
     if (kept.length === 0) this.#hasAssignment = false
     this.fetcher.assign(kept)
+    this.committer.partitionsRevoked(revoked)
     this.revoked.add(revoked)
   }
 
@@ -315,7 +324,9 @@ export class RecordDelivery implements FetcherListener, MemberListener, Progress
     try {
       await this.#scope.race(Promise.resolve(hook.call(this.#settings.rebalance, partitions)))
     } catch (cause) {
-      this.failed(asKafkaError(cause))
+      // `run` would continue after a retriable error, although the hook has not done its work.
+      if (this.#dispatcher === null) this.failed(asKafkaError(cause))
+      else this.#dispatcher.fail(asKafkaError(cause))
     }
   }
 

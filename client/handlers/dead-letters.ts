@@ -83,8 +83,8 @@ export class DeadLetters {
     return false
   }
 
-  #copyOf({ record, offset }: Delivery, cause: unknown, isTruncated: boolean) {
-    const { topic, partition, key, value, headers, deliveryCount } = record
+  #copyOf(delivery: Delivery, cause: unknown, isTruncated: boolean) {
+    const { topic, partition, offset, key, value, headers, deliveryCount } = delivery.original()
     const origin = Object.entries({
       ...{ topic, partition, offset, group: this.#groupId ?? '', 'delivery.count': deliveryCount },
       message: describeCause(cause).slice(0, messageLengthMax),

@@ -47,14 +47,25 @@ export function describeCause(cause: unknown): string {
 /** One delivery of a record to the handler. */
 export class Delivery implements HandlerContext {
   readonly record: DeliveredRecord
-  /** A copy, because the handler may change the record. */
+  /** This and the content are kept apart from the record, because the handler may assign to its properties. */
   readonly offset: number
+  readonly #key: Buffer | null
+  readonly #value: Buffer | null
+  readonly #headers: DeliveredRecord['headers']
   /** Created on first use, because it costs more than all the rest of a delivery. */
   #controller: AbortController | null = null
 
   constructor(record: DeliveredRecord, offset = record.offset) {
     this.record = record
     this.offset = offset
+    this.#key = record.key
+    this.#value = record.value
+    this.#headers = record.headers
+  }
+
+  /** A copy of the record as it was delivered. */
+  original(): DeliveredRecord {
+    return { ...this.record, offset: this.offset, key: this.#key, value: this.#value, headers: this.#headers }
   }
 
   get signal(): AbortSignal {
@@ -78,8 +89,16 @@ export class Delivery implements HandlerContext {
  */
 export type Invoker = <D extends Delivery>(delivery: D, onStart: (delivery: D) => void) => unknown
 
-/** @throws InvalidArgument */
-export function invokerOf<R>(handler: Handler<R>, decode: Decoder<R>): Invoker {
+/**
+ * With OpenTelemetry each delivery has a span, which includes the decoding of its record.
+ * @throws InvalidArgument
+ */
+export function invokerOf<R>(
+  handler: Handler<R>,
+  decode: Decoder<R>,
+  { instruments }: Telemetry,
+  groupId: string | null,
+): Invoker {
   if (typeof handler !== 'function')
     throw new InvalidArgument(`run needs a function that handles a record, not ${describeValue(handler)}`)
   function call<D extends Delivery>(record: R | null, delivery: D, onStart: (delivery: D) => void): unknown {
@@ -88,19 +107,19 @@ export function invokerOf<R>(handler: Handler<R>, decode: Decoder<R>): Invoker {
     onStart(delivery)
     return handler(record, delivery)
   }
-  return (delivery, onStart) => {
+  const invoke: Invoker = (delivery, onStart) => {
     const decoded = decode(delivery.record)
     return isPromise(decoded)
       ? decoded.then((record) => call(record, delivery, onStart))
       : call(decoded, delivery, onStart)
   }
-}
-
-/** Gives each delivery a span, which includes the decoding of its record. */
-export function tracedInvoker(invoke: Invoker, { instruments }: Telemetry, groupId: string | null): Invoker {
   if (instruments === null) return invoke
   return (delivery, onStart) => {
     instruments.consumed(groupId, delivery.record)
     return instruments.process(groupId, delivery.record, () => invoke(delivery, onStart))
   }
+}
+
+export function alreadyRunning(): InvalidArgument {
+  return new InvalidArgument('run may be called only once; raise concurrency for more handlers')
 }

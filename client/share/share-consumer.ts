@@ -10,25 +10,19 @@
 import { alterConfigs } from '../admin/admin-configs.ts'
 import { CancellationScope } from '../base/cancellation-scope.ts'
 import { channels } from '../base/diagnostics.ts'
-import {
-  asKafkaError,
-  BrokerRefused,
-  ClientClosed,
-  InvalidArgument,
-  type KafkaError,
-} from '../base/errors.ts'
+import { asKafkaError, BrokerRefused, ClientClosed, type KafkaError } from '../base/errors.ts'
 import { checkOptions } from '../base/options.ts'
 import { partitionName, type TopicPartition, toTopicPartition } from '../base/partition.ts'
 import { checkMinimum } from '../base/settings.ts'
 import type { Cluster } from '../connection/cluster.ts'
 import { DeadLetters } from '../handlers/dead-letters.ts'
 import {
+  alreadyRunning,
   type Decoder,
   describeCause,
   type Handler,
   type Invoker,
   invokerOf,
-  tracedInvoker,
 } from '../handlers/handler.ts'
 import { drainTimeOf } from '../handlers/handler-settings.ts'
 import { deliveriesMaxOf } from './delivery-limit.ts'
@@ -99,9 +93,8 @@ export class ShareConsumer {
 
   /** @internal */
   async runDecoded<R>(handler: Handler<R>, decode: Decoder<R>): Promise<void> {
-    const invoke = tracedInvoker(invokerOf(handler, decode), this.#cluster.telemetry, this.#settings.groupId)
-    if (this.#hasRun)
-      throw new InvalidArgument('run may be called only once; raise concurrency for more handlers')
+    const invoke = invokerOf(handler, decode, this.#cluster.telemetry, this.#settings.groupId)
+    if (this.#hasRun) throw alreadyRunning()
     this.#hasRun = true
     if (this.#closing === null) {
       this.#start(invoke).catch((error: unknown) => {

@@ -25,6 +25,7 @@ import {
 } from '../base/errors.ts'
 import type { OffsetToCommit } from '../base/offsets.ts'
 import { groupByTopic, partitionName, type TopicPartition } from '../base/partition.ts'
+import type { Clock } from '../base/transport.ts'
 import type { Cluster } from '../connection/cluster.ts'
 import { expectCommitted, type GroupMembership, offsetsByTopic } from '../consumer/group-offsets.ts'
 import type { ProducerIdAndEpoch } from '../producer/producer-batch.ts'
@@ -68,6 +69,10 @@ export class TransactionProtocol {
     this.#cluster = cluster
     this.#transactionalId = transactionalId
     this.#timeoutMs = timeoutMs
+  }
+
+  get clock(): Clock {
+    return this.#cluster.clock
   }
 
   /** null while it must be requested. */

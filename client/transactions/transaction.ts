@@ -30,6 +30,8 @@ export type OffsetSource =
 export class Transaction {
   readonly #protocol: TransactionProtocol
   readonly #accumulator: Pick<RecordAccumulator, 'append' | 'flush' | 'discard'>
+  /** Monotonic milliseconds. */
+  readonly #begunAt: number
   readonly #onEnd: () => void
   #phase: 'open' | 'committing' | 'ended' = 'open'
   /** The first error of a record or of offsets: the transaction can only be aborted. */
@@ -49,6 +51,7 @@ export class Transaction {
   ) {
     this.#protocol = protocol
     this.#accumulator = accumulator
+    this.#begunAt = protocol.clock.monotonic()
     this.#onEnd = onEnd
   }
 
@@ -111,7 +114,7 @@ export class Transaction {
         await this.#protocol.commitOffsets(outsideGroup(of.groupId), of.offsets)
         return
       }
-      const { claim, offsets, checkTopics, committed } = of.uncommitted()
+      const { claim, offsets, checkTopics, committed } = of.uncommitted(this.#begunAt)
       if (offsets.length === 0) return
       await commitWithClaim(claim, (membership) => this.#protocol.commitOffsets(membership, offsets))
       await checkTopics()

@@ -31,6 +31,8 @@ export class Log {
   batchRecordsMax = Infinity
   /** The checksum of the batch that begins here is wrong; -1 when all are right. */
   corruptAt = -1
+  /** The offsets that compaction has removed. */
+  gap = { from: -1, to: -1 }
 
   serve(broker: ScriptedBroker): void {
     broker.on(Metadata, (request) => {
@@ -98,7 +100,8 @@ export class Log {
         }
         if (fetchOffset > this.end) return { ...answer, errorCode: errorCode('OFFSET_OUT_OF_RANGE') }
         if (fetchOffset === this.end) return answer
-        return { ...answer, records: [this.#batches(fetchOffset, partitionMaxBytes)] }
+        const from = fetchOffset === this.gap.from ? this.gap.to : fetchOffset
+        return { ...answer, records: [this.#batches(from, partitionMaxBytes)] }
       }),
     }))
   }

@@ -1,6 +1,6 @@
 /** Every partition makes progress while topics change, and no record is lost on the way out of a loop. */
 import t from 'tap'
-import type { ConsumerOptions } from '../../../client/client.ts'
+import type { ConsumerOptions, ConsumerRecord } from '../../../client/client.ts'
 import { failure } from '../failure.ts'
 import { simulated } from '../simulated.ts'
 
@@ -103,3 +103,41 @@ t.test('a loop that awaits close is not blocked for long, and its record stays u
     t.match(await client.admin().committedOffsets('g'), [{ offset: 1 }])
   })
 })
+
+for (const mode of ['loop', 'run'] as const) {
+  t.test(`partitions whose backlog fills the buffer do not starve a quiet one, in a ${mode}`, async (t) => {
+    await simulated({ topics: [{ name: 'jobs', partitions: 3 }] }, async ({ client, send, sleep, until }) => {
+      for (let batch = 0; batch < 100; batch++) await send(20, 2)
+      const consumer = client.consumer({ topics: ['jobs'], from: 'beginning', prefetchBytesMax: 10_000 })
+      let isServed = false
+      const handle = async ({ partition }: ConsumerRecord): Promise<void> => {
+        isServed ||= partition === 2
+        await sleep(100)
+      }
+      if (mode === 'run') void consumer.run(handle)
+      else void forEach(consumer, handle)
+      await sleep('5s')
+      await client.producer().send({ topic: 'jobs', partition: 2, value: 'urgent' })
+      const start = Date.now()
+      await until(() => isServed)
+      t.ok(Date.now() - start < 15_000, `served after ${Date.now() - start} ms`)
+    })
+  })
+}
+
+t.test('the long poll of an idle partition does not slow down a busy one', async (t) => {
+  await simulated({ topics: [{ name: 'jobs', partitions: 2 }] }, async ({ client, send, sleep }) => {
+    for (let batch = 0; batch < 100; batch++) await send(10)
+    const consumer = client.consumer({ topics: ['jobs'], from: 'beginning', partitionBytesMax: 1_000 })
+    const start = Date.now()
+    for await (const { offset } of consumer) {
+      await sleep(1)
+      if (offset === 999) break
+    }
+    t.ok(Date.now() - start < 2_000, `1 s of work took ${Date.now() - start} ms`)
+  })
+})
+
+async function forEach<T>(items: AsyncIterable<T>, work: (item: T) => Promise<void>): Promise<void> {
+  for await (const item of items) await work(item)
+}

@@ -1,6 +1,6 @@
 /** `run` in virtual time: delays, timeouts, limits and outages. */
 import t from 'tap'
-import { type ConsumerOptions, RegistryFailed, type Serde, string } from '../../../client/client.ts'
+import { type ConsumerOptions, RegistryFailed, type Serde, string, TimedOut } from '../../../client/client.ts'
 import { failure } from '../failure.ts'
 import { type Stage, simulated } from '../simulated.ts'
 
@@ -239,5 +239,15 @@ t.test('more keys than the dispatcher remembers keep their order', async (t) => 
       offset === 0 ? stage.sleep('5s').then(() => order.push(0)) : order.push(offset),
     )
     t.same(order.slice(-3), [10_000, 0, 10_001])
+  })
+})
+
+t.test('run handles no record after its assigned hook has failed, even with a retriable error', async (t) => {
+  await simulated({}, async ({ client, send }) => {
+    await send(1)
+    const error = new TimedOut('loading the offsets', 1)
+    const rebalance = { assigned: () => Promise.reject(error) }
+    const consumer = client.consumer({ ...group, rebalance, stopAtEnd: true })
+    t.equal(await consumer.run(() => t.fail('a record was handled')).catch((cause: unknown) => cause), error)
   })
 })

@@ -1,0 +1,61 @@
+/** Dead letters of `run` in virtual time. */
+import t from 'tap'
+import { RejectRecord } from '../../../client/client.ts'
+import { simulated } from '../simulated.ts'
+
+const group = { topics: ['jobs'], groupId: 'g', from: 'beginning' } as const
+
+t.test('a dead letter that is denied stays unfinished, and holds up no rebalance for long', async (t) => {
+  await simulated({ topics: ['jobs', 'dead'] }, async (stage) => {
+    const { cluster, client, connect, logged, send, sleep, until } = stage
+    await send(1_100)
+    cluster.faults.failRequests({ api: 'Produce', error: 'TOPIC_AUTHORIZATION_FAILED' })
+    const options = { ...group, order: 'key', deadLetter: { topic: 'dead' } } as const
+    let rejected = 0
+    const consumer = client.consumer(options)
+    void consumer.run(() => {
+      rejected++
+      throw new RejectRecord()
+    })
+    await until(() => logged.some((line) => line.includes('stays unfinished')))
+    await sleep(500)
+    t.equal(rejected, 1_000, 'no more records are taken meanwhile')
+    const start = Date.now()
+    const joining = connect().consumer({ ...group, topics: ['dead'] })
+    void joining.run(() => {})
+    await until(() => joining.assignment.length > 0)
+    t.ok(Date.now() - start < 15_000, `the rebalance took ${Date.now() - start} ms`)
+    await consumer.close()
+    t.match(await client.admin().committedOffsets('g'), [{ offset: 0 }])
+  })
+})
+
+t.test('run that starts during an outage waits for its dead-letter topic', async (t) => {
+  await simulated({ topics: ['jobs', 'dead'] }, async ({ cluster, client, send, sleep }) => {
+    await send(1)
+    await cluster.brokers[0]?.kill()
+    const consumer = client.consumer({ ...group, deadLetter: { topic: 'dead' }, stopAtEnd: true })
+    const outcome = consumer.run(() => {}).then(() => 'resolved', String)
+    await sleep('2m')
+    await cluster.brokers[0]?.restart()
+    t.equal(await outcome, 'resolved')
+  })
+})
+
+t.test(
+  'a retry and the dead letter have the record as it is stored, whatever the handler assigns',
+  async (t) => {
+    await simulated({ topics: ['jobs', 'dead'] }, async ({ cluster, client, send }) => {
+      await send(1)
+      const seen: string[] = []
+      const deadLetter = { topic: 'dead', deliveriesMax: 2 }
+      await client.consumer({ ...group, deadLetter, stopAtEnd: true }).run((record) => {
+        seen.push(String(record.value))
+        Object.assign(record, { value: { parsed: true } })
+        throw new Error('failed')
+      })
+      t.same(seen, ['0', '0'])
+      t.match(await cluster.records('dead', { encoding: 'utf8' }), [{ value: '0' }])
+    })
+  },
+)
