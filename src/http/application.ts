@@ -23,6 +23,7 @@ import type { HttpContext } from './context.ts'
 import { healthRoutes } from './health-routes.ts'
 import { parseJsonBodies } from './json-body.ts'
 import { metricsScraper } from './metrics/metrics.ts'
+import type { OpenSockets } from './open-sockets.ts'
 import { openApiOptions } from './openapi.ts'
 import { monitoringApi } from './operations/monitoring.ts'
 import { pathParameterLengthMax } from './operations/schemas.ts'
@@ -52,6 +53,7 @@ export async function httpApplication(
   context: HttpContext,
   security: HttpSecurity,
   gateway: Gateway,
+  sockets: OpenSockets,
 ): Promise<HttpApplication> {
   const app = fastify({
     bodyLimit: bodyBytesMax,
@@ -75,7 +77,7 @@ export async function httpApplication(
     address: '127.0.0.1',
   })
   const authentication = new HttpAuthentication(context, security)
-  guard(app, policy, { clock, authorizer, authentication, clients }, new HttpConnections(context))
+  guard(app, policy, { clock, authorizer, authentication, clients }, new HttpConnections(context, sockets))
   await app.register(swagger, openApiOptions(policy))
   await nextTurn(clock)
   parseJsonBodies(app)

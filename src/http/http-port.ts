@@ -7,6 +7,7 @@
  */
 
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
+import type { Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
 import { Faulted, messageOf, Refused } from '../base/errors.ts'
 import type { BrokerEvent } from '../base/event.ts'
@@ -26,6 +27,7 @@ import type { HttpApplication } from './application.ts'
 import { respondToClientErrors } from './client-errors.ts'
 import type { HttpContext } from './context.ts'
 import { probeOf, readinessOf, sendLiveness, sendReadiness, sendUnavailable } from './health.ts'
+import { OpenSockets, socketsMax } from './open-sockets.ts'
 
 export interface HttpPortOptions extends HttpSecurityOptions {
   /** 0 picks a free one. */
@@ -50,7 +52,6 @@ interface Served {
 const headersTimeoutMs = 10_000
 /** A cursor takes up to 6 bytes for each partition, and a topic may have 20,000. */
 const maxHeaderSize = 128 * 1024
-const connectionsMax = 1000
 /** The part of a shutdown's grace period in which requests may complete. The rest is for sending errors. */
 const completionShare = 0.75
 
@@ -69,8 +70,7 @@ const largePackages = [
 
 export class HttpPort {
   readonly #options: HttpPortOptions
-  /** `closeAllConnections` misses those that are in their TLS handshake. */
-  readonly #sockets = new Set<Duplex>()
+  readonly #sockets = new OpenSockets()
   /** The connections on which the routes owe responses, and how many. */
   readonly #pending = new Map<Duplex, number>()
   readonly #drained = new WaitList()
@@ -147,7 +147,7 @@ export class HttpPort {
     const server = this.#server
     if (server === null) return
     const closed = new Promise<void>((resolve) => server.close(() => resolve()))
-    for (const socket of this.#sockets) socket.destroy()
+    this.#sockets.destroyAll()
     await Promise.all([closed, this.drain(0)])
   }
 
@@ -183,10 +183,8 @@ export class HttpPort {
         ? createServer(limits)
         : (await import('./https-server.ts')).httpsServer(limits, tls, this.#options)
     respondToClientErrors(server, clock)
-    server.maxConnections = connectionsMax
-    server.on('connection', (socket) =>
-      this.#sockets.add(socket.once('close', () => this.#sockets.delete(socket))),
-    )
+    server.maxConnections = socketsMax
+    server.on('connection', (socket: Socket) => this.#sockets.add(socket))
     // A pipelined response that is still queued gets no `close` event when its connection ends.
     server.on(tls === null ? 'connection' : 'secureConnection', (socket: Duplex) =>
       socket.once('close', () => this.#countPending(socket, -Infinity)),
@@ -247,7 +245,7 @@ export class HttpPort {
       await nextTurn(context.clock)
     }
     const { httpApplication } = await import('./application.ts')
-    return await httpApplication(context, security, gateway)
+    return await httpApplication(context, security, gateway, this.#sockets)
   }
 }
 

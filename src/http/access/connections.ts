@@ -5,6 +5,7 @@
 import type { Socket } from 'node:net'
 import type { FastifyReply } from 'fastify'
 import type { HttpContext } from '../context.ts'
+import type { OpenSockets } from '../open-sockets.ts'
 import { HttpProblem } from '../problem.ts'
 
 interface ConnectionState {
@@ -19,10 +20,12 @@ const lingerMs = 2000
 
 export class HttpConnections {
   readonly #context: Pick<HttpContext, 'admitConnection' | 'clock'>
+  readonly #sockets: OpenSockets
   readonly #states = new WeakMap<Socket, ConnectionState>()
 
-  constructor(context: Pick<HttpContext, 'admitConnection' | 'clock'>) {
+  constructor(context: Pick<HttpContext, 'admitConnection' | 'clock'>, sockets: OpenSockets) {
     this.#context = context
+    this.#sockets = sockets
   }
 
   /**
@@ -61,6 +64,7 @@ export class HttpConnections {
     const admission = this.#context.admitConnection(remoteAddressOf(socket))
     if (admission.outcome === 'kept out') return new HttpProblem(403, 'Forbidden', admission.reason)
     if (admission.outcome !== 'admitted') return new HttpProblem(429, 'Too many requests', admission.reason)
+    this.#sockets.markAdmitted(socket)
     // The client may connect again as soon as it sees the end, which is before the socket has closed.
     for (const event of ['finish', 'close']) socket.once(event, admission.release)
     if (socket.destroyed || socket.writableFinished) admission.release()

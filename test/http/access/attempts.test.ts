@@ -58,6 +58,20 @@ t.test('an address with a limit of 0 is kept out', async (t) => {
   t.equal((await secured.as('alice')('GET', '/api/session')).status, 403)
 })
 
+t.test('connections that were never admitted cannot fill the port', async (t) => {
+  const secured = await SecuredBrokers.start(t, [{}], { 'max.connections.per.ip': 2 })
+  const admitted = open(t, secured)
+  const request = requestWith(passwordOf('alice'))
+  // The missing body of a second request keeps the connection from its idle timeout.
+  const headers = '\r\nContent-Type: application/json\r\nContent-Length: 2\r\nConnection: close\r\n\r\n'
+  admitted.write(request + request.replace('GET', 'POST').replace('\r\n\r\n', headers))
+  await once(admitted, 'data')
+  for (let count = 0; count < 1000; count++) await once(open(t, secured), 'connect')
+  t.equal((await secured.as('alice')('GET', '/api/session')).status, 200)
+  admitted.write('{}')
+  t.strictSame(statusesOf(await text(admitted)), [201], 'an admitted connection is not displaced')
+})
+
 t.test('connection_creation_rate bounds the attempts of an address', async (t) => {
   const secured = await SecuredBrokers.start(t)
   await secured.as('alice')('GET', '/api/session')
