@@ -92,7 +92,7 @@ export class HttpAuthenticator implements Authenticator {
     } catch (error) {
       if (!(error instanceof CredentialsRejected)) throw error
       await outcomes.failed(attempt, error.reason, failureDelayMs)
-      // The reason tells whether the user exists, so it must not travel any further.
+      // The reason reveals whether the user exists, so it is logged and not passed on.
       throw new Refused(error.code, error.detail)
     }
   }

@@ -15,7 +15,7 @@ export interface PasswordSources {
 export class PasswordVerifier {
   readonly #store: ScramStore
   readonly #queue = new VerificationQueue()
-  /** The digest of the password that has matched a credential. An entry ends with its credential, which bounds them. */
+  /** The digest of the password that has matched a credential. An entry is collected with its credential, which bounds the cache. */
   readonly #verified = new WeakMap<ScramCredential, Buffer>()
 
   constructor(store: ScramStore) {

@@ -122,7 +122,7 @@ function loginOptions({ settings, disk, listener, view }: JaasSources, module: s
   )
 }
 
-/** Kafka has no HTTP listener, so the setting of that one is never ignored. */
+/** Kafka has no HTTP listener, so a setting for that listener is never ignored. */
 function yieldsToFile(settings: Settings, listener: string): boolean {
   const isGeneral = settings.ofListener(listener).nameOf('sasl.jaas.config') === 'sasl.jaas.config'
   return settings.get(jaasFileSetting) !== '' && (isGeneral || listener !== httpListenerName)

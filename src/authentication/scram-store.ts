@@ -11,7 +11,7 @@ export interface ScramImage {
 
 export class ScramStore {
   readonly #image: ScramImage
-  /** Used while the cluster has no decoy key, and so no user whom a decoy could give away. */
+  /** Used until the cluster has a decoy key. It has no users until then, so decoys may differ between brokers. */
   readonly #localKey: Buffer
 
   constructor(image: ScramImage, random: Random) {

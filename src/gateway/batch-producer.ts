@@ -41,7 +41,7 @@ const retryTimeoutMs = 20_000
 const commitTimeoutMs = 10_000
 /** A broker without replicas waits 30 s for its disk. */
 const responseTimeoutMs = 35_000
-/** The leader checks and appends a request without a pause. */
+/** Bounds the time for which one request blocks the leader's event loop. */
 const roundBytes = 1024 * 1024
 const inFlightMax = 64
 const idleIdentitiesMax = 256

@@ -1,4 +1,4 @@
-/** Sends ConditionalProduce to the leader of a partition, again only while it is certain that nothing was appended. */
+/** Sends ConditionalProduce to the leader of a partition. It retries only when nothing can have been appended. */
 import { CancellationScope } from '../../client/base/cancellation-scope.ts'
 import { ClientClosed, KafkaError } from '../../client/base/errors.ts'
 import { type ProducerRecord, type RecordMetadata, toRecordContent } from '../../client/base/record.ts'

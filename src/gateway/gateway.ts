@@ -51,7 +51,7 @@ export interface LocalServer {
   acceptLocal(connection: Connection, origin: RequestOrigin): void
 }
 
-/** Stands for this broker, whatever it advertises. No resolver knows the domain (RFC 6761). */
+/** A placeholder for this broker, whatever it advertises. The domain .invalid never resolves (RFC 6761). */
 export const localAddress: BrokerAddress = { host: 'local.invalid', port: 9092 }
 
 export class Gateway {
@@ -79,12 +79,12 @@ export class Gateway {
     return this.#broker.image.topics.byName(name) !== undefined
   }
 
-  /** What `connect` takes for this broker of the cluster. */
+  /** The address to pass to `connect` for a broker of the cluster. */
   addressOf(nodeId: number): BrokerAddress | undefined {
     return this.#broker.endpoint(nodeId)
   }
 
-  /** Names the broker that advertises `address` by the way in which it is reached. */
+  /** For messages: the id of the broker that advertises `address`, and how it is reached. */
   nameOf(address: BrokerAddress): string {
     const target = this.#brokerAt(address)
     if (target === this.nodeId) return `${target} (this one)`

@@ -23,7 +23,7 @@ export type Send<Part> = (
 const retryMs = 50
 /** How far this broker's view may lag behind the one through which a topic was created. */
 const propagationMs = 2000
-/** A handler works through a request without a pause. */
+/** Bounds the time for which one request blocks the leader's event loop. */
 const partitionsPerRequest = 250
 
 export const unknownTopic = (name: string, why = 'does not exist'): KafkaError =>

@@ -31,7 +31,7 @@ export type FetchResults<Part> = Map<Part, FetchedBatches | 'out of range'>
 /** How long a reader waits for the leaders of its partitions, which a restart or an election brings back. */
 const leaderWaitMs = 5000
 const responseTimeoutMs = 15_000
-/** Also how soon a poll takes in a partition that is new or has moved. */
+/** How long a poll waits for records. A partition that is new or has moved joins the next poll. */
 const pollMs = 500
 export const fetchBytesMax = 2 * 1024 * 1024
 const namedPartitionsMax = 20
@@ -101,7 +101,7 @@ export class TopicReader {
     return { results, errors }
   }
 
-  /** The records of the other partitions are not returned alone, because their order would be wrong. */
+  /** One unreadable partition fails the whole read, because the records of the others could not be merged in order. */
   throwIfAny(errors: ReadonlyMap<OfPartition, KafkaError>): void {
     if (errors.size === 0) return
     for (const error of errors.values()) if (!isTransient(error)) throw error

@@ -92,7 +92,7 @@ export class HttpPort {
     try {
       await port.#listen()
     } catch (error) {
-      // `secure` tries again. A broker that is started twice should report its locked data folder, not this port.
+      // `secure` tries again. A broker that is started twice should report its locked data directory, not this port.
       if (!isExpected(error)) throw error
     }
     return port

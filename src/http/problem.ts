@@ -38,7 +38,7 @@ export class QuotaExceeded extends HttpProblem {
   }
 }
 
-/** Which status code answers an error of Kafka's table; 409 for all that the state of the cluster refuses. */
+/** The HTTP status for each Kafka error code; 409 for a request that conflicts with the state of the cluster. */
 const statusOfCode: Readonly<Record<string, number>> = {
   UNKNOWN_TOPIC_OR_PARTITION: 404,
   UNKNOWN_TOPIC_ID: 404,

@@ -73,12 +73,12 @@ export class ClientConnection implements Caller, WaitingReader {
   #isReading = true
   /** The share of this connection in `#memory`. */
   #requestBytes = 0
-  /** Of `#requestBytes`: frames that handlers still read. They count even after the connection has closed. */
+  /** The part of `#requestBytes` in frames that handlers still read. They count even after the connection has closed. */
   #heldBytes = 0
   /** Reserved in `responseMemory` for a response that is being read. */
   #reservedBytes = 0
   #lastActiveMs: number
-  /** The time since which no request starts any more. */
+  /** When the connection stopped starting requests. */
   #closingSinceMs: number | null = null
   #hasEnded = false
   #discardedBytes = 0
@@ -147,7 +147,7 @@ export class ClientConnection implements Caller, WaitingReader {
     this.#updateReading()
   }
 
-  /** Closes the connection when one of its time-outs has passed. Called at regular intervals. */
+  /** Closes the connection when one of its timeouts has passed. Called at regular intervals. */
   check(nowMs: number): void {
     if (this.#enforceSessionLimits(nowMs)) return
     const { limits } = this.#listener

@@ -7,7 +7,7 @@ export interface Limits {
   /** Pipelined requests in progress: of one connection, and of all beyond the first of each. */
   readonly connectionRequestsMax: number
   readonly pipelinedRequestsMax: number
-  /** Of one connection in one turn of the event loop. */
+  /** The requests and bytes of one connection in one turn of the event loop. */
   readonly connectionTurnRequestsMax: number
   readonly connectionTurnBytesMax: number
   readonly requestBytesMax: number
@@ -21,7 +21,7 @@ export interface Limits {
   readonly descriptorsMax: number
 }
 
-/** The time in which a request has to arrive after its first byte, unless it grows (client-connection.ts). */
+/** How long an incomplete request may go without progress (client-connection.ts). */
 const frameTimeoutMs = 30_000
 
 /** What this process may use: the defaults of the limits depend on it. */

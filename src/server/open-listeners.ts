@@ -69,6 +69,6 @@ export function runningListener(listener: ClientListener, machineName: string): 
 
 export const bootstrapOf = ({ host, port }: HostPort): string => `${connectable(host)}:${port}`
 
-/** The host as it stands before a port. A wildcard address accepts connections and is no address to connect to. */
+/** Formats a host for HOST:PORT. A wildcard address accepts connections and is no address to connect to. */
 export const connectable = (host: string) =>
   isWildcard(host) ? '127.0.0.1' : host.includes(':') ? `[${host}]` : host

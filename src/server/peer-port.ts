@@ -53,7 +53,7 @@ export class ConfiguredPeerPort implements PeerPort {
 
   /**
    * Checks the security of the port and adds TLS. To be called before the broker joins, if it has such a port:
-   * that is known only once its data folder is open.
+   * that is known only once its data directory is open.
    * @throws Refused INVALID_CONFIG
    */
   async secure(

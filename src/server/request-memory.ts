@@ -1,14 +1,14 @@
 /**
  * The size of the requests in progress over all connections, with one bound. Above the bound connections stop
- * reading and wait in line. Only the first in line goes on reading until its request is complete, because
+ * reading and wait in line. Only the first in line continues reading until its request is complete, because
  * incomplete requests could otherwise fill the memory and wait for each other forever. So the bound may be
  * exceeded by one request, and by one read of each socket (1 MiB at most).
  *
- * All connections in line are notified while there is room. Notifying only as many as the room is for would
+ * All connections in line are notified while memory is free. Notifying only as many as fit into it would
  * block the line when one of them has nothing to read.
  */
 export interface WaitingReader {
-  /** There may be room: calls `mayRead` again. */
+  /** Memory may have become free: the reader is to call `mayRead` again. */
   readAgain(): void
 }
 
@@ -61,7 +61,7 @@ export class RequestMemory {
     return first
   }
 
-  /** Notifies the first reader, and the next ones as long as each finds room and leaves the line. */
+  /** Notifies the first reader, and the next ones as long as each gets memory and leaves the line. */
   #notifyWaiting(): void {
     let notified: WaitingReader | undefined
     for (let first = this.#first(); first !== undefined && first !== notified; first = this.#first()) {

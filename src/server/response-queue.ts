@@ -9,7 +9,7 @@ import type { Connection } from '../io/world.ts'
 
 /** Small enough that 5 KB/s count as progress within a minute. */
 const partBytesMin = 256 * 1024
-/** For fast clients: in one part, a response of 1 MiB costs two thirds of what it costs in four. */
+/** For fast clients: sending 1 MiB in one part costs a third less than in four parts. */
 const partBytesMax = 2 * 1024 * 1024
 /** A client that takes a part within this time gets larger ones. */
 const fastMs = 50
@@ -71,7 +71,7 @@ export class ResponseQueue {
     return this.#isFull ? this.#queuedBytes + this.#connection.pendingBytes : this.#queuedBytes
   }
 
-  /** The time since which the client has taken nothing although something waits; else null. */
+  /** When the client stopped reading although bytes are waiting; null while it keeps up. */
   get stalledSinceMs(): number | null {
     return this.#isFull ? this.#progressMs : null
   }

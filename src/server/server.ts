@@ -78,9 +78,9 @@ type Arrival = 'accepted' | 'local' | 'forwarded'
 
 const unlimitedResources: ProcessResources = { memoryBytes: Infinity, connectionsMax: Infinity }
 
-/** Events of one name: a client that floods the port must not flood the log, too. */
+/** The limit for each event name: a client that floods the port must not flood the log, too. */
 const eventsPerSecondMax = 10
-/** The time between two checks of the connections' time-outs, which depends on the shortest of those. */
+/** Bounds on the interval between checks of the connections' timeouts, which is a quarter of the shortest timeout. */
 const checkMsMax = 1000
 const checkMsMin = 10
 
@@ -88,7 +88,7 @@ export class Server {
   readonly #broker: Broker
   readonly #context: ListenerContext
   readonly #authentication: ServerOptions['authentication']
-  /** Each with the way in which it has arrived. */
+  /** The open connections, and how each has arrived. */
   readonly #connections = new Map<ClientConnection, Arrival>()
   readonly #counts: Record<Arrival, number> = { accepted: 0, local: 0, forwarded: 0 }
   readonly #clients: ConnectionCounts
@@ -257,7 +257,7 @@ export class Server {
     else this.#connectionRate.admit(connection, source, () => this.#admit(connection, listener))
   }
 
-  /** Serves a connection, has it wait, or refuses it. One that has waited passes here again. */
+  /** Serves, queues or refuses a connection. It is called again when a queued connection's turn comes. */
   #admit(connection: Connection, listener: Listener): void {
     const refusal = this.#clients.addressRefusal(remoteHostOf(connection.remote))
     const bound = this.#reachedBound(listener)
@@ -312,7 +312,7 @@ export class Server {
     connection.destroy()
   }
 
-  /** The limit that keeps a further connection of the listener waiting; null when there is room. */
+  /** The limit that a new connection to this listener would exceed; null if there is none. */
   #reachedBound({ name }: Listener): string | null {
     const { connectionsMax } = this.#context.limits
     if (this.#counts.accepted < connectionsMax) return this.#clients.listenerRefusal(name)

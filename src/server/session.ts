@@ -76,7 +76,7 @@ export class SaslSession {
     return this.#origin
   }
 
-  /** Unless it is, a frame may be decoded only when the one before it is complete: that decides what it is. */
+  /** Until the session is ready, frames are decoded one at a time, because each decides how the next is read. */
   get isReady(): boolean {
     return this.#phase.name === 'ready'
   }

@@ -6,7 +6,7 @@
 import type { LoopBudget, WaitingConnection } from '../io/loop-budget.ts'
 import type { Limits } from './limits.ts'
 
-/** A connection that reads less in a turn is not what makes the turn long. */
+/** A connection that reads less than this in a turn does not lengthen the turn noticeably. */
 const littleBytes = 64 * 1024
 
 export class TurnShare implements WaitingConnection {

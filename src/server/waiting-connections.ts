@@ -5,7 +5,7 @@
 import type { Listener } from '../config/listeners.ts'
 import type { Connection } from '../io/world.ts'
 
-/** As many as Kafka's `socket.listen.backlog.size` lets wait. */
+/** The default of Kafka's `socket.listen.backlog.size`. */
 const waitingMax = 50
 /** By then a client has given up its first request, by Kafka's default `request.timeout.ms`. */
 const waitMsMax = 30_000
@@ -27,7 +27,7 @@ export class WaitingConnections {
     return true
   }
 
-  /** Takes the connection that has waited longest and has room. Its next owner sets its handlers, and it is read again. */
+  /** Removes and resumes the longest-waiting connection that its limits now admit. The caller sets its handlers. */
   next(hasRoom: (listener: Listener) => boolean): { connection: Connection; listener: Listener } | undefined {
     const first = [...this.#waiting].find(([, { listener }]) => hasRoom(listener))
     if (first === undefined) return undefined

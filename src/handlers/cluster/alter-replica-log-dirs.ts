@@ -1,5 +1,5 @@
 /**
- * AlterReplicaLogDirs: a broker has one folder, so that a replica is there already, or the folder is unknown.
+ * AlterReplicaLogDirs: a broker has one log directory, so either the replica is in it or the directory is unknown.
  * @source the errors are those of Kafka's ReplicaManager.alterReplicaLogDirs
  */
 import { type ErrorName, errorCode } from '../../base/error-codes.ts'

@@ -1,5 +1,5 @@
 /**
- * DescribeLogDirs: the size of the partitions on this broker, which has one folder. @source KIP-113, KIP-827
+ * DescribeLogDirs: the size of the partitions on this broker, which has one log directory. @source KIP-113, KIP-827
  */
 import { groupBy } from '../../base/group-by.ts'
 import type { Broker } from '../../broker/broker.ts'

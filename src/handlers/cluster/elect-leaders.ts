@@ -26,7 +26,7 @@ const unclean = 1
  * others of the request.
  */
 const transferMaxMs = 5_000
-/** The share of the client's time-out that is used, so that the response arrives in time. */
+/** The share of the client's timeout that is used, so that the response arrives in time. */
 const timeShare = 0.9
 
 interface RequestedPartition {

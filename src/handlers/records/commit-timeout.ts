@@ -1,6 +1,6 @@
 import type { Partition } from '../../broker/partitions/partition.ts'
 
-/** How long a broker that needs no other one waits for its own disk, in ms; the usual time-out of clients. */
+/** How long a partition with a single replica waits for its disk, in ms: the usual timeout of clients. */
 const ownDiskMs = 30_000
 
 /**

@@ -39,7 +39,7 @@ export const deleteRecordsHandler = handler(
 )
 
 function findServing(broker: Broker, topic: string, index: number): Partition | ErrorName {
-  // Snapshots of applications may be deleted, to make room on a full disk.
+  // Snapshots of applications may be deleted, to free space on a full disk.
   if (isClosedToClients(topic)) return 'INVALID_TOPIC_EXCEPTION'
   if (topic === schemasTopicName) return 'POLICY_VIOLATION'
   const partition = findPartition(broker, topic, index)
@@ -60,7 +60,7 @@ async function advance(
   const isAcknowledged = offset > partition.highWatermark && offset <= partition.replica.log.end
   try {
     if (offset === -1 || isAcknowledged) await untilCommitted(partition, clock, timeoutMs)
-    // The decision may still be taken after the time-out.
+    // The deletion may still take effect after the timeout.
     return await withTimeout(
       clock,
       partition.deleteRecords(offset),

@@ -40,7 +40,7 @@ const leaderEpochSince = 4
 /** Tools that compare replicas send this id. */
 const debuggingReplicaId = -2
 
-/** How long an answer waits for records to be committed: many syncs of a slow disk, less than a client's time-out. */
+/** How long a request waits for records to be committed: many syncs of a slow disk, but less than a client's timeout. */
 const commitWaitMs = 5000
 
 interface FoundOffset {

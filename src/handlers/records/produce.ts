@@ -11,7 +11,7 @@
  * As in Kafka, `timeoutMs` does not include the time for validation.
  *
  * The first batch of a transaction in a partition waits for the transaction's coordinator, and so do the
- * batches of the same producer behind it.
+ * later batches of the same producer.
  */
 import { type ErrorName, errorCode } from '../../base/error-codes.ts'
 import { Refused } from '../../base/errors.ts'
@@ -180,15 +180,15 @@ class ProduceRequest {
     this.#pend(response)
     this.#awaitQuorum(partition)
     broker.partitionJoins.join(partition, request, (refused) => {
-      // After a time-out the response has left, and the memory of the records with it.
+      // After a timeout the response has been sent, and the memory of the records has been released.
       const isLate = !response.isPending
       if (refused !== null || isLate) {
         partition.refusedSequences.refused(sequence, 'NOT_ENOUGH_REPLICAS')
         if (refused !== null) this.#settle(response, joinRefusal(refused, version), partition.topic)
         return
       }
-      // The marker of the transaction before may have come meanwhile.
-      // The coordinator knows whether this one goes on.
+      // The previous transaction's marker may have arrived during the wait.
+      // In that case the coordinator has to verify this transaction again.
       const now = partition.startVerification(records)
       const isOvertaken = now !== null && !isSameVerification(now, verification)
       this.#resume(response, () => {
@@ -198,7 +198,7 @@ class ProduceRequest {
     })
   }
 
-  /** Goes on with a batch that has waited. The next step may have to wait, too. */
+  /** Continues with a batch that has waited. The next step may have to wait, too. */
   #resume(response: PartitionResponse, next: () => void): void {
     this.#pendingCount--
     response.isPending = false
@@ -232,7 +232,7 @@ class ProduceRequest {
       if (!isForQuorum && acks === 0) return
       this.#pend(response)
       const onCommitted = (refused: Refused | null): void => {
-        // The next leader may lack this batch, so those that are pipelined behind it are refused.
+        // The next leader may lack this batch, so those that are pipelined after it are refused.
         if (refused !== null) partition.refusedSequences.refused(appended.sequence, 'NOT_LEADER_OR_FOLLOWER')
         this.#settle(response, refused, partition.topic)
       }
@@ -254,12 +254,12 @@ class ProduceRequest {
     }
   }
 
-  /** The broker reads the whole snapshot before it answers. */
+  /** The broker reads the whole snapshot before it responds. */
   #publishSnapshot(response: PartitionResponse, partition: Partition, verdict: ValidBatch): void {
     const { broker, version, arrivedMs } = this.#context
     this.#pend(response)
     this.#awaitQuorum(partition)
-    // The response may leave before, after the time-out, and the memory of the request is released with it.
+    // The records are copied, because a timeout sends the response early and releases the request's memory.
     const records = Buffer.from(verdict.records)
     const published = broker.snapshots.publish(partition, records, {
       version,

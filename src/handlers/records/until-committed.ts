@@ -4,7 +4,7 @@ import type { Clock } from '../../io/world.ts'
 
 /**
  * Resolves when all records that the leader has now are committed. With acks=1 they may have been acknowledged
- * before, and an answer that depends on the high watermark would leave them out.
+ * before, and a response that depends on the high watermark would leave them out.
  * @throws Refused when the leadership ends first, REQUEST_TIMED_OUT when `timeoutMs` pass first
  */
 export async function untilCommitted(

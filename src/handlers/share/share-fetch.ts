@@ -1,6 +1,6 @@
 /**
  * ShareFetch: acknowledges, then acquires. The request acquires only after its acknowledgements are durable, so it
- * holds no new locks while it waits for the disk, and other members can use the room that it has freed.
+ * holds no new locks while it waits for the disk, and other members can use the locks that it has released.
  */
 import { Refused } from '../../base/errors.ts'
 import type { PartitionId } from '../../broker/cluster/peer-calls.ts'

@@ -1,7 +1,7 @@
 /**
  * Topics whose creation was refused a moment ago. Clients ask for the metadata of a topic right after they tried
- * to create it. Auto-creation would then make it with the broker's defaults, in place of the properties that
- * were refused. Kafka has no such memory, but answers that first request with UNKNOWN_TOPIC_OR_PARTITION too.
+ * to create it. Auto-creation would then create it with the broker's defaults, in place of the properties that
+ * were refused. Kafka has no such memory, but responds to that first request with UNKNOWN_TOPIC_OR_PARTITION too.
  */
 import type { Broker } from '../../broker/broker.ts'
 import type { RequestContext } from '../handler.ts'

@@ -76,8 +76,8 @@ async function join(
     } catch (error) {
       throw error instanceof Refused ? joinRefusal(error, Number.POSITIVE_INFINITY) : error
     }
-    // The marker of the transaction before may have come meanwhile.
-    // The coordinator knows whether this one goes on.
+    // The previous transaction's marker may have arrived during the wait.
+    // In that case the coordinator has to verify this transaction again.
     if (read().endedCount === endedCount) return endedCount
   }
 }

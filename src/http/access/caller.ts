@@ -100,7 +100,7 @@ export class HttpCaller {
     this.#lease = lease
     const { raw, request } = this.#reply
     const { socket } = request.raw
-    // A pipelined response that has not got its turn is never told that the socket has closed.
+    // A pipelined response that is still queued gets no `close` event, so the socket is watched too.
     const release = (): void => {
       raw.off('close', release)
       socket.off('close', release)

@@ -26,7 +26,7 @@ export interface HttpSecurityOptions {
   readonly listeners: readonly ClientListener[]
 }
 
-/** What the port needs in order to listen. Unlike `HttpSecurity`, it is known before the data folder is open. */
+/** What the port needs in order to listen. Unlike `HttpSecurity`, it is known before the data directory is open. */
 export type HttpEncryption = Pick<HttpSecurity, 'tls' | 'certificates'>
 
 export type HttpIdentities = Pick<HttpContext, 'authenticator' | 'authorizer'>

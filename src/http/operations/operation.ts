@@ -1,6 +1,6 @@
 /**
  * The operations of the HTTP API, as data. Validation, serialization, the OpenAPI document, and the types of
- * handlers and of the console all come from these declarations (decision 42). This folder imports only TypeBox, so
+ * handlers and of the console all come from these declarations (decision 42). This directory imports only TypeBox, so
  * that code for the browser can use its types.
  */
 import type { Static, TObject, TSchema } from '@sinclair/typebox'

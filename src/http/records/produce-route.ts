@@ -20,7 +20,7 @@ type Source = Omit<EncodeTask, 'target'>
 
 const jsonTypes = ['application/json', /^application\/[\w.-]+\+json/]
 const lineTypes = ['application/x-ndjson', 'application/ndjson', 'application/jsonl']
-/** A smaller body takes less time than the trip to the thread. */
+/** A smaller body is encoded on the event loop, which is faster than the round trip to the worker thread. */
 const inlineBytesMax = 16 * 1024
 
 export async function produceRoute(

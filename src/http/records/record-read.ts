@@ -27,7 +27,7 @@ export async function withTopic<Result>(
   const scope = new CancellationScope(clock)
   const cancel = (): void => scope.cancel(new KafkaError('NETWORK_EXCEPTION', 'the client has disconnected'))
   const { socket } = raw
-  // A pipelined response that has not got its turn is never told that the socket has closed.
+  // A pipelined response that is still queued gets no `close` event, so the socket is watched too.
   socket.once('close', cancel)
   if (socket.destroyed || reply.raw.destroyed) cancel()
   try {

@@ -3,7 +3,7 @@ export interface BucketShape {
   readonly rate: number
   /** A full bucket holds what accrues in this time. */
   readonly burstMs: number
-  /** Debt beyond this time is forgiven, which bounds every wait. */
+  /** Debt that would take longer than this to repay is dropped, which bounds every wait. */
   readonly debtMsMax: number
 }
 
@@ -29,7 +29,7 @@ export class TokenBucket {
     return balance >= 0 ? 0 : Math.min(shape.debtMsMax, Math.round(-balance / shape.rate))
   }
 
-  /** Returns the amount that was not forgiven. A negative amount is a refund. */
+  /** Returns the amount charged, without any debt that was dropped. A negative amount is a refund. */
   take(shape: BucketShape, amount: number, nowMs: number): number {
     const before = this.balance(shape, nowMs)
     this.#tokens -= amount
