@@ -43,6 +43,9 @@ const bodyBytesMax = 16 * 1024 * 1024
 const withoutTrailingSlash = (url: string): string =>
   url.startsWith('/console/') ? url : url.replace(/^([^?]+)\/(?=\?|$)/, '$1')
 
+/** A base URL that ends with a slash doubles the first one of every path. */
+const withOneLeadingSlash = (url: string): string => url.replace(/^\/+/, '/')
+
 export interface HttpApplication {
   readonly listener: RequestListener
   readonly shutdown: HttpShutdown
@@ -58,7 +61,7 @@ export async function httpApplication(
   const app = fastify({
     bodyLimit: bodyBytesMax,
     routerOptions: { maxParamLength: pathParameterLengthMax },
-    rewriteUrl: ({ url = '/' }) => withoutContextPath(withoutTrailingSlash(url)),
+    rewriteUrl: ({ url = '/' }) => withoutContextPath(withoutTrailingSlash(withOneLeadingSlash(url))),
     frameworkErrors: (error, _, reply) => void sendProblem(reply, problemOf(error)),
     // Fastify's default removes unknown fields in silence, and turns null into 0: see scalar-conversion.ts.
     ajv: { customOptions: { removeAdditional: false, coerceTypes: false, verbose: true } },

@@ -111,6 +111,12 @@ t.test('an operation without a body rejects one', async (t) => {
   }
 })
 
+t.test('a base URL may end with a slash', async (t) => {
+  const { request } = await startHttp(t)
+  t.equal((await request('POST', '//contexts/shop/subjects/s/versions', { schema: '"int"' })).status, 200)
+  t.strictSame((await request('GET', '//subjects?subjectPrefix=:*:')).body, [':.shop:s'])
+})
+
 t.test('a path may end with a slash', async (t) => {
   await request('POST', '/subjects/s/versions', { schema: '"int"' })
   const checked = await request('POST', '/compatibility/subjects/s/versions/?verbose=true', {
