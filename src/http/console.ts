@@ -32,7 +32,7 @@ export async function consoleRoutes(app: FastifyInstance): Promise<void> {
       reply.header('content-security-policy', contentSecurityPolicy)
     })
     await scope.register(files, {
-      // The compiled sources and the bundle lie equally deep in build/.
+      // The compiled sources and the bundle are at the same depth below build/, so one path serves both.
       root: fileURLToPath(new URL('../../../build/bundle/console/', import.meta.url)),
       prefix: '/console/',
       redirect: true,

@@ -153,7 +153,7 @@ export function describeBrokerDefaults(
   return (
     [...configs]
       .filter(([name]) => keys === null || keys.includes(name))
-      // A setting that only another release has has no effect here, and no description.
+      // A setting that this release does not know has no effect, and is not described.
       .flatMap(([name, value]) =>
         isSettingName(name)
           ? [entry(name, table[name], [{ name, value, source: source['dynamic-default'] }], false)]

@@ -80,7 +80,7 @@ async function serve(request: Request, context: RequestContext, session: FetchSe
   const { settings } = context.broker
   const { maxWaitMs } = request
   const limit = Math.min(request.maxBytes, settings.get('fetch.max.bytes'), quotaBytes)
-  // More than the limits allow would never be available, so that the request would always wait for its timeout.
+  // Caps `minBytes` at the response limits; otherwise the fetch would always wait for its timeout.
   const minBytes = Math.min(request.minBytes, limit, session.bytesMax)
   const plan = new FetchPlan(request, context, session)
   try {

@@ -138,7 +138,7 @@ const committedAt = (index: number, offset: number): GroupPosition => ({
   unfinished: [],
 })
 
-/** A share group's come from the coordinator's report, which does not wait for the leaders of its partitions. */
+/** A share group's positions come from its coordinator's report, which does not wait for partition leaders. */
 async function positionsOf(
   { groupId, type }: GroupDescription,
   request: FastifyRequest,

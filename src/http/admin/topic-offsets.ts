@@ -85,6 +85,6 @@ export function lagAt(
 export const sumOf = <Item>(items: readonly Item[], numberOf: (item: Item) => number): number =>
   items.reduce((sum, item) => sum + numberOf(item), 0)
 
-/** A partial sum would pass for the whole, so it is null when a part is unknown, or when there is none. */
+/** Returns null without parts or with an unknown one, because a partial sum would be mistaken for the total. */
 export const sumIfKnown = (parts: readonly (number | null)[]): number | null =>
   parts.length === 0 || parts.includes(null) ? null : sumOf(parts, (part) => part ?? 0)

@@ -25,7 +25,7 @@ export interface PageSource {
 
 /** A page ends with the record that reaches this size, however many were asked for: it is held in memory. */
 const pageBytesMax = 16 * 1024 * 1024
-/** Of records that were scanned and wait for their turn. */
+/** Bounds the records that have been scanned and not yet merged into the page. */
 const heldBytesMax = 32 * 1024 * 1024
 const pageMs = 10_000
 /** A search returns what it has after this time, so that its user sees progress. */
@@ -143,7 +143,7 @@ class PageMerge {
       this.#scanned += result.scanned
     }
     await this.#trim(lanes.filter((lane) => fetched.get(lane) === 'out of range'))
-    // A quota, or a leader whose log is behind the one that reported the end.
+    // Backs off after an empty fetch: a quota throttled it, or this leader's log is shorter than the reported end.
     if (![...fetched.values()].some((one) => typeof one === 'object' && one.bytes.length > 0))
       await reader.scope.sleep(idleMs)
     this.#sort()
