@@ -96,7 +96,7 @@ export class AdmissionDesk {
     onEvent({
       level: 'warn',
       event: 'broker.disk.replaced',
-      message: `broker ${id} has returned with an empty disk or an older copy of its data; its ${lostReplicas.length} replicas do not vote until they are restored`,
+      message: `broker ${id} has returned with an empty disk or an older copy of its data; its replicas (${lostReplicas.length}) do not vote until they are restored`,
       peer: id,
     })
     return { diskId, diskEpoch, incarnation, lostReplicas }

@@ -93,8 +93,10 @@ export class PartitionOpener {
       members,
       isFounder: kept.includes(brokerOf(member)),
       isOnlyReplica: members.length === 1,
+      // With two members an election needs both, and one that has records votes for no empty log.
       areVotersUncertain:
-        moveOf(topic, index) !== undefined || (revision === 0 && !haveSameMembers(founders, members)),
+        (moveOf(topic, index) !== undefined && members.length > 2) ||
+        (revision === 0 && !haveSameMembers(founders, members)),
       settings,
       hasMachine: hasMachine(topic.name),
       forced,

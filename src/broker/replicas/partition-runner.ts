@@ -66,6 +66,10 @@ const refusalRetryMs = 100
 const transferMs = 1000
 const transferPollMs = 10
 
+const adviceDuringMove =
+  'Its reassignment can neither continue nor be cancelled without this replica ' +
+  '(see "An only replica is lost during a move" in docs/recovery.md)'
+
 export class PartitionRunner {
   /** See `Facts`. */
   stored: readonly number[] = []
@@ -270,7 +274,9 @@ export class PartitionRunner {
       this.#next().type === 'setAside' || (fault instanceof UnfinishedCopy && this.#next().type !== 'wait')
     if (!isReplaced) {
       const path = folder.partitionFolder(this.#directoryOf(member))
-      const alternative = isDamaged ? `. ${folder.acceptedLosses.advice(this.#key)}` : ''
+      const isMoving = (this.#placement?.members.length ?? 1) > 1
+      const lastResort = isMoving ? adviceDuringMove : folder.acceptedLosses.advice(this.#key)
+      const alternative = isDamaged ? `. ${lastResort}` : ''
       const message = `${this.#name} is offline${remedyFor(fault, path)}: ${fault.description}${alternative}`
       onEvent({ level: 'error', event: 'partition.offline', message, partition: this.#name, folder: path })
     }
@@ -340,10 +346,10 @@ export class PartitionRunner {
       level: folder.inventory.wasOnReplacedDisk(directory) ? 'debug' : 'error',
       event: 'partition.quarantined',
       message:
-        `${this.#name} is damaged or incomplete here, and does not vote until it is restored from its other replicas; ` +
-        `any remaining files are kept in ${path}: ${partitions.fault(this.topicId, this.index)?.description}. That takes ` +
-        `a majority without this replica, or the other one of two. ${folder.acceptedLosses.advice(this.#key)}, ` +
-        'but only if those replicas cannot return',
+        `${this.#name} is damaged or incomplete here: ${partitions.fault(this.topicId, this.index)?.description}. ` +
+        `Any remaining files are kept in ${path}. The replica is restored automatically as soon as a majority of the ` +
+        'replicas is intact and running, or the other one of two. Act only if that cannot happen. ' +
+        folder.acceptedLosses.advice(this.#key),
       partition: this.#name,
       path,
     })

@@ -130,7 +130,11 @@ export class RemoteSteps {
     await controller.execute({ type: 'finishPlacement', topicId: topic.id, index, revision })
     if (move === undefined || topic.placements[index]?.join() !== move.to.join()) return
     const partition = `${topic.name}-${index}`
-    const message = `${partition} moved from brokers ${move.from.join(', ')} to ${move.to.join(', ')}`
+    const [from, to] = [move.from.join(', '), move.to.join(', ')]
+    const message =
+      from === to
+        ? `${partition} stays on brokers ${to}, because its reassignment was cancelled`
+        : `${partition} moved from brokers ${from} to ${to}`
     onEvent({ level: 'info', event: 'partition.moved', message, partition })
   }
 }

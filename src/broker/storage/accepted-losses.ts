@@ -18,7 +18,7 @@ export function acceptLossName(name: string): string {
 
 interface AcceptingReplica {
   readonly isOnlyReplica: boolean
-  /** An empty log could not tell who votes: a move is in progress, or the last one has left no revision to apply. */
+  /** A majority of its members might elect an empty log without a voter, or no revision would tell them who votes. */
   readonly areVotersUncertain?: boolean
 }
 
@@ -100,5 +100,5 @@ function problemWith(content: number | typeof discard, replica: AcceptingReplica
   }
   if (replica.isOnlyReplica) return `holds "${discard}", which is for one of several replicas`
   if (replica.areVotersUncertain !== true) return null
-  return `holds "${discard}", but a partition that is being reassigned, or was last reassigned below feature level 4, cannot start over from an empty log`
+  return `holds "${discard}", but a partition cannot start over from an empty log during a reassignment among three or more brokers, or after one below feature level 4`
 }

@@ -28,7 +28,7 @@ async function leaderAfterAWhile(cluster: SimulatedCluster): Promise<number | un
   return await cluster.leaderNamedBy(1, 'orders')
 }
 
-t.test('a voter does not continue alone while another intact one could do so later', (t) =>
+t.test('a voter does not drop a lost one while another intact one could do so later', (t) =>
   SimulatedCluster.run(five, async (cluster) => {
     const folder = await createOn(cluster, [5, 4])
     const records = await cluster.consume('orders')
@@ -97,6 +97,83 @@ t.test('a partition that has moved starts over after "discard", which a restart 
     await cluster.stop(4, 5)
     await cluster.start(4, 5)
     t.equal(await cluster.produce('orders', ['c']), 1)
+  }),
+)
+
+/** Broker 4 loses the only replica, and is asked to move it before it has returned. */
+async function moveLostReplica(cluster: SimulatedCluster, to: readonly number[]): Promise<string> {
+  const folder = await createOn(cluster, [4])
+  await cluster.stop(4)
+  await cluster.remove(4, directoryOn(cluster, 4, folder))
+  await cluster.startReassignment('orders', to)
+  await cluster.start(4)
+  return folder
+}
+
+for (const [outcome, last] of [
+  ['completes', 5],
+  ['is cancelled', 4],
+] as const) {
+  t.test(`the move of a lost only replica ${outcome} after "discard"`, (t) =>
+    SimulatedCluster.run(five, async (cluster) => {
+      const folder = await moveLostReplica(cluster, [5])
+      t.match(
+        cluster.eventsOf(4, 'partition.offline').at(-1)?.message,
+        /"An only replica is lost during a move"/,
+      )
+      await cluster.startReassignment('orders', [last])
+      await cluster.stop(4)
+      cluster.acceptLoss(4, folder, 'discard')
+      await cluster.start(4)
+      await cluster.reassign('orders', [last])
+      t.equal(await cluster.produce('orders', ['b']), 0)
+      t.equal(await leaderAfterAWhile(cluster), last)
+    }),
+  )
+}
+
+t.test('"discard" on the source of a move loses nothing that its offline target has taken over', (t) =>
+  SimulatedCluster.run(five, async (cluster) => {
+    const folder = await createOn(cluster, [4])
+    const records = await cluster.consume('orders')
+    const marks = cluster.eventsOf(5, 'replica.voters').length
+    await cluster.startReassignment('orders', [5])
+    for (const id of [1, 2, 3]) for (const other of [4, 5]) cluster.net.cut(hostOf(other), hostOf(id))
+    await cluster.until(() => cluster.eventsOf(5, 'replica.voters').length >= marks + 2)
+    await cluster.stop(4, 5)
+    cluster.net.healAll()
+    await cluster.remove(4, directoryOn(cluster, 4, folder))
+    cluster.acceptLoss(4, folder, 'discard')
+    await cluster.start(4)
+    t.equal(await leaderAfterAWhile(cluster), -1)
+    await cluster.start(5)
+    await cluster.reassign('orders', [5])
+    t.strictSame(await cluster.consume('orders'), records)
+  }),
+)
+
+t.test(
+  '"discard" is refused in a move with three members, of which an absent one might be the only voter',
+  (t) =>
+    SimulatedCluster.run(five, async (cluster) => {
+      const folder = await moveLostReplica(cluster, [3, 5])
+      await cluster.stop(4)
+      cluster.acceptLoss(4, folder, 'discard')
+      await cluster.start(4)
+      t.match(cluster.eventsOf(4, 'partition.offline').at(-1)?.message, /cannot start over from an empty log/)
+      t.equal(await leaderAfterAWhile(cluster), -1)
+    }),
+)
+
+t.test('"discard" is refused after a move below level 4, which has left no revision to apply', (t) =>
+  SimulatedCluster.run({ ...five, settings: { featureLevelMax: 3 } }, async (cluster) => {
+    await cluster.start()
+    const folder = await cluster.createTopic('orders', 2)
+    await cluster.startReassignment('orders', [3, 4, 5])
+    await cluster.stop(4)
+    cluster.acceptLoss(4, folder, 'discard')
+    await cluster.start(4)
+    t.match(cluster.eventsOf(4, 'partition.offline').at(-1)?.message, /cannot start over from an empty log/)
   }),
 )
 
