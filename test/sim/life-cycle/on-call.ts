@@ -33,6 +33,8 @@ interface Outage extends PlacedPartition {
   readonly intact: readonly number[]
   /** The sets of voters of which a leader may need a majority. */
   readonly sets: readonly (readonly number[])[]
+  /** Its only replica is lost, and the one target of its move has copied nothing, so "discard" lets it start over. */
+  readonly mustStartOver: boolean
 }
 
 /** In election timeouts: how long an outage must stay the same before the operator acts. */
@@ -108,7 +110,11 @@ export class OnCall {
       sets.every((set) => set.length <= 2 && set.includes(member)),
     )
     if (continuesAlone || sets.every((set) => hasMajority(set, intact))) return null
-    return { ...partition, lost, intact, sets }
+    const isEmpty = (member: number): boolean =>
+      cluster.stateChecker.running(quorum, member)?.log.endPosition === 0
+    const mustStartOver =
+      members.length === 2 && partition.revision > 0 && intact.length === 1 && intact.every(isEmpty)
+    return { ...partition, lost, intact, sets, mustStartOver }
   }
 
   #allowLoss({ key, quorum, lost, intact, sets }: Outage): void {
@@ -132,14 +138,14 @@ export class OnCall {
     for (const machine of cluster.machines) {
       const accepted = outages.flatMap((outage) => {
         const member = standInsFor(outage)?.find((one) => brokerOf(one) === machine.nodeId)
-        return member === undefined ? [] : [{ quorum: outage.quorum, member }]
+        return member === undefined ? [] : [{ ...outage, member }]
       })
       if (accepted.length === 0) continue
       await injector.bringDown(machine, 'stop')
-      for (const { quorum, member } of accepted) {
-        context.recorder.count('operator: loss accepted')
+      for (const { quorum, member, mustStartOver } of accepted) {
+        context.recorder.count(mustStartOver ? 'operator: log discarded' : 'operator: loss accepted')
         cluster.stateChecker.forgetMember(quorum, member)
-        createFile(machine, acceptLossName(quorum))
+        createFile(machine, acceptLossName(quorum), mustStartOver ? 'discard' : '')
       }
       await injector.bringUp(machine)
     }
@@ -164,8 +170,8 @@ const hasMajority = (set: readonly number[], present: readonly number[]): boolea
   set.filter((member) => present.includes(member)).length >= majority(set.length)
 
 /** The fewest lost members whose loss has to be accepted; null if that would not give the partition a leader. */
-function standInsFor({ members, lost, intact, sets }: Outage): number[] | null {
-  if (members.length === 1) return [...lost]
+function standInsFor({ members, lost, intact, sets, mustStartOver }: Outage): number[] | null {
+  if (members.length === 1 || mustStartOver) return [...lost]
   // Only an intact voter can be elected.
   if (!intact.some((member) => sets.every((set) => set.includes(member)))) return null
   const standIns: number[] = []
@@ -176,7 +182,9 @@ function standInsFor({ members, lost, intact, sets }: Outage): number[] | null {
   return sets.every((set) => hasMajority(set, [...intact, ...standIns])) ? standIns : null
 }
 
-function createFile(machine: Machine, name: string): void {
-  machine.mount.open(`${machine.dataDir}/${name}`, 'create').close()
+function createFile(machine: Machine, name: string, content: string): void {
+  const file = machine.mount.open(`${machine.dataDir}/${name}`, 'create')
+  if (content !== '') file.write([Buffer.from(content)], 0)
+  file.close()
   machine.syncDisk()
 }
