@@ -3,12 +3,14 @@
  * arguments.
  */
 import { KafkaError } from '../base/errors.ts'
-import type { TopicPartition } from '../base/partition.ts'
+import { partitionName, type TopicPartition } from '../base/partition.ts'
 import type { BrokerMetadata } from '../connection/metadata.ts'
 
 export interface PlacedPartition extends TopicPartition {
   /** The preferred leader first. */
   readonly replicas: readonly number[]
+  /** The replicas of each earlier move after which the partition has returned to the broker. */
+  readonly tried?: readonly (readonly number[])[]
 }
 
 export interface PlannedMove extends TopicPartition {
@@ -20,7 +22,8 @@ export interface PlannedMove extends TopicPartition {
  * Returns one move for each partition of which the broker has a replica. All other replicas stay. The target
  * is a broker without a replica of the partition: if all brokers have a rack, one in the rack with the fewest
  * replicas of it, then the broker with the fewest replicas overall. If the broker was the preferred leader,
- * the replica that is preferred for the fewest partitions takes its place.
+ * the replica that is preferred for the fewest partitions takes its place. Brokers that were tried come last,
+ * because they are probably being decommissioned too.
  * @throws KafkaError INVALID_REPLICATION_FACTOR when there is no target
  */
 export function planDecommission(
@@ -39,17 +42,19 @@ export function planDecommission(
   }
   return partitions
     .filter(({ replicas }) => replicas.includes(leavingId))
-    .map(({ topic, partition, replicas }) => {
+    .map(({ topic, partition, replicas, tried = [] }) => {
       const kept = replicas.filter((id) => id !== leavingId)
       const replicasInRack = (rack: string | null): number =>
         isRacked ? kept.filter((id) => rackOf.get(id) === rack).length : 0
       const target = minimumBy(
         others.filter(({ nodeId }) => !kept.includes(nodeId)),
+        ({ nodeId }) => tried.filter((earlier) => earlier.includes(nodeId)).length,
         ({ rack }) => replicasInRack(rack),
         ({ nodeId }) => replicaCounts.of(nodeId),
         ({ nodeId }) => nodeId,
       )
-      if (target === undefined) throw tooFewBrokers(leavingId, topic, replicas.length, others.length)
+      if (target === undefined)
+        throw tooFewBrokers(leavingId, partitionName({ topic, partition }), replicas.length, others.length)
       replicaCounts.add(target.nodeId)
       const to = replicas.map((id) => (id === leavingId ? target.nodeId : id))
       if (replicas[0] !== leavingId) return { topic, partition, from: replicas, to }
@@ -90,14 +95,14 @@ class BrokerCounts {
   }
 }
 
-function tooFewBrokers(leavingId: number, topic: string, replicas: number, others: number): KafkaError {
+function tooFewBrokers(leavingId: number, name: string, replicas: number, others: number): KafkaError {
   const [has, left] = [
     `${replicas} ${replicas === 1 ? 'replica' : 'replicas'}`,
     `${others} ${others === 1 ? 'broker is' : 'brokers are'}`,
   ]
   return new KafkaError(
     'INVALID_REPLICATION_FACTOR',
-    `broker ${leavingId} cannot be decommissioned: topic ${topic} has ${has} of each partition, but only ${left} left`,
+    `broker ${leavingId} cannot be decommissioned: ${name} has ${has}, but only ${left} left`,
     { advice: 'start another broker first, or reassign the topic to fewer replicas' },
   )
 }

@@ -319,7 +319,7 @@ t.test('decommission', async (t) => {
   t.equal(code, 1)
   t.match(
     stderr,
-    /^lograft: broker \d cannot be decommissioned: topic (kept|led|seen) has 3 replicas of each partition, but only 2 brokers are left: start another broker first/,
+    /^lograft: broker \d cannot be decommissioned: (kept|led|seen)-\d has 3 replicas, but only 2 brokers are left: start another broker first/,
   )
   t.same(await replicasOf('kept'), places, 'nothing moved')
   for (const topic of ['kept', 'led', 'seen']) {

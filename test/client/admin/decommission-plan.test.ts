@@ -102,10 +102,15 @@ t.test('too few brokers', async (t) => {
   t.ok(error instanceof KafkaError)
   t.match(error, {
     code: 'INVALID_REPLICATION_FACTOR',
-    message:
-      'broker 1 cannot be decommissioned: topic orders has 3 replicas of each partition, but only 2 brokers are left',
+    message: 'broker 1 cannot be decommissioned: orders-0 has 3 replicas, but only 2 brokers are left',
     advice: /start another broker/,
   })
-  t.match(refused([1], [1]), { message: /1 replica of each partition, .* only 0 brokers are left/ })
+  t.match(refused([1], [1]), { message: /1 replica, but only 0 brokers are left/ })
   t.match(refused([2], [1, 2]), { message: /only 1 broker is left/ }, 'the broker may be down')
+})
+
+t.test('a partition that has returned moves to a broker that was not tried', async (t) => {
+  const brokers = [1, 2, 3, 4, 5].map((id) => broker(id))
+  const returned = { topic: 'orders', partition: 0, replicas: [1, 2, 4], tried: [[1, 2, 5]] }
+  t.match(planDecommission(4, brokers, [returned, ...placed('other', [3], [3])]), [{ to: [1, 2, 3] }])
 })
