@@ -205,6 +205,10 @@ export class ClusterMembership implements PartitionListener {
     this.#broadcast.partitionOffline(topicId, index)
   }
 
+  partitionClosing(partition: Partition): void {
+    this.#broadcast.partitionClosing(partition)
+  }
+
   partitionClosed(topicId: string, index: number): void {
     this.#broadcast.forget(topicId, index)
   }

@@ -118,6 +118,13 @@ export class LeadershipBroadcast {
     this.#receive(entry, this.#options.nodeId)
   }
 
+  /** Clients may have been told of a leader that only this replica has heard of, and the epoch must not go back. */
+  partitionClosing({ topic, index, replica: { leaderId, epoch } }: Partition): void {
+    const { leaders } = this.#options
+    if (leaderId >= 0 && epoch > (leaders.of(topic.id, index)?.epoch ?? -1))
+      leaders.update(topic.id, index, { leaderId, epoch, isr: [leaderId] })
+  }
+
   /** The partition has no replica here any more. */
   forget(topicId: string, index: number): void {
     this.#published.delete(keyOf(topicId, index))

@@ -55,6 +55,9 @@ export interface PartitionListener {
   partitionChanged(partition: Partition): void
   /** The replica could not be opened, has failed, or is about to be set aside. */
   partitionOffline(topicId: string, index: number): void
+  /** The replica is about to be closed, for any reason. */
+  partitionClosing(partition: Partition): void
+  /** The partition has been moved away or deleted. */
   partitionClosed(topicId: string, index: number): void
 }
 
@@ -293,6 +296,7 @@ export class PartitionRunner {
     const partition = this.#partition
     if (partition === null) return
     this.#partition = null
+    this.#context.listener.partitionClosing(partition)
     this.#context.partitions.remove(partition)
     await this.#context.opener.close(partition, how)
   }

@@ -39,7 +39,9 @@ function start() {
   t.teardown(() => sender.close())
   return {
     replica,
+    here,
     there,
+    closeReplica: () => sender.partitionClosing(partition),
     /** What both brokers know after the change was published. */
     known: async () => {
       sender.partitionChanged(partition)
@@ -77,6 +79,17 @@ t.test('what an earlier epoch says comes too late', async (t) => {
   replica.resign(2, 4)
   await turns()
   t.strictSame(there.of(topic.id, 0), { leaderId: 2, epoch: 4, isr: [2] })
+})
+
+t.test('a leader that only the local replica has heard of is remembered when the replica closes', async (t) => {
+  const { replica, known, here, closeReplica } = start()
+  await known()
+  replica.resign(-1, 5)
+  closeReplica()
+  t.match(here.of(topic.id, 0), { epoch: 3 }, 'an election that nobody has won does not count')
+  replica.resign(2, 4)
+  closeReplica()
+  t.strictSame(here.of(topic.id, 0), { leaderId: 2, epoch: 4, isr: [2] })
 })
 
 t.test('a topic is led when all its partitions are', async (t) => {
