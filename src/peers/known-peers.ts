@@ -18,6 +18,7 @@ type PeerDisk = Pick<BrokerIdentity, 'diskId' | 'diskEpoch'>
 /** The registrations that this broker has applied so far. While it starts, they may be ahead of its peers. */
 export interface Registrations {
   readonly brokers: ReadonlyMap<number, Pick<Peer, 'diskEpoch'>>
+  readonly retired: ReadonlySet<number>
 }
 
 /** The other brokers of the cluster, and the disk by which each is recognised (R-32). */
@@ -82,12 +83,14 @@ export class KnownPeers {
    * image names it.
    * @throws HandshakeRefused when the peer may have lost what it has promised, or has missed a recovery
    */
-  checkDisk({ nodeId, diskId, diskEpoch, recoveries }: BrokerIdentity, own: BrokerIdentity): void {
+  checkDisk({ nodeId, clusterId, diskId, diskEpoch, recoveries }: BrokerIdentity, own: BrokerIdentity): void {
     const refuse = (problem: string) =>
       new HandshakeRefused('disk', `${problem}; its own log says how it continues`)
     if (recoveries < own.recoveries)
       throw refuse('it has not taken part in the last recovery of this cluster')
     if (recoveries > own.recoveries) throw refuse('its cluster was recovered without this broker')
+    // Removed controllers would take an accepted connection for consent to found a cluster.
+    if (clusterId === '' && this.#image?.retired.has(nodeId)) throw refuse('it was removed from this cluster')
     const known = this.#diskOf(nodeId)
     if (known !== null && known.diskId !== diskId && diskEpoch <= known.diskEpoch)
       throw refuse(

@@ -9,7 +9,7 @@ const identity = (nodeId: number, diskEpoch: number): BrokerIdentity => ({
 
 t.test('an older copy is refused as soon as a later registration is applied', async (t) => {
   const brokers = new Map([[2, { diskEpoch: 1 }]])
-  const peers = new KnownPeers({ identify() {} }, { brokers })
+  const peers = new KnownPeers({ identify() {} }, { brokers, retired: new Set() })
   peers.set([{ id: 2, host: 'n2', port: 9093, diskId: 'disk-2', diskEpoch: 1 }])
   const connect = (diskEpoch: number) => () => peers.checkDisk(identity(2, diskEpoch), identity(1, 1))
   t.doesNotThrow(connect(1))

@@ -6,13 +6,14 @@
  *     member       its disk is the registered one, or its id is new
  *     outdated     it has another disk or an older copy
  *
+ * An empty disk with the id of a removed broker is refused by any member, because ids are never used again.
  * An outdated broker that is starting then asks for a new disk. It is no controller for now, and has lost its replicas.
  */
 import { Refused } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'
 import { uuidOf } from '../../base/uuid.ts'
 import type { World } from '../../io/world.ts'
-import { isOutdated } from '../../machines/cluster/brokers.ts'
+import { checkNotRetired, isOutdated } from '../../machines/cluster/brokers.ts'
 import type { ClusterState } from '../../machines/cluster/state.ts'
 import { admissionOutcomes, peerCalls } from '../../protocol/peer/call-kinds.ts'
 import type { ClusterPeers } from '../cluster/cluster-peers.ts'
@@ -50,11 +51,12 @@ export class AdmissionDesk {
 
   /** @throws Refused */
   async #admit(request: AdmissionRequest, from: number): Promise<AdmissionResponse> {
-    const { folder, clusterLog } = this.#options
+    const { folder, image, clusterLog } = this.#options
     const { recoveries } = folder.identity
     if (request.hasCluster && request.recoveries < recoveries) return this.#response('fenced', request)
     if (request.recoveries > recoveries || folder.identity.clusterId === '')
       throw new Refused('NOT_CONTROLLER', 'it is not a member of this cluster')
+    if (!request.hasCluster) checkNotRetired(image, from)
     if (!clusterLog.executor.isReady) return this.#response('redirected', request)
     await clusterLog.replica.confirmLeadership()
     if (!this.#needsNewDisk(request, from)) return this.#response('member', request)

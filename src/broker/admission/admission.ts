@@ -68,7 +68,8 @@ export class Admission {
 
   /**
    * Resolves with `registration`, unless the cluster's response ends the start first.
-   * @throws Admitted; DataFolderRefused when the cluster was recovered without this broker; Faulted
+   * @throws Admitted; DataFolderRefused when the cluster was recovered without this broker; Refused when it has
+   *   removed this broker; Faulted
    */
   async guard(registration: Promise<void>): Promise<void> {
     const { clusterId, seeds } = this.#options.folder.identity
@@ -166,6 +167,11 @@ export class Admission {
       )
     } catch (error) {
       if (!(error instanceof Refused || error instanceof Faulted)) throw error
+      const isRemoved =
+        call.kind === peerCalls.admit.kind &&
+        error instanceof Refused &&
+        error.code === 'DUPLICATE_BROKER_REGISTRATION'
+      if (isRemoved) this.#end(error)
       const reason = error instanceof Refused ? error.detail : error.operation
       return this.#wait(`${formatHostPort(address)}: ${reason}`)
     }

@@ -16,6 +16,15 @@ import { checkDynamic, storedBrokerConfig } from './stored-configs.ts'
 
 type Command<T extends ClusterCommand['type']> = Extract<ClusterCommand, { type: T }>
 
+/** @throws Refused */
+export function checkNotRetired(state: Readonly<ClusterState>, id: number): void {
+  if (!state.retired.has(id)) return
+  throw new Refused(
+    'DUPLICATE_BROKER_REGISTRATION',
+    `broker ${id} was removed from this cluster: start it with an empty data directory and an id that was never used`,
+  )
+}
+
 export function registerBroker(state: Readonly<ClusterState>, command: Command<'registerBroker'>) {
   const { type, freshClusterId, ...broker } = command
   const { id, maxLevel } = broker
@@ -28,12 +37,7 @@ export function registerBroker(state: Readonly<ClusterState>, command: Command<'
       `broker ${id} is registered with a different disk (${disk}), or with newer data`,
     )
   }
-  if (state.retired.has(id)) {
-    throw new Refused(
-      'DUPLICATE_BROKER_REGISTRATION',
-      `broker ${id} was removed from this cluster: start it with an empty data directory and an id that was never used`,
-    )
-  }
+  checkNotRetired(state, id)
   if (maxLevel < state.finalizedLevel) {
     throw new Refused(
       'UNSUPPORTED_VERSION',

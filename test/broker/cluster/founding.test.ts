@@ -73,6 +73,21 @@ t.test('two empty disks found no cluster when the third controller refuses them'
   }),
 )
 
+t.test('two removed controllers with empty disks found no cluster, and are told why', (t) =>
+  SimulatedCluster.run({ brokers: 5 }, async (cluster) => {
+    await cluster.start()
+    for (const id of [1, 2]) await cluster.withClient((client) => client.admin().decommission(id), [3, 4, 5])
+    await cluster.untilControllers(3, 4, 5)
+    await cluster.stop(1, 2, 3)
+    await cluster.pass(2000)
+    await cluster.start(3)
+    for (const id of [1, 2]) cluster.machine(id).wipeDisk()
+    const starts = [1, 2].map((id) => t.rejects(cluster.start(id), /was removed from this cluster/))
+    await Promise.all(starts)
+    t.strictSame(serving(cluster), [3, 4, 5])
+  }),
+)
+
 t.test('a refusal of one empty disk is enough', (t) =>
   run(async (cluster) => {
     await loseTwoDisks(cluster)
