@@ -81,7 +81,7 @@ t.test('what an earlier epoch says comes too late', async (t) => {
   t.strictSame(there.of(topic.id, 0), { leaderId: 2, epoch: 4, isr: [2] })
 })
 
-t.test('a leader that only the local replica has heard of is remembered when the replica closes', async (t) => {
+t.test('a leader that only a closing replica has heard of is remembered', async (t) => {
   const { replica, known, here, closeReplica } = start()
   await known()
   replica.resign(-1, 5)
