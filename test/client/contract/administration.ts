@@ -7,23 +7,26 @@ import { type ContractContext, readAll } from './context.ts'
 
 export async function administration(
   t: Test,
-  { admin, client, newTopic, fill }: ContractContext,
+  { admin, client, newTopic, fill, hasFailures }: ContractContext,
 ): Promise<void> {
-  const { brokers, clusterId, controllerId } = await admin.describeCluster()
-  t.ok(clusterId)
-  t.ok(brokers.some(({ nodeId }) => nodeId === controllerId))
+  /** Asserts what holds at once, except during the election after a failure. */
+  const withLeaders = async (title: string, holds: () => Promise<boolean>) =>
+    hasFailures ? await until(title, holds) : t.ok(await holds(), title)
+
+  await withLeaders('the controller is a listed broker', async () => {
+    const { brokers, clusterId, controllerId } = await admin.describeCluster()
+    return Boolean(clusterId) && brokers.some(({ nodeId }) => nodeId === controllerId)
+  })
 
   const topic = await newTopic(2, { 'retention.ms': '86400000' })
   t.match(
     (await admin.listTopics()).find(({ name }) => name === topic),
     { isInternal: false },
   )
-  const [described] = await admin.describeTopics([topic])
-  t.equal(described?.partitions.length, 2)
-  t.ok(
-    described?.partitions.every(({ leader, inSync }) => leader >= 0 && inSync.length > 0),
-    'ready when it is created',
-  )
+  await withLeaders('a topic is ready when it is created', async () => {
+    const [described] = await admin.describeTopics([topic])
+    return described?.partitions.filter(({ leader, inSync }) => leader >= 0 && inSync.length > 0).length === 2
+  })
 
   t.match(await admin.describeConfigs({ type: 'topic', name: topic }, ['retention.ms']), [
     { name: 'retention.ms', value: '86400000', isDefault: false, source: 'topic' },

@@ -27,7 +27,7 @@ async function amongKills(work: (killer: BrokerKiller) => Promise<unknown>): Pro
 }
 
 t.test('the contract holds while brokers are killed', async (t) => {
-  const killed = await amongKills(() => contract(t, createContext(cluster.bootstrap)))
+  const killed = await amongKills(() => contract(t, createContext(cluster.bootstrap, { hasFailures: true })))
   t.ok(killed.length >= 3, `killed: ${killed}`)
 })
 

@@ -9,6 +9,8 @@ import type { ConsumerRecord } from '../../../client/consumer/partition-reader.t
 export interface ContractContext {
   /** The bootstrap addresses of the cluster. */
   readonly address: string
+  /** Brokers are killed while the tests run. */
+  readonly hasFailures: boolean
   readonly client: Client
   readonly admin: Admin
   newTopic(this: void, partitions?: number, configs?: Record<string, string>): Promise<string>
@@ -31,11 +33,12 @@ export async function createTopic(
   }
 }
 
-export function createContext(address: string): ContractContext {
+export function createContext(address: string, { hasFailures = false } = {}): ContractContext {
   const client = new Client({ bootstrap: address, topicTimeoutMs: 1_000 })
   const admin = client.admin()
   return {
     address,
+    hasFailures,
     client,
     admin,
     async newTopic(partitions = 1, configs = {}) {
