@@ -12,6 +12,7 @@ import {
   type UnionType,
 } from './avro-model.ts'
 import type { LogicalTypes, Longs } from './avro-types.ts'
+import { isFloat } from './is-float.ts'
 
 export interface Scalar {
   /** Branches of a union that have the same kind are wrapped. null for a type that never is. */
@@ -103,7 +104,7 @@ export function baseScalar(type: ScalarType, longs: Longs = 'auto'): Scalar {
           Number(isNegativeZero(value) || (longs === 'bigint' && typeof value === 'number')),
       })
     case 'float':
-      return scalar('number', (value) => typeof value === 'number', {
+      return scalar('number', isFloat, {
         penalty: (value) => Number(typeof value === 'number' && !Object.is(Math.fround(value), value)),
       })
     case 'double':
@@ -122,7 +123,7 @@ function isLong(value: unknown): boolean {
 }
 
 /** avsc would write a lone surrogate as invalid UTF-8, which other libraries cannot read. */
-function wellFormed(value: unknown): string | undefined {
+export function wellFormed(value: unknown): string | undefined {
   return typeof value === 'string' ? (value as string & { toWellFormed(): string }).toWellFormed() : undefined
 }
 

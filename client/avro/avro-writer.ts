@@ -11,7 +11,7 @@ import {
   simpleName,
   type UnionType,
 } from './avro-model.ts'
-import { type Notation, type Scalar, wrappers } from './avro-notation.ts'
+import { type Notation, type Scalar, wellFormed, wrappers } from './avro-notation.ts'
 import { setProperty } from './set-property.ts'
 
 /** Converts a value to its base value. @throws Mismatch */
@@ -51,6 +51,12 @@ function convertAt(key: string | number, convert: Convert, value: unknown): unkn
 const isObject = (value: unknown): value is Attributes =>
   isAttributes(value) && Object.prototype.toString.call(value) === '[object Object]'
 
+/** As a record, such an object would lose its content and get the defaults of all fields. */
+const hasHiddenContent = (value: object): boolean =>
+  !isObject(value) &&
+  (ArrayBuffer.isView(value) ||
+    /^\[object (Map|Set|Date|Promise|ArrayBuffer)]$/.test(Object.prototype.toString.call(value)))
+
 /** Getters of classes count, but not what every object inherits, such as `constructor`. */
 const propertyOf = (object: Attributes, name: string): unknown =>
   name in Object.prototype && !Object.hasOwn(object, name) ? undefined : object[name]
@@ -89,7 +95,8 @@ class Compiler {
     return (value) => {
       if (!isObject(value)) throw this.#mismatch('a plain object', value)
       const map = {}
-      for (const key of Object.keys(value)) setProperty(map, key, convertAt(key, item, value[key]))
+      for (const key of Object.keys(value))
+        setProperty(map, wellFormed(key) ?? key, convertAt(key, item, value[key]))
       return map
     }
   }
@@ -99,7 +106,8 @@ class Compiler {
       []
     const names = new Set(type.fields.map(({ name }) => name))
     const convertRecord: Convert = (value) => {
-      if (!isAttributes(value)) throw this.#mismatch(`a record ${type.name}`, value)
+      if (!isAttributes(value) || hasHiddenContent(value))
+        throw this.#mismatch(`a record ${type.name}`, value)
       const unknown = this.#notation.rejectsUnknownFields && Object.keys(value).find((key) => !names.has(key))
       if (typeof unknown === 'string')
         throw new Mismatch(

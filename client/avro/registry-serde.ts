@@ -59,7 +59,7 @@ export function schemaTextOf(schema: unknown): string | null {
   return typeof text === 'string' ? text.trim() : null
 }
 
-/** Copies a payload behind the space for the header. */
+/** Copies a payload after the space for the header. */
 export function afterHeader(...parts: readonly Uint8Array[]): Buffer {
   return Buffer.concat([Buffer.alloc(headerBytes), ...parts])
 }

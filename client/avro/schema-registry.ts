@@ -27,7 +27,7 @@ export interface SchemaRegistryOptions {
   readonly auth?: RegistryAuth
   /** Certificate authorities and a client certificate for https addresses. */
   readonly tls?: TlsOptions
-  /** The time-out of one request. */
+  /** The timeout of one request. */
   readonly timeoutMs?: number
   /** The number of rounds in which all addresses are tried. */
   readonly attemptsMax?: number
@@ -59,6 +59,13 @@ export interface SchemaVersion extends RegisteredSchema {
   readonly subject: string
   readonly id: number
   readonly version: number
+}
+
+interface ErrorBody {
+  readonly error_code?: number
+  readonly message?: string
+  /** A starting broker or a proxy responds with a problem of RFC 9457 instead. */
+  readonly detail?: string
 }
 
 type Settings = Required<Omit<SchemaRegistryOptions, 'url' | 'auth' | 'tls'>>
@@ -184,7 +191,9 @@ export class SchemaRegistry {
       ...(schemaType !== 'AVRO' && { schemaType }),
     }
     return this.#cached(this.#ids, `${path} ${JSON.stringify(sent)}`, async () => {
-      return (await this.#request<{ id: number }>('POST', path, sent)).id
+      const { id } = await this.#request<{ id?: unknown }>('POST', path, sent)
+      if (typeof id === 'number' && id === (id | 0)) return id
+      throw new RegistryFailed(`schema registry: POST ${path}: the response has no schema id`, 200, 0)
     })
   }
 
@@ -254,7 +263,7 @@ export class SchemaRegistry {
     if (authorization.responded(status)) return this.#send(url, method, body)
     const result = parseJson(text)
     if (status >= 200 && status < 300 && result !== null) return result
-    const { error_code: errorCode = 0, message } = (result ?? {}) as { error_code?: number; message?: string }
+    const { error_code: errorCode = 0, detail, message = detail } = (result ?? {}) as ErrorBody
     // A successful response without JSON does not come from a schema registry.
     const why = message ?? (status < 300 ? 'the response is not JSON' : text.slice(0, 200))
     throw new RegistryFailed(`schema registry: ${method} ${url}: ${why} (${status})`, status, errorCode)

@@ -48,9 +48,15 @@ function formatOf(schema: unknown, references: readonly ReferencedSchema<unknown
   const text = schema === undefined ? null : textOf(schema)
   const serde = text === null ? json() : json(isStandardSchema(schema) ? schema : compile(text, references))
   const context = { topic: '', part: 'value' } as const
+  // A validator strips or coerces values that its JSON Schema forbids, and other clients check them against that.
+  const checkRegistered = text !== null && isStandardSchema(schema) ? compile(text, references) : null
+  const frame = (payload: Buffer): Buffer => {
+    checkRegistered?.(JSON.parse(payload.toString()))
+    return afterHeader(payload)
+  }
   const write = (value: unknown): Buffer | Promise<Buffer> => {
     const payload = serde.serialize(value, context) as Buffer | Promise<Buffer>
-    return Buffer.isBuffer(payload) ? afterHeader(payload) : payload.then(afterHeader)
+    return Buffer.isBuffer(payload) ? frame(payload) : payload.then(frame)
   }
   return {
     schemaType: 'JSON',
@@ -64,7 +70,26 @@ function textOf(schema: unknown): string {
   const described = (schema as Describable)['~standard'].jsonSchema?.input({ target: 'draft-07' })
   if (described === undefined)
     throw new Error('the validator does not implement Standard JSON Schema; convert it to a JSON Schema')
-  return JSON.stringify(described)
+  return JSON.stringify(described, hasIntersection(described) ? undefined : closed)
+}
+
+type Keywords = { readonly [keyword: string]: unknown } | null
+
+/**
+ * Forbids undeclared properties unless the schema allows them explicitly. Otherwise no property could ever be added
+ * compatibly, because earlier values may have it with any type.
+ */
+function closed(_: string, part: Keywords): unknown {
+  const isOpen = part?.type === 'object' && 'properties' in part && !('additionalProperties' in part)
+  return isOpen ? { ...part, additionalProperties: false } : part
+}
+
+/** Closed objects would forbid each other's properties in an `allOf`. */
+function hasIntersection(json: unknown): boolean {
+  if (typeof json !== 'object' || json === null) return false
+  const { allOf } = json as NonNullable<Keywords>
+  const objects = Array.isArray(allOf) ? allOf.filter((part) => part?.properties ?? part?.$ref) : []
+  return objects.length > 1 || Object.values(json).some(hasIntersection)
 }
 
 function compile(
@@ -78,7 +103,8 @@ function compile(
     const address = URL.canParse(name, root?.$id) ? new URL(name, root?.$id).href : name
     ajv.addSchema(JSON.parse(textOf(schema)), address)
   }
-  const validate = ajv.compile(root)
+  // With the keyword $async, ajv would return a promise, which is true for any value.
+  const validate = ajv.compile(typeof root === 'object' ? { ...root, $async: false } : root)
   return (value) => {
     if (validate(value)) return value
     throw new SerdeFailed(describeViolation(validate.errors?.at(-1)), { cause: validate.errors })

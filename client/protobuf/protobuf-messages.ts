@@ -3,6 +3,7 @@
  * input into zeros, and its `toObject` would round integers of 64 bits.
  */
 import protobuf from 'protobufjs'
+import { isFloat } from '../avro/is-float.ts'
 import { setProperty } from '../avro/set-property.ts'
 import { describeValue } from '../base/describe-value.ts'
 import { entryTypeOf } from './protobuf-root.ts'
@@ -59,11 +60,9 @@ export function messageOfValue(type: protobuf.Type, value: unknown, path = ''): 
   if (!isRecord(value)) throw mismatch(path, `an object (${type.name})`, value)
   const message: Fields = {}
   const chosen = new Map<protobuf.OneOf | protobuf.Field, string>()
-  for (const [name, given] of Object.entries(value)) {
+  for (const [name, given] of [...Object.entries(value), ...gettersOf(type, value)]) {
     if (given === undefined || given === null) continue
-    const field = Object.hasOwn(type.fields, name)
-      ? type.fields[name]
-      : type.fieldsArray.find((one) => protobuf.util.camelCase(one.name) === protobuf.util.camelCase(name))
+    const field = fieldNamed(type, name)
     if (field === undefined) throw new Error(`${below(path, name)} is not a field of ${type.name}`)
     const rival = chosen.get(field.partOf ?? field)
     if (rival !== undefined)
@@ -75,6 +74,28 @@ export function messageOfValue(type: protobuf.Type, value: unknown, path = ''): 
   const missing = type.fieldsArray.find(({ required, name }) => required && !Object.hasOwn(message, name))
   if (missing !== undefined) throw new Error(`${below(path, missing.name)} is required`)
   return message
+}
+
+function fieldNamed({ fields, fieldsArray }: protobuf.Type, name: string): protobuf.Field | undefined {
+  if (Object.hasOwn(fields, name)) return fields[name]
+  return fieldsArray.find((one) => protobuf.util.camelCase(one.name) === protobuf.util.camelCase(name))
+}
+
+/** The getters of a class that are named like fields, with their values. */
+function gettersOf(type: protobuf.Type, value: Fields): Map<string, unknown> {
+  const found = new Map<string, unknown>()
+  // The last prototype of the chain is that of all objects.
+  for (
+    let owner = Object.getPrototypeOf(value);
+    owner && Object.getPrototypeOf(owner);
+    owner = Object.getPrototypeOf(owner)
+  ) {
+    for (const [name, getter] of Object.entries(Object.getOwnPropertyDescriptors(owner))) {
+      if (getter.get !== undefined && !Object.hasOwn(value, name) && fieldNamed(type, name))
+        found.set(name, value[name])
+    }
+  }
+  return found
 }
 
 function itemsOf(field: protobuf.Field, value: unknown, path: string): unknown[] {
@@ -112,8 +133,12 @@ function scalarOf(type: string, value: unknown): unknown {
   // The conversion replaces lone surrogates, which protobufjs would write as invalid UTF-8.
   if (type === 'string') return typeof value === 'string' ? Buffer.from(value).toString() : undefined
   if (type === 'bool') return typeof value === 'boolean' ? value : undefined
-  if (type === 'bytes') return ArrayBuffer.isView(value) ? value : undefined
-  if (type === 'float' || type === 'double') return typeof value === 'number' ? value : undefined
+  if (type === 'bytes')
+    return ArrayBuffer.isView(value)
+      ? Buffer.from(value.buffer, value.byteOffset, value.byteLength)
+      : undefined
+  if (type === 'float') return isFloat(value) ? value : undefined
+  if (type === 'double') return typeof value === 'number' ? value : undefined
   // A number beyond 2^53 may have been rounded.
   if (typeof value !== 'bigint' && !Number.isSafeInteger(value)) return undefined
   const integer = BigInt(value as number | bigint)

@@ -1,25 +1,35 @@
 /**
- * The order of the messages within a message, by which serializers tell what they have written. Each map has a
- * message of its own there, as protoc makes it.
+ * The indexes at the start of a payload, which name its message by the position in the file. Serializers disagree
+ * about maps: Python's counts the entry message that protoc makes for each, while Java's and Node's count only the
+ * messages that the text declares.
+ * @source https://docs.confluent.io/platform/current/schema-registry/fundamentals/serdes-develop/#wire-format
  */
 import protobuf from 'protobufjs'
 import { SerdeFailed } from '../base/errors.ts'
 import { protobufTokens } from './protobuf-tokens.ts'
 
-/** By the name of the outer message within its package; '' for the file. */
-export type MessageOrder = ReadonlyMap<string, readonly string[]>
+/** The names of nested messages, by the name of their outer message within its package; '' for the file. */
+type NestedMessages = ReadonlyMap<string, readonly string[]>
+
+export interface MessageOrder {
+  readonly withMaps: NestedMessages
+  readonly declared: NestedMessages
+}
 
 export function messageOrder(source: string): MessageOrder {
-  const found = new Map<string, string[]>()
-  /** The blocks around; '' for one that is no message. */
+  const withMaps = new Map<string, string[]>()
+  const declared = new Map<string, string[]>()
+  /** The names of the enclosing blocks; '' for one that is not a message. */
   const blocks: string[] = []
   let statement: string[] = []
   let brackets = 0
-  const add = (name: string): void => {
+  const add = (name: string, ...orders: Map<string, string[]>[]): void => {
     const outer = blocks.filter((block) => block !== '').join('.')
-    const messages = found.get(outer) ?? []
-    found.set(outer, messages)
-    messages.push(name)
+    for (const order of orders) {
+      const messages = order.get(outer) ?? []
+      order.set(outer, messages)
+      messages.push(name)
+    }
   }
   for (const [, , token = ''] of source.matchAll(protobufTokens)) {
     if (/^\/[/*]/.test(token)) continue
@@ -28,41 +38,44 @@ export function messageOrder(source: string): MessageOrder {
     else if (brackets > 0) continue
     else if (token === '{') {
       // In proto2 a group is a field and a message in one: `optional group Line = 1 {`.
-      const keyword = ['message', 'group'].find((word) => statement.includes(word))
-      const name = keyword === undefined ? '' : (statement[statement.indexOf(keyword) + 1] ?? '')
-      if (name !== '') add(name)
+      const [, name = ''] = /\b(?:message|group) (\w+)(?: = \w+)?$/.exec(statement.join(' ')) ?? []
+      if (name !== '') add(name, withMaps, declared)
       blocks.push(name)
       statement = []
     } else if (token === '}') {
       blocks.pop()
       statement = []
     } else if (token === ';') {
-      if (statement[0] === 'map') add(mapEntryName(statement[statement.indexOf('=') - 1] ?? ''))
+      if (statement[0] === 'map' && statement[1] === '<')
+        add(mapEntryName(statement[statement.indexOf('=') - 1] ?? ''), withMaps)
       statement = []
     } else statement.push(token)
   }
-  return found
+  return { withMaps, declared }
 }
 
 /** line_items becomes LineItemsEntry. */
 export const mapEntryName = (field: string): string =>
   `${field.replace(/(^|_)([a-z])/g, (_, __, letter) => letter.toUpperCase())}Entry`
 
-/** Calls `decode` with the name of the message that the indexes at the start of a payload select, and the rest. */
+/** The messages that indexes may stand for, by their names within the package. Python's reading comes first. */
+export type MessageNames = readonly [string, ...string[]]
+
+/** Calls `decode` with the messages that the indexes at the start of a payload select, and with the remaining bytes. */
 export function readPayload<T>(
   order: MessageOrder,
   payload: Buffer,
-  decode: (name: string, bytes: Buffer) => T,
+  decode: (names: MessageNames, bytes: Buffer) => T,
 ): T {
   const reader = protobuf.Reader.create(payload)
   try {
-    const name = messageAt(order, readIndexes(reader))
-    return decode(name, payload.subarray(reader.pos))
+    const names = messagesAt(order, readIndexes(reader))
+    return decode(names, payload.subarray(reader.pos))
   } catch (error) {
-    // No field has the tag 0, and a decoder that refuses the message has understood the indexes.
-    if (payload[0] === 0 || error instanceof SerdeFailed) throw error
+    // No field has the number 0, and a decoder that refuses the message has understood the indexes.
+    if ((payload[0] ?? 8) >>> 3 === 0 || error instanceof SerdeFailed) throw error
     // @kafkajs/confluent-schema-registry omits the indexes.
-    return decode(messageAt(order, [0]), payload)
+    return decode([firstMessage(order)], payload)
   }
 }
 
@@ -81,19 +94,28 @@ export function writeIndexes(indexes: readonly number[]): protobuf.Writer {
   )
 }
 
-/** Returns the name of the message within its package. */
-export function messageAt(order: MessageOrder, indexes: readonly number[]): string {
+export const firstMessage = (order: MessageOrder): string => messagesAt(order, [0])[0]
+
+function messagesAt({ withMaps, declared }: MessageOrder, indexes: readonly number[]): MessageNames {
+  const names = [withMaps, declared].flatMap((nested) => nameAt(nested, indexes) ?? [])
+  // The entry of a map is never the value of a record.
+  const [first, ...others] = new Set(names.filter((name) => !indexesOf(declared, name).includes(-1)))
+  if (first === undefined) throw new Error(`the schema has no message at index ${indexes.join('.')}`)
+  return [first, ...others]
+}
+
+function nameAt(nested: NestedMessages, indexes: readonly number[]): string | undefined {
   let name = ''
   for (const index of indexes) {
-    const found = order.get(name)?.[index]
-    if (found === undefined) throw new Error(`the schema has no message at index ${indexes.join('.')}`)
+    const found = nested.get(name)?.[index]
+    if (found === undefined) return undefined
     name = name === '' ? found : `${name}.${found}`
   }
   return name
 }
 
 /** An index is -1 when there is no such message. */
-export function indexesOf(order: MessageOrder, name: string): number[] {
+export function indexesOf(nested: NestedMessages, name: string): number[] {
   const parts = name.split('.')
-  return parts.map((part, depth) => order.get(parts.slice(0, depth).join('.'))?.indexOf(part) ?? -1)
+  return parts.map((part, depth) => nested.get(parts.slice(0, depth).join('.'))?.indexOf(part) ?? -1)
 }

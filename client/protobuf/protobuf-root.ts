@@ -17,12 +17,31 @@ export function rootOf(files: readonly ProtobufFile[]): protobuf.Root {
     const missing = Object.entries(declarations).filter(([name]) => space.get(name) === null)
     space.addJSON(withMapEntries(Object.fromEntries(missing)))
   }
+  qualifyTypes(root)
   try {
     root.resolveAll()
   } catch {
     // An unknown type fails only the messages that have it.
   }
   return root
+}
+
+/** Protobuf looks for a type in the enclosing scopes only. protobufjs would prefer a namesake in a nested message. */
+function qualifyTypes(space: protobuf.NamespaceBase): void {
+  for (const field of space instanceof protobuf.Type ? space.fieldsArray : []) {
+    if (Object.hasOwn(protobuf.types.basic, field.type)) continue
+    const path = field.type.split('.')
+    let scope = (field.declaringField ?? field).parent
+    while (scope !== null && !declares(scope, path)) scope = scope.parent
+    if (scope !== null) field.type = `${scope.fullName}.${field.type}`
+  }
+  for (const inner of space.nestedArray) if (inner instanceof protobuf.Namespace) qualifyTypes(inner)
+}
+
+function declares(scope: protobuf.ReflectionObject, [name, ...rest]: readonly string[]): boolean {
+  if (name === undefined) return scope instanceof protobuf.Type || scope instanceof protobuf.Enum
+  const { nested = {} } = scope as protobuf.Namespace
+  return Object.hasOwn(nested, name) && declares(nested[name] as protobuf.ReflectionObject, rest)
 }
 
 /** Declares each map as the repeated entry that it is on the wire. protobufjs garbles keys of bool and of 64 bits. */

@@ -19,11 +19,12 @@ import type { SchemaRegistry } from '../avro/schema-registry.ts'
 import { InvalidArgument, SerdeFailed } from '../base/errors.ts'
 import type { Serde } from '../base/serdes.ts'
 import type { ProtobufFile } from './protobuf-builtins.ts'
+import { decodeMessage } from './protobuf-decoder.ts'
 import { messageOfValue, type ProtobufLongs, valueOfMessage } from './protobuf-messages.ts'
 import {
+  firstMessage,
   indexesOf,
   type MessageOrder,
-  messageAt,
   messageOrder,
   readPayload,
   writeIndexes,
@@ -81,24 +82,36 @@ export function protobuf<T = unknown>(
 
 function formatOf(schema: string, options: ProtobufOptions, longs: ProtobufLongs): SchemaFormat {
   const file = parseFile(schema)
-  const { message = messageAt(file.order, [0]), references = [] } = options
+  const { message = firstMessage(file.order), references = [] } = options
   const name = [message, message.replace(/^\./, '').replace(`${file.packageName}.`, '')].find(
-    (local) => !indexesOf(file.order, local).includes(-1),
+    (local) => !indexesOf(file.order.declared, local).includes(-1),
   )
   if (name === undefined) throw new Error(`it has no message ${message}`)
   const codec = options.codec ?? plainCodec(rootWith(file, references), fullName(file, name), longs)
-  const indexes = writeIndexes(indexesOf(file.order, name)).finish()
+  const expected = fullName(file, name)
   return {
     schemaType: 'PROTOBUF',
-    writer: { schema, write: (value) => afterHeader(indexes, codec.encode(value)) },
+    writer: { schema, write: writerOf(file.order, name, codec) },
     readerOf(text) {
       const writer = parseFile(text)
       return (payload) =>
-        readPayload(writer.order, payload, (written, bytes) => {
-          if (fullName(writer, written) === fullName(file, name)) return codec.decode(bytes)
-          throw new SerdeFailed(`it is a ${fullName(writer, written)}, not a ${fullName(file, name)}`)
+        readPayload(writer.order, payload, (names, bytes) => {
+          if (names.some((written) => fullName(writer, written) === expected)) return codec.decode(bytes)
+          throw new SerdeFailed(`it is a ${fullName(writer, names[0])}, not a ${expected}`)
         })
     },
+  }
+}
+
+function writerOf(order: MessageOrder, name: string, codec: ProtobufCodec<unknown>) {
+  const indexes = indexesOf(order.declared, name)
+  const isUnambiguous = indexes.join() === indexesOf(order.withMaps, name).join()
+  const prefix = writeIndexes(indexes).finish()
+  return (value: unknown): Buffer => {
+    if (isUnambiguous) return afterHeader(prefix, codec.encode(value))
+    throw new SerdeFailed(
+      `deserializers disagree about the index of ${name}: declare it before the maps of its outer messages, or at the top level`,
+    )
   }
 }
 
@@ -110,9 +123,12 @@ function readOnlyFormat(longs: ProtobufLongs): SchemaFormat {
       const writer = parseFile(text)
       const root = rootWith(writer, await references())
       return (payload) =>
-        readPayload(writer.order, payload, (name, bytes) =>
-          plainCodec(root, fullName(writer, name), longs).decode(bytes),
-        )
+        readPayload(writer.order, payload, (names, bytes) => {
+          if (names.length === 1) return plainCodec(root, fullName(writer, names[0]), longs).decode(bytes)
+          throw new SerdeFailed(
+            `it is a ${names.join(' or ')}, depending on whether its writer counts maps: pass the schema and the message`,
+          )
+        })
     },
   }
 }
@@ -123,7 +139,7 @@ function plainCodec(root: protobufjs.Root, name: string, longs: ProtobufLongs): 
   for (const field of type.fieldsArray) field.resolve()
   return {
     encode: (value) => type.encode(messageOfValue(type, value)).finish(),
-    decode: (bytes) => valueOfMessage(type, type.decode(bytes), longs),
+    decode: (bytes) => valueOfMessage(type, decodeMessage(type, bytes as Buffer), longs),
   }
 }
 

@@ -45,7 +45,7 @@ export const protobufSchema: SchemaType<ProtobufSchema> = {
       : protobufText(schema.text, schema.packageName, { ignoresExtensions: true }),
   codec: protobufCodec,
   fieldNames: ({ order, own }) =>
-    (order.get('') ?? []).flatMap((name) => Object.keys(own.get(name)?.message?.fields ?? {})),
+    (order.declared.get('') ?? []).flatMap((name) => Object.keys(own.get(name)?.message?.fields ?? {})),
   incompatibilities: (reader, writer) => new Comparison(reader, writer).compare(),
 }
 

@@ -31,7 +31,7 @@ export function protobufMeaning(schema: ProtobufSchema): string {
       imports: [...new Set(imports)].sort(),
       options,
       // Serializers refer to messages by their place.
-      order: [...order].sort(([a], [b]) => (a < b ? -1 : 1)),
+      order: [...order.withMaps].sort(([a], [b]) => (a < b ? -1 : 1)),
       declarations: declared(declarations, packageName),
     }),
   )

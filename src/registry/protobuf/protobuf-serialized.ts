@@ -64,7 +64,7 @@ function messageOf(
   const oneofIndexes = new Map(oneofs.flatMap(([, { oneof }], index) => oneof.map((name) => [name, index])))
   const entries: MessageDescriptor[] = []
   const localName = packageName === '' ? scope : scope.slice(packageName.length + 1)
-  const order = schema.order.get(localName) ?? []
+  const order = schema.order.withMaps.get(localName) ?? []
   const field = Object.entries(message.fields).map(([name, one]): FieldDescriptor => {
     const oneofIndex = oneofIndexes.get(name)
     const isOptional = one.options?.proto3_optional === true

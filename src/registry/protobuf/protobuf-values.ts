@@ -3,7 +3,13 @@
  * @source https://docs.confluent.io/platform/current/schema-registry/fundamentals/serdes-develop/#wire-format
  */
 import type protobuf from 'protobufjs'
-import { indexesOf, messageAt, readPayload, writeIndexes } from '../../../client/protobuf/protobuf-order.ts'
+import { decodeMessage } from '../../../client/protobuf/protobuf-decoder.ts'
+import {
+  firstMessage,
+  indexesOf,
+  readPayload,
+  writeIndexes,
+} from '../../../client/protobuf/protobuf-order.ts'
 import { rootOf } from '../../../client/protobuf/protobuf-root.ts'
 import { parseValue } from '../json-scalars.ts'
 import { withNumbers } from '../json-text.ts'
@@ -16,7 +22,7 @@ export function protobufCodec(schema: ProtobufSchema): PayloadCodec {
   const root = rootOf(files)
   const typeOf = (name: string): protobuf.Type => root.lookupType(`.${inPackage(packageName, name)}`)
   const read = (payload: Buffer) =>
-    readPayload(order, payload, (name, bytes) => ({ name, message: typeOf(name).decode(bytes) }))
+    readPayload(order, payload, ([name], bytes) => ({ name, message: decodeMessage(typeOf(name), bytes) }))
   return {
     decode(payload) {
       const { name, message } = read(payload)
@@ -24,12 +30,12 @@ export function protobufCodec(schema: ProtobufSchema): PayloadCodec {
     },
     messageOf(payload) {
       const { name } = read(payload)
-      return name === messageAt(order, [0]) ? undefined : name
+      return name === firstMessage(order) ? undefined : name
     },
-    encode(json, given = messageAt(order, [0])) {
+    encode(json, given = firstMessage(order)) {
       const name = localNameOf(schema, given)
       const type = typeOf(name)
-      const writer = writeIndexes(indexesOf(order, name))
+      const writer = writeIndexes(indexesOf(order.withMaps, name))
       return Buffer.from(type.encode(messageOfJson(type, parseValue(json)), writer).finish())
     },
   }

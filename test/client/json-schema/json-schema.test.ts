@@ -16,3 +16,9 @@ t.test('a value is read in the wire format, and one that breaks the schema is no
   t.strictSame(await orders.deserialize(bytes, context), { count: 7 })
   t.match(await failure((async () => orders.serialize({ count: 'many' }, context))()), { message: /count/ })
 })
+
+t.test('the keyword $async, which means something to ajv only, does not turn validation off', async (t) => {
+  const { url } = await RegistryServer.listen(t)
+  const names = jsonSchema(new SchemaRegistry({ url }), { $async: true, type: 'string' })
+  await t.rejects(async () => names.serialize(5, context), { message: /must be string/ })
+})

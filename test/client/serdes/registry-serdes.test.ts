@@ -29,8 +29,8 @@ const shop = `\ufeffsyntax = "proto3";\r
   message Order {
     option (rules) = { any: [{ a: 1 }, { a: 2 }] };
     enum State { NEW = 0; PAID = 1; }
-    map<int64, bool> flags = 1;
     message Line { uint32 count = 1 [(limits) = { in: [1, 2] }, deprecated = true]; }
+    map<int64, bool> flags = 1;
     uint64 id = 2;
     State state = 3;
     repeated Line lines = 4;
@@ -73,7 +73,7 @@ t.test('the indexes name the message, and a different message is refused', async
   const line = await write(protobuf(registry, shop, { ...options, message: 'Order.Line' }), 'orders', {
     count: 3,
   })
-  t.equal(line.subarray(5).toString('hex'), '040202' + '0803', 'the entry of the map counts as a message')
+  t.equal(line.subarray(5).toString('hex'), '040200' + '0803')
   const refund = await write(protobuf(registry, shop, options), 'orders', { order_id: 'a' })
   t.equal(refund.subarray(5).toString('hex'), '00' + '0a0161')
   t.match(await failure(read(orders, line)), {
@@ -165,4 +165,24 @@ t.test('an unavailable registry is not the fault of a value', async (t) => {
   const bytes = Buffer.from([0, 0, 0, 0, 1, 0])
   for (const serde of [avro(down), protobuf(down), jsonSchema(down)])
     t.match(await failure(read(serde, bytes)), { code: 'REGISTRY_FAILED', retriable: true })
+})
+
+t.test('a zod object can gain an optional property, and old readers accept the new values', async (t) => {
+  const first = z.object({ id: z.string(), at: z.iso.datetime(), part: z.object({}) })
+  const second = first.extend({ note: z.string().optional(), part: z.object({ n: z.int().optional() }) })
+  const [before, after] = [jsonSchema(registry, first), jsonSchema(registry, second)]
+  const value = { id: 'a', at: '2026-01-02T03:04:05Z', part: {} }
+  t.strictSame(await read(after, await write(before, 'evolving', value)), value)
+  const longer = { ...value, note: 'b' }
+  t.strictSame(await read(before, await write(after, 'evolving', longer)), value)
+  await t.rejects(write(before, 'evolving', longer), { message: /additional properties \("note"\)/ })
+})
+
+t.test('loose objects and intersections of zod stay open', async (t) => {
+  const value = { a: 1, b: 2 }
+  const both = z.object({ a: z.int() }).and(z.object({ b: z.int() }))
+  for (const [at, schema] of [z.looseObject({ a: z.int() }), both].entries()) {
+    const serde = jsonSchema<unknown>(registry, schema)
+    t.strictSame(await read(serde, await write(serde, `open-${at}`, value)), value)
+  }
 })

@@ -147,7 +147,7 @@ t.test('messages and maps keep their order, by which serializers name them', asy
     message L { map<string, int32> q = 1; message Z {} }
     map<string, L> m_a = 1; message K {} map<string, K> n = 3; message E {} oneof o { L l = 4; }
   }`)
-  t.strictSame(Object.fromEntries(schema.order), {
+  t.strictSame(Object.fromEntries(schema.order.withMaps), {
     '': ['A'],
     A: ['L', 'MAEntry', 'K', 'NEntry', 'E'],
     'A.L': ['QEntry', 'Z'],

@@ -51,7 +51,7 @@ t.test('an option may have any value, wherever options are allowed', async (t) =
       message A { ${statement} oneof o { ${statement} int32 a = 1 ${inline}; } map<int32, A> m = 2 ${inline}; message B {} }
       enum E { ${statement} Z = 0 ${inline}; }
       service S { ${statement} rpc Get (A) returns (A) { ${statement} } }`)
-    t.strictSame(Object.fromEntries(schema.order), { '': ['A'], A: ['MEntry', 'B'] }, value)
+    t.strictSame(Object.fromEntries(schema.order.withMaps), { '': ['A'], A: ['MEntry', 'B'] }, value)
     t.equal(protobufMeaning(parseProtobuf(schema.text, [])), protobufMeaning(schema))
   }
 })
