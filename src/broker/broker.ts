@@ -21,6 +21,7 @@ import type { Finalization } from './features/finalization.ts'
 import type { FetchSessions } from './fetch/fetch-sessions.ts'
 import type { Coordinators } from './groups/coordinators.ts'
 import type { BatchValidator } from './partitions/batch-validator.ts'
+import type { DirectWrites } from './partitions/direct-writes.ts'
 import type { LogCleaner } from './partitions/log-cleaner.ts'
 import type { Partition } from './partitions/partition.ts'
 import type { Purgatory } from './partitions/purgatory.ts'
@@ -65,6 +66,7 @@ export interface Broker {
   /** null for a single broker. */
   readonly forwarding: Forwarding | null
   readonly snapshots: Pick<Snapshots, 'publish'>
+  readonly directWrites: DirectWrites
   readonly logCleaner: Pick<LogCleaner, 'figures'>
   readonly removalOffsets: Pick<RemovalOffsets, 'of'>
   /** The broker that leads the cluster; -1 while that is not known. */

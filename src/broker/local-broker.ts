@@ -40,6 +40,7 @@ import { ReplicationThrottle } from './leaders/replication-throttle.ts'
 import type { LocalBrokerOptions } from './local-broker-options.ts'
 import { BatchValidator } from './partitions/batch-validator.ts'
 import { hostSettings } from './partitions/component-settings.ts'
+import { DirectWrites } from './partitions/direct-writes.ts'
 import { HostedPartitions } from './partitions/hosted-partitions.ts'
 import { groupsTopicName, transactionsTopicName } from './partitions/internal-topics.ts'
 import { LogCleaner } from './partitions/log-cleaner.ts'
@@ -102,6 +103,7 @@ export class LocalBroker implements Broker {
   readonly calls: PeerCalls
   readonly membership: ClusterMembership
   readonly snapshots: Snapshots
+  readonly directWrites: DirectWrites
   readonly #options: LocalBrokerOptions
   readonly #opened: Opened
   readonly #groups: GroupsTopic
@@ -230,6 +232,7 @@ export class LocalBroker implements Broker {
     this.producerIds = new ProducerIds(controller)
     const offsets = new PeerOffsets({ image, partitions, calls, coordinators: this.coordinators })
     this.snapshots = new Snapshots({ ...options, clock, image, partitions, offsets, space: opened.space })
+    this.directWrites = new DirectWrites(options.schemas)
     const { coordinators, producerIds } = this
     const common = { clock, image, partitions, calls }
     this.shareGroups = new ShareGroups({ ...common, settings, coordinators, controller })

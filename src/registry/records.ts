@@ -79,8 +79,17 @@ export function parseRecord(keyText: string, valueText: string | null): Registry
   )
     throw new MalformedRecord('its key is not that of a registry')
   if (value !== null && !isRecordValue(value)) throw new MalformedRecord('its value is not a JSON object')
+  if (isDeeperThan(depthMax, value)) throw new MalformedRecord(`it is nested deeper than ${depthMax} levels`)
   return { key: key as RegistryRecord['key'], value }
 }
+
+/** Deeper values would exhaust the stack when they are measured or written again. */
+const depthMax = 100
+
+const isDeeperThan = (levels: number, json: unknown): boolean =>
+  typeof json === 'object' &&
+  json !== null &&
+  (levels === 0 || Object.values(json).some((part) => isDeeperThan(levels - 1, part)))
 
 function parseJson(text: string): unknown {
   try {

@@ -4,7 +4,7 @@
  */
 import type { BrokerEvent } from '../base/event.ts'
 import type { Gateway } from '../gateway/gateway.ts'
-import type { RecordLevel, RegistryHost } from './host.ts'
+import type { RawRecord, RecordLevel, RegistryHost } from './host.ts'
 import type { RegistryState } from './state.ts'
 import type { Decide, SchemaStore } from './store.ts'
 
@@ -44,6 +44,11 @@ export class SharedSchemaStore {
   /** See `SchemaStore.write`. */
   async write<Reply>(decide: Decide<Reply>): Promise<Reply> {
     return await (this.#store ?? (await this.#load())).write(decide)
+  }
+
+  /** See `SchemaStore.hasRoomFor`. */
+  async hasRoomFor(records: readonly RawRecord[]): Promise<boolean> {
+    return await (this.#store ?? (await this.#load())).hasRoomFor(records)
   }
 
   /** As of the last read. An id never passes to a different schema, so only deletions are noticed late. */

@@ -45,8 +45,9 @@ class SchemaIndex {
 
 const keyOf = (item: number | string, scope: string): string => `${item} ${scope}`
 
-/** The record of a version, and its entries in the indexes. */
-const schemaBytes = ({ value }: StoredSchema): number => 1500 + 2 * JSON.stringify(value).length
+/** The record of a version, what was parsed from it, and its entries in the indexes. */
+const schemaBytes = ({ value, targets, metadata, ruleSet }: StoredSchema): number =>
+  1500 + 400 * targets.length + heapBytesOf([value, targets, metadata, ruleSet])
 
 export class RegistryState {
   /** In the order of their versions, and never empty. */
@@ -67,7 +68,7 @@ export class RegistryState {
   /** By subject or context; '' is the default context. */
   readonly configs = new Map<string, RegistryConfig>()
   readonly modes = new Map<string, Mode>()
-  /** An estimate of the heap that schemas, configs and modes take. */
+  /** An estimate of the heap that schemas, contexts, configs and modes take. */
   heapBytes = 0
 
   /** Ids never come back, not even when their schema is gone. */
@@ -213,8 +214,8 @@ export class RegistryState {
         return
       case 'CONTEXT':
         if (key.context === undefined || key.context === defaultContext) return
-        if (value === null) this.#contexts.delete(key.context)
-        else if (!this.#contexts.has(key.context)) this.#contexts.set(key.context, 'own ids')
+        if (value === null) this.#setEntry(this.#contexts, key.context, null)
+        else if (!this.#contexts.has(key.context)) this.#setEntry(this.#contexts, key.context, 'own ids')
         return
       case 'DELETE_SUBJECT':
         for (const schema of this.versions(subject)) {
@@ -233,12 +234,12 @@ export class RegistryState {
     this.heapBytes = 0
   }
 
-  #setEntry<Value>(entries: Map<string, Value>, subject: string, value: Value | null): void {
-    if (entries.has(subject)) this.heapBytes -= heapBytesOf([subject, entries.get(subject)])
-    if (value === null) entries.delete(subject)
+  #setEntry<Value>(entries: Map<string, Value>, key: string, value: Value | null): void {
+    if (entries.has(key)) this.heapBytes -= heapBytesOf([key, entries.get(key)])
+    if (value === null) entries.delete(key)
     else {
-      entries.set(subject, value)
-      this.heapBytes += heapBytesOf([subject, value])
+      entries.set(key, value)
+      this.heapBytes += heapBytesOf([key, value])
     }
   }
 
@@ -251,7 +252,7 @@ export class RegistryState {
     const idContext = this.hasContext(context) ? this.idContextOf(context) : defaultContext
     const qualify = (referenced: string): string => this.qualify(idContext, referenced)
     const schema = storedSchemaOf(value, { subject, version, idContext, timestamp, qualify })
-    if (!this.hasContext(context)) this.#contexts.set(context, 'shared ids')
+    if (!this.hasContext(context)) this.#setEntry(this.#contexts, context, 'shared ids')
     const before = this.version(subject, version)
     if (
       before?.id === schema.id &&
@@ -267,7 +268,7 @@ export class RegistryState {
     this.#subjects.set(subject, versions)
     for (const index of this.#indexes) index.add(schema)
     this.heapBytes += schemaBytes(schema)
-    this.#lastIds.set(idContext, Math.max(this.lastId(idContext), schema.id))
+    this.#setEntry(this.#lastIds, idContext, Math.max(this.lastId(idContext), schema.id))
   }
 
   #remove(subject: string, version: number): void {

@@ -4,7 +4,7 @@
  */
 import { KafkaError } from '../../client/client.ts'
 import type { BrokerEvent } from '../base/event.ts'
-import { schemasTopicName } from '../base/schemas-topic.ts'
+import { registryFullMessage, schemasTopicName } from '../base/schemas-topic.ts'
 import { RegistryError, storeFailed } from './errors.ts'
 import type { RawRecord, RegistryHost } from './host.ts'
 import { MalformedRecord, parseRecord, type RegistryDecision } from './records.ts'
@@ -93,6 +93,21 @@ export class SchemaStore {
     })
     this.#writing = outcome.catch(() => {}).finally(() => this.#queuedWrites--)
     return await outcome
+  }
+
+  /** Whether the state stays within its share of the heap when a producer appends these records. */
+  async hasRoomFor(records: readonly RawRecord[]): Promise<boolean> {
+    const { loopBudget, stateBytesMax = Infinity } = this.#options.host
+    // Each record is measured by itself, because a later one of the batch may remove it again.
+    const scratch = new RegistryState()
+    let addedBytes = 0
+    for (const record of records) {
+      scratch.clear()
+      applyRecord(scratch, record)
+      addedBytes += scratch.heapBytes
+      await loopBudget.yieldIfSpent()
+    }
+    return addedBytes === 0 || (await this.read()).heapBytes + addedBytes <= stateBytesMax
   }
 
   close(): Promise<void> {
@@ -200,17 +215,24 @@ export class SchemaStore {
     }
   }
 
-  #apply({ offset, timestamp, key, value }: RawRecord): void {
-    try {
-      if (key !== null) this.state.apply(parseRecord(key.toString(), value?.toString() ?? null), timestamp)
-    } catch (error) {
-      if (!(error instanceof MalformedRecord)) throw error
-      this.#options.onEvent({
-        level: 'warn',
-        event: 'registry.record.ignored',
-        message: `the record at offset ${offset} of ${schemasTopicName} is ignored, because ${error.message}: only a schema registry should write to this topic`,
-      })
-    }
+  #apply(record: RawRecord): void {
+    const malformed = applyRecord(this.state, record)
+    if (malformed === null) return
+    this.#options.onEvent({
+      level: 'warn',
+      event: 'registry.record.ignored',
+      message: `the record at offset ${record.offset} of ${schemasTopicName} is ignored, because ${malformed.message}: only a schema registry should write to this topic`,
+    })
+  }
+}
+
+function applyRecord(state: RegistryState, { timestamp, key, value }: RawRecord): MalformedRecord | null {
+  try {
+    if (key !== null) state.apply(parseRecord(key.toString(), value?.toString() ?? null), timestamp)
+    return null
+  } catch (error) {
+    if (error instanceof MalformedRecord) return error
+    throw error
   }
 }
 
@@ -222,10 +244,7 @@ function checkAddsNothing(state: RegistryState, records: RegistryDecision<unknow
     return keytype === 'CONFIG' || (keytype === 'MODE' && !state.modes.has(subject))
   })
   if (!adds) return
-  throw new RegistryError(
-    42205,
-    "The registry has reached its share of this broker's heap: permanently delete unused schemas, or give all brokers a larger heap",
-  )
+  throw new RegistryError(42205, registryFullMessage)
 }
 
 function appendFailed(error: unknown): never {

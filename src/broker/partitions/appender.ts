@@ -36,6 +36,8 @@ export interface AppendOptions {
   readonly verification?: TransactionVerification | null
   /** From `BatchValidator`; its batch is the one that is appended. Absent: the batch is validated here. */
   readonly verdict?: Verdict
+  /** The caller's reason to refuse the batch. It does not apply to a duplicate, which is stored already. */
+  readonly refusal?: Refused | null
 }
 
 /** The offsets of an appended batch, or those of the original when the batch is a duplicate. */
@@ -145,16 +147,17 @@ export class Appender {
     }
     checkSchemas(partition, valid, this.#options.schemas)
     if (isStampedHere) batch.setLogAppendTime(records, 0, options.nowMs)
-    const { baseOffset, endOffset, epoch } = this.#propose(records, options.isForAll ?? false, sequence)
+    const { baseOffset, endOffset, epoch } = this.#propose(records, options, sequence)
     return { baseOffset, endOffset, epoch, logAppendTimeMs: isStampedHere ? options.nowMs : -1, sequence }
   }
 
-  #propose(records: Buffer, isForAll: boolean, sequence: ProducerSequence | null): Proposed {
+  #propose(records: Buffer, options: AppendOptions, sequence: ProducerSequence | null): Proposed {
     const partition = this.#partition
     const { replica, refusedSequences } = partition
     try {
       const refusal =
-        (isForAll ? inSyncRefusal(partition) : null) ??
+        options.refusal ??
+        (options.isForAll === true ? inSyncRefusal(partition) : null) ??
         this.#options.space?.refusal() ??
         shortageRefusal(partition)
       if (refusal !== null) throw refusal

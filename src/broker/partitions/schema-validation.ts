@@ -5,6 +5,7 @@
  * @source https://docs.confluent.io/platform/current/schema-registry/schema-validation.html
  */
 import { messageOf, Refused } from '../../base/errors.ts'
+import type { RecordView } from '../../records/records.ts'
 import type { ValidBatch } from '../../records/validate-records.ts'
 import { producerSequence, type RefusedSequences } from './refused-sequences.ts'
 
@@ -14,6 +15,8 @@ export interface RegisteredSchemas {
   isKnown(id: number, subject: string): boolean
   /** Reads the registry anew. */
   isRegistered(id: number, subject: string): Promise<boolean>
+  /** Whether the registry stays within its share of the heap with these records. Reads it anew. */
+  hasRoomFor(records: readonly RecordView[]): Promise<boolean>
 }
 
 /**

@@ -9,10 +9,10 @@ import { isControl } from '../../records/batch.ts'
 import { type RecordView, readRecords } from '../../records/records.ts'
 import { batchPositions } from '../../records/scan.ts'
 import type { Broker } from '../broker.ts'
+import { schemasReadLimits } from '../partitions/direct-writes.ts'
 import { WriteTurns } from './write-turns.ts'
 
 const readBytes = 262_144
-const readLimits = { maxExpandedBytes: 16 * 1024 * 1024 }
 
 export class RegistrySupport {
   readonly clock: Clock
@@ -60,7 +60,7 @@ export class RegistrySupport {
         const copy = Buffer.concat(batches)
         releaseAll(batches)
         for (const at of batchPositions(copy))
-          if (!isControl(copy, at)) yield* readRecords(copy, at, readLimits)
+          if (!isControl(copy, at)) yield* readRecords(copy, at, schemasReadLimits)
         if (nextOffset <= offset) return
         offset = nextOffset
       }

@@ -15,6 +15,8 @@
  */
 import { type ErrorName, errorCode } from '../../base/error-codes.ts'
 import { Refused } from '../../base/errors.ts'
+import { isBrokerPrincipal } from '../../base/request-origin.ts'
+import { schemasTopicName } from '../../base/schemas-topic.ts'
 import { isClosedToClients } from '../../broker/partitions/internal-topics.ts'
 import type { Partition } from '../../broker/partitions/partition.ts'
 import { producerSequence } from '../../broker/partitions/refused-sequences.ts'
@@ -66,6 +68,13 @@ interface Response {
     readonly partitionResponses: readonly PartitionResponse[]
   }[]
   readonly nodeEndpoints: readonly NodeEndpoint[]
+}
+
+/** What is known about a batch before it is appended. */
+interface Checked {
+  readonly verdict: Verdict
+  readonly verification?: TransactionVerification | null
+  readonly refusal?: Refused | null
 }
 
 export const produceHandler = handler(Produce, produceAccess, produce, {
@@ -158,7 +167,7 @@ class ProduceRequest {
       return
     }
     const verification = this.#request.transactionalId === null ? null : partition.startVerification(records)
-    if (verification === null) this.#appendTo(partition, response, records, { verdict })
+    if (verification === null) this.#admit(partition, response, verdict, null)
     else this.#join(partition, response, verdict, verification)
   }
 
@@ -193,8 +202,31 @@ class ProduceRequest {
       const isOvertaken = now !== null && !isSameVerification(now, verification)
       this.#resume(response, () => {
         if (isOvertaken) this.#join(partition, response, verdict, now)
-        else this.#appendTo(partition, response, records, { verdict, verification })
+        else this.#admit(partition, response, verdict, verification)
       })
+    })
+  }
+
+  /** Appends a batch; one that a client sends to `_schemas` only when the registry has room for it. */
+  #admit(
+    partition: Partition,
+    response: PartitionResponse,
+    verdict: ValidBatch,
+    verification: TransactionVerification | null,
+  ): void {
+    const { broker, principal } = this.#context
+    if (partition.topic.name !== schemasTopicName || isBrokerPrincipal(principal)) {
+      this.#appendTo(partition, response, verdict.records, { verdict, verification })
+      return
+    }
+    // The response may leave first, at the timeout of a different partition, and the request's memory with it.
+    const records = Buffer.from(verdict.records)
+    this.#pend(response)
+    broker.directWrites.admit(partition, records, (refusal) => {
+      const checked = { verdict: { ...verdict, records }, verification, refusal }
+      if (response.isPending)
+        this.#resume(response, () => this.#appendTo(partition, response, records, checked))
+      else partition.refusedSequences.refused(producerSequence(records), 'NOT_ENOUGH_REPLICAS')
     })
   }
 
@@ -210,7 +242,7 @@ class ProduceRequest {
     partition: Partition,
     response: PartitionResponse,
     records: Buffer,
-    { verdict, verification }: { verdict: Verdict; verification?: TransactionVerification },
+    { verdict, verification = null, refusal = null }: Checked,
   ): void {
     const { broker, version, arrivedMs } = this.#context
     try {
@@ -220,7 +252,8 @@ class ProduceRequest {
         version,
         nowMs: arrivedMs,
         isForAll: acks === -1,
-        verification: verification ?? null,
+        verification,
+        refusal,
         verdict,
       })
       const { baseOffset, endOffset, epoch, logAppendTimeMs } = appended

@@ -1,0 +1,47 @@
+/**
+ * Admits the batches that clients produce directly to `_schemas`. Every broker holds their content in memory, so they
+ * are bound by the registry's share of the heap. They take turns, and each is checked against all that precede it.
+ */
+import { messageOf, Refused } from '../../base/errors.ts'
+import { registryFullMessage } from '../../base/schemas-topic.ts'
+import { readRecords } from '../../records/records.ts'
+import type { Partition } from './partition.ts'
+import type { RegisteredSchemas } from './schema-validation.ts'
+
+/** Batches of `_schemas` are decompressed on the event loop. */
+export const schemasReadLimits = { maxExpandedBytes: 16 * 1024 * 1024 }
+
+export class DirectWrites {
+  readonly #schemas: RegisteredSchemas | undefined
+  /** Each waiting batch belongs to a request in progress, so the limits on requests bound the queue. */
+  #turn: Promise<void> = Promise.resolve()
+
+  constructor(schemas: RegisteredSchemas | undefined) {
+    this.#schemas = schemas
+  }
+
+  /** Calls `append` in the order of the calls, with the reason to refuse the batch, if there is one. */
+  admit(partition: Partition, batch: Buffer, append: (refusal: Refused | null) => void): void {
+    this.#turn = this.#turn.then(() => this.#refusalOf(partition, batch)).then(append)
+  }
+
+  async #refusalOf(partition: Partition, batch: Buffer): Promise<Refused | null> {
+    if (this.#schemas === undefined) return null
+    if (partition.refusal(-1) !== null) return notNow('this broker does not lead its topic')
+    const { replica } = partition
+    // The registry reads only what is committed.
+    const refused = await new Promise<Refused | null>((resolve) =>
+      replica.onCommitted(replica.log.end, replica.epoch, resolve),
+    )
+    if (refused !== null) return notNow(refused.detail)
+    try {
+      const hasRoom = await this.#schemas.hasRoomFor(readRecords(batch, 0, schemasReadLimits))
+      return hasRoom ? null : new Refused('POLICY_VIOLATION', registryFullMessage)
+    } catch (error) {
+      return error instanceof Refused ? error : notNow(messageOf(error))
+    }
+  }
+}
+
+const notNow = (why: string): Refused =>
+  new Refused('NOT_ENOUGH_REPLICAS', `the schema registry could not be read (${why}): send the batch again`)
