@@ -4,6 +4,7 @@
 #   debian   kcat, Python clients, Chromium and more, with apt-get; needs root or sudo
 #   kafka    Apache Kafka's jars; needs JDK 17 and Maven
 #   kafka-next  the Java client of the newest Kafka; likewise
+#   confluent  the Java client of Confluent's registry; likewise
 #   flink    Apache Flink's jars; needs JDK 17 and Maven
 #   python   Confluent's serializers in a virtual environment; needs Python 3
 #   openapi  schemathesis, in a virtual environment of its own; needs Python 3.10 or newer
@@ -141,12 +142,12 @@ install_releases() {
   done
 }
 
-[ $# -gt 0 ] || set -- debian kafka kafka-next flink python openapi go node runtimes image compose releases
+[ $# -gt 0 ] || set -- debian kafka kafka-next confluent flink python openapi go node runtimes image compose releases
 for part in "$@"; do
   echo "install: $part"
   case $part in
     debian | python | openapi | go | node | runtimes | image | compose | releases) "install_$part" ;;
-    kafka | kafka-next | flink) install_jars "$part" ;;
-    *) fail "there is no part $part: the parts are debian, kafka, kafka-next, flink, python, openapi, go, node, runtimes, image, compose and releases" ;;
+    kafka | kafka-next | confluent | flink) install_jars "$part" ;;
+    *) fail "there is no part $part: the parts are debian, kafka, kafka-next, confluent, flink, python, openapi, go, node, runtimes, image, compose and releases" ;;
   esac
 done

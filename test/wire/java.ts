@@ -66,6 +66,8 @@ class Jars {
 export const kafkaJars = new Jars('kafka', 'LOGRAFT_TEST_KAFKA_LIBS')
 /** The Java client of the newest Kafka. */
 export const nextKafkaJars = new Jars('kafka-next', 'LOGRAFT_TEST_KAFKA_NEXT_LIBS')
+/** The Java client of Confluent's registry. */
+export const confluentJars = new Jars('confluent', 'LOGRAFT_TEST_CONFLUENT_LIBS')
 export const flinkJars = new Jars('flink', 'LOGRAFT_TEST_FLINK_LIBS')
 
 export async function stop(program: ChildProcess, signal: NodeJS.Signals = 'SIGTERM'): Promise<void> {

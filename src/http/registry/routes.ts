@@ -5,6 +5,7 @@
 import type { FastifyInstance } from 'fastify'
 import { RegistryError } from '../../registry/errors.ts'
 import { registryMediaType } from '../operations/registry-schemas.ts'
+import { omitFieldsForEarlierJavaClients } from './earlier-java-clients.ts'
 import { registryErrorOf, sendRegistryError } from './error-response.ts'
 import type { RegistryContext } from './registry-call.ts'
 import { schemaRoutes } from './schema-routes.ts'
@@ -26,6 +27,7 @@ export function registryRoutes(root: FastifyInstance, context: RegistryContext):
       route.bodyLimit = bodyBytesMax
     })
     app.addHook('preHandler', async (_, reply) => void reply.type(registryMediaType))
+    omitFieldsForEarlierJavaClients(app)
     subjectRoutes(app, context)
     schemaRoutes(app, context)
     settingRoutes(app, context)
