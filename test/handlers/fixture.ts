@@ -7,6 +7,7 @@ import { Leaders } from '../../src/broker/cluster/leaders.ts'
 import { ProducerIds } from '../../src/broker/controller/producer-ids.ts'
 import { FetchSessions } from '../../src/broker/fetch/fetch-sessions.ts'
 import { BatchValidator } from '../../src/broker/partitions/batch-validator.ts'
+import { DirectWrites } from '../../src/broker/partitions/direct-writes.ts'
 import { Partition } from '../../src/broker/partitions/partition.ts'
 import { Purgatory } from '../../src/broker/partitions/purgatory.ts'
 import type { ValidationThread } from '../../src/broker/partitions/validation-threads.ts'
@@ -47,6 +48,8 @@ export interface HandlerFixture {
 export function startHandlers(
   options: {
     settings?: SettingValues
+    /** Replaces 'events'. */
+    topicName?: string
     configs?: Record<string, string>
     handlers?: readonly ApiHandler[]
     allocate?: () => Promise<{ first: number; count: number }>
@@ -62,7 +65,7 @@ export function startHandlers(
   const onEvent = (event: BrokerEvent) => void events.push(event)
   const configs = new Map(Object.entries(options.configs ?? {}))
   const topic = {
-    name: 'events',
+    name: options.topicName ?? 'events',
     id: topicId,
     placements: [[1], [1], [2]],
     configs,
@@ -115,6 +118,7 @@ export function startHandlers(
       threads: options.threads ?? [],
       onEvent,
     }),
+    directWrites: new DirectWrites(undefined),
     producerIds: new ProducerIds({ allocateProducerIds: allocate }),
     partition: (id: string, index: number) => {
       if (id !== topicId) return undefined

@@ -219,9 +219,11 @@ class ProduceRequest {
       this.#appendTo(partition, response, verdict.records, { verdict, verification })
       return
     }
-    // The response may leave first, at the timeout of a different partition, and the request's memory with it.
+    // The records are copied, because a timeout sends the response early and releases the request's memory.
     const records = Buffer.from(verdict.records)
     this.#pend(response)
+    // The request's timer starts before the batch is appended.
+    if (this.#request.acks === -1) this.#awaitQuorum(partition)
     broker.directWrites.admit(partition, records, (refusal) => {
       const checked = { verdict: { ...verdict, records }, verification, refusal }
       if (response.isPending)

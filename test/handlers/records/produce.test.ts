@@ -81,6 +81,15 @@ t.test('with acks=all a batch that is not committed in time gets REQUEST_TIMED_O
   t.equal(clock.pendingTimers, 0)
 })
 
+t.test('a batch for _schemas, which is appended after a wait, has the same timeout', async (t) => {
+  const { ask, replicas, clock } = startHandlers({ topicName: '_schemas' })
+  replicas[0].voters = [1, 2, 3]
+  const response = watch(ask(Produce, 9, request(-1, { 0: batchOf(['a']) }, '_schemas')))
+  await turns()
+  await clock.advance(1500)
+  t.match(response.value?.responses[0]?.partitionResponses, [{ errorCode: errorCode('REQUEST_TIMED_OUT') }])
+})
+
 t.test('with acks=all a lost leadership is an error that names the new leader', async (t) => {
   const { ask, replicas } = startHandlers()
   const answer = watch(ask(Produce, 11, request(-1, { 0: batchOf(['a']) })))
