@@ -13,8 +13,10 @@ const newerFields: Readonly<Record<string, readonly string[]>> = {
   'GET /schemas/ids/:id': [...versionFields, 'subject', 'version', 'id'],
 }
 
+/** They have no name of their own. Unlike most users of HttpURLConnection, they turn its cache off, which adds `Pragma`. */
 const isEarlierJavaClient = ({ headers }: FastifyRequest): boolean =>
   headers['user-agent']?.startsWith('Java/') === true &&
+  headers.pragma === 'no-cache' &&
   headers['content-type']?.startsWith('application/vnd.schemaregistry') === true &&
   headers['confluent-accept-unknown-properties'] !== 'true'
 
