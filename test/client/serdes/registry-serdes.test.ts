@@ -178,6 +178,16 @@ t.test('a zod object can gain an optional property, and old readers accept the n
   await t.rejects(write(before, 'evolving', longer), { message: /additional properties \("note"\)/ })
 })
 
+t.test('a Date is registered as its text, and a validator without a JSON Schema is refused', async (t) => {
+  const serde = jsonSchema(registry, z.object({ at: z.iso.datetime().pipe(z.coerce.date()) }))
+  const value = { at: new Date(1e12) }
+  t.strictSame(await read(serde, await write(serde, 'dated', value)), value)
+  t.throws(() => jsonSchema(registry, z.object({ at: z.coerce.date() })), {
+    code: 'INVALID_ARGUMENT',
+    message: /Date cannot be represented/,
+  })
+})
+
 t.test('loose objects and intersections of zod stay open', async (t) => {
   const value = { a: 1, b: 2 }
   const both = z.object({ a: z.int() }).and(z.object({ b: z.int() }))
