@@ -188,7 +188,7 @@ export class Executor<
     const { name, isReady } = this.#replica
     if (this.#phase === 'closed') return brokerClosing(code)
     if (this.#phase === 'failed') return machineFailed(code, name, this.#failure)
-    return isReady ? stateLoading(name) : notLeading(code, name)
+    return isReady ? stateLoading(name) : notLeading(code)
   }
 
   #decideOrHold(command: Command, token: Token): void {

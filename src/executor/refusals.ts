@@ -13,8 +13,8 @@ export function machineFailed(code: ErrorName, replica: string, failure: unknown
   return new Refused(code, `'${replica}' is offline: ${messageOf(failure)}`)
 }
 
-export function notLeading(code: ErrorName, replica: string): Refused {
-  return new Refused(code, `this broker does not lead '${replica}'`)
+export function notLeading(code: ErrorName): Refused {
+  return new Refused(code, 'this broker is not the leader')
 }
 
 /** The command may yet be committed by the next leader, or not: this member cannot know (R-29). */

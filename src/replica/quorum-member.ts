@@ -160,7 +160,7 @@ export class QuorumMember implements Replica, HostedMember {
 
   async confirmLeadership(): Promise<void> {
     this.#checkDisk()
-    if (!this.isReady || this.#closing !== null) throw notLeader(this.name)
+    if (!this.isReady || this.#closing !== null) throw notLeader()
     if (members(this.#raft.membership).length > 1) await this.#driver.confirmations.wait()
   }
 
@@ -323,7 +323,7 @@ export class QuorumMember implements Replica, HostedMember {
   #checkLeads(): void {
     this.#checkDisk()
     if (this.#closing === null && this.isReady && this.#raft.acceptsProposals) return
-    throw notLeader(this.name)
+    throw notLeader()
   }
 
   /** Notifies callers and listeners of what this turn has changed. */
@@ -356,7 +356,7 @@ export class QuorumMember implements Replica, HostedMember {
     this.#host.deadlineChanged(this)
     this.#maybeHandOver()
     const hasLostLeadership = before.role === 'leader' && (role !== 'leader' || epoch !== before.epoch)
-    if (hasLostLeadership) this.#rejectAll(leadershipLost(), notLeader(this.name))
+    if (hasLostLeadership) this.#rejectAll(leadershipLost(), notLeader())
     this.#driver.confirmations.endTurn()
     if (hasRoleChanged && this.voters.length > 1) {
       this.report('debug', 'replica.role', `${role}${isReady ? ', ready' : ''}, epoch ${epoch}`)
@@ -431,7 +431,7 @@ export class QuorumMember implements Replica, HostedMember {
     if (this.#raft.hasQuiescePromise) this.#host.endSession()
     this.#driver.stop()
     this.#host.remove(this)
-    this.#rejectAll(leadershipLost(), notLeader(this.name))
+    this.#rejectAll(leadershipLost(), notLeader())
     this.#listeners.rejectReady(isClosed(this.name))
     this.#isClosed = true
     this.#listeners.notify(this)

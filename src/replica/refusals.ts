@@ -9,8 +9,9 @@ export function leadershipLost(): Refused {
   )
 }
 
-export function notLeader(replica: string): Refused {
-  return new Refused('NOT_LEADER_OR_FOLLOWER', `this broker does not lead '${replica}'`)
+/** Clients see this at each change of leader. They name the partition, and would not recognize the replica's name. */
+export function notLeader(): Refused {
+  return new Refused('NOT_LEADER_OR_FOLLOWER', 'this broker is not the leader')
 }
 
 /** The other replicas are down, or cannot keep up. */

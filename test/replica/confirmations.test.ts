@@ -30,6 +30,7 @@ t.test('a leader that is heard confirms at once, in one round for all who ask in
   const follower = cluster.members.find((member) => member !== leader)
   await t.rejects(() => follower?.confirmLeadership() ?? Promise.resolve(), {
     code: 'NOT_LEADER_OR_FOLLOWER',
+    detail: 'this broker is not the leader',
   })
 })
 

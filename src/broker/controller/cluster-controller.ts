@@ -202,8 +202,13 @@ export class ClusterController implements Controller {
 
   async #createInternalTopic(name: string): Promise<void> {
     // The image suffices for a topic that exists, so that its clients work while the cluster has no leader.
-    if (this.#options.image.topics.byName(name) !== undefined) await this.#inForce(name)
-    else await this.createTopic(this.machineTopic(name))
+    if (this.#options.image.topics.byName(name) !== undefined) return await this.#inForce(name)
+    try {
+      await this.createTopic(this.machineTopic(name))
+    } catch (error) {
+      // Another broker has created it at the same time.
+      if (!(error instanceof Refused && error.code === 'TOPIC_ALREADY_EXISTS')) throw error
+    }
   }
 
   machineTopic(name: string): TopicToCreate {
