@@ -1,7 +1,7 @@
 /** Reads and checks the SASL settings of a listener. No message quotes a JAAS configuration. */
 import { Refused } from '../base/errors.ts'
 import { httpListenerName } from '../config/http-listener.ts'
-import { type LoginModule, parseJaasConfig, parseJaasFile } from '../config/jaas.ts'
+import { jaasFilePath, type LoginModule, parseJaasConfig, parseJaasFile } from '../config/jaas.ts'
 import type { ListenerSettings, Settings } from '../config/settings.ts'
 import type { SettingName } from '../config/table.ts'
 import { invalidSetting, listItems } from '../config/values.ts'
@@ -102,7 +102,7 @@ interface JaasSources {
 function loginOptions({ settings, disk, listener, view }: JaasSources, module: string): Map<string, string> {
   const setting = view.nameOf('sasl.jaas.config')
   const text = view.get('sasl.jaas.config')
-  const path = settings.get(jaasFileSetting)
+  const path = jaasFilePath(settings.get(jaasFileSetting))
   let modules: readonly LoginModule[] = []
   const isForMechanism = setting !== settings.ofListener(listener).nameOf('sasl.jaas.config')
   if (text !== '' && (isForMechanism || !yieldsToFile(settings, listener))) {

@@ -1,4 +1,5 @@
 /** The system properties that Kafka's scripts and the JVM take from environment variables. */
+import { jaasFilePath } from '../config/jaas.ts'
 import type { Environment } from '../config/properties.ts'
 
 /** In the order of the JVM's command line, so a later one overrides an earlier one. @source kafka-run-class.sh */
@@ -30,8 +31,7 @@ export function systemProperties(environment: Environment): Map<string, SystemPr
     for (const option of options) {
       const [, name, value = ''] = /^-D([^=]+)(?:=(.*))?$/.exec(option) ?? []
       if (name === undefined) continue
-      // The JAAS file may be a URL, and a second equals sign makes it the only one.
-      const text = name === jaasFileProperty ? value.replace(/^=?(file:(\/\/)?)?/, '') : value
+      const text = name === jaasFileProperty ? jaasFilePath(value) : value
       properties.set(name, { text, variable, isAlone: options.length === 1 })
     }
   }

@@ -17,6 +17,9 @@ export interface LoginModule {
   readonly options: ReadonlyMap<string, string>
 }
 
+/** Java also takes the name of a JAAS file as a URL, and after a second equals sign, which makes it the only one. */
+export const jaasFilePath = (name: string): string => name.replace(/^=?(file:(\/\/)?)?/, '')
+
 /** Parses the value of `sasl.jaas.config`. @throws Refused INVALID_CONFIG */
 export function parseJaasConfig(text: string): LoginModule[] {
   const tokens = new Tokens(text, 'value')
@@ -102,7 +105,8 @@ class Tokens {
   error(what: string): Refused {
     const lines = this.#text.slice(0, this.#start).split(/\r\n?|\n/)
     const column = (lines.at(-1)?.length ?? 0) + 1
-    return new Refused('INVALID_CONFIG', `line ${lines.length}, column ${column}: ${what}`)
+    const hint = lines.at(-1)?.trimStart().startsWith('#') ? '; a comment starts with //, not with #' : ''
+    return new Refused('INVALID_CONFIG', `line ${lines.length}, column ${column}: ${what}${hint}`)
   }
 
   #read(): { kind: TokenKind; text: string } {

@@ -41,6 +41,13 @@ async function usersOf(
   })
 }
 
+t.test('the JAAS file may be named as in Java: by a URL, or after a second equals sign', async (t) => {
+  for (const name of ['file:/jaas.conf', 'file:///jaas.conf', '=/jaas.conf']) {
+    const settings = { ...jaasFile, ...twoListeners, 'java.security.auth.login.config': name }
+    t.same(await usersOf('OUT', settings, section('KafkaServer', 'ann')), ['ann'], name)
+  }
+})
+
 t.test(
   "PLAIN takes its users from the listener's setting, its section of the file, or KafkaServer",
   async (t) => {

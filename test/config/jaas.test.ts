@@ -65,6 +65,11 @@ t.test('an error names the position and quotes nothing', async (t) => {
       'S {\r\n a.B required u="SECRET"\r\n};',
       `line 3, column 1: expected name="value" or ';'`,
     ],
+    [
+      parseJaasFile,
+      '# Our SECRET\nS { };',
+      "line 1, column 3: expected '{'; a comment starts with //, not with #",
+    ],
     [parseJaasFile, 'S { }', "line 1, column 6: expected ';' after '}', but the text ends"],
     [parseJaasFile, 'S { }; S { };', 'line 1, column 8: this section has the same name as an earlier one'],
     [
