@@ -53,10 +53,12 @@ export function httpTlsOf(settings: Settings, listeners: readonly Listener[]): H
   const inherited = trustGroups.filter(
     (group) => !ownNames.some((name) => name.startsWith(ownPrefix + group)),
   )
+  const isOwn = (name: TlsSettingName): boolean =>
+    name === 'ssl.client.auth'
+      ? hasOwnClientAuth
+      : hasOwnStores && !inherited.some((group) => name.startsWith(group))
   const viewOf = (name: TlsSettingName): TlsProperties =>
-    hasOwnStores && !inherited.some((group) => name.startsWith(group))
-      ? own
-      : settings.ofListener(followed.name)
+    isOwn(name) ? own : settings.ofListener(followed.name)
   return {
     listener: hasOwnStores ? httpListenerName : followed.name,
     properties: { get: (name) => viewOf(name).get(name), nameOf: (name) => viewOf(name).nameOf(name) },

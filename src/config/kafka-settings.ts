@@ -82,7 +82,6 @@ const names: ReadonlySet<string> = new Set([
   'replication.quota.window.size.seconds',
   'request.timeout.ms',
   'reserved.broker.max.id',
-  'security.providers',
   'socket.connection.setup.timeout.max.ms',
   'socket.connection.setup.timeout.ms',
   'socket.listen.backlog.size',
@@ -155,6 +154,10 @@ const guarantees: { readonly [name: string]: Guarantee } = {
     why: 'would be ignored: quotas are set with lograft quota or kafka-configs',
   },
   'config.providers': { harmless: /^$/, why: 'works only with `lograft start`: write the values themselves' },
+  'security.providers': {
+    harmless: /^$/,
+    why: "would be ignored: lograft runs no Java classes, and uses the ciphers and certificate checks of Node's TLS",
+  },
   'ssl.trustmanager.algorithm': {
     harmless: /^((Sun|Ibm)?(PKIX|X\.?509))?$/i,
     why: 'would be ignored: certificates are verified against the truststore, and by nothing else',

@@ -2,6 +2,8 @@
 import { row, secretText, text } from './row.ts'
 
 const per = { per: 'listener' } as const
+/** `TlsProperties` has only text. */
+const trueOrFalse = { ...per, format: { pattern: /^(true|false)$/i, description: 'true or false' } } as const
 const storeTypes =
   'JKS, PKCS12 or PEM. The content of the file decides, so a PKCS12 file may be declared as JKS.'
 
@@ -54,6 +56,16 @@ export const tlsTable = {
     'https',
     "Whether another broker's certificate must be valid for its host name: https, or empty for no check.",
     per,
+  ),
+  'ssl.allow.dn.changes': text(
+    'true',
+    "Whether a certificate that is reloaded may have a different subject. Kafka's default is false.",
+    trueOrFalse,
+  ),
+  'ssl.allow.san.changes': text(
+    'true',
+    "Whether a certificate that is reloaded may lack subject alternative names of the previous one. Kafka's default is false.",
+    trueOrFalse,
   ),
   'ssl.engine.factory.class': text(
     '',

@@ -52,10 +52,12 @@ export function readTextFile(disk: Disk, path: string, setting: string): string 
 /** @throws Refused INVALID_CONFIG when the file cannot be read */
 export function readFileBytes(disk: Disk, path: string, setting: string): Buffer {
   try {
+    const { size = 0, isFolder = false } = disk.stat(path) ?? {}
+    // Docker creates a directory when the file that it should mount is missing.
+    if (isFolder) throw new Error(`${path} is a directory, not a file`)
+    if (size > fileBytesMax) throw new Error(`${path} is larger than ${fileBytesMax} bytes`)
     const file = disk.open(path, 'read')
     try {
-      const size = disk.stat(path)?.size ?? 0
-      if (size > fileBytesMax) throw new Error(`${path} is larger than ${fileBytesMax} bytes`)
       const bytes = Buffer.alloc(size)
       return bytes.subarray(0, file.read(bytes, 0))
     } finally {

@@ -13,9 +13,19 @@ export function parseStore(bytes: Buffer, password: string): StoreContent {
   if (Pkcs12.isFormatOf(bytes)) return new Pkcs12(bytes, password)
   const text = decodeText(bytes)
   if (isPem(text)) return parsePem(text)
+  if (isBase64Store(text)) throw new Error('it is encoded in base64: decode it, as with base64 -d')
   if (bytes[0] === 0x30 && (bytes[1] ?? 0) > 0x80)
-    throw new Error('it is in DER format: convert it to PEM with openssl x509 -inform der, or openssl pkey')
+    throw new Error(
+      'it is in DER format: convert it to PEM with openssl x509 -inform der, or with openssl pkey or pkcs7',
+    )
   throw new Error(`it is ${bytes.length === 0 ? 'empty' : 'neither PEM, PKCS12 nor JKS'}`)
+}
+
+/** As in the manifest of a Kubernetes secret. */
+function isBase64Store(text: string): boolean {
+  if (!/^[A-Za-z\d+/=\s]+$/.test(text)) return false
+  const bytes = Buffer.from(text, 'base64')
+  return Jks.isFormatOf(bytes) || Pkcs12.isFormatOf(bytes) || isPem(bytes.toString())
 }
 
 export const isPem = (text: string): boolean => text.includes('-----BEGIN ')
@@ -29,6 +39,8 @@ export function parsePem(text: string): StoreContent {
   const certificates = bodiesOf(/^(X\.?509 |TRUSTED )?CERTIFICATE$/).map(
     ([, , body = '']) => new X509Certificate(Buffer.from(body, 'base64')),
   )
+  if (certificates.length === 0 && bodiesOf(/^PKCS7$/).length > 0)
+    throw new Error('its certificates are in PKCS #7 format: convert them with openssl pkcs7 -print_certs')
   return {
     certificates,
     trusted: certificates,

@@ -108,7 +108,7 @@ export class Stores {
         inline.length === 0
           ? path
           : inlineSettings[store].map((name) => properties.nameOf(name)).join(' with ')
-      throw new Refused('INVALID_CONFIG', `setting '${setting}': ${what} cannot be used: ${messageOf(error)}`)
+      throw new Refused('INVALID_CONFIG', `setting '${setting}': ${what} cannot be used: ${causeOf(error)}`)
     }
   }
 
@@ -128,6 +128,12 @@ export class Stores {
     )
   }
 }
+
+/** Bun reports an RSA-PSS key in this way. */
+const causeOf = (error: unknown): string =>
+  messageOf(error).endsWith('UNSUPPORTED_ALGORITHM')
+    ? 'this runtime does not support the type of its key: use an RSA or EC key, or run lograft on Node'
+    : messageOf(error)
 
 /** A store may hold its certificates in any order, and others besides. */
 function chainOf(own: X509Certificate, all: readonly X509Certificate[]): KeyAndChain['chain'] {

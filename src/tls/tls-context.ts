@@ -10,6 +10,7 @@ import { invalidSetting } from '../config/values.ts'
 import { type ClientAuth, tlsServerFault } from '../io/node-tls.ts'
 import { runtime } from '../io/runtime.ts'
 import type { World } from '../io/world.ts'
+import { checkIdentityChange } from './identity-changes.ts'
 import { protocolOptions } from './protocols.ts'
 import { Stores } from './stores.ts'
 import { subjectOf } from './subject.ts'
@@ -83,6 +84,9 @@ export class TlsContext {
   get secureOptions(): SecureContextOptions {
     return this.#loaded.options
   }
+  get properties(): TlsProperties {
+    return this.#options.properties
+  }
   /** The subject of this broker's own certificate. */
   get subject(): string {
     return this.#loaded.subject
@@ -100,8 +104,7 @@ export class TlsContext {
   /** Checks the stores that `properties` name, without using them. @throws Refused INVALID_CONFIG */
   validate(properties: TlsProperties): void {
     const loaded = this.#load(new Stores(properties, this.#options.world.disk))
-    this.#checkValidity(loaded)
-    this.checkRenewal(this.#loaded, loaded)
+    this.#checkReplacement(loaded)
   }
 
   /** Uses the files if they have changed and are valid. Otherwise the previous ones stay in use. */
@@ -126,8 +129,7 @@ export class TlsContext {
   }
 
   #activate(loaded: Loaded): void {
-    this.#checkValidity(loaded)
-    this.checkRenewal(this.#loaded, loaded)
+    this.#checkReplacement(loaded)
     this.#loaded = loaded
     this.#candidate = null
     this.#lastWarning = { event: '', atMs: 0 }
@@ -152,6 +154,12 @@ export class TlsContext {
       const instead = "or 'ssl.keystore.key' with 'ssl.keystore.certificate.chain'"
       throw invalidSetting('ssl.keystore.location', `must be set, ${instead}: listener ${name} uses TLS`)
     }
+    // DSA was long the default of keytool. Node loads such a key, and then fails every handshake.
+    if (own.key.asymmetricKeyType === 'dsa')
+      throw new Refused(
+        'INVALID_CONFIG',
+        `listener ${name} has a DSA key, which TLS 1.3 and most clients do not support: create one with keytool -keyalg RSA or EC`,
+      )
     const trusted = stores.trusted()
     if (trusted === null && this.clientAuth !== 'none') {
       const why = `listener ${name} verifies certificates, and would accept those of any public authority`
@@ -190,6 +198,12 @@ export class TlsContext {
       const message = `the key and certificates of listener ${this.name} cannot be used: ${messageOf(error)}`
       throw new Refused('INVALID_CONFIG', message)
     }
+  }
+
+  #checkReplacement(next: Loaded): void {
+    this.#checkValidity(next)
+    checkIdentityChange(this.#options.properties, this.#loaded.chain[0], next.chain[0])
+    this.checkRenewal(this.#loaded, next)
   }
 
   #checkValidity({ chain: [{ validFrom, validTo }], subject }: Loaded): void {

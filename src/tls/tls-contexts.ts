@@ -2,6 +2,7 @@
 import type { CertificateExpiry } from '../base/certificate-expiry.ts'
 import { Refused } from '../base/errors.ts'
 import type { BrokerEvent } from '../base/event.ts'
+import type { ScopedName } from '../config/scoped-names.ts'
 import type { Settings } from '../config/settings.ts'
 import { type TlsProperties, type TlsSettingName, tlsTable } from '../config/tls-table.ts'
 import type { ClientAuth } from '../io/node-tls.ts'
@@ -66,8 +67,7 @@ export class TlsContexts {
       (name) => this.#contexts.length === 0 && isOfTls(name) && settings.describe(name).source !== 'default',
     )
     const scoped = settings.scopedNames.filter(
-      ({ scope, setting }) =>
-        isOfTls(setting) && !this.#contexts.some(({ name }) => name.toLowerCase() === scope),
+      (one) => isOfTls(one.setting) && !this.#contexts.some((context) => appliesTo(context, one)),
     )
     const names = [...general, ...scoped.map(({ name }) => name)]
     if (names.length === 0) return
@@ -101,3 +101,7 @@ export class TlsContexts {
     })
   }
 }
+
+/** HTTP may have the context of a listener, with some settings of its own. */
+const appliesTo = (context: TlsContext, { name, scope, setting }: ScopedName): boolean =>
+  context.name.toLowerCase() === scope || context.properties.nameOf(setting as TlsSettingName) === name

@@ -1,9 +1,11 @@
 /** Listeners with TLS, on real sockets. */
 import { randomBytes } from 'node:crypto'
+import { fileURLToPath } from 'node:url'
 import t, { type Test } from 'tap'
 import type { TlsOptions } from '../../client/base/tls.ts'
 import { Client } from '../../client/client.ts'
 import { CertificateAuthority } from '../certificates.ts'
+import { settingsOf } from '../settings.ts'
 import {
   bootstrapOf,
   inlineStores,
@@ -173,6 +175,38 @@ t.test('AlterConfigs reloads a keystore, after the broker has checked it', async
   t.equal(await presented((await start(t, settings, { dataDir })).broker), 'moved', 'also after a restart')
 })
 
+t.test('a new certificate keeps its subject and its hosts where the settings demand it', async (t) => {
+  const folder = temporaryFolder()
+  const issued = (name: string, subject: string, hosts = ['127.0.0.1', 'kafka.test']) =>
+    ca.issue({ subject, hosts }).save(folder, name).keyAndCert
+  const { broker, events } = await start(t, {
+    listeners: 'SSL://127.0.0.1:0',
+    'ssl.keystore.location': issued('first', 'CN=broker'),
+    'ssl.allow.dn.changes': 'false',
+    'listener.name.ssl.ssl.allow.san.changes': 'FALSE',
+  })
+  t.strictSame(events.named('config.ignored'), [])
+  const admin = clientOf(t, broker.bootstrap, trusting).admin()
+  const alter = (path: string) =>
+    admin.alterConfigs({ type: 'broker', name: '1' }, { 'listener.name.ssl.ssl.keystore.location': path })
+  await t.rejects(
+    alter(issued('renamed', 'CN=other')),
+    /'ssl.allow.dn.changes' is false.* CN=other in place of CN=broker/,
+  )
+  await t.rejects(
+    alter(issued('fewer', 'CN=broker', ['127.0.0.1'])),
+    /'listener.name.ssl.ssl.allow.san.changes' is false.* lacks DNS:kafka.test \(/,
+  )
+  await alter(issued('more', 'CN=Broker', ['new.test', 'kafka.test', '127.0.0.1']))
+  await events.next('tls.reloaded', /CN=Broker/)
+})
+
+t.test('a DSA key, with which every handshake would fail, stops the start', async (t) => {
+  const path = fileURLToPath(new URL('../../../test/tls/openssl/dsa.pem', import.meta.url))
+  const { started } = launch(t, { listeners: 'SSL://127.0.0.1:0', 'ssl.keystore.location': path })
+  await t.rejects(started, /listener SSL has a DSA key.*-keyalg RSA/)
+})
+
 t.test('a setting of TLS that cannot be honoured stops the start', async (t) => {
   const cases: [object, RegExp][] = [
     [
@@ -213,3 +247,20 @@ t.test('settings of TLS that no port uses are reported', async (t) => {
   ])
   t.strictSame((await start(t, ssl)).events.named('config.ignored'), [])
 })
+
+t.test("HTTP's ssl.client.auth is in use although HTTP has the certificates of a listener", async (t) => {
+  const settings = { ...ssl, 'listener.name.http.ssl.client.auth': 'requested' }
+  t.strictSame((await start(t, settings, { http: { port: 0 } })).events.named('config.ignored'), [])
+  t.match((await start(t, settings)).events.named('config.ignored'), [/http.ssl.client.auth$/])
+})
+
+t.test(
+  "security providers are refused, because they may replace Java's checks of certificates",
+  async (t) => {
+    t.throws(
+      () => settingsOf({ 'security.providers': 'com.example.Spiffe' }),
+      /'com.example.Spiffe' would be ignored/,
+    )
+    t.doesNotThrow(() => settingsOf({ 'security.providers': '' }))
+  },
+)

@@ -156,6 +156,17 @@ t.test('an error names the setting and the cause, and never a secret', async (t)
     [{ ...inline, 'ssl.keystore.type': 'PKCS11' }, /must be JKS, PKCS12 or PEM, not 'PKCS11'/],
     [truststore(files.key), /holds no trusted certificate/],
     [truststore(saved('text', 'hello')), /neither PEM, PKCS12 nor JKS/],
+    [keystore(folder), /is a directory, not a file/],
+    [
+      truststore(saved('ca.p7b', '-----BEGIN PKCS7-----\nMIIB\n-----END PKCS7-----')),
+      /openssl pkcs7 -print_certs/,
+    ],
+    ...[broker.keyStore(), readFileSync(byKeytool('keystore.jks')), Buffer.from(broker.key)].map(
+      (store, at): [SettingValues, RegExp] => [
+        keystore(saved(`encoded-${at}`, store.toString('base64').replace(/.{76}/g, '$&\n'))),
+        /encoded in base64/,
+      ],
+    ),
     [keystore(byKeytool('keystore.jceks')), /'ssl.key.password' must be set to/],
   ]
   for (const [values, expected] of cases) {

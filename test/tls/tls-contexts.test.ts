@@ -5,12 +5,12 @@ import { NodeDisk } from '../../src/io/node-disk.ts'
 import { reloadIntervalMs, TlsContexts } from '../../src/tls/tls-contexts.ts'
 import { CertificateAuthority, type CertificateOptions } from '../certificates.ts'
 import { ManualClock } from '../server/world.ts'
-import { settingsOf } from '../settings.ts'
+import { type SettingValues, settingsOf } from '../settings.ts'
 import { Events, temporaryFolder } from './fixture.ts'
 
 const dayMs = 86_400_000
 
-async function open(t: Test, days: [from: number, to: number] = [-1, 365]) {
+async function open(t: Test, days: [from: number, to: number] = [-1, 365], values: SettingValues = {}) {
   const clock = new ManualClock()
   const period = (from: number, to: number) => ({
     notBefore: new Date(clock.now() + from * dayMs),
@@ -25,6 +25,7 @@ async function open(t: Test, days: [from: number, to: number] = [-1, 365]) {
   const settings = settingsOf({
     'ssl.keystore.location': files.keyAndCert,
     'ssl.truststore.location': files.ca,
+    ...values,
   })
   const contexts = new TlsContexts(settings, { clock, disk: new NodeDisk() }, events.add)
   t.teardown(() => contexts.close())
@@ -75,6 +76,17 @@ t.test('a new certificate is used only while it is valid', async (t) => {
   t.match(events.named('tls.reload.failed'), [/CN=expired is valid only from/, /CN=early is valid only from/])
   await poll()
   t.equal(context.subject, 'CN=early')
+})
+
+t.test('ssl.allow.dn.changes=false also applies to a file that is replaced', async (t) => {
+  const { context, renew, events, poll } = await open(t, undefined, { 'ssl.allow.dn.changes': 'false' })
+  renew({ subject: 'CN=second' })
+  await poll()
+  t.equal(context.subject, 'CN=first')
+  t.match(events.named('tls.reload.failed'), [/'ssl.allow.dn.changes' is false/])
+  renew({ subject: 'CN=first' })
+  await poll()
+  t.equal(events.named('tls.reloaded').length, 1)
 })
 
 t.test('expiry is measured, announced and reported', async (t) => {
