@@ -1,7 +1,7 @@
 /** Encodes batches as a Produce request, and finds each batch in the response. */
 import type { Produce } from '../../src/protocol/apis/produce.ts'
 import type { RequestInput, ResponseOf } from '../../src/protocol/notation.ts'
-import { BrokerRefused, type KafkaError, refused } from '../base/errors.ts'
+import { BrokerRefused, type KafkaError, NotKafka, refused } from '../base/errors.ts'
 import type { ProducerBatch } from './producer-batch.ts'
 
 export type PartitionProduceResponse = ResponseOf<
@@ -72,8 +72,9 @@ export function recordErrorsOf(
 }
 
 /** The error leaves open whether the broker has stored the batch or will store it. */
-export function mayHaveBeenStored({ code }: KafkaError): boolean {
-  return ambiguousErrors.has(code)
+export function mayHaveBeenStored(error: KafkaError): boolean {
+  // A response that cannot be decoded may have been an acknowledgement.
+  return ambiguousErrors.has(error.code) || error instanceof NotKafka
 }
 
 /** The broker lacks records with earlier sequence numbers (KIP-98). */

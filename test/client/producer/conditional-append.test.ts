@@ -2,9 +2,11 @@
 import t, { type Test } from 'tap'
 import { type Client, OffsetConflict } from '../../../client/client.ts'
 import { ApiVersions } from '../../../src/protocol/apis/api-versions.ts'
+import { ConditionalProduce } from '../../../src/protocol/apis/conditional-produce.ts'
 import { startBroker } from '../../wire/broker.ts'
 import { failure } from '../failure.ts'
 import { blocksOf, runExample } from '../pages.ts'
+import { silence } from '../scripted-broker.ts'
 import { type Stage, simulated } from '../simulated.ts'
 import { fixture } from './fixture.ts'
 
@@ -109,6 +111,15 @@ for (const seed of [1, 2, 3]) {
     },
   )
 }
+
+t.test('an append whose response is unreadable has an unknown outcome', async (t) => {
+  const { broker, client } = await fixture(t, { jobs: 1 })
+  broker.on(ConditionalProduce, (_, { socket }) => {
+    socket.write(Buffer.from([0, 0, 0, 1, 0]))
+    return silence
+  })
+  t.match(await failure(append(client, 0)), { code: 'REQUEST_TIMED_OUT', message: /outcome is unknown/ })
+})
 
 t.test('what cannot be honoured is refused', async (t) => {
   const { broker, client } = await fixture(t, { jobs: 1 })

@@ -19,6 +19,19 @@ t.test('a retry after a lost response stores no duplicate', async (t) => {
   t.same(values(broker), ['once'])
 })
 
+t.test('a record that follows an unreadable response is not taken for a duplicate', async (t) => {
+  const { broker, producer } = await fixture(t)
+  broker.on(Produce, (request, { socket }) => {
+    const response = broker.produce(request)
+    broker.on(Produce, (next) => broker.produce(next))
+    socket.write(Buffer.from([0, 0, 0, 1, 0]))
+    return response
+  })
+  await t.rejects(producer.send({ topic: 'orders', value: 'first' }), { name: 'NotKafka' })
+  await producer.send({ topic: 'orders', value: 'second' })
+  t.same(values(broker), ['first', 'second'])
+})
+
 t.test('a failed batch and those in flight behind it are stored in order', async (t) => {
   const { broker, producer } = await fixture(t, { orders: 1 }, { batchBytesMax: 200 })
   let calls = 0
