@@ -13,7 +13,7 @@ import { channels } from '../base/diagnostics.ts'
 import { ConnectionLost, KafkaError } from '../base/errors.ts'
 import { isSecurityFailure } from '../base/security-errors.ts'
 import type { ClientSettings } from '../base/settings.ts'
-import { brokerName } from '../base/transport.ts'
+import { brokerName, type Timer } from '../base/transport.ts'
 import type { Connection } from './connection.ts'
 import { openConnection } from './open-connection.ts'
 
@@ -24,7 +24,7 @@ import { openConnection } from './open-connection.ts'
  */
 export type ConnectionPurpose = 'main' | `fetch-${number}` | `group-${number}` | 'metadata'
 
-/** A connection that takes longer is reported. */
+/** A connection that takes longer is reported, and the next address is tried meanwhile if any broker will do. */
 const connectMs = 1_500
 
 /** The connection to one address for one purpose. */
@@ -164,27 +164,46 @@ export class BrokerPool {
       .sort(([a], [b]) => Number(this.#offline.has(a)) - Number(this.#offline.has(b)))
       .map(([, address]) => address)
     const bootstrap = this.#shuffled(this.#settings.bootstrap)
-    const ordered = this.#isRebootstrapping ? [...bootstrap, ...nodes] : [...nodes, ...bootstrap]
-    const candidates = new Map(ordered.map((address) => [formatAddress(address), address]))
-    const failures: KafkaError[] = []
-    for (const address of candidates.values()) {
-      try {
-        return await this.#connect(address, 'main')
-      } catch (cause) {
-        this.#scope.throwIfCancelled()
-        // The other brokers would only count more failed logins.
-        if (!(cause instanceof KafkaError) || isSecurityFailure(cause)) throw cause
-        failures.push(cause)
-      }
+    const failures = new Map<string, KafkaError>()
+    for (const addresses of this.#isRebootstrapping ? [bootstrap, nodes] : [nodes, bootstrap]) {
+      const untried = new Map(addresses.map((address) => [formatAddress(address), address]))
+      for (const failed of failures.keys()) untried.delete(failed)
+      const connection = await this.#firstConnection([...untried.values()], failures)
+      if (connection !== null) return connection
     }
     this.isUnreachable = true
-    const [first] = failures
-    if (first !== undefined && failures.length === 1) throw first
-    const why = failures.map((failure) => failure.message).join('; ')
-    throw new KafkaError('NETWORK_EXCEPTION', `no broker can be reached: ${why}`, {
-      retriable: failures.some((failure) => failure.retriable),
-      advice: first?.advice ?? '',
-      cause: first,
+    throw unreachable([...failures.values()])
+  }
+
+  /**
+   * Tries the addresses in order. The next attempt starts when one fails or is slow, so that a frozen broker does not
+   * hold up the others (as in RFC 8305). Resolves with null when all have failed.
+   * @param failures receives the error of each address
+   */
+  #firstConnection(addresses: Address[], failures: Map<string, KafkaError>): Promise<Connection | null> {
+    if (addresses.length === 0) return Promise.resolve(null)
+    return this.#scope.wait((resolve, reject) => {
+      const untried = [...addresses]
+      let left = addresses.length
+      let timer: Timer | undefined
+      const tryNext = (): void => {
+        timer?.cancel()
+        const address = untried.shift()
+        if (address === undefined) return
+        if (untried.length > 0) timer = this.#settings.transport.clock.setTimer(connectMs, tryNext)
+        this.#connect(address, 'main').then(resolve, (cause: unknown) => {
+          // The other brokers would only count more failed logins.
+          if (!(cause instanceof KafkaError) || isSecurityFailure(cause)) return reject(cause)
+          failures.set(formatAddress(address), cause)
+          if (--left === 0) resolve(null)
+          else tryNext()
+        })
+      }
+      tryNext()
+      return () => {
+        untried.length = 0
+        timer?.cancel()
+      }
     })
   }
 
@@ -278,4 +297,15 @@ export class BrokerPool {
     }
     return shuffled
   }
+}
+
+function unreachable(failures: readonly KafkaError[]): KafkaError {
+  const [first] = failures
+  if (first !== undefined && failures.length === 1) return first
+  const why = failures.map((failure) => failure.message).join('; ')
+  return new KafkaError('NETWORK_EXCEPTION', `no broker can be reached: ${why}`, {
+    retriable: failures.some((failure) => failure.retriable),
+    advice: first?.advice ?? '',
+    cause: first,
+  })
 }

@@ -5,10 +5,11 @@ import { ClientClosed } from '../../../client/base/errors.ts'
 import { settingsOf } from '../../../client/base/settings.ts'
 import { nodeTransport, type Stream, type Transport } from '../../../client/base/transport.ts'
 import { Cluster } from '../../../client/connection/cluster.ts'
+import { ApiVersions } from '../../../src/protocol/apis/api-versions.ts'
 import { Metadata } from '../../../src/protocol/apis/metadata.ts'
 import { createClient } from '../create-client.ts'
 import { failure } from '../failure.ts'
-import { ScriptedBroker } from '../scripted-broker.ts'
+import { ScriptedBroker, stall } from '../scripted-broker.ts'
 
 t.test('a connection that opens after its consumer was closed is closed', async (t) => {
   const broker = await ScriptedBroker.listen(t, { orders: 1 })
@@ -78,4 +79,20 @@ t.test('a local broker gets all Metadata requests, even while another connection
   await cluster.brokers.connection(2, 'main')
   const responses = await Promise.all([cluster.metadata.fetch([], false), cluster.metadata.fetch([], false)])
   for (const { brokers } of responses) t.match(brokers, [localBroker])
+})
+
+t.test('an address that does not respond holds up the others only briefly', async (t) => {
+  const broker = await ScriptedBroker.listen(t, { orders: 1 })
+  const silent = await ScriptedBroker.listen(t, { orders: 1 })
+  let attempts = 0
+  silent.on(ApiVersions, () => {
+    attempts++
+    return stall
+  })
+  // These random numbers leave the addresses in their order.
+  const transport = { ...nodeTransport, random: { float: () => 0.99 } }
+  const bootstrap = [silent.bootstrap, broker.bootstrap].join()
+  const client = createClient(t, bootstrap, { transport, connectTimeoutMs: 60_000 })
+  t.match(await client.admin({ timeoutMs: 5_000 }).listTopics(), [{ name: 'orders' }])
+  t.equal(attempts, 1)
 })
