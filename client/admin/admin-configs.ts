@@ -70,6 +70,16 @@ export async function describeConfigs(
   return entries
 }
 
+/** @throws InvalidArgument naming the config */
+export function checkConfigs(configs: { readonly [name: string]: string | null }): void {
+  if (typeof configs !== 'object' || configs === null || Symbol.iterator in configs)
+    throw new InvalidArgument(`configs must be an object of names and values, not ${describeValue(configs)}`)
+  for (const [name, value] of Object.entries(configs)) {
+    if (value !== null && typeof value !== 'string')
+      throw new InvalidArgument(`config ${name} must be a string, not ${describeValue(value)}`)
+  }
+}
+
 /** A value of null restores the default. */
 export async function alterConfigs(
   cluster: Cluster,
@@ -77,6 +87,8 @@ export async function alterConfigs(
   changes: { readonly [name: string]: string | null },
   options: { validateOnly?: boolean },
 ): Promise<void> {
+  checkConfigs(changes)
+  checkOptions('alterConfigs', options, ['validateOnly'])
   await retryFailedItems(cluster, `settings of ${resource.type} ${resource.name}`, [resource], async () => {
     const response = await cluster.request(targetOf(resource), IncrementalAlterConfigs, {
       resources: [

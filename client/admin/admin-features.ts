@@ -2,6 +2,7 @@
 import { ApiVersions } from '../../src/protocol/apis/api-versions.ts'
 import { levelFeatureName, UpdateFeatures } from '../../src/protocol/apis/update-features.ts'
 import { expectNoError } from '../base/errors.ts'
+import { checkOptions } from '../base/options.ts'
 import type { Cluster } from '../connection/cluster.ts'
 
 export interface FeatureDescription {
@@ -47,8 +48,10 @@ export function findFeatureLevel(features: readonly FeatureDescription[]): Featu
 export function updateFeatures(
   cluster: Cluster,
   levels: Readonly<Record<string, number>>,
-  { validateOnly = false }: UpdateFeaturesOptions,
+  options: UpdateFeaturesOptions,
 ): Promise<void> {
+  checkOptions('updateFeatures', options, ['validateOnly'])
+  const { validateOnly = false } = options
   const what = 'feature levels'
   const featureUpdates = Object.entries(levels).map(([feature, maxVersionLevel]) => ({
     feature,

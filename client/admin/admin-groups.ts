@@ -56,6 +56,8 @@ function offsetsOf(
 
 /** Returns the lag of every partition that has an offset or an owner. */
 export async function groupOffsets(cluster: Cluster, group: DescribedGroup): Promise<GroupOffset[]> {
+  if (!Array.isArray(group?.members))
+    throw new InvalidArgument(`groupOffsets needs the result of describeGroup, not ${describeValue(group)}`)
   const rows = new Map<string, Pick<GroupOffset, 'topic' | 'partition' | 'committed' | 'member'>>()
   const lags = new Map<string, number | undefined>()
   // Stable offsets are not awaited: an exactly-once application nearly always has some in an open transaction.

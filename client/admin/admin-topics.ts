@@ -5,11 +5,17 @@ import { DeleteRecords } from '../../src/protocol/apis/delete-records.ts'
 import { DeleteTopics } from '../../src/protocol/apis/delete-topics.ts'
 import { zeroUuid } from '../../src/protocol/notation.ts'
 import { asKafkaError, BrokerRefused, type KafkaError, throwErrors } from '../base/errors.ts'
-import { checkList, checkOptions } from '../base/options.ts'
-import { distinctPartitions, groupByTopic, partitionName, type TopicPartition } from '../base/partition.ts'
+import { checkList, checkOptions, checkWholeNumber } from '../base/options.ts'
+import {
+  checkTopic,
+  distinctPartitions,
+  groupByTopic,
+  partitionName,
+  type TopicPartition,
+} from '../base/partition.ts'
 import type { Cluster } from '../connection/cluster.ts'
 import type { TopicMetadata } from '../connection/metadata.ts'
-import { describeConfigs } from './admin-configs.ts'
+import { checkConfigs, describeConfigs } from './admin-configs.ts'
 import { type ItemResult, itemResult, retryFailedItems } from './item-results.ts'
 import { requestFromLeaders } from './leader-requests.ts'
 
@@ -36,8 +42,10 @@ export async function createTopics(
   options: { validateOnly?: boolean },
 ): Promise<CreatedTopic[]> {
   checkList('createTopics', topics)
-  for (const topic of topics)
+  for (const topic of topics) {
     checkOptions('createTopics', topic, ['name', 'partitions', 'replicationFactor', 'configs'])
+    checkConfigs(topic.configs ?? {})
+  }
   checkOptions('createTopics', options, ['validateOnly'])
   const timeoutMs = cluster.settings.requestTimeoutMs
   const created = new Map<string, CreatedTopic>()
@@ -163,6 +171,7 @@ export async function listTopics(
   cluster: Cluster,
   options: { internal?: boolean },
 ): Promise<TopicMetadata[]> {
+  checkOptions('listTopics', options, ['internal'])
   const { topics } = await cluster.retry('list of topics', () => cluster.metadata.fetch(null, false))
   return [...topics.values()]
     .filter((topic) => options.internal === true || !topic.isInternal)
@@ -190,6 +199,9 @@ export async function createPartitions(
   count: number,
   options: { validateOnly?: boolean },
 ): Promise<void> {
+  checkTopic(topic)
+  checkWholeNumber('count', count)
+  checkOptions('createPartitions', options, ['validateOnly'])
   let attempts = 0
   await retryFailedItems(cluster, `partitions of topic ${topic}`, [topic], async () => {
     attempts++
@@ -224,7 +236,11 @@ export async function deleteRecords(
   wanted: readonly RecordsToDelete[],
 ): Promise<DeletedRecords[]> {
   checkList('deleteRecords', wanted)
-  for (const item of wanted) checkOptions('deleteRecords', item, ['topic', 'partition', 'before'])
+  for (const item of wanted) {
+    checkOptions('deleteRecords', item, ['topic', 'partition', 'before'])
+    // Kafka's own clients take -1 for the end.
+    if (item.before !== 'end' && item.before !== -1) checkWholeNumber('before', item.before)
+  }
   // Of several bounds for a partition the largest includes the others.
   const bound = ({ before }: RecordsToDelete): number => (before === 'end' ? Infinity : before)
   const largest = distinctPartitions([...wanted].sort((a, b) => bound(a) - bound(b)))

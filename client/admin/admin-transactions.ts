@@ -5,6 +5,7 @@ import { InitProducerId } from '../../src/protocol/apis/init-producer-id.ts'
 import { ListTransactions } from '../../src/protocol/apis/list-transactions.ts'
 import { WriteTxnMarkers } from '../../src/protocol/apis/write-txn-markers.ts'
 import { BrokerRefused, expectNoError, KafkaError } from '../base/errors.ts'
+import { checkOptions } from '../base/options.ts'
 import { addTo, groupByTopic, partitionName, type TopicPartition } from '../base/partition.ts'
 import type { Cluster } from '../connection/cluster.ts'
 import { missingFromResponse } from '../connection/missing-from-response.ts'
@@ -163,8 +164,10 @@ async function producersAt(
  */
 export async function findHangingTransactions(
   cluster: Cluster,
-  { topics, olderThanMs = 900_000 }: HangingOptions = {},
+  options: HangingOptions = {},
 ): Promise<OpenTransaction[]> {
+  checkOptions('findHangingTransactions', options, ['topics', 'olderThanMs'])
+  const { topics, olderThanMs = 900_000 } = options
   const known = await listTopics(cluster, { internal: true })
   for (const name of topics ?? []) {
     if (!known.some((topic) => topic.name === name))

@@ -16,6 +16,8 @@ export interface WaitOptions {
   readonly onProgress?: (left: number) => void
 }
 
+export const waitOptionNames: readonly (keyof WaitOptions)[] = ['stallTimeoutMs', 'timeoutMs', 'onProgress']
+
 /** The delay between polls starts short, because an empty partition moves quickly. */
 const firstDelayMs = 50
 const delayMaxMs = 1_000

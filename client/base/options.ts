@@ -19,6 +19,7 @@ const otherNames: { readonly [name: string]: readonly string[] } = {
   allowautotopiccreation: ['createTopics'],
   maxinflightrequests: ['inFlightMax'],
   groupremoteassignor: ['remoteAssignor'],
+  dryrun: ['validateOnly'],
   loglevel: ['logger'],
   numpartitions: ['partitions'],
   configentries: ['configs'],
@@ -56,6 +57,12 @@ export function checkOptions(what: string, options: unknown, known: readonly str
  */
 export function checkList(what: string, list: unknown): void {
   if (!Array.isArray(list)) throw new InvalidArgument(`${what}: expected a list, not ${describeValue(list)}`)
+}
+
+/** @throws InvalidArgument */
+export function checkWholeNumber(name: string, value: number): void {
+  if (!Number.isSafeInteger(value) || value < 0)
+    throw new InvalidArgument(`${name} must be a whole number from 0, not ${describeValue(value)}`)
 }
 
 /** @throws InvalidArgument when a value has another type than its default */

@@ -44,7 +44,7 @@ export function checkTopic(topic: string): void {
 export function checkPartition(partition: number): void {
   if (Number.isSafeInteger(partition) && partition >= 0) return
   throw new InvalidArgument(
-    `partition must be a whole number from 0, or absent for the partitioner to choose, not ${partition}`,
+    `partition must be a whole number from 0, or absent for the partitioner to choose, not ${describeValue(partition)}`,
   )
 }
 

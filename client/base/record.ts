@@ -21,13 +21,12 @@ export interface ProducerRecord {
 }
 
 /**
- * An object or a Map, or a list where names repeat or their order matters. The items of the list are pairs, or objects
- * as consumers give them.
+ * An object, or pairs of a name and a value: a Map, the Headers of fetch, or a list where names repeat. The items of
+ * a list may also be objects as consumers give them.
  */
 export type Headers =
   | { readonly [name: string]: Bytes | null }
-  | ReadonlyMap<string, Bytes | null>
-  | readonly (readonly [name: string, value: Bytes | null])[]
+  | Iterable<readonly [name: string, value: Bytes | null]>
   | readonly { readonly key: string; readonly value: Bytes | null }[]
 
 /** Where a record was stored, as in Java's RecordMetadata. */
@@ -55,7 +54,9 @@ export function toRecordContent(record: ProducerRecord, now: number): RecordCont
   if (record.partition !== undefined) checkPartition(record.partition)
   const timestamp = record.timestamp ?? now
   if (!Number.isSafeInteger(timestamp))
-    throw new InvalidArgument(`timestamp must be a whole number of milliseconds since 1970, not ${timestamp}`)
+    throw new InvalidArgument(
+      `timestamp must be a whole number of milliseconds since 1970, not ${describeValue(timestamp)}`,
+    )
   return {
     key: record.key === undefined ? null : toBuffer(record.key, 'key'),
     value: toBuffer(record.value, 'value'),
@@ -67,8 +68,7 @@ export function toRecordContent(record: ProducerRecord, now: number): RecordCont
 function toRecordHeaders(headers: Headers): readonly RecordHeader[] {
   if (typeof headers !== 'object' || headers === null)
     throw new InvalidArgument(`headers must be an object or a list, not ${describeValue(headers)}`)
-  const isList = Array.isArray(headers) || headers instanceof Map
-  const items: readonly unknown[] = isList ? [...headers] : Object.entries(headers)
+  const items: readonly unknown[] = Symbol.iterator in headers ? [...headers] : Object.entries(headers)
   return items.map((item) => {
     const [key, value] = Array.isArray(item)
       ? (item as unknown[])
@@ -84,6 +84,16 @@ export function toBuffer(value: Bytes | null, what: string): Buffer | null {
   if (value === null || Buffer.isBuffer(value)) return value
   if (value instanceof Uint8Array) return Buffer.from(value.buffer, value.byteOffset, value.byteLength)
   throw new InvalidArgument(`${what} must be a string, a Buffer, a Uint8Array or null, not ${typeof value}`)
+}
+
+/** Returns content that shares no memory with the application's buffers. */
+export function copyContent({ key, value, headers = noHeaders, timestamp }: RecordContent): RecordContent {
+  return {
+    key: key && Buffer.from(key),
+    value: value && Buffer.from(value),
+    headers: headers.map(({ key, value }) => ({ key, value: value && Buffer.from(value) })),
+    timestamp,
+  }
 }
 
 /** Upper bound of the size of a record in a batch, bytes before compression. */

@@ -131,6 +131,7 @@ export function settingsOf(options: ClientOptions): ClientSettings {
     ...given,
     // An embedded broker's own clients are no part of the application.
     openTelemetry: options.openTelemetry ?? transport.localBroker === undefined,
+    requestTimeoutMs: toInt32Timeout(given.requestTimeoutMs),
     tls,
     sasl,
     bootstrap: parseBootstrap(options.bootstrap, securityProtocol(tls !== null, sasl !== null)),
@@ -142,7 +143,15 @@ export function settingsOf(options: ClientOptions): ClientSettings {
   checkMinimum('compressionThreadsMax', settings.compressionThreadsMax, 0)
   for (const name of ['inFlightMax', 'queueMax', 'responseBytesMax'] as const)
     checkMinimum(name, settings[name], 1)
+  const levels = Object.keys(silent) as (keyof Logger)[]
+  if (levels.some((level) => typeof settings.logger?.[level] !== 'function'))
+    throw new InvalidArgument(`logger must have the functions ${levels.join(', ')}`)
   return settings
+}
+
+/** Requests carry their timeout as whole milliseconds in 32 bits, which is enough for 24 days. */
+export function toInt32Timeout(ms: number): number {
+  return Math.min(Math.ceil(ms), 2 ** 31 - 1)
 }
 
 const durations = [

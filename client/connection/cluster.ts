@@ -4,15 +4,18 @@
  */
 import { FindCoordinator } from '../../src/protocol/apis/find-coordinator.ts'
 import type { AnyApi, ResponseOf } from '../../src/protocol/notation.ts'
+import { onAbort } from '../base/abort.ts'
 import { retryBackoff } from '../base/backoff.ts'
 import { CancellationScope } from '../base/cancellation-scope.ts'
 import { type DelayWarnings, responseMs } from '../base/delay-warnings.ts'
+import { describeValue } from '../base/describe-value.ts'
 import { channels } from '../base/diagnostics.ts'
 import {
   Aborted,
   asKafkaError,
   BrokerRefused,
   ClientClosed,
+  InvalidArgument,
   type KafkaError,
   refused,
   TimedOut,
@@ -101,12 +104,12 @@ export class Cluster {
     const cluster = new Cluster({ ...this.settings, callTimeoutMs }, this)
     const abort = (): void => cluster.scope.cancel(new Aborted(what, signal?.reason))
     const removeCallback = this.scope.onCancel((reason) => cluster.scope.cancel(reason))
-    signal?.addEventListener('abort', abort)
+    const removeAbort = signal === undefined ? undefined : onAbort(signal, abort)
     try {
       return await call(cluster)
     } finally {
       removeCallback()
-      signal?.removeEventListener('abort', abort)
+      removeAbort?.()
     }
   }
 
@@ -302,6 +305,8 @@ export class Cluster {
 
   /** Makes one attempt to find the coordinator of a group, or of a transactional id. */
   async coordinator(id: string, type: CoordinatorType = 'group'): Promise<number> {
+    if (typeof id !== 'string')
+      throw new InvalidArgument(`the id of a ${type} must be a string, not ${describeValue(id)}`)
     const name = `${type} ${id}`
     const known = this.#coordinators.get(name)
     if (known !== undefined) return known
@@ -337,6 +342,6 @@ export class Cluster {
   }
 }
 
-function isMissingTopic(error: KafkaError): boolean {
+export function isMissingTopic(error: KafkaError): boolean {
   return error instanceof BrokerRefused && error.code === 'UNKNOWN_TOPIC_OR_PARTITION'
 }

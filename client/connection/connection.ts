@@ -376,7 +376,7 @@ export class Connection {
       this.close(
         new ConnectionLost(
           this.address,
-          `it did not respond to ${late.api.name} within ${late.timeoutMs} ms`,
+          `it did not respond to ${late.api.name} within ${Math.round(late.timeoutMs)} ms`,
         ),
       )
       return

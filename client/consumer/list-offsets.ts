@@ -2,7 +2,7 @@
 import { ListOffsets } from '../../src/protocol/apis/list-offsets.ts'
 import { type KafkaError, refused } from '../base/errors.ts'
 import { checkPosition, type Isolation, type PartitionOffset, type Position } from '../base/offsets.ts'
-import { checkList } from '../base/options.ts'
+import { checkList, checkWholeNumber } from '../base/options.ts'
 import { addTo, groupByTopic, partitionName, type TopicPartition } from '../base/partition.ts'
 import type { Cluster } from '../connection/cluster.ts'
 
@@ -33,6 +33,7 @@ export async function listOffsets(
   const rounds: PartitionPosition[][] = []
   const roundOf = new Map<string, number>()
   for (const position of positions) {
+    checkWholeNumber('partition', position.partition)
     const round = roundOf.get(partitionName(position)) ?? 0
     roundOf.set(partitionName(position), round + 1)
     const list = rounds[round]

@@ -21,7 +21,7 @@ import {
   RecordTooLarge,
   TimedOut,
 } from '../base/errors.ts'
-import { checkList, checkOptions } from '../base/options.ts'
+import { checkList, checkOptions, checkWholeNumber } from '../base/options.ts'
 import { checkPartition, checkTopic, partitionName, type TopicPartition } from '../base/partition.ts'
 import { estimateSize, type ProducerRecord, type RecordMetadata, toRecordContent } from '../base/record.ts'
 import type { Cluster } from '../connection/cluster.ts'
@@ -201,10 +201,7 @@ function checkAppend(append: Append): void {
   const { topic, partition, expectedOffset, records, topicId } = append
   checkTopic(topic)
   checkPartition(partition)
-  if (!Number.isSafeInteger(expectedOffset) || expectedOffset < 0)
-    throw new InvalidArgument(
-      `expectedOffset must be a whole number from 0, not ${describeValue(expectedOffset)}`,
-    )
+  checkWholeNumber('expectedOffset', expectedOffset)
   if (topicId !== undefined && typeof topicId !== 'string')
     throw new InvalidArgument(`topicId must be a string, not ${describeValue(topicId)}`)
   checkList('append: records', records)

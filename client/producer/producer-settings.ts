@@ -5,7 +5,7 @@ import { type Codec, codecs } from '../../src/records/codecs.ts'
 import { describeValue } from '../base/describe-value.ts'
 import { InvalidArgument } from '../base/errors.ts'
 import { checkOptions, checkTypes } from '../base/options.ts'
-import { checkMinimum, withoutUndefined } from '../base/settings.ts'
+import { checkMinimum, toInt32Timeout, withoutUndefined } from '../base/settings.ts'
 import type { Partitioner } from './partitioner.ts'
 
 export interface ProducerOptions {
@@ -98,11 +98,17 @@ export function producerSettingsOf(options: ProducerOptions, requestTimeoutMs: n
     ...defaults,
     ...withoutUndefined(options),
     acks: acks === 'all' ? -1 : acks,
+    requestTimeoutMs: toInt32Timeout(options.requestTimeoutMs ?? requestTimeoutMs),
   }
-  if (![0, 1, 'all'].includes(acks)) throw new InvalidArgument(`acks must be 0, 1 or 'all', not ${acks}`)
+  if (![0, 1, 'all'].includes(acks))
+    throw new InvalidArgument(`acks must be 0, 1 or 'all', not ${describeValue(acks)}`)
   if (!codecs.includes(settings.compression)) {
     throw new InvalidArgument(`compression must be one of ${codecs.join(', ')}, not ${settings.compression}`)
   }
+  const { compressionLevel: level = -1 } = settings
+  // zstd takes any level, and the other codecs have only one.
+  if (settings.compression === 'gzip' && !(typeof level === 'number' && level >= -1 && level <= 9))
+    throw new InvalidArgument(`compressionLevel of gzip must be from -1 to 9, not ${describeValue(level)}`)
   if (settings.idempotent && acks !== 'all') throw new InvalidArgument("idempotent needs acks 'all'")
   const { transactionalId } = settings
   if (transactionalId !== null && (typeof transactionalId !== 'string' || transactionalId === ''))

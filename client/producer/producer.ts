@@ -5,7 +5,7 @@
 import { abortable, type CallOptions } from '../base/abort.ts'
 import { CancellationScope } from '../base/cancellation-scope.ts'
 import { Aborted, ClientClosed, InvalidArgument, type KafkaError } from '../base/errors.ts'
-import { checkOptions } from '../base/options.ts'
+import { checkList, checkOptions } from '../base/options.ts'
 import type { ProducerRecord, RecordMetadata } from '../base/record.ts'
 import type { Cluster } from '../connection/cluster.ts'
 import type { Consumer } from '../consumer/consumer.ts'
@@ -74,12 +74,13 @@ export class Producer {
    */
   sendAll(records: readonly ProducerRecord[], options: CallOptions = {}): Promise<RecordMetadata[]> {
     if (options.signal?.aborted === true) return Promise.reject(new Aborted('send', options.signal.reason))
-    if (records.length === 0) return Promise.resolve([])
     return abortable(this.#sendAll(records), 'send', options.signal)
   }
 
   #sendAll(records: readonly ProducerRecord[]): Promise<RecordMetadata[]> {
     return new Promise((resolve, reject) => {
+      checkList('sendAll', records)
+      if (records.length === 0) resolve([])
       const results: RecordMetadata[] = []
       let left = records.length
       const callback: IndexedDeliveryCallback = (error, metadata, i) => {

@@ -16,7 +16,13 @@ import {
   RecordTooLarge,
   TimedOut,
 } from '../base/errors.ts'
-import { checkRecordFields, estimateSize, type ProducerRecord, toRecordContent } from '../base/record.ts'
+import {
+  checkRecordFields,
+  copyContent,
+  estimateSize,
+  type ProducerRecord,
+  toRecordContent,
+} from '../base/record.ts'
 import type { Cluster } from '../connection/cluster.ts'
 import type { TopicMetadata } from '../connection/metadata.ts'
 import type { Instruments, TracedSend } from '../telemetry/telemetry.ts'
@@ -135,9 +141,14 @@ export class RecordAccumulator implements SenderListener {
     callback: IndexedDeliveryCallback,
     index: number,
   ): Promise<void> | undefined {
+    const size = estimateSize(content)
+    if (size > this.#settings.requestBytesMax) {
+      callback(new RecordTooLarge(record.topic, size, this.#settings.requestBytesMax), null, index)
+      return undefined
+    }
     const topic = this.#topic(record.topic)
     if (topic.waiting.length === 0 && this.hasRoom && this.#isReady(topic, record.partition)) {
-      this.#addToBatch(topic, content, record.partition, callback, index)
+      this.#addToBatch(topic, content, size, record.partition, callback, index)
       return undefined
     }
     return this.#wait(topic, { content, partition: record.partition, callback, index })
@@ -222,7 +233,8 @@ export class RecordAccumulator implements SenderListener {
     const accepted = new Promise<void>((resolve) => {
       accept = resolve
     })
-    topic.waiting.push({ ...record, deadline, accepted, accept })
+    // A batch copies a record at once, so the application may already be reusing its buffers.
+    topic.waiting.push({ ...record, content: copyContent(record.content), deadline, accepted, accept })
     if (!this.#isReady(topic, record.partition)) this.#loadMetadata(topic)
     this.#sender.wake()
     return accepted
@@ -270,7 +282,7 @@ export class RecordAccumulator implements SenderListener {
         break
       }
       admitted++
-      if (exists) this.#addToBatch(topic, content, partition, callback, index)
+      if (exists) this.#addToBatch(topic, content, estimateSize(content), partition, callback, index)
       else callback(noSuchPartition(topic.name, partition, count), null, index)
     }
     for (const record of topic.waiting.splice(0, admitted)) this.#stopWaiting(record)
@@ -288,15 +300,11 @@ export class RecordAccumulator implements SenderListener {
   #addToBatch(
     topic: TopicQueue,
     content: RecordContent,
+    size: number,
     chosen: number | undefined,
     callback: IndexedDeliveryCallback,
     index: number,
   ): void {
-    const size = estimateSize(content)
-    if (size > this.#settings.requestBytesMax) {
-      callback(new RecordTooLarge(topic.name, size, this.#settings.requestBytesMax), null, index)
-      return
-    }
     let partition: PartitionQueue
     try {
       partition = this.#partition(topic, chosen ?? this.#choosePartition(topic, content, size))

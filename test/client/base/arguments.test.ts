@@ -1,0 +1,65 @@
+/** Mistakes of plain JavaScript are refused by name, before any request: nothing listens at the client's address. */
+import t, { type Test } from 'tap'
+import { Client } from '../../../client/client.ts'
+import { createImpatientClient } from '../create-client.ts'
+
+const bootstrap = '127.0.0.1:1'
+const wrong = (value: unknown) => value as never
+
+async function expectRefused(t: Test, cases: readonly [call: () => unknown, message: RegExp][]) {
+  for (const [call, message] of cases)
+    await t.rejects(async () => call(), { code: 'INVALID_ARGUMENT', message }, `${message}`)
+}
+
+t.test('an admin call does not carry out what was meant as a dry run', async (t) => {
+  const admin = createImpatientClient(t, bootstrap).admin()
+  const dryRun = wrong({ dryRun: true })
+  const orders = { type: 'topic', name: 'orders' } as const
+  await expectRefused(t, [
+    [() => admin.createPartitions('orders', 6, dryRun), /'dryRun'; did you mean 'validateOnly'/],
+    [() => admin.alterConfigs(orders, { 'retention.ms': '1' }, dryRun), /no option 'dryRun'/],
+    [() => admin.updateFeatures({ 'lograft.version': 4 }, dryRun), /no option 'dryRun'/],
+    [() => admin.decommission(3, dryRun), /no option 'dryRun'/],
+    [() => admin.awaitReassignments([], wrong({ timeout: 1 })), /did you mean 'timeoutMs'/],
+    [() => admin.findHangingTransactions(wrong({ topic: 'a' })), /did you mean 'topics'/],
+    [() => admin.listTopics(wrong({ listInternal: true })), /no option 'listInternal'/],
+  ])
+})
+
+t.test('arguments of admin calls', async (t) => {
+  const admin = createImpatientClient(t, bootstrap).admin()
+  const orders = { type: 'topic', name: 'orders' } as const
+  const first = { topic: 'orders', partition: 0 }
+  await expectRefused(t, [
+    [
+      () => admin.createTopics([{ name: 'a', configs: wrong({ 'retention.ms': 1000 }) }]),
+      /config retention.ms must be a string, not 1000/,
+    ],
+    [
+      () => admin.createTopics([{ name: 'a', configs: wrong([{ name: 'retention.ms', value: '1' }]) }]),
+      /configs must be an object of names and values, not a list/,
+    ],
+    [() => admin.alterConfigs(orders, wrong({ 'retention.ms': undefined })), /retention.ms .* not undefined/],
+    [() => admin.createPartitions(wrong([orders]), 2), /topic must be the name of a topic, not a list/],
+    [() => admin.createPartitions('a', wrong('2')), /count must be a whole number from 0, not '2'/],
+    [() => admin.deleteRecords([wrong(first)]), /before must be a whole number .* not undefined/],
+    [() => admin.listOffsets([wrong({ topic: 'a', at: 'end' })]), /partition must be .* not undefined/],
+    [() => admin.committedOffsets(wrong({ groupId: 'g' })), /id of a group must be a string, not an object/],
+    [() => admin.groupOffsets(wrong('g')), /needs the result of describeGroup, not 'g'/],
+  ])
+})
+
+t.test('settings and records', async (t) => {
+  const client = createImpatientClient(t, bootstrap)
+  const send = (fields: object) => client.producer().send({ topic: 'a', value: 'x', ...fields })
+  await expectRefused(t, [
+    [() => new Client({ bootstrap, logger: wrong(false) }), /logger must have the functions/],
+    [() => new Client({ bootstrap, logger: wrong({ warn() {} }) }), /logger must have the functions/],
+    [() => client.producer({ compression: 'gzip', compressionLevel: 10 }), /from -1 to 9, not 10/],
+    [() => client.producer({ compression: 'gzip', compressionLevel: wrong('1') }), /from -1 to 9, not '1'/],
+    [() => client.producer({ acks: wrong('1') }), /not '1'/],
+    [() => client.producer().sendAll(wrong({ topic: 'a', messages: [] })), /sendAll: expected a list/],
+    [() => send({ partition: '0' }), /not '0'/],
+    [() => send({ timestamp: '1700000000000' }), /not '1700000000000'/],
+  ])
+})
