@@ -30,6 +30,8 @@ export class PartitionQueue {
   /** Monotonic milliseconds: nothing is sent earlier. */
   retryAt = 0
   failures = 0
+  /** Monotonic milliseconds since which Metadata has lacked the partition; null once a batch is sent. */
+  missingSince: number | null = null
   /** The size of the batch that was sent last, as an estimate for the next one. */
   lastBatchBytes = 0
   #isRecovering = false
@@ -96,6 +98,7 @@ export class PartitionQueue {
     }
     this.inFlight.push(batch)
     this.inFlightNode = nodeId
+    this.missingSince = null
     this.lastBatchBytes = batch.sizeBytes
     return batch
   }

@@ -9,7 +9,7 @@ import type { CancellationScope } from '../base/cancellation-scope.ts'
 import { asKafkaError, type KafkaError, UnsupportedVersion } from '../base/errors.ts'
 import { addTo } from '../base/partition.ts'
 import { ScheduledTask } from '../base/scheduled-task.ts'
-import type { Cluster } from '../connection/cluster.ts'
+import { type Cluster, isMissingTopic } from '../connection/cluster.ts'
 import type { Connection } from '../connection/connection.ts'
 import type { TransactionProtocol } from '../transactions/transaction-protocol.ts'
 import { BatchCompletion, type BatchListener } from './batch-completion.ts'
@@ -288,22 +288,38 @@ export class Sender implements ConnectionListener {
   #refreshLeader(partition: PartitionQueue): void {
     if (this.#isRefreshing) return
     this.#isRefreshing = true
-    const refreshed = this.#cluster.metadata.leader(partition.topic, partition.index).then(
-      () => {},
-      (cause: unknown) => {
-        const error = asKafkaError(cause)
-        if (!error.retriable) {
-          this.#failQueued(partition, error)
-          return
-        }
-        this.#recordError(error)
-        this.#backOff(partition, error)
-      },
-    )
-    void refreshed.finally(() => {
+    void this.#findLeader(partition).finally(() => {
       this.#isRefreshing = false
       this.wake()
     })
+  }
+
+  /**
+   * A broker may lag, and an operator may be creating the topic again, so a partition only counts as deleted after
+   * `topicTimeoutMs`. Then a missing topic is created if that is allowed, and otherwise awaited. A topic that exists
+   * without the partition will not get it back.
+   */
+  async #findLeader(partition: PartitionQueue): Promise<void> {
+    const { metadata, clock, settings } = this.#cluster
+    const { topic, index, missingSince } = partition
+    const isDeleted = missingSince !== null && clock.monotonic() - missingSince >= settings.topicTimeoutMs
+    let isBeyondTopic = false
+    try {
+      if (isDeleted) {
+        const { partitions } = await metadata.topic(topic, { create: this.#settings.createTopics })
+        isBeyondTopic = index >= partitions.length
+      }
+      await metadata.leader(topic, index)
+    } catch (cause) {
+      const error = asKafkaError(cause)
+      if (isMissingTopic(error)) partition.missingSince ??= clock.monotonic()
+      if (!error.retriable || isBeyondTopic) {
+        this.#failQueued(partition, error)
+        return
+      }
+      this.#recordError(error)
+      this.#backOff(partition, error)
+    }
   }
 
   #backOff(partition: PartitionQueue, error: KafkaError): void {
