@@ -6,6 +6,7 @@ import { InvalidArgument } from '../base/errors.ts'
 import { checkOptions } from '../base/options.ts'
 import type { Cluster, RequestTarget } from '../connection/cluster.ts'
 import { itemResult, retryFailedItems } from './item-results.ts'
+import { checkChangeOptions } from './lenient-options.ts'
 
 /** The name of a broker is its id. The empty name stands for the defaults of all brokers. */
 export interface ConfigResource {
@@ -72,7 +73,9 @@ export async function describeConfigs(
 
 /** @throws InvalidArgument naming the config */
 export function checkConfigs(configs: { readonly [name: string]: string | null }): void {
-  if (typeof configs !== 'object' || configs === null || Symbol.iterator in configs)
+  // The entries of a Map would be dropped, and those of a list would be named by their index.
+  const isList = typeof configs === 'object' && configs !== null && Symbol.iterator in configs
+  if (configs === undefined || configs === null || (isList && [...(configs as Iterable<unknown>)].length > 0))
     throw new InvalidArgument(`configs must be an object of names and values, not ${describeValue(configs)}`)
   for (const [name, value] of Object.entries(configs)) {
     if (value !== null && typeof value !== 'string')
@@ -88,7 +91,7 @@ export async function alterConfigs(
   options: { validateOnly?: boolean },
 ): Promise<void> {
   checkConfigs(changes)
-  checkOptions('alterConfigs', options, ['validateOnly'])
+  checkChangeOptions(cluster, 'alterConfigs', options, ['validateOnly'])
   await retryFailedItems(cluster, `settings of ${resource.type} ${resource.name}`, [resource], async () => {
     const response = await cluster.request(targetOf(resource), IncrementalAlterConfigs, {
       resources: [

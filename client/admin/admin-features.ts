@@ -2,8 +2,8 @@
 import { ApiVersions } from '../../src/protocol/apis/api-versions.ts'
 import { levelFeatureName, UpdateFeatures } from '../../src/protocol/apis/update-features.ts'
 import { expectNoError } from '../base/errors.ts'
-import { checkOptions } from '../base/options.ts'
 import type { Cluster } from '../connection/cluster.ts'
+import { checkChangeOptions } from './lenient-options.ts'
 
 export interface FeatureDescription {
   readonly name: string
@@ -50,7 +50,7 @@ export function updateFeatures(
   levels: Readonly<Record<string, number>>,
   options: UpdateFeaturesOptions,
 ): Promise<void> {
-  checkOptions('updateFeatures', options, ['validateOnly'])
+  checkChangeOptions(cluster, 'updateFeatures', options, ['validateOnly'])
   const { validateOnly = false } = options
   const what = 'feature levels'
   const featureUpdates = Object.entries(levels).map(([feature, maxVersionLevel]) => ({

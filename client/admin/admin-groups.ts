@@ -56,7 +56,7 @@ function offsetsOf(
 
 /** Returns the lag of every partition that has an offset or an owner. */
 export async function groupOffsets(cluster: Cluster, group: DescribedGroup): Promise<GroupOffset[]> {
-  if (!Array.isArray(group?.members))
+  if (group?.members === undefined)
     throw new InvalidArgument(`groupOffsets needs the result of describeGroup, not ${describeValue(group)}`)
   const rows = new Map<string, Pick<GroupOffset, 'topic' | 'partition' | 'committed' | 'member'>>()
   const lags = new Map<string, number | undefined>()

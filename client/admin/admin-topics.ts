@@ -18,6 +18,7 @@ import type { TopicMetadata } from '../connection/metadata.ts'
 import { checkConfigs, describeConfigs } from './admin-configs.ts'
 import { type ItemResult, itemResult, retryFailedItems } from './item-results.ts'
 import { requestFromLeaders } from './leader-requests.ts'
+import { checkChangeOptions, checkReadOptions } from './lenient-options.ts'
 
 export interface NewTopic {
   readonly name: string
@@ -171,7 +172,7 @@ export async function listTopics(
   cluster: Cluster,
   options: { internal?: boolean },
 ): Promise<TopicMetadata[]> {
-  checkOptions('listTopics', options, ['internal'])
+  checkReadOptions(cluster, 'listTopics', options, ['internal'])
   const { topics } = await cluster.retry('list of topics', () => cluster.metadata.fetch(null, false))
   return [...topics.values()]
     .filter((topic) => options.internal === true || !topic.isInternal)
@@ -201,7 +202,7 @@ export async function createPartitions(
 ): Promise<void> {
   checkTopic(topic)
   checkWholeNumber('count', count)
-  checkOptions('createPartitions', options, ['validateOnly'])
+  checkChangeOptions(cluster, 'createPartitions', options, ['validateOnly'])
   let attempts = 0
   await retryFailedItems(cluster, `partitions of topic ${topic}`, [topic], async () => {
     attempts++

@@ -34,7 +34,8 @@ import * as transactions from './admin-transactions.ts'
 import * as users from './admin-users.ts'
 import { type DecommissionOptions, decommission } from './decommission.ts'
 import * as descriptions from './group-descriptions.ts'
-import type { WaitOptions } from './polling.ts'
+import { checkChangeOptions } from './lenient-options.ts'
+import { type WaitOptions, waitOptionNames } from './polling.ts'
 import type { LeaderTransfer } from './transfer-plan.ts'
 
 export interface ClusterDescription {
@@ -361,9 +362,11 @@ export class Admin {
    * the work.
    */
   decommission(nodeId: number, options: DecommissionOptions = {}): Promise<void> {
-    return this.#run('decommission', (cluster) =>
-      decommission(cluster, nodeId, { ...this.#waitOptions, ...options }),
-    )
+    return this.#run('decommission', (cluster) => {
+      const all = { ...this.#waitOptions, ...options }
+      checkChangeOptions(cluster, 'decommission', all, [...waitOptionNames, 'concurrentMoves', 'waveSize'])
+      return decommission(cluster, nodeId, all)
+    })
   }
 
   get #waitOptions(): { timeoutMs: number | undefined } {

@@ -132,6 +132,7 @@ export function settingsOf(options: ClientOptions): ClientSettings {
     // An embedded broker's own clients are no part of the application.
     openTelemetry: options.openTelemetry ?? transport.localBroker === undefined,
     requestTimeoutMs: toInt32Timeout(given.requestTimeoutMs),
+    logger: guardedLogger(given.logger, defaults.logger),
     tls,
     sasl,
     bootstrap: parseBootstrap(options.bootstrap, securityProtocol(tls !== null, sasl !== null)),
@@ -143,10 +144,26 @@ export function settingsOf(options: ClientOptions): ClientSettings {
   checkMinimum('compressionThreadsMax', settings.compressionThreadsMax, 0)
   for (const name of ['inFlightMax', 'queueMax', 'responseBytesMax'] as const)
     checkMinimum(name, settings[name], 1)
-  const levels = Object.keys(silent) as (keyof Logger)[]
-  if (levels.some((level) => typeof settings.logger?.[level] !== 'function'))
-    throw new InvalidArgument(`logger must have the functions ${levels.join(', ')}`)
+  if (tls?.warning !== undefined) settings.logger.warn({ code: 'INVALID_ARGUMENT' }, tls.warning)
   return settings
+}
+
+/**
+ * A logger must not fail the work that it reports on, so `fallback` gets the lines of a level that throws or is missing.
+ * @throws InvalidArgument
+ */
+function guardedLogger(logger: Logger, fallback: Logger): Logger {
+  const levels = Object.keys(silent) as (keyof Logger)[]
+  if (!levels.some((level) => typeof logger?.[level] === 'function'))
+    throw new InvalidArgument(`logger must have the functions ${levels.join(', ')}`)
+  const guarded = (level: keyof Logger) => (details: object, message: string) => {
+    try {
+      logger[level](details, message)
+    } catch {
+      fallback[level](details, message)
+    }
+  }
+  return { debug: guarded('debug'), info: guarded('info'), warn: guarded('warn'), error: guarded('error') }
 }
 
 /** Requests carry their timeout as whole milliseconds in 32 bits, which is enough for 24 days. */

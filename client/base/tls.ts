@@ -34,6 +34,8 @@ export type TlsOptions = Pick<
 
 /** Validated options. Keys and passphrases are inside an OpenSSL context, where `util.inspect` does not reach. */
 export class TlsSettings {
+  /** Names the part of `ca` that cannot be read, when the rest can. */
+  readonly warning: string | undefined
   readonly #options: ConnectionOptions
 
   /** @throws InvalidArgument */
@@ -43,8 +45,10 @@ export class TlsSettings {
     const { servername, rejectUnauthorized, checkServerIdentity, secureContext, ...context } = options
     if (secureContext !== undefined && Object.values(context).some((value) => value !== undefined))
       throw new InvalidArgument('tls: secureContext replaces ca, cert, key and the like: set those in it')
+    const { ca, warning } = authoritiesOf(context.ca)
+    this.warning = warning
     this.#options = {
-      secureContext: secureContext ?? createContext(context),
+      secureContext: secureContext ?? createContext({ ...context, ca }),
       ...(servername !== undefined && { servername }),
       ...(rejectUnauthorized !== undefined && { rejectUnauthorized }),
       ...(checkServerIdentity !== undefined && { checkServerIdentity }),
@@ -70,10 +74,24 @@ export function tlsSettingsOf(option: boolean | TlsOptions | undefined): TlsSett
   return new TlsSettings(option === true ? {} : option)
 }
 
-const pemOptions = ['ca', 'cert', 'key', 'crl'] as const
+/**
+ * Node trusts the authorities before a damaged one, which may be all that are needed.
+ * @throws InvalidArgument when there are none
+ */
+function authoritiesOf(given: SecureContextOptions['ca']): {
+  ca: SecureContextOptions['ca']
+  warning?: string
+} {
+  try {
+    return { ca: asPem('ca', given) as SecureContextOptions['ca'] }
+  } catch (cause) {
+    if ([given ?? []].flat().every((item) => certificateOf(item) === null)) throw cause
+    return { ca: given, warning: `some authorities are not trusted: ${messageOf(cause)}` }
+  }
+}
 
 /** @throws InvalidArgument */
-function asPem(name: (typeof pemOptions)[number], given: unknown): unknown {
+function asPem(name: 'ca' | 'cert' | 'key' | 'crl', given: unknown): unknown {
   if (Array.isArray(given)) return given.map((item) => asPem(name, item))
   if (typeof given !== 'string' && !ArrayBuffer.isView(given)) return given
   const content = given as string | Uint8Array
@@ -105,7 +123,9 @@ function certificateOf(content: string | Uint8Array): string | null {
 }
 
 function createContext(options: SecureContextOptions) {
-  const pem = Object.fromEntries(pemOptions.map((name) => [name, asPem(name, options[name])]))
+  const pem = Object.fromEntries(
+    (['cert', 'key', 'crl'] as const).map((name) => [name, asPem(name, options[name])]),
+  )
   if ((options.cert === undefined) !== (options.key === undefined))
     throw new InvalidArgument('tls: a client certificate needs both cert and key')
   if (options.passphrase !== undefined && typeof options.passphrase !== 'string')

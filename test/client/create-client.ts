@@ -1,5 +1,5 @@
 import type { Test } from 'tap'
-import type { ClientOptions } from '../../client/base/settings.ts'
+import type { ClientOptions, Logger } from '../../client/base/settings.ts'
 import { Client } from '../../client/client.ts'
 
 /** Creates a client that is closed when the test ends. */
@@ -23,4 +23,11 @@ export function createImpatientClient(
     retryBackoffMs: 10,
     ...options,
   })
+}
+
+/** Creates a logger that collects the messages of warnings. */
+export function warningLogger(): { logger: Logger; warnings: string[] } {
+  const warnings: string[] = []
+  const warn = (_details: object, message: string): void => void warnings.push(message)
+  return { logger: { debug() {}, info() {}, warn, error() {} }, warnings }
 }

@@ -1,7 +1,9 @@
-/** Mistakes of plain JavaScript are refused by name, before any request: nothing listens at the client's address. */
+/** Mistakes of plain JavaScript are refused by name before any request, unless an earlier release worked in spite of them. */
 import t, { type Test } from 'tap'
 import { Client } from '../../../client/client.ts'
-import { createImpatientClient } from '../create-client.ts'
+import { createImpatientClient, warningLogger } from '../create-client.ts'
+import { ScriptedBroker } from '../scripted-broker.ts'
+import { simulated } from '../simulated.ts'
 
 const bootstrap = '127.0.0.1:1'
 const wrong = (value: unknown) => value as never
@@ -20,9 +22,7 @@ t.test('an admin call does not carry out what was meant as a dry run', async (t)
     [() => admin.alterConfigs(orders, { 'retention.ms': '1' }, dryRun), /no option 'dryRun'/],
     [() => admin.updateFeatures({ 'lograft.version': 4 }, dryRun), /no option 'dryRun'/],
     [() => admin.decommission(3, dryRun), /no option 'dryRun'/],
-    [() => admin.awaitReassignments([], wrong({ timeout: 1 })), /did you mean 'timeoutMs'/],
-    [() => admin.findHangingTransactions(wrong({ topic: 'a' })), /did you mean 'topics'/],
-    [() => admin.listTopics(wrong({ listInternal: true })), /no option 'listInternal'/],
+    [() => admin.decommission(3, wrong({ validateOnly: true })), /no option 'validateOnly'/],
   ])
 })
 
@@ -54,7 +54,7 @@ t.test('settings and records', async (t) => {
   const send = (fields: object) => client.producer().send({ topic: 'a', value: 'x', ...fields })
   await expectRefused(t, [
     [() => new Client({ bootstrap, logger: wrong(false) }), /logger must have the functions/],
-    [() => new Client({ bootstrap, logger: wrong({ warn() {} }) }), /logger must have the functions/],
+    [() => new Client({ bootstrap, logger: wrong(() => {}) }), /logger must have the functions/],
     [() => client.producer({ compression: 'gzip', compressionLevel: 10 }), /from -1 to 9, not 10/],
     [() => client.producer({ compression: 'gzip', compressionLevel: wrong('1') }), /from -1 to 9, not '1'/],
     [() => client.producer({ acks: wrong('1') }), /not '1'/],
@@ -63,3 +63,45 @@ t.test('settings and records', async (t) => {
     [() => send({ timestamp: '1700000000000' }), /not '1700000000000'/],
   ])
 })
+
+t.test('arguments that earlier releases accepted still work, and an ignored option is logged', async (t) => {
+  await simulated({}, async ({ connect }) => {
+    const { logger, warnings } = warningLogger()
+    const client = connect('lenient', { logger })
+    const admin = client.admin()
+    await admin.createTopics([
+      { name: 'a', partitions: 1, configs: wrong([]) },
+      { name: 'b', configs: wrong(false) },
+    ])
+    await admin.createPartitions('a', 2, wrong({ dryRun: false }))
+    await admin.alterConfigs({ type: 'topic', name: 'a' }, { 'retention.ms': '1' }, wrong({ timeoutMs: 1 }))
+    await admin.awaitReassignments([], wrong({ timeout: 1 }))
+    await admin.findHangingTransactions(wrong({ topic: 'a' }))
+    await admin.listTopics(wrong({ dryRun: true }))
+    await client
+      .producer({ compression: 'gzip', compressionLevel: Number.NaN })
+      .send({ topic: 'a', value: 'x' })
+    t.match(warnings, [
+      /ignored: createPartitions: there is no option 'dryRun'/,
+      /alterConfigs: there is no option 'timeoutMs'/,
+      /did you mean 'timeoutMs'/,
+      /did you mean 'topics'/,
+      /listTopics: there is no option 'dryRun'/,
+    ])
+  })
+})
+
+t.test(
+  'a logger that throws or lacks a level fails no call, and its warnings go to the process',
+  async (t) => {
+    const broker = await ScriptedBroker.listen(t, { a: 1 })
+    const emitted = t.capture(process, 'emitWarning')
+    const debug = () => {
+      throw new Error('the log is full')
+    }
+    const client = createImpatientClient(t, broker.bootstrap, { logger: wrong({ debug }) })
+    t.match(await client.producer().send({ topic: 'a', value: 'x' }), { offset: 0 })
+    await client.admin().listTopics(wrong({ all: true }))
+    t.match(emitted.args(), [[/no option 'all'/, 'LograftWarning']])
+  },
+)
