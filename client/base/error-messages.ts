@@ -138,7 +138,7 @@ export const errorMessages: {
   CLUSTER_AUTHORIZATION_FAILED: {
     message: 'not authorized for this cluster',
     advice:
-      'producing needs an ACL that allows Write on some topic, and administration needs one on the cluster',
+      'an ACL must allow the operation on the cluster, such as Describe to inspect it or Alter to change it',
   },
   THROTTLING_QUOTA_EXCEEDED: {
     message: 'the quota for creating and deleting partitions is used up',

@@ -59,12 +59,13 @@ export class BrokerRefused extends KafkaError {
     code: ErrorName,
     readonly what: string,
     detail: string | null = null,
+    advice = errorMessages[code]?.advice ?? '',
   ) {
-    const known = errorMessages[code]
-    const message = detail?.replace(/\.$/, '') || known?.message || 'the broker refused the request'
+    const message =
+      detail?.replace(/\.$/, '') || errorMessages[code]?.message || 'the broker refused the request'
     super(code, `${what}: ${message} (${code})`, {
       retriable: isRetriable(code),
-      advice: known?.advice ?? '',
+      advice,
     })
   }
 }
@@ -124,7 +125,7 @@ export class ConnectionLost extends KafkaError {
     super('NETWORK_EXCEPTION', `lost the connection to broker ${address}: ${why}`, {
       ...options,
       retriable: true,
-      advice: 'if the broker closed the connection, its log says why',
+      advice: "the broker's log may say why",
     })
   }
 }
@@ -175,8 +176,8 @@ export class UnsupportedVersion extends KafkaError {
 /** The client, producer or consumer was closed. */
 export class ClientClosed extends KafkaError {
   override name = 'ClientClosed'
-  constructor(what: string) {
-    super('CLIENT_CLOSED', `the ${what} is closed`)
+  constructor(what: string, consequence?: string) {
+    super('CLIENT_CLOSED', `the ${what} is closed${consequence === undefined ? '' : `: ${consequence}`}`)
   }
 }
 

@@ -23,7 +23,10 @@ const tlsAdvice: { readonly [R in TlsFailure]: string } = {
   'client-certificate':
     'present a valid certificate from an authority that the broker trusts (tls.cert, tls.key)',
   'plaintext-listener': 'connect to the port of an SSL or SASL_SSL listener, or turn TLS off',
-  handshake: "compare the TLS versions and ciphers of both sides; the broker's log may say more",
+  // TLS 1.2 has no alert of its own for a missing client certificate.
+  handshake:
+    'compare the TLS versions and ciphers of both sides, and check whether the broker requires a client certificate ' +
+    "(tls.cert, tls.key); the broker's log may say more",
 }
 
 /** No TLS connection could be established. Java's client throws SslAuthenticationException. */

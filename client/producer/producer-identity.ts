@@ -2,8 +2,10 @@
  * The producer id of an idempotent producer (KIP-98). Requested before the first batch, and again when its
  * epochs are used up.
  */
+
+import { errorName } from '../../src/base/error-codes.ts'
 import { InitProducerId } from '../../src/protocol/apis/init-producer-id.ts'
-import { asKafkaError, type KafkaError, refused } from '../base/errors.ts'
+import { asKafkaError, BrokerRefused, type KafkaError, refused } from '../base/errors.ts'
 import type { Cluster } from '../connection/cluster.ts'
 import type { ProducerIdAndEpoch } from './producer-batch.ts'
 
@@ -45,6 +47,14 @@ export class ProducerIdentity {
   async #send(): Promise<void> {
     const request = { transactionalId: null, transactionTimeoutMs: this.#timeoutMs }
     const response = await this.#cluster.request('any', InitProducerId, request)
+    const code = errorName(response.errorCode)
+    if (code === 'CLUSTER_AUTHORIZATION_FAILED')
+      throw new BrokerRefused(
+        code,
+        'producer id',
+        null,
+        'producing needs an ACL that allows Write on some topic',
+      )
     if (response.errorCode !== 0) throw refused(response.errorCode, 'producer id')
     this.#current = { producerId: response.producerId, epoch: response.producerEpoch }
   }

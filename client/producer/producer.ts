@@ -74,13 +74,13 @@ export class Producer {
    */
   sendAll(records: readonly ProducerRecord[], options: CallOptions = {}): Promise<RecordMetadata[]> {
     if (options.signal?.aborted === true) return Promise.reject(new Aborted('send', options.signal.reason))
+    if (records?.length === 0) return Promise.resolve([])
     return abortable(this.#sendAll(records), 'send', options.signal)
   }
 
   #sendAll(records: readonly ProducerRecord[]): Promise<RecordMetadata[]> {
     return new Promise((resolve, reject) => {
       checkList('sendAll', records)
-      if (records.length === 0) resolve([])
       const results: RecordMetadata[] = []
       let left = records.length
       const callback: IndexedDeliveryCallback = (error, metadata, i) => {
@@ -248,7 +248,7 @@ export class Producer {
       // Errors of single records go to their callbacks.
       await this.#scope.withTimeout(this.flush(), timeoutMs, 'flush').catch(() => {})
     }
-    this.#end(new ClientClosed('producer'))
+    this.#end(new ClientClosed('producer', 'records that were not acknowledged may or may not be stored'))
   }
 
   #end(reason: KafkaError): void {

@@ -38,7 +38,10 @@ t.test('the shorthands suffice for a transactional consumer and producer with sn
   t.match(await client.snapshots.list('carts'), [{ offset: 1 }])
   t.match(await client.admin().describeTopics(['bills']), [{ name: 'bills' }])
   await t.rejects(client.admin().deleteTopics(['carts']), { code: 'TOPIC_AUTHORIZATION_FAILED' })
-  await t.rejects(client.admin().describeAcls(), { code: 'CLUSTER_AUTHORIZATION_FAILED' })
+  await t.rejects(client.admin().describeAcls(), {
+    code: 'CLUSTER_AUTHORIZATION_FAILED',
+    advice: /^an ACL .* on the cluster/,
+  })
 })
 
 t.test('check names a super user and a missing rule', async (t) => {

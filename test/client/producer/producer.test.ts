@@ -227,7 +227,11 @@ t.test('linger, flush and close', async (t) => {
   const stuck = client.producer()
   const hopeless = stuck.send({ topic: 'orders', value: 'e' }).catch((error: unknown) => error)
   await stuck.close({ timeoutMs: 30 })
-  t.match(await hopeless, { code: 'CLIENT_CLOSED' }, 'close respects its time-out')
+  t.match(
+    await hopeless,
+    { code: 'CLIENT_CLOSED', message: /may or may not be stored/ },
+    'close respects its time-out',
+  )
 })
 
 t.test('headers in every form, also as a consumer gives them', async (t) => {
@@ -275,7 +279,10 @@ t.test('an invalid topic or partition is refused by name', async (t) => {
 t.test('a refused producer id fails all records of an idempotent producer', async (t) => {
   const { broker, producer } = await fixture(t)
   broker.on(InitProducerId, () => ({ errorCode: 31, producerId: -1, producerEpoch: -1 }))
-  await t.rejects(producer.send({ topic: 'orders', value: 'x' }), { code: 'CLUSTER_AUTHORIZATION_FAILED' })
+  await t.rejects(producer.send({ topic: 'orders', value: 'x' }), {
+    code: 'CLUSTER_AUTHORIZATION_FAILED',
+    advice: /Write on some topic/,
+  })
 })
 
 t.test('a pipeline into the producer', async (t) => {

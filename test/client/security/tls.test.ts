@@ -11,7 +11,7 @@ import {
   type TlsOptions,
 } from '../../../client/client.ts'
 import { CertificateAuthority, type Identity } from '../../certificates.ts'
-import { createClient } from '../create-client.ts'
+import { createClient, warningLogger } from '../create-client.ts'
 import { failure } from '../failure.ts'
 import { ScriptedBroker } from '../scripted-broker.ts'
 import { watch } from '../watch.ts'
@@ -87,6 +87,14 @@ t.test('a TLS failure names its cause and is not retried', async (t) => {
   t.type(plain, NotKafka)
   t.match(plain, { message: /speaks TLS/, advice: /turn TLS on/ })
   t.strictSame(retries, [])
+})
+
+t.test('the advice for a failed handshake of TLS 1.2 mentions the client certificate', async (t) => {
+  const broker = await listen(t, undefined, { ...mutual, maxVersion: 'TLSv1.2' })
+  t.match(await failure(send(createClient(t, broker.bootstrap, { tls: { ca } }))), {
+    code: 'TLS_FAILED',
+    advice: /client certificate/,
+  })
 })
 
 t.test('every part of the client fails with it, also among several bootstrap addresses', async (t) => {
@@ -179,7 +187,7 @@ t.test('certificates and keys as people paste them', async (t) => {
   )
   for (const [wrong, message] of [
     [ca.slice(0, 200), /incomplete/],
-    [ca + ca.replace(/\n.{64}/, ''), /number 2 is damaged/],
+    [ca.replace(/\n.{64}/, '') + ca, /number 1 is damaged/],
     [key, /no certificate/],
   ] as const) {
     t.throws(() => createClient(t, broker.bootstrap, { tls: { ca: wrong } }), {
@@ -187,4 +195,13 @@ t.test('certificates and keys as people paste them', async (t) => {
       message,
     })
   }
+})
+
+t.test('the authorities before a damaged one are trusted, with a warning', async (t) => {
+  const broker = await listen(t)
+  const damaged = ca.replace(/\n.{64}/, '')
+  const { logger, warnings } = warningLogger()
+  for (const bundle of [ca + ca.slice(0, 200), ca + damaged, [damaged, ca]])
+    await send(createClient(t, broker.bootstrap, { tls: { ca: bundle }, logger }))
+  t.match(warnings, [/incomplete/, /number 2 is damaged/, /number 1 is damaged/])
 })
