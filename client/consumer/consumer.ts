@@ -20,6 +20,7 @@ import { DeadLetters } from '../handlers/dead-letters.ts'
 import { alreadyRunning, type Decoder, type Handler, type Invoker, invokerOf } from '../handlers/handler.ts'
 import { type DeadLetterOptions, drainTimeOf } from '../handlers/handler-settings.ts'
 import type { Traceable } from '../telemetry/telemetry.ts'
+import { tracedIterator } from '../telemetry/traced-calls.ts'
 import { ConsumerGroupMember } from './consumer-group-member.ts'
 import {
   type ConsumerOptions,
@@ -397,19 +398,7 @@ export class Consumer implements AsyncIterable<ConsumerRecord> {
     await this.#member?.leave(timeoutMs)
   }
 
-  #counted<T extends Traceable>(source: ItemSource<T>): ItemSource<T> {
-    const { instruments } = this.#cluster.telemetry
-    if (instruments === null) return source
-    const take = (reader: PartitionReader): T | null => {
-      const item = source.take(reader)
-      if (item !== null) instruments.consumed(this.#settings.groupId, item)
-      return item
-    }
-    return { ...source, take }
-  }
-
-  #iterator<T extends Traceable>(uncounted: ItemSource<T>): AsyncIterableIterator<T> {
-    const source = this.#counted(uncounted)
+  #iterator<T extends Traceable>(source: ItemSource<T>): AsyncIterableIterator<T> {
     if (this.#mode === 'run') throw mixedModes()
     if (this.#runOption !== undefined)
       throw new InvalidArgument(`${this.#runOption} applies to run(handler), not to a loop or transform`)
@@ -424,7 +413,7 @@ export class Consumer implements AsyncIterable<ConsumerRecord> {
       if (this.#closing === null) this.#start()
       return delivery.next({ ...source, take }, () => isLeft() || this.#isFinished())
     }
-    return {
+    return tracedIterator<T>(this.#cluster.telemetry, this.#settings.groupId, {
       next: () => {
         delivery.completeCurrent()
         const returnsBefore = returns
@@ -441,7 +430,7 @@ export class Consumer implements AsyncIterable<ConsumerRecord> {
       [Symbol.asyncIterator]() {
         return this
       },
-    }
+    })
   }
 
   #isFinished(): boolean {

@@ -9,6 +9,7 @@ import type { OffsetToCommit } from '../base/offsets.ts'
 import { checkPartition, partitionName } from '../base/partition.ts'
 import type { Timer } from '../base/transport.ts'
 import type { Cluster } from '../connection/cluster.ts'
+import { tracedCommit } from '../telemetry/traced-calls.ts'
 import type { ConsumerSettings } from './consumer-settings.ts'
 import {
   type CommitClaim,
@@ -104,8 +105,10 @@ export class OffsetCommitter {
    */
   async commitProcessed(): Promise<void> {
     if (!this.#settings.autoCommit) return
+    const commit = () => this.#commit(this.#processedOffsets(), topicIdOfPosition)
     try {
-      await this.#commit(this.#processedOffsets(), topicIdOfPosition)
+      // The active span is that of whichever call has started the consumer.
+      await (this.#cluster.telemetry.instruments?.detached(commit) ?? commit())
     } catch (cause) {
       if (this.#scope.isCancelled) return
       const { code, message } = asKafkaError(cause)
@@ -234,7 +237,7 @@ export class OffsetCommitter {
     for (const offset of offsets) this.#newest.set(keyOf(offset), offset)
     const seeks = this.#seeks()
     let sent = offsets
-    await commitWithClaim(claim, (membership) =>
+    const commit = (membership: Readonly<GroupMembership>) =>
       this.#cluster.retry(
         `commit for group ${groupId}`,
         () => {
@@ -243,8 +246,8 @@ export class OffsetCommitter {
           return commitOffsets(this.#cluster, membership, sent, topicIds)
         },
         { isFinal: isOfMissingTopic },
-      ),
-    )
+      )
+    await tracedCommit(this.#cluster.telemetry, groupId, offsets, () => commitWithClaim(claim, commit))
     if (channels.committed.hasSubscribers) channels.committed.publish({ groupId, memberId, offsets: sent })
     this.#markCommitted(sent, topicIds, seeks)
   }

@@ -11,9 +11,11 @@ import type { OffsetRange } from './acquired-records.ts'
 import { LockLost, type LockOwner, RecordLock, type ShareRecord } from './record-lock.ts'
 
 export interface LockListener {
+  /** The lock has got its outcome. `settled` follows. */
+  decided(lock: RecordLock): void
   /** There is something to send. */
   acknowledgementsPending(): void
-  /** The last word on a lock that has an outcome: `error` is null when the broker has confirmed it. */
+  /** Called once for a lock with an outcome. `error` is null when the broker has confirmed that outcome. */
   settled(lock: RecordLock, error: KafkaError | null): void
 }
 
@@ -33,6 +35,7 @@ class PartitionLocks implements LockOwner {
   }
 
   acknowledge(lock: RecordLock): void {
+    this.#listener.decided(lock)
     if (lock.loss !== null) {
       this.#listener.settled(lock, lock.loss)
       return

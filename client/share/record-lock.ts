@@ -2,6 +2,7 @@
 import { KafkaError } from '../base/errors.ts'
 import type { PartitionId } from '../consumer/member-session.ts'
 import { type DeliveredRecord, Delivery, type Handler } from '../handlers/handler.ts'
+import type { EndSettlement } from '../telemetry/telemetry.ts'
 
 export type ShareRecord = DeliveredRecord
 
@@ -42,6 +43,8 @@ export class RecordLock extends Delivery {
   outcome: Outcome | null = null
   cause: unknown
   loss: KafkaError | null = null
+  /** With OpenTelemetry, from the outcome until its confirmation. */
+  endSettlement: EndSettlement | null = null
   readonly #owner: LockOwner
 
   constructor(record: ShareRecord, partition: PartitionId, owner: LockOwner) {

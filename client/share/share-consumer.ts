@@ -25,12 +25,15 @@ import {
   invokerOf,
 } from '../handlers/handler.ts'
 import { drainTimeOf } from '../handlers/handler-settings.ts'
+import type { Instruments } from '../telemetry/telemetry.ts'
 import { deliveriesMaxOf } from './delivery-limit.ts'
 import type { RecordLock, ShareHandler } from './record-lock.ts'
 import { ShareFetcher } from './share-fetcher.ts'
 import { ShareMember } from './share-member.ts'
 import { type ShareConsumerOptions, type ShareSettings, shareSettingsOf } from './share-settings.ts'
 import { Workers } from './workers.ts'
+
+const acknowledgementNames = { accepted: 'accept', released: 'release', rejected: 'reject' } as const
 
 export class ShareConsumer {
   /** @internal Its handlers may use the client's producers, which must therefore stay open until they have finished. */
@@ -42,6 +45,8 @@ export class ShareConsumer {
   /** null until the consumer has started. */
   #workers: Workers | null = null
   #hasRun = false
+  /** As of the call of `run`. */
+  #instruments: Instruments | null = null
   /** What `run` rejects with. */
   #failure: { readonly error: unknown } | null = null
   #closing: Promise<void> | null = null
@@ -61,6 +66,7 @@ export class ShareConsumer {
       {
         demand: () => this.#workers?.demand ?? 0,
         acquired: (locks) => this.#workers?.add(locks),
+        decided: (lock) => this.#traceSettlement(lock),
         settled: (lock, error) => this.#report(lock, error),
         failed: (error) => this.#fail(error),
       },
@@ -96,6 +102,7 @@ export class ShareConsumer {
     const invoke = invokerOf(handler, decode, this.#cluster.telemetry, this.#settings.groupId)
     if (this.#hasRun) throw alreadyRunning()
     this.#hasRun = true
+    this.#instruments = this.#cluster.telemetry.instruments
     if (this.#closing === null) {
       this.#start(invoke).catch((error: unknown) => {
         if (this.#closing === null) this.#fail(asKafkaError(error))
@@ -182,7 +189,17 @@ export class ShareConsumer {
     void this.close()
   }
 
-  #report({ record, offset, outcome, cause, isDelivered }: RecordLock, error: KafkaError | null): void {
+  #traceSettlement(lock: RecordLock): void {
+    if (this.#instruments === null || !lock.isDelivered || lock.outcome === null) return
+    const name = acknowledgementNames[lock.outcome]
+    lock.endSettlement = this.#instruments.acknowledge(this.#settings.groupId, name, lock.original())
+  }
+
+  #report(
+    { record, offset, outcome, cause, isDelivered, endSettlement }: RecordLock,
+    error: KafkaError | null,
+  ): void {
+    endSettlement?.(error)
     if (!isDelivered || outcome === null) return
     const { groupId, onAcknowledgement } = this.#settings
     const { topic, partition, deliveryCount } = record

@@ -12,6 +12,7 @@ export interface ShareFetcherListener {
   /** The number of records that the handlers can take now. */
   demand(): number
   acquired(locks: readonly RecordLock[]): void
+  decided(lock: RecordLock): void
   settled(lock: RecordLock, error: KafkaError | null): void
   /** Trying again would not help. */
   failed(error: KafkaError): void
@@ -91,6 +92,10 @@ export class ShareFetcher implements SessionListener {
 
   acquired(locks: readonly RecordLock[]): void {
     this.#listener.acquired(locks)
+  }
+
+  decided(lock: RecordLock): void {
+    this.#listener.decided(lock)
   }
 
   settled(lock: RecordLock, error: KafkaError | null): void {

@@ -7,14 +7,36 @@ import { isError, messageOf } from '../../src/base/errors.ts'
 import type { RecordContent, RecordHeader } from '../../src/records/record.ts'
 import { KafkaError } from '../base/errors.ts'
 import { isPromise } from '../base/is-promise.ts'
+import type { OffsetToCommit } from '../base/offsets.ts'
 import type { ClientSettings } from '../base/settings.ts'
-import type { Instruments, OpenTelemetryApi, Traceable, TracedSend } from './telemetry.ts'
+import type {
+  AcknowledgementName,
+  EndSettlement,
+  Instruments,
+  OpenTelemetryApi,
+  Traceable,
+  TracedPoll,
+  TracedRecord,
+  TracedSend,
+} from './telemetry.ts'
 
 const scopeName = 'lograft'
 /** Longer keys are left out of spans. */
 const keyLengthMax = 256
 /** In seconds, as the conventions advise. */
 const durationBuckets = [0.005, 0.01, 0.025, 0.05, 0.075, 0.1, 0.25, 0.5, 0.75, 1, 2.5, 5, 7.5, 10]
+
+/** The conventions' type of each operation, by its name in Kafka. */
+const operationTypes = {
+  send: 'send',
+  poll: 'receive',
+  process: 'process',
+  commit: 'settle',
+  accept: 'settle',
+  release: 'settle',
+  reject: 'settle',
+} as const
+type OperationName = keyof typeof operationTypes
 
 const headerGetter: otel.TextMapGetter<readonly RecordHeader[]> = {
   keys: (headers) => headers.map(({ key }) => key),
@@ -67,29 +89,70 @@ export class MessagingInstruments implements Instruments {
     }
   }
 
-  consumed(groupId: string | null, item: Traceable): void {
-    const count = 'records' in item ? item.records.length : 1
-    this.#currentMeters().consumed.add(count, processAttributes(groupId, item))
+  /** Records are prefetched, so the conventions' `receive` is the hand-over to the loop, and not the Fetch request. */
+  poll(groupId: string | null): TracedPoll {
+    const parent = this.#api.context.active()
+    const { clock } = this.#settings.transport
+    const [startTime, startedAt] = [new Date(clock.now()), clock.monotonic()]
+    return {
+      delivered: (item) => {
+        const operation = consumerAttributes('poll', groupId, item)
+        const links = this.#linksTo(this.#originsOf(item))
+        this.#startOperation(operation, detailsOf(item), { links, startTime }, parent, startedAt)(null)
+        this.#currentMeters().consumed.add('records' in item ? item.records.length : 1, operation)
+      },
+      failed: (error) =>
+        this.#startOperation(
+          consumerAttributes('poll', groupId, {}),
+          {},
+          { startTime },
+          parent,
+          startedAt,
+        )(error),
+    }
+  }
+
+  commit(groupId: string, offsets: readonly OffsetToCommit[]): EndSettlement {
+    const [first] = offsets
+    const only = offsets.length === 1 ? first : undefined
+    const topic = offsets.every(({ topic }) => topic === first?.topic) ? first?.topic : undefined
+    const details =
+      only === undefined
+        ? {}
+        : { ...partitionAttribute(only.partition), 'messaging.kafka.offset': only.offset }
+    return this.#startOperation(
+      consumerAttributes('commit', groupId, { topic }),
+      details,
+      {},
+      this.#api.context.active(),
+    )
+  }
+
+  acknowledge(groupId: string, name: AcknowledgementName, record: TracedRecord): EndSettlement {
+    const origins = this.#originsOf(record)
+    const options = { links: this.#linksTo(origins) }
+    const parent = origins[0] ?? this.#api.ROOT_CONTEXT
+    return this.#startOperation(consumerAttributes(name, groupId, record), detailsOf(record), options, parent)
+  }
+
+  consumed(groupId: string | null, record: TracedRecord): void {
+    this.#currentMeters().consumed.add(1, consumerAttributes('process', groupId, record))
   }
 
   process<R>(groupId: string | null, item: Traceable, work: () => R): R {
-    const { context, propagation, trace, ROOT_CONTEXT, SpanKind } = this.#api
-    const isBatch = 'records' in item
+    const { context, trace, ROOT_CONTEXT, SpanKind } = this.#api
     // The active context is that of whichever call has opened the connection, so it is never the parent.
-    const origins = (isBatch ? item.records : [item]).map(({ headers }) =>
-      propagation.extract(ROOT_CONTEXT, headers, headerGetter),
-    )
-    const links = origins
-      .flatMap((origin) => trace.getSpanContext(origin) ?? [])
-      .map((context) => ({ context }))
+    const origins = this.#originsOf(item)
     // A span has only one parent, so a batch starts a trace of its own.
-    const parent = (isBatch ? undefined : origins[0]) ?? ROOT_CONTEXT
-    const operation = processAttributes(groupId, item)
-    const details = isBatch
-      ? batchAttributes(item.records)
-      : { ...recordAttributes(item), 'messaging.kafka.offset': item.offset }
-    const options = { kind: SpanKind.CONSUMER, links }
-    const span = this.#startSpan(`process ${item.topic}`, options, { ...operation, ...details }, parent)
+    const parent = ('records' in item ? undefined : origins[0]) ?? ROOT_CONTEXT
+    const operation = consumerAttributes('process', groupId, item)
+    const options = { kind: SpanKind.CONSUMER, links: this.#linksTo(origins) }
+    const span = this.#startSpan(
+      `process ${item.topic}`,
+      options,
+      { ...operation, ...detailsOf(item) },
+      parent,
+    )
     const startedAt = this.#settings.transport.clock.monotonic()
     const end = (outcome: otel.Attributes = {}): void => {
       span.setAttributes(outcome).end()
@@ -117,6 +180,45 @@ export class MessagingInstruments implements Instruments {
 
   detached<R>(work: () => R): R {
     return this.#api.context.with(this.#api.ROOT_CONTEXT, work)
+  }
+
+  /** The context in which each record was sent. */
+  #originsOf(item: Traceable): otel.Context[] {
+    const { propagation, ROOT_CONTEXT } = this.#api
+    const records = 'records' in item ? item.records : [item]
+    return records.map(({ headers }) => propagation.extract(ROOT_CONTEXT, headers, headerGetter))
+  }
+
+  #linksTo(origins: readonly otel.Context[]): otel.Link[] {
+    return origins
+      .flatMap((origin) => this.#api.trace.getSpanContext(origin) ?? [])
+      .map((context) => ({ context }))
+  }
+
+  /** Starts the span of a consumer's operation. The result ends it and records its duration; it takes null or an error. */
+  #startOperation(
+    operation: otel.Attributes,
+    details: otel.Attributes,
+    options: otel.SpanOptions,
+    parent: otel.Context,
+    startedAt = this.#settings.transport.clock.monotonic(),
+  ): (error: unknown) => void {
+    const { 'messaging.operation.name': verb, 'messaging.destination.name': topic } = operation
+    const name = topic === undefined ? String(verb) : `${String(verb)} ${String(topic)}`
+    const span = this.#startSpan(
+      name,
+      { ...options, kind: this.#api.SpanKind.CLIENT },
+      { ...operation, ...details },
+      parent,
+    )
+    return (error) => {
+      const outcome = error === null ? {} : this.#fail(span, error)
+      span.setAttributes(outcome).end()
+      this.#currentMeters().operationDuration.record(this.#secondsSince(startedAt), {
+        ...operation,
+        ...outcome,
+      })
+    }
   }
 
   #startSpan(
@@ -172,28 +274,37 @@ function metersOf(provider: otel.MeterProvider, version: string) {
     ),
     operationDuration: duration(
       'messaging.client.operation.duration',
-      'The time from a send to its outcome.',
+      'The time that a send, a poll, a commit or an acknowledgement takes.',
     ),
     processDuration: duration('messaging.process.duration', 'The time that a handler takes.'),
   }
 }
 
 /** The attributes that spans and metrics share. They have few distinct values. */
-function operationAttributes(name: 'send' | 'process', topic: string): otel.Attributes {
+function operationAttributes(name: OperationName, topic: string | undefined): otel.Attributes {
   return {
     'messaging.system': 'kafka',
     'messaging.operation.name': name,
-    'messaging.operation.type': name,
-    'messaging.destination.name': topic,
+    'messaging.operation.type': operationTypes[name],
+    ...(topic !== undefined && { 'messaging.destination.name': topic }),
   }
 }
 
-function processAttributes(groupId: string | null, { topic, partition }: Traceable): otel.Attributes {
+function consumerAttributes(
+  name: OperationName,
+  groupId: string | null,
+  { topic, partition }: { readonly topic?: string | undefined; readonly partition?: number },
+): otel.Attributes {
   return {
-    ...operationAttributes('process', topic),
-    ...partitionAttribute(partition),
+    ...operationAttributes(name, topic),
+    ...(partition !== undefined && partitionAttribute(partition)),
     ...(groupId !== null && { 'messaging.consumer.group.name': groupId }),
   }
+}
+
+function detailsOf(item: Traceable): otel.Attributes {
+  if ('records' in item) return batchAttributes(item.records)
+  return { ...recordAttributes(item), 'messaging.kafka.offset': item.offset }
 }
 
 const partitionAttribute = (partition: number) => ({

@@ -6,6 +6,7 @@ import { loadNative } from '../../src/base/native.ts'
 import type { RecordContent } from '../../src/records/record.ts'
 import { describeValue } from '../base/describe-value.ts'
 import { InvalidArgument, type KafkaError } from '../base/errors.ts'
+import type { OffsetToCommit } from '../base/offsets.ts'
 import type { TopicPartition } from '../base/partition.ts'
 import type { RecordMetadata } from '../base/record.ts'
 import type { ClientSettings } from '../base/settings.ts'
@@ -36,10 +37,25 @@ export interface TracedSend {
   end(error: KafkaError | null, first: RecordMetadata | null): void
 }
 
+/** A loop's wait for its next record or batch. */
+export interface TracedPoll {
+  delivered(item: Traceable): void
+  failed(error: unknown): void
+}
+
+/** Ends the span of a commit or an acknowledgement; `error` is null when the broker has confirmed it. */
+export type EndSettlement = (error: KafkaError | null) => void
+
+export type AcknowledgementName = 'accept' | 'release' | 'reject'
+
 export interface Instruments {
   send(topic: string, contents: readonly RecordContent[]): TracedSend
-  /** Counts what is delivered to the application. */
-  consumed(groupId: string | null, item: Traceable): void
+  /** Call it when the loop asks. A poll that is neither delivered nor failed leaves no span. */
+  poll(groupId: string | null): TracedPoll
+  commit(groupId: string, offsets: readonly OffsetToCommit[]): EndSettlement
+  acknowledge(groupId: string, name: AcknowledgementName, record: TracedRecord): EndSettlement
+  /** Counts a record that is delivered to a handler. */
+  consumed(groupId: string | null, record: TracedRecord): void
   /** Calls `work` within a span, and returns or throws what it does. */
   process<R>(groupId: string | null, item: Traceable, work: () => R): R
   /** Calls `work` outside any span. */

@@ -29,6 +29,7 @@ import type { Clock } from '../base/transport.ts'
 import type { Cluster } from '../connection/cluster.ts'
 import { expectCommitted, type GroupMembership, offsetsByTopic } from '../consumer/group-offsets.ts'
 import type { ProducerIdAndEpoch } from '../producer/producer-batch.ts'
+import { tracedCommit } from '../telemetry/traced-calls.ts'
 import { isFenced } from './fencing.ts'
 
 /** The newest versions that do not belong to the second protocol. */
@@ -218,7 +219,8 @@ export class TransactionProtocol {
 
   /** Commits offsets of a group with the transaction. @throws KafkaError */
   commitOffsets(membership: Readonly<GroupMembership>, offsets: readonly OffsetToCommit[]): Promise<void> {
-    return this.#track(this.#commitOffsets(membership, offsets))
+    const commit = () => this.#commitOffsets(membership, offsets)
+    return this.#track(tracedCommit(this.#cluster.telemetry, membership.groupId, offsets, commit))
   }
 
   async #commitOffsets(

@@ -14,7 +14,9 @@ export async function tracing(t: Test, { address, newTopic }: ContractContext): 
       const [there, back] = [await newTopic(), await newTopic()]
       const options = { env: environment(), timeout: 60_000 }
       const { stdout } = await promisify(execFile)(process.execPath, [peer, address, there, back], options)
-      const spans = JSON.parse(stdout) as { name: string; id: string; parent?: string }[]
+      const all = JSON.parse(stdout) as { name: string; id: string; parent?: string }[]
+      // An automatic commit is a trace of its own.
+      const spans = all.filter(({ name }) => name !== `lograft: commit ${there}`)
       const descendants = (id?: string): string[] =>
         spans.filter(({ parent }) => parent === id).flatMap((span) => [span.name, ...descendants(span.id)])
       t.equal(spans.filter(({ parent }) => parent === undefined).length, 1, 'there is one trace')

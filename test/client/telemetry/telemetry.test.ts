@@ -134,7 +134,56 @@ t.test('the handler of a share consumer continues the trace', async (t) => {
   await producer.send(order)
   const worker = client.shareConsumer({ groupId: 'workers', topics: ['orders'], from: 'beginning' })
   await worker.run(() => void worker.close())
-  t.match(sdk.spans('process orders'), [{ parentSpanContext: { spanId: idOf(sdk.spans('send orders')[0]) } }])
+  const parentSpanContext = { spanId: idOf(sdk.spans('send orders')[0]) }
+  t.match(sdk.spans('process orders'), [{ parentSpanContext }])
+  const attributes = { 'messaging.operation.type': 'settle', 'messaging.kafka.offset': 0 }
+  t.match(sdk.spans('accept orders'), [{ parentSpanContext, attributes, kind: api.SpanKind.CLIENT }])
+})
+
+t.test('polls and commits have spans and durations, with their errors', async (t) => {
+  const [{ cluster, client, producer }, sdk] = [await start(t), startSdk(t)]
+  await producer.sendAll([order, order])
+  const consumer = client.consumer({ ...whole, groupId: 'billing', batchRecordsMax: 1 })
+  const job = await api.trace.getTracer('test').startActiveSpan('job', async (span) => {
+    for await (const { records } of consumer.batches()) {
+      if (records[0]?.offset !== 0) continue
+      cluster.faults.failRequests({ api: 'OffsetCommit', error: 'GROUP_AUTHORIZATION_FAILED', times: 1 })
+      await failure(consumer.commit())
+    }
+    await consumer.close()
+    return idOf(span)
+  })
+  await failure(
+    readAll(client.consumer({ ...whole, topics: [], assignments: [{ topic: 'orders', partition: 9 }] })),
+  )
+  const shared = (name: string, type: string) => ({
+    'messaging.system': 'kafka',
+    'messaging.operation.name': name,
+    'messaging.operation.type': type,
+    'messaging.destination.name': 'orders',
+    'messaging.consumer.group.name': 'billing',
+  })
+  const [polling, committing] = [shared('poll', 'receive'), shared('commit', 'settle')]
+  const denied = { ...committing, 'error.type': 'GROUP_AUTHORIZATION_FAILED' }
+  t.match(
+    sdk.spans('poll orders'),
+    sdk.spans('send orders').map((sent) => ({
+      kind: api.SpanKind.CLIENT,
+      parentSpanContext: { spanId: job },
+      attributes: { ...polling, 'messaging.batch.message_count': 1 },
+      links: [{ context: { spanId: idOf(sent) } }],
+    })),
+  )
+  const [manual, automatic] = sdk.spans('commit orders')
+  t.match(manual, { parentSpanContext: { spanId: job }, attributes: denied })
+  t.match(automatic, { attributes: { ...committing, 'messaging.kafka.offset': 2 } })
+  t.equal(automatic?.parentSpanContext, undefined)
+  t.match(sdk.spans('poll'), [{ status: { code: api.SpanStatusCode.ERROR } }])
+  t.match((await sdk.points('messaging.client.operation.duration'))?.slice(1, 4), [
+    { attributes: polling, value: { count: 2 } },
+    { attributes: denied, value: { count: 1 } },
+    { attributes: committing, value: { count: 1 } },
+  ])
 })
 
 t.test('a batch of transform links its records, and is the parent of what it sends', async (t) => {
@@ -151,6 +200,7 @@ t.test('a batch of transform links its records, and is the parent of what it sen
     sdk.spans('send orders').map(idOf),
   )
   t.match(sdk.spans('send bills'), [{ parentSpanContext: { spanId: idOf(batch) } }])
+  t.match(sdk.spans('commit orders'), [{ attributes: { 'messaging.kafka.offset': 2 } }])
 })
 
 t.test(
