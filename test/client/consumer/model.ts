@@ -9,7 +9,13 @@
  *     starved        a partition waits although the faults are over
  */
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
-import { type ClientEvents, type Serde, SerdeUnavailable, string } from '../../../client/client.ts'
+import {
+  type ClientEvents,
+  KafkaError,
+  type Serde,
+  SerdeUnavailable,
+  string,
+} from '../../../client/client.ts'
 import { type Stage, simulated } from '../simulated.ts'
 
 const kinds = ['loop', 'batches', 'partition', 'key'] as const
@@ -18,6 +24,7 @@ type Kind = (typeof kinds)[number]
 const faults = ['kill', 'restart', 'isolateBroker', 'disconnect', 'dropResponses', 'forceRebalance'] as const
 const partitions = 3
 const deliveriesMax = 4
+const handlerFailure = new Error('failed')
 /** How long a record may wait for a member that is busy with another partition. */
 const waitMsMax = 20_000
 
@@ -191,7 +198,10 @@ class Model {
             for await (const { records } of consumer.batches())
               if (!(await this.#handleInLoop(records, inProgress))) break
           }
-        } catch {}
+        } catch (error) {
+          // The next loop continues after a failure of the handler, the serde or a broker.
+          if (!(error instanceof KafkaError) && error !== handlerFailure) throw error
+        }
         await this.#stage.sleep(100)
       }
     }
@@ -220,7 +230,7 @@ class Model {
     let awaited = inProgress
     for (const record of records) {
       const mishap = await this.#begin(record, awaited)
-      if (mishap === 'threw') throw new Error('failed')
+      if (mishap === 'threw') throw handlerFailure
       if (mishap === 'left') return false
       if (mishap === 'hung') {
         await this.#stage.sleep('15s')
