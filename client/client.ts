@@ -35,6 +35,7 @@ import type { ProducerOptions } from './producer/producer-settings.ts'
 import { ShareConsumer } from './share/share-consumer.ts'
 import type { ShareConsumerOptions } from './share/share-settings.ts'
 import { Snapshots } from './snapshots/snapshots.ts'
+import { PendingSends } from './typed/pending-sends.ts'
 import { TypedClient } from './typed/typed.ts'
 
 export type { Acl, AclFilter, AclOperation, AclResourceType } from '../src/base/acl.ts'
@@ -169,6 +170,7 @@ export class Client {
   /** Saves and restores the state of applications. */
   readonly snapshots: Snapshots
   readonly #cluster: Cluster
+  readonly #pendingSends: PendingSends
   #closing: Promise<void> | null = null
 
   /**
@@ -178,6 +180,7 @@ export class Client {
   constructor(options: ClientOptions) {
     this.#cluster = new Cluster(settingsOf(options))
     this.snapshots = new Snapshots(this.#cluster)
+    this.#pendingSends = new PendingSends(this.#cluster)
     const { signal } = options
     if (signal === undefined) return
     const close = (): void => void this.close()
@@ -209,7 +212,7 @@ export class Client {
 
   /** Declares the types of topics. The connections are shared with this client. */
   typed<T extends TopicTypes>(topics: T): TypedClient<T> {
-    return new TypedClient(this, topics)
+    return new TypedClient(this, topics, this.#pendingSends)
   }
 
   /**
@@ -235,6 +238,7 @@ export class Client {
       if (options.timeoutMs !== undefined)
         rest = { timeoutMs: Math.max(0, options.timeoutMs - (clock.monotonic() - start)) }
     }
+    if (!this.#pendingSends.isEmpty) rest = await this.#pendingSends.wait(rest)
     await Promise.all([...closeables].map((closeable) => closeable.close(rest)))
     this.#cluster.close()
   }

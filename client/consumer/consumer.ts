@@ -17,7 +17,14 @@ import { partitionName, type TopicPartition, toTopicPartition } from '../base/pa
 import { TimeSlice } from '../base/time-slice.ts'
 import type { Cluster } from '../connection/cluster.ts'
 import { DeadLetters } from '../handlers/dead-letters.ts'
-import { alreadyRunning, type Decoder, type Handler, type Invoker, invokerOf } from '../handlers/handler.ts'
+import {
+  alreadyRunning,
+  type Decoder,
+  type Handler,
+  type Invoker,
+  invokerOf,
+  refuseOptions,
+} from '../handlers/handler.ts'
 import { type DeadLetterOptions, drainTimeOf } from '../handlers/handler-settings.ts'
 import type { Traceable } from '../telemetry/telemetry.ts'
 import { tracedIterator } from '../telemetry/traced-calls.ts'
@@ -203,7 +210,8 @@ export class Consumer implements AsyncIterable<ConsumerRecord> {
    * `stopAtEnd` happens by itself.
    * @throws KafkaError when the consumer cannot continue, for example without authorization. It is closed then.
    */
-  run(handler: Handler): Promise<void> {
+  async run(handler: Handler, ...extra: never[]): Promise<void> {
+    refuseOptions(extra)
     return this.runDecoded(handler, (record) => record)
   }
 

@@ -3,13 +3,13 @@
  * handler, and each decides which of its records is next (partition-jobs.ts). A failed record is retried or becomes a
  * dead letter.
  */
-import { Aborted, type KafkaError, SerdeUnavailable, TimedOut } from '../base/errors.ts'
+import { Aborted, type KafkaError, TimedOut } from '../base/errors.ts'
 import { isPromise } from '../base/is-promise.ts'
 import { ScheduledTask } from '../base/scheduled-task.ts'
 import { TimeSlice } from '../base/time-slice.ts'
 import type { Cluster } from '../connection/cluster.ts'
 import type { DeadLetters } from '../handlers/dead-letters.ts'
-import { Delivery, describeCause, type Invoker, isRejection } from '../handlers/handler.ts'
+import { Delivery, describeCause, type Invoker, isRejection, isSerdeOutage } from '../handlers/handler.ts'
 import { retryDelayOf } from '../handlers/handler-settings.ts'
 import type { ConsumerSettings } from './consumer-settings.ts'
 import { type Job, PartitionJobs } from './partition-jobs.ts'
@@ -153,7 +153,7 @@ export class Dispatcher {
       settings.logger.warn(
         {},
         `consumer: handlers did not finish within ${Math.round(timeoutMs)} ms of a rebalance or close, so their ` +
-          'signals are aborted and their records will be delivered again',
+          'signals are aborted and their records will be delivered again; a handler must not await close()',
       )
     })
     this.#drains.delete(check)
@@ -284,7 +284,7 @@ export class Dispatcher {
     const deadLetters = this.#deadLetters
     job.record = attempt.original()
     if (jobs.reader.isLost || jobs.isStale) jobs.delay(job)
-    else if (cause instanceof SerdeUnavailable) this.#awaitSerde(attempt, cause)
+    else if (isSerdeOutage(cause)) this.#awaitSerde(attempt, cause)
     else if (++job.failures >= (deadLetters?.deliveriesMax ?? Infinity) || isRejection(cause))
       void this.#reject(attempt, cause)
     else this.#retry(attempt, cause)
@@ -292,7 +292,7 @@ export class Dispatcher {
     this.#dispatch()
   }
 
-  #awaitSerde(attempt: Attempt, error: SerdeUnavailable): void {
+  #awaitSerde(attempt: Attempt, error: KafkaError): void {
     this.#cluster.delays.warn({ code: error.code }, `consumer: records wait for a serde: ${error.message}`)
     this.#delay(attempt, this.#cluster.retryDelayMs(error, attempt.job.outages++))
   }

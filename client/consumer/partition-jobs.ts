@@ -29,7 +29,7 @@ export class Job {
   state: 'waiting' | 'active' | 'rejected' | 'delayed' = 'waiting'
   /** The deliveries that have failed through the record's own fault. */
   failures = 0
-  /** The attempts in a row in which the record could not be decoded because of an outage. */
+  /** The attempts that have failed because a serde was unavailable. */
   outages = 0
   /** The unfinished neighbours, by offset. */
   previous: Job | null = null

@@ -6,7 +6,6 @@ import { Producer } from '../producer/producer.ts'
 import { type Delivery, describeCause } from './handler.ts'
 
 const headerPrefix = '__dlq.errors.'
-const messageLengthMax = 1000
 /** The topic's own limit decides, so the producer's must not be lower. */
 const recordBytesMax = 128 * 1024 * 1024
 const tooLargeCodes = new Set<string>(['MESSAGE_TOO_LARGE', 'RECORD_LIST_TOO_LARGE'])
@@ -87,7 +86,7 @@ export class DeadLetters {
     const { topic, partition, offset, key, value, headers, deliveryCount } = delivery.original()
     const origin = Object.entries({
       ...{ topic, partition, offset, group: this.#groupId ?? '', 'delivery.count': deliveryCount },
-      message: describeCause(cause).slice(0, messageLengthMax),
+      message: describeCause(cause),
       ...(isTruncated && { truncated: true }),
     }).map(([name, text]) => ({ key: `${headerPrefix}${name}`, value: String(text) }))
     // A null value would be a tombstone in a compacted topic.

@@ -1,7 +1,7 @@
 /** The application's handler, as `run` of a consumer and of a share consumer call it. */
 import { isError } from '../../src/base/errors.ts'
 import { describeValue } from '../base/describe-value.ts'
-import { InvalidArgument, KafkaError } from '../base/errors.ts'
+import { InvalidArgument, KafkaError, RegistryFailed, SerdeUnavailable } from '../base/errors.ts'
 import { isPromise } from '../base/is-promise.ts'
 import type { ConsumerRecord } from '../consumer/partition-reader.ts'
 import type { Telemetry } from '../telemetry/telemetry.ts'
@@ -38,10 +38,25 @@ export function isRejection(cause: unknown): boolean {
   return cause instanceof KafkaError && cause.code === 'RECORD_REJECTED'
 }
 
-/** A handler may throw anything, even a value that `String` refuses. */
+/**
+ * A serde cannot work at present, whether it decodes the record or encodes what the handler sends. Any record would
+ * fail alike, so this uses up no delivery.
+ */
+export function isSerdeOutage(cause: unknown): cause is KafkaError {
+  if (cause instanceof RegistryFailed) return cause.retriable || cause.status === 401 || cause.status === 403
+  return cause instanceof SerdeUnavailable
+}
+
+const causeLengthMax = 1000
+
+/** A handler may throw anything: a value that `String` refuses, or an error whose message is a whole record. */
 export function describeCause(cause: unknown): string {
-  if (isError(cause)) return String(cause.message)
-  return typeof cause === 'string' ? cause : describeValue(cause)
+  const text = isError(cause)
+    ? String(cause.message)
+    : typeof cause === 'string'
+      ? cause
+      : describeValue(cause)
+  return text.slice(0, causeLengthMax)
 }
 
 /** One delivery of a record to the handler. */
@@ -118,6 +133,14 @@ export function invokerOf<R>(
     instruments.consumed(groupId, delivery.record)
     return instruments.process(groupId, delivery.record, () => invoke(delivery, onStart))
   }
+}
+
+/** @throws InvalidArgument when `run` has been given options, which it would otherwise ignore */
+export function refuseOptions(extra: readonly unknown[]): void {
+  if (extra[0] === undefined) return
+  throw new InvalidArgument(
+    'run takes only a handler: pass concurrency and other options when you create the consumer',
+  )
 }
 
 export function alreadyRunning(): InvalidArgument {

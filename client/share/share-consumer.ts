@@ -23,6 +23,7 @@ import {
   type Handler,
   type Invoker,
   invokerOf,
+  refuseOptions,
 } from '../handlers/handler.ts'
 import { drainTimeOf } from '../handlers/handler-settings.ts'
 import type { Instruments } from '../telemetry/telemetry.ts'
@@ -93,7 +94,8 @@ export class ShareConsumer {
    * Joins the group and calls the handler for each record. Resolves when the consumer is closed.
    * @throws KafkaError when the consumer cannot continue, for example without authorization. It is closed then.
    */
-  run(handler: ShareHandler): Promise<void> {
+  async run(handler: ShareHandler, ...extra: never[]): Promise<void> {
+    refuseOptions(extra)
     return this.runDecoded(handler, (record) => record)
   }
 

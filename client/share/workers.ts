@@ -1,11 +1,11 @@
 /** Runs the application's handler for acquired records, at most `concurrency` at a time, and decides their outcomes. */
-import { SerdeUnavailable, TimedOut } from '../base/errors.ts'
+import { TimedOut } from '../base/errors.ts'
 import { partitionName } from '../base/partition.ts'
 import { ScheduledTask } from '../base/scheduled-task.ts'
 import type { Timer } from '../base/transport.ts'
 import type { Cluster } from '../connection/cluster.ts'
 import type { DeadLetters } from '../handlers/dead-letters.ts'
-import { type Invoker, isRejection, RejectRecord } from '../handlers/handler.ts'
+import { type Invoker, isRejection, isSerdeOutage, RejectRecord } from '../handlers/handler.ts'
 import { retryDelayOf } from '../handlers/handler-settings.ts'
 import { Prefetch } from './prefetch.ts'
 import type { RecordLock } from './record-lock.ts'
@@ -116,7 +116,7 @@ export class Workers {
     this.#running.delete(lock)
     if (this.#timedOut.delete(lock)) return
     if (failure === null) lock.acknowledge('accepted')
-    else if (failure.cause instanceof SerdeUnavailable) lock.acknowledge('released', failure.cause)
+    else if (isSerdeOutage(failure.cause)) lock.acknowledge('released', failure.cause)
     else await this.#fail(lock, failure.cause)
   }
 
@@ -128,7 +128,7 @@ export class Workers {
         await this.#invoke(lock, this.#setDeadline)
         return null
       } catch (cause) {
-        if (!(cause instanceof SerdeUnavailable)) return { cause }
+        if (!isSerdeOutage(cause)) return { cause }
         this.#running.delete(lock)
         cluster.delays.warn(
           { code: cause.code },

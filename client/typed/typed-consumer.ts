@@ -6,7 +6,7 @@ import type { TopicPartition } from '../base/partition.ts'
 import type { TopicTypes } from '../base/serdes.ts'
 import type { Consumer, ConsumerBatch, ConsumerPosition } from '../consumer/consumer.ts'
 import type { ConsumerRecord } from '../consumer/partition-reader.ts'
-import { type Decoder, type Handler, RejectRecord } from '../handlers/handler.ts'
+import { type Decoder, type Handler, RejectRecord, refuseOptions } from '../handlers/handler.ts'
 import type { ShareConsumer } from '../share/share-consumer.ts'
 import {
   asUnavailable,
@@ -94,7 +94,8 @@ export class TypedConsumer<T extends TopicTypes, N extends TopicName<T>>
    * Like `Consumer.run`. A record that is not of its topic's type goes to `onDeserializationError`, or else counts as
    * rejected. An outage of the schema registry only delays the records.
    */
-  run(handler: Handler<TypedDeliveredRecord<T, N>>): Promise<void> {
+  async run(handler: Handler<TypedDeliveredRecord<T, N>>, ...extra: never[]): Promise<void> {
+    refuseOptions(extra)
     return this.consumer.runDecoded(handler, decoderOf(this.#topics, this.#onDeserializationError))
   }
 
@@ -206,7 +207,8 @@ export class TypedShareConsumer<T extends TopicTypes, N extends TopicName<T>> {
    * Like `ShareConsumer.run`. A record that is not of its topic's type is rejected. An outage of the schema registry
    * only delays the records.
    */
-  run(handler: Handler<TypedShareRecord<T, N>>): Promise<void> {
+  async run(handler: Handler<TypedShareRecord<T, N>>, ...extra: never[]): Promise<void> {
+    refuseOptions(extra)
     return this.consumer.runDecoded(handler, decoderOf(this.#topics, undefined))
   }
 

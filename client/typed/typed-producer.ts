@@ -7,6 +7,7 @@ import type { Consumer, ConsumerBatch } from '../consumer/consumer.ts'
 import type { Append } from '../producer/conditional-append.ts'
 import type { Producer } from '../producer/producer.ts'
 import type { OffsetSource, Transaction } from '../transactions/transaction.ts'
+import type { PendingSends } from './pending-sends.ts'
 import { TypedConsumer } from './typed-consumer.ts'
 import { declaredType, serialize, type TopicName, type TypedBatch } from './typed-records.ts'
 
@@ -50,11 +51,18 @@ type UnserializedRecord = Omit<ProducerRecord, 'key' | 'value'> & {
 class TypedSender<T extends TopicTypes> {
   readonly #target: Pick<Producer, 'send' | 'sendAll'>
   readonly #topics: T
+  readonly #onWait: ((turn: Promise<unknown>) => void) | undefined
   /** The number of calls that wait for a serde. Later calls must not overtake them. */
   #pending = 0
   #lastSend: Promise<unknown> = Promise.resolve()
 
-  constructor(target: Pick<Producer, 'send' | 'sendAll'>, topics: T) {
+  /** @param onWait receives a promise for each call that has to wait for a serde */
+  constructor(
+    target: Pick<Producer, 'send' | 'sendAll'>,
+    topics: T,
+    onWait?: (turn: Promise<unknown>) => void,
+  ) {
+    this.#onWait = onWait
     this.#target = target
     this.#topics = topics
   }
@@ -105,6 +113,7 @@ class TypedSender<T extends TopicTypes> {
     this.#pending++
     const turn = Promise.allSettled([serialized, this.#lastSend])
     this.#lastSend = turn
+    this.#onWait?.(turn)
     const [outcome] = await turn
     this.#pending--
     if (outcome.status === 'rejected') throw outcome.reason
@@ -121,10 +130,12 @@ export class TypedProducer<T extends TopicTypes> extends TypedSender<T> {
   /** For everything that has no types, such as `bufferedBytes`. */
   readonly producer: Producer
   readonly #topics: T
+  readonly #pendingSends: PendingSends
 
   /** Use `client.typed(topics).producer()`. */
-  constructor(producer: Producer, topics: T) {
-    super(producer, topics)
+  constructor(producer: Producer, topics: T, pendingSends: PendingSends) {
+    super(producer, topics, (turn) => pendingSends.add(turn))
+    this.#pendingSends = pendingSends
     this.producer = producer
     this.#topics = topics
   }
@@ -194,8 +205,7 @@ export class TypedProducer<T extends TopicTypes> extends TypedSender<T> {
   }
 
   async close(options: { timeoutMs?: number } = {}): Promise<void> {
-    await this.serialized()
-    await this.producer.close(options)
+    await this.producer.close(await this.#pendingSends.wait(options, this.serialized()))
   }
 
   [Symbol.asyncDispose](): Promise<void> {

@@ -14,6 +14,7 @@ import type { ProducerOptions } from '../producer/producer-settings.ts'
 import type { ShareConsumer } from '../share/share-consumer.ts'
 import type { ShareConsumerOptions } from '../share/share-settings.ts'
 import type { SnapshotConsumerOptions, Snapshots } from '../snapshots/snapshots.ts'
+import type { PendingSends } from './pending-sends.ts'
 import { type DeserializationErrorHandler, TypedConsumer, TypedShareConsumer } from './typed-consumer.ts'
 import { TypedProducer } from './typed-producer.ts'
 import { declaredType, type TopicName } from './typed-records.ts'
@@ -58,12 +59,14 @@ export class TypedClient<T extends TopicTypes> {
   readonly snapshots: TypedSnapshots<T>
   readonly #topics: T
   readonly #client: UntypedClient
+  readonly #pendingSends: PendingSends
 
   /** Use `client.typed(topics)`. */
-  constructor(client: UntypedClient, topics: T) {
+  constructor(client: UntypedClient, topics: T, pendingSends: PendingSends) {
     const { snapshots } = client
     this.#client = client
     this.#topics = topics
+    this.#pendingSends = pendingSends
     this.snapshots = {
       save: (snapshot, options) => snapshots.save(snapshot, options),
       list: (topic, options) => snapshots.list(topic, options),
@@ -76,7 +79,7 @@ export class TypedClient<T extends TopicTypes> {
   }
 
   producer(options: ProducerOptions = {}): TypedProducer<T> {
-    return new TypedProducer(this.#client.producer(options), this.#topics)
+    return new TypedProducer(this.#client.producer(options), this.#topics, this.#pendingSends)
   }
 
   consumer<N extends TopicName<T>>(

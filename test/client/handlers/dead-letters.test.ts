@@ -1,6 +1,6 @@
 /** Dead letters of `run` in virtual time. */
 import t from 'tap'
-import { RejectRecord } from '../../../client/client.ts'
+import { RegistryFailed, RejectRecord, type Serde, string } from '../../../client/client.ts'
 import { simulated } from '../simulated.ts'
 
 const group = { topics: ['jobs'], groupId: 'g', from: 'beginning' } as const
@@ -59,3 +59,36 @@ t.test(
     })
   },
 )
+
+for (const kind of ['consumer', 'shareConsumer'] as const) {
+  t.test(`a registry outage in the send of a handler makes no dead letter of a ${kind}`, async (t) => {
+    await simulated({ topics: ['jobs', 'out', 'dead'] }, async ({ cluster, client, send, sleep }) => {
+      await send(1)
+      let status: number | null = null
+      const value: Serde<string> = {
+        ...string,
+        serialize: (text) =>
+          status === null ? Buffer.from(text) : Promise.reject(new RegistryFailed('down', status, 0)),
+      }
+      const producer = client.typed({ out: { value } }).producer()
+      void client[kind]({ ...group, deadLetter: { topic: 'dead', deliveriesMax: 1 } }).run(() =>
+        producer.send('out', 'done'),
+      )
+      for (status of [0, 503, 401]) await sleep('10s')
+      status = null
+      await sleep('5s')
+      t.same([(await cluster.records('out')).length, await cluster.records('dead')], [1, []])
+    })
+  })
+
+  t.test(`the log of a ${kind} shortens the error of a handler`, async (t) => {
+    await simulated({ topics: ['jobs', 'dead'] }, async ({ client, logged, send, until }) => {
+      await send(1)
+      void client[kind]({ ...group, deadLetter: { topic: 'dead' } }).run(() => {
+        throw new RejectRecord('x'.repeat(100_000))
+      })
+      await until(() => logged.some((line) => line.includes('xxx')))
+      t.ok(logged.every(({ length }) => length < 2_000))
+    })
+  })
+}

@@ -251,3 +251,18 @@ t.test('run handles no record after its assigned hook has failed, even with a re
     t.equal(await consumer.run(() => t.fail('a record was handled')).catch((cause: unknown) => cause), error)
   })
 })
+
+t.test('run refuses options, which belong to the consumer', async (t) => {
+  await simulated({}, async ({ client }) => {
+    const typed = client.typed({ jobs: { value: string } })
+    for (const consumer of [
+      client.consumer(group),
+      client.shareConsumer(group),
+      typed.consumer(group),
+      typed.shareConsumer(group),
+    ]) {
+      const run = consumer.run.bind(consumer) as (...given: unknown[]) => Promise<void>
+      t.match(await failure(run(() => {}, { concurrency: 5 })), { message: /run takes only a handler/ })
+    }
+  })
+})
