@@ -43,7 +43,7 @@ export async function transformBatches(
     for (let failures = 0; ; failures++) {
       try {
         await producer.transaction(async (transaction) => {
-          if (batch.records.length > 0) await consumer.trace(batch, () => work(batch, transaction))
+          if (batch.records.length > 0) await consumer.trace(batch, () => work(copyOf(batch), transaction))
           await transaction.commitOffsets(consumer)
         })
         return true
@@ -57,4 +57,9 @@ export async function transformBatches(
       }
     }
   }
+}
+
+/** The application may take records out of a batch or assign to them, and a retry needs them as they are stored. */
+function copyOf(batch: ConsumerBatch): ConsumerBatch {
+  return { ...batch, records: batch.records.map((record) => ({ ...record })) }
 }

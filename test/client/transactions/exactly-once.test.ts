@@ -1,6 +1,6 @@
 /** The output of a batch is never committed without the offsets of that batch. */
 import t from 'tap'
-import type { ConsumerOptions } from '../../../client/client.ts'
+import type { ConsumerOptions, ConsumerRecord, Transform } from '../../../client/client.ts'
 import { type Stage, simulated } from '../simulated.ts'
 
 const topics = ['jobs', 'out']
@@ -95,6 +95,29 @@ t.test('a transaction that spans a rebalance is aborted, unless the hook commits
       await stage.until(() => assignments === 2)
       if (!hasHook) await t.rejects(commit(), { name: 'TransactionAborted', message: /jobs-0 was revoked/ })
       t.same(await output(stage), hasHook ? ['both'] : [])
+    })
+  }
+})
+
+t.test('a batch is retried as it is stored, whatever the function has done to it', async (t) => {
+  for (const failsWith of ['an abort', 'an exception'] as const) {
+    await simulated({ topics }, async (stage) => {
+      await stage.send(3)
+      const consumer = stage.client.consumer({ ...group, stopAtEnd: true })
+      const producer = stage.client.producer({ transactionalId: 'p' })
+      let calls = 0
+      const work: Transform = (batch, transaction) => {
+        for (const record of (batch.records as ConsumerRecord[]).splice(0)) {
+          record.value = Buffer.from(`${record.value}!`)
+          void transaction.send({ topic: 'out', value: record.value })
+        }
+        if (++calls > 1) return
+        if (failsWith === 'an exception') throw new Error('failed')
+        stage.cluster.faults.failRequests({ api: 'TxnOffsetCommit', error: 'ILLEGAL_GENERATION', times: 1 })
+      }
+      if (failsWith === 'an exception') await t.rejects(producer.transform(consumer, work))
+      await producer.transform(consumer, work)
+      t.same([calls, await output(stage)], [2, ['0!', '1!', '2!']], failsWith)
     })
   }
 })
