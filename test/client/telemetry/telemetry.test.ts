@@ -153,9 +153,8 @@ t.test('polls and commits have spans and durations, with their errors', async (t
     await consumer.close()
     return idOf(span)
   })
-  await failure(
-    readAll(client.consumer({ ...whole, topics: [], assignments: [{ topic: 'orders', partition: 9 }] })),
-  )
+  const assignments = [{ topic: 'orders', partition: 0, from: 9 }]
+  await failure(readAll(client.consumer({ assignments, offsetReset: 'none' })))
   const shared = (name: string, type: string) => ({
     'messaging.system': 'kafka',
     'messaging.operation.name': name,
