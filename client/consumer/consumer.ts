@@ -76,6 +76,8 @@ const loopDrainMs = 4_000
 const deliveriesMaxDefault = 5
 
 export class Consumer implements AsyncIterable<ConsumerRecord> {
+  /** @internal Its loop, handlers and hooks may use the client's producers, which must therefore stay open for them. */
+  readonly closesFirst = true
   readonly #cluster: Cluster
   readonly #settings: ConsumerSettings
   readonly #scope: CancellationScope
@@ -325,11 +327,6 @@ export class Consumer implements AsyncIterable<ConsumerRecord> {
     await abortable(committed, 'commit', options.signal)
   }
 
-  /** @internal The records in progress may need the client's producers, which must therefore stay open for them. */
-  get closesFirst(): boolean {
-    return this.#delivery.current !== null || this.#delivery.hasHandlers
-  }
-
   /** @internal False when the consumer is closed, or has read to the end with `stopAtEnd`. */
   get isReading(): boolean {
     return !this.#scope.isCancelled && !this.#isFinished()
@@ -392,7 +389,8 @@ export class Consumer implements AsyncIterable<ConsumerRecord> {
   async #close(timeoutMs: number, drainMs: number): Promise<void> {
     this.#delivery.isClosing = true
     this.#committer.stop()
-    if (!this.#scope.isCancelled && (this.#settings.groupId !== null || this.closesFirst)) {
+    const mayBeBusy = this.#delivery.current !== null || this.#delivery.hasHandlers
+    if (!this.#scope.isCancelled && (this.#settings.groupId !== null || mayBeBusy)) {
       await this.#scope.withTimeout(this.#leave(timeoutMs, drainMs), timeoutMs, 'close').catch(() => {})
     }
     this.#scope.cancel(new ClientClosed('consumer'))

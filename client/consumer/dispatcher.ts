@@ -153,7 +153,7 @@ export class Dispatcher {
       settings.logger.warn(
         {},
         `consumer: handlers did not finish within ${Math.round(timeoutMs)} ms of a rebalance or close, so their ` +
-          'signals are aborted and their records will be delivered again; a handler must not await close()',
+          'signals are aborted and their records will be delivered again; a handler that awaits close() waits for itself',
       )
     })
     this.#drains.delete(check)
