@@ -153,6 +153,7 @@ export class ConsumerGroupMember implements Member, HeartbeatSender {
     const refreshed = new Promise<void>((resolve) => this.#epochWaiters.push(resolve))
     this.#session.wake()
     const { scope, settings } = this.#cluster
+    // Without a heartbeat in time the epoch stays as it is, and the commit reports the error.
     await scope.withTimeout(refreshed, settings.requestTimeoutMs, 'heartbeat').catch(() => {})
   }
 

@@ -10,7 +10,7 @@
  * loop at a time, or instead `run` with a handler, which adds concurrency, retries and dead letters.
  */
 import { abortable, type CallOptions } from '../base/abort.ts'
-import { CancellationScope } from '../base/cancellation-scope.ts'
+import type { CancellationScope } from '../base/cancellation-scope.ts'
 import { asKafkaError, ClientClosed, InvalidArgument } from '../base/errors.ts'
 import { checkPosition, type OffsetToCommit, type Position } from '../base/offsets.ts'
 import { partitionName, type TopicPartition, toTopicPartition } from '../base/partition.ts'
@@ -29,6 +29,7 @@ import { type DeadLetterOptions, drainTimeOf } from '../handlers/handler-setting
 import type { Traceable } from '../telemetry/telemetry.ts'
 import { tracedIterator } from '../telemetry/traced-calls.ts'
 import { ConsumerGroupMember } from './consumer-group-member.ts'
+import { ConsumerLifetime } from './consumer-lifetime.ts'
 import {
   type ConsumerOptions,
   type ConsumerSettings,
@@ -99,46 +100,30 @@ export class Consumer implements AsyncIterable<ConsumerRecord> {
     this.#cluster = cluster
     this.#settings = { ...consumerSettingsOf(options), ...(restored && { restored }) }
     this.#runOption = runOptions.find((name) => options[name] !== undefined)
-    this.#scope = new CancellationScope(cluster.clock)
+    const lifetime = new ConsumerLifetime(cluster)
+    const { scope, fetchPurpose, groupPurpose } = lifetime
+    this.#scope = scope
     const { groupId, groupInstanceId, assignments, signal } = this.#settings
-    const id = cluster.nextId()
-    const [fetchPurpose, groupPurpose] = [`fetch-${id}`, `group-${id}`] as const
     const isMember = groupId !== null && assignments === null
     const membership: GroupMembership | null =
       groupId === null
         ? null
         : { groupId, memberId: '', generationId: -1, groupInstanceId: isMember ? groupInstanceId : null }
-    this.#delivery = new RecordDelivery(cluster, this.#settings, this.#scope, fetchPurpose, membership)
+    this.#delivery = new RecordDelivery(cluster, this.#settings, scope, fetchPurpose, membership)
     this.#committer = this.#delivery.committer
     if (membership === null || !isMember) this.#member = null
     else if (this.#settings.groupProtocol === 'consumer')
       this.#member = new ConsumerGroupMember(
-        cluster.within(this.#scope),
+        cluster.within(scope),
         this.#settings,
         membership,
         groupPurpose,
         this.#delivery,
       )
     else
-      this.#member = new GroupMember(
-        cluster,
-        this.#settings,
-        membership,
-        groupPurpose,
-        this.#scope,
-        this.#delivery,
-      )
-    const unregister = cluster.register(this, (reason) => this.#scope.cancel(reason))
-    this.#scope.onCancel((reason) => {
-      unregister()
-      cluster.brokers.closeConnections(fetchPurpose, reason)
-      cluster.brokers.closeConnections(groupPurpose, reason)
-      this.#delivery.wake()
-    })
-    const close = (): void => void this.close({ timeoutMs: cluster.settings.requestTimeoutMs })
-    signal?.addEventListener('abort', close)
-    this.#scope.onCancel(() => signal?.removeEventListener('abort', close))
-    if (signal?.aborted === true) close()
+      this.#member = new GroupMember(cluster, this.#settings, membership, groupPurpose, scope, this.#delivery)
+    lifetime.begin(this, signal)
+    scope.onCancel(() => this.#delivery.wake())
   }
 
   /** The partitions that the consumer reads at present. */
@@ -391,6 +376,7 @@ export class Consumer implements AsyncIterable<ConsumerRecord> {
     this.#committer.stop()
     const mayBeBusy = this.#delivery.current !== null || this.#delivery.hasHandlers
     if (!this.#scope.isCancelled && (this.#settings.groupId !== null || mayBeBusy)) {
+      // After a timeout the group notices the missing heartbeats, and the uncommitted records are delivered again.
       await this.#scope.withTimeout(this.#leave(timeoutMs, drainMs), timeoutMs, 'close').catch(() => {})
     }
     this.#scope.cancel(new ClientClosed('consumer'))

@@ -108,6 +108,7 @@ export class MemberSession {
 
   async #send(memberEpoch: number, isFull: boolean): Promise<HeartbeatResponse> {
     const sent = this.#sender.sendHeartbeat({ memberId: this.memberId, memberEpoch }, isFull)
+    // The caller gets the error; `#inFlight` only tells when the request has ended.
     this.#inFlight = sent.catch(() => {})
     const response = await sent
     expectNoError(response.errorCode, `group ${this.#groupId}`, response.errorMessage)

@@ -8,13 +8,13 @@
  * @source KIP-932
  */
 import { alterConfigs } from '../admin/admin-configs.ts'
-import { CancellationScope } from '../base/cancellation-scope.ts'
 import { channels } from '../base/diagnostics.ts'
 import { asKafkaError, BrokerRefused, ClientClosed, type KafkaError } from '../base/errors.ts'
 import { checkOptions } from '../base/options.ts'
 import { partitionName, type TopicPartition, toTopicPartition } from '../base/partition.ts'
 import { checkMinimum } from '../base/settings.ts'
 import type { Cluster } from '../connection/cluster.ts'
+import { ConsumerLifetime } from '../consumer/consumer-lifetime.ts'
 import { DeadLetters } from '../handlers/dead-letters.ts'
 import {
   alreadyRunning,
@@ -55,15 +55,13 @@ export class ShareConsumer {
   /** Use `client.shareConsumer()`. */
   constructor(parent: Cluster, options: ShareConsumerOptions) {
     const settings = shareSettingsOf(options)
-    const scope = new CancellationScope(parent.clock)
-    const cluster = parent.within(scope)
-    const id = parent.nextId()
-    const [purpose, groupPurpose] = [`fetch-${id}`, `group-${id}`] as const
+    const lifetime = new ConsumerLifetime(parent)
+    const cluster = parent.within(lifetime.scope)
     this.#cluster = cluster
     this.#settings = settings
-    this.#member = new ShareMember(cluster, settings, groupPurpose)
+    this.#member = new ShareMember(cluster, settings, lifetime.groupPurpose)
     this.#fetcher = new ShareFetcher(
-      { cluster, settings, purpose, member: this.#member },
+      { cluster, settings, purpose: lifetime.fetchPurpose, member: this.#member },
       {
         demand: () => this.#workers?.demand ?? 0,
         acquired: (locks) => this.#workers?.add(locks),
@@ -72,17 +70,7 @@ export class ShareConsumer {
         failed: (error) => this.#fail(error),
       },
     )
-    const { signal } = settings
-    const close = (): void => void this.close()
-    const unregister = parent.register(this, (reason) => scope.cancel(reason))
-    signal?.addEventListener('abort', close)
-    scope.onCancel((reason) => {
-      unregister()
-      signal?.removeEventListener('abort', close)
-      parent.brokers.closeConnections(purpose, reason)
-      parent.brokers.closeConnections(groupPurpose, reason)
-    })
-    if (signal?.aborted === true) close()
+    lifetime.begin(this, settings.signal)
   }
 
   /** The partitions that the consumer fetches from at present. Other members may have them as well. */
@@ -176,6 +164,7 @@ export class ShareConsumer {
     // Callbacks of the application that run from here on must find `#closing` set.
     await Promise.resolve()
     this.#workers?.stop()
+    // Either wait may be cut short: the records that are still locked then are delivered again.
     await scope.withTimeout(stopped, drainTimeOf(timeoutMs), 'close').catch(() => {})
     await scope.race(this.#fetcher.close()).catch(() => {})
     await this.#member.leave(timeoutMs)

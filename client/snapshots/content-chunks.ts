@@ -22,6 +22,7 @@ export function readChunks(content: SnapshotContent): AsyncGenerator<Buffer> {
   }
   const chunks = chunksOf(piecesOf(content))
   const first = chunks.next()
+  // The error is thrown by the generator below, which the caller may never start.
   first.catch(() => {})
   return (async function* () {
     try {

@@ -1,5 +1,5 @@
 /**
- * One transaction of a producer: its records and offsets count together, or not at all.
+ * One transaction of a producer: its records and offsets are committed atomically.
  *
  *     open --> committing --> ended
  *       |                       ^
@@ -67,6 +67,7 @@ export class Transaction {
       })
     })
     const outcome = abortable(sent, 'send', options.signal)
+    // `commit` reports the error.
     outcome.catch(() => {})
     return outcome
   }

@@ -30,7 +30,7 @@ export async function transformBatches(
     try {
       isCommitted = await transformBatch(batch)
     } finally {
-      // The committed offsets tell how to go on, also for a call that follows an error, perhaps with another producer.
+      // The committed offsets tell where to continue, also for a call that follows an error, perhaps with another producer.
       if (!isCommitted) consumer.rewind(batch)
     }
   }

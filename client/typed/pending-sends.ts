@@ -31,7 +31,7 @@ export class PendingSends {
     const { scope, clock, settings } = this.#cluster
     const { timeoutMs } = options
     const start = clock.monotonic()
-    // A record that is too late fails its own send.
+    // A record that is serialized too late finds its producer closed, and its `send` reports that.
     await scope.withTimeout(serialized, timeoutMs ?? settings.callTimeoutMs, 'close').catch(() => {})
     return timeoutMs === undefined
       ? options

@@ -1,0 +1,35 @@
+/** Ties a consumer or a share consumer to its client, its own connections and the application's signal. */
+import { CancellationScope } from '../base/cancellation-scope.ts'
+import type { ConnectionPurpose } from '../connection/broker-pool.ts'
+import type { Closeable, Cluster } from '../connection/cluster.ts'
+
+export class ConsumerLifetime {
+  /** Cancelled when the consumer has ended. */
+  readonly scope: CancellationScope
+  readonly fetchPurpose: ConnectionPurpose
+  readonly groupPurpose: ConnectionPurpose
+  readonly #cluster: Cluster
+
+  constructor(cluster: Cluster) {
+    const id = cluster.nextId()
+    this.#cluster = cluster
+    this.scope = new CancellationScope(cluster.clock)
+    this.fetchPurpose = `fetch-${id}`
+    this.groupPurpose = `group-${id}`
+  }
+
+  /** Lets the client and the signal close the consumer. An aborted signal does so at once, so the consumer must be complete. */
+  begin(consumer: Closeable, signal: AbortSignal | undefined): void {
+    const { brokers, settings } = this.#cluster
+    const close = (): void => void consumer.close({ timeoutMs: settings.requestTimeoutMs })
+    const unregister = this.#cluster.register(consumer, (reason) => this.scope.cancel(reason))
+    signal?.addEventListener('abort', close)
+    this.scope.onCancel((reason) => {
+      unregister()
+      signal?.removeEventListener('abort', close)
+      brokers.closeConnections(this.fetchPurpose, reason)
+      brokers.closeConnections(this.groupPurpose, reason)
+    })
+    if (signal?.aborted === true) close()
+  }
+}
