@@ -1,8 +1,13 @@
 /** Small pieces of text that several commands print. */
 
 /** Returns '1 partition' or '3 partitions'. */
-export function count(number: number, noun: string): string {
-  return `${number} ${noun}${number === 1 ? '' : 's'}`
+export function count(number: number, noun: string, plural = `${noun}s`): string {
+  return `${number} ${number === 1 ? noun : plural}`
+}
+
+/** Returns 'broker 1' or 'brokers 1, 2'. */
+export function brokerNames(ids: readonly number[]): string {
+  return `${ids.length === 1 ? 'broker' : 'brokers'} ${ids.join(', ')}`
 }
 
 /** Clients choose some names, and characters that control a terminal or the direction of text could change what else it shows. */

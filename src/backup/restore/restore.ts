@@ -44,6 +44,8 @@ export interface RestoredBackup extends BackupSummary {
   readonly newClusterId: string
   /** A file for `cluster reassign`; null when all partitions were on this broker alone. */
   readonly placementFile: string | null
+  /** The brokers that held replicas at the time of the backup. */
+  readonly originalBrokers: readonly number[]
 }
 
 const planSchema = Type.Object({
@@ -74,12 +76,12 @@ export async function restoreBackup(options: RestoreOptions): Promise<RestoredBa
   await storeIdentity(options, plan)
   const broker = await StoppedBroker.open(world, dataDir)
   try {
-    const placementFile = await restoreState(options, { broker, folder, manifest, plan })
+    const placement = await restoreState(options, { broker, folder, manifest, plan })
     await world.disk.syncFolder(`${dataDir}/partitions`)
     await world.disk.syncFolder(dataDir)
     world.disk.remove(`${dataDir}/${restorePlanName}`)
     await world.disk.syncFolder(dataDir)
-    return { ...summaryOf(manifest), newClusterId: plan.clusterId, placementFile }
+    return { ...summaryOf(manifest), newClusterId: plan.clusterId, ...placement }
   } finally {
     broker.close()
   }
@@ -149,8 +151,10 @@ interface Restore {
   readonly plan: Plan
 }
 
-/** Resolves with `RestoredBackup.placementFile`. */
-async function restoreState(options: RestoreOptions, restore: Restore): Promise<string | null> {
+async function restoreState(
+  options: RestoreOptions,
+  restore: Restore,
+): Promise<Pick<RestoredBackup, 'placementFile' | 'originalBrokers'>> {
   const { world, dataDir, nodeId, progress } = options
   const { broker, folder, manifest, plan } = restore
   const logs = new LogRestorer(broker, folder, progress)
@@ -167,10 +171,11 @@ async function restoreState(options: RestoreOptions, restore: Restore): Promise<
     await logs.restoreRecords(keyOf(copy.topicId, copy.index), copy, configs)
   }
   const partitions = originalPlacements(old)
-  if (partitions.every(({ replicas }) => replicas.length === 1 && replicas[0] === nodeId)) return null
+  const originalBrokers = [...new Set(partitions.flatMap(({ replicas }) => replicas))].sort((a, b) => a - b)
+  if (originalBrokers.every((id) => id === nodeId)) return { placementFile: null, originalBrokers }
   const path = `${dataDir}/${placementName}`
   await replaceWholeFile(filesOf(world), path, [
     Buffer.from(`${JSON.stringify({ version: 1, partitions })}\n`),
   ])
-  return path
+  return { placementFile: path, originalBrokers }
 }

@@ -13,7 +13,7 @@ import { nodeWorld } from '../../io/node-world.ts'
 import { DataFolderRefused } from '../../recovery/stopped-broker.ts'
 import { checkApart, checkOutsideDataDirs } from '../backup-paths.ts'
 import { CommandError, UsageError } from '../errors.ts'
-import { byteSize, count } from '../format.ts'
+import { brokerNames, byteSize, count } from '../format.ts'
 import type { VoterAddress } from '../option-values.ts'
 import {
   interruptSignal,
@@ -110,7 +110,9 @@ export async function runBackupRestore(dir: string, flags: RestoreFlags): Promis
   if (restored.placementFile !== null) {
     printMessage(
       'Every partition has one replica, on this broker. When the other brokers have joined, ' +
-        `\`lograft cluster reassign --file\` restores the original replicas from ${restored.placementFile}`,
+        `\`lograft cluster reassign --file\` restores the original replicas from ${restored.placementFile}, ` +
+        `which names ${brokerNames(restored.originalBrokers)}. For brokers with other ids, use ` +
+        '`lograft cluster rebalance --replication-factor N`.',
     )
   }
   if (restored.omittedCredentials > 0)

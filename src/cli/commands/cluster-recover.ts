@@ -8,7 +8,7 @@ import type { ForcedPartition, RecoveryPlan } from '../../recovery/recovery-plan
 import type { StoppedBroker } from '../../recovery/stopped-broker.ts'
 import { confirm } from '../confirm.ts'
 import { CommandError, UsageError } from '../errors.ts'
-import { count } from '../format.ts'
+import { brokerNames, count } from '../format.ts'
 import { print, printJson, printMessage, printTable } from '../terminal.ts'
 import { withStoppedBrokers } from '../with-stopped-brokers.ts'
 
@@ -134,21 +134,19 @@ function nextSteps({ survivors, lostBrokers }: RecoveryPlan, local: readonly Sto
     .map(({ nodeId }) => nodeId)
     .filter((id) => local.every(({ nodeId }) => nodeId !== id))
   return [
-    `Recovered ${count(local.length, 'data directory')}.`,
+    `Recovered ${count(local.length, 'data directory', 'data directories')}.`,
     ...(others.length > 0
-      ? [`Run this command with the same files and options for ${brokersNamed(others)}.`]
+      ? [`Run this command with the same files and options for ${brokerNames(others)}.`]
       : []),
     'Start the survivors as usual.',
     ...(lostBrokers.length > 0
       ? [
-          `Then start ${brokersNamed(lostBrokers)} with empty data directories, or add other brokers and decommission the lost ones.`,
+          `Then start ${brokerNames(lostBrokers)} with empty data directories, or add other brokers and decommission the lost ones.`,
           'Start them only while the survivors run. If --voters names no survivor, use --join instead, or they create a new cluster.',
           'Until then, topics with min.insync.replicas above 1 may reject writes with acks=all.',
         ]
       : []),
+    'Replaced copies of logs, also of the metadata, are moved to damaged/: delete them when the cluster is healthy.',
     'Restart transactional producers: they are fenced, and their open transactions are aborted.',
   ].join('\n')
 }
-
-const brokersNamed = (ids: readonly number[]): string =>
-  `${ids.length === 1 ? 'broker' : 'brokers'} ${ids.join(', ')}`

@@ -2,9 +2,10 @@
 import { partitionNames } from '../../../client/admin/polling.ts'
 import { partitionName } from '../../../client/base/partition.ts'
 import { CommandError } from '../errors.ts'
+import { brokerNames } from '../format.ts'
 import type { ClusterLayout, LaidOutPartition } from './layout.ts'
 import { addedBy, isSameOrder } from './plan.ts'
-import { brokerNames, type SizedMove } from './proposal.ts'
+import type { SizedMove } from './proposal.ts'
 
 /** Moves that only change the preferred leader are complete at once, so this only bounds a request. */
 const reordersMax = 200

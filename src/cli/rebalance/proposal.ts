@@ -4,7 +4,7 @@ import type { PlannedMove } from '../../../client/admin/decommission-plan.ts'
 import { partitionName } from '../../../client/base/partition.ts'
 import { snapshotsTopicOf } from '../../protocol/snapshot-format.ts'
 import { CommandError } from '../errors.ts'
-import { byteSize } from '../format.ts'
+import { brokerNames, byteSize } from '../format.ts'
 import { type ClusterLayout, type LaidOutPartition, replicasAfter, replicasBefore } from './layout.ts'
 import { addedBy, planRebalance } from './plan.ts'
 
@@ -98,10 +98,6 @@ export function propose(
 
 export function bytesToCopy(moves: readonly SizedMove[]): number {
   return moves.reduce((sum, move) => sum + move.bytes * addedBy(move).length, 0)
-}
-
-export function brokerNames(ids: readonly number[]): string {
-  return `${ids.length === 1 ? 'broker' : 'brokers'} ${ids.join(', ')}`
 }
 
 interface Outcome extends LaidOutPartition, PlannedMove {
