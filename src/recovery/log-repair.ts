@@ -12,7 +12,7 @@ import {
   type SalvageOptions,
   salvageLog,
 } from '../log/recovery/salvage.ts'
-import { historyOf, type Topic } from '../machines/cluster/state.ts'
+import { historyOf, moveOf, type Topic } from '../machines/cluster/state.ts'
 import { type StoppedBroker, unlessDamaged } from './stopped-broker.ts'
 
 export { describeLoss } from '../broker/replicas/only-replica-loss.ts'
@@ -52,6 +52,11 @@ export class LogRepair {
 
   get replicas(): number {
     return this.topic.placements[this.index]?.length ?? 0
+  }
+
+  /** Whether this is the only replica, apart from those that a reassignment is adding. */
+  get isOnlySource(): boolean {
+    return moveOf(this.topic, this.index)?.from.every((id) => id === this.#broker.nodeId) === true
   }
 
   /** Reads the whole log. An only replica that ends below `endOffsetMin` has lost its tail. @throws Faulted */

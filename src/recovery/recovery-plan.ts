@@ -160,8 +160,11 @@ function planTopic(
     const best = newestOf(copies)
     // `lograft log repair` can keep the intact part of a damaged log that has no other replica.
     if (members.length === 1 && holders.length === 1 && best === undefined) return null
-    const loss = best === undefined ? 'all' : lossOf(best, copies, partition)
-    if (loss === null) return null
+    const lossOfBest = best === undefined ? 'all' : lossOf(best, copies, partition)
+    if (lossOfBest === null) return null
+    const hasCopiedNothing =
+      best?.endOffset === 0 && (best.isPartial || partition.adding.includes(brokerOf(best.member)))
+    const loss = lossOfBest === 'tail' && hasCopiedNothing ? 'all' : lossOfBest
     const { nodeId: fallback } = survivors[index % survivors.length] as Inspection
     const voter = best?.member ?? holders[0] ?? memberOf(fallback, revision)
     const source = brokerOf(voter)

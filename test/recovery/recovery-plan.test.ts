@@ -5,8 +5,8 @@ import { planRecovery } from '../../src/recovery/recovery-plan.ts'
 
 const id = '11111111-1111-1111-1111-111111111111'
 
-function lossOf(voters: number[], outgoing: number[], adding: number[]): string {
-  const log = { lastEpoch: 1, endPosition: 9, endOffset: 5, isPartial: false }
+function lossOf(voters: number[], outgoing: number[], adding: number[], endOffset = 5): string {
+  const log = { lastEpoch: 1, endPosition: 2 * endOffset, endOffset, isPartial: false }
   const partitions = [
     { revision: 0, members: [1, 2, 3], founders: [1], kept: adding.includes(1) ? [] : [1], adding },
   ]
@@ -38,4 +38,8 @@ t.test('in a joint configuration nothing is lost only if both sets need the surv
 t.test('a survivor that is being added again does not vouch for the log', async (t) => {
   t.equal(lossOf([1], [], [2, 3]), 'unaffected')
   t.equal(lossOf([1], [], [1]), 'tail')
+})
+
+t.test('a survivor that has copied nothing yet is reported as a total loss', async (t) => {
+  t.equal(lossOf([2], [], [1], 0), 'all')
 })

@@ -68,3 +68,26 @@ t.test('start and repair name a corrupt write-ahead log in plain words', async (
   t.match(await lograft(['start', '--data-dir', dataDir, '--port', '0', '--no-http']), refusal, 'start')
   t.match(await lograft(['log', 'repair', dataDir, '--dry-run']), refusal, 'repair')
 })
+
+t.test('an only replica that is lost during a move is not said to be restored', async (t) => {
+  const cluster = await Processes.start(t, 3)
+  const single = { topic: 'single', partition: 0 }
+  const topicId = await cluster.withClient(async (client) => {
+    const admin = client.admin()
+    const [topic] = await admin.createTopics([{ name: 'single', partitions: 1, replicationFactor: 1 }])
+    await admin.alterPartitionReassignments([{ ...single, replicas: [1] }])
+    await admin.awaitReassignments([single])
+    await cluster.produce('a', 'single')
+    await cluster.node(3).stop()
+    await admin.alterPartitionReassignments([{ ...single, replicas: [3] }])
+    return topic?.topicId ?? '?'
+  })
+  await cluster.node(1).stop()
+  const { dataDir } = cluster.node(1)
+  for (const name of readdirSync(`${dataDir}/partitions`))
+    if (name.startsWith(topicId)) rmSync(`${dataDir}/partitions/${name}`, { recursive: true })
+  t.match(await lograft(['log', 'repair', dataDir, '--yes']), {
+    code: 1,
+    stdout: /single-0: .*was being reassigned.*An only replica is lost during a move/,
+  })
+})

@@ -92,6 +92,8 @@ async function findDamaged(logs: readonly LogRepair[]): Promise<LogRepair[]> {
 
 /** The loss, or why the log is not repaired. */
 async function planOf(log: LogRepair): Promise<Loss | string> {
+  if (log.replicas > 1 && log.isOnlySource)
+    return 'it was being reassigned, and the target may lack its records (see "An only replica is lost during a move" in docs/recovery.md)'
   if (log.replicas > 1)
     return 'the running broker restores it from its other replicas when it finds the damage'
   try {
