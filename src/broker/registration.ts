@@ -123,7 +123,7 @@ export class Registration {
       if (error.code !== 'DUPLICATE_BROKER_REGISTRATION' || this.#isClosed) return
       this.#registered = null
       onEvent({
-        level: 'error',
+        level: 'info',
         event: 'broker.retired',
         message: `this broker stops, because it does not belong to its cluster any more: ${error.detail}`,
       })

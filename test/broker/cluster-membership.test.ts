@@ -88,7 +88,9 @@ t.test('a broker joins and gets the partitions of another one that is decommissi
   const [topic] = await admin.describeTopics(['orders'])
   for (const { replicas } of topic?.partitions ?? []) t.same([...replicas].sort(), [1, 3, 4])
   await brokers.running.get(2)?.retired
-  t.match(brokers.eventsOf(2, 'broker.retired'), [{ message: /was removed from this cluster/ }])
+  t.match(brokers.eventsOf(2, 'broker.retired'), [
+    { level: 'info', message: /was removed from this cluster/ },
+  ])
   t.same((await admin.describeCluster()).brokers.map(({ nodeId }) => nodeId).sort(), [1, 3, 4])
   await brokers.until(() => brokers.partitionsOn(2).length === 0)
   t.equal(brokers.partitionsOn(4).length, 4)

@@ -31,7 +31,7 @@ export const eventCatalog: Readonly<Record<string, Readonly<Record<string, Entry
     'partitions.healthy': ['info', 'All partitions have a leader and all replicas are in sync, after one of the three events above.'],
     'broker.ready': ['info', 'The readiness probe succeeds after it had failed.'],
     'broker.fenced': ['error', 'The broker stops, because the cluster was recovered without it or another process has taken over its id.', 'See [fenced brokers](recovery.md#fenced-brokers).'],
-    'broker.retired': ['error', 'The broker stops, because it was removed from the cluster.', 'To reuse the machine, start it with an empty data directory and a new id.'],
+    'broker.retired': ['info', 'The broker stops, because it was removed from the cluster.', 'To reuse the machine, start it with an empty data directory and a new id.'],
     'identity.unwritten': ['error', 'A disk id, a feature level or the response of a controller could not be saved in the data directory.', 'Check the disk.'],
     'feature.level.pending': ['info', "The broker supports a higher feature level than the cluster's.", '[Finalize it](upgrades.md) when all brokers are upgraded.'],
     'feature.level.finalized': ['info', 'The feature level was raised. Older releases now refuse this data directory.'],

@@ -1,14 +1,22 @@
 /** `lograft cluster reassign` */
 import type { Admin } from '../../../client/admin/admin.ts'
 import type { OngoingReassignment, Reassignment } from '../../../client/admin/admin-reassignments.ts'
+import { partitionNames } from '../../../client/admin/polling.ts'
+import { KafkaError } from '../../../client/base/errors.ts'
 import { partitionName, type TopicPartition } from '../../../client/base/partition.ts'
 import { partitionsOf } from '../../../client/connection/metadata.ts'
 import { CommandError, UsageError } from '../errors.ts'
 import { count } from '../format.ts'
 import { type PlannedReassignment, readReassignments } from '../reassignment-file.ts'
-import { interruptSignal, print, printJson, printTable, startProgressBar } from '../terminal.ts'
+import {
+  explainReassignments,
+  followMoves,
+  printReassignments,
+  readClusterView,
+} from '../reassignment-waits.ts'
+import { printThrottledTopics, replicationConfigsOf, throttledTopicsOf } from '../replication-configs.ts'
+import { interruptSignal, print, printJson, printMessage, printTable } from '../terminal.ts'
 import { type ClientFlags, withClient } from '../with-client.ts'
-import { printReassignments } from './cluster-status.ts'
 
 export interface ReassignFlags extends ClientFlags {
   readonly topic?: string
@@ -50,14 +58,22 @@ function exclusive(flag: string, other: string): UsageError {
 }
 
 async function list(admin: Admin, flags: ReassignFlags): Promise<void> {
-  const reassignments = await ongoing(admin, flags)
+  const moves = await ongoing(admin, flags)
+  if (moves.length === 0) return print(flags.json === true ? '' : 'no reassignments in progress\n')
+  const reassignments = explainReassignments(moves, await readClusterView(admin))
   if (flags.json === true) {
     for (const reassignment of reassignments) await printJson(reassignment)
     return
   }
-  return reassignments.length === 0
-    ? print('no reassignments in progress\n')
-    : printReassignments(reassignments)
+  await printReassignments(reassignments)
+  await printThrottledTopics(
+    throttledTopicsOf(
+      await replicationConfigsOf(
+        admin,
+        moves.map(({ topic }) => topic),
+      ),
+    ),
+  )
 }
 
 /** Returns the reassignments in progress, only of those partitions that the flags name. */
@@ -67,11 +83,22 @@ async function ongoing(admin: Admin, flags: ReassignFlags): Promise<OngoingReass
     const names = new Set((await readReassignments(flags.file)).map(partitionName))
     return reassignments.filter((row) => names.has(partitionName(row)))
   }
-  return reassignments.filter(
+  const named = reassignments.filter(
     ({ topic, partition }) =>
       (flags.topic === undefined || topic === flags.topic) &&
       (flags.partition === undefined || partition === flags.partition),
   )
+  if (named.length === 0 && flags.topic !== undefined) await checkExists(admin, flags.topic)
+  return named
+}
+
+/** A user who may not describe the topic cannot be told. */
+async function checkExists(admin: Admin, topic: string): Promise<void> {
+  try {
+    await admin.describeTopics([topic])
+  } catch (error) {
+    if (!(error instanceof KafkaError && error.code === 'TOPIC_AUTHORIZATION_FAILED')) throw error
+  }
 }
 
 async function cancel(admin: Admin, flags: ReassignFlags): Promise<void> {
@@ -96,6 +123,7 @@ async function reassign(admin: Admin, flags: ReassignFlags): Promise<void> {
     flags.file === undefined ? await planForTopic(admin, flags) : await planOfFile(admin, flags.file)
   const before = await replicasBefore(admin, reassignments)
   await admin.alterPartitionReassignments(reassignments)
+  await warnOfFewReplicas(admin, reassignments)
   const done = flags.wait === true
   if (done) await waitFor(admin, reassignments)
   const rows = reassignments.map(({ topic, partition, replicas }) => ({
@@ -117,6 +145,21 @@ async function reassign(admin: Admin, flags: ReassignFlags): Promise<void> {
     done
       ? `reassigned ${partitions}\n`
       : `started to reassign ${partitions}; lograft cluster reassign --list shows the progress\n`,
+  )
+}
+
+async function warnOfFewReplicas(admin: Admin, reassignments: readonly Reassignment[]): Promise<void> {
+  const configs = await replicationConfigsOf(
+    admin,
+    reassignments.map(({ topic }) => topic),
+  )
+  const few = reassignments.filter(
+    ({ topic, replicas }) => replicas !== null && replicas.length < (configs.get(topic)?.minInSync ?? 1),
+  )
+  if (few.length === 0) return
+  printMessage(
+    'lograft: warning: with fewer replicas than min.insync.replicas, these partitions will reject writes with ' +
+      `acks=all until that config is lowered: ${partitionNames(few)}`,
   )
 }
 
@@ -179,11 +222,12 @@ async function replicasBefore(
   return new Map(partitionsOf(topics).map((partition) => [partitionName(partition), partition.replicas]))
 }
 
-async function waitFor(admin: Admin, partitions: readonly TopicPartition[]): Promise<void> {
-  const bar = await startProgressBar('moving', partitions.length)
-  try {
-    await admin.awaitReassignments(partitions, { onProgress: (left) => bar.update(partitions.length - left) })
-  } finally {
-    bar.stop()
+function waitFor(admin: Admin, partitions: readonly TopicPartition[]): Promise<void> {
+  const names = new Set(partitions.map(partitionName))
+  const moves = {
+    total: partitions.length,
+    includes: (move: TopicPartition) => names.has(partitionName(move)),
+    advice: 'lograft cluster reassign --list shows them, and --cancel undoes them',
   }
+  return followMoves(admin, moves, (onProgress) => admin.awaitReassignments(partitions, { onProgress }))
 }

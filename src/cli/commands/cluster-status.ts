@@ -1,5 +1,5 @@
 /** `lograft cluster status` */
-import type { Admin, ClusterDescription } from '../../../client/admin/admin.ts'
+import type { ClusterDescription } from '../../../client/admin/admin.ts'
 import { type FeatureDescription, findFeatureLevel } from '../../../client/admin/admin-features.ts'
 import type { QuorumDescription, QuorumReplica } from '../../../client/admin/admin-quorum.ts'
 import type { OngoingReassignment } from '../../../client/admin/admin-reassignments.ts'
@@ -9,6 +9,13 @@ import { partitionsOf, type TopicMetadata } from '../../../client/connection/met
 import { hasProblem, type PartitionProblem } from '../../base/partition-health.ts'
 import { CommandError } from '../errors.ts'
 import { count, nullIfUnknown } from '../format.ts'
+import { explainReassignments, printReassignments } from '../reassignment-waits.ts'
+import {
+  printThrottledTopics,
+  type ReplicationConfigs,
+  replicationConfigsOf,
+  throttledTopicsOf,
+} from '../replication-configs.ts'
 import { print, printJson, printTable } from '../terminal.ts'
 import { type ClientFlags, withClient } from '../with-client.ts'
 
@@ -24,14 +31,17 @@ export function runClusterStatus(flags: ClientFlags & { readonly check?: boolean
       nullIfUnavailable(controller.describeFeatures()),
     ])
     const feature = findFeatureLevel(features ?? [])
-    const minInSync = await minInSyncOf(controller, topics)
+    const configs = await replicationConfigsOf(
+      controller,
+      topics.map(({ name }) => name),
+    )
     const status = toStatus({
       cluster,
       topics,
       quorum,
       reassignments: reassignments ?? [],
       feature,
-      minInSync,
+      configs,
     })
     const problems = problemsOf(status)
     await (flags.json === true
@@ -55,28 +65,6 @@ async function nullIfUnavailable<T>(answer: Promise<T>): Promise<T | null> {
   }
 }
 
-const configRequestsInFlight = 32
-
-/** `min.insync.replicas` by topic, without the topics that are gone or whose configs the user may not describe. */
-async function minInSyncOf(admin: Admin, topics: readonly TopicMetadata[]): Promise<Map<string, number>> {
-  const found = new Map<string, number>()
-  const left = topics.values()
-  const describeNext = async (): Promise<void> => {
-    for (const { name } of left) {
-      try {
-        const [entry] = await admin.describeConfigs({ type: 'topic', name }, ['min.insync.replicas'])
-        found.set(name, Number(entry?.value ?? 1))
-      } catch (error) {
-        if (!(error instanceof KafkaError)) throw error
-        // Against a broker that does not respond, each further topic would cost a timeout.
-        if (error.code === 'REQUEST_TIMED_OUT') return
-      }
-    }
-  }
-  await Promise.all(Array.from({ length: configRequestsInFlight }, describeNext))
-  return found
-}
-
 interface Observed {
   readonly cluster: ClusterDescription
   readonly topics: readonly TopicMetadata[]
@@ -84,12 +72,12 @@ interface Observed {
   readonly reassignments: readonly OngoingReassignment[]
   /** undefined for Apache Kafka. */
   readonly feature: FeatureDescription | undefined
-  readonly minInSync: ReadonlyMap<string, number>
+  readonly configs: ReadonlyMap<string, ReplicationConfigs>
 }
 
 type Status = ReturnType<typeof toStatus>
 
-function toStatus({ cluster, topics, quorum, reassignments, feature, minInSync }: Observed) {
+function toStatus({ cluster, topics, quorum, reassignments, feature, configs }: Observed) {
   const partitions = partitionsOf(topics).map(({ topic, partition, leader, replicas, inSync }) => ({
     topic,
     partition,
@@ -117,7 +105,7 @@ function toStatus({ cluster, topics, quorum, reassignments, feature, minInSync }
         hasLeader: leader !== null,
         inSync: inSync.length,
         replicas: replicas.length - (moving.get(`${topic}-${partition}`) ?? 0),
-        minInSync: minInSync.get(topic) ?? 1,
+        minInSync: configs.get(topic)?.minInSync ?? 1,
       }
       return hasProblem(counts, problem)
     })
@@ -143,7 +131,8 @@ function toStatus({ cluster, topics, quorum, reassignments, feature, minInSync }
     leaderless: having('leaderless'),
     underReplicated: having('underReplicated'),
     underMinInSync: having('underMinInSync'),
-    reassignments,
+    reassignments: explainReassignments(reassignments, { brokers: cluster.brokers, topics, feature }),
+    throttledTopics: throttledTopicsOf(configs),
   }
 }
 
@@ -216,6 +205,7 @@ async function printStatus(status: Status): Promise<void> {
   await printPartitions('that are under-replicated', underReplicated)
   await printPartitions('below min.insync.replicas', status.underMinInSync)
   if (status.reassignments.length > 0) await printReassignments(status.reassignments)
+  await printThrottledTopics(status.throttledTopics)
 }
 
 function describeLevel({ featureLevel, maxFeatureLevel }: Status): string {
@@ -252,19 +242,4 @@ async function printPartitions(what: string, rows: Status['leaderless']): Promis
       ]),
   )
   if (rows.length > rowsMax) await print(`and ${rows.length - rowsMax} more; --json lists all\n`)
-}
-
-/** Also used by `cluster reassign --list`. */
-export async function printReassignments(reassignments: readonly OngoingReassignment[]): Promise<void> {
-  await print('\nreassignments in progress\n')
-  await printTable(
-    ['TOPIC', 'PARTITION', 'REPLICAS', 'ADDING', 'REMOVING'],
-    reassignments.map(({ topic, partition, replicas, adding, removing }) => [
-      topic,
-      partition,
-      replicas.join(','),
-      adding.join(',') || '-',
-      removing.join(',') || '-',
-    ]),
-  )
 }

@@ -1,7 +1,7 @@
 /** `lograft topic ...` */
 import { setTimeout } from 'node:timers/promises'
 import type { Admin } from '../../../client/admin/admin.ts'
-import type { NewTopic } from '../../../client/admin/admin-topics.ts'
+import type { CreatedTopic, NewTopic } from '../../../client/admin/admin-topics.ts'
 import { KafkaError } from '../../../client/base/errors.ts'
 import type { PartitionMetadata, TopicMetadata } from '../../../client/connection/metadata.ts'
 import { deleteEach } from '../delete-each.ts'
@@ -21,17 +21,20 @@ export function runTopicCreate(name: string, flags: CreateFlags): Promise<void> 
   const { partitions, replicationFactor, config: configs } = flags
   return withClient(flags, async (client) => {
     const admin = client.admin()
-    let isNew = true
+    let created: CreatedTopic | undefined
     try {
-      await createTopic(admin, { name, partitions, replicationFactor, configs })
+      ;[created] = await createTopic(admin, { name, partitions, replicationFactor, configs })
     } catch (error) {
       const exists = error instanceof KafkaError && error.code === 'TOPIC_ALREADY_EXISTS'
       if (!exists || flags.ifNotExists !== true) throw error
-      isNew = false
     }
     const [topic] = await admin.describeTopics([name])
     if (topic === undefined) return
+    const isNew = created !== undefined
     const row = summarize(topic)
+    // The metadata also counts the replicas of a move that has begun since.
+    if (created !== undefined && created.replicationFactor > 0)
+      row.replicationFactor = created.replicationFactor
     if (flags.json === true) return printJson({ ...row, created: isNew })
     const state = isNew ? 'created' : 'already exists'
     return print(
@@ -44,12 +47,11 @@ export function runTopicCreate(name: string, flags: CreateFlags): Promise<void> 
 const joinMs = 8_000
 
 /** Waits for missing brokers if there are fewer than controllers. */
-async function createTopic(admin: Admin, topic: NewTopic): Promise<void> {
+async function createTopic(admin: Admin, topic: NewTopic): Promise<CreatedTopic[]> {
   const deadline = performance.now() + joinMs
   for (;;) {
     try {
-      await admin.createTopics([topic])
-      return
+      return await admin.createTopics([topic])
     } catch (error) {
       const isShort = error instanceof KafkaError && error.code === 'INVALID_REPLICATION_FACTOR'
       if (!isShort || performance.now() > deadline || !(await isStarting(admin))) throw error

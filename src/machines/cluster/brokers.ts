@@ -126,7 +126,8 @@ function mayBeIncomplete(state: Readonly<ClusterState>, { endpoints = [] }: Regi
 export function retireBroker(state: Readonly<ClusterState>, command: Command<'retireBroker'>) {
   const { id } = command
   if (!state.brokers.has(id)) {
-    throw new Refused('BROKER_ID_NOT_REGISTERED', `broker ${id} is not registered`)
+    const why = state.retired.has(id) ? 'was already removed from this cluster' : 'is not registered'
+    throw new Refused('BROKER_ID_NOT_REGISTERED', `broker ${id} ${why}`)
   }
   for (const topic of state.topics.all()) {
     const index = topic.placements.findIndex((replicas) => replicas.includes(id))

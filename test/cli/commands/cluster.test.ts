@@ -297,6 +297,7 @@ t.test('decommission', async (t) => {
   t.match((await replicasOf('kept'))[2]?.includes(4), false, 'partitions with a leader have moved')
   await fourth.start()
   t.match(await json('cluster', 'decommission', '4', '--wave', '1'), [{ nodeId: 4, decommissioned: true }])
+  t.match(await fails('4'), [1, /broker 4 was already removed from this cluster/])
   await fourth.stop()
   const places = await replicasOf('kept')
   t.notOk(places.flat().includes(4))
@@ -328,7 +329,7 @@ t.test('decommission', async (t) => {
   const outcome = await run('cluster', 'decommission', `${leaving}`)
   t.match(
     outcome.stdout,
-    /^moved \d+ replicas? off broker \d and removed it from the cluster; it can be stopped now\n$/,
+    /^moved \d+ replicas? off broker \d and removed it from the cluster; stop it if it still runs\n$/,
   )
   await until('a controller among those that stay', async () =>
     staying.includes((await admin.describeQuorum()).leader),
