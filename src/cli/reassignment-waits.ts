@@ -16,7 +16,7 @@ export interface ExplainedReassignment extends OngoingReassignment {
   readonly waitsFor: string | null
 }
 
-export interface ClusterView {
+export interface ClusterConditions {
   readonly brokers: readonly Pick<BrokerMetadata, 'nodeId'>[]
   readonly topics: readonly TopicMetadata[]
   /** undefined for Apache Kafka. */
@@ -28,7 +28,7 @@ const neededLevel = 4
 
 export function explainReassignments(
   moves: readonly OngoingReassignment[],
-  { brokers, topics, feature }: ClusterView,
+  { brokers, topics, feature }: ClusterConditions,
 ): ExplainedReassignment[] {
   const leaderless = new Set(
     partitionsOf(topics)
@@ -46,7 +46,7 @@ export function explainReassignments(
   return moves.map((move) => ({ ...move, waitsFor: waitsFor(move) }))
 }
 
-export async function readClusterView(admin: Admin): Promise<ClusterView> {
+export async function readConditions(admin: Admin): Promise<ClusterConditions> {
   const [{ brokers }, topics, features] = await Promise.all([
     admin.describeCluster(),
     admin.listTopics({ internal: true }),
@@ -118,7 +118,7 @@ async function obstaclesOf(
 ): Promise<Map<string | null, TopicPartition[]>> {
   try {
     const moves = (await admin.listPartitionReassignments()).filter(includes)
-    return groupBy(explainReassignments(moves, await readClusterView(admin)), ({ waitsFor }) => waitsFor)
+    return groupBy(explainReassignments(moves, await readConditions(admin)), ({ waitsFor }) => waitsFor)
   } catch (error) {
     if (error instanceof KafkaError) return new Map()
     throw error

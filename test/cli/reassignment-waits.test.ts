@@ -1,10 +1,10 @@
 import t from 'tap'
 import type { TopicMetadata } from '../../client/connection/metadata.ts'
-import { type ClusterView, explainReassignments } from '../../src/cli/reassignment-waits.ts'
+import { type ClusterConditions, explainReassignments } from '../../src/cli/reassignment-waits.ts'
 
 const move = { topic: 'orders', partition: 0, replicas: [4, 5, 2, 1], adding: [4, 5], removing: [1] }
 
-function waitsFor(leader: number, live: number[], feature: ClusterView['feature']) {
+function waitsFor(leader: number, live: number[], feature: ClusterConditions['feature']) {
   const topics = [{ name: 'orders', partitions: [{ index: 0, leader }] }] as unknown as TopicMetadata[]
   const brokers = live.map((nodeId) => ({ nodeId }))
   return explainReassignments([move], { brokers, topics, feature })[0]?.waitsFor

@@ -12,7 +12,7 @@ import {
   explainReassignments,
   followMoves,
   printReassignments,
-  readClusterView,
+  readConditions,
 } from '../reassignment-waits.ts'
 import { printThrottledTopics, replicationConfigsOf, throttledTopicsOf } from '../replication-configs.ts'
 import { interruptSignal, print, printJson, printMessage, printTable } from '../terminal.ts'
@@ -60,7 +60,7 @@ function exclusive(flag: string, other: string): UsageError {
 async function list(admin: Admin, flags: ReassignFlags): Promise<void> {
   const moves = await ongoing(admin, flags)
   if (moves.length === 0) return print(flags.json === true ? '' : 'no reassignments in progress\n')
-  const reassignments = explainReassignments(moves, await readClusterView(admin))
+  const reassignments = explainReassignments(moves, await readConditions(admin))
   if (flags.json === true) {
     for (const reassignment of reassignments) await printJson(reassignment)
     return
