@@ -75,7 +75,7 @@ t.test(
       cluster.acceptLoss(1, folder)
       await cluster.start(1)
       await cluster.stop(1, 3)
-      t.strictSame(lossesOf(await recoverOn(cluster, [1])), { pair: 'tail 0 on 1' })
+      t.strictSame(lossesOf(await recoverOn(cluster, [1])), { pair: 'all 0 on 1' })
     }),
 )
 

@@ -145,7 +145,9 @@ t.test('reassign', async (t) => {
 
   await fourth.stop()
   await run('cluster', 'reassign', '--topic', 'moved', '--partition', '2', '--replicas', '4')
-  const moving = [{ topic: 'moved', partition: 2, replicas: [4, 2], adding: [4], removing: [2] }]
+  const moving = [
+    { topic: 'moved', partition: 2, replicas: [4, 2], adding: [4], removing: [2], waitsFor: 'broker 4' },
+  ]
   t.same(await json('cluster', 'reassign', '--list'), moving)
   t.match((await json('cluster', 'status'))[0], { reassignments: moving })
   t.match((await run('cluster', 'status')).stdout, /4 +down .*\n[\s\S]*reassignments in progress\n/)
