@@ -1,5 +1,6 @@
 // @integration starts many processes
 /** `lograft start --permanent-exit-code`: a service manager can tell whether a restart may help. */
+import { randomBytes } from 'node:crypto'
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import t, { type Test } from 'tap'
@@ -14,7 +15,14 @@ const flag = ['--permanent-exit-code', '78']
 const start = (dataDir: string, ...words: string[]) =>
   lograft(['start', '--no-http', '--port', '0', '--data-dir', dataDir, ...words])
 
-async function startNode(t: Test, id: number, port: number, peerPort: number, voters: string | null) {
+async function startNode(
+  t: Test,
+  id: number,
+  port: number,
+  peerPort: number,
+  voters: string | null,
+  prefix: string[] = [],
+) {
   const dataDir = temporaryFolder()
   const node = new BrokerNode({
     id,
@@ -24,7 +32,7 @@ async function startNode(t: Test, id: number, port: number, peerPort: number, vo
     peerPort,
     voters,
     settings: {},
-    prefix: [],
+    prefix,
   })
   t.teardown(() => node.kill())
   await node.start()
@@ -44,6 +52,34 @@ t.test('a decommissioned broker', async (t) => {
   t.match(await start(two.dataDir, ...words, ...flag), { code: 78, stderr })
   t.match(await start(two.dataDir, ...words), { code: 1, stderr }, 'without the flag')
 })
+
+const skip = process.platform === 'win32' && 'platform: no ulimit'
+
+t.test(
+  'a broker whose disk fails a write exits with 1, and keeps what it has acknowledged',
+  { skip },
+  async (t) => {
+    const [port = 0] = await freePorts(1)
+    // A write beyond this file size, in KiB, fails with EFBIG.
+    const limited = ['bash', '-c', 'ulimit -f 20000; exec "$@"', 'bash']
+    const node = await startNode(t, 1, port, 0, null, limited)
+    await using client = new Client({ bootstrap: node.bootstrap })
+    const producer = client.producer({ deliveryTimeoutMs: 3_000, requestTimeoutMs: 2_000 })
+    let acknowledged = 0
+    await t.rejects(async () => {
+      for (; acknowledged < 100; acknowledged++)
+        await producer.send({ topic: 'orders', value: randomBytes(500_000) })
+    })
+    await until('it has stopped', () => !node.isRunning)
+    t.equal(node.exitCode, 1)
+    t.equal(node.counts.get('broker.failed'), 1)
+    await node.start()
+    let found = 0
+    const assignments = [{ topic: 'orders', partition: 0 }]
+    for await (const _ of client.consumer({ assignments, from: 'beginning', stopAtEnd: true })) found++
+    t.ok(acknowledged > 0 && found >= acknowledged)
+  },
+)
 
 t.test('failures that may pass, and those that need an operator', async (t) => {
   const [port = 0] = await freePorts(1)
