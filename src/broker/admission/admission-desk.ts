@@ -55,7 +55,7 @@ export class AdmissionDesk {
     const { recoveries } = folder.identity
     if (request.hasCluster && request.recoveries < recoveries) return this.#response('fenced', request)
     if (request.recoveries > recoveries || folder.identity.clusterId === '')
-      throw new Refused('NOT_CONTROLLER', 'it is not a member of this cluster')
+      throw new Refused('NOT_CONTROLLER', 'that broker has not joined the cluster itself yet')
     if (!request.hasCluster) checkNotRetired(image, from)
     if (!clusterLog.executor.isReady) return this.#response('redirected', request)
     await clusterLog.replica.confirmLeadership()

@@ -12,6 +12,7 @@ import { Pauses } from '../../io/waiting.ts'
 import type { World } from '../../io/world.ts'
 import type { DialOutcome } from '../../peers/dial-outcome.ts'
 import type { PeerNetwork } from '../../peers/peer-network.ts'
+import { UnsupportedCall } from '../../peers/unsupported-call.ts'
 import { admissionOutcomes, peerCalls } from '../../protocol/peer/call-kinds.ts'
 import type { PeerCall } from '../../protocol/peer/peer-call.ts'
 import type { Address, ClusterPeers } from '../cluster/cluster-peers.ts'
@@ -172,8 +173,7 @@ export class Admission {
         error instanceof Refused &&
         error.code === 'DUPLICATE_BROKER_REGISTRATION'
       if (isRemoved) this.#end(error)
-      const reason = error instanceof Refused ? error.detail : error.operation
-      return this.#wait(`${formatHostPort(address)}: ${reason}`)
+      return this.#wait(describeFailure(formatHostPort(address), error))
     }
   }
 
@@ -238,6 +238,19 @@ export class Admission {
     onEvent({ level: 'error', event: 'broker.fenced', message: `this broker stops: ${error.message}` })
     onRetired()
   }
+}
+
+function describeFailure(address: string, error: Refused | Faulted): string {
+  if (error instanceof Faulted) {
+    const what = error.message.replace(`${error.door}: `, '')
+    return what.includes(address) ? what : `${address}: ${what}`
+  }
+  if (error.detail !== new UnsupportedCall(peerCalls.replaceDisk.kind).detail)
+    return `${address}: ${error.detail}`
+  return (
+    `the controller at ${address} runs the previous release, which cannot replace the disk of a newer broker: ` +
+    'start this broker with that release, and upgrade it when it is in sync (see docs/upgrades.md)'
+  )
 }
 
 const outcomeOf = ({ outcome }: AdmissionResponse) => admissionOutcomes[outcome]

@@ -278,7 +278,7 @@ t.test('a broker with --join founds no cluster while nobody responds', (t) =>
     const joined = cluster.start(4)
     await cluster.pass(5000)
     t.notOk(cluster.machine(4).isUp)
-    t.match(cluster.eventsOf(4, 'cluster.admission.waits'), [{ message: /n1:9093/ }])
+    t.match(cluster.eventsOf(4, 'cluster.admission.waits'), [{ message: /connect to n1:9093: \w+/ }])
     await Promise.all([joined, cluster.start(1, 2, 3)])
   }),
 )

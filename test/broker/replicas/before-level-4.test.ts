@@ -73,6 +73,21 @@ t.test('a new disk finalizes the level too', (t) =>
   }),
 )
 
+t.test('a new disk waits for the last older controller, and is admitted after its upgrade', (t) =>
+  run(async (cluster) => {
+    await upgrade(cluster, 1, 2, 4)
+    cluster.machine(2).kill()
+    cluster.machine(2).wipeDisk()
+    const admitted = cluster.start(2)
+    await cluster.pass(5000)
+    t.match(messages(cluster, 'cluster.admission.waits'), /does not support feature level 4/)
+    await upgrade(cluster, 3)
+    await admitted
+    await cluster.untilInSync()
+    await cluster.untilControllers(1, 2, 3)
+  }),
+)
+
 t.test('an older broker that is lost for good is replaced, and refused when it returns', (t) =>
   run(async (cluster) => {
     await upgrade(cluster, 1, 2, 4)
