@@ -1,6 +1,8 @@
 // @integration needs builds of the earlier releases
+import { rmSync } from 'node:fs'
 import t from 'tap'
 import type { BrokerNode } from '../nemesis/node.ts'
+import { until } from '../until.ts'
 import { builds, missingReleases, ReleaseCluster } from './release-cluster.ts'
 
 const skip = missingReleases
@@ -81,5 +83,31 @@ t.test(
       cluster.nodes.filter(({ counts }) => counts.has('peer.frame')).map(({ id }) => id),
       [],
     )
+  },
+)
+
+t.test(
+  'a disk that is lost during the upgrade is replaced with the previous release',
+  { skip },
+  async (t) => {
+    const cluster = await ReleaseCluster.start(t, builds.previous, {})
+    const node = cluster.nodes[0]!
+    await cluster.client.admin().createTopics([{ name: 'orders', partitions: 1, replicationFactor: 3 }])
+    await cluster.client.producer().send({ topic: 'orders', value: 'kept' })
+    await cluster.restart(node, builds.current)
+    await node.kill()
+    rmSync(node.dataDir, { recursive: true })
+    const starting = node.start().catch(() => {})
+    await until(
+      () => `the broker says what to do:\n${node.tail()}`,
+      () =>
+        node.events.some(({ msg }) => /previous release.*start this broker with that release/.test(`${msg}`)),
+      30_000,
+    )
+    await node.kill()
+    await starting
+    await cluster.restart(node, builds.previous)
+    await cluster.restart(node, builds.current)
+    t.match(await cluster.readFrom(node, 'orders', 0), [{ value: 'kept' }])
   },
 )

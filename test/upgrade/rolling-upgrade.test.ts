@@ -1,5 +1,6 @@
 // @integration needs builds of the earlier releases
 import { randomBytes } from 'node:crypto'
+import { readdirSync, rmSync } from 'node:fs'
 import { text } from 'node:stream/consumers'
 import t, { type Test } from 'tap'
 import { type Client, KafkaError, TransactionAborted } from '../../client/client.ts'
@@ -208,6 +209,38 @@ t.test('a throttled move that is in progress at the upgrade completes after it',
   }
   await checkLoad(t, cluster, load)
   t.strictSame(cluster.errors, [])
+})
+
+t.test('a throttled repair that is in progress at the upgrade completes after it', { skip }, async (t) => {
+  const cluster = await ReleaseCluster.start(t, builds.previous, {})
+  const { nodes, client } = cluster
+  const admin = client.admin()
+  const configs = { 'leader.replication.throttled.replicas': '*' }
+  const [topic] = await admin.createTopics([{ name: 'bulk', partitions: 1, replicationFactor: 3, configs }])
+  const values = Array.from({ length: 100 }, () => randomBytes(50_000).toString('hex'))
+  await using producer = client.producer()
+  for (const value of values) await producer.send({ topic: 'bulk', value })
+  const throttle = (rate: string | null) =>
+    admin.alterConfigs({ type: 'broker', name: '' }, { 'leader.replication.throttled.rate': rate })
+  await throttle('10000')
+  const damaged = nodes[2]!
+  const copies = () =>
+    readdirSync(`${damaged.dataDir}/partitions`).filter((name) => name.startsWith(topic!.topicId))
+  await damaged.stop()
+  rmSync(`${damaged.dataDir}/partitions/${copies()[0]}`, { recursive: true })
+  await damaged.start()
+  await until('the previous release copies the log', () => copies().length === 1)
+
+  for (const node of nodes) await cluster.restart(node, builds.current)
+  t.notOk(damaged.counts.has('partition.repaired'), 'the repair is in progress')
+  await throttle(null)
+  await until('the repair is complete', () => damaged.counts.has('partition.repaired'), 120_000)
+  await until(
+    'the replica is in sync',
+    async () => (await admin.describeTopics(['bulk']))[0]?.partitions[0]?.inSync.length === 3,
+  )
+  const found = (await cluster.readFrom(damaged, 'bulk', 0)).map(({ value }) => value)
+  t.ok(found.join() === values.join(), 'it has every record')
 })
 
 t.test('kafka-features describes and finalizes the level', { skip: skip || kafkaJars.skip }, async (t) => {
