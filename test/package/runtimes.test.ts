@@ -11,6 +11,7 @@ import { Client } from '../../client/client.ts'
 import { startCluster } from '../../src/embedded/embedded.ts'
 import { NodeDisk } from '../../src/io/node-disk.ts'
 import { root } from '../runner/tiers.ts'
+import { temporaryFolder } from '../tls/fixture.ts'
 import { toolsFolder } from '../tools/cache.ts'
 import { environment } from '../wire/broker.ts'
 import { skipRuntimes as skip } from './installed.ts'
@@ -79,3 +80,18 @@ for (const [name, { command, refused }] of Object.entries(runtimes)) {
     t.equal(code, 0, stderr)
   })
 }
+
+t.test('Bun refuses an RSA-PSS key with the reason', { skip, timeout }, async (t) => {
+  const settings = [
+    'listeners=SSL://127.0.0.1:0',
+    `ssl.keystore.location=${join(root, 'test/tls/keytool/rsassa-pss.jks')}`,
+    'ssl.keystore.password=store-secret',
+  ].flatMap((setting) => ['--set', setting])
+  const flags = ['--no-http', '--data-dir', temporaryFolder(), ...settings]
+  const { ended } = start(runtimes.Bun.command, [
+    join(root, 'build/bundle/cli/lograft.js'),
+    'start',
+    ...flags,
+  ])
+  t.match(await ended, { code: 1, stderr: /this runtime does not support the type of its key/ })
+})

@@ -97,6 +97,30 @@ const hasIpv6 = Object.values(networkInterfaces()).some((found) =>
   found?.some(({ address }) => address === '::1'),
 )
 t.test(
+  'a listener on 0.0.0.0 also serves IPv6, as in Java',
+  { skip: !hasIpv6 && 'platform: no IPv6' },
+  async (t) => {
+    const listeners = [
+      '--set',
+      'listeners=PLAINTEXT://0.0.0.0:0',
+      '--set',
+      'advertised.listeners=PLAINTEXT://[::1]:0',
+    ]
+    const { child, outcome, ready } = await startBroker(t, [
+      '--data-dir',
+      await folderFor(t),
+      '--no-http',
+      ...listeners,
+    ])
+    const client = new Client({ bootstrap: String(ready.bootstrap).replace(/.*:/, '[::1]:') })
+    t.strictSame(await client.admin().listTopics(), [])
+    await client.close()
+    child.kill('SIGTERM')
+    await outcome
+  },
+)
+
+t.test(
   'an IPv6 address is printed as other programs take it',
   { skip: !hasIpv6 && 'platform: no IPv6' },
   async (t) => {
