@@ -73,8 +73,9 @@ class TypedSender<T extends TopicTypes> {
     value: ValueOf<T[N]>,
     ...rest: OptionalIfEmpty<SendOptions<T[N]>>
   ): Promise<RecordMetadata> {
-    const { key, partition, headers, timestamp, signal } = (rest[0] ?? {}) as SendOptions<TopicType>
-    const record = this.#serialize({ topic, key, value, partition, headers, timestamp })
+    // The producer refuses fields that a record does not have.
+    const { signal, ...fields } = (rest[0] ?? {}) as SendOptions<TopicType>
+    const record = this.#serialize({ ...fields, topic, value })
     return this.inTurn(record, (serialized) => this.#target.send(serialized, { signal }))
   }
 

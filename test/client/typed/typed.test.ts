@@ -267,3 +267,15 @@ t.test('the records after a snapshot have types', async (t) => {
   })
   t.same([restored, (await all(consumer)).map(({ value }) => value)], [[2], [3]])
 })
+
+t.test('send refuses an unknown option, and takes a consumed record as its options', async (t) => {
+  const [topic, copies] = [await newTopic(), await newTopic()]
+  const typed = client.typed({ [topic]: { value: string }, [copies]: { value: string } })
+  await using producer = typed.producer()
+  const misspelled = { key: 'k', header: { h: 'x' } }
+  t.match(await failure(producer.send(topic, 'a', misspelled)), { message: /header\b.*headers/ })
+  await producer.send(topic, 'a', { key: 'k' })
+  for await (const record of typed.consumer({ topics: [topic], ...read }))
+    await producer.send(copies, 'b', record)
+  t.match(await all(typed.consumer({ topics: [copies], ...read })), [{ key: Buffer.from('k'), value: 'b' }])
+})
