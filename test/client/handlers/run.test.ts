@@ -35,6 +35,23 @@ t.test('retries back off by default, and hold up no other partition', async (t) 
   })
 })
 
+t.test('the retries of a share consumer back off by default as well', async (t) => {
+  await simulated({}, async ({ client, send, until }) => {
+    await send(1)
+    const failedAt: number[] = []
+    void client.shareConsumer(group).run(() => {
+      failedAt.push(Date.now())
+      throw new Error('down')
+    })
+    await until(() => failedAt.length === 5)
+    const delays = failedAt.slice(1).map((at, i) => at - (failedAt[i] ?? 0))
+    t.same(
+      delays.map((ms, i) => ms >= 500 * 2 ** i),
+      [true, true, true, true],
+    )
+  })
+})
+
 t.test('a handler that times out keeps its key until it returns, or for the same time again', async (t) => {
   await simulated({}, async ({ client, send, sleep }) => {
     await send(1)
