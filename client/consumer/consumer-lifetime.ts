@@ -1,4 +1,5 @@
 /** Ties a consumer or a share consumer to its client, its own connections and the application's signal. */
+import { onAbort } from '../base/abort.ts'
 import { CancellationScope } from '../base/cancellation-scope.ts'
 import type { ConnectionPurpose } from '../connection/broker-pool.ts'
 import type { Closeable, Cluster } from '../connection/cluster.ts'
@@ -23,10 +24,9 @@ export class ConsumerLifetime {
     const { brokers, settings } = this.#cluster
     const close = (): void => void consumer.close({ timeoutMs: settings.requestTimeoutMs })
     const unregister = this.#cluster.register(consumer, (reason) => this.scope.cancel(reason))
-    signal?.addEventListener('abort', close)
+    if (signal !== undefined) this.scope.onCancel(onAbort(signal, close))
     this.scope.onCancel((reason) => {
       unregister()
-      signal?.removeEventListener('abort', close)
       brokers.closeConnections(this.fetchPurpose, reason)
       brokers.closeConnections(this.groupPurpose, reason)
     })

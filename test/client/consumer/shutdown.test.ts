@@ -1,4 +1,5 @@
-/** `client.close` ends its consumers before its producers, which loops, handlers and hooks may still need. */
+/** Consumers end before the producers of their client, which loops, handlers and hooks may still need. */
+import { getEventListeners } from 'node:events'
 import t from 'tap'
 import { simulated } from '../simulated.ts'
 
@@ -46,5 +47,16 @@ t.test('the revoked hook of an idle loop can still send what the loop has collec
     await until(() => collected.length === 2)
     await Promise.all([client.close(), t.resolves(loop)])
     t.equal((await cluster.records('out')).length, 2)
+  })
+})
+
+t.test('any number of consumers close on one signal, without a warning of too many listeners', async (t) => {
+  await simulated({}, async ({ client }) => {
+    const stop = new AbortController()
+    const options = { ...group, signal: stop.signal }
+    const pairs = Array.from({ length: 6 }, () => [client.consumer(options), client.shareConsumer(options)])
+    t.equal(getEventListeners(stop.signal, 'abort').length, 1)
+    stop.abort()
+    await t.resolves(Promise.all(pairs.flat().map((consumer) => consumer.run(() => {}))))
   })
 })
