@@ -47,12 +47,16 @@ export async function viewReplicas(
 ): Promise<ReplicaView[] | string> {
   const { topic, topicId, partition, replicas } = placement
   const views: ReplicaView[] = []
+  let isLed = false
   for (const node of replicas) {
     const replica = checker.openReplica(`${topicId}-${partition}`, node)
+    isLed ||= typeof replica !== 'string' && replica.member.isReady
     const view = typeof replica === 'string' ? replica : await viewOf(replica)
     if (typeof view === 'string') return `${topic}-${partition} on n${node} ${view}`
     views.push({ topic, topicId, partition, node, ...view })
   }
+  // After a restart of all brokers, the replicas agree on a high watermark that is too low until they have a leader.
+  if (!isLed) return `${topic}-${partition} has no leader`
   const ends = views.map((view) => `${view.lastStableOffset} of ${view.highWatermark}`)
   if (new Set(ends).size === 1) return views
   return `${topic}-${partition} is stable up to ${ends.map((end, i) => `${end} on n${replicas[i]}`).join(', ')}`
