@@ -67,7 +67,7 @@ export interface ConsumerPosition extends TopicPartition {
   readonly lag: number
 }
 
-/** The longest turn of a partition in a loop over records. Shorter turns would cost time with many idle partitions. */
+/** The turn of a partition in a loop over records. Shorter turns would cost time with many idle partitions. */
 const recordsPerTurn = 64
 /**
  * How long `close` waits for the loop by default. A loop that awaits `close` waits for itself, so this is short, and
@@ -157,6 +157,8 @@ export class Consumer implements AsyncIterable<ConsumerRecord> {
   [Symbol.asyncIterator](): AsyncIterator<ConsumerRecord> {
     return this.#iterator({
       itemsPerTurn: Math.min(recordsPerTurn, this.#settings.batchRecordsMax),
+      // Decoded records that wait for another turn outlive garbage collections, which costs a fast loop a fifth of its rate.
+      extendsTurn: (reader) => reader.hasDecoded,
       take: (reader) => (reader.hasData ? reader.take() : null),
     })
   }
@@ -409,7 +411,10 @@ export class Consumer implements AsyncIterable<ConsumerRecord> {
       next: () => {
         delivery.completeCurrent()
         const returnsBefore = returns
-        if (slice.shouldYield()) return slice.yieldToEventLoop().then(() => waitForNext(returnsBefore))
+        if (slice.shouldYield()) {
+          delivery.limitTurn()
+          return slice.yieldToEventLoop().then(() => waitForNext(returnsBefore))
+        }
         const item = delivery.poll(source)
         return item === null ? waitForNext(returnsBefore) : Promise.resolve({ value: item, done: false })
       },

@@ -138,7 +138,12 @@ export class PartitionReader {
   }
 
   get hasData(): boolean {
-    return this.#nextRecord < this.#records.length || this.#chunks.length > 0
+    return this.hasDecoded || this.#chunks.length > 0
+  }
+
+  /** True while the batch that was decoded last has records that were not delivered. */
+  get hasDecoded(): boolean {
+    return this.#nextRecord < this.#records.length
   }
 
   /** True when all records below `stopAt` were delivered. */
@@ -244,7 +249,11 @@ export class PartitionReader {
     const record = this.#peek()
     if (record === null) return null
     this.#pass(record)
-    if (this.#nextRecord >= this.#records.length) this.#skipHiddenBatches()
+    if (this.hasDecoded) return record
+    // Otherwise these would stay in memory until the partition's next turn.
+    this.#records = []
+    this.#nextRecord = 0
+    this.#skipHiddenBatches()
     return record
   }
 
@@ -285,7 +294,7 @@ export class PartitionReader {
    * has seen every record has no lag. It reads only headers: decoded records would not count as buffered.
    */
   #skipHiddenBatches(): void {
-    if (this.#nextRecord < this.#records.length) return
+    if (this.hasDecoded) return
     for (let chunk = this.#chunks[0]; chunk !== undefined; chunk = this.#chunks[0]) {
       const at = chunk.batches[chunk.next] ?? 0
       const { bytes } = chunk
@@ -332,7 +341,7 @@ export class PartitionReader {
   }
 
   #peek(): ConsumerRecord | null {
-    while (this.#nextRecord >= this.#records.length) {
+    while (!this.hasDecoded) {
       const chunk = this.#chunks[0]
       if (chunk === undefined) {
         // The rest were control batches or records of aborted transactions, which are skipped.

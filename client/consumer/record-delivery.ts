@@ -23,9 +23,13 @@ import { RevokedReaders } from './revoked-readers.ts'
 export interface ItemSource<T> {
   /** So many items of one partition are delivered in a row, before the next partition has its turn. */
   readonly itemsPerTurn: number
+  /** Whether the partition keeps its turn beyond these, for at most `turnMsMax`. */
+  extendsTurn?(reader: PartitionReader): boolean
   /** Returns null when the partition has nothing to deliver. */
   take(reader: PartitionReader): T | null
 }
+
+const turnMsMax = 100
 
 export class RecordDelivery implements FetcherListener, MemberListener, Progress {
   readonly fetcher: Fetcher
@@ -60,6 +64,7 @@ export class RecordDelivery implements FetcherListener, MemberListener, Progress
   /** The reader whose turn it is, and the number of items that it has delivered in this turn. */
   #readerIndex = 0
   #itemsInTurn = 0
+  #turnEndsAt = -Infinity
 
   constructor(
     cluster: Cluster,
@@ -188,6 +193,14 @@ export class RecordDelivery implements FetcherListener, MemberListener, Progress
     if (this.#current === null) return
     this.#current.markProcessed()
     this.dropCurrent()
+  }
+
+  /** To be called after each time slice of the loop, which is cheaper than reading the clock for each turn. */
+  limitTurn(): void {
+    const now = this.#cluster.clock.monotonic()
+    if (now < this.#turnEndsAt) return
+    this.#turnEndsAt = now + turnMsMax
+    if (this.#itemsInTurn > 0) this.#nextTurn()
   }
 
   async nextPoll(polls: number): Promise<void> {
@@ -340,7 +353,10 @@ export class RecordDelivery implements FetcherListener, MemberListener, Progress
   /** Takes an item from the partition whose turn it is, or from the next one that has any (KIP-41). */
   #take<T>(source: ItemSource<T>): T | null {
     const { readers } = this
-    if (this.#itemsInTurn >= source.itemsPerTurn) this.#nextTurn()
+    if (this.#itemsInTurn >= source.itemsPerTurn) {
+      const reader = readers[this.#readerIndex % readers.length]
+      if (reader === undefined || source.extendsTurn?.(reader) !== true) this.#nextTurn()
+    }
     try {
       for (let i = 0; i < readers.length; i++) {
         const reader = readers[this.#readerIndex % readers.length]

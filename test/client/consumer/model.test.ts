@@ -62,14 +62,21 @@ const bugs = [
   {
     name: 'a loop stays with a partition while that has records',
     caughtBy: /^starved/,
-    plant: method(
-      RecordDelivery.prototype,
-      'poll',
-      (poll) =>
-        function (source: Parameters<typeof poll>[0]) {
-          return poll.call(this, { ...source, itemsPerTurn: Infinity })
-        },
-    ),
+    plant() {
+      const undoLimit = method(RecordDelivery.prototype, 'limitTurn', () => () => {})()
+      const undoPoll = method(
+        RecordDelivery.prototype,
+        'poll',
+        (poll) =>
+          function (source: Parameters<typeof poll>[0]) {
+            return poll.call(this, { ...source, itemsPerTurn: Infinity })
+          },
+      )()
+      return () => {
+        undoPoll()
+        undoLimit()
+      }
+    },
   },
 ]
 

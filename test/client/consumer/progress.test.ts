@@ -138,6 +138,21 @@ t.test('the long poll of an idle partition does not slow down a busy one', async
   })
 })
 
+t.test('a slow loop changes the partition in the middle of a large batch', async (t) => {
+  await simulated({ topics: [{ name: 'jobs', partitions: 2 }] }, async ({ client, send, sleep }) => {
+    await send(2_000, 2)
+    const turns: number[] = []
+    let previous = -1
+    for await (const { partition } of client.consumer({ topics: ['jobs'], from: 'beginning' })) {
+      turns.push(partition === previous ? (turns.pop() ?? 0) + 1 : 1)
+      previous = partition
+      if (turns.length === 6) break
+      await sleep(10)
+    }
+    t.ok(Math.max(...turns) <= 64, `records in each turn: ${turns}`)
+  })
+})
+
 async function forEach<T>(items: AsyncIterable<T>, work: (item: T) => Promise<void>): Promise<void> {
   for await (const item of items) await work(item)
 }
