@@ -106,8 +106,9 @@ t.test(
     )
     await node.kill()
     await starting
-    await cluster.restart(node, builds.previous)
-    await cluster.restart(node, builds.current)
-    t.match(await cluster.readFrom(node, 'orders', 0), [{ value: 'kept' }])
+    for (const build of [builds.previous, builds.current]) {
+      await cluster.restart(node, build)
+      t.match(await cluster.readFrom(node, 'orders', 0), [{ value: 'kept' }])
+    }
   },
 )

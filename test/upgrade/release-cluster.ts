@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Test } from 'tap'
-import { Client } from '../../client/client.ts'
+import { Client, KafkaError } from '../../client/client.ts'
 import { BrokerNode } from '../nemesis/node.ts'
 import { freePorts } from '../ports.ts'
 import { notInstalled, toolsFolder } from '../tools/cache.ts'
@@ -87,11 +87,11 @@ export class ReleaseCluster {
     topic: string,
     partition: number,
   ): Promise<{ key: string; value: string }[]> {
-    const admin = this.client.admin()
-    const { leader, replicas } = (await admin.listTopics()).find(({ name }) => name === topic)!.partitions[
-      partition
-    ]!
-    await admin.transferLeadership([{ topic, partition, replicas, from: leader, to: node.id }])
+    await until(
+      `broker ${node.id} leads ${topic}-${partition}`,
+      () => this.#tryToLead(node, topic, partition),
+      60_000,
+    )
     const assignments = [{ topic, partition }]
     const consumer = this.client.consumer({
       assignments,
@@ -102,6 +102,19 @@ export class ReleaseCluster {
     const records = []
     for await (const { key, value } of consumer) records.push({ key: `${key}`, value: `${value}` })
     return records
+  }
+
+  /** After a quick restart, the in-sync replicas in the metadata may still describe the previous process. */
+  async #tryToLead(node: BrokerNode, topic: string, partition: number): Promise<boolean> {
+    const admin = this.client.admin()
+    const { leader, replicas } = (await admin.describeTopics([topic]))[0]!.partitions[partition]!
+    try {
+      await admin.transferLeadership([{ topic, partition, replicas, from: leader, to: node.id }])
+      return true
+    } catch (error) {
+      if (error instanceof KafkaError && error.code === 'PREFERRED_LEADER_NOT_AVAILABLE') return false
+      throw error
+    }
   }
 
   /** The errors that any broker has logged, in any of its starts. */
