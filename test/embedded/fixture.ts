@@ -83,6 +83,15 @@ export async function kafkajsConsumer(
   return { consumer, received }
 }
 
+/**
+ * kafkajs replaces its fetchers when the list of brokers changes. If it is disconnected meanwhile, the new ones spin
+ * and block the event loop. No replacement is in progress when a fetch starts.
+ */
+export async function disconnectAfterFailover(consumer: Consumer): Promise<void> {
+  await new Promise((resolve) => consumer.on(consumer.events.FETCH_START, resolve))
+  await consumer.disconnect()
+}
+
 export async function valuesOf(
   cluster: Cluster,
   topic: string,

@@ -1,6 +1,13 @@
 // @integration starts many clusters of three brokers, with HTTP
 import t from 'tap'
-import { clientFor, clusterFor, kafkajsConsumer, kafkajsProducer, valuesOf } from './fixture.ts'
+import {
+  clientFor,
+  clusterFor,
+  disconnectAfterFailover,
+  kafkajsConsumer,
+  kafkajsProducer,
+  valuesOf,
+} from './fixture.ts'
 
 for (const place of ['memory', 'dataDir']) {
   t.test(`${place}: kill loses what was not synced, and a restart without it loses nothing`, async (t) => {
@@ -25,7 +32,7 @@ for (const place of ['memory', 'dataDir']) {
 t.test('a producer and a group continue when the leader is killed, and it catches up', async (t) => {
   const cluster = await clusterFor(t, { nodes: 3, topics: ['orders'] })
   const { send } = await kafkajsProducer(t, cluster)
-  const { received } = await kafkajsConsumer(t, cluster)
+  const { consumer, received } = await kafkajsConsumer(t, cluster)
   await send('orders', 'a')
   await cluster.settled()
   const leader = await cluster.leader('orders')
@@ -35,6 +42,7 @@ t.test('a producer and a group continue when the leader is killed, and it catche
   await leader.restart()
   await cluster.settled({ groups: ['billing'] })
   t.strictSame(received, ['a', 'b'])
+  await disconnectAfterFailover(consumer)
 })
 
 t.test('all brokers are killed and restarted one after the other, with the schema registry', async (t) => {
