@@ -3,7 +3,7 @@ import { asKafkaError } from '../base/errors.ts'
 import { checkOptions } from '../base/options.ts'
 import type { Cluster } from '../connection/cluster.ts'
 
-/** Logs an unknown option as a warning. */
+/** An unknown option only causes a warning, because ignoring it in a read-only call changes nothing in the cluster. */
 export function checkReadOptions(
   cluster: Cluster,
   what: string,

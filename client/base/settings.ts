@@ -166,7 +166,7 @@ function guardedLogger(logger: Logger, fallback: Logger): Logger {
   return { debug: guarded('debug'), info: guarded('info'), warn: guarded('warn'), error: guarded('error') }
 }
 
-/** Requests carry their timeout as whole milliseconds in 32 bits, which is enough for 24 days. */
+/** Kafka requests hold a timeout as an int32 of milliseconds, so a longer one is capped at about 24 days. */
 export function toInt32Timeout(ms: number): number {
   return Math.min(Math.ceil(ms), 2 ** 31 - 1)
 }

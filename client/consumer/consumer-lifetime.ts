@@ -5,7 +5,7 @@ import type { ConnectionPurpose } from '../connection/broker-pool.ts'
 import type { Closeable, Cluster } from '../connection/cluster.ts'
 
 export class ConsumerLifetime {
-  /** Cancelled when the consumer has ended. */
+  /** This scope is cancelled when the consumer closes, which ends its requests and timers. */
   readonly scope: CancellationScope
   readonly fetchPurpose: ConnectionPurpose
   readonly groupPurpose: ConnectionPurpose

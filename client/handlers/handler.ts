@@ -39,8 +39,8 @@ export function isRejection(cause: unknown): boolean {
 }
 
 /**
- * A serde cannot work at present, whether it decodes the record or encodes what the handler sends. Any record would
- * fail alike, so this uses up no delivery.
+ * Returns whether a serde has failed because of an outage, such as one of the schema registry, while it decoded the record
+ * or encoded what the handler sends. Every record would fail in the same way, so this does not count as a delivery attempt.
  */
 export function isSerdeOutage(cause: unknown): cause is KafkaError {
   if (cause instanceof RegistryFailed) return cause.retriable || cause.status === 401 || cause.status === 403

@@ -15,7 +15,7 @@ export interface LockListener {
   decided(lock: RecordLock): void
   /** There is something to send. */
   acknowledgementsPending(): void
-  /** Called once for a lock with an outcome. `error` is null when the broker has confirmed that outcome. */
+  /** This is called once for each acknowledged record. `error` is null when the broker has confirmed the acknowledgement. */
   settled(lock: RecordLock, error: KafkaError | null): void
 }
 

@@ -1,4 +1,4 @@
-/** The topic configs that decide whether a partition is healthy, and how fast its replicas are copied. */
+/** Reads `min.insync.replicas` and the replication throttles of topics, with which commands explain a partition's state. */
 import type { Admin } from '../../client/admin/admin.ts'
 import { KafkaError } from '../../client/base/errors.ts'
 import { print } from './terminal.ts'

@@ -102,6 +102,6 @@ export class TlsContexts {
   }
 }
 
-/** HTTP may have the context of a listener, with some settings of its own. */
+/** The HTTP port may use a listener's TLS settings and override some, so a setting can apply under another scope's name. */
 const appliesTo = (context: TlsContext, { name, scope, setting }: ScopedName): boolean =>
   context.name.toLowerCase() === scope || context.properties.nameOf(setting as TlsSettingName) === name

@@ -6,8 +6,9 @@
  *     member       its disk is the registered one, or its id is new
  *     outdated     it has another disk or an older copy
  *
- * An empty disk with the id of a removed broker is refused by any member, because ids are never used again.
  * An outdated broker that is starting then asks for a new disk. It is no controller for now, and has lost its replicas.
+ * A decommissioned broker that returns with an empty disk is refused. That needs no controller, because the id of a
+ * decommissioned broker is never used again.
  */
 import { Refused } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'

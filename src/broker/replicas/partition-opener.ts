@@ -93,7 +93,8 @@ export class PartitionOpener {
       members,
       isFounder: kept.includes(brokerOf(member)),
       isOnlyReplica: members.length === 1,
-      // With two members an election needs both, and one that has records votes for no empty log.
+      // A move between two members is safe to restart: an election needs both votes, and a member that has records
+      // never votes for a candidate with an empty log.
       areVotersUncertain:
         (moveOf(topic, index) !== undefined && members.length > 2) ||
         (revision === 0 && !haveSameMembers(founders, members)),
