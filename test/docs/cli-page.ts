@@ -1,6 +1,7 @@
 /** docs/cli.md, generated from the declarations that also produce `--help`. */
 import { Command, type Option } from 'commander'
-import { addClientFlags, program } from '../../src/tools/cli/program.ts'
+import { addClientFlags } from '../../src/tools/cli/declarations/client-flags.ts'
+import { program } from '../../src/tools/cli/program.ts'
 
 const clientFlags = addClientFlags(new Command()).options
 

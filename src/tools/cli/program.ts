@@ -4,9 +4,12 @@
  */
 
 import { Command, CommanderError, InvalidArgumentError, Option } from 'commander'
-import type { NewTopic } from '../../../client/client.ts'
 import { Faulted } from '../../base/errors.ts'
 import { readVersion } from '../../io/package-files.ts'
+import { addClientFlags } from './declarations/client-flags.ts'
+import { addDeadLetter } from './declarations/dead-letter.ts'
+import { addRun } from './declarations/run.ts'
+import { addSchema } from './declarations/schema.ts'
 import { CommandError, exitCodes } from './errors.ts'
 import * as values from './option-values.ts'
 import { OutputLost, outputFailure, printMessage, watchStdout } from './terminal.ts'
@@ -68,6 +71,8 @@ export function program(words: readonly string[], hooks: Hooks = {}): Command {
   addProduce(root)
   addConsume(root)
   addGroup(root)
+  addSchema(root)
+  addDeadLetter(root)
   addSnapshot(root)
   addTransaction(root)
   addAcl(root)
@@ -85,34 +90,6 @@ const version = readVersion()
 
 const nodeIdMax = 0x7fffffff
 const positionHelp = 'beginning, end, an OFFSET, or a TIMESTAMP (ISO date, or @ms since 1970)'
-
-/** --bootstrap-server, whose value is stored under the same name as that of --bootstrap. */
-class BootstrapServerOption extends Option {
-  override attributeName(): string {
-    return 'bootstrap'
-  }
-}
-
-/** The flags shared by commands that connect to brokers. */
-export function addClientFlags(command: Command): Command {
-  return command
-    .option(
-      '--bootstrap <HOST:PORT>',
-      'one or several brokers of the cluster, separated by commas (default: 127.0.0.1:9092)',
-      values.checkBootstrap,
-    )
-    .addOption(
-      new BootstrapServerOption('--bootstrap-server <HOST:PORT>', "the same, as Kafka's tools name it")
-        .argParser(values.checkBootstrap)
-        .hideHelp(),
-    )
-    .option(
-      '--command-config <FILE>',
-      "TLS, SASL and brokers in Kafka's client.properties format",
-      values.notEmpty,
-    )
-    .option('--json', 'print JSON, one value per line')
-}
 
 function isolationOption(): Option {
   return new Option('--isolation <LEVEL>', 'with read_committed, leave out records of aborted transactions')
@@ -194,51 +171,6 @@ further ones take its id plus 1000, 2000 and so on, the ports after its own, and
 DIR/brokers. They share one HTTP port, and a broker that crashes is restarted.`,
     )
     .action(async (options) => (await import('./commands/start.ts')).runStart(options, version, onStarted))
-}
-
-function addRun(root: Command, words: readonly string[]): void {
-  // With `run`, pass the flags after the child command's name on to it, even without `--`. This needs commander's
-  // positional options, which would break --version after any subcommand, so they are enabled only for `run`.
-  const isRun = words[0] === 'run'
-  root
-    .enablePositionalOptions(isRun)
-    .command('run <COMMAND...>')
-    .passThroughOptions(isRun)
-    .usage('[options] -- COMMAND [ARGUMENT...]')
-    .description('Start a cluster in memory, run a command such as a test suite, and stop the cluster.')
-    .option(
-      '--nodes <N>',
-      'the number of brokers (default: 1)',
-      values.integer('The number of brokers', 1, 100),
-    )
-    .option('--port <PORT>', 'the port of the first broker (default: any free port)', values.parsePort)
-    .option('--topic <NAME[:PARTITIONS][:CONFIG=VALUE]...>', 'create a topic; may be repeated', collectTopic)
-    .option('--set <NAME=VALUE>', 'change a setting; may be repeated', values.collectNameValue)
-    .addHelpText(
-      'after',
-      `
-The command runs without a shell, with KAFKA_BROKERS and SCHEMA_REGISTRY_URL in its environment.
-Signals are forwarded to it. The exit code is that of the command: 128 plus the number of a signal
-that ended it, 127 if it was not found, 126 if it cannot be executed.
-
-KAFKA_BROKERS lists all brokers, separated by commas. To use a variable in an argument, start a
-shell: lograft run -- sh -c 'kcat -L -b "$KAFKA_BROKERS"'. The cluster serves until the command has
-exited. In the foreground of a terminal, SIGINT and SIGQUIT reach the command directly and are not
-forwarded; a script can send SIGTERM.`,
-    )
-    .action(async (command, options) => (await import('./commands/run.ts')).runWithCluster(command, options))
-}
-
-function collectTopic(text: string, previous: readonly NewTopic[] = []): NewTopic[] {
-  // Split only at a colon before NAME=, because a value may contain colons (leader.replication.throttled.replicas).
-  const [head = '', ...pairs] = text.split(/:(?=[a-z][\w.]*=)/)
-  const [, name, partitions] = /^([^:]+)(?::(.*))?$/.exec(head) ?? []
-  if (name === undefined) throw new InvalidArgumentError('It must begin with the name of a topic.')
-  const configs = pairs.reduce((all, pair) => values.collectNameValue(pair, all), {})
-  const count = partitions !== undefined && {
-    partitions: values.integer('The number of partitions', 1)(partitions),
-  }
-  return [...previous, { name, configs, ...count }]
 }
 
 function addTopic(root: Command): void {

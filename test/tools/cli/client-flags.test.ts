@@ -1,6 +1,6 @@
 import { Command } from 'commander'
 import t from 'tap'
-import { addClientFlags } from '../../../src/tools/cli/program.ts'
+import { addClientFlags } from '../../../src/tools/cli/declarations/client-flags.ts'
 
 const parse = (...words: string[]) =>
   addClientFlags(new Command().exitOverride().configureOutput({ writeErr: () => {} }))
