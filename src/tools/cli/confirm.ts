@@ -1,10 +1,25 @@
 import { createInterface } from 'node:readline'
 import { CommandError, UsageError } from './errors.ts'
+import { visible } from './format.ts'
+
+export interface ConfirmFlags {
+  readonly yes?: boolean
+}
+
+/** Whether `confirmOnTerminal` asks: there is no --yes, and no stream is redirected. */
+export function asksOnTerminal(flags: ConfirmFlags): boolean {
+  return flags.yes !== true && [process.stdin, process.stdout, process.stderr].every(({ isTTY }) => isTTY)
+}
+
+/** As `confirm`, but continues without a question unless a person is at a terminal, so that scripts need no --yes. */
+export async function confirmOnTerminal(question: string, flags: ConfirmFlags): Promise<void> {
+  if (asksOnTerminal(flags)) await confirm(question, flags)
+}
 
 /** Asks before something that cannot be undone. @throws CommandError unless the response is yes */
-export async function confirm(question: string, flags: { readonly yes?: boolean }): Promise<void> {
+export async function confirm(question: string, flags: ConfirmFlags): Promise<void> {
   if (flags.yes === true) return
-  process.stderr.write(`${question} Type yes to continue: `)
+  process.stderr.write(`${visible(question)} Type yes to continue: `)
   for await (const line of createInterface({ input: process.stdin })) {
     process.stdin.destroy()
     if (line.trim().toLowerCase() === 'yes') return
