@@ -8,6 +8,8 @@ import { messageOf } from '../../base/errors.ts'
 import type { HostPort } from '../../config/listeners.ts'
 import { brokersPerHostMax } from '../supervisor/layout.ts'
 
+export const int32Max = 0x7fffffff
+
 /** Returns a parser for integers within these bounds. `subject` begins the error message. */
 export function integer(
   subject: string,

@@ -1,0 +1,45 @@
+/** Declares `lograft consume`. */
+import { type Command, Option } from 'commander'
+import * as values from '../option-values.ts'
+import { addClientFlags } from './client-flags.ts'
+import { isolationOption, positionHelp, registryHelp } from './record-flags.ts'
+
+export function addConsume(root: Command): void {
+  addOutputFlags(addClientFlags(root.command('consume <TOPIC>')))
+    .description('Print records.')
+    .addOption(
+      new Option('--from <POSITION>', positionHelp).argParser(values.parsePosition).default('beginning'),
+    )
+    .option(
+      '--group <GROUP>',
+      'join this consumer group and commit offsets; --from applies to partitions without a committed offset',
+    )
+    .addOption(
+      new Option(
+        '--group-protocol <PROTOCOL>',
+        'with share, the group is a queue, and each printed record is acknowledged (default: classic)',
+      ).choices(['classic', 'consumer', 'share']),
+    )
+    .option('--partition <N>', 'read only this partition', values.once(values.integer('A partition', 0)))
+    .option('--count <N>', 'stop after this number of records', values.integer('The count', 1))
+    .option('--format <FORMAT>', 'the format of a record, see below (default: %v\\n)')
+    .option('--exit-at-end', 'stop at the end offsets that the partitions had when the command started')
+    .addOption(isolationOption())
+    .addHelpText(
+      'after',
+      `
+FORMAT, as in kcat:
+  %v %s  value          %k  key           %h  headers, a=1,b=2
+  %S     value length   %K  key length    (-1 for null)
+  %t     topic          %p  partition     %o  offset          %T  timestamp, ms since 1970
+  %%     percent sign; also \\n \\r \\t \\0 \\\\ \\xHH`,
+    )
+    .action(async (topic, options) => (await import('../commands/consume.ts')).runConsume(topic, options))
+}
+
+function addOutputFlags(command: Command): Command {
+  return command
+    .option('--null <TEXT>', 'print this text for a null key, value or header value (default: nothing)')
+    .option('--decode', 'print keys and values that have a registered schema as JSON')
+    .option('--registry <URL>', `${registryHelp}; implies --decode`, values.notEmpty)
+}

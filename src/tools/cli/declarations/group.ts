@@ -1,0 +1,54 @@
+/** Declares `lograft group`. */
+import { type Command, Option } from 'commander'
+import * as values from '../option-values.ts'
+import { addClientFlags } from './client-flags.ts'
+import { positionHelp } from './record-flags.ts'
+
+const typeOption = (help: string): Option =>
+  new Option('--type <TYPE>', help).choices(['classic', 'consumer', 'share'])
+
+export function addGroup(root: Command): void {
+  const group = root
+    .command('group')
+    .description('List, describe, reset and delete consumer and share groups.')
+  const command = () => import('../commands/group.ts')
+  addClientFlags(group.command('list'))
+    .description('List groups.')
+    .addOption(typeOption('only groups of this type'))
+    .action(async (options) => (await command()).runGroupList(options))
+  addClientFlags(group.command('describe <GROUP>'))
+    .description('Show members, offsets and lag.')
+    .option('--members', 'show the members and their partitions instead of the offsets')
+    .action(async (name, options) => (await command()).runGroupDescribe(name, options))
+  addClientFlags(group.command('config <GROUP>'))
+    .description('Show or change the configs of a group, which need not exist yet.')
+    .option('--config <NAME=VALUE>', 'set a config; may be repeated', values.collectNameValue)
+    .option('--delete-config <NAME>', 'restore the default of a config; may be repeated', values.collect)
+    .action(async (name, options) =>
+      (await import('../commands/group-config.ts')).runGroupConfig(name, options),
+    )
+  addClientFlags(group.command('reset-offsets <GROUP>'))
+    .description('Change the offsets of a group without members.')
+    .addOption(
+      new Option('--to <POSITION>', positionHelp).argParser(values.parsePosition).makeOptionMandatory(),
+    )
+    .option(
+      '--topic <NAME>',
+      'all partitions of this topic; may be repeated (default: all committed offsets)',
+      values.collect,
+    )
+    .addOption(typeOption("with 'share', a group that does not exist is created as a share group"))
+    .option('--dry-run', 'only show what would change')
+    .addHelpText(
+      'after',
+      `
+A share group then delivers all records from the new offset again, also those that were acknowledged.`,
+    )
+    .action(async (name, options) => (await command()).runGroupResetOffsets(name, options))
+  addClientFlags(group.command('delete-offsets <GROUP> <TOPIC...>'))
+    .description('Delete the offsets that a group has in topics that it no longer reads.')
+    .action(async (name, topics, options) => (await command()).runGroupDeleteOffsets(name, topics, options))
+  addClientFlags(group.command('delete <GROUP...>'))
+    .description('Delete groups without members, and their offsets.')
+    .action(async (names, options) => (await command()).runGroupDelete(names, options))
+}

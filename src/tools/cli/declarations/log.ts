@@ -1,0 +1,53 @@
+/** Declares `lograft log`. */
+import type { Command } from 'commander'
+import * as values from '../option-values.ts'
+
+export function addLog(root: Command): void {
+  const log = root.command('log').description('Read, verify and repair logs without a broker.')
+  log
+    .command('dump <PATH>')
+    .description('Print the batches of a segment, or of all segments in a directory.')
+    .option('--records', 'also print the records')
+    .option('--json', 'print JSON, one value per line')
+    .action(async (path, options) => (await import('../commands/log.ts')).runLogDump(path, options))
+  log
+    .command('verify <PATH>')
+    .description('Check every batch of a segment, or of all segments in a directory.')
+    .option('--json', 'print JSON, one value per line')
+    .action(async (path, options) => (await import('../commands/log.ts')).runLogVerify(path, options))
+  addLogRepair(log)
+}
+
+function addLogRepair(log: Command): void {
+  log
+    .command('repair <DATA_DIR>')
+    .description('Keep the intact records of damaged logs that have no other replica.')
+    .option('--topic <TOPIC>', 'only this topic (default: all)')
+    .option(
+      '--partition <N>',
+      'only this partition of the topic',
+      values.integer('A partition', 0, 2 ** 31 - 1),
+    )
+    .option(
+      '--next-offset <N>',
+      'continue at this offset or above',
+      values.integer('An offset', 0, 9_999_999_999_999),
+    )
+    .option('--dry-run', 'only list the lost offsets')
+    .option('--yes', 'do not ask for confirmation')
+    .option('--json', 'print JSON, one value per line')
+    .addHelpText(
+      'after',
+      `
+Stop the broker first. Intact records keep their offsets, and damaged bytes go to *.cut files.
+
+A corrupt batch is discarded, or the rest of its segment if its length or record count is corrupt. A
+lost transaction marker is written again; if no *.producers file tells the outcome, the records
+before the gap are aborted. __consumer_offsets and __transaction_state return to their last state
+before the gap.
+
+--next-offset also works on a log that is intact or already repaired. A topic with
+cleanup.policy=snapshot requires it.`,
+    )
+    .action(async (path, options) => (await import('../commands/log-repair.ts')).runLogRepair(path, options))
+}

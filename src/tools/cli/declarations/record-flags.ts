@@ -1,0 +1,11 @@
+/** What the flags of several commands that read or write records have in common. */
+import { Option } from 'commander'
+
+export const positionHelp = 'beginning, end, an OFFSET, or a TIMESTAMP (ISO date, or @ms since 1970)'
+export const registryHelp = 'the schema registry (default: schema.registry.url of --command-config)'
+
+export function isolationOption(): Option {
+  return new Option('--isolation <LEVEL>', 'with read_committed, leave out records of aborted transactions')
+    .choices(['read_uncommitted', 'read_committed'])
+    .default('read_uncommitted')
+}

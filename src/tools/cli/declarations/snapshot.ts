@@ -1,0 +1,48 @@
+/** Declares `lograft snapshot`. */
+import { type Command, Option } from 'commander'
+import * as values from '../option-values.ts'
+import { addClientFlags } from './client-flags.ts'
+
+export function addSnapshot(root: Command): void {
+  const snapshot = root
+    .command('snapshot')
+    .description("Save, list and restore snapshots of an application's state.")
+  const partition = new Option('--partition <N>', 'the partition that the state was built from')
+    .argParser(values.integer('A partition', 0))
+    .makeOptionMandatory()
+  const offset = values.integer('An offset', 0)
+  addClientFlags(snapshot.command('save <TOPIC>'))
+    .description('Save the state after all records below an offset, and remove the records that it replaces.')
+    .addOption(partition)
+    .requiredOption('--offset <N>', 'the offset of the first record that the state does not contain', offset)
+    .requiredOption('--file <FILE>', 'read the state from this file, - for stdin')
+    .addHelpText(
+      'after',
+      `
+The topic needs the config cleanup.policy=snapshot. lograft.snapshot.keep is the number of
+snapshots that are kept, and lograft.snapshot.pin.groups names consumer groups whose unread
+records are kept as well.`,
+    )
+    .action(async (topic, options) =>
+      (await import('../commands/snapshot.ts')).runSnapshotSave(topic, options),
+    )
+  addClientFlags(snapshot.command('list <TOPIC>'))
+    .description('List the snapshots of all partitions.')
+    .action(async (topic, options) =>
+      (await import('../commands/snapshot.ts')).runSnapshotList(topic, options),
+    )
+  addClientFlags(snapshot.command('restore <TOPIC>'))
+    .description('Write a snapshot to a file.')
+    .addOption(partition)
+    .option('--offset <N>', 'the offset of the snapshot (default: the newest)', offset)
+    .requiredOption('--file <FILE>', 'write the state to this file, - for stdout')
+    .addHelpText(
+      'after',
+      `
+The file is replaced when all of the snapshot has arrived undamaged. With --file - the summary goes
+to stderr; if the exit code is not 0, discard the output.`,
+    )
+    .action(async (topic, options) =>
+      (await import('../commands/snapshot.ts')).runSnapshotRestore(topic, options),
+    )
+}

@@ -1,0 +1,78 @@
+/** Declares `lograft topic`. */
+import type { Command } from 'commander'
+import * as values from '../option-values.ts'
+import { addClientFlags } from './client-flags.ts'
+
+export function addTopic(root: Command): void {
+  const topic = root.command('topic').description('Create, list, describe, alter and delete topics.')
+  const partitions = values.integer('The number of partitions', 1, values.int32Max)
+  addClientFlags(topic.command('create <NAME>'))
+    .description('Create a topic.')
+    .option(
+      '--partitions <N>',
+      "the number of partitions (default: the cluster's num.partitions)",
+      partitions,
+    )
+    .option(
+      '--replication-factor <N>',
+      "replicas of each partition (default: the cluster's default.replication.factor)",
+      values.integer('The replication factor', 1, 32767),
+    )
+    .option('--config <NAME=VALUE>', 'set a config of the topic; may be repeated', values.collectNameValue)
+    .option('--if-not-exists', 'succeed if the topic already exists')
+    .action(async (name, options) => (await import('../commands/topic.ts')).runTopicCreate(name, options))
+  addClientFlags(topic.command('list'))
+    .description('List topics.')
+    .option('--internal', 'include internal topics')
+    .action(async (options) => (await import('../commands/topic.ts')).runTopicList(options))
+  addClientFlags(topic.command('describe [NAME...]'))
+    .description('Show the partitions, leaders, offsets and configs of topics, by default of all.')
+    .action(async (names, options) => (await import('../commands/topic.ts')).runTopicDescribe(names, options))
+  addClientFlags(topic.command('alter <NAME>'))
+    .description('Add partitions or change configs.')
+    .option('--partitions <N>', 'the new total number of partitions', partitions)
+    .option('--config <NAME=VALUE>', 'set a config; may be repeated', values.collectNameValue)
+    .option('--delete-config <NAME>', 'restore the default of a config; may be repeated', values.collect)
+    .action(async (name, options) => (await import('../commands/topic.ts')).runTopicAlter(name, options))
+  addClientFlags(topic.command('retention <NAME>'))
+    .description('Show for each segment what removes it, when, and what holds it back.')
+    .option(
+      '--set <NAME=VALUE>',
+      'show what would be removed if the topic had this config; may be repeated',
+      values.collectNameValue,
+    )
+    .action(async (name, options) =>
+      (await import('../commands/topic-retention.ts')).runTopicRetention(name, options),
+    )
+  addClientFlags(topic.command('restore [NAME]'))
+    .description(
+      "Restore a different cluster's topic from the object store. Without a name, list such topics.",
+    )
+    .option('--list', 'only show the partitions and configs of the topics with this name')
+    .option('--cluster-id <ID>', 'only the topics of this cluster', values.once(String))
+    .option('--topic-id <ID>', 'only the topic with this id', values.once(String))
+    .option('--as <NAME>', 'the name of the new topic (default: the old name)', values.once(String))
+    .option(
+      '--replication-factor <N>',
+      "replicas of each partition (default: the cluster's default.replication.factor)",
+      values.integer('The replication factor', 1, 32767),
+    )
+    .option(
+      '--config <NAME=VALUE>',
+      'replace a config of the old topic; may be repeated',
+      values.collectNameValue,
+    )
+    .option('--skip-damaged', 'leave partitions with a damaged manifest empty')
+    .addHelpText(
+      'after',
+      `
+The new topic serves no client until it is complete. An interrupted restore continues when the command
+is run again.`,
+    )
+    .action(async (name, options) =>
+      (await import('../commands/topic-restore.ts')).runTopicRestore(name, options),
+    )
+  addClientFlags(topic.command('delete <NAME...>'))
+    .description('Delete topics and all their records.')
+    .action(async (names, options) => (await import('../commands/topic.ts')).runTopicDelete(names, options))
+}
