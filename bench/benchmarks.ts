@@ -2,7 +2,7 @@
 import type { Benchmark } from './benchmark.ts'
 import { brokers } from './brokers/brokers.ts'
 import { client } from './client/client.ts'
-import { defaults, durable } from './defaults/defaults.ts'
+import { defaults } from './defaults/defaults.ts'
 import { failover } from './failover.ts'
 import { kafkajs } from './kafkajs/kafkajs.ts'
 import { kit } from './kit/kit.ts'
@@ -14,7 +14,6 @@ import { tiered } from './tiered/tiered.ts'
 
 const all = {
   defaults,
-  durable,
   load,
   failover,
   start,

@@ -27,7 +27,7 @@ function headlines(): string {
     ...saved('defaults', /p99/, /keyed/),
     ...ifSaved('defaults', /^MB\/s/, /^backlog$/),
     ...ifSaved('defaults', /peak/, /^backlog-20$/),
-    ...ifSaved('durable', /^MB\/s/, /^(java-1|java-100)$/),
+    ...ifSaved('defaults', /^MB\/s/, /^java-\d+-sync$/),
     ...ifSaved('failover'),
     ...saved('start', /./, /one/),
   ]
@@ -43,7 +43,7 @@ const blocksByPage: Readonly<Record<string, Readonly<Record<string, () => string
   'README.md': { table: headlines },
   'docs/performance.md': {
     machine: () => `Brokers and clients share one machine: ${machinesOf(saved('defaults'))}.`,
-    defaults: () => markdownTable([...saved('defaults', /MB\/s|p99/), ...ifSaved('durable', /MB\/s|p99/)]),
+    defaults: () => markdownTable(saved('defaults', /MB\/s|p99/)),
     start: () => markdownTable(saved('start', /./, /one/)),
     brokers: () => markdownTable(saved('brokers', /./, /overhead/)),
     restart: () => markdownTable(saved('restart', /clean|MB/, /partitions/)),

@@ -10,22 +10,9 @@ import { canCountSyscalls, countSyscalls } from './syscalls.ts'
 import { backlog, javaProducer, type Workload, workloads } from './workloads.ts'
 
 export const defaults: Benchmark<Workload> = {
-  summary: 'real clients, and default settings on both sides; about 10 minutes',
+  summary: 'real clients, with default settings on both sides and at equal durability; about 10 minutes',
   flags: [...peerFlags, 'rounds'],
   scenarios: workloads,
-  run,
-}
-
-export const durable: Benchmark<Workload> = {
-  summary: 'the same clients at equal durability: Kafka also syncs before it acknowledges',
-  flags: [...peerFlags, 'rounds'],
-  scenarios: workloads
-    .filter(({ name }) => ['java-1', 'java-100', 'keyed', 'three-100'].includes(name))
-    .map((workload) => ({
-      ...workload,
-      title: `${workload.title}, both sync`,
-      topicConfigs: { 'flush.messages': '1' },
-    })),
   run,
 }
 

@@ -54,6 +54,20 @@ export function javaProducer(name: string, brokers: 1 | 3, partitions: number, c
   }
 }
 
+/** The same workload at equal durability: Kafka also syncs before it acknowledges. */
+function bothSync(workload: Workload): Workload {
+  const name = `${workload.name}-sync`
+  const title = `${workload.title}, both sync`
+  return {
+    ...workload,
+    name,
+    title,
+    topic: name,
+    topicConfigs: { 'flush.messages': '1' },
+    countsSyscalls: false,
+  }
+}
+
 /** Each group reads the last `share` of the backlog, so the amount and not the time ends a turn. */
 function backlogReaders(name: string, title: string, groups: number, share: number): Workload {
   const { topic, partitions } = backlog
@@ -94,6 +108,8 @@ const tail = { recordBytes: 100, consumers: 4, activePartitions: 10, perSecond: 
 export const workloads: readonly Workload[] = [
   javaProducer('java-1', 1, 1),
   javaProducer('java-100', 1, 100),
+  bothSync(javaProducer('java-1', 1, 1)),
+  bothSync(javaProducer('java-100', 1, 100)),
   javaProducer('java-lz4', 1, 100, 'lz4'),
   javaProducer('java-zstd', 1, 100, 'zstd'),
   {
@@ -134,4 +150,5 @@ export const workloads: readonly Workload[] = [
   },
   javaProducer('three-1', 3, 1),
   javaProducer('three-100', 3, 100),
+  bothSync(javaProducer('three-100', 3, 100)),
 ]

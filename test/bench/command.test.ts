@@ -50,7 +50,7 @@ const cases: readonly Case[] = [
     columns: 1,
     skip: kafkaJars.skip,
   },
-  { args: ['durable', '--alone', '--only', 'keyed'], metric: 'p99 ms', columns: 1, skip: skipPython },
+  { args: ['defaults', '--alone', '--only', 'keyed'], metric: 'p99 ms', columns: 1, skip: skipPython },
   { args: ['load', '--build', root, '--only', 'produce-1'], metric: 'MB/s', columns: 3 },
   { args: ['load', '--alone', '--only', 'consume,latency'], metric: 'p99 ms', columns: 1 },
   { args: ['failover', '--alone'], metric: 'interruption, ms', columns: 1 },
