@@ -6,7 +6,8 @@ import { diskFault, Faulted } from '../base/errors.ts'
 import { closeDescriptor } from './close-descriptor.ts'
 import { DirectWriter } from './direct-writer.ts'
 import { lockFile } from './node-lock.ts'
-import type { Disk, File } from './world.ts'
+import { SendFile } from './send-file.ts'
+import type { Disk, File, RawSocket } from './world.ts'
 import { WriteBack } from './write-back.ts'
 
 const { O_CREAT, O_RDONLY, O_RDWR } = fs.constants
@@ -246,6 +247,23 @@ class NodeFile implements File {
       }
       step()
     })
+  }
+
+  async prefetch(position: number, length: number): Promise<boolean> {
+    this.#begin(`read ${this.path}`)
+    try {
+      return (await SendFile.get()?.prefetch(this.#fd, position, length)) === true
+    } finally {
+      this.#finish()
+    }
+  }
+
+  sendTo(socket: RawSocket, position: number, length: number): number | null {
+    const sendFile = SendFile.get()
+    if (sendFile === null) return null
+    const descriptor = socket.idleDescriptor()
+    attempt(`read ${this.path}`, () => this.#checkOpen())
+    return descriptor === null ? 0 : sendFile.send(descriptor, this.#fd, position, length)
   }
 
   sync(): Promise<void> {

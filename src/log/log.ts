@@ -50,7 +50,9 @@
  *
  * segmented-log.ts opens logs. dump.ts and verify.ts read the files of a log that is not open.
  */
+
 import type { Faulted, OutOfResources } from '../base/errors.ts'
+import type { RawSocket } from '../io/world.ts'
 import type { EndTransactionMarker } from '../records/end-transaction-marker.ts'
 import type {
   CompactionBacklog,
@@ -159,6 +161,11 @@ export interface Log {
    * indexed batch at or after `offset`. null when there is none, below `cleanOffset`, and after a fault.
    */
   extent(offset: number, limits: Omit<FetchLimits, 'minOne'>): IndexedExtent | null
+  /**
+   * The largest run of indexed batches in one segment that begins at `offset`. null unless it can be sent without
+   * being read. `boundOffset` must be committed. @throws Faulted
+   */
+  fileRecords(offset: number, limits: Omit<FetchLimits, 'minOne'>): FileRecords | null
   /**
    * Reads and verifies about `bytesMax` that an earlier process wrote and that were not read since. Returns
    * the number of bytes verified; 0 when everything is verified. @throws Faulted 'bytes' when a batch is damaged
@@ -319,6 +326,22 @@ export interface IndexedExtent {
   readonly bytesBefore: number
   /** Whether the page cache is likely to hold the batches. */
   readonly isCached: boolean
+}
+
+/** Whole batches in a file, as in Kafka's class of this name. Look them up again after an await. */
+export interface FileRecords {
+  /** Loads them into the page cache. Resolves with false if they have to be read instead. @throws Faulted */
+  prefetch(): Promise<boolean>
+  /** Sends about as many as the socket accepts. Returns null if they have to be read instead. @throws Faulted */
+  sendTo(socket: RawSocket): SentBatches | null
+}
+
+/** Whole batches up to `nextOffset`, with a size of `bytes`. */
+export interface SentBatches {
+  /** Their last bytes, which the socket has not accepted. The caller writes and releases them. */
+  readonly unsent: readonly Buffer[]
+  readonly bytes: number
+  readonly nextOffset: number
 }
 
 export interface RecordPlace {

@@ -256,6 +256,10 @@ class SegmentedLog extends LogWriter implements face.Log, CheckpointedLog {
     }
   }
 
+  fileRecords(offset: number, limits: Omit<face.FetchLimits, 'minOne'>): face.FileRecords | null {
+    return offset < this.cleanOffset ? null : this.#reader.fileRecords(offset, limits)
+  }
+
   scrub(bytesMax: number): Promise<number> {
     return this.#reader.scrub(bytesMax)
   }

@@ -1,12 +1,13 @@
 /**
  * The responses of one connection, some parts of which are not in memory yet. Whenever the socket has taken all that
  * came before, the next piece is read and passed to the `ResponseQueue`. So a client holds one piece, however large its
- * response is and however slowly it reads, and the few buffers in use come from the pool.
+ * response is and however slowly it reads, and the few buffers in use come from the pool. Where possible, a piece
+ * goes from its file straight to the socket.
  */
 import { type BufferPool, releaseAll } from '../base/buffer-pool.ts'
 import { sizeOf } from '../base/bytes.ts'
 import { type DeferredBytes, isInMemory, type ResponsePart } from '../io/deferred-bytes.ts'
-import type { Clock, Connection } from '../io/world.ts'
+import type { Clock, Connection, RawSocket } from '../io/world.ts'
 import type { ReadLines } from './read-slots.ts'
 import { type ResponseMemory, ResponseQueue } from './response-queue.ts'
 
@@ -42,6 +43,8 @@ export class ResponseStream {
   readonly #queue: ResponseQueue
   readonly #context: StreamContext
   readonly #owner: StreamOwner
+  /** The connection's socket, which is idle only when the queue is empty too. */
+  readonly #socket: RawSocket | undefined
   /** What cannot be queued yet. The first section has unread bytes, and its buffers are in the queue. */
   readonly #sections: Section[] = []
   /** The size of `#sections`: in buffers, which count against the memory for responses, and unread. */
@@ -54,6 +57,13 @@ export class ResponseStream {
     this.#queue = new ResponseQueue(connection, context.responseMemory, context.buffers)
     this.#context = context
     this.#owner = owner
+    const { raw } = connection
+    this.#socket = raw && {
+      idleDescriptor: () => {
+        this.#queue.flush(context.clock.monotonic())
+        return this.#isClosed || this.#queue.waitingBytes > 0 ? null : raw.idleDescriptor()
+      },
+    }
   }
 
   /** Bytes that wait for the client, for `flush` or for a read; 0 while the client keeps up. */
@@ -119,14 +129,15 @@ export class ResponseStream {
       for (let bytes = 0; bytes < bytesMax / 2; ) {
         const [section] = this.#sections
         if (section?.deferred?.isCached !== isCached) break
-        const buffers = await section.deferred.read(bytesMax)
-        if (this.#isClosed) return releaseAll(buffers)
-        const size = sizeOf(buffers)
+        const { bytes: size, unsent } = await section.deferred.next(bytesMax, this.#socket)
+        if (this.#isClosed) return releaseAll(unsent)
         bytes += size
         section.unreadBytes -= size
         this.#unreadBytes -= size
-        this.#queue.add(buffers, buffers)
+        this.#queue.add(unsent, unsent)
         this.#advance()
+        const isSocketFull = unsent.length > 0 && sizeOf(unsent) < size
+        if (isSocketFull || this.stalledSinceMs !== null) break
       }
     } catch (error) {
       if (!this.#isClosed) this.#owner.onFailure(error)

@@ -1,26 +1,25 @@
 /**
- * Batches that a fetch response announces by their size, and that are read while it is sent. They are read by offset
- * like any others, so no segment is pinned, and recovered batches are verified before they leave.
+ * Batches that a fetch response announces by their size, and that are read while it is sent. Each piece is looked up
+ * by offset, so no segment is pinned, and recovered batches are verified before they leave.
  *
  * The size cannot be taken back. If the log no longer yields exactly these bytes, the read fails and the connection is
  * closed, so the client discards the response and fetches again.
  */
 import { releaseAll } from '../../base/buffer-pool.ts'
-import { Refused } from '../../base/errors.ts'
-import type { DeferredBytes } from '../../io/deferred-bytes.ts'
-import type { FetchLimits, IndexedExtent, ReadBatches } from '../../log/log.ts'
+import { Faulted, Refused } from '../../base/errors.ts'
+import type { DeferredBytes, Piece } from '../../io/deferred-bytes.ts'
+import type { RawSocket } from '../../io/world.ts'
+import type { FetchLimits, IndexedExtent, Log, SentBatches } from '../../log/log.ts'
 import { recordCount } from '../../records/batch.ts'
 import { batchPositions } from '../../records/scan.ts'
 
 export interface RecordSource {
   /** Of the partition, for messages. */
   readonly name: string
-  /** See `Log.read`. */
-  read(offset: number, limits: FetchLimits): ReadBatches | Promise<ReadBatches>
-  /** See `Log.epochOf`. */
-  epochOf(offset: number): number
+  /** @throws Refused when the partition has left this broker */
+  log(): Pick<Log, 'read' | 'fileRecords' | 'epochOf'>
   /** Called when the batches cannot be sent as announced, and announcing them again would fail in the same way. */
-  onUnfit(): void
+  onUnfit(cause: unknown): void
 }
 
 export class DeferredRecords implements DeferredBytes {
@@ -44,35 +43,64 @@ export class DeferredRecords implements DeferredBytes {
     this.#hasAdjacentEmptyBatches(preceding)
   }
 
-  read(bytesMax: number): readonly Buffer[] | Promise<readonly Buffer[]> {
+  async next(bytesMax: number, socket: RawSocket | undefined): Promise<Piece> {
     const maxBytes = Math.min(bytesMax, this.#bytesLeft)
-    const read = this.#source.read(this.#offset, { boundOffset: this.#endOffset, maxBytes, minOne: true })
-    if (!(read instanceof Promise)) return this.#accept(read)
-    return read.then(
-      (found) => this.#accept(found),
-      (error: unknown) => {
-        // A refusal, such as for a deleted segment, reaches the next fetch before any record is read.
-        if (!(error instanceof Refused)) this.#source.onUnfit()
-        throw error
-      },
-    )
+    const limits = { boundOffset: this.#endOffset, maxBytes, minOne: true }
+    try {
+      if (socket !== undefined && (await this.#prefetch(limits))) {
+        const sent = this.#isReplaced
+          ? null
+          : this.#source.log().fileRecords(this.#offset, limits)?.sendTo(socket)
+        if (sent != null) {
+          this.#followsEmptyBatch = false
+          return this.#accept(sent)
+        }
+      }
+      const { batches: unsent, bytes, nextOffset } = await this.#source.log().read(this.#offset, limits)
+      const piece = this.#accept({ unsent, bytes, nextOffset })
+      if (this.#hasAdjacentEmptyBatches(unsent)) this.#reject(piece, 'include adjacent empty batches')
+      return piece
+    } catch (error) {
+      // A refusal, such as for a deleted segment, reaches the next fetch before any record is read.
+      if (!(error instanceof Refused)) this.#source.onUnfit(error)
+      throw error
+    }
   }
 
-  #accept({ batches, bytes, nextOffset }: ReadBatches): readonly Buffer[] {
+  /** Resolves with whether the next batches are ready to be sent from their file. */
+  async #prefetch(limits: FetchLimits): Promise<boolean> {
+    try {
+      return (await this.#source.log().fileRecords(this.#offset, limits)?.prefetch()) === true
+    } catch (error) {
+      // The read that follows tells a deleted segment from a fault that matters.
+      if (error instanceof Faulted) return false
+      throw error
+    }
+  }
+
+  /** Whether a new leader has replaced committed batches (R-19), perhaps by uncommitted ones of the same size. */
+  get #isReplaced(): boolean {
+    return this.#source.log().epochOf(this.#endOffset - 1) !== this.#lastEpoch
+  }
+
+  #accept(piece: SentBatches): Piece {
+    const { bytes, nextOffset } = piece
     this.#offset = nextOffset
     this.#bytesLeft -= bytes
     const hasAnnouncedSize =
       nextOffset === this.#endOffset ? this.#bytesLeft === 0 : bytes > 0 && this.#bytesLeft > 0
-    // The size is not enough: a new leader may have replaced committed batches (R-19) by uncommitted ones of that size.
-    const isAsAnnounced = hasAnnouncedSize && this.#source.epochOf(this.#endOffset - 1) === this.#lastEpoch
-    if (isAsAnnounced && !this.#hasAdjacentEmptyBatches(batches)) return batches
-    releaseAll(batches)
-    this.#source.onUnfit()
-    const problem = isAsAnnounced ? 'include adjacent empty batches' : 'have changed'
-    throw new Refused(
+    if (!hasAnnouncedSize || this.#isReplaced) this.#reject(piece, 'have changed')
+    return piece
+  }
+
+  #reject({ unsent }: Piece, problem: string): never {
+    releaseAll(unsent)
+    const error = new Refused(
       'KAFKA_STORAGE_ERROR',
       `the records of ${this.#source.name} below ${this.#endOffset} ${problem}`,
     )
+    this.#source.onUnfit(error)
+    throw error
   }
 
   /** Some clients fail on those, and joining them (records/empty-batch.ts) would change the size. */

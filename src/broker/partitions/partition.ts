@@ -400,14 +400,13 @@ export class Partition {
   defer(extent: IndexedExtent, preceding: readonly Buffer[]): DeferredBytes {
     const source: RecordSource = {
       name: this.name,
-      read: (offset, limits) => {
+      log: () => {
         if (this.isClosed) throw new Refused('NOT_LEADER_OR_FOLLOWER', `${this.name} has left this broker`)
-        const read = this.replica.log.read(offset, limits)
-        return read instanceof Promise ? this.#reportingFaults(read) : read
+        return this.replica.log
       },
-      epochOf: (offset) => this.replica.log.epochOf(offset),
-      onUnfit: () => {
+      onUnfit: (cause) => {
         this.#deferrableFrom = this.highWatermark
+        if (cause instanceof Faulted) this.#readFailed(cause)
       },
     }
     return new DeferredRecords(source, extent, preceding)

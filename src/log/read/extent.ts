@@ -41,7 +41,7 @@ export function extentIn(
 }
 
 /** The last boundary between batches that the index knows, at or below both a position and an offset. */
-function lastBoundary(segment: Segment, position: number, offset: number): OffsetPosition {
+export function lastBoundary(segment: Segment, position: number, offset: number): OffsetPosition {
   const end = { offset: segment.endOffset, position: segment.bytes }
   const byPosition = position >= end.position ? end : segment.floorOfPosition(position)
   return byPosition.offset <= offset ? byPosition : segment.floorOfOffset(offset)

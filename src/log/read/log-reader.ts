@@ -7,10 +7,11 @@
  */
 import { release, releaseAll } from '../../base/buffer-pool.ts'
 import { Faulted, Refused } from '../../base/errors.ts'
-import type { FetchLimits, IndexedExtent, ReadBatches, RecordPlace } from '../log.ts'
+import type { FetchLimits, FileRecords, IndexedExtent, ReadBatches, RecordPlace } from '../log.ts'
 import type { Segment } from '../segment/segment.ts'
 import type { ReadSlice } from './batch-cursor.ts'
-import { extentIn } from './extent.ts'
+import { extentIn, lastBoundary } from './extent.ts'
+import { SegmentRecords } from './file-records.ts'
 import { type HotMemory, HotTail } from './hot-tail.ts'
 import { type ReadableLog, SegmentReader, type SegmentReaderOptions, StaleRead } from './segment-reader.ts'
 import { findMaxTimestamp, findTime, type LookupOptions } from './time-lookup.ts'
@@ -122,6 +123,18 @@ export class LogReader {
     const limits = { boundOffset: Math.min(boundOffset, writtenEnd), maxBytes }
     if (offset < start || offset >= limits.boundOffset) return null
     return extentIn(this.#log, offset, limits, this.#segmentReader)
+  }
+
+  /** See Log.fileRecords. @throws Faulted */
+  fileRecords(offset: number, { boundOffset, maxBytes }: Omit<FetchLimits, 'minOne'>): FileRecords | null {
+    // Without syncs, a new leader may truncate committed batches, which changes pages that a socket still holds.
+    if (this.#options.settings().syncsEveryWrite !== true) return null
+    const segment = this.#log.segments.holding(offset)
+    if (segment === undefined || offset < this.#log.start) return null
+    const from = segment.floorOfOffset(offset)
+    const to = lastBoundary(segment, from.position + maxBytes, boundOffset)
+    if (from.offset !== offset || to.position <= from.position || !segment.isSendable(from, to)) return null
+    return new SegmentRecords(segment, from, to, this.#segmentReader, this.#options)
   }
 
   /** See Log.scrub. */

@@ -73,6 +73,8 @@ export class Segment implements SegmentSummary {
   readonly recoveredBytes: number
   readonly #recoveredEndOffset: number
   readonly #verified = new VerifiedRanges()
+  /** Whether a batch without records was written or verified. Only compaction and repairs create those. */
+  #hasEmptyBatch = false
   /**
    * The damage that `rebuildIndex` has found. It is remembered, because consumers repeat a failed fetch and each would
    * scan the segment again.
@@ -160,8 +162,10 @@ export class Segment implements SegmentSummary {
     this.#lastAppendMs = nowMs
     const interval = this.#store.indexIntervalBytes
     for (const bytes of batches) {
-      for (let at = 0; at < bytes.length; at += batch.batchSize(bytes, at))
+      for (let at = 0; at < bytes.length; at += batch.batchSize(bytes, at)) {
         this.#totals.add(bytes, at, interval, this.#addEntry)
+        this.#hasEmptyBatch ||= batch.recordCount(bytes, at) === 0
+      }
     }
   }
 
@@ -232,8 +236,24 @@ export class Segment implements SegmentSummary {
       const problem = headerProblem(bytes, at, offset) ?? contentProblem(bytes, at, marks.epochOf(offset))
       if (problem !== null) throw damaged(this.file.path, position + at, problem)
       offset = batch.nextOffset(bytes, at)
+      this.#hasEmptyBatch ||= batch.recordCount(bytes, at) === 0
     }
     this.#verified.add(from, nextOffset)
+  }
+
+  /** Whether a consumer may get these batches unread: this process has written or verified them, and none is empty. */
+  isSendable(from: OffsetPosition, to: OffsetPosition): boolean {
+    return (
+      !this.#hasEmptyBatch &&
+      this.#verified.covers(from.offset, Math.min(to.offset, this.#recoveredEndOffset))
+    )
+  }
+
+  /** Checks an entry of the index against the file, on the event loop. @throws Faulted */
+  isBoundary({ offset, position }: OffsetPosition): boolean {
+    if (position === this.bytes) return offset === this.endOffset
+    const got = this.file.read(headersBuffer.subarray(0, batch.batchHeaderSize), position)
+    return got === batch.batchHeaderSize && headerProblem(headersBuffer, 0, offset) === null
   }
 
   /** The CRC in the header of the last batch. @throws Faulted */

@@ -30,9 +30,10 @@ async function send(announced: Buffer[], found: Buffer[], preceding: Buffer[] = 
   const onUnfit = () => {
     isUnfit = true
   }
-  const records = new DeferredRecords({ name: 't-0', read, epochOf: () => 0, onUnfit }, extent, preceding)
+  const log = () => ({ read, epochOf: () => 0, fileRecords: () => null })
+  const records = new DeferredRecords({ name: 't-0', log, onUnfit }, extent, preceding)
   try {
-    for (let left = records.length; left > 0; ) left -= sizeOf(await records.read(1))
+    for (let left = records.length; left > 0; ) left -= (await records.next(1, undefined)).bytes
     return { isUnfit }
   } catch (error) {
     return { isUnfit, message: (error as Error).message }
@@ -70,7 +71,7 @@ t.test('batches that a new leader has replaced by others of the same size fail t
   const extent = partition.deferrableExtent(0, { maxBytes: 1000, boundOffset: 3 })
   assert(extent?.nextOffset === 3, 'three batches can be deferred')
   const records = partition.defer(extent, [])
-  t.match(String(await records.read(1)), 'committed')
+  t.match(String((await records.next(1, undefined)).unsent), 'committed')
 
   // A follower does this when a majority has lost committed records, which `flush.messages` above 1 allows.
   // The mark and two batches take the positions of three, so the log still ends where the replica expects.
@@ -83,5 +84,5 @@ t.test('batches that a new leader has replaced by others of the same size fail t
   }
   log.write()
   await log.sync()
-  await t.rejects(async () => await records.read(1000), /have changed/)
+  await t.rejects(records.next(1000, undefined), /have changed/)
 })

@@ -1,0 +1,66 @@
+/**
+ * Linux's sendfile(2), which passes pages of the page cache to a socket without copying them. Node has no API for it,
+ * so it is called through the optional package koffi.
+ *
+ * Nothing here reports an error. The caller reads and writes what was not sent, and those calls tell a failed disk from
+ * a failed connection.
+ */
+import { openSync } from 'node:fs'
+import { loadNative } from '../base/native.ts'
+import { runtime } from './runtime.ts'
+
+type Arguments = [to: number, from: number, position: [number], length: number]
+
+interface SystemCall {
+  (...args: Arguments): number
+  /** Runs on the thread pool. */
+  async(...args: [...Arguments, done: (error: Error | null, bytes: number) => void]): void
+}
+
+interface Koffi {
+  /** null stands for the running program, which has glibc or musl loaded. */
+  load(library: null): { func(prototype: string): SystemCall }
+}
+
+export class SendFile {
+  static #loaded: SendFile | null | undefined
+  readonly #call: SystemCall
+  readonly #nullDevice = openSync('/dev/null', 'w')
+
+  /** null where the system call cannot be reached. The first call takes about 20 ms. */
+  static get(): SendFile | null {
+    if (SendFile.#loaded === undefined) SendFile.#loaded = SendFile.#load()
+    return SendFile.#loaded
+  }
+
+  static #load(): SendFile | null {
+    // The prototype differs on other systems, and where off_t has 32 bits.
+    if (runtime !== 'Node' || process.platform !== 'linux' || !process.arch.endsWith('64')) return null
+    const koffi = loadNative<Koffi>('koffi', ({ load }) => typeof load === 'function')
+    try {
+      return koffi && new SendFile(koffi.load(null).func('long sendfile(int, int, int64_t *, size_t)'))
+    } catch {
+      // A statically linked Node has no such symbol, and a sandbox may have no /dev/null.
+      return null
+    }
+  }
+
+  private constructor(call: SystemCall) {
+    this.#call = call
+  }
+
+  /** Returns the number of bytes that the non-blocking socket has accepted. */
+  send(socket: number, file: number, position: number, length: number): number {
+    return Math.max(0, this.#call(socket, file, [position], length))
+  }
+
+  /**
+   * Loads a range into the page cache by sending it to /dev/null, and resolves with whether all of it is there. Unlike
+   * readahead(2), that waits for the disk; unlike a read, it copies nothing.
+   */
+  prefetch(file: number, position: number, length: number): Promise<boolean> {
+    return new Promise((resolve) =>
+      this.#call.async(this.#nullDevice, file, [position], length, (_, bytes) => resolve(bytes === length)),
+    )
+  }
+}

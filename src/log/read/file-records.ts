@@ -1,0 +1,77 @@
+/** A run of batches that goes from its segment's file to a socket, without passing through this process. */
+import type { RawSocket } from '../../io/world.ts'
+import { batchHeaderSize } from '../../records/batch.ts'
+import type { FileRecords, SentBatches } from '../log.ts'
+import { damaged, type OffsetPosition, type Segment } from '../segment/segment.ts'
+import type { SegmentReader, SegmentReaderOptions } from './segment-reader.ts'
+
+/**
+ * How much is read when the socket is full. Node reports free space in a socket only after a write of its own has
+ * reached the high-water mark of the stream, which is 64 KiB at most.
+ */
+const unsentBytesMin = 64 * 1024
+
+export class SegmentRecords implements FileRecords {
+  readonly #segment: Segment
+  readonly #from: OffsetPosition
+  readonly #to: OffsetPosition
+  readonly #reader: SegmentReader
+  readonly #options: SegmentReaderOptions
+
+  constructor(
+    segment: Segment,
+    from: OffsetPosition,
+    to: OffsetPosition,
+    reader: SegmentReader,
+    options: SegmentReaderOptions,
+  ) {
+    this.#segment = segment
+    this.#from = from
+    this.#to = to
+    this.#reader = reader
+    this.#options = options
+  }
+
+  async prefetch(): Promise<boolean> {
+    const segment = this.#segment
+    const { position } = this.#from
+    if (this.#reader.isCached(segment, position)) return true
+    const length = Math.min(this.#to.position + batchHeaderSize, segment.bytes) - position
+    const isCached = (await segment.file.prefetch?.(position, length)) === true
+    if (isCached) this.#options.pageCache.add(length)
+    return isCached
+  }
+
+  sendTo(socket: RawSocket): SentBatches | null {
+    const segment = this.#segment
+    const [from, to] = [this.#from, this.#to]
+    const sentBytes = this.#reader.timed(segment, from.position, () =>
+      segment.isBoundary(from) && segment.isBoundary(to)
+        ? (segment.file.sendTo?.(socket, from.position, to.position - from.position) ?? null)
+        : null,
+    )
+    if (sentBytes === null) return null
+    // End at an indexed batch, so that the caller can continue by offset and needs to hold no file.
+    const position = from.position + sentBytes
+    const end = this.#boundaryAfter(position + unsentBytesMin)
+    return {
+      unsent: position === end.position ? [] : [this.#read(position, end.position - position)],
+      bytes: end.position - from.position,
+      nextOffset: end.offset,
+    }
+  }
+
+  #boundaryAfter(position: number): OffsetPosition {
+    if (position >= this.#to.position) return this.#to
+    const entry = this.#segment.entryAfter(this.#segment.floorOfPosition(position).offset)
+    return entry.position < this.#to.position && this.#segment.isBoundary(entry) ? entry : this.#to
+  }
+
+  #read(position: number, length: number): Buffer {
+    const { file } = this.#segment
+    const buffer = this.#options.buffers.take(length)
+    const got = file.read(buffer, position)
+    if (got < length) throw damaged(file.path, position, `${got} bytes where ${length} should be`)
+    return buffer
+  }
+}
