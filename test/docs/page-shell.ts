@@ -1,10 +1,12 @@
 /** Runs the commands of a page in one shell, as a reader would. */
+
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import type { Test } from 'tap'
+import { withoutUserSettings } from '../support/user-settings.ts'
 
 export const quote = (word: string): string => `'${word.replaceAll("'", "'\\''")}'`
 
@@ -55,7 +57,7 @@ export async function runPage(
     writeFileSync(join(cwd, 'bin', name), `#!/bin/sh\nexec ${command}\n`, { mode: 0o755 })
   const shell = spawn('bash', ['-ec', [prelude(patienceMs), ...scriptOf(page)].join('\n')], {
     cwd,
-    env: { ...process.env, PATH: `${join(cwd, 'bin')}:${process.env.PATH}` },
+    env: { ...process.env, ...withoutUserSettings, PATH: `${join(cwd, 'bin')}:${process.env.PATH}` },
     stdio: ['ignore', 'pipe', 'pipe'],
   })
   t.teardown(() => void shell.kill())

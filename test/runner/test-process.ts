@@ -4,10 +4,12 @@
  * `tap run` would do the same, but it adds a module loader for coverage to every process, and to those that the tests
  * start. That doubles the CPU time, and users of lograft do not have the loader.
  */
+
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { withoutUserSettings } from '../support/user-settings.ts'
 import { root } from './tiers.ts'
 
 export interface Output {
@@ -31,6 +33,7 @@ const environment = {
   // Processes are started from the bundle: what users get is what is tested.
   LOGRAFT_EXECUTABLE: join(root, 'build/bundle/cli/lograft.js'),
   ...process.env,
+  ...withoutUserSettings,
   // A test that lacks AWS credentials must fail, and not ask the machine's metadata service for them.
   AWS_EC2_METADATA_DISABLED: 'true',
   TAP: '1',

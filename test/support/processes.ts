@@ -1,16 +1,22 @@
 /** Child processes of tests and benchmarks. */
+
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { createInterface, type Interface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
+import { withoutUserSettings } from './user-settings.ts'
 
 /** The `lograft` command. The runner names the bundle, which users get; otherwise it is the compiler's output. */
 export const executable =
   process.env.LOGRAFT_EXECUTABLE ?? fileURLToPath(new URL('../../src/tools/cli/lograft.js', import.meta.url))
 
-/** The environment of this process without tap's variables. */
+/** The environment of this process without tap's variables and the developer's contexts. */
 export const environment = (): NodeJS.ProcessEnv =>
-  Object.fromEntries(Object.entries(process.env).filter(([name]) => !/^(TAP|_TAPJS)/.test(name)))
+  Object.fromEntries(
+    Object.entries({ ...process.env, ...withoutUserSettings }).filter(
+      ([name, value]) => value !== undefined && !/^(TAP|_TAPJS)/.test(name),
+    ),
+  )
 
 export const hasExited = (child: ChildProcess): boolean =>
   child.exitCode !== null || child.signalCode !== null
