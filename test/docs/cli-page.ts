@@ -27,7 +27,8 @@ ${index.join('\n')}
 
 ## Client flags
 
-Commands that connect to a running cluster accept these flags. [Securing clients](security/clients.md) describes the file for \`--command-config\`.
+Commands that connect to a running cluster accept these flags. [Using the command line](command-line.md#precedence) says which takes
+precedence, and [Securing clients](security/clients.md) describes the file for \`--command-config\`.
 
 ${flagTable(root, clientFlags)}
 

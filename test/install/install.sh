@@ -30,6 +30,7 @@ packages=(
   chromium        # the console
   prometheus      # promtool checks the metrics
   g++ make        # the Dockerfile compiles lz4
+  zsh fish        # completion
   systemd         # systemd-analyze checks the unit
 )
 

@@ -1,4 +1,5 @@
 import { createInterface } from 'node:readline'
+import { type ClusterFlags, chooseCluster, describeChoice } from './contexts/cluster-choice.ts'
 import { CommandError, UsageError } from './errors.ts'
 import { visible } from './format.ts'
 
@@ -14,6 +15,12 @@ export function asksOnTerminal(flags: ConfirmFlags): boolean {
 /** As `confirm`, but continues without a question unless a person is at a terminal, so that scripts need no --yes. */
 export async function confirmOnTerminal(question: string, flags: ConfirmFlags): Promise<void> {
   if (asksOnTerminal(flags)) await confirm(question, flags)
+}
+
+/** As `confirmOnTerminal`, and names the cluster, which a context or a variable may have chosen unnoticed. */
+export async function confirmOnCluster(question: string, flags: ConfirmFlags & ClusterFlags): Promise<void> {
+  if (asksOnTerminal(flags))
+    await confirm(`On ${describeChoice(chooseCluster(flags, process.env))}: ${question}`, flags)
 }
 
 /** Asks before something that cannot be undone. @throws CommandError unless the response is yes */

@@ -1,21 +1,48 @@
 /** Small pieces of text that several commands print. */
+import { isUtf8 } from 'node:buffer'
 
 /** Returns '1 partition' or '3 partitions'. */
 export function count(number: number, noun: string, plural = `${noun}s`): string {
   return `${number} ${number === 1 ? noun : plural}`
 }
 
-/** Returns 'broker 1' or 'brokers 1, 2'. */
-export function brokerNames(ids: readonly number[]): string {
-  return `${ids.length === 1 ? 'broker' : 'brokers'} ${ids.join(', ')}`
+/** Returns 'topic a' or 'topics a, b'. */
+export function named(noun: string, names: readonly (string | number)[]): string {
+  return `${noun}${names.length === 1 ? '' : 's'} ${names.join(', ')}`
 }
 
-/** Escapes characters that control a terminal or the direction of text, which a name chosen by a client may contain. */
+export const brokerNames = (ids: readonly number[]): string => named('broker', ids)
+
+/** Characters that control a terminal or the direction of text, which a name chosen by a client may contain. */
+const controls = /[\p{Cc}\p{Bidi_Control}\p{Zl}\p{Zp}]/gu
+
+const hexOf = (character: string, digits: number): string =>
+  character.charCodeAt(0).toString(16).padStart(digits, '0')
+const escaped = (character: string): string =>
+  character > '\xff' ? `\\u${hexOf(character, 4)}` : `\\x${hexOf(character, 2)}`
+
+/** Escapes all control characters. */
 export function visible(text: string): string {
-  return text.replace(/[\p{Cc}\p{Bidi_Control}\p{Zl}\p{Zp}]/gu, (character) => {
-    const hex = character.charCodeAt(0).toString(16)
-    return hex.length > 2 ? `\\u${hex.padStart(4, '0')}` : `\\x${hex.padStart(2, '0')}`
-  })
+  return text.replace(controls, escaped)
+}
+
+/** As `visible`, but keeps tabs and line ends. */
+export function visibleLines(text: string): string {
+  return text.replace(controls, (character, at: number) =>
+    /^(\t|\r?\n)/.test(text.slice(at, at + 2)) ? character : escaped(character),
+  )
+}
+
+/** As `visibleLines` for UTF-8 text. Binary data becomes one line, with all but printable ASCII escaped. */
+export function visibleBytes(bytes: Buffer): string {
+  return isUtf8(bytes) && !bytes.includes(0)
+    ? visibleLines(bytes.toString())
+    : bytes.toString('latin1').replace(/[^ -~]/g, escaped)
+}
+
+/** Escapes the control characters that JSON allows in strings. The value stays the same. */
+export function visibleJson(json: string): string {
+  return json.replace(controls, (character) => (character < ' ' ? character : `\\u${hexOf(character, 4)}`))
 }
 
 /** The client uses -1 for unknown numbers. JSON output uses null. */

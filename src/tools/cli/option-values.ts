@@ -1,11 +1,13 @@
 /**
  * Parsers for the values of flags. They throw InvalidArgumentError, and commander adds the name of the flag.
  */
+
 import { InvalidArgumentError } from 'commander'
 import { parseBootstrap } from '../../../client/base/address.ts'
 import type { Position } from '../../../client/base/offsets.ts'
 import { messageOf } from '../../base/errors.ts'
 import type { HostPort } from '../../config/listeners.ts'
+import { parseDuration, withPlainUnits } from '../../config/units.ts'
 import { brokersPerHostMax } from '../supervisor/layout.ts'
 
 export const int32Max = 0x7fffffff
@@ -91,11 +93,16 @@ export function parseHostPort(text: string): HostPort {
   return { host, port }
 }
 
+/** @throws InvalidArgument */
+export function checkAddresses(text: string): void {
+  // Strip a security protocol for this check. The client later compares it with that of --command-config.
+  parseBootstrap(text.replace(/\b(SASL_SSL|SASL_PLAINTEXT|SSL|TLS|KAFKA\+SSL):\/\//gi, ''))
+}
+
 /** Checks one or more HOST:PORT, separated by commas, and returns the text as it is. */
 export function checkBootstrap(text: string): string {
   try {
-    // Strip a security protocol for this check. The client later compares it with that of --command-config.
-    parseBootstrap(text.replace(/\b(SASL_SSL|SASL_PLAINTEXT|SSL|TLS|KAFKA\+SSL):\/\//gi, ''))
+    checkAddresses(text)
   } catch (error) {
     throw new InvalidArgumentError(`${messageOf(error)}.`)
   }
@@ -110,6 +117,14 @@ export function collectNameValue(
 ): Record<string, string> {
   const [name, value] = parseNameValue(text)
   return { ...previous, [name]: value }
+}
+
+/** As `collectNameValue`, for configs, whose values may have units. */
+export function collectConfig(
+  text: string,
+  previous: Readonly<Record<string, string>> = {},
+): Record<string, string> {
+  return withPlainUnits(collectNameValue(text, previous))
 }
 
 /** Rejects a repeated flag. For flags that choose data, one of two values would otherwise be ignored silently. */
@@ -150,10 +165,23 @@ export function parseBrokerIds(text: string): number[] {
   return ids.map(Number)
 }
 
-/** A TIMESTAMP is an ISO date, or '@' and milliseconds since 1970. */
+/** A position, or the number of records before the end of each partition. */
+export type ReadStart = Position | { readonly last: number }
+
+/** The search for the last records keeps their offsets in memory. */
+const lastRecordsMax = 100_000
+
+export function parseReadStart(text: string): ReadStart {
+  if (!/^-\d+$/.test(text)) return parsePosition(text)
+  return { last: integer('The number of last records', 1, lastRecordsMax)(text.slice(1)) }
+}
+
+/** A TIMESTAMP is an ISO date, '@' and milliseconds since 1970, or an age such as 1h or -1h. */
 export function parsePosition(text: string): Position {
   if (text === 'beginning' || text === 'end') return text
   if (/^\d+$/.test(text)) return Number(text)
+  const ageMs = parseDuration(text.replace(/^-/, ''))
+  if (ageMs !== null) return { timestamp: Math.max(0, Date.now() - ageMs) }
   const timestamp = /^@\d+$/.test(text)
     ? Number(text.slice(1))
     : /^\d{4}-/.test(text)
@@ -162,7 +190,7 @@ export function parsePosition(text: string): Position {
   if (Number.isSafeInteger(timestamp) && timestamp >= 0) return { timestamp }
   throw new InvalidArgumentError(
     'It must be beginning, end, an OFFSET, or a TIMESTAMP: an ISO date such as 2026-01-31T12:00:00Z, ' +
-      "or '@' and milliseconds since 1970.",
+      "an age such as 1h, or '@' and milliseconds since 1970.",
   )
 }
 

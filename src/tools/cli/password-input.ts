@@ -1,4 +1,4 @@
-/** Reads a new password from a file, from stdin or at a prompt. No error quotes it. */
+/** Reads a password from a file, from stdin or at a prompt. No error quotes it. */
 import { createReadStream } from 'node:fs'
 import { createInterface } from 'node:readline'
 import { Writable } from 'node:stream'
@@ -12,8 +12,13 @@ const passwordBytesMax = 4096
 /** Blanks around the password are removed, as in all secret files. @throws UsageError */
 export async function readNewPassword(file: string | undefined): Promise<string> {
   if (file !== undefined) return checked(await readAll(createReadStream(file), file), file)
-  if (process.stdin.isTTY) return checked(await askTwice(), 'the password')
+  if (process.stdin.isTTY) return checked(await askHidden('New password: ', 'Repeat it: '), 'the password')
   return checked(await readAll(process.stdin, 'stdin'), 'stdin')
+}
+
+/** Reads the value of a setting at a prompt, or from stdin. @throws UsageError */
+export async function readSecretSetting(name: string): Promise<string> {
+  return checked(await (process.stdin.isTTY ? askHidden(`${name}: `) : readAll(process.stdin, 'stdin')), name)
 }
 
 function checked(text: string, source: string): string {
@@ -36,7 +41,7 @@ async function readAll(input: AsyncIterable<Buffer>, source: string): Promise<st
   return bytes.toString()
 }
 
-async function askTwice(): Promise<string> {
+async function askHidden(first: string, repeat?: string): Promise<string> {
   // Discard the output, to which readline would echo the password.
   const output = new Writable({ write: (_chunk, _encoding, done) => done() })
   const prompt = createInterface({ input: process.stdin, output, terminal: true, historySize: 0 })
@@ -49,8 +54,9 @@ async function askTwice(): Promise<string> {
     return line.value
   }
   try {
-    const password = await ask('New password: ')
-    if (password !== (await ask('Repeat it: '))) throw new UsageError('the two passwords differ')
+    const password = await ask(first)
+    if (repeat !== undefined && password !== (await ask(repeat)))
+      throw new UsageError('the two passwords differ')
     return password
   } finally {
     prompt.close()

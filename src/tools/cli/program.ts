@@ -10,7 +10,9 @@ import { addAcl } from './declarations/acl.ts'
 import { addBackup } from './declarations/backup.ts'
 import { addBench } from './declarations/bench.ts'
 import { addCluster } from './declarations/cluster.ts'
+import { addCompletion } from './declarations/completion.ts'
 import { addConsume } from './declarations/consume.ts'
+import { addContext } from './declarations/context.ts'
 import { addDeadLetter } from './declarations/dead-letter.ts'
 import { addGroup } from './declarations/group.ts'
 import { addLog } from './declarations/log.ts'
@@ -93,6 +95,8 @@ export function program(words: readonly string[], hooks: Hooks = {}): Command {
     backup: addBackup,
     log: addLog,
     bench: addBench,
+    context: addContext,
+    completion: () => addCompletion(root, () => program([])),
   }
   const [first = ''] = words
   for (const [name, add] of Object.entries(groups))

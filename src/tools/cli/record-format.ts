@@ -52,14 +52,22 @@ const placeholders: { readonly [letter: string]: Piece } = {
 /** Appends the formatted record to a list of buffers, which is then written as a whole. */
 export type RecordFormatter = (record: ShownRecord, into: Buffer[]) => void
 
-/** @throws UsageError naming the invalid part of the format */
-export function recordFormatter(format: string, nullText = ''): RecordFormatter {
+/**
+ * @param show converts what a record contains; the text of the format itself is written as it is
+ * @throws UsageError naming the invalid part of the format
+ */
+export function recordFormatter(
+  format: string,
+  nullText = '',
+  show = (bytes: Buffer) => bytes,
+): RecordFormatter {
   const pieces = parseFormat(format)
   const nullBytes = Buffer.from(nullText)
   return (record, into) => {
     for (const piece of pieces) {
       const shown = typeof piece === 'function' ? piece(record, nullBytes) : piece
-      into.push(Buffer.isBuffer(shown) ? shown : Buffer.from(String(shown)))
+      const bytes = Buffer.isBuffer(shown) ? shown : Buffer.from(String(shown))
+      into.push(typeof piece === 'function' ? show(bytes) : bytes)
     }
   }
 }

@@ -1,6 +1,6 @@
 /** Output and signals of the process, for all commands. Results go to stdout, everything else to stderr. */
 import { CommandError } from './errors.ts'
-import { visible } from './format.ts'
+import { visible, visibleJson, visibleLines } from './format.ts'
 
 /**
  * Aborted by SIGINT, SIGTERM, or when the reader of stdout has closed its end. A second signal ends the
@@ -63,22 +63,29 @@ function write(text: string | Buffer): Promise<void> {
 }
 
 /**
- * Resolves when the text is written, or when nobody reads stdout any more.
+ * Resolves when the text is written, or when nobody reads stdout any more. On a terminal, control characters in a
+ * string are escaped; a buffer is written as it is.
  * @throws OutputLost when it cannot be written, for example because the disk is full
  */
 export async function print(text: string | Buffer): Promise<void> {
-  if (outputError === null && text.length > 0) await write(text)
+  const shown = typeof text === 'string' && process.stdout.isTTY ? visibleLines(text) : text
+  if (outputError === null && text.length > 0) await write(shown)
   if (outputError !== null && !isOutputClosed()) throw new OutputLost('stdout cannot be written')
 }
 
 /** Prints a JSON value on one line. */
 export function printJson(value: unknown): Promise<void> {
-  return print(`${JSON.stringify(value)}\n`)
+  const json = JSON.stringify(value)
+  return print(`${process.stdout.isTTY ? visibleJson(json) : json}\n`)
 }
 
 /** Prints a message for the user on stderr. */
 export function printMessage(sentence: string): void {
-  process.stderr.write(`${sentence}\n`)
+  process.stderr.write(`${isInteractive() ? visibleLines(sentence) : sentence}\n`)
+}
+
+export function printWarning(sentence: string): void {
+  printMessage(`lograft: warning: ${sentence}`)
 }
 
 /** True when stderr is a terminal. Progress bars and summaries are only printed then. */
@@ -86,18 +93,27 @@ export function isInteractive(): boolean {
   return process.stderr.isTTY === true
 }
 
-/** Prints columns without borders, which other tools can parse. */
+/**
+ * Prints columns without borders, which other tools can parse. On a terminal they are fitted to its width.
+ * @param abbreviated the titles of columns whose text may be shortened for that
+ */
 export async function printTable(
   head: readonly string[],
   rows: readonly (readonly (string | number)[])[],
+  abbreviated: readonly string[] = [],
 ): Promise<void> {
+  const cells = rows.map((row) => row.map((cell) => visible(String(cell))))
+  if (process.stdout.isTTY && process.stdout.columns > 0) {
+    const { layOutTable } = await import('./table-layout.ts')
+    return print(`${layOutTable(head, cells, process.stdout.columns, abbreviated).join('\n')}\n`)
+  }
   const { default: Table } = await import('cli-table3')
   const table = new Table({
     head: [...head],
     chars: plain,
     style: { head: [], border: [], compact: true, 'padding-left': 0, 'padding-right': 2 },
   })
-  for (const row of rows) table.push(row.map((cell) => visible(String(cell))))
+  for (const row of cells) table.push(row)
   const lines = table.toString().split('\n')
   await print(`${lines.map((line) => line.trimEnd()).join('\n')}\n`)
 }

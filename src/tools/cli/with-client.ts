@@ -1,4 +1,5 @@
 /** Runs a command with a client, closes the client, and converts its errors to messages for the terminal. */
+
 import {
   ConnectFailed,
   InvalidArgument,
@@ -8,14 +9,23 @@ import {
 } from '../../../client/base/errors.ts'
 import { AuthenticationFailed, TlsFailed } from '../../../client/base/security-errors.ts'
 import { Client, type ClientOptions } from '../../../client/client.ts'
+import { messageOf } from '../../base/errors.ts'
 import type { CommandConfig } from './command-config/command-config.ts'
 import type { RegistrySettings } from './command-config/registry-options.ts'
+import {
+  type ClusterChoice,
+  type ClusterFlags,
+  chooseCluster,
+  chooseRegistry,
+  defaultBootstrap,
+  describeChoice,
+} from './contexts/cluster-choice.ts'
+import { ContextDirectory } from './contexts/directory.ts'
 import { CommandError, systemErrorCode, UsageError } from './errors.ts'
-import { printMessage } from './terminal.ts'
+import { checkAddresses } from './option-values.ts'
+import { printWarning } from './terminal.ts'
 
-export interface ClientFlags {
-  readonly bootstrap?: string
-  readonly commandConfig?: string
+export interface ClientFlags extends ClusterFlags {
   readonly json?: boolean
 }
 
@@ -39,24 +49,39 @@ export async function withClientOptions(
   flags: ClientFlags,
   command: (options: ClientOptions, registry: RegistrySettings | undefined) => Promise<void>,
 ): Promise<void> {
+  const choice = chooseCluster(flags, process.env)
+  if (choice.by === 'KAFKA_BROKERS') checkVariable(choice.bootstrap)
   try {
-    const path = flags.commandConfig
-    const config =
-      path === undefined ? null : (await import('./command-config/command-config.ts')).readCommandConfig(path)
-    await command(clientOptionsOf(flags, config), config?.registry)
+    const config = await configOf(choice)
+    for (const warning of config?.warnings ?? [])
+      printWarning(`${flags.commandConfig ?? describeChoice(choice)}: ${warning}`)
+    await command(clientOptionsOf(choice, config), chooseRegistry(flags, process.env, config?.registry))
   } catch (error) {
-    throw toCommandError(error)
+    throw toCommandError(error, choice)
   }
 }
 
-function clientOptionsOf(
-  { bootstrap, commandConfig }: ClientFlags,
-  config: CommandConfig | null,
-): ClientOptions {
-  const warn = (_details: object, message: string): void => printMessage(`lograft: warning: ${message}`)
-  for (const warning of config?.warnings ?? []) warn({}, `${commandConfig}: ${warning}`)
+function checkVariable(bootstrap: string): void {
+  if (process.env.LOGRAFT_CONTEXT) printWarning('LOGRAFT_CONTEXT has no effect, because KAFKA_BROKERS is set')
+  try {
+    checkAddresses(bootstrap)
+  } catch (error) {
+    throw new UsageError(`KAFKA_BROKERS: ${messageOf(error)}`)
+  }
+}
+
+async function configOf(choice: ClusterChoice): Promise<CommandConfig | null> {
+  if ('path' in choice)
+    return (await import('./command-config/command-config.ts')).readCommandConfig(choice.path)
+  if (!('context' in choice)) return null
+  const { readContext } = await import('./contexts/read-context.ts')
+  return readContext(new ContextDirectory().pathOf(choice.context)).toConfig()
+}
+
+function clientOptionsOf({ bootstrap }: ClusterChoice, config: CommandConfig | null): ClientOptions {
+  const warn = (_details: object, message: string): void => printWarning(message)
   return {
-    bootstrap: '127.0.0.1:9092',
+    bootstrap: defaultBootstrap,
     clientId: 'lograft-cli',
     // Short timeouts, so that a wrong address fails soon, though a broker that is just starting has enough time. Calls
     // to a broker that has been reached may take longer.
@@ -71,16 +96,17 @@ function clientOptionsOf(
 }
 
 /** Converts a KafkaError, including its advice. Returns any other error as it is. */
-export function toCommandError(error: unknown): unknown {
+export function toCommandError(error: unknown, choice?: ClusterChoice): unknown {
   if (!(error instanceof KafkaError)) return error
   if (error instanceof InvalidArgument) return new UsageError(error.message)
+  const context = choice !== undefined && 'context' in choice ? `context ${choice.context}` : undefined
   const connectError = findConnectFailed(error)
   if (connectError !== null && systemErrorCode(connectError) === 'ECONNREFUSED') {
-    return new CommandError(
-      `${connectError.message}: check --bootstrap, or start a broker with lograft start`,
-    )
+    const given = choice?.by === 'KAFKA_BROKERS' ? choice.by : '--bootstrap'
+    const source = choice?.bootstrap === undefined ? (context ?? given) : given
+    return new CommandError(`${connectError.message}: check ${source}, or start a broker with lograft start`)
   }
-  const advice = securityAdvice(error) ?? adviceByCode[error.code] ?? error.advice
+  const advice = securityAdvice(error, context) ?? adviceByCode[error.code] ?? error.advice
   return new CommandError(advice === '' ? error.message : `${error.message}: ${advice}`)
 }
 
@@ -96,13 +122,13 @@ const adviceByCode: { readonly [code: string]: string } = {
 }
 
 /** Names the settings of --command-config in place of the client's options. */
-function securityAdvice(error: KafkaError): string | undefined {
+function securityAdvice(error: KafkaError, place = 'a file for --command-config'): string | undefined {
   if (error instanceof NotKafka && error.message.endsWith('it speaks TLS'))
-    return 'set security.protocol to SSL or SASL_SSL in a file for --command-config'
+    return `set security.protocol to SSL or SASL_SSL in ${place}`
   if (error instanceof AuthenticationFailed && error.advice.includes('sasl option'))
-    return 'set security.protocol, sasl.mechanism and sasl.jaas.config in a file for --command-config'
+    return `set security.protocol, sasl.mechanism and sasl.jaas.config in ${place}`
   if (error instanceof RegistryFailed && error.status === 401)
-    return 'set basic.auth.user.info or bearer.auth.token in a file for --command-config'
+    return `set basic.auth.user.info or bearer.auth.token in ${place}`
   if (!(error instanceof TlsFailed)) return undefined
   return error.advice
     .replace('tls.ca', 'ssl.truststore.location')

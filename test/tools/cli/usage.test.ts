@@ -103,7 +103,7 @@ t.test('invalid command lines', async (t) => {
     [['transaction', 'abort'], /needs a transactional id, or --topic, --partition and --start-offset/],
     [['transaction', 'abort', 'x', '--topic', 'y'], /needs a transactional id, or --topic/],
     [['transaction', 'abort', '--topic', 'y', '--partition', '0'], /needs a transactional id, or --topic/],
-    [['topic', 'list', '--bootstrap', 'nowhere'], /'--bootstrap <HOST:PORT>'.*must be HOST:PORT/],
+    [['topic', 'list', '--bootstrap', 'nowhere'], /'-b, --bootstrap <HOST:PORT>'.*must be HOST:PORT/],
     [['produce', 'x', '--acks', '2'], /'--acks <ACKS>'.*Allowed choices are 0, 1, all/],
     [['produce', 'x', '--compression', 'zip'], /'--compression <CODEC>'.*Allowed choices/],
     [['produce', 'x', '--key-separator', ''], /--key-separator must not be empty/],

@@ -12,8 +12,18 @@ import { ContainerFiles } from '../container-files.ts'
 const literalLine =
   /^[ \t]*(sasl\.(?:username|password|oauthbearer\.client\.secret)|ssl\.(?:ca|key|certificate|crl)\.location)[ \t]*=(.*)$/gm
 
+export const isLiteralLine = (line: string): boolean => line.search(literalLine) === 0
+
+/** Returns the settings of a file, with the placeholders of config providers unresolved. */
+export function clientValuesOf(text: string): Map<string, string> {
+  const literals = [...text.matchAll(literalLine)].map(
+    ([, name = '', value = '']) => [name, value.trim()] as const,
+  )
+  return new Map([...parseProperties(text.replace(literalLine, ''), 'kept'), ...literals])
+}
+
 /** The security settings of Java's client and of librdkafka. A near miss is rejected as a typo. */
-const securityNames = [
+export const securityNames = [
   'security.protocol',
   ...['mechanism', 'mechanisms', 'jaas.config', 'username', 'password'].map((name) => `sasl.${name}`),
   ...['keystore', 'truststore'].flatMap((store) =>
@@ -50,10 +60,7 @@ export class ClientProperties {
 
   /** @throws Refused INVALID_CONFIG */
   static parse(text: string): ClientProperties {
-    const literals = [...text.matchAll(literalLine)].map(
-      ([, name = '', value = '']) => [name, value.trim()] as const,
-    )
-    const values = new Map([...parseProperties(text.replace(literalLine, ''), 'kept'), ...literals])
+    const values = clientValuesOf(text)
     const providers = new ConfigProviders(values, process.env, new ContainerFiles())
     const settings = [...values].filter(([name]) => !isProviderSetting(name))
     return new ClientProperties(

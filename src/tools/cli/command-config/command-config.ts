@@ -17,7 +17,7 @@ export interface CommandConfig {
   readonly warnings: readonly string[]
 }
 
-const durations = {
+export const durationOptions = {
   'request.timeout.ms': 'requestTimeoutMs',
   'default.api.timeout.ms': 'callTimeoutMs',
   'socket.connection.setup.timeout.ms': 'connectTimeoutMs',
@@ -31,23 +31,28 @@ const durationMsMax = 2 ** 31 - 1
 
 /** @throws UsageError, which never quotes a secret */
 export function readCommandConfig(path: string): CommandConfig {
-  let bytes: Buffer
   try {
-    // The path may be a pipe, which keeps the secrets off the disk.
-    bytes = readFileSync(path)
-  } catch (error) {
-    throw new UsageError(`--command-config: ${path} cannot be read: ${messageOf(error)}`)
-  }
-  try {
-    // Fall back to ISO-8859-1, in which Java reads these files, if a setting is not valid UTF-8.
-    const text = decodeText(bytes)
-    return parseCommandConfig(/^[^#!\n]*\ufffd/m.test(text) ? bytes.toString('latin1') : text)
+    return parseCommandConfig(readPropertiesText('--command-config', path))
   } catch (error) {
     throw error instanceof Refused ? new UsageError(`--command-config ${path}: ${error.detail}`) : error
   }
 }
 
-function parseCommandConfig(text: string): CommandConfig {
+/** @throws UsageError, whose message begins with `subject` */
+export function readPropertiesText(subject: string, path: string): string {
+  try {
+    // The path may be a pipe, which keeps the secrets off the disk.
+    const bytes = readFileSync(path)
+    // Fall back to ISO-8859-1, in which Java reads these files, if a setting is not valid UTF-8.
+    const text = decodeText(bytes)
+    return /^[^#!\n]*\ufffd/m.test(text) ? bytes.toString('latin1') : text
+  } catch (error) {
+    throw new UsageError(`${subject}: ${path} cannot be read: ${messageOf(error)}`)
+  }
+}
+
+/** @throws Refused INVALID_CONFIG */
+export function parseCommandConfig(text: string): CommandConfig {
   const properties = ClientProperties.parse(text)
   const warnings: string[] = []
   properties.refuseUnless(
@@ -75,7 +80,7 @@ function connectionOptions(properties: ClientProperties): Partial<ClientOptions>
     ...(bootstrap !== '' && { bootstrap }),
     ...(clientId !== '' && { clientId }),
   }
-  for (const [name, option] of Object.entries(durations)) {
+  for (const [name, option] of Object.entries(durationOptions)) {
     const value = properties.get(name)
     if (!/^(\+?\d+)?$/.test(value)) throw invalidSetting(name, 'must be a whole number of milliseconds')
     if (value !== '') options[option] = Math.min(Math.max(1, Number(value)), durationMsMax)

@@ -14,6 +14,7 @@ import {
   resourcesOf,
   subjectsOf,
 } from '../acl-flags.ts'
+import { asksOnTerminal, type ConfirmFlags, confirmOnCluster } from '../confirm.ts'
 import { CommandError, UsageError } from '../errors.ts'
 import { count } from '../format.ts'
 import { print, printJson, printTable } from '../terminal.ts'
@@ -84,7 +85,9 @@ export function runAclList(
   })
 }
 
-export function runAclRemove(flags: RuleFlags & PatternFlags & { readonly force?: boolean }): Promise<void> {
+export function runAclRemove(
+  flags: RuleFlags & PatternFlags & ConfirmFlags & { readonly force?: boolean },
+): Promise<void> {
   const subjects = subjectsOf(flags).flatMap((subject) =>
     // Match both the typed and the canonical address: Kafka compares hosts as text, and either may be stored.
     [...new Set([subject.host, canonicalAddress(subject.host) ?? subject.host])].map((host) => ({
@@ -104,6 +107,13 @@ export function runAclRemove(flags: RuleFlags & PatternFlags & { readonly force?
     ),
   )
   return withClient(flags, async (client) => {
+    if (asksOnTerminal(flags) && flags.force !== true) {
+      const matching = await Promise.all(filters.map((filter) => client.admin().describeAcls(filter)))
+      if (matching.flat().length > 0) {
+        await printAcls(matching.flat(), {})
+        await confirmOnCluster('remove these ACLs?', flags)
+      }
+    }
     const removed = await client.admin().deleteAcls(filters)
     if (removed.length === 0)
       throw new CommandError('no ACL matches, so nothing was revoked: lograft acl list shows the ACLs')

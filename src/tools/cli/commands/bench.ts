@@ -25,7 +25,7 @@ export function runBenchLoad(
   topic: string,
   flags: BenchLoadFlags,
 ): Promise<void> {
-  const { bootstrap, commandConfig, json = false, ...given } = flags
+  const { bootstrap, commandConfig, context, json = false, ...given } = flags
   const duration = flags.duration ?? (flags.records === undefined ? defaultSeconds : undefined)
   const options = { ...given, topic, duration }
   return withClient(flags, async (client) => {
@@ -40,7 +40,7 @@ export function runBenchLoad(
 }
 
 export function runBenchConsume(topic: string, flags: BenchConsumeFlags): Promise<void> {
-  const { bootstrap, commandConfig, json = false, ...given } = flags
+  const { bootstrap, commandConfig, context, json = false, ...given } = flags
   const isEndless = flags.from === 'end' && flags.records === undefined
   const options = { ...given, topic, duration: flags.duration ?? (isEndless ? defaultSeconds : undefined) }
   return withClient(flags, async (client) => {

@@ -1,10 +1,11 @@
 /** `lograft cluster decommission` */
+import { type ConfirmFlags, confirmOnCluster } from '../confirm.ts'
 import { count } from '../format.ts'
 import { followMoves, partitionsOn } from '../reassignment-waits.ts'
 import { interruptSignal, print, printJson } from '../terminal.ts'
 import { type ClientFlags, withClient } from '../with-client.ts'
 
-export interface DecommissionFlags extends ClientFlags {
+export interface DecommissionFlags extends ClientFlags, ConfirmFlags {
   readonly concurrentMoves?: number
   /** The former name of `concurrentMoves`. */
   readonly wave?: number
@@ -13,6 +14,7 @@ export interface DecommissionFlags extends ClientFlags {
 export function runClusterDecommission(nodeId: number, flags: DecommissionFlags): Promise<void> {
   const concurrentMoves = flags.concurrentMoves ?? flags.wave
   return withClient(flags, async (client) => {
+    await confirmOnCluster(`move all replicas off broker ${nodeId}, and remove it permanently?`, flags)
     const admin = client.admin({ signal: interruptSignal() })
     const replicaCount = partitionsOn(nodeId, await admin.listTopics({ internal: true })).length
     await followMoves(

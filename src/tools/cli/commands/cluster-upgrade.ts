@@ -1,10 +1,12 @@
 /** `lograft cluster upgrade` */
+
 import { findFeatureLevel } from '../../../../client/admin/admin-features.ts'
+import { type ConfirmFlags, confirmOnCluster } from '../confirm.ts'
 import { CommandError } from '../errors.ts'
 import { print, printJson } from '../terminal.ts'
 import { type ClientFlags, withClient } from '../with-client.ts'
 
-export interface UpgradeFlags extends ClientFlags {
+export interface UpgradeFlags extends ClientFlags, ConfirmFlags {
   readonly dryRun?: boolean
 }
 
@@ -19,6 +21,8 @@ export function runClusterUpgrade(flags: UpgradeFlags): Promise<void> {
       )
     }
     const { name, level: from, maxLevel: to } = feature
+    if (from < to && !dryRun)
+      await confirmOnCluster(`finalize feature level ${to}, which rules out a rollback?`, flags)
     if (from < to) await admin.updateFeatures({ [name]: to }, { validateOnly: dryRun })
     if (flags.json === true) return printJson({ from, to, finalized: from === to || !dryRun })
     if (from === to)

@@ -1,16 +1,21 @@
 /** `lograft consume` */
-import type { Isolation, Position } from '../../../../client/base/offsets.ts'
+
+import type { Isolation } from '../../../../client/base/offsets.ts'
 import type { Client } from '../../../../client/client.ts'
+import { partitionsOf } from '../../../../client/connection/metadata.ts'
 import type { Consumer, ConsumerBatch } from '../../../../client/consumer/consumer.ts'
 import type { ConsumerOptions } from '../../../../client/consumer/consumer-settings.ts'
 import type { RegistrySettings } from '../command-config/registry-options.ts'
 import { UsageError } from '../errors.ts'
+import { visibleBytes, visibleJson } from '../format.ts'
+import { findLastRecords } from '../last-records.ts'
+import type { ReadStart } from '../option-values.ts'
 import { jsonLine, type RecordFormatter, recordFormatter, type ShownRecord } from '../record-format.ts'
-import { interruptSignal, isOutputClosed, print, startProgressBar } from '../terminal.ts'
+import { interruptSignal, isOutputClosed, print, printMessage, startProgressBar } from '../terminal.ts'
 import { type ClientFlags, withClient } from '../with-client.ts'
 
 export interface ConsumeFlags extends ClientFlags {
-  readonly from: Position
+  readonly from: ReadStart
   readonly group?: string
   readonly groupProtocol?: 'classic' | 'consumer' | 'share'
   readonly partition?: number
@@ -34,17 +39,22 @@ export async function runConsume(topic: string, flags: ConsumeFlags): Promise<vo
     throw new UsageError('--partition cannot be used with --group: the group assigns the partitions')
   }
   checkGroupProtocol(flags)
-  const format = flags.json === true ? jsonLine : recordFormatter(flags.format ?? '%v\\n', flags.null)
+  if (flags.group !== undefined && isLast(flags.from))
+    throw new UsageError(`--from -${flags.from.last} cannot be used with --group: give an offset or an age`)
+  const format = formatterOf(flags)
   const interrupted = interruptSignal()
   await withClient(flags, async (client, registry) => {
     const render = await renderer(flags, format, registry)
-    const options = await consumerOptions(client, topic, flags, interrupted)
-    if (options === null) return
+    const options = await consumerOptions(client, topic, flags, interrupted).catch((error: unknown) => {
+      if (interrupted.aborted) return null
+      throw error
+    })
+    if (options === null || interrupted.aborted) return
     if (flags.groupProtocol === 'share') {
       const read = {
         groupId: flags.group ?? '',
         topic,
-        from: flags.from,
+        from: options.from ?? 'beginning',
         count: flags.count,
         signal: interrupted,
       }
@@ -55,6 +65,32 @@ export async function runConsume(topic: string, flags: ConsumeFlags): Promise<vo
     interrupted.addEventListener('abort', stop)
     await printRecords(consumer, flags, render)
     interrupted.removeEventListener('abort', stop)
+  })
+}
+
+const isLast = (from: ReadStart) => typeof from === 'object' && 'last' in from
+
+function formatterOf({
+  json,
+  format = '%v\\n',
+  null: nullText,
+  decode,
+  registry,
+}: ConsumeFlags): RecordFormatter {
+  if (!process.stdout.isTTY) return json === true ? jsonLine : recordFormatter(format, nullText)
+  if (json === true)
+    return (record, into) =>
+      void into.push(Buffer.from(visibleJson(formatAll([record], jsonLine).toString())))
+  let isExplained = false
+  return recordFormatter(format, nullText, (bytes) => {
+    const shown = Buffer.from(visibleBytes(bytes))
+    if (isExplained || shown.equals(bytes)) return shown
+    isExplained = true
+    // Confluent's wire format begins with a zero and a schema id of four bytes.
+    const mayDecode = bytes[0] === 0 && bytes.length >= 5 && (decode ?? registry) === undefined
+    const advice = mayDecode ? '--decode reads it with its schema' : 'a pipe gets the exact bytes'
+    printMessage(`lograft: binary data is shown as \\xHH; ${advice}`)
+    return shown
   })
 }
 
@@ -72,35 +108,39 @@ function checkGroupProtocol({ group, groupProtocol, exitAtEnd, isolation }: Cons
     )
 }
 
-/** Returns null when it is interrupted. */
 async function consumerOptions(
   client: Client,
   topic: string,
   flags: ConsumeFlags,
   interrupted: AbortSignal,
-): Promise<ConsumerOptions | null> {
+): Promise<ConsumerOptions> {
   // Describe the topic first, to fail at once if it is missing: a consumer would wait for it to appear.
-  const [described] = await client
-    .admin({ signal: interrupted })
-    .describeTopics([topic])
-    .catch((error: unknown) => {
-      if (interrupted.aborted) return []
-      throw error
-    })
-  if (interrupted.aborted) return null
-  const { partition } = flags
+  const topics = await client.admin({ signal: interrupted }).describeTopics([topic])
+  const [described] = topics
+  const { partition, from, isolation } = flags
   if (partition !== undefined && described?.partitions[partition] === undefined) {
     throw new UsageError(
       `--partition ${partition}: topic ${topic} has ${described?.partitions.length} partitions`,
     )
   }
+  const stopAtEnd = flags.exitAtEnd === true
+  if (isLast(from)) {
+    const partitions = partition === undefined ? partitionsOf(topics) : [{ topic, partition }]
+    const search = { last: from.last, isolation, signal: interrupted }
+    return {
+      assignments: await findLastRecords(client, partitions, search),
+      offsetReset: 'earliest',
+      stopAtEnd,
+      isolation,
+    }
+  }
   return {
-    from: flags.from,
+    from,
     ...(partition === undefined ? { topics: [topic] } : { assignments: [{ topic, partition }] }),
     ...(flags.group !== undefined && { groupId: flags.group }),
     ...(flags.groupProtocol === 'consumer' && { groupProtocol: 'consumer' }),
-    stopAtEnd: flags.exitAtEnd === true,
-    isolation: flags.isolation,
+    stopAtEnd,
+    isolation,
   }
 }
 

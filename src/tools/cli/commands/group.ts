@@ -1,25 +1,47 @@
 /** `lograft group ...` */
-import type { GroupOffset } from '../../../../client/admin/admin-groups.ts'
+
+import type { GroupOffset, OffsetReset } from '../../../../client/admin/admin-groups.ts'
 import type { GroupDescription, GroupType } from '../../../../client/admin/group-descriptions.ts'
 import type { Position } from '../../../../client/base/offsets.ts'
 import { groupByTopic, partitionName, type TopicPartition } from '../../../../client/base/partition.ts'
 import { partitionsOf } from '../../../../client/connection/metadata.ts'
+import { asksOnTerminal, type ConfirmFlags, confirmOnCluster } from '../confirm.ts'
 import { deleteEach } from '../delete-each.ts'
-import { count, dashIfUnknown, nullIfUnknown } from '../format.ts'
+import { count, dashIfUnknown, named, nullIfUnknown } from '../format.ts'
+import { totalLags } from '../group-lags.ts'
 import { print, printJson, printTable } from '../terminal.ts'
 import { type ClientFlags, withClient } from '../with-client.ts'
 
-export function runGroupList(flags: ClientFlags & { readonly type?: GroupType }): Promise<void> {
+interface ListFlags extends ClientFlags {
+  readonly type?: GroupType
+  readonly lag?: boolean
+}
+
+/** How long a list waits for lags that no flag has asked for. */
+const lagWaitMs = 5_000
+const lagMarks = { none: '-', unknown: '?' }
+
+export function runGroupList(flags: ListFlags): Promise<void> {
   return withClient(flags, async (client) => {
     const groups = await client.admin().listGroups(flags.type === undefined ? {} : { types: [flags.type] })
+    const hasLag = flags.lag ?? (process.stdout.isTTY && flags.json !== true)
+    const limit = flags.lag === true ? {} : { signal: AbortSignal.timeout(lagWaitMs) }
+    const lags = await totalLags(client.admin(limit), hasLag ? groups : [])
     if (flags.json === true) {
-      for (const { groupId: group, ...rest } of groups) await printJson({ group, ...rest })
+      for (const { groupId: group, ...rest } of groups) {
+        const lag = lags.get(group)
+        await printJson({ group, ...rest, lag: typeof lag === 'string' ? null : lag })
+      }
       return
     }
     if (groups.length === 0) return print('no groups\n')
     return printTable(
-      ['GROUP', 'STATE', 'PROTOCOL', 'TYPE'],
-      groups.map(({ groupId, state, protocolType, type }) => [groupId, state, protocolType || '-', type]),
+      ['GROUP', 'STATE', 'PROTOCOL', 'TYPE', ...(hasLag ? ['LAG'] : [])],
+      groups.map(({ groupId, state, protocolType, type }) => {
+        const lag = lags.get(groupId)
+        const row = [groupId, state, protocolType || '-', type]
+        return lag === undefined ? row : [...row, typeof lag === 'string' ? lagMarks[lag] : lag]
+      }),
     )
   })
 }
@@ -56,6 +78,7 @@ export function runGroupDescribe(
         row.member?.memberId ?? '-',
         row.member?.host ?? '-',
       ]),
+      ['MEMBER'],
     )
   })
 }
@@ -108,7 +131,7 @@ function toJson({ topic, partition, committed, end, lag, member }: GroupOffset) 
   }
 }
 
-interface ResetOffsetsFlags extends ClientFlags {
+interface ResetOffsetsFlags extends ClientFlags, ConfirmFlags {
   readonly to: Position
   readonly topic?: readonly string[]
   readonly type?: GroupType
@@ -118,12 +141,14 @@ interface ResetOffsetsFlags extends ClientFlags {
 export function runGroupResetOffsets(group: string, flags: ResetOffsetsFlags): Promise<void> {
   return withClient(flags, async (client) => {
     const { to, topic: topics, type, dryRun = false } = flags
-    const resets = await client.admin().resetOffsets(group, {
-      to,
-      dryRun,
-      ...(topics !== undefined && { topics }),
-      ...(type !== undefined && { type }),
-    })
+    const options = { to, ...(topics !== undefined && { topics }), ...(type !== undefined && { type }) }
+    const isAsked = !dryRun && asksOnTerminal(flags)
+    const planned = isAsked ? await client.admin().resetOffsets(group, { ...options, dryRun: true }) : []
+    if (planned.length > 0) {
+      await printResets(planned)
+      await confirmOnCluster(`reset these offsets of group ${group}?`, flags)
+    }
+    const resets = await client.admin().resetOffsets(group, { ...options, dryRun })
     if (flags.json === true) {
       for (const { topic, partition, from, to: offset } of resets) {
         await printJson({ group, topic, partition, from: nullIfUnknown(from), to: offset, dryRun })
@@ -136,21 +161,26 @@ export function runGroupResetOffsets(group: string, flags: ResetOffsetsFlags): P
       )
     }
     if (dryRun) await print('dry run: nothing was changed\n')
-    return printTable(
-      ['TOPIC', 'PARTITION', 'FROM', 'TO'],
-      resets.map(({ topic, partition, from, to: offset }) => [topic, partition, dashIfUnknown(from), offset]),
-    )
+    return printResets(resets)
   })
+}
+
+function printResets(resets: readonly OffsetReset[]): Promise<void> {
+  return printTable(
+    ['TOPIC', 'PARTITION', 'FROM', 'TO'],
+    resets.map(({ topic, partition, from, to: offset }) => [topic, partition, dashIfUnknown(from), offset]),
+  )
 }
 
 export function runGroupDeleteOffsets(
   group: string,
   topics: readonly string[],
-  flags: ClientFlags,
+  flags: ClientFlags & ConfirmFlags,
 ): Promise<void> {
   return withClient(flags, async (client) => {
     const admin = client.admin()
     const described = await admin.describeTopics(topics)
+    await confirmOnCluster(`delete the offsets of group ${group} in ${named('topic', topics)}?`, flags)
     await admin.deleteOffsets(group, partitionsOf(described))
     for (const { name: topic } of described) {
       if (flags.json === true) await printJson({ group, topic, deleted: true })
@@ -159,8 +189,12 @@ export function runGroupDeleteOffsets(
   })
 }
 
-export function runGroupDelete(groupIds: readonly string[], flags: ClientFlags): Promise<void> {
-  return withClient(flags, (client) => {
+export function runGroupDelete(
+  groupIds: readonly string[],
+  flags: ClientFlags & ConfirmFlags,
+): Promise<void> {
+  return withClient(flags, async (client) => {
+    await confirmOnCluster(`delete ${named('group', groupIds)} with all offsets?`, flags)
     const admin = client.admin()
     return deleteEach('group', groupIds, flags, (group) => admin.deleteGroups([group]))
   })

@@ -1,10 +1,12 @@
 /** `lograft snapshot ...` */
+
 import { createReadStream, createWriteStream, renameSync, rmSync, statSync } from 'node:fs'
 import { pipeline } from 'node:stream/promises'
 import { KafkaError } from '../../../../client/base/errors.ts'
 import type { RestoredSnapshot, Snapshot } from '../../../../client/snapshots/snapshots.ts'
 import { messageOf } from '../../../base/errors.ts'
 import { CommandError } from '../errors.ts'
+import { visibleBytes } from '../format.ts'
 import { interruptSignal, isOutputClosed, print, printJson, printMessage, printTable } from '../terminal.ts'
 import { type ClientFlags, withClient } from '../with-client.ts'
 
@@ -66,7 +68,7 @@ export async function runSnapshotRestore(topic: string, flags: RestoreFlags): Pr
     }
     if (file === '-') {
       for await (const chunk of snapshot.content) {
-        await print(chunk)
+        await print(process.stdout.isTTY ? visibleBytes(chunk) : chunk)
         if (signal.aborted && !isOutputClosed()) throw new CommandError('interrupted: discard the output')
         if (isOutputClosed()) return
       }

@@ -1,4 +1,5 @@
 /** `lograft topic ...` */
+
 import { setTimeout } from 'node:timers/promises'
 import type { Admin } from '../../../../client/admin/admin.ts'
 import type { PartitionTiers } from '../../../../client/admin/admin-retention.ts'
@@ -7,9 +8,10 @@ import { KafkaError, UnsupportedVersion } from '../../../../client/base/errors.t
 import type { TopicPartition } from '../../../../client/base/partition.ts'
 import type { PartitionMetadata, TopicMetadata } from '../../../../client/connection/metadata.ts'
 import { restoreSourceConfig } from '../../../protocol/apis/restore-partitions.ts'
+import { type ConfirmFlags, confirmOnCluster } from '../confirm.ts'
 import { deleteEach } from '../delete-each.ts'
 import { UsageError } from '../errors.ts'
-import { byteSize, count, nullIfUnknown } from '../format.ts'
+import { byteSize, count, named, nullIfUnknown } from '../format.ts'
 import { print, printJson, printTable } from '../terminal.ts'
 import { type ClientFlags, withClient } from '../with-client.ts'
 
@@ -202,8 +204,9 @@ async function checkConfigNames(admin: Admin, topic: string, names: readonly str
   if (unknown !== undefined) throw new UsageError(`--delete-config: topics have no config '${unknown}'`)
 }
 
-export function runTopicDelete(names: readonly string[], flags: ClientFlags): Promise<void> {
-  return withClient(flags, (client) => {
+export function runTopicDelete(names: readonly string[], flags: ClientFlags & ConfirmFlags): Promise<void> {
+  return withClient(flags, async (client) => {
+    await confirmOnCluster(`delete ${named('topic', names)} with all records?`, flags)
     const admin = client.admin()
     return deleteEach('topic', names, flags, (name) => admin.deleteTopics([name]))
   })

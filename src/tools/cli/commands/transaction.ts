@@ -1,5 +1,7 @@
 /** `lograft transaction ...` */
+
 import type { OpenTransaction } from '../../../../client/admin/admin-transactions.ts'
+import { type ConfirmFlags, confirmOnCluster } from '../confirm.ts'
 import { UsageError } from '../errors.ts'
 import { count, nullIfUnknown } from '../format.ts'
 import { print, printJson, printTable } from '../terminal.ts'
@@ -70,7 +72,9 @@ export function runTransactionFindHanging(flags: FindHangingFlags): Promise<void
   })
 }
 
-type AbortFlags = ClientFlags & Partial<Pick<OpenTransaction, 'topic' | 'partition' | 'startOffset'>>
+type AbortFlags = ClientFlags &
+  ConfirmFlags &
+  Partial<Pick<OpenTransaction, 'topic' | 'partition' | 'startOffset'>>
 
 export async function runTransactionAbort(
   transactionalId: string | undefined,
@@ -85,11 +89,13 @@ export async function runTransactionAbort(
     )
   await withClient(flags, async (client) => {
     if (isNamed) {
+      await confirmOnCluster(`abort the transaction of ${transactionalId}, and fence its producer?`, flags)
       await client.admin().fenceProducer(transactionalId)
       if (json === true) return printJson({ transactionalId, fenced: true })
       return print(`the producer of ${transactionalId} is fenced, and has no open transaction\n`)
     }
     if (!isHanging) return
+    await confirmOnCluster(`abort the transaction at offset ${startOffset} of ${topic}-${partition}?`, flags)
     await client.admin().abortHangingTransaction({ topic, partition, startOffset })
     if (json === true) return printJson({ topic, partition, startOffset, aborted: true })
     return print(`the transaction at offset ${startOffset} of ${topic}-${partition} is aborted\n`)

@@ -3,6 +3,7 @@
 import type { Admin } from '../../../../client/admin/admin.ts'
 import type { ScramUser } from '../../../../client/admin/admin-users.ts'
 import { KafkaError } from '../../../../client/base/errors.ts'
+import { type ConfirmFlags, confirmOnCluster } from '../confirm.ts'
 import { CommandError } from '../errors.ts'
 import { visible } from '../format.ts'
 import { readNewPassword } from '../password-input.ts'
@@ -57,10 +58,11 @@ export function runUserSetPassword(user: string, flags: PasswordFlags): Promise<
   })
 }
 
-export function runUserDelete(user: string, flags: MechanismFlags): Promise<void> {
+export function runUserDelete(user: string, flags: MechanismFlags & ConfirmFlags): Promise<void> {
   return withClient(flags, async (client) => {
     const admin = client.admin()
     const mechanisms = (await existingCredentialsOf(admin, user, flags)).map(({ mechanism }) => mechanism)
+    await confirmOnCluster(`delete the password of user ${user} for ${mechanisms.join(' and ')}?`, flags)
     for (const mechanism of mechanisms) await admin.deleteScramCredential({ user, mechanism })
     await report(user, 'deleted', mechanisms, flags)
   })

@@ -1,7 +1,7 @@
 /** Declares `lograft acl`. */
 import { type Command, Option } from 'commander'
 import * as values from '../option-values.ts'
-import { addClientFlags } from './client-flags.ts'
+import { addClientFlags, yesOption } from './client-flags.ts'
 
 export function addAcl(root: Command): void {
   const acl = root.command('acl').description('Add, list and remove ACLs, and explain what they allow.')
@@ -28,6 +28,7 @@ Examples:
   withRules(withResources(acl.command('remove'), ['literal', 'prefixed', 'any', 'match']))
     .description('Remove the ACLs that the same flags add.')
     .option('--force', 'without principals: remove all ACLs of the resources')
+    .addOption(yesOption())
     .action(async (options) => (await command()).runAclRemove(options))
   withOperations(withResources(acl.command('check'), []))
     .description('Explain which rule allows or denies operations. Exits with 1 if one is denied.')

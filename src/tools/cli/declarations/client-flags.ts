@@ -9,19 +9,38 @@ class BootstrapServerOption extends Option {
   }
 }
 
+export function addBootstrapFlags(command: Command, help: string): Command {
+  return command
+    .option('-b, --bootstrap <HOST:PORT>', help, values.checkBootstrap)
+    .addOption(
+      new BootstrapServerOption(
+        '--bootstrap-server <HOST:PORT>',
+        "the same, as Kafka's tools name it",
+      ).argParser(values.checkBootstrap),
+    )
+}
+
+export function contextOption(): Option {
+  return new Option(
+    '--context <CONTEXT>',
+    'the address, security and registry that lograft context has saved',
+  )
+    .argParser(values.once(values.notEmpty))
+    .conflicts('commandConfig')
+}
+
+/** The flag of commands that call `confirmOnTerminal`. */
+export function yesOption(): Option {
+  return new Option('-y, --yes', 'do not ask for confirmation on a terminal')
+}
+
 /** The flags shared by commands that connect to brokers. */
 export function addClientFlags(command: Command): Command {
-  return command
-    .option(
-      '--bootstrap <HOST:PORT>',
-      'one or several brokers of the cluster, separated by commas (default: 127.0.0.1:9092)',
-      values.checkBootstrap,
-    )
-    .addOption(
-      new BootstrapServerOption('--bootstrap-server <HOST:PORT>', "the same, as Kafka's tools name it")
-        .argParser(values.checkBootstrap)
-        .hideHelp(),
-    )
+  return addBootstrapFlags(
+    command,
+    'one or several brokers, separated by commas (default: KAFKA_BROKERS, the current context, or 127.0.0.1:9092)',
+  )
+    .addOption(contextOption())
     .option(
       '--command-config <FILE>',
       "TLS, SASL and brokers in Kafka's client.properties format",

@@ -1,7 +1,7 @@
 /** Declares `lograft cluster`. */
 import { type Command, Option } from 'commander'
 import * as values from '../option-values.ts'
-import { addClientFlags } from './client-flags.ts'
+import { addClientFlags, yesOption } from './client-flags.ts'
 
 export function addCluster(root: Command): void {
   const cluster = root.command('cluster').description('Show the cluster, move partitions and leaders.')
@@ -77,6 +77,7 @@ cluster would otherwise soon transfer the leadership back.`,
     )
     // The former name of --concurrent-moves.
     .addOption(new Option('--wave <N>').argParser(concurrentMoves).hideHelp())
+    .addOption(yesOption())
     .addHelpText(
       'after',
       `
@@ -96,6 +97,7 @@ other broker first, and one fails if a partition keeps returning.`,
   addClientFlags(cluster.command('upgrade'))
     .description('Finalize the newest feature level after all brokers have been upgraded.')
     .option('--dry-run', 'only check that all brokers support it')
+    .addOption(yesOption())
     .addHelpText(
       'after',
       `

@@ -8,7 +8,9 @@ export function addConsume(root: Command): void {
   addOutputFlags(addClientFlags(root.command('consume <TOPIC>')))
     .description('Print records.')
     .addOption(
-      new Option('--from <POSITION>', positionHelp).argParser(values.parsePosition).default('beginning'),
+      new Option('--from <POSITION>', `${positionHelp}; -N for the last N records of each partition`)
+        .argParser(values.parseReadStart)
+        .default('beginning'),
     )
     .option(
       '--group <GROUP>',
@@ -32,7 +34,9 @@ FORMAT, as in kcat:
   %v %s  value          %k  key           %h  headers, a=1,b=2
   %S     value length   %K  key length    (-1 for null)
   %t     topic          %p  partition     %o  offset          %T  timestamp, ms since 1970
-  %%     percent sign; also \\n \\r \\t \\0 \\\\ \\xHH`,
+  %%     percent sign; also \\n \\r \\t \\0 \\\\ \\xHH
+
+On a terminal, binary data and control characters appear as \\xHH. A pipe gets the exact bytes.`,
     )
     .action(async (topic, options) => (await import('../commands/consume.ts')).runConsume(topic, options))
 }

@@ -1,7 +1,7 @@
 /** Declares `lograft group`. */
 import { type Command, Option } from 'commander'
 import * as values from '../option-values.ts'
-import { addClientFlags } from './client-flags.ts'
+import { addClientFlags, yesOption } from './client-flags.ts'
 import { positionHelp } from './record-flags.ts'
 
 const typeOption = (help: string): Option =>
@@ -15,6 +15,8 @@ export function addGroup(root: Command): void {
   addClientFlags(group.command('list'))
     .description('List groups.')
     .addOption(typeOption('only groups of this type'))
+    .option('--lag', 'show the total lag of each group (default: in a table on a terminal)')
+    .option('--no-lag', 'do not show it')
     .action(async (options) => (await command()).runGroupList(options))
   addClientFlags(group.command('describe <GROUP>'))
     .description('Show members, offsets and lag.')
@@ -22,7 +24,7 @@ export function addGroup(root: Command): void {
     .action(async (name, options) => (await command()).runGroupDescribe(name, options))
   addClientFlags(group.command('config <GROUP>'))
     .description('Show or change the configs of a group, which need not exist yet.')
-    .option('--config <NAME=VALUE>', 'set a config; may be repeated', values.collectNameValue)
+    .option('--config <NAME=VALUE>', 'set a config; may be repeated', values.collectConfig)
     .option('--delete-config <NAME>', 'restore the default of a config; may be repeated', values.collect)
     .action(async (name, options) =>
       (await import('../commands/group-config.ts')).runGroupConfig(name, options),
@@ -39,6 +41,7 @@ export function addGroup(root: Command): void {
     )
     .addOption(typeOption("with 'share', a group that does not exist is created as a share group"))
     .option('--dry-run', 'only show what would change')
+    .addOption(yesOption())
     .addHelpText(
       'after',
       `
@@ -47,8 +50,10 @@ A share group then delivers all records from the new offset again, also those th
     .action(async (name, options) => (await command()).runGroupResetOffsets(name, options))
   addClientFlags(group.command('delete-offsets <GROUP> <TOPIC...>'))
     .description('Delete the offsets that a group has in topics that it no longer reads.')
+    .addOption(yesOption())
     .action(async (name, topics, options) => (await command()).runGroupDeleteOffsets(name, topics, options))
   addClientFlags(group.command('delete <GROUP...>'))
     .description('Delete groups without members, and their offsets.')
+    .addOption(yesOption())
     .action(async (names, options) => (await command()).runGroupDelete(names, options))
 }

@@ -1,8 +1,10 @@
 /** What the flags of several commands that read or write records have in common. */
 import { Option } from 'commander'
 
-export const positionHelp = 'beginning, end, an OFFSET, or a TIMESTAMP (ISO date, or @ms since 1970)'
-export const registryHelp = 'the schema registry (default: schema.registry.url of --command-config)'
+export const positionHelp =
+  'beginning, end, an OFFSET, an age such as 1h, or a TIMESTAMP (ISO date, or @ms since 1970)'
+export const registryHelp =
+  'the schema registry (default: SCHEMA_REGISTRY_URL, or that of the context or --command-config)'
 
 export function isolationOption(): Option {
   return new Option('--isolation <LEVEL>', 'with read_committed, leave out records of aborted transactions')

@@ -1,7 +1,7 @@
 /** Declares `lograft topic`. */
 import type { Command } from 'commander'
 import * as values from '../option-values.ts'
-import { addClientFlags } from './client-flags.ts'
+import { addClientFlags, yesOption } from './client-flags.ts'
 
 export function addTopic(root: Command): void {
   const topic = root.command('topic').description('Create, list, describe, alter and delete topics.')
@@ -18,7 +18,11 @@ export function addTopic(root: Command): void {
       "replicas of each partition (default: the cluster's default.replication.factor)",
       values.integer('The replication factor', 1, 32767),
     )
-    .option('--config <NAME=VALUE>', 'set a config of the topic; may be repeated', values.collectNameValue)
+    .option(
+      '--config <NAME=VALUE>',
+      'set a config, such as retention.ms=7d; may be repeated',
+      values.collectConfig,
+    )
     .option('--if-not-exists', 'succeed if the topic already exists')
     .action(async (name, options) => (await import('../commands/topic.ts')).runTopicCreate(name, options))
   addClientFlags(topic.command('list'))
@@ -31,7 +35,11 @@ export function addTopic(root: Command): void {
   addClientFlags(topic.command('alter <NAME>'))
     .description('Add partitions or change configs.')
     .option('--partitions <N>', 'the new total number of partitions', partitions)
-    .option('--config <NAME=VALUE>', 'set a config; may be repeated', values.collectNameValue)
+    .option(
+      '--config <NAME=VALUE>',
+      'set a config, such as retention.bytes=10GiB; may be repeated',
+      values.collectConfig,
+    )
     .option('--delete-config <NAME>', 'restore the default of a config; may be repeated', values.collect)
     .action(async (name, options) => (await import('../commands/topic.ts')).runTopicAlter(name, options))
   addClientFlags(topic.command('retention <NAME>'))
@@ -39,7 +47,7 @@ export function addTopic(root: Command): void {
     .option(
       '--set <NAME=VALUE>',
       'show what would be removed if the topic had this config; may be repeated',
-      values.collectNameValue,
+      values.collectConfig,
     )
     .action(async (name, options) =>
       (await import('../commands/topic-retention.ts')).runTopicRetention(name, options),
@@ -60,7 +68,7 @@ export function addTopic(root: Command): void {
     .option(
       '--config <NAME=VALUE>',
       'replace a config of the old topic; may be repeated',
-      values.collectNameValue,
+      values.collectConfig,
     )
     .option('--skip-damaged', 'leave partitions with a damaged manifest empty')
     .addHelpText(
@@ -74,5 +82,6 @@ is run again.`,
     )
   addClientFlags(topic.command('delete <NAME...>'))
     .description('Delete topics and all their records.')
+    .addOption(yesOption())
     .action(async (names, options) => (await import('../commands/topic.ts')).runTopicDelete(names, options))
 }

@@ -1,7 +1,7 @@
 /** Declares `lograft transaction`. */
 import type { Command } from 'commander'
 import * as values from '../option-values.ts'
-import { addClientFlags } from './client-flags.ts'
+import { addClientFlags, yesOption } from './client-flags.ts'
 
 export function addTransaction(root: Command): void {
   const transaction = root
@@ -33,6 +33,7 @@ export function addTransaction(root: Command): void {
       'its first offset, as find-hanging shows it',
       values.integer('An offset', 0),
     )
+    .addOption(yesOption())
     .addHelpText(
       'after',
       `

@@ -1,7 +1,7 @@
 /** Declares `lograft user`. */
 import { type Command, Option } from 'commander'
 import * as values from '../option-values.ts'
-import { addClientFlags } from './client-flags.ts'
+import { addClientFlags, yesOption } from './client-flags.ts'
 
 export function addUser(root: Command): void {
   const user = root.command('user').description('Manage the users that authenticate with SCRAM.')
@@ -24,6 +24,7 @@ export function addUser(root: Command): void {
   addClientFlags(user.command('delete <NAME>'))
     .description('Delete a user. Its ACLs and open connections stay.')
     .addOption(mechanismOption('only the credential of this mechanism'))
+    .addOption(yesOption())
     .action(async (name, options) => (await command()).runUserDelete(name, options))
 }
 

@@ -1,0 +1,90 @@
+/** Derives from the declarations of the commands what may be typed at the cursor. */
+import type { Argument, Command, Option } from 'commander'
+
+export interface Suggestion {
+  readonly text: string
+  readonly description?: string
+}
+
+export type WordExpectation =
+  | { readonly kind: 'fixed'; readonly suggestions: readonly Suggestion[] }
+  | { readonly kind: 'files' | 'contexts' }
+  | { readonly kind: 'topics' | 'groups'; readonly flags: Readonly<Record<string, string>> }
+
+interface Typed {
+  command: Command
+  readonly flags: Record<string, string>
+  argumentCount: number
+  /** The flag whose value comes next. */
+  pending: Option | undefined
+}
+
+/** @param words those after `lograft`, up to the one at the cursor */
+export function expectationAt(root: Command, words: readonly string[]): WordExpectation {
+  const typed = follow(root, words.slice(0, -1))
+  const { command, argumentCount, pending } = typed
+  const current = words.at(-1) ?? ''
+  const help = command.createHelp()
+  if (pending !== undefined) return expectedValue(typed, pending)
+  if (/^--.*=/.test(current)) return expectedValue(typed, optionOf(command, current))
+  if (current.startsWith('-')) {
+    const suggestions = help
+      .visibleOptions(command)
+      .map(({ long = '', description }) => ({ text: long, description }))
+    return { kind: 'fixed', suggestions }
+  }
+  if (command.commands.length > 0 && argumentCount === 0) {
+    const suggestions = help
+      .visibleCommands(command)
+      .map((each) => ({ text: each.name(), description: each.description() }))
+    return { kind: 'fixed', suggestions }
+  }
+  return expectedValue(
+    typed,
+    command.registeredArguments.find(({ variadic }, at) => variadic || at === argumentCount),
+  )
+}
+
+function follow(root: Command, words: readonly string[]): Typed {
+  const typed: Typed = { command: root, flags: {}, argumentCount: 0, pending: undefined }
+  for (const word of words) {
+    if (typed.pending !== undefined) {
+      typed.flags[typed.pending.attributeName()] = word
+      typed.pending = undefined
+    } else if (word.startsWith('-')) {
+      const option = optionOf(typed.command, word)
+      if (option?.required !== true) continue
+      if (word === option.long || word === option.short) typed.pending = option
+      else typed.flags[option.attributeName()] = word.replace(/^--[^=]*=|^-./, '')
+    } else {
+      const subcommand = typed.command.commands.find((each) => each.name() === word)
+      if (subcommand === undefined) typed.argumentCount++
+      else if (word !== 'help') typed.command = subcommand
+    }
+  }
+  return typed
+}
+
+function optionOf(command: Command, word: string): Option | undefined {
+  return command.options.find(({ long, short }) => long === word.split('=')[0] || short === word.slice(0, 2))
+}
+
+/** The placeholder of a value, such as TOPIC or FILE, says what it is. */
+function expectedValue({ command, flags }: Typed, declared: Option | Argument | undefined): WordExpectation {
+  const placeholder = declared === undefined ? '' : placeholderOf(command, declared)
+  const isClient = command.options.some(({ long }) => long === '--context')
+  if (isClient && placeholder.endsWith('TOPIC')) return { kind: 'topics', flags }
+  if (isClient && placeholder === 'GROUP') return { kind: 'groups', flags }
+  if (placeholder === 'CONTEXT') return { kind: 'contexts' }
+  if (/(FILE|DIR|PATH|COMMAND)$/.test(placeholder)) return { kind: 'files' }
+  const choices = declared?.argChoices ?? (placeholder === 'POSITION' ? ['beginning', 'end'] : [])
+  return { kind: 'fixed', suggestions: choices.map((text) => ({ text })) }
+}
+
+function placeholderOf(command: Command, declared: Option | Argument): string {
+  if ('flags' in declared)
+    return declared.long === '--topic' ? 'TOPIC' : (/<(.*)>/.exec(declared.flags)?.[1] ?? '')
+  const isExistingTopic =
+    command.parent?.name() === 'topic' && !['create', 'restore'].includes(command.name())
+  return isExistingTopic ? 'TOPIC' : declared.name()
+}

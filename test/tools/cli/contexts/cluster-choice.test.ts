@@ -1,0 +1,40 @@
+import t from 'tap'
+import { chooseCluster, chooseRegistry } from '../../../../src/tools/cli/contexts/cluster-choice.ts'
+
+t.test(
+  'flags come first, then variables, then the current context, and none is mixed with another',
+  async (t) => {
+    const saved = { XDG_CONFIG_HOME: t.testdir({ lograft: { contexts: { current: '\ufeffprod\r\n' } } }) }
+    const all = { ...saved, LOGRAFT_CONTEXT: 'dev', KAFKA_BROKERS: 'run:1' }
+    t.strictSame(chooseCluster({ context: 'qa', bootstrap: 'b:1' }, all), {
+      by: '--context',
+      context: 'qa',
+      bootstrap: 'b:1',
+    })
+    t.strictSame(chooseCluster({ context: 'qa' }, all), {
+      by: '--context',
+      context: 'qa',
+      bootstrap: undefined,
+    })
+    t.strictSame(chooseCluster({ commandConfig: 'f' }, all), {
+      by: '--command-config',
+      path: 'f',
+      bootstrap: undefined,
+    })
+    t.strictSame(chooseCluster({ bootstrap: 'b:1' }, all), { by: '--bootstrap', bootstrap: 'b:1' })
+    t.strictSame(chooseCluster({}, all), { by: 'KAFKA_BROKERS', bootstrap: 'run:1' })
+    t.strictSame(chooseCluster({}, { ...all, KAFKA_BROKERS: '' }), { by: 'LOGRAFT_CONTEXT', context: 'dev' })
+    t.strictSame(chooseCluster({}, saved), { by: 'current', context: 'prod' })
+    t.strictSame(chooseCluster({}, {}), { by: 'default', bootstrap: '127.0.0.1:9092' })
+  },
+)
+
+t.test('a different registry gets credentials only when flags name both', async (t) => {
+  const own = () => ({ url: 'http://own', auth: { token: 'secret' } })
+  const variable = { SCHEMA_REGISTRY_URL: 'http://variable' }
+  t.equal(chooseRegistry({}, {}, own), own)
+  t.strictSame(chooseRegistry({}, variable, own)?.(), { url: 'http://variable' })
+  t.strictSame(chooseRegistry({ registry: 'http://flag' }, variable, own)?.(), { url: 'http://flag' })
+  t.equal(chooseRegistry({ context: 'prod' }, variable, own), own)
+  t.equal(chooseRegistry({ commandConfig: 'f' }, variable, own), own)
+})
