@@ -345,6 +345,7 @@ async function start(options: StartOptions, events: EventCounter): Promise<Runni
     if (options.checksClusterSize === true) broker.membership.checkSize()
     const stop = once(async () => {
       health.stop()
+      reports.stopSampling()
       tls.close()
       loop?.stop()
       const graceMs = settings.get('controlled.shutdown.timeout.ms')
@@ -357,6 +358,8 @@ async function start(options: StartOptions, events: EventCounter): Promise<Runni
       await close()
     })
     const address = http?.address ?? null
+    // A simulation samples only after a request for the history, so that its seeds do not pay for unseen charts.
+    if (address !== null && world.net.isSimulated !== true) reports.startSampling()
     return {
       nodeId,
       clusterId: broker.clusterId,

@@ -6,6 +6,7 @@ import type { ShareProgress } from '../machines/share-state/state.ts'
 import type { PartitionProblem } from './health/partition-problems.ts'
 import type { CompactionTotals } from './partitions/compaction-totals.ts'
 import type { Readiness } from './readiness/readiness.ts'
+import type { DeliveryFailure, InFlightRange } from './share/delivery-status.ts'
 
 /** The replicas of one topic on this broker. */
 export interface TopicStatus {
@@ -58,7 +59,7 @@ export interface GroupReport {
 }
 
 /** The load of one broker. Its counters start at 0 when the broker starts. */
-export interface LoadReport {
+export interface LoadCounters {
   readonly nodeId: number
   readonly startedMs: number
   readonly recordsIn: number
@@ -67,8 +68,54 @@ export interface LoadReport {
   /** As `DurationHistogram.counts`. */
   readonly produceDurations: readonly number[]
   readonly syncDurations: readonly number[]
+}
+
+export interface LoadReport extends LoadCounters {
   readonly connections: number
   readonly logBytes: number
+}
+
+/** The load of the cluster since the previous point, and its lag. */
+export interface LoadPoint {
+  readonly timeMs: number
+  readonly recordsInPerSecond: number
+  readonly bytesInPerSecond: number
+  readonly bytesOutPerSecond: number
+  readonly produceP50Ms: number | null
+  readonly produceP99Ms: number | null
+  readonly syncP99Ms: number | null
+  readonly lag: number
+  /** Whether the rates and latencies lack a broker that may have served clients. */
+  readonly isLoadPartial: boolean
+  /** Whether the lag lacks a coordinator or a leader. */
+  readonly isLagPartial: boolean
+  /** Whether samples are missing before this one. */
+  readonly isAfterGap: boolean
+}
+
+export interface LagPoint {
+  readonly timeMs: number
+  /** null where it is unknown. */
+  readonly lag: number | null
+}
+
+/** The last hour of the cluster, oldest point first. */
+export interface ClusterHistory {
+  /** Adds a point first, unless the last one is less than a second old. */
+  load(): Promise<LoadPoint[]>
+  lagOf(groupId: string, isVisible: (topic: string) => boolean): LagPoint[]
+}
+
+/** One broker's deliveries to a share group. */
+export interface DeliveryReport {
+  readonly partitions: readonly {
+    readonly topicId: string
+    readonly index: number
+    readonly acquired: number
+    readonly awaitingRetry: number
+    readonly ranges: readonly InFlightRange[]
+  }[]
+  readonly failures: readonly DeliveryFailure[]
 }
 
 export interface Gathered<Item> {
@@ -84,6 +131,8 @@ export interface ClusterReports {
   /** The groups that this broker coordinates. */
   localGroups(): Promise<readonly GroupReport[]>
   loads(): Promise<Gathered<LoadReport>>
+  deliveries(groupId: string, topicIds: readonly string[]): Promise<Gathered<DeliveryReport>>
+  history(): Promise<ClusterHistory>
 }
 
 /** The metrics of one broker of a host. */

@@ -1,22 +1,32 @@
 /** Serves this broker's reports to its peers, and gathers theirs (docs/internals/services.md). */
-import { Refused } from '../../base/errors.ts'
+import { lazyModule } from '../../io/lazy-module.ts'
+import { TaskScope } from '../../io/task-scope.ts'
 import { isEnabled } from '../../machines/cluster/features.ts'
 import type { Topic } from '../../machines/cluster/state.ts'
-import type { PeerCall } from '../../protocol/peer/peer-call.ts'
 import { reportCalls } from '../../protocol/peer/report-calls.ts'
 import type { Broker } from '../broker.ts'
 import type { Partition } from '../partitions/partition.ts'
 import { remoteBytesOf } from '../partitions/tiers.ts'
 import type { Traffic } from '../partitions/traffic.ts'
 import type {
+  ClusterHistory,
   ClusterReports,
+  DeliveryReport,
   Gathered,
   GroupReport,
   LoadReport,
   PartitionReport,
   TopicReport,
 } from '../status.ts'
+import { gather } from './gather.ts'
+import type { LagReport } from './group-lags.ts'
 import { groupReports } from './group-report.ts'
+
+const loadSampler = lazyModule(() => import('./history-sampler.ts'))
+const loadGroupLags = lazyModule(() => import('./group-lags.ts'))
+const loadDeliveryReport = lazyModule(() => import('./delivery-report.ts'))
+/** Loading the sampler must not delay the start or the first requests. */
+const samplerDelayMs = 1000
 
 /** The parts of a load report that the server and the disk measure. */
 export type ServerLoad = Pick<LoadReport, 'bytesOut' | 'produceDurations' | 'syncDurations' | 'connections'>
@@ -30,10 +40,15 @@ interface TieredTopicReport extends TopicReport {
 export class BrokerReports implements ClusterReports {
   readonly #broker: Broker
   readonly #traffic: Traffic
+  readonly #scope: TaskScope
+  #history: ClusterHistory | null = null
+  /** The last measurement, which the brokers that sample share. */
+  #lags: { readonly atMs: number; readonly report: Promise<LagReport> } | null = null
 
   constructor(broker: Broker, traffic: Traffic, serverLoad: () => ServerLoad) {
     this.#broker = broker
     this.#traffic = traffic
+    this.#scope = new TaskScope(broker.world.clock)
     const startedMs = Math.round(broker.world.clock.now())
     const topics = async ({ topicIds }: { topicIds: TopicIds }) => ({ topics: await this.#topics(topicIds) })
     broker.calls.serve(reportCalls.topics, topics)
@@ -41,24 +56,45 @@ export class BrokerReports implements ClusterReports {
     broker.calls.serve(reportCalls.groups, async ({ topicIds, groupId }) => ({
       groups: inTopics(await this.localGroups(groupId), topicIds),
     }))
-    broker.calls.serve(reportCalls.load, () => {
+    const counters = () => {
       const { records, bytes } = traffic.total
-      return { ...serverLoad(), startedMs, recordsIn: records, bytesIn: bytes, logBytes: this.#logBytes() }
-    })
+      return { ...serverLoad(), startedMs, recordsIn: records, bytesIn: bytes }
+    }
+    broker.calls.serve(reportCalls.counters, counters)
+    broker.calls.serve(reportCalls.load, () => ({ ...counters(), logBytes: this.#logBytes() }))
+    broker.calls.serve(reportCalls.lags, ({ ageMsMax }) => this.#localLags(ageMsMax))
+    broker.calls.serve(reportCalls.deliveries, async ({ groupId, topicIds }) =>
+      (await loadDeliveryReport()).deliveryReport(broker, groupId, topicIds),
+    )
+  }
+
+  startSampling(): void {
+    // Ignore a failure to load the sampler: the first request for the history tries again, and reports it.
+    this.#scope.setTimer(samplerDelayMs, () => void this.history().catch(() => {}))
+  }
+
+  stopSampling(): void {
+    this.#scope.cancel()
+  }
+
+  async history(): Promise<ClusterHistory> {
+    const { HistorySampler } = await loadSampler()
+    this.#history ??= new HistorySampler(this.#broker, this, this.#scope)
+    return this.#history
   }
 
   topics(topicIds: TopicIds): Promise<Gathered<TopicReport>> {
     return isEnabled(this.#broker.image, 'tieredStorage')
-      ? this.#gather(reportCalls.tieredTopics, { topicIds }, ({ topics }) => topics)
-      : this.#gather(reportCalls.topics, { topicIds }, ({ topics }) => topics)
+      ? gather(this.#broker, reportCalls.tieredTopics, { topicIds }, ({ topics }) => topics)
+      : gather(this.#broker, reportCalls.topics, { topicIds }, ({ topics }) => topics)
   }
 
   groups(topicIds: TopicIds, groupId: string | null = null): Promise<Gathered<GroupReport>> {
-    return this.#gather(reportCalls.groups, { topicIds, groupId }, ({ groups }) => groups)
+    return gather(this.#broker, reportCalls.groups, { topicIds, groupId }, ({ groups }) => groups)
   }
 
   loads(): Promise<Gathered<LoadReport>> {
-    return this.#gather(reportCalls.load, {}, (load, nodeId) => [{ ...load, nodeId }])
+    return gather(this.#broker, reportCalls.load, {}, (load, nodeId) => [{ ...load, nodeId }])
   }
 
   async localGroups(groupId: string | null = null): Promise<GroupReport[]> {
@@ -72,23 +108,19 @@ export class BrokerReports implements ClusterReports {
     return reports.flat()
   }
 
-  async #gather<Request, Response, Item>(
-    call: PeerCall<Request, Response>,
-    request: Request,
-    itemsOf: (response: Response, nodeId: number) => readonly Item[],
-  ): Promise<Gathered<Item>> {
-    const { image, calls } = this.#broker
-    const unreported: number[] = []
-    const lists = [...image.brokers.keys()].map(async (nodeId) => {
-      try {
-        if (this.#broker.isAlive(nodeId)) return itemsOf(await calls.call(nodeId, call, request), nodeId)
-      } catch (error) {
-        if (!(error instanceof Refused)) throw error
-      }
-      unreported.push(nodeId)
-      return []
-    })
-    return { items: (await Promise.all(lists)).flat(), unreported: unreported.sort((a, b) => a - b) }
+  deliveries(groupId: string, topicIds: readonly string[]): Promise<Gathered<DeliveryReport>> {
+    const { image, nodeId } = this.#broker
+    const skipped = isEnabled(image, 'deliveryReports')
+      ? []
+      : [...image.brokers.keys()].filter((id) => id !== nodeId)
+    return gather(this.#broker, reportCalls.deliveries, { groupId, topicIds }, (report) => [report], skipped)
+  }
+
+  #localLags(ageMsMax: number): Promise<LagReport> {
+    const atMs = this.#broker.world.clock.monotonic()
+    if (this.#lags === null || atMs - this.#lags.atMs >= ageMsMax)
+      this.#lags = { atMs, report: loadGroupLags().then(({ localLags }) => localLags(this.#broker)) }
+    return this.#lags.report
   }
 
   async #topics(topicIds: TopicIds): Promise<TieredTopicReport[]> {

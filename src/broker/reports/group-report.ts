@@ -1,6 +1,7 @@
 /** What a coordinator reports of its groups. */
 import { zeroUuid } from '../../base/uuid.ts'
 import type { ClusterState } from '../../machines/cluster/state.ts'
+import type { GroupListing } from '../../machines/groups/commands.ts'
 import { listGroups } from '../../machines/groups/describe.ts'
 import { subscribedTopicsOf } from '../../machines/groups/modern/group.ts'
 import type { GroupsState } from '../../machines/groups/state.ts'
@@ -17,21 +18,27 @@ export function groupReports(
 ): GroupReport[] {
   return listGroups(state)
     .filter(({ groupId }) => groupId === (only ?? groupId))
-    .map(({ groupId, phase, groupType = 'classic' }) => {
-      const record = state.groups.get(groupId)
-      const live = state.live.get(groupId)
-      return {
-        groupId,
-        type: groupType,
-        state: phase,
-        epoch: record?.modern?.epoch ?? live?.generation ?? record?.membership.generation ?? 0,
-        members: (record?.modern ?? live)?.members.size ?? 0,
-        topics: [...positionsOf(state, groupId, topics)].map(([topicId, partitions]) => ({
-          topicId,
-          partitions,
-        })),
-      }
-    })
+    .map((listing) => groupReport(state, topics, listing))
+}
+
+export function groupReport(
+  state: Readonly<GroupsState>,
+  topics: Topics,
+  { groupId, phase, groupType }: GroupListing,
+): GroupReport {
+  const record = state.groups.get(groupId)
+  const live = state.live.get(groupId)
+  return {
+    groupId,
+    type: groupType ?? 'classic',
+    state: phase,
+    epoch: record?.modern?.epoch ?? live?.generation ?? record?.membership.generation ?? 0,
+    members: (record?.modern ?? live)?.members.size ?? 0,
+    topics: [...positionsOf(state, groupId, topics)].map(([topicId, partitions]) => ({
+      topicId,
+      partitions,
+    })),
+  }
 }
 
 /** Returns a group's positions by topic id. Those in a deleted topic are left out, even if its name is reused. */

@@ -15,6 +15,8 @@ import type { Partition, PartitionWatcher } from '../partitions/partition.ts'
 import type { Acknowledgement } from './acknowledgements.ts'
 import type { Acquisition } from './acquisition.ts'
 import { type AcquiredRecords, BatchReader, type ReadBudget } from './batch-reader.ts'
+import type { InFlightRange } from './delivery-status.ts'
+import type { FailureLog } from './failure-log.ts'
 import type { ShareCounters } from './share-metrics.ts'
 import { type Released, SharePartition } from './share-partition.ts'
 import { StateLoader } from './state-loader.ts'
@@ -25,6 +27,7 @@ export interface DeliveryHost {
   readonly clock: Clock
   readonly store: Pick<StateStore, 'open' | 'write' | 'catchUp'>
   readonly counters: ShareCounters
+  readonly failures: Pick<FailureLog, 'add'>
   configOf(groupId: string): ShareConfig
   deliveryClosed(delivery: Delivery): void
 }
@@ -80,6 +83,11 @@ export class Delivery implements PartitionWatcher, WrittenState {
 
   get inFlight(): number {
     return this.#share?.inFlight ?? 0
+  }
+
+  /** Returns null until the state is loaded. */
+  inFlightRanges(): InFlightRange[] | null {
+    return this.#share?.inFlightRanges() ?? null
   }
 
   /**
@@ -231,7 +239,18 @@ export class Delivery implements PartitionWatcher, WrittenState {
     if (opened === false || this.isClosed) return
     const { stateEpoch, version } = opened
     this.#stored = { stateEpoch, version }
-    this.#share = new SharePartition(opened)
+    this.#share = new SharePartition(opened, (range, cause, isDiscarded) => {
+      const { topic, index } = this.partition
+      const timeMs = Math.round(this.#host.clock.now())
+      this.#host.failures.add(this.groupId, {
+        topicId: topic.id,
+        index,
+        timeMs,
+        cause,
+        isDiscarded,
+        ...range,
+      })
+    })
     this.partitionChanged()
   }
 

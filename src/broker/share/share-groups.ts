@@ -6,6 +6,7 @@ import type { Clock } from '../../io/world.ts'
 import type { ClusterState } from '../../machines/cluster/state.ts'
 import type { Partition } from '../partitions/partition.ts'
 import { Delivery, type DeliveryHost } from './delivery.ts'
+import { FailureLog } from './failure-log.ts'
 import { type ShareMetrics, zeroCounters } from './share-metrics.ts'
 import { type SessionKey, ShareSession } from './share-session.ts'
 import { StateStore, type StateStoreOptions } from './state-store.ts'
@@ -24,6 +25,7 @@ export class ShareGroups implements DeliveryHost {
   readonly clock: Clock
   readonly store: StateStore
   readonly counters = zeroCounters()
+  readonly failures = new FailureLog()
   readonly #settings: Settings
   readonly #image: Readonly<ClusterState>
   readonly #sessions = new Map<string, ShareSession>()
@@ -125,6 +127,10 @@ export class ShareGroups implements DeliveryHost {
 
   find(groupId: string, partition: Partition): Delivery | undefined {
     return this.#deliveries.get(groupId)?.get(partition)
+  }
+
+  deliveriesOf(groupId: string): Delivery[] {
+    return [...(this.#deliveries.get(groupId)?.values() ?? [])]
   }
 
   /** Finds or creates a delivery; attach a session at once. @throws Refused NOT_LEADER_OR_FOLLOWER during shutdown */

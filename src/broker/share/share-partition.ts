@@ -15,6 +15,7 @@ import { Refused } from '../../base/errors.ts'
 import type { DeliveryRange, ShareProgress } from '../../machines/share-state/state.ts'
 import type { Acknowledgement } from './acknowledgements.ts'
 import type { Acquisition } from './acquisition.ts'
+import type { InFlightRange } from './delivery-status.ts'
 
 interface Span {
   first: number
@@ -35,14 +36,21 @@ export interface Released {
   archived: number
 }
 
+export type FailureCause = 'release' | 'reject' | 'expiry' | 'disconnect'
+
+/** Is told of each delivery that ends without acceptance, and whether it was the last one of its records. */
+export type FailureListener = (range: DeliveryRange, cause: FailureCause, isDiscarded: boolean) => void
+
 export class SharePartition {
+  readonly #onFailure: FailureListener
   /** The unfinished records, as ascending and disjoint spans. */
   #spans: Span[]
   #endOffset: number
   /** The number of offsets in `#spans`. */
   #inFlight = 0
 
-  constructor({ endOffset, unfinished }: ShareProgress) {
+  constructor({ endOffset, unfinished }: ShareProgress, onFailure: FailureListener = () => {}) {
+    this.#onFailure = onFailure
     this.#endOffset = endOffset
     this.#spans = unfinished.map(({ firstOffset: first, lastOffset, deliveryCount: attempts }) => {
       const setSize = lastOffset + 1 - first
@@ -57,6 +65,10 @@ export class SharePartition {
 
   get inFlight(): number {
     return this.#inFlight
+  }
+
+  inFlightRanges(): InFlightRange[] {
+    return this.#spans.map((span) => ({ ...rangeOf(span), memberId: span.owner }))
   }
 
   /** When the first lock expires; Infinity without locks. */
@@ -171,8 +183,10 @@ export class SharePartition {
     const finished = new Set<Span>()
     for (const { firstOffset, lastOffset, type } of acknowledgements) {
       for (const span of this.#within(firstOffset, lastOffset + 1)) {
+        if (type === 'reject') this.#onFailure(rangeOf(span), type, true)
         if (type === 'renew') span.deadlineMs = renewedUntilMs
-        else if (type !== 'release' || endAttempt(span, deliveryCountLimit, outcome)) finished.add(span)
+        else if (type !== 'release' || this.#endAttempt(span, type, deliveryCountLimit, outcome))
+          finished.add(span)
       }
     }
     if (finished.size > 0) this.#finish((span) => finished.has(span))
@@ -181,18 +195,32 @@ export class SharePartition {
 
   /** Ends the attempts of a member whose session has closed. */
   release(memberId: string, deliveryCountLimit: number): Released {
-    return this.#releaseIf((span) => span.owner === memberId, deliveryCountLimit)
+    return this.#releaseIf((span) => span.owner === memberId, 'disconnect', deliveryCountLimit)
   }
 
   /** Ends the attempts whose locks have expired. */
   expire(nowMs: number, deliveryCountLimit: number): Released {
-    return this.#releaseIf((span) => span.owner !== null && span.deadlineMs <= nowMs, deliveryCountLimit)
+    return this.#releaseIf(
+      (span) => span.owner !== null && span.deadlineMs <= nowMs,
+      'expiry',
+      deliveryCountLimit,
+    )
   }
 
-  #releaseIf(isReleased: (span: Span) => boolean, deliveryCountLimit: number): Released {
+  #releaseIf(isReleased: (span: Span) => boolean, cause: FailureCause, deliveryCountLimit: number): Released {
     const outcome = { released: 0, archived: 0 }
-    this.#finish((span) => isReleased(span) && endAttempt(span, deliveryCountLimit, outcome))
+    this.#finish((span) => isReleased(span) && this.#endAttempt(span, cause, deliveryCountLimit, outcome))
     return outcome
+  }
+
+  /** Makes a span available again. Returns whether it has reached the delivery limit instead. */
+  #endAttempt(span: Span, cause: FailureCause, deliveryCountLimit: number, outcome: Released): boolean {
+    span.owner = null
+    span.attempts++
+    const isArchived = span.attempts >= deliveryCountLimit
+    outcome[isArchived ? 'archived' : 'released'] += span.end - span.first
+    this.#onFailure(rangeOf(span), cause, isArchived)
+    return isArchived
   }
 
   #checkOwner(memberId: string, { firstOffset, lastOffset }: Acknowledgement): void {
@@ -249,11 +277,6 @@ export class SharePartition {
   }
 }
 
-/** Makes a span available again. Returns whether it has reached the delivery limit instead. */
-function endAttempt(span: Span, deliveryCountLimit: number, outcome: Released): boolean {
-  span.owner = null
-  span.attempts++
-  const isArchived = span.attempts >= deliveryCountLimit
-  outcome[isArchived ? 'archived' : 'released'] += span.end - span.first
-  return isArchived
+function rangeOf({ first, end, attempts, owner }: Span): DeliveryRange {
+  return { firstOffset: first, lastOffset: end - 1, deliveryCount: owner === null ? attempts : attempts + 1 }
 }

@@ -42,6 +42,10 @@ export const featureLevels = {
   tieredStorage: 4,
   /** Every broker knows the hosts of the others. A release below this level skips them in a registration. */
   hosts: 4,
+  /** Brokers report their counters and the lag of their groups in calls that are cheap enough to repeat. */
+  historyReports: 4,
+  /** Leaders report the locks and the failed deliveries of a share group. */
+  deliveryReports: 4,
   /** Brokers can be drained, and a reassignment says whether the balancer has started it. */
   balancer: 4,
 } as const

@@ -1,5 +1,5 @@
 /** The calls by which a broker gathers statistics of the whole cluster for its HTTP port. They change nothing. */
-import { array, float64, int32, int64, string, uuid } from '../notation.ts'
+import { array, bool, float64, int32, int64, string, uuid } from '../notation.ts'
 import { peerCall } from './peer-call.ts'
 
 /** A page of the console should not wait longer for a broker that has stalled. */
@@ -8,6 +8,15 @@ const timeoutMs = 2000
 const topics = { topicIds: array(uuid).nullable }
 const topicRates = { topicId: uuid, recordsPerSecond: float64, bytesPerSecond: float64 }
 const partitionExtent = { index: int32, epoch: int32, logStart: int64, highWatermark: int64, bytes: int64 }
+const deliveryRange = { firstOffset: int64, lastOffset: int64, deliveryCount: int32 }
+const counters = {
+  startedMs: int64,
+  recordsIn: int64,
+  bytesIn: int64,
+  bytesOut: int64,
+  produceDurations: array(int64),
+  syncDurations: array(int64),
+}
 
 export const reportCalls = {
   /** The partitions that the receiver leads, and what producers write through it. */
@@ -45,7 +54,7 @@ export const reportCalls = {
           partitions: array({
             index: int32,
             endOffset: int64,
-            unfinished: array({ firstOffset: int64, lastOffset: int64, deliveryCount: int32 }),
+            unfinished: array(deliveryRange),
           }),
         }),
       }),
@@ -57,15 +66,47 @@ export const reportCalls = {
     kind: 78,
     timeoutMs,
     request: {},
+    response: { ...counters, connections: int32, logBytes: int64 },
+  }),
+
+  /** `load` without the size of the logs, which takes a pass over all partitions. From feature level 4 on. */
+  counters: peerCall({ kind: 120, timeoutMs, request: {}, response: counters }),
+
+  /**
+   * The lag of the groups that the receiver coordinates (NaN: unknown), measured at most `ageMsMax` ago. The receiver
+   * calls the leaders, and may wait for a stalled one. From feature level 4 on.
+   */
+  lags: peerCall({
+    kind: 121,
+    timeoutMs: 2 * timeoutMs,
+    request: { ageMsMax: int32 },
     response: {
-      startedMs: int64,
-      recordsIn: int64,
-      bytesIn: int64,
-      bytesOut: int64,
-      produceDurations: array(int64),
-      syncDurations: array(int64),
-      connections: int32,
-      logBytes: int64,
+      coordinated: array(int32),
+      groups: array({ groupId: string, topics: array({ name: string, lag: float64 }) }),
+    },
+  }),
+
+  /** The receiver's deliveries to a share group from these topics. From feature level 4 on. */
+  deliveries: peerCall({
+    kind: 122,
+    timeoutMs,
+    request: { groupId: string, topicIds: array(uuid) },
+    response: {
+      partitions: array({
+        topicId: uuid,
+        index: int32,
+        acquired: int64,
+        awaitingRetry: int64,
+        ranges: array({ ...deliveryRange, memberId: string.nullable }),
+      }),
+      failures: array({
+        topicId: uuid,
+        index: int32,
+        ...deliveryRange,
+        timeMs: int64,
+        cause: string,
+        isDiscarded: bool,
+      }),
     },
   }),
 } as const

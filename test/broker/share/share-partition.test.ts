@@ -275,3 +275,31 @@ t.test(
     t.doesNotThrow(() => fc.assert(property, runs(150)))
   },
 )
+
+t.test('each delivery that ends without acceptance is reported with its cause', async (t) => {
+  const failures: string[] = []
+  const share = new SharePartition({ endOffset: 0, unfinished: [] }, (range, cause, isDiscarded) => {
+    failures.push(`${text([range])} ${cause}${isDiscarded ? ', discarded' : ''}`)
+  })
+  acquire(share, [4])
+  const types = ['accept', 'reject', 'release', 'renew'] as const
+  share.acknowledge(
+    'a',
+    types.map((type, at) => ({ type, firstOffset: at, lastOffset: at })),
+    20,
+    2,
+  )
+  t.strictSame(
+    share.inFlightRanges().map(({ memberId }) => memberId),
+    [null, 'a'],
+  )
+  acquire(share, [4])
+  share.expire(10, 2)
+  share.release('a', 2)
+  t.strictSame(failures, [
+    '1-1#1 reject, discarded',
+    '2-2#1 release',
+    '2-2#2 expiry, discarded',
+    '3-3#1 disconnect',
+  ])
+})

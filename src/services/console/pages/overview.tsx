@@ -11,9 +11,9 @@ import { Count, NameLink, Size } from '../ui/text.tsx'
 import { GroupState } from './groups/group-badges.tsx'
 
 type ClusterStats = ResponseFrom<'GET /api/stats/cluster'>
+type Point = ClusterStats['history'][number]
 
 const chartPollMs = 2000
-const sampleGapMs = 15_000
 const topRows = 5
 
 export function OverviewPage() {
@@ -89,24 +89,22 @@ function Totals({ stats }: { stats: ClusterStats }) {
         <Size bytes={stats.bytes} />
       </Stat>
       <Stat label="Groups">{formatCount(stats.groups)}</Stat>
-      <Stat label="Total lag">{formatCount(stats.lag)}</Stat>
+      <Stat label="Total lag">
+        {stats.history.at(-1)?.isLagPartial && <small>at least </small>}
+        {formatCount(stats.lag)}
+      </Stat>
     </Stats>
   )
 }
 
 function Charts({ history }: Pick<ClusterStats, 'history'>) {
-  // After a time without samples, a rate is the average over all of that time, and the lag during it is unknown.
-  const points = history.flatMap((point, at) => {
-    const previousMs = history[at - 1]?.timeMs ?? point.timeMs
-    return [
-      ...(point.timeMs - previousMs > sampleGapMs ? [{ ...point, timeMs: previousMs + 1, lag: null }] : []),
-      point,
-    ]
-  })
-  const times = points.map(({ timeMs }) => timeMs)
-  const series = (label: string, field: keyof ClusterStats['history'][number]) => ({
+  const times = history.map(({ timeMs }) => timeMs)
+  const series = (label: string, field: Exclude<keyof Point, `is${string}`>) => ({
     label,
-    values: points.map((point) => point[field]),
+    // A partial sum would look like a drop, and an average over a stall like steady traffic.
+    values: history.map((point) =>
+      point.isAfterGap || (field === 'lag' ? point.isLagPartial : point.isLoadPartial) ? null : point[field],
+    ),
   })
   return (
     <div class="columns">

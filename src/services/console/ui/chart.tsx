@@ -1,7 +1,7 @@
 /** A chart of values over time. Its legend is text, and shows the newest values or those under the pointer. */
 import { useLayoutEffect, useRef, useState } from 'preact/hooks'
 import uPlot from 'uplot'
-import { formatTime, unknownValue } from '../text/format.ts'
+import { formatTime, plural, unknownValue } from '../text/format.ts'
 import { Card } from './page.tsx'
 import { useTheme } from './theme.tsx'
 
@@ -60,16 +60,27 @@ export function Chart(props: ChartProps) {
     </ul>
   )
   const values = series.flatMap((one) => one.values).filter((value) => value !== null)
+  const gaps = gapsIn(props)
   const summary = values.length === 0 ? 'no samples yet' : `at most ${format(Math.max(...values))}`
   return (
     <Card title={title} aside={legend}>
-      <div class="chart" role="img" aria-label={`${title} over time: ${summary}`}>
+      <div
+        class="chart"
+        role="img"
+        aria-label={`${title} over time: ${summary}${gaps > 0 ? `, with ${plural(gaps, 'gap')}` : ''}`}
+      >
         <div ref={container} />
         {pointed !== null && <time>{formatTime(times[at] ?? -1).slice(11, 19)}</time>}
         {values.length === 0 && <p>No samples yet</p>}
       </div>
     </Card>
   )
+}
+
+/** Counts how often all lines break off, for those who cannot see the canvas. */
+function gapsIn({ times, series }: ChartProps): number {
+  const has = (at: number): boolean => series.some(({ values }) => typeof values[at] === 'number')
+  return times.filter((_, at) => has(at - 1) && !has(at)).length
 }
 
 /** A canvas cannot use CSS variables, so the browser resolves them here, to `rgb(…)`. */

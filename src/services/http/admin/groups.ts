@@ -3,7 +3,7 @@ import type { Static } from '@sinclair/typebox'
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import type { GroupDescription, TopicPartition } from '../../../../client/client.ts'
 import { groupBy } from '../../../base/maps.ts'
-import type { ClusterReports, GroupPosition } from '../../../broker/status.ts'
+import type { ClusterReports, GroupPosition, GroupReport } from '../../../broker/status.ts'
 import { startOffsetOf } from '../../../machines/share-state/state.ts'
 import { onGroup, onTopic } from '../../../protocol/acl.ts'
 import { callerOf, type HttpCaller } from '../access/caller.ts'
@@ -12,6 +12,7 @@ import type { HttpContext } from '../context.ts'
 import { type GroupTypeName, groupApi } from '../operations/groups.ts'
 import { HttpProblem } from '../problem.ts'
 import { serve } from '../serve.ts'
+import { deliveriesOf } from './deliveries.ts'
 import { lagSecondsOf } from './lag-seconds.ts'
 import { partitionsWithLeaders, readerOf, topicMetadataOf } from './leaders.ts'
 import { pageByName } from './paging.ts'
@@ -44,6 +45,23 @@ export function groupRoutes(app: FastifyInstance, { clock, reports }: HttpContex
       })),
       partitions: partitions.map((partition, i) => ({ ...partition, lagSeconds: seconds[i] ?? null })),
     }
+  })
+
+  serve(app, groupApi['GET /api/groups/:group/lag-history'], needsGroup('Describe'), async (request) => {
+    const caller = callerOf(request)
+    const history = await reports.history()
+    return { points: history.lagOf(request.params.group, (topic) => caller.may(onTopic('Describe', topic))) }
+  })
+
+  serve(app, groupApi['GET /api/groups/:group/deliveries'], needsGroup('Describe'), async (request) => {
+    const admin = readerOf(request)
+    // Describe the group first, because a missing report cannot tell an unknown group from a failover.
+    const { groupId } = await admin.describeGroup(request.params.group)
+    const [visible, report] = await Promise.all([
+      admin.listTopics({ internal: true }),
+      reportOf(groupId, reports),
+    ])
+    return await deliveriesOf(report, visible, reports)
   })
 
   serve(app, groupApi['POST /api/groups/:group/reset-offsets'], needsGroup('Read'), async (request) => {
@@ -138,6 +156,13 @@ const committedAt = (index: number, offset: number): GroupPosition => ({
   unfinished: [],
 })
 
+async function reportOf(groupId: string, reports: ClusterReports): Promise<GroupReport> {
+  const [report] = (await reports.groups(null, groupId)).items
+  if (report !== undefined) return report
+  const detail = `the coordinator of group '${groupId}' has not responded: try again`
+  throw new HttpProblem(503, 'Coordinator unavailable', detail, 'COORDINATOR_NOT_AVAILABLE')
+}
+
 /** A share group's positions come from its coordinator's report, which does not wait for partition leaders. */
 async function positionsOf(
   { groupId, type }: GroupDescription,
@@ -152,15 +177,11 @@ async function positionsOf(
       position: committedAt(partition, offset),
     }))
   }
-  const [visible, { items }] = await Promise.all([
+  const [visible, report] = await Promise.all([
     admin.listTopics({ internal: true }),
-    reports.groups(null, groupId),
+    reportOf(groupId, reports),
   ])
-  if (items[0] === undefined) {
-    const detail = `the coordinator of group '${groupId}' has not responded: try again`
-    throw new HttpProblem(503, 'Coordinator unavailable', detail, 'COORDINATOR_NOT_AVAILABLE')
-  }
-  const positions = new Map(items[0].topics.map(({ topicId, partitions }) => [topicId, partitions]))
+  const positions = new Map(report.topics.map(({ topicId, partitions }) => [topicId, partitions]))
   return visible.flatMap(
     ({ name, topicId }) => positions.get(topicId)?.map((position) => ({ topic: name, position })) ?? [],
   )

@@ -2,6 +2,7 @@
 import type { FastifyInstance } from 'fastify'
 import { type Client, KafkaError, type PartitionRetention, type Snapshot } from '../../../../client/client.ts'
 import { Refused } from '../../../base/errors.ts'
+import { sumOf } from '../../../base/sum.ts'
 import { snapshotLogStart } from '../../../broker/snapshots/snapshot-log-start.ts'
 import type { GroupPosition, GroupReport } from '../../../broker/status.ts'
 import { topicConfigOf } from '../../../config/topic-settings.ts'
@@ -16,7 +17,6 @@ import { HttpProblem } from '../problem.ts'
 import { type OperationRequest, serve } from '../serve.ts'
 import { describable, groupTypeOf } from './groups.ts'
 import { fromLeaders, partitionsWithLeaders, readerOf, topicMetadataOf } from './leaders.ts'
-import { sumOf } from './topic-offsets.ts'
 
 type RetentionRequest = OperationRequest<(typeof retentionApi)['GET /api/topics/:topic/retention']>
 type Configs = Readonly<Record<string, string>>

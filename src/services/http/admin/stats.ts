@@ -1,6 +1,7 @@
 /** /api/stats: sizes, rates and lag of the whole cluster. */
 import type { FastifyInstance } from 'fastify'
 import type { Client, TopicMetadata } from '../../../../client/client.ts'
+import { sumOf } from '../../../base/sum.ts'
 import type { GroupReport } from '../../../broker/status.ts'
 import { onGroup } from '../../../protocol/acl.ts'
 import { callerOf } from '../access/caller.ts'
@@ -10,7 +11,6 @@ import { statsApi } from '../operations/stats.ts'
 import { serve } from '../serve.ts'
 import { groupTypeOf } from './groups.ts'
 import { leaderTimeoutMs, noneIfUnavailable, readerOf } from './leaders.ts'
-import { LoadHistory } from './load-history.ts'
 import { sortedPage } from './paging.ts'
 import {
   type ClusterOffsets,
@@ -18,7 +18,6 @@ import {
   offsetsOf,
   remoteSizeOf,
   sumIfKnown,
-  sumOf,
   type TopicOffsets,
 } from './topic-offsets.ts'
 import { topicListing } from './topics.ts'
@@ -26,20 +25,18 @@ import { topicListing } from './topics.ts'
 /** Adds the routes. Totals use `brokerClient`, which may describe every topic, so they are the same for all callers. */
 export function statsRoutes(
   app: FastifyInstance,
-  { reports, status, clock }: HttpContext,
+  { reports, status }: HttpContext,
   brokerClient: Client,
 ): void {
-  const history = new LoadHistory(clock)
-
   serve(app, statsApi['GET /api/stats/cluster'], needsCluster('Describe'), async () => {
-    const [topics, groups] = await Promise.all([
+    const [topics, groups, history] = await Promise.all([
       brokerClient.admin({ timeoutMs: leaderTimeoutMs }).listTopics({ internal: true }),
       reports.groups(null),
+      reports.history().then((kept) => kept.load()),
     ])
     const offsets = await offsetsOf(consumedBy(groups.items, topics), reports, brokerClient)
     const lag = sumOf(groups.items, (group) => sumOf(lagsOf(group, offsets), (one) => one ?? 0))
     const loads = await reports.loads()
-    history.add(loads.items, lag)
     const partitions = topics.flatMap((topic) => topic.partitions)
     const nodeIds = [...loads.items.map(({ nodeId }) => nodeId), ...loads.unreported].sort((a, b) => a - b)
     return {
@@ -62,7 +59,7 @@ export function statsRoutes(
       bytes: sumOf(loads.items, ({ logBytes }) => logBytes),
       lag,
       unreportedBrokers: union(loads, groups, offsets),
-      history: history.points,
+      history,
     }
   })
 

@@ -4,6 +4,7 @@
  */
 import type { Client, TopicMetadata } from '../../../../client/client.ts'
 import { groupBy } from '../../../base/maps.ts'
+import { sumOf } from '../../../base/sum.ts'
 import type { ClusterReports, GroupPosition, TopicReport } from '../../../broker/status.ts'
 import { lagOf } from '../../../machines/share-state/state.ts'
 import { fromLeaders } from './leaders.ts'
@@ -85,9 +86,6 @@ export function lagAt(
   if (log === undefined) return null
   return lagOf(position, groupType === 'share' ? log : { logStart: 0, highWatermark: log.highWatermark })
 }
-
-export const sumOf = <Item>(items: readonly Item[], numberOf: (item: Item) => number): number =>
-  items.reduce((sum, item) => sum + numberOf(item), 0)
 
 /** The field `remoteBytes` of a response, which is absent unless the object store holds records of these logs. */
 export function remoteSizeOf(logs: readonly (LogExtent | undefined)[]): { remoteBytes?: number } {

@@ -1,10 +1,11 @@
 /** The metrics of the groups that this broker coordinates. */
 import type { Client } from '../../../../client/client.ts'
 import { groupBy } from '../../../base/maps.ts'
+import { sumOf } from '../../../base/sum.ts'
 import type { ClusterReports, GroupReport } from '../../../broker/status.ts'
 import { leaderTimeoutMs, noneIfUnavailable } from '../admin/leaders.ts'
 import { consumedBy } from '../admin/stats.ts'
-import { lagAt, offsetsOf, sumOf } from '../admin/topic-offsets.ts'
+import { lagAt, offsetsOf } from '../admin/topic-offsets.ts'
 import { gauge, type Metric, otherLabel } from './metric.ts'
 
 export const groupSeriesMax = 10_000

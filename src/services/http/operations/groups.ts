@@ -120,6 +120,47 @@ const TopicConsumers = Type.Object({
   unreportedBrokers,
 })
 
+const LagHistory = Type.Object({
+  points: Type.Array(
+    Type.Object({
+      timeMs: Type.Integer({ description: 'milliseconds since 1970' }),
+      lag: nullableInteger({ description: 'records; null where it is unknown' }),
+    }),
+    { description: 'oldest first; 10 seconds apart, or more with over 2,000 pairs of a group and a topic' },
+  ),
+})
+
+export const inFlightRangesMax = 1000
+const deliveredRange = {
+  ...Partition.properties,
+  firstOffset: Type.Integer(),
+  lastOffset: Type.Integer({ description: 'inclusive' }),
+  deliveryCount: Type.Integer({ description: 'including a delivery in progress' }),
+}
+const Deliveries = Type.Object({
+  acquired: Type.Integer({ description: 'records that members hold' }),
+  awaitingRetry: Type.Integer({ description: 'records that wait to be delivered again' }),
+  inFlight: Type.Array(
+    Type.Object({ ...deliveredRange, memberId: nullableString({ description: 'null while they wait' }) }),
+    { description: `the records of both counts, in at most ${inFlightRangesMax} ranges` },
+  ),
+  failures: Type.Array(
+    Type.Object({
+      ...deliveredRange,
+      timeMs: Type.Integer({ description: 'milliseconds since 1970' }),
+      cause: Type.String({
+        description: 'reject, release, expiry (of the lock) or disconnect (of the member)',
+      }),
+      isDiscarded: Type.Boolean({ description: 'rejected, or at the delivery limit' }),
+    }),
+    {
+      description:
+        'newest first; each broker keeps the last 50 discarded and 50 other ranges until it restarts',
+    },
+  ),
+  unreportedBrokers,
+})
+
 export const groupApi = operations('groups', {
   'GET /api/groups': {
     id: 'listGroups',
@@ -134,6 +175,21 @@ export const groupApi = operations('groups', {
     description: 'Offsets and assignments need Describe on their topic.',
     params: GroupParams,
     responses: { 200: Group },
+    errors: [404],
+  },
+  'GET /api/groups/:group/lag-history': {
+    id: 'getGroupLagHistory',
+    summary: "Get a group's lag over the last hour",
+    description: 'It counts only the topics with Describe. A group that was never sampled has no points.',
+    params: GroupParams,
+    responses: { 200: LagHistory },
+  },
+  'GET /api/groups/:group/deliveries': {
+    id: 'getGroupDeliveries',
+    summary: "List a share group's records in flight, and its newest failed deliveries",
+    description: 'It lists and counts only the topics with Describe. Groups of other types have none.',
+    params: GroupParams,
+    responses: { 200: Deliveries },
     errors: [404],
   },
   'DELETE /api/groups/:group': {

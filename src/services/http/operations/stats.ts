@@ -19,6 +19,11 @@ const Point = Type.Object(
     produceP99Ms: nullableNumber(),
     syncP99Ms: nullableNumber({ description: 'of syncs to disk; null without syncs' }),
     lag: Type.Integer({ description: 'records, over all groups' }),
+    isLoadPartial: Type.Boolean({
+      description: 'the rates and latencies lack a broker that may have served clients',
+    }),
+    isLagPartial: Type.Boolean({ description: 'the lag lacks a coordinator or a leader' }),
+    isAfterGap: Type.Boolean({ description: 'samples are missing before this one, as after a stall' }),
   },
   { description: 'rates and latencies are those since the previous point' },
 )
@@ -51,7 +56,7 @@ const ClusterStats = Type.Object({
   unreportedBrokers,
   history: Type.Array(Point, {
     description:
-      'oldest first; this broker adds a point whenever it is asked, at most one a second, and keeps 15 minutes',
+      'the last hour, oldest first, with a point every 10 seconds; in the last 2 minutes also one for each request, at most one a second',
   }),
 })
 

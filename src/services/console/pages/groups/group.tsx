@@ -2,15 +2,17 @@
 import { choiceParameter, linkTo, navigate } from '../../address.ts'
 import { call, type ResponseFrom, useRoute } from '../../api/call.ts'
 import { defaultPollMs } from '../../api/use-query.ts'
-import { formatCount, formatDuration, isKnown, sum, unknownValue } from '../../text/format.ts'
+import { formatCompact, formatCount, formatDuration, isKnown, sum, unknownValue } from '../../text/format.ts'
 import { visibleText } from '../../text/visible.ts'
+import { Chart } from '../../ui/chart.tsx'
 import { DeleteButton } from '../../ui/delete-button.tsx'
 import { DialogButton } from '../../ui/dialog.tsx'
 import { Page, Stat, Stats, Tabs } from '../../ui/page.tsx'
-import { Badge, Empty, Loaded } from '../../ui/states.tsx'
+import { Badge, Empty, Loaded, Unreported } from '../../ui/states.tsx'
 import { type Column, currentPaging, PagedTable } from '../../ui/table.tsx'
 import { Count, NameLink, Text } from '../../ui/text.tsx'
 import { showToast } from '../../ui/toast.tsx'
+import { type Deliveries, Failures, Jobs } from './deliveries.tsx'
 import { GroupState, groupTypes } from './group-badges.tsx'
 import { ResetOffsets } from './reset-offsets.tsx'
 
@@ -18,10 +20,10 @@ type Group = ResponseFrom<'GET /api/groups/:group'>
 type Member = Group['members'][number]
 
 const tabs = ['offsets', 'members'] as const
+const queueTabs = [...tabs, 'jobs', 'failures'] as const
 
 export function GroupPage({ group }: { group: string }) {
   const details = useRoute('GET /api/groups/:group', { params: { group } }, { pollMs: defaultPollMs })
-  const tab = choiceParameter('tab', tabs)
   const { value } = details
   const badges = value && (
     <>
@@ -32,17 +34,71 @@ export function GroupPage({ group }: { group: string }) {
   return (
     <Page title={group} parent="Groups" badges={badges} actions={value && <Actions group={value} />}>
       <Loaded query={details}>
-        {(loaded) => (
-          <>
-            <Totals group={loaded} />
-            <Tabs ids={tabs} current={tab} />
-            <div class="card">
-              {tab === 'offsets' ? <Offsets group={loaded} /> : <Members group={loaded} />}
-            </div>
-          </>
-        )}
+        {(loaded) => (loaded.type === 'share' ? <Queue group={loaded} /> : <ConsumerGroup group={loaded} />)}
       </Loaded>
     </Page>
+  )
+}
+
+function ConsumerGroup({ group }: { group: Group }) {
+  const tab = choiceParameter('tab', tabs)
+  return (
+    <>
+      <Totals group={group} />
+      <LagChart group={group.groupId} />
+      <Tabs ids={tabs} current={tab} />
+      <div class="card">{tab === 'offsets' ? <Offsets group={group} /> : <Members group={group} />}</div>
+    </>
+  )
+}
+
+function Queue({ group }: { group: Group }) {
+  const params = { group: group.groupId }
+  const query = useRoute('GET /api/groups/:group/deliveries', { params }, { pollMs: defaultPollMs })
+  const tab = choiceParameter('tab', queueTabs)
+  return (
+    <>
+      <Unreported brokers={query.value?.unreportedBrokers ?? []} />
+      <Totals group={group} deliveries={query.error === null ? query.value : null} />
+      <LagChart group={group.groupId} />
+      <Tabs ids={queueTabs} current={tab} />
+      {tab === 'offsets' || tab === 'members' ? (
+        <div class="card">{tab === 'offsets' ? <Offsets group={group} /> : <Members group={group} />}</div>
+      ) : (
+        <Loaded query={query}>
+          {(deliveries) => (
+            <div class="card">
+              {tab === 'jobs' ? (
+                <Jobs deliveries={deliveries} members={group.members} />
+              ) : (
+                <Failures deliveries={deliveries} />
+              )}
+            </div>
+          )}
+        </Loaded>
+      )}
+    </>
+  )
+}
+
+function LagChart({ group }: { group: string }) {
+  const history = useRoute(
+    'GET /api/groups/:group/lag-history',
+    { params: { group } },
+    { pollMs: defaultPollMs },
+  )
+  return (
+    <Loaded query={history}>
+      {({ points }) => (
+        <Chart
+          title="Lag"
+          times={points.map(({ timeMs }) => timeMs)}
+          series={[{ label: 'Records', values: points.map(({ lag }) => lag) }]}
+          format={formatCount}
+          formatAxis={formatCompact}
+        />
+      )}
+    </Loaded>
   )
 }
 
@@ -70,7 +126,7 @@ function Actions({ group }: { group: Group }) {
   )
 }
 
-function Totals({ group }: { group: Group }) {
+function Totals({ group, deliveries }: { group: Group; deliveries?: Deliveries | null }) {
   const { partitions } = group
   const ages = partitions.map(({ lagSeconds }) => lagSeconds).filter(isKnown)
   const isIncomplete = partitions.some(({ committed, lag }) => isKnown(committed) && !isKnown(lag))
@@ -83,6 +139,12 @@ function Totals({ group }: { group: Group }) {
       <Stat label="Time behind">
         {formatDuration(ages.length === 0 ? null : ages.reduce((a, b) => Math.max(a, b)) * 1000)}
       </Stat>
+      {group.type === 'share' && (
+        <>
+          <Stat label="In work">{formatCount(deliveries?.acquired)}</Stat>
+          <Stat label="Awaiting retry">{formatCount(deliveries?.awaitingRetry)}</Stat>
+        </>
+      )}
       <Stat label="Members">{formatCount(group.members.length)}</Stat>
       {group.groupEpoch !== null && <Stat label="Epoch">{formatCount(group.groupEpoch)}</Stat>}
       <Stat label="Assignor">

@@ -1,6 +1,6 @@
 import t from 'tap'
-import type { LoadReport } from '../../../../src/broker/status.ts'
-import { LoadHistory } from '../../../../src/services/http/admin/load-history.ts'
+import { LoadHistory } from '../../../src/broker/reports/load-history.ts'
+import type { LoadReport } from '../../../src/broker/status.ts'
 
 const idle = {
   startedMs: 0,
@@ -19,12 +19,11 @@ const load = (nodeId: number, recordsIn: number, more: Partial<LoadReport> = {})
 })
 
 function newHistory() {
-  let nowMs = 0
-  const history = new LoadHistory({ now: () => nowMs, monotonic: () => nowMs })
+  const history = new LoadHistory(900_000)
   return (seconds: number, ...loads: LoadReport[]) => {
-    nowMs = seconds * 1000
-    history.add(loads, 0)
-    return history.points
+    const atMs = seconds * 1000
+    history.add({ atMs, timeMs: atMs, loads, lag: 0, isLagPartial: false, isLoadPartial: false })
+    return history.points(atMs)
   }
 }
 
@@ -37,8 +36,9 @@ t.test('a rate neither spikes nor turns negative when a broker joins, stalls or 
   const points = readAt(8, load(1, 580), load(2, 3, { startedMs: 7000 }))
   t.strictSame(
     points.map(({ recordsInPerSecond }) => recordsInPerSecond),
-    [10, 10, 11, 10],
+    [10, 10, 10, 10],
   )
+  t.ok(points.every(({ isLoadPartial }) => isLoadPartial))
 })
 
 t.test('latencies are those of the requests since the previous point, on all brokers', async (t) => {
@@ -53,9 +53,9 @@ t.test('latencies are those of the requests since the previous point, on all bro
   t.hasStrict(point, { produceP99Ms: 7.5, syncP99Ms: null })
 })
 
-t.test('the history is bounded, and has no point for a time in which nobody asked', async (t) => {
+t.test('the history is bounded, and marks the point after a stall', async (t) => {
   const readAt = newHistory()
   for (let seconds = 0; seconds < 2000; seconds += 0.5) readAt(seconds, load(1, seconds))
   t.equal(readAt(2000, load(1, 2000)).length, 901)
-  t.equal(readAt(2600, load(1, 9000)).at(-1)?.timeMs, 2_000_000)
+  t.hasStrict(readAt(2600, load(1, 9000)).slice(-2), [{ isAfterGap: false }, { isAfterGap: true }])
 })

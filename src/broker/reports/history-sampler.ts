@@ -1,0 +1,119 @@
+/** Samples the load and the lag of the whole cluster, and keeps the last hour in memory (docs/internals/services.md). */
+import { messageOf } from '../../base/errors.ts'
+import type { TaskScope } from '../../io/task-scope.ts'
+import { isEnabled } from '../../machines/cluster/features.ts'
+import { reportCalls } from '../../protocol/peer/report-calls.ts'
+import type { Broker } from '../broker.ts'
+import { groupsTopicName } from '../partitions/internal-topics.ts'
+import type {
+  ClusterHistory,
+  ClusterReports,
+  Gathered,
+  LagPoint,
+  LoadCounters,
+  LoadPoint,
+} from '../status.ts'
+import { gather } from './gather.ts'
+import { type GroupLag, lagsOf } from './group-lags.ts'
+import { historyMs, sampleIntervalMs } from './history-window.ts'
+import { LagHistory } from './lag-history.ts'
+import { LoadHistory, type Reading, readingIntervalMsMin } from './load-history.ts'
+
+/** How long the additional points that requests cause are kept. */
+const recentMs = 120_000
+
+interface ClusterLags {
+  readonly groups: readonly GroupLag[]
+  /** False if groups may be missing, or be listed twice, as during a failover. */
+  readonly isExact: boolean
+}
+
+export class HistorySampler implements ClusterHistory {
+  readonly #broker: Broker
+  readonly #reports: Pick<ClusterReports, 'groups' | 'loads'>
+  readonly #hour = new LoadHistory(historyMs)
+  readonly #recent = new LoadHistory(recentMs)
+  readonly #lags = new LagHistory()
+  /** When the last reading began; monotonic. */
+  #readAtMs = Number.NEGATIVE_INFINITY
+
+  /** Samples until `scope` is cancelled. */
+  constructor(broker: Broker, reports: Pick<ClusterReports, 'groups' | 'loads'>, scope: TaskScope) {
+    this.#broker = broker
+    this.#reports = reports
+    scope.repeat(async () => {
+      const due = scope.sleep(sampleIntervalMs)
+      await this.#sample().catch((error: unknown) => {
+        // A missing point of a chart is no reason to end the process.
+        const message = `the charts of the console lack a sample: ${messageOf(error)}`
+        if (!scope.isCancelled) broker.event({ level: 'error', event: 'http.failed', message })
+      })
+      await due
+    })
+  }
+
+  async load(): Promise<LoadPoint[]> {
+    if (this.#broker.world.clock.monotonic() - this.#readAtMs >= readingIntervalMsMin)
+      await this.#read(readingIntervalMsMin)
+    const nowMs = this.#now()
+    const recent = this.#recent.points(nowMs)
+    const recentFromMs = recent[0]?.timeMs ?? Number.POSITIVE_INFINITY
+    return [...this.#hour.points(nowMs).filter(({ timeMs }) => timeMs < recentFromMs), ...recent]
+  }
+
+  lagOf(groupId: string, isVisible: (topic: string) => boolean): LagPoint[] {
+    return this.#lags.pointsOf(groupId, isVisible, this.#now())
+  }
+
+  async #sample(): Promise<void> {
+    const { reading, groups } = await this.#read(sampleIntervalMs / 2)
+    this.#hour.add(reading)
+    await this.#broker.loopBudget.nextTurn()
+    this.#lags.add(reading.timeMs, groups)
+  }
+
+  async #read(ageMsMax: number): Promise<{ reading: Reading; groups: readonly GroupLag[] }> {
+    const broker = this.#broker
+    const timeMs = this.#now()
+    const atMs = broker.world.clock.monotonic()
+    this.#readAtMs = atMs
+    const [loads, { groups, isExact }] = await Promise.all([this.#gatherLoads(), this.#gatherLags(ageMsMax)])
+    // A disconnected broker serves nobody. But without a controller, this broker may be the disconnected one.
+    const isLoadPartial = loads.unreported.some((nodeId) => broker.isAlive(nodeId) || broker.controllerId < 0)
+    const reading = { timeMs, atMs, loads: loads.items, isLoadPartial, lag: 0, isLagPartial: !isExact }
+    for (const { topics } of groups) {
+      for (const { lag } of topics) {
+        if (Number.isNaN(lag)) reading.isLagPartial = true
+        else reading.lag += lag
+      }
+    }
+    this.#recent.add(reading)
+    return { reading, groups }
+  }
+
+  #gatherLoads(): Promise<Gathered<LoadCounters>> {
+    return isEnabled(this.#broker.image, 'historyReports')
+      ? gather(this.#broker, reportCalls.counters, {}, (load, nodeId) => [{ ...load, nodeId }])
+      : this.#reports.loads()
+  }
+
+  async #gatherLags(ageMsMax: number): Promise<ClusterLags> {
+    const broker = this.#broker
+    const partitions = broker.image.topics.byName(groupsTopicName)?.placements.length
+    if (partitions === undefined) return { groups: [], isExact: true }
+    if (!isEnabled(broker.image, 'historyReports')) {
+      const { items, unreported } = await this.#reports.groups(null)
+      return { groups: await lagsOf(broker, items), isExact: unreported.length === 0 }
+    }
+    const { items } = await gather(broker, reportCalls.lags, { ageMsMax }, (report) => [report])
+    const coordinated = items.flatMap((report) => report.coordinated)
+    return {
+      groups: items.flatMap(({ groups }) => groups),
+      isExact: coordinated.length === partitions && new Set(coordinated).size === partitions,
+    }
+  }
+
+  #now(): number {
+    return Math.round(this.#broker.world.clock.now())
+  }
+}

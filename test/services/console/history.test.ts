@@ -1,0 +1,100 @@
+// @integration needs Chromium
+/** The charts and the page of a queue in a browser, on brokers that no request has reached before. */
+import t from 'tap'
+import { Client, RejectRecord } from '../../../client/client.ts'
+import { onGroup, onTopic } from '../../../src/protocol/acl.ts'
+import { startCluster } from '../../../src/testkit/embedded/embedded.ts'
+import { notInstalled } from '../../install/cache.ts'
+import { passwordOf, SecuredBrokers } from '../http/access/secured.ts'
+import { type ConsoleTab, chromiumPath, launchBrowser, phone } from './browser.ts'
+import { openTab } from './tasks/context.ts'
+
+t.comment('timeout=300000')
+t.setTimeout(300_000)
+const options = { skip: chromiumPath === undefined && notInstalled('chromium'), timeout: 150_000 }
+
+const seesChart = (tab: ConsoleTab, name: RegExp) => tab.page.getByRole('img', { name }).waitFor()
+
+t.test('charts show a time without samples as a gap', options, async (t) => {
+  const cluster = await startCluster({ http: true, topics: ['orders'] })
+  t.teardown(() => cluster.stop())
+  const client = new Client({ bootstrap: cluster.bootstrap })
+  await client.producer().sendAll(['a', 'b', 'c'].map((value) => ({ topic: 'orders', value })))
+  await client.admin().resetOffsets('billing', { topics: ['orders'], to: 'beginning' })
+  await client.close()
+  const browser = await launchBrowser()
+  t.teardown(() => browser.close())
+  const tab = await openTab(t, { browser, url: cluster.brokers[0]?.http ?? '' })
+  for (const page of ['groups/billing', 'overview']) {
+    await tab.go(page)
+    await tab.sees(page === 'overview' ? 'Total lag' : 'Coordinator')
+    await seesChart(tab, /^Lag over time: at most 3$/)
+  }
+  await cluster.clock.advance('1m')
+  await seesChart(tab, /^Throughput over time: .*, with 1 gap$/)
+  await tab.go('groups/billing')
+  await tab.sees('Coordinator')
+  await seesChart(tab, /^Lag over time: at most 3, with 1 gap$/)
+  t.equal(await tab.link('Failures').count(), 0, 'only a queue has that tab')
+})
+
+t.test(
+  'a queue shows its lag, jobs and failures, in the topics that the user may describe',
+  options,
+  async (t) => {
+    const secured = await SecuredBrokers.start(t, [{}], { 'offsets.topic.num.partitions': 1 })
+    const { client } = secured
+    const topics = ['mails', 'secret']
+    await client.admin().createTopics(topics.map((name) => ({ name, partitions: 1 })))
+    await client
+      .producer()
+      .sendAll(topics.flatMap((topic) => ['nobody', 'slow'].map((value) => ({ topic, value }))))
+    await secured.allow('alice', [onGroup('Describe', 'mailers'), onTopic('Read', 'mails')])
+    let finish = (): void => {}
+    const finished = new Promise<void>((resolve) => {
+      finish = resolve
+    })
+    const worker = client.shareConsumer({ groupId: 'mailers', topics, from: 'beginning', concurrency: 10 })
+    const running = worker.run(async ({ value }) => {
+      if (String(value) === 'nobody') throw new RejectRecord('not an address')
+      await finished
+    })
+    const browser = await launchBrowser()
+    t.teardown(async () => {
+      finish()
+      await Promise.all([worker.close(), running, browser.close()])
+    })
+    const openAs = async (user: string): Promise<ConsoleTab> => {
+      const tab = await openTab(t, { browser, url: secured.url() }, { viewport: phone })
+      await tab.go('groups/mailers?tab=failures')
+      await tab.fill({ User: user, Password: passwordOf(user) })
+      await tab.button('Sign in').click()
+      return tab
+    }
+
+    for (const [user, visible] of [
+      ['admin', topics],
+      ['alice', ['mails']],
+    ] as const) {
+      const tab = await openAs(user)
+      await tab.page.locator(`.legend b:text-is("${visible.length}")`).waitFor()
+      await tab.page
+        .getByText('Given up')
+        .nth(visible.length - 1)
+        .waitFor()
+      t.strictSame(
+        (await tab.rows('Failures')).map((row) => row.slice(1).join()).sort(),
+        visible.map((topic) => `${topic},0,0,1,Rejected,Given up`),
+      )
+      await tab.link('Jobs').click()
+      t.strictSame(
+        (await tab.rows('Jobs')).map((row) => row.slice(0, 5).join()).sort(),
+        visible.map((topic) => `${topic},0,1,1,In work`),
+      )
+      t.strictSame([await tab.stat('In work'), await tab.isTooWide()], [String(visible.length), false])
+      await tab.link('1').first().click()
+      await tab.page.locator('dialog[open]', { hasText: 'slow' }).waitFor()
+    }
+    await (await openAs('mallory')).sees("needs Describe on group 'mailers'")
+  },
+)

@@ -1,0 +1,178 @@
+// @integration simulates minutes of three brokers
+/** The history and the deliveries of a cluster, in virtual time. */
+import { once } from 'node:events'
+import { get as httpGet } from 'node:http'
+import { json } from 'node:stream/consumers'
+import { setImmediate } from 'node:timers/promises'
+import t from 'tap'
+import { RejectRecord } from '../../../../client/client.ts'
+import { ConnectionSocket } from '../../../../src/io/connection-socket.ts'
+import { loadLazyModules } from '../../../../src/io/lazy-module.ts'
+import type { ResponseFrom } from '../../../../src/services/http/operations/all.ts'
+import { SeededRandom } from '../../../../src/testkit/world/seeded-random.ts'
+import { SimNet } from '../../../../src/testkit/world/sim-net.ts'
+import { VirtualClock } from '../../../../src/testkit/world/virtual-clock.ts'
+import { Machine } from '../../../support/machine.ts'
+import type { SettingValues } from '../../../support/settings.ts'
+import { SimulatedCluster } from '../../../support/simulated-cluster.ts'
+import { send } from '../send.ts'
+
+await loadLazyModules()
+
+async function get<Body>({ net, clock }: SimulatedCluster, path: string): Promise<Body> {
+  const address = { host: 'n1', port: 8081 }
+  const connection = await net.at('browser').connect({ ...address, timeoutMs: 1000 })
+  const createConnection = () => new ConnectionSocket(clock).attach(connection)
+  const [response] = await once(httpGet({ ...address, path, createConnection }), 'response')
+  return (await json(response)) as Body
+}
+const statsOf = (cluster: SimulatedCluster) =>
+  get<ResponseFrom<'GET /api/stats/cluster'>>(cluster, '/api/stats/cluster')
+const withoutRepeats = <Value>(values: Value[]) => values.filter((value, at) => value !== values[at - 1])
+
+async function lagsOf(cluster: SimulatedCluster, group: string) {
+  const { points } = await get<ResponseFrom<'GET /api/groups/:group/lag-history'>>(
+    cluster,
+    `/api/groups/${group}/lag-history`,
+  )
+  return withoutRepeats(points.map(({ lag }) => lag))
+}
+
+/** Each broker has the only replica of one partition of 'jobs', with two records. */
+function run(more: SettingValues, scenario: (cluster: SimulatedCluster) => Promise<void>): Promise<void> {
+  const settings = {
+    'offsets.topic.num.partitions': 3,
+    'lograft.http.allow.anonymous': true,
+    'lograft.http.allowed.hosts': '*',
+    ...more,
+  }
+  return SimulatedCluster.run({ brokers: 3, settings }, async (cluster) => {
+    await Promise.all([cluster.machine(1).serve({ http: { port: 8081 } }), cluster.start(2, 3)])
+    await cluster.withClient(async (client) => {
+      await client.admin().createTopics([{ name: 'jobs', partitions: 3, replicationFactor: 1 }])
+      await client
+        .producer()
+        .sendAll([0, 0, 1, 1, 2, 2].map((partition) => ({ topic: 'jobs', partition, value: 'x' })))
+    })
+    await scenario(cluster)
+  })
+}
+
+for (const featureLevelMax of [3, 4]) {
+  t.test(`at level ${featureLevelMax}, a dead broker and a stall leave gaps`, (t) =>
+    run({ featureLevelMax }, async (cluster) => {
+      const groups = ['a', 'b', 'c']
+      for (const group of groups)
+        await cluster.withClient((client) => client.admin().resetOffsets(group, { topics: ['jobs'], to: 1 }))
+      // On a simulated network, sampling begins with the first request.
+      await statsOf(cluster)
+      await cluster.pass(15_000)
+      await cluster.produce('jobs', ['y'])
+      await cluster.pass(10_000)
+      cluster.machine(3).kill()
+      await cluster.pass(20_000)
+      await cluster.start(3)
+      await cluster.pass(20_000)
+      cluster.machine(1).pause()
+      await cluster.pass(30_000)
+      cluster.machine(1).resume()
+      await cluster.pass(45_000)
+
+      for (const group of groups) t.strictSame(await lagsOf(cluster, group), [3, 4, null, 4, null, 4])
+      const { history } = await statsOf(cluster)
+      t.strictSame(
+        withoutRepeats(
+          history.map(({ lag, isLagPartial, isAfterGap }) => (isLagPartial || isAfterGap ? null : lag)),
+        ),
+        [9, 12, null, 12, null, 12],
+      )
+      t.strictSame(
+        history
+          .slice(0, 6)
+          .map((point) => (point.isLoadPartial ? null : Math.round(10 * point.recordsInPerSecond))),
+        [0, 1, null, 0, null, 0],
+        'rates are unknown when a broker leaves and returns',
+      )
+      t.strictSame(history.map(({ isAfterGap }) => isAfterGap).filter(Boolean), [true])
+      t.strictSame(cluster.eventsOf(1, 'http.failed'), [])
+    }),
+  )
+}
+
+t.test('sampling creates no topic, follows a jump of the clock, and ends with the broker', (t) =>
+  run({}, async (cluster) => {
+    await statsOf(cluster)
+    await cluster.pass(25_000)
+    t.match(await statsOf(cluster), { topics: 1, history: { length: 3 } })
+    cluster.machine(1).jumpClock(3 * 86_400_000)
+    await cluster.pass(10_000)
+    t.strictSame(
+      (await statsOf(cluster)).history.map(({ isAfterGap }) => isAfterGap),
+      [true, false],
+    )
+    t.equal(await cluster.machine(1).stop(), 0, 'timers')
+  }),
+)
+
+t.test('the first request finds the last hour', async (t) => {
+  const [clock, random] = [new VirtualClock(), new SeededRandom(1)]
+  const [host, net] = ['127.0.0.1', new SimNet({ clock, random })]
+  const machine = new Machine({ nodeId: 1, host, voters: [], clock, net, random, settings: {}, onEvent() {} })
+  const whileAdvancing = async <Result>(stepMs: number, work: Promise<Result>): Promise<Result> => {
+    while (!(await Promise.race([work.then(() => true), setImmediate(false)]))) await clock.advance(stepMs)
+    return await work
+  }
+  // Unless the network calls itself simulated, HTTP gets a real socket and the sampler starts unasked.
+  const world = { net: { ...net.at(host), isSimulated: false } }
+  const { http } = await whileAdvancing(1, machine.serve({ http: { port: 0 }, world }))
+  t.teardown(() => whileAdvancing(1, machine.stop()))
+  await clock.advance(70 * 60_000 + 1500)
+  const { body } = await whileAdvancing(0, send(http ?? '', 'GET', '/api/stats/cluster'))
+  t.match(body, { topics: 0, history: { length: 360 } })
+})
+
+t.test('the jobs and failures of a queue come from all leaders, and outlast its workers', (t) =>
+  run({}, async (cluster) => {
+    const deliveries = () =>
+      get<ResponseFrom<'GET /api/groups/:group/deliveries'>>(cluster, '/api/groups/workers/deliveries')
+    await cluster.withClient(async (client) => {
+      const worker = client.shareConsumer({
+        groupId: 'workers',
+        topics: ['jobs'],
+        from: 'beginning',
+        concurrency: 10,
+      })
+      const running = worker.run(async ({ offset }) => {
+        if (offset === 0) throw new RejectRecord('invalid')
+        await new Promise(() => {})
+      })
+      running.catch(() => {})
+      await cluster.pass(15_000)
+      t.match(await deliveries(), {
+        acquired: 3,
+        awaitingRetry: 0,
+        inFlight: Array(3).fill({
+          topic: 'jobs',
+          firstOffset: 1,
+          lastOffset: 1,
+          deliveryCount: 1,
+          memberId: String,
+        }),
+        failures: Array(3).fill({ topic: 'jobs', lastOffset: 0, cause: 'reject', isDiscarded: true }),
+      })
+    })
+    await statsOf(cluster)
+    await cluster.pass(2000)
+    t.match(await deliveries(), {
+      acquired: 0,
+      awaitingRetry: 3,
+      inFlight: Array(3).fill({ memberId: null }),
+      failures: { length: 6 },
+    })
+    t.strictSame(await lagsOf(cluster, 'workers'), [3])
+    cluster.machine(3).kill()
+    await cluster.pass(3000)
+    t.match(await deliveries(), { awaitingRetry: 3, failures: { length: 4 }, unreportedBrokers: [3] })
+    t.match(await get(cluster, '/api/groups/unknown/deliveries'), { status: 404 })
+  }),
+)
