@@ -130,6 +130,14 @@ export interface Embedding {
   opened(broker: LocalBroker): void
   /** Passes the test kit `closeHttp`, which at once releases what the broker holds outside its `World`. */
   serving(closeHttp: () => Promise<void>): void
+  /** Passes the test kit what it needs to register schemas and produce records without credentials. */
+  connected?(services: BrokerServices): void
+}
+
+export interface BrokerServices {
+  readonly gateway: Gateway
+  readonly schemas: SharedSchemaStore
+  readonly workers: Workers
 }
 
 export interface RunningBroker {
@@ -293,6 +301,7 @@ async function start(options: StartOptions, events: EventCounter): Promise<Runni
     const loop = options.world === undefined ? measureLoop(world, options) : null
     const gateway = new Gateway(broker, server, new BrokerTopics(broker))
     schemas.connect(new RegistrySupport(broker), gateway)
+    options.embedding?.connected?.({ gateway, schemas, workers })
     const figures = (): Figures => ({
       connections: server.connections,
       ...server.memory,
