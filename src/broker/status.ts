@@ -6,7 +6,7 @@ import type { ShareProgress } from '../machines/share-state/state.ts'
 import type { PartitionProblem } from './health/partition-problems.ts'
 import type { CompactionTotals } from './partitions/compaction-totals.ts'
 import type { Readiness } from './readiness/readiness.ts'
-import type { DeliveryFailure, InFlightRange } from './share/delivery-status.ts'
+import type { DeliveryFailure, InFlightRange } from './share/share-metrics.ts'
 
 /** The replicas of one topic on this broker. */
 export interface TopicStatus {

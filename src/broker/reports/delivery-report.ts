@@ -1,7 +1,7 @@
 /** What a leader reports of its deliveries to one share group. */
 import { sumOf } from '../../base/sum.ts'
 import type { Broker } from '../broker.ts'
-import type { InFlightRange } from '../share/delivery-status.ts'
+import type { InFlightRange } from '../share/share-metrics.ts'
 import type { DeliveryReport } from '../status.ts'
 
 /** Bounds the ranges of a report. Its counts still cover all records. */

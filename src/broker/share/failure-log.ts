@@ -1,5 +1,5 @@
 /** The newest failed deliveries of each share group on this broker, in memory. */
-import type { DeliveryFailure } from './delivery-status.ts'
+import type { DeliveryFailure } from './share-metrics.ts'
 
 /** The limit applies to discarded and to retried records separately, so that many retries displace no lost job. */
 export const failuresMax = 50

@@ -1,3 +1,6 @@
+/** What a leader can tell about its deliveries to share groups. */
+import type { DeliveryRange } from '../../machines/share-state/state.ts'
+
 /** Deliveries to share groups since the broker started, in the partitions that it has led. */
 export interface ShareCounters {
   /** Deliveries, including repeated ones. */
@@ -17,6 +20,23 @@ export interface ShareMetrics extends Readonly<ShareCounters> {
   readonly partitions: number
   /** Records that are acquired or wait to be delivered again. */
   readonly inFlightRecords: number
+}
+
+/** Unfinished records of a share group. Their `deliveryCount` includes a delivery in progress. */
+export interface InFlightRange extends DeliveryRange {
+  /** The member that holds their lock, if any. */
+  readonly memberId: string | null
+}
+
+/** A delivery that has ended without the records being accepted. */
+export interface DeliveryFailure extends DeliveryRange {
+  readonly topicId: string
+  readonly index: number
+  readonly timeMs: number
+  /** A `FailureCause` of the reporting broker's release. */
+  readonly cause: string
+  /** Whether the records are never delivered again. */
+  readonly isDiscarded: boolean
 }
 
 export function zeroCounters(): ShareCounters {

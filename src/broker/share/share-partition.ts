@@ -15,7 +15,7 @@ import { Refused } from '../../base/errors.ts'
 import type { DeliveryRange, ShareProgress } from '../../machines/share-state/state.ts'
 import type { Acknowledgement } from './acknowledgements.ts'
 import type { Acquisition } from './acquisition.ts'
-import type { InFlightRange } from './delivery-status.ts'
+import type { InFlightRange } from './share-metrics.ts'
 
 interface Span {
   first: number

@@ -72,29 +72,33 @@ t.test(
       return tab
     }
 
-    for (const [user, visible] of [
-      ['admin', topics],
-      ['alice', ['mails']],
-    ] as const) {
-      const tab = await openAs(user)
-      await tab.page.locator(`.legend b:text-is("${visible.length}")`).waitFor()
-      await tab.page
-        .getByText('Given up')
-        .nth(visible.length - 1)
-        .waitFor()
-      t.strictSame(
-        (await tab.rows('Failures')).map((row) => row.slice(1).join()).sort(),
-        visible.map((topic) => `${topic},0,0,1,Rejected,Given up`),
-      )
-      await tab.link('Jobs').click()
-      t.strictSame(
-        (await tab.rows('Jobs')).map((row) => row.slice(0, 5).join()).sort(),
-        visible.map((topic) => `${topic},0,1,1,In work`),
-      )
-      t.strictSame([await tab.stat('In work'), await tab.isTooWide()], [String(visible.length), false])
-      await tab.link('1').first().click()
-      await tab.page.locator('dialog[open]', { hasText: 'slow' }).waitFor()
-    }
+    const tab = await openAs('admin')
+    await tab.page.locator('.legend b:text-is("2")').waitFor()
+    await tab.page.getByText('Given up').nth(1).waitFor()
+    t.strictSame(
+      (await tab.rows('Failures')).map((row) => row.slice(1).join()).sort(),
+      topics.map((topic) => `${topic},0,0,1,Rejected,Given up`),
+    )
+    await tab.link('Jobs').click()
+    t.strictSame(
+      (await tab.rows('Jobs')).map((row) => row.slice(0, 5).join()).sort(),
+      topics.map((topic) => `${topic},0,1,1,In work`),
+    )
+    t.strictSame([await tab.stat('In work'), await tab.isTooWide()], ['2', false])
+    await tab.link('1').first().click()
+    await tab.page.locator('dialog[open]', { hasText: 'slow' }).waitFor()
+
+    const deliveries = await secured.as('alice')('GET', '/api/groups/mailers/deliveries')
+    t.match(deliveries.body, { acquired: 1, inFlight: { length: 1 }, failures: { length: 1 } })
+    t.notMatch(deliveries.text, 'secret')
+    t.match((await secured.as('alice')('GET', '/api/groups/mailers/lag-history')).text, /"lag":1}]}$/)
+    // As in Kafka, a share group cannot be described while its members are assigned a hidden topic.
+    finish()
+    await worker.close()
+    t.strictSame(
+      (await (await openAs('alice')).rows('Failures')).map(([, topic]) => topic),
+      ['mails'],
+    )
     await (await openAs('mallory')).sees("needs Describe on group 'mailers'")
   },
 )

@@ -55,12 +55,13 @@ export function groupRoutes(app: FastifyInstance, { clock, reports }: HttpContex
 
   serve(app, groupApi['GET /api/groups/:group/deliveries'], needsGroup('Describe'), async (request) => {
     const admin = readerOf(request)
-    // Describe the group first, because a missing report cannot tell an unknown group from a failover.
-    const { groupId } = await admin.describeGroup(request.params.group)
-    const [visible, report] = await Promise.all([
-      admin.listTopics({ internal: true }),
-      reportOf(groupId, reports),
-    ])
+    const { group } = request.params
+    const report = await reportOf(group, reports).catch(async (error: unknown) => {
+      // Reports cannot tell an unknown group from a failover. This request fails with 404 for the former.
+      await admin.describeGroup(group)
+      throw error
+    })
+    const visible = await admin.listTopics({ internal: true })
     return await deliveriesOf(report, visible, reports)
   })
 
