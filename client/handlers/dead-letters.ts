@@ -7,9 +7,9 @@ import { partitionName } from '../base/partition.ts'
 import type { ProducerRecord } from '../base/record.ts'
 import type { Cluster } from '../connection/cluster.ts'
 import type { ProducerOptions } from '../producer/producer-settings.ts'
+import { headerPrefix } from './dead-letter-headers.ts'
 import { type Delivery, describeCause } from './handler.ts'
 
-const headerPrefix = '__dlq.errors.'
 /** The producer's size limit is high, so that only the dead-letter topic's own limit applies. */
 const recordBytesMax = 128 * 1024 * 1024
 const tooLargeCodes = new Set<string>(['MESSAGE_TOO_LARGE', 'RECORD_LIST_TOO_LARGE'])

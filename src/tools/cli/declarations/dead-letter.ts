@@ -1,6 +1,52 @@
 /** Declares `lograft dead-letter`. */
-import type { Command } from 'commander'
+import { type Command, InvalidArgumentError, Option } from 'commander'
+import * as values from '../option-values.ts'
+import { addClientFlags, yesOption } from './client-flags.ts'
 
 export function addDeadLetter(root: Command): void {
-  root.command('dead-letter').description('List and replay dead letters.')
+  const group = root.command('dead-letter').description('List and replay dead letters.')
+  const load = () => import('../commands/dead-letter.ts')
+  addSelectionFlags(group.command('list <TOPIC>'))
+    .description('Show where and why the records of a dead-letter topic failed.')
+    .action(async (topic, options) => (await load()).runDeadLetterList(topic, options))
+  addSelectionFlags(group.command('replay <TOPIC>'))
+    .description('Send dead letters back to their topics.')
+    .option('--dry-run', 'only show how many records would go to which topic')
+    .addOption(yesOption())
+    .addHelpText(
+      'after',
+      `
+Records return to their partition with their key, value and original headers, and every group of
+that topic reads them again. Only records that were committed before the start are replayed.
+
+Dead letters stay in their topic, so a second replay sends them again. With --group it continues
+after the last record that the first one has handled; keep the other flags the same.
+
+The destination comes from headers that any writer of TOPIC can forge. In a script, give --origin.
+The exit code is 1 unless every selected record was replayed.`,
+    )
+    .action(async (topic, options) => (await load()).runDeadLetterReplay(topic, options))
+}
+
+function addSelectionFlags(command: Command): Command {
+  return addClientFlags(command)
+    .addOption(
+      new Option('--record <PARTITION:OFFSET>', 'only this record; may be repeated')
+        .argParser(collectRecord)
+        .conflicts(['from', 'group']),
+    )
+    .option('--origin <TOPIC>', 'only records that failed in this topic; may be repeated', values.collect)
+    .option(
+      '--reason <TEXT>',
+      'only records whose reason contains this text, in any case',
+      values.once(values.notEmpty),
+    )
+    .option('--from <POSITION>', 'start at this offset or time (default: beginning)', values.parsePosition)
+    .option('--group <GROUP>', 'the consumer group that remembers how far replays have come', values.notEmpty)
+}
+
+function collectRecord(text: string, previous: readonly string[] = []): string[] {
+  if (!/^\d{1,9}:\d{1,15}$/.test(text))
+    throw new InvalidArgumentError('It must be PARTITION:OFFSET, such as 0:42.')
+  return [...previous, text.split(':').map(Number).join(':')]
 }

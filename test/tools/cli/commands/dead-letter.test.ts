@@ -1,0 +1,126 @@
+// @integration runs commands in processes of their own
+import t from 'tap'
+import { Client, RejectRecord } from '../../../../client/client.ts'
+import { startCluster } from '../../../../src/testkit/embedded/embedded.ts'
+import { planReplay, replay } from '../../../../src/tools/cli/dead-letters/replay.ts'
+import { binaryContent, contentsOf, failureHeaders, sendAborted } from '../../../support/dead-letters.ts'
+import { commandsFor, lograft } from '../executable.ts'
+
+const cluster = await startCluster()
+const bootstrap = cluster.bootstrap.join()
+const client = new Client({ bootstrap })
+t.teardown(async () => {
+  await client.close()
+  await cluster.stop()
+})
+const { run, json } = commandsFor(bootstrap)
+const attempt = (...words: string[]) => lograft(['dead-letter', 'replay', ...words, '--bootstrap', bootstrap])
+const producer = client.producer()
+const create = (name: string) =>
+  client.admin().createTopics([name, `${name}-failed`].map((one) => ({ name: one, partitions: 3 })))
+const letter = (topic: string, value: string, more = {}) => ({
+  topic: `${topic}-failed`,
+  partition: 0,
+  value,
+  headers: failureHeaders({ topic, partition: 0, message: value, ...more }),
+})
+const valuesOf = async (topic: string) => (await contentsOf(client, topic)).map(({ value }) => String(value))
+
+t.test("a consumer's dead letters are listed, and return byte for byte", async (t) => {
+  await create('orders')
+  const originals = [
+    { partition: 2, ...binaryContent },
+    { partition: 2, ...binaryContent, value: null },
+  ]
+  await producer.sendAll(originals.map((one) => ({ topic: 'orders', ...one })))
+  await client
+    .consumer({
+      topics: ['orders'],
+      groupId: 'billing',
+      from: 'beginning',
+      stopAtEnd: true,
+      deadLetter: { topic: 'orders-failed' },
+    })
+    .run(() => Promise.reject(new RejectRecord('no \x1b[2Jcard')))
+  const { stdout } = await run('dead-letter', 'list', 'orders-failed')
+  t.match(stdout, /\d:0 +\S+Z +orders 2:0 +billing .*no .*card/)
+  t.notMatch(stdout, '\x1b')
+  t.strictSame(await json('dead-letter', 'replay', 'orders-failed', '--dry-run'), [
+    { destination: 'orders', records: 2 },
+  ])
+  t.match(await attempt('orders-failed'), {
+    code: 0,
+    stdout: 'replayed to orders 2:3',
+    stderr: '2 records will go to topic orders',
+  })
+  t.strictSame(await contentsOf(client, 'orders'), [...originals, ...originals])
+})
+
+t.test('records are selected, and aborted, truncated and misdirected ones are not sent', async (t) => {
+  await create('mails')
+  await producer.sendAll([
+    letter('mails', 'Bounced'),
+    letter('mails', 'late'),
+    letter('mails', 'cut', { truncated: 'true' }),
+    letter('mails', 'lost', { topic: 'absent' }),
+  ])
+  await sendAborted(client, letter('mails', 'aborted'))
+  t.match(await attempt('mails-failed'), { code: 1, stderr: /nothing was replayed.*0:3 cannot go to absent/ })
+  t.match(await attempt('mails-failed', '--record', '0:0', '--record', '0:4'), {
+    code: 1,
+    stderr: 'no committed record at 0:4',
+  })
+  t.match(await attempt('mails-failed', '--record', '4'), { code: 2, stderr: 'PARTITION:OFFSET' })
+  await attempt('mails-failed', '--record', '0:1')
+  await attempt('mails-failed', '--reason', 'bounce')
+  t.match(await attempt('mails-failed', '--origin', 'mails', '--from', '1'), {
+    code: 1,
+    stdout: '0:2 skipped',
+    stderr: 'replayed 1 of 2',
+  })
+  t.strictSame(await valuesOf('mails'), ['late', 'Bounced', 'late'])
+})
+
+t.test('with a group, an interrupted replay continues, and a repeated one sends nothing', async (t) => {
+  await create('jobs')
+  const values = Array.from({ length: 20_000 }, (_, n) => `${n}`)
+  await producer.sendAll(values.map((value, n) => ({ ...letter('jobs', value), partition: n % 3 })))
+  t.match((await run('dead-letter', 'list', 'jobs-failed')).stderr, '1000 of 20000')
+  const interrupt = new AbortController()
+  for await (const _ of replay(
+    client,
+    await planReplay(client, 'jobs-failed', { group: 'replay' }),
+    interrupt.signal,
+  ))
+    interrupt.abort()
+  t.ok((await valuesOf('jobs')).length <= 500)
+  t.equal((await attempt('jobs-failed', '--group', 'replay')).code, 0)
+  t.match(await attempt('jobs-failed', '--group', 'replay'), { code: 0, stderr: 'Replayed 0 records' })
+  t.equal((await valuesOf('jobs')).sort().join(), values.sort().join())
+})
+
+t.test('a group does not pass a record that its destination has rejected', async (t) => {
+  await client.admin().createTopics([{ name: 'keyed', configs: { 'cleanup.policy': 'compact' } }])
+  await producer.send(letter('keyed', 'no key'))
+  t.match(await attempt('keyed-failed', '--group', 'keyed'), { code: 1, stdout: '0:0 failed' })
+  t.match(await json('dead-letter', 'list', 'keyed-failed', '--group', 'keyed'), [
+    { offset: 0, deadLetter: { topic: 'keyed' } },
+  ])
+})
+
+t.test('only what was confirmed is sent: no later failure, and nothing of a re-created topic', async (t) => {
+  await create('loop')
+  await producer.send(letter('loop', 'planned'))
+  const plan = await planReplay(client, 'loop-failed', {})
+  await producer.send(letter('loop', 'later'))
+  const carryOut = async (): Promise<void> => {
+    for await (const _ of replay(client, plan, new AbortController().signal))
+      await producer.send(letter('loop', 'again'))
+  }
+  await carryOut()
+  await client.admin().deleteTopics(['loop-failed'])
+  await client.admin().createTopics([{ name: 'loop-failed' }])
+  await client.producer().send(letter('loop', 'new'))
+  await t.rejects(carryOut(), /created again/)
+  t.strictSame(await valuesOf('loop'), ['planned'])
+})
