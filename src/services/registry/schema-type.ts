@@ -14,6 +14,10 @@ export interface PayloadCodec {
   encode(json: string, message?: string): Buffer
   /** Returns the name of the Protobuf message in the payload; undefined for the first one. */
   messageOf?(payload: Buffer): string | undefined
+  /** Returns a value for `JSON.stringify` that shows the schema's fields. Its timestamps are `nowMs`. */
+  sample(nowMs: number, message?: string): unknown
+  /** Says which constraint a decoded value violates. Absent where `decode` accepts only valid values. */
+  violation?(json: string): string | null
 }
 
 export interface ReferencedSchema<Schema extends ParsedSchema = ParsedSchema> {

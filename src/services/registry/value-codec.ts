@@ -55,6 +55,20 @@ export class ValueCodec {
     return orInvalid(() => this.#payload.decode(bytes.subarray(headerBytes)))
   }
 
+  /**
+   * Says which constraint the result of `decode` violates; null for none.
+   * @throws InvalidValue when that cannot be decided in time
+   */
+  violation(json: string): string | null {
+    return orInvalid(() => this.#payload.violation?.(json) ?? null)
+  }
+
+  /** Returns JSON text that shows the schema's fields. @throws InvalidValue */
+  sample(nowMs: number, message?: string): string {
+    this.#checkMessage(message)
+    return orInvalid(() => JSON.stringify(this.#payload.sample(nowMs, message) ?? null))
+  }
+
   /** Returns the name of the Protobuf message in bytes that `decode` accepts; undefined for the first one. */
   messageOf(bytes: Buffer): string | undefined {
     return orInvalid(() => this.#payload.messageOf?.(bytes.subarray(headerBytes)))
@@ -69,10 +83,14 @@ export class ValueCodec {
       throw new EncryptionRequired(
         `its schema has the encryption rule '${this.#encryptionRule}', and lograft does not encrypt; use a serializer that does`,
       )
-    if (message !== undefined && this.#payload.messageOf === undefined)
-      throw new InvalidValue(`schema ${this.#id} is not a Protobuf schema, so it has no message ${message}`)
+    this.#checkMessage(message)
     const payload = orInvalid(() => this.#payload.encode(json, message))
     return writeHeader(Buffer.concat([emptyHeader, payload]), this.#id)
+  }
+
+  #checkMessage(message: string | undefined): void {
+    if (message !== undefined && this.#payload.messageOf === undefined)
+      throw new InvalidValue(`schema ${this.#id} is not a Protobuf schema, so it has no message ${message}`)
   }
 }
 

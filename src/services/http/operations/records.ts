@@ -2,9 +2,11 @@
 import { type Static, type TSchema, Type } from '@sinclair/typebox'
 import { operations } from './operation.ts'
 import {
+  adminBodyBytesMax,
   int32From,
   int64From,
   nullableInteger,
+  nullableString,
   oneOfStrings,
   strict,
   TopicName,
@@ -83,6 +85,12 @@ const formatParameters = {
   maxValueBytes: Type.Optional(
     int32From(1, { description: 'truncates the text of longer keys, values and headers; implies `details`' }),
   ),
+  checkSchema: Type.Optional(
+    Type.Boolean({
+      description:
+        'adds `mismatch` to the details of a key or value that fits no version of the subject TOPIC-key or TOPIC-value, if that exists and the registry is available; implies `details`',
+    }),
+  ),
   isolation: oneOfStrings(['read_uncommitted', 'read_committed'], {
     default: 'read_uncommitted',
     description: 'read_committed leaves out aborted transactions, and stops at the first open one',
@@ -128,6 +136,13 @@ const ReadQuery = strict({
     }),
   ),
   searchIn: oneOfStrings(searchScopes, { default: 'all' }),
+  filter: Type.Optional(
+    Type.String({
+      maxLength: 1000,
+      description:
+        'only records whose fields satisfy all terms, as in `value.cents >= 500 and header.source = web`',
+    }),
+  ),
   ...formatParameters,
 })
 export type ReadQuery = Static<typeof ReadQuery>
@@ -141,10 +156,23 @@ const FieldDetails = Type.Object({
   schemaType: Type.Optional(Type.String()),
   truncated: Type.Optional(Type.Boolean({ description: 'the part is a string with the start of its text' })),
   error: Type.Optional(Type.String({ description: 'why it could not be decoded as requested' })),
+  mismatch: Type.Optional(Type.String({ description: "why it does not match the topic's schema" })),
 })
 export type FieldDetails = Static<typeof FieldDetails>
 
 const orNull = <Schema extends TSchema>(schema: Schema) => Type.Union([schema, Type.Null()])
+
+const DeadLetter = Type.Object(
+  {
+    topic: Type.String(),
+    partition: nullableInteger(),
+    offset: nullableInteger(),
+    group: nullableString(),
+    reason: nullableString(),
+    refusal: nullableString({ description: 'why it cannot be replayed' }),
+  },
+  { description: 'where and why the record failed, according to its headers' },
+)
 
 const StoredRecord = Type.Object({
   ...place,
@@ -153,7 +181,12 @@ const StoredRecord = Type.Object({
   headers: Type.Array(Type.Object({ key: Type.String(), value: Type.Unknown() })),
   details: Type.Optional(
     Type.Object(
-      { key: orNull(FieldDetails), value: orNull(FieldDetails), headers: Type.Array(orNull(FieldDetails)) },
+      {
+        key: orNull(FieldDetails),
+        value: orNull(FieldDetails),
+        headers: Type.Array(orNull(FieldDetails)),
+        deadLetter: Type.Optional(DeadLetter),
+      },
       { description: 'null for a part that is null' },
     ),
   ),
@@ -177,6 +210,21 @@ const RecordPage = Type.Object({
     description: 'false when ten seconds were not enough to compare all partitions; no record is skipped',
   }),
 })
+
+const RecordParams = strict({ topic: TopicName, partition: int32From(0), offset: int64From(0) })
+
+const expectedTimestamp = Type.Optional(
+  Type.Integer({
+    description:
+      'the status is 409 unless the record has this timestamp, which guards against a re-created topic',
+  }),
+)
+
+const SchemaSample = Type.Object({
+  json: nullableString({ description: 'the value as JSON text' }),
+  problem: nullableString({ description: 'why there is none, or what has to be edited to make it valid' }),
+})
+export type SchemaSample = Static<typeof SchemaSample>
 
 export const recordApi = operations('records', {
   'POST /api/topics/:topic/records': {
@@ -236,9 +284,40 @@ export const recordApi = operations('records', {
   'GET /api/topics/:topic/partitions/:partition/records/:offset': {
     id: 'getRecord',
     summary: 'Read the record at an offset',
-    params: strict({ topic: TopicName, partition: int32From(0), offset: int64From(0) }),
+    params: RecordParams,
     query: RecordQuery,
     responses: { 200: StoredRecord },
     errors: [404, 409],
+  },
+  'POST /api/topics/:topic/partitions/:partition/records/:offset/resend': {
+    id: 'resendRecord',
+    summary: 'Append a copy of a record to its partition',
+    description:
+      'The copy has the same key, value and headers, and a new timestamp. It needs Read and Write. A record of an open or aborted transaction gets 404.',
+    params: RecordParams,
+    body: strict({ timestamp: expectedTimestamp }),
+    bodyBytesMax: adminBodyBytesMax,
+    responses: { 200: Type.Array(Type.Object(place)) },
+    errors: [404, 409],
+  },
+  'POST /api/topics/:topic/partitions/:partition/records/:offset/replay': {
+    id: 'replayDeadLetter',
+    summary: 'Send a dead letter back to its topic',
+    description:
+      'Like resend, but to the origin that the dead-letter headers name, and without them. Headers can be forged, so ' +
+      '`to` must name the same topic (409), which must exist, and on which the caller needs Write.',
+    params: RecordParams,
+    body: strict({ to: TopicName, timestamp: expectedTimestamp }),
+    bodyBytesMax: adminBodyBytesMax,
+    responses: { 200: Type.Array(Type.Object(place)) },
+    errors: [404, 409],
+  },
+  'GET /api/subjects/:subject/sample': {
+    id: 'getSampleValue',
+    summary: 'Get a sample value of the latest schema of a subject',
+    params: strict({ subject: Type.String({ minLength: 1 }) }),
+    query: strict({ message }),
+    responses: { 200: SchemaSample },
+    errors: [404],
   },
 })

@@ -10,7 +10,7 @@ import type { HttpCaller } from '../access/caller.ts'
 import type { HttpContext } from '../context.ts'
 import { HttpProblem } from '../problem.ts'
 import { mayDecodeWith, mayReadSubject } from '../registry/subject-access.ts'
-import type { SchemaName, UsableSchema } from './scan-results.ts'
+import type { SchemaName, TopicSubjects, UsableSchema } from './scan-results.ts'
 
 /** The message is the same for a schema that does not exist and for one that the caller may not read. */
 const unusable = (what: string): string => `${what} is not registered, or you may not read it`
@@ -60,7 +60,11 @@ export class CallerSchemas {
       if (typeof schema === 'string') throw new HttpProblem(404, 'Unknown schema', schema)
       return schema
     }
-    if (subject === undefined) return undefined
+    return subject === undefined ? undefined : await this.latest(subject)
+  }
+
+  /** @throws HttpProblem 404 or 503 */
+  async latest(subject: string): Promise<UsableSchema> {
     const state = await this.#read()
     const target = state.resolveAlias(state.qualify(defaultContext, subject))
     const latest = mayReadSubject(this.#caller, subject) ? state.latest(target) : undefined
@@ -68,6 +72,33 @@ export class CallerSchemas {
     const schema = isReadable ? usable(state, latest) : unusable(`subject '${subject}'`)
     if (typeof schema === 'string') throw new HttpProblem(404, 'Unknown schema', schema)
     return schema
+  }
+
+  /** Catches up with the registry. Resolves with false when it cannot be read. */
+  refresh(): Promise<boolean> {
+    return this.#store.read().then(
+      () => true,
+      () => false,
+    )
+  }
+
+  /** Returns the topic's subjects as of the last read. Whoever may read a topic may read its subjects. */
+  async subjects(names: readonly SchemaName[]): Promise<TopicSubjects> {
+    const state = await this.#read(() => true)
+    const subjects: TopicSubjects = {}
+    for (const side of ['key', 'value'] as const) {
+      const name = `${this.#topic}-${side}`
+      const target = state.resolveAlias(name)
+      if (state.latest(target) === undefined) continue
+      const namesakes = [...state.namesakes(target)]
+      const schemas = names.filter((schema) => {
+        const [kind, id = ''] = schema.split(' ')
+        const holders = kind === 'guid' ? state.withGuid(id) : [state.findId(Number(id), name)]
+        return holders.some((holder) => holder !== undefined && namesakes.includes(holder.subject))
+      })
+      subjects[side] = { name, schemas }
+    }
+    return subjects
   }
 
   /** Returns the ids that are not registered for the topic's value subject, which schema validation would reject. */

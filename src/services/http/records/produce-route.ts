@@ -14,6 +14,8 @@ import { serve } from '../serve.ts'
 import { CallerSchemas } from './caller-schemas.ts'
 import { resultsOf } from './produce-results.ts'
 import { recordProgram } from './record-program.ts'
+import { resendRoutes } from './resend-routes.ts'
+import { sampleRoute } from './sample-route.ts'
 import { type Encoded, type EncodeTask, encode, type FieldOptions } from './worker/encode.ts'
 
 type Source = Omit<EncodeTask, 'target'>
@@ -55,6 +57,8 @@ export async function produceRoute(
     })
   }
 
+  resendRoutes(app, context, topics)
+  sampleRoute(app, context)
   await app.register(async (scope) => {
     scope.removeAllContentTypeParsers()
     for (const type of [...jsonTypes, ...lineTypes])

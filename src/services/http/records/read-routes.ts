@@ -122,7 +122,8 @@ function refuseGaps(topic: string, gaps: readonly Gap[]): void {
   throw new HttpProblem(410, 'Records removed', detail, 'OFFSET_OUT_OF_RANGE')
 }
 
-async function readOne(source: PageSource, partition: number, offset: number): Promise<Uint8Array> {
+/** @throws HttpProblem 404 that says why the offset has no record */
+export async function readOne(source: PageSource, partition: number, offset: number): Promise<Uint8Array> {
   const { reader } = source
   const positions = new Positions(reader.topic, partition, [offset])
   const { starts, ends } = await boundsOf(reader, positions)

@@ -8,21 +8,33 @@ import type { ReadQuery, RecordQuery } from '../operations/records.ts'
 import { HttpProblem } from '../problem.ts'
 import { CallerSchemas } from './caller-schemas.ts'
 import { parseCursor } from './cursor.ts'
+import { parseFilter } from './field-filter.ts'
 import type { PageSource } from './page.ts'
 import { type Bounds, boundsOf, Positions } from './positions.ts'
 import type { RecordFormat } from './scan-results.ts'
 import { Scanner } from './scanner.ts'
 
-type FormatQuery = RecordQuery & Partial<Pick<ReadQuery, 'search' | 'searchIn'>>
+type FormatQuery = RecordQuery & Partial<Pick<ReadQuery, 'search' | 'searchIn' | 'filter'>>
 
 /** Runs `read` with connections that are closed when it ends or the client leaves. */
-export async function withTopic<Result>(
-  { clock, workers, schemas }: HttpContext,
+export function withTopic<Result>(
+  context: HttpContext,
   request: FastifyRequest<{ Params: { topic: string }; Querystring: FormatQuery }>,
   reply: FastifyReply,
   read: (source: PageSource) => Promise<Result>,
 ): Promise<Result> {
-  const { params, query, raw } = request
+  return withTopicAs(request.query, context, request, reply, read)
+}
+
+/** As `withTopic`, in a format that the route chooses. */
+export async function withTopicAs<Result>(
+  query: FormatQuery,
+  { clock, workers, schemas }: HttpContext,
+  request: FastifyRequest<{ Params: { topic: string } }>,
+  reply: FastifyReply,
+  read: (source: PageSource) => Promise<Result>,
+): Promise<Result> {
+  const { params, raw } = request
   const caller = callerOf(request)
   const scope = new CancellationScope(clock)
   const cancel = (): void => scope.cancel(new KafkaError('NETWORK_EXCEPTION', 'the client has disconnected'))
@@ -32,7 +44,12 @@ export async function withTopic<Result>(
   if (socket.destroyed || reply.raw.destroyed) cancel()
   try {
     const reader = await caller.client.openTopic(params.topic, query.isolation, scope)
-    const scanner = new Scanner(workers, new CallerSchemas(schemas, caller, params.topic), formatOf(query))
+    const scanner = new Scanner(
+      workers,
+      new CallerSchemas(schemas, caller, params.topic),
+      formatOf(query),
+      scope,
+    )
     return await read({ reader, scanner, clock })
   } finally {
     socket.off('close', cancel)
@@ -41,15 +58,17 @@ export async function withTopic<Result>(
 }
 
 function formatOf(query: FormatQuery): RecordFormat {
-  const { encoding, maxValueBytes, search, searchIn = 'all' } = query
+  const { encoding, maxValueBytes, search, searchIn = 'all', filter = '', checkSchema = false } = query
   return {
     key: query.keyEncoding ?? encoding,
     value: query.valueEncoding ?? encoding,
     header: query.headerEncoding ?? encoding,
-    details: query.details || maxValueBytes !== undefined,
+    details: query.details || checkSchema || maxValueBytes !== undefined,
     maxValueBytes,
     search: search === '' ? undefined : search?.toLowerCase(),
     searchIn,
+    filter: parseFilter(filter),
+    checkSchema,
   }
 }
 

@@ -2,6 +2,7 @@
 import type { AbortedTransaction } from '../../../../client/consumer/aborted-transactions.ts'
 import type { SchemaSource } from '../../registry/value-codec.ts'
 import type { ReadEncoding, SearchScope } from '../operations/records.ts'
+import type { FilterTerm } from './field-filter.ts'
 
 /** How records are filtered and written. */
 export interface RecordFormat {
@@ -13,6 +14,8 @@ export interface RecordFormat {
   /** The text to search for, in lower case. */
   readonly search: string | undefined
   readonly searchIn: SearchScope
+  readonly filter: readonly FilterTerm[]
+  readonly checkSchema: boolean
 }
 
 export interface UsableSchema {
@@ -24,6 +27,18 @@ export interface UsableSchema {
 
 /** How a record names its schema. Keys and values may belong to different contexts of the registry. */
 export type SchemaName = `${'key' | 'value'} ${number}` | `guid ${string}`
+
+export const schemaNameOf = (side: 'key' | 'value', idOrGuid: number | string): SchemaName =>
+  typeof idOrGuid === 'string' ? `guid ${idOrGuid}` : `${side} ${idOrGuid}`
+
+export interface TopicSubject {
+  readonly name: string
+  /** Those of the task's schemas that are versions of the subject. */
+  readonly schemas: readonly SchemaName[]
+}
+
+/** The subjects with which keys and values are compared. */
+export type TopicSubjects = Partial<Record<'key' | 'value', TopicSubject>>
 
 /** The records of `bytes` from offset `from` to before `to`. */
 export interface ScanRange {
@@ -42,6 +57,7 @@ export interface ScanTask {
   readonly format: RecordFormat
   /** A string says why the schema cannot be used. */
   readonly schemas: ReadonlyMap<SchemaName, UsableSchema | string>
+  readonly subjects: TopicSubjects
 }
 
 export interface ScannedRange {

@@ -1,11 +1,14 @@
 /** Scans batches on the worker thread, with the schemas that the caller may use. */
+import type { CancellationScope } from '../../../../client/base/cancellation-scope.ts'
 import type { Workers } from '../../../io/workers.ts'
 import type { CallerSchemas } from './caller-schemas.ts'
 import type { Order } from './positions.ts'
 import { recordProgram } from './record-program.ts'
-import type { RecordFormat, ScannedRange, ScanRange, SchemaName } from './scan-results.ts'
+import type { RecordFormat, ScannedRange, ScanRange, SchemaName, TopicSubjects } from './scan-results.ts'
 
 const recentMax = 50
+/** After this wait, records are returned unchecked, so that they stay readable during an outage of the registry. */
+const registryWaitMs = 3000
 
 export class Scanner {
   readonly #workers: Workers
@@ -13,26 +16,30 @@ export class Scanner {
   readonly #format: RecordFormat
   /** The usable schemas of the last scan, which the next one probably needs too. */
   #recent: SchemaName[] = []
+  readonly #scope: CancellationScope
+  #isRegistryCurrent: Promise<boolean> | null = null
 
-  constructor(workers: Workers, schemas: CallerSchemas, format: RecordFormat) {
+  constructor(workers: Workers, schemas: CallerSchemas, format: RecordFormat, scope: CancellationScope) {
+    this.#scope = scope
     this.#workers = workers
     this.#schemas = schemas
     this.#format = format
   }
 
   get isSearch(): boolean {
-    return this.#format.search !== undefined
+    return this.#format.search !== undefined || this.#format.filter.length > 0
   }
 
   /** Scans the ranges in order. There may be fewer results than ranges, because a task's work is limited. */
   async scan(ranges: readonly ScanRange[], order: Order): Promise<ScannedRange[]> {
     if (ranges.length === 0) return []
     const format = this.#format
-    const isRequired = format.key === 'schema' || format.value === 'schema'
+    const isRequired = format.key === 'schema' || format.value === 'schema' || format.filter.length > 0
     // Look the schemas up for every scan, because ACLs and the registry may change while a tail is open.
     const schemas = await this.#schemas.toDecode(this.#recent, isRequired)
     for (;;) {
-      const task = { ranges, isForward: order === 'oldest', format, schemas }
+      const subjects = format.checkSchema ? await this.#subjects([...schemas.keys()]) : {}
+      const task = { ranges, isForward: order === 'oldest', format, schemas, subjects }
       const outcome = await this.#workers.run(recordProgram, 'scan', task)
       if ('results' in outcome) {
         this.#recent = [...schemas.keys()]
@@ -43,5 +50,13 @@ export class Scanner {
       for (const [name, schema] of await this.#schemas.toDecode(outcome.missingSchemas, isRequired))
         schemas.set(name, schema)
     }
+  }
+
+  async #subjects(names: readonly SchemaName[]): Promise<TopicSubjects> {
+    this.#isRegistryCurrent ??= Promise.race([
+      this.#schemas.refresh(),
+      this.#scope.sleep(registryWaitMs).then(() => false),
+    ])
+    return (await this.#isRegistryCurrent) ? await this.#schemas.subjects(names) : {}
   }
 }

@@ -25,6 +25,7 @@ import {
 } from '../json-scalars.ts'
 import { numberLiteral, withNumbers } from '../json-text.ts'
 import type { PayloadCodec } from '../schema-type.ts'
+import { avroSample } from './avro-sample.ts'
 import type { AvroSchema } from './avro-schema.ts'
 
 export function avroCodec({ root }: AvroSchema): PayloadCodec {
@@ -32,6 +33,7 @@ export function avroCodec({ root }: AvroSchema): PayloadCodec {
   let write: ReturnType<typeof avroWriter> | undefined
   return {
     decode: (payload) => withNumbers(JSON.stringify(read(payload))),
+    sample: (nowMs) => avroSample(root, jsonNotation, nowMs),
     encode(json) {
       write ??= avroWriter(root, jsonNotation)
       return write(parseValue(json), 0)

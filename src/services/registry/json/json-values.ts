@@ -1,5 +1,6 @@
 /** Values of JSON Schemas. They are JSON text already, and keep their numbers and their order as written. */
 import { isUtf8 } from 'node:buffer'
+import { type Context, createContext, Script } from 'node:vm'
 import type { ValidateFunction } from 'ajv'
 import {
   createValidator,
@@ -8,10 +9,15 @@ import {
 } from '../../../../client/json-schema/json-dialects.ts'
 import type { Json, JsonObject } from '../json-text.ts'
 import type { PayloadCodec } from '../schema-type.ts'
+import { jsonSample } from './json-sample.ts'
 import { isObject, type JsonSchema, withSchemasByName } from './json-schema.ts'
 
 export function jsonCodec(schema: JsonSchema): PayloadCodec {
-  let validate: ValidateFunction | undefined
+  let compiled: ValidateFunction | undefined
+  const validator = (): ValidateFunction => {
+    compiled ??= createValidator(schema.root.json).compile(bundle(schema))
+    return compiled
+  }
   return {
     decode(payload) {
       if (!isUtf8(payload)) throw new Error('the value is not UTF-8')
@@ -20,11 +26,28 @@ export function jsonCodec(schema: JsonSchema): PayloadCodec {
       return compact(text)
     },
     encode(json) {
-      validate ??= createValidator(schema.root.json).compile(bundle(schema))
+      const validate = validator()
       if (!validate(JSON.parse(json))) throw new Error(describeViolation(validate.errors?.at(-1)))
       return Buffer.from(compact(json))
     },
+    sample: (nowMs) => jsonSample(schema, nowMs),
+    violation(json) {
+      const validate = validator()
+      return isValidInTime(validate, JSON.parse(json)) ? null : describeViolation(validate.errors?.at(-1))
+    },
   }
+}
+
+const validationTimeoutMs = 500
+const validation = new Script('validate(value)')
+let context: Context | null = null
+
+/** A stored value may make a pattern backtrack forever, for each of its readers. Only node:vm can interrupt that. */
+function isValidInTime(validate: ValidateFunction, value: unknown): boolean {
+  context ??= createContext()
+  return validation.runInContext(Object.assign(context, { validate, value }), {
+    timeout: validationTimeoutMs,
+  })
 }
 
 const compact = (json: string): string => json.replace(/("[^"\\]*(?:\\.[^"\\]*)*")|\s+/g, '$1')

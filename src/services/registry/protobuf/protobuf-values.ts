@@ -15,6 +15,7 @@ import { parseValue } from '../json-scalars.ts'
 import { withNumbers } from '../json-text.ts'
 import type { PayloadCodec } from '../schema-type.ts'
 import { messageOfJson, messageToJson } from './protobuf-json.ts'
+import { protobufSample } from './protobuf-sample.ts'
 import { inPackage, type ProtobufSchema } from './protobuf-schema.ts'
 
 export function protobufCodec(schema: ProtobufSchema): PayloadCodec {
@@ -32,6 +33,7 @@ export function protobufCodec(schema: ProtobufSchema): PayloadCodec {
       const { name } = read(payload)
       return name === firstMessage(order) ? undefined : name
     },
+    sample: (nowMs, given = firstMessage(order)) => protobufSample(typeOf(localNameOf(schema, given)), nowMs),
     encode(json, given = firstMessage(order)) {
       const name = localNameOf(schema, given)
       const type = typeOf(name)

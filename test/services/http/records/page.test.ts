@@ -52,11 +52,25 @@ async function readAll(seed: number, order: 'oldest' | 'newest', search: string 
   const random = new SeededRandom(seed)
   const partitionCount = 1 + random.below(12)
   const { count, fetch, bounds } = logsOf(random, partitionCount)
-  const format: RecordFormat = { ...texts, details: false, maxValueBytes: 8, search, searchIn: 'value' }
+  const format: RecordFormat = {
+    ...texts,
+    details: false,
+    maxValueBytes: 8,
+    search,
+    searchIn: 'value',
+    filter: [],
+    checkSchema: false,
+  }
   const scanner = {
     isSearch: search !== undefined,
     async scan(ranges: readonly ScanRange[]) {
-      const outcome = await scan({ ranges, isForward: order === 'oldest', format, schemas: new Map() })
+      const outcome = await scan({
+        ranges,
+        isForward: order === 'oldest',
+        format,
+        schemas: new Map(),
+        subjects: {},
+      })
       return 'results' in outcome ? outcome.results : []
     },
   } as unknown as Scanner

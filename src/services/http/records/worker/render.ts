@@ -5,12 +5,15 @@
 import { isUtf8 } from 'node:buffer'
 import { StringDecoder } from 'node:string_decoder'
 import { framingOf } from '../../../../../client/avro/wire-format.ts'
+import { deadLetterOf } from '../../../../../client/handlers/dead-letter-headers.ts'
 import { messageOf } from '../../../../base/errors.ts'
 import type { RecordView } from '../../../../records/records.ts'
 import type { ValueCodec } from '../../../registry/value-codec.ts'
 import type { FieldDetails, ReadEncoding } from '../../operations/records.ts'
-import type { RecordFormat, SchemaName } from '../scan-results.ts'
+import { type RecordFormat, type SchemaName, schemaNameOf, type TopicSubjects } from '../scan-results.ts'
+import { matchesFilter } from './filter-match.ts'
 import { depthMax, isTooDeep } from './json-depth.ts'
+import { SchemaCheck } from './schema-check.ts'
 
 export interface Decoder {
   readonly schemaId: number
@@ -33,8 +36,17 @@ export class RecordRenderer {
   readonly #decoders: ReadonlyMap<SchemaName, Decoder | string>
   /** The search text without whitespace around JSON's punctuation; null if it has no such punctuation. */
   readonly #jsonSearch: string | null
+  readonly #check: SchemaCheck
 
-  constructor(format: RecordFormat, decoders: ReadonlyMap<SchemaName, Decoder | string>) {
+  constructor(
+    format: RecordFormat,
+    decoders: ReadonlyMap<SchemaName, Decoder | string>,
+    subjects: TopicSubjects,
+  ) {
+    this.#check = new SchemaCheck(subjects, (name) => {
+      const decoder = this.#decoderOf(name)
+      return typeof decoder === 'object' && typeof decoder.codec === 'object' ? decoder.codec : null
+    })
     this.#format = format
     this.#decoders = decoders
     const { search = '' } = format
@@ -42,6 +54,27 @@ export class RecordRenderer {
   }
 
   matches(record: RecordView): boolean {
+    return this.#matchesSearch(record) && this.#matchesFilter(record)
+  }
+
+  /** Fields are found in whatever encoding the record is returned. Only integers cannot be detected. */
+  #matchesFilter(record: RecordView): boolean {
+    const format = this.#format
+    if (format.filter.length === 0) return true
+    const encodingOf = (part: 'key' | 'value' | 'header') => (format[part] === 'integer' ? 'integer' : 'auto')
+    return matchesFilter(format.filter, {
+      content: (side) => {
+        const field = this.#bySchema(record, side, encodingOf(side)) ?? plain(record[side], encodingOf(side))
+        return field && { text: field.text, isJson: field.encoding === 'json' || field.encoding === 'schema' }
+      },
+      headers: (name) =>
+        record.headers
+          .filter(({ key }) => key === name)
+          .map(({ value }) => plain(value, encodingOf('header'))?.text ?? null),
+    })
+  }
+
+  #matchesSearch(record: RecordView): boolean {
     const { search, searchIn, header } = this.#format
     if (search === undefined) return true
     const has = (part: Searchable | null): boolean => {
@@ -66,15 +99,23 @@ export class RecordRenderer {
 
   render(partition: number, record: RecordView): string {
     const format = this.#format
-    const side = (name: 'key' | 'value') =>
-      this.#truncated(this.#bySchema(record, name) ?? plain(record[name], format[name]))
+    const side = (name: 'key' | 'value') => {
+      const field = this.#truncated(this.#bySchema(record, name) ?? plain(record[name], format[name]))
+      const mismatch = this.#check.mismatch(record, name)
+      return field === null || mismatch === null ? field : { ...field, mismatch }
+    }
     const [key, value] = [side('key'), side('value')]
     const fields = record.headers.map((header) => this.#truncated(plain(header.value, format.header)))
     const headers = record.headers.map(
       (header, at) => `{"key":${JSON.stringify(header.key)},"value":${jsonOf(fields[at] ?? null)}}`,
     )
     const details = format.details
-      ? `,"details":${JSON.stringify({ key: detailsOf(key), value: detailsOf(value), headers: fields.map(detailsOf) })}`
+      ? `,"details":${JSON.stringify({
+          key: detailsOf(key),
+          value: detailsOf(value),
+          headers: fields.map(detailsOf),
+          deadLetter: deadLetterOf(record.headers) ?? undefined,
+        })}`
       : ''
     return (
       `{"partition":${partition},"offset":${record.offset},"timestamp":${record.timestamp},` +
@@ -83,17 +124,13 @@ export class RecordRenderer {
   }
 
   /** Decodes a key or value by its schema; null when the format asks for none or the record names none. */
-  #bySchema(record: RecordView, side: 'key' | 'value'): Field | null {
-    const encoding = this.#format[side]
+  #bySchema(record: RecordView, side: 'key' | 'value', encoding = this.#format[side]): Field | null {
     const bytes = record[side]
     if (bytes === null || (encoding !== 'schema' && encoding !== 'auto')) return null
     const named = framingOf(side, bytes, record.headers)
     if (named === null) return null
-    const name: SchemaName =
-      typeof named.schema === 'string' ? `guid ${named.schema}` : `${side} ${named.schema}`
     const failed = (error: string): Field => ({ ...decoded(bytes, encoding), error })
-    const decoder = this.#decoders.get(name)
-    if (decoder === undefined) this.missingSchemas.add(name)
+    const decoder = this.#decoderOf(schemaNameOf(side, named.schema))
     // With `auto`, id 0 means no schema: ids begin at 1, and a small 64-bit integer also starts with five zeros.
     if (typeof decoder !== 'object')
       return encoding === 'auto' && named.schema === 0 ? null : failed(decoder ?? '')
@@ -107,6 +144,12 @@ export class RecordRenderer {
       // The bytes may not be serialized with a schema at all, and only happen to begin with a zero.
       return failed(`schema ${schemaId} does not fit: ${messageOf(error)}`)
     }
+  }
+
+  #decoderOf(name: SchemaName): Decoder | string | undefined {
+    const decoder = this.#decoders.get(name)
+    if (decoder === undefined) this.missingSchemas.add(name)
+    return decoder
   }
 
   #truncated(field: Field | null): Field | null {

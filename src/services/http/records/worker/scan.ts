@@ -17,7 +17,7 @@ const recordCost = 64
 /** The limit on the decompressed size of one batch. */
 const maxExpandedBytes = 256 * 1024 * 1024
 
-export async function scan({ ranges, isForward, format, schemas }: ScanTask): Promise<ScanOutcome> {
+export async function scan({ ranges, isForward, format, schemas, subjects }: ScanTask): Promise<ScanOutcome> {
   const decoders = new Map<SchemaName, Decoder | string>()
   for (const [name, schema] of schemas) {
     if (typeof schema === 'string') decoders.set(name, schema)
@@ -28,7 +28,7 @@ export async function scan({ ranges, isForward, format, schemas }: ScanTask): Pr
         codec: await cachedCodec(schema),
       })
   }
-  const renderer = new RecordRenderer(format, decoders)
+  const renderer = new RecordRenderer(format, decoders, subjects)
   const results: ScannedRange[] = []
   const spent = { json: 0, work: 0 }
   for (const range of ranges) {

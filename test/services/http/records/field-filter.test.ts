@@ -1,0 +1,60 @@
+import t from 'tap'
+import { startHttp } from '../fixture.ts'
+import { getPage, records } from './fixture.ts'
+
+t.test('records are filtered by fields of JSON, of schemas and by headers, in any encoding', async (t) => {
+  const http = await startHttp(t)
+  await http.request('POST', records, [
+    {
+      key: '007',
+      value: '{"id":9007199254740993,"cents":90,"to":{"city":"New York"},"items":[{"n":1},{"n":2}]}',
+      headers: { 'a.b': 'web' },
+    },
+    { key: '7', value: '{"id":9007199254740992,"cents":500.0,"to":null,"a.b":true,"day":"2026-03-01"}' },
+    { value: 'null' },
+    { value: null },
+  ])
+  const schema = JSON.stringify({ type: 'record', name: 'R', fields: [{ name: 'cents', type: 'long' }] })
+  await http.request('POST', '/subjects/orders-value/versions', { schema })
+  await http.request('POST', `${records}?valueSubject=orders-value`, {
+    value: { cents: '9223372036854775807' },
+  })
+  const offsets = async (filter: string) =>
+    (await getPage(http.url, `encoding=base64&filter=${encodeURIComponent(filter)}`)).records.map(
+      ({ offset }) => offset,
+    )
+  const cases = {
+    'value.id=9007199254740993': [0],
+    'value.cents >= 500': [1, 4],
+    'value.cents > 90 and value.cents<1e3': [1],
+    'value.cents=500 value."a.b"=true': [1],
+    'value.to.city = "New York"': [0],
+    'value.to ~ york': [0],
+    'value.to != null': [0],
+    'value.to.city > 5': [],
+    'value.day < 2026-04': [1],
+    'value.items.n = 2': [0],
+    'value.items.0.n = 2': [],
+    'value.items.n != 2': [1, 2, 3, 4],
+    'value.constructor != null': [],
+    'value = null': [3],
+    'value = "null"': [2],
+    'key = 7': [1],
+    'header.a.b = web': [0],
+  }
+  for (const [filter, expected] of Object.entries(cases))
+    t.strictSame(await offsets(filter), expected, filter)
+  for (const filter of [
+    'cents=5',
+    'key=',
+    'key==1',
+    'key=1 or key=2',
+    'key=1 and',
+    'key="a',
+    "key='a'",
+    'key="\\x"',
+    'header=1',
+    'value.a[0]=1',
+  ])
+    await t.rejects(offsets(filter), /"status":400.*the filter is invalid at/, filter)
+})
