@@ -7,7 +7,7 @@ import { followTail } from '../../api/tail.ts'
 import { Icon } from '../../ui/icon.tsx'
 import { Card } from '../../ui/page.tsx'
 import { Empty, Message, Notice } from '../../ui/states.tsx'
-import { currentSelection } from './record-options.tsx'
+import { currentSelection, isSearching } from './record-options.tsx'
 import { RecordTable } from './record-table.tsx'
 import { parseRecord, type ShownRecord } from './shown-record.ts'
 
@@ -80,10 +80,9 @@ function useTail(url: string): Tail & { readonly restart: () => void } {
 export function LiveRecords({ topic }: { topic: string }) {
   const selection = currentSelection()
   // A search would have to scan the topic for the records to start with.
-  const start =
-    selection.search === undefined
-      ? ({ order: 'newest', limit: shownMax / 2 } as const)
-      : ({ from: 'end' } as const)
+  const start = isSearching()
+    ? ({ from: 'end' } as const)
+    : ({ order: 'newest', limit: shownMax / 2 } as const)
   const url = urlOf('GET /api/topics/:topic/records', {
     params: { topic },
     query: { ...selection, ...start },

@@ -10,6 +10,7 @@ import { Checkbox, CodeField, NumberField, SelectField, TextField } from '../../
 import { Icon } from '../../ui/icon.tsx'
 import { Notice } from '../../ui/states.tsx'
 import { showToast } from '../../ui/toast.tsx'
+import { type Draft, type DraftEditor, useContentDraft } from './draft.ts'
 
 const formats = [
   ['text', 'Text'],
@@ -18,14 +19,6 @@ const formats = [
   ['base64', 'Base64'],
   ['null', 'Null'],
 ] as const
-
-interface Draft {
-  readonly format: (typeof formats)[number][0]
-  readonly text: string
-  readonly subject: string
-  /** Of a Protobuf schema; empty for its first message. */
-  readonly message: string
-}
 
 interface Header {
   readonly id: number
@@ -51,13 +44,11 @@ export function ProduceDialog({
   partitions: number
   onClose: () => void
 }) {
-  const [key, setKey] = useState<Draft>({ format: 'text', text: '', subject: `${topic}-key`, message: '' })
-  const [value, setValue] = useState<Draft>({
-    format: 'text',
-    text: '',
-    subject: `${topic}-value`,
-    message: '',
-  })
+  const registered = useRoute('GET /subjects', {})
+  const subjects = registered.value ?? []
+  const keyEditor = useContentDraft(`${topic}-key`, subjects)
+  const valueEditor = useContentDraft(`${topic}-value`, subjects)
+  const [key, value] = [keyEditor.draft, valueEditor.draft]
   const [headers, setHeaders] = useState<readonly Header[]>([])
   const [partition, setPartition] = useState('')
   const [staysOpen, setStaysOpen] = useState(false)
@@ -94,12 +85,24 @@ export function ProduceDialog({
       title="Produce a record"
       shape="wide"
       submit="Produce"
+      canSubmit={!registered.isLoading}
       isDestructive={value.format === 'null'}
       onSubmit={produce}
       onClose={onClose}
     >
-      <ContentFields name="Key" rows={1} placeholder="No key" draft={key} onChange={setKey} />
-      <ContentFields name="Value" rows={7} draft={value} onChange={setValue} />
+      {registered.error !== null && (
+        <Notice tone="warning">
+          The schema registry cannot be read, so the topic may have a schema that is not shown.
+        </Notice>
+      )}
+      <ContentFields
+        name="Key"
+        rows={key.format === 'schema' ? 4 : 1}
+        placeholder="No key"
+        subjects={subjects}
+        {...keyEditor}
+      />
+      <ContentFields name="Value" rows={7} subjects={subjects} {...valueEditor} />
       {value.format === 'null' && (
         <Notice tone="warning">This is a tombstone. In a compacted topic it deletes the key.</Notice>
       )}
@@ -126,15 +129,14 @@ export function ProduceDialog({
   )
 }
 
-interface ContentProps {
+interface ContentProps extends DraftEditor {
   readonly name: string
   readonly rows: number
   readonly placeholder?: string
-  readonly draft: Draft
-  readonly onChange: (draft: Draft) => void
+  readonly subjects: readonly string[]
 }
 
-function ContentFields({ name, draft, onChange, ...editor }: ContentProps) {
+function ContentFields({ name, draft, subjects, problem, onChange, ...editor }: ContentProps) {
   return (
     <div class="content-fields">
       <div>
@@ -142,8 +144,9 @@ function ContentFields({ name, draft, onChange, ...editor }: ContentProps) {
           <CodeField
             label={name}
             {...editor}
+            hint={problem === null ? undefined : `Edit this first: ${visibleText(problem)}`}
             value={draft.text}
-            onChange={(text) => onChange({ ...draft, text })}
+            onChange={(text) => onChange({ text })}
           />
         )}
       </div>
@@ -152,17 +155,18 @@ function ContentFields({ name, draft, onChange, ...editor }: ContentProps) {
           label={`${name} format`}
           choices={formats}
           value={draft.format}
-          onChange={(format) => onChange({ ...draft, format })}
+          onChange={(format) => onChange({ format })}
         />
-        {draft.format === 'schema' && <SchemaFields name={name} draft={draft} onChange={onChange} />}
+        {draft.format === 'schema' && (
+          <SchemaFields name={name} subjects={subjects} draft={draft} onChange={onChange} />
+        )}
       </div>
     </div>
   )
 }
 
-function SchemaFields({ name, draft, onChange }: Omit<ContentProps, 'rows'>) {
+function SchemaFields({ name, draft, subjects, onChange }: Omit<ContentProps, 'rows' | 'problem'>) {
   const { subject } = draft
-  const subjects = useRoute('GET /subjects', {}).value ?? []
   const latest = useRoute('GET /subjects/:subject/versions/:version', {
     params: { subject, version: 'latest' },
   })
@@ -177,14 +181,14 @@ function SchemaFields({ name, draft, onChange }: Omit<ContentProps, 'rows'>) {
         hint={hint}
         choices={[...new Set([subject, ...subjects])].sort().map((one) => [one, visibleText(one)])}
         value={subject}
-        onChange={(chosen) => onChange({ ...draft, subject: chosen, message: '' })}
+        onChange={(chosen) => onChange({ subject: chosen, message: '' })}
       />
       {latest.value?.schemaType === 'PROTOBUF' && (
         <TextField
           label={`${name} message`}
           placeholder="The first one"
           value={draft.message}
-          onChange={(message) => onChange({ ...draft, message })}
+          onChange={(message) => onChange({ message })}
         />
       )}
     </>

@@ -1,4 +1,5 @@
 /** One whole record. Its address is the link that can be shared. */
+import { useState } from 'preact/hooks'
 import { linkTo, linkWith, navigate, parameter } from '../../address.ts'
 import { callForText } from '../../api/call.ts'
 import { useQuery } from '../../api/use-query.ts'
@@ -9,8 +10,11 @@ import { Badge, Loaded, Message, Notice } from '../../ui/states.tsx'
 import { currentPaging, PagedTable } from '../../ui/table.tsx'
 import { CodeBlock, Text } from '../../ui/text.tsx'
 import { schemaTypeTitle } from '../schemas/schema.ts'
+import { FailureNotice } from './dead-letters.tsx'
 import { currentDecoding, DecodingField } from './record-options.tsx'
 import { nullContent } from './record-table.tsx'
+import { ReplayDialog } from './replay-dialog.tsx'
+import { ResendDialog } from './resend-dialog.tsx'
 import { type Content, parseRecord, recordId, type ShownRecord } from './shown-record.ts'
 
 const route = 'GET /api/topics/:topic/partitions/:partition/records/:offset'
@@ -26,15 +30,15 @@ export function RecordDialog(params: { topic: string; partition: number; offset:
     key: parameter('key'),
     value: parameter('value'),
   })
+  const close = (): void => navigate(linkWith({ record: null, 'header-page': null }))
+  const [sending, setSending] = useState<ShownRecord | null>(null)
+  if (sending?.deadLetter === null) return <ResendDialog topic={topic} record={sending} onClose={close} />
+  if (sending !== null) return <ReplayDialog topic={topic} records={[sending]} onClose={close} />
   return (
-    <Dialog
-      title="Record"
-      shape="drawer"
-      onClose={() => navigate(linkWith({ record: null, 'header-page': null }))}
-    >
+    <Dialog title="Record" shape="drawer" onClose={close}>
       <div class="dialog-body">
         <Loaded query={record}>
-          {({ timestamp, key, value, headers }) => (
+          {({ timestamp, key, value, headers, deadLetter }) => (
             <>
               <div class="part-head">
                 <dl class="facts">
@@ -56,9 +60,18 @@ export function RecordDialog(params: { topic: string; partition: number; offset:
                   </div>
                 </dl>
                 <div class="actions">
+                  <button
+                    type="button"
+                    class="small"
+                    disabled={deadLetter !== null && deadLetter.refusal !== null}
+                    onClick={() => setSending(record.value)}
+                  >
+                    {deadLetter === null ? 'Send again' : 'Replay'}
+                  </button>
                   <CopyButton label="Copy link" icon="link" text={new URL(link, location.href).href} />
                 </div>
               </div>
+              {deadLetter !== null && <FailureNotice letter={deadLetter} />}
               <Part part="key" title="Key" content={key} />
               <Part part="value" title="Value" content={value} />
               <Headers headers={headers} />
@@ -84,6 +97,7 @@ function Part({ part, title, content }: { part: 'key' | 'value'; title: string; 
       </div>
     )
   }
+  const problem = content.mismatch ?? content.error
   return (
     <div class="part">
       <div class="part-head">
@@ -95,9 +109,9 @@ function Part({ part, title, content }: { part: 'key' | 'value'; title: string; 
           <CopyButton label={`Copy ${part}`} text={content.text} />
         </div>
       </div>
-      {content.error !== undefined && (
+      {problem !== undefined && (
         <Notice tone="warning">
-          <Message text={content.error} />
+          <Message text={problem} />
         </Notice>
       )}
       <CodeBlock label={title} text={content.text} isJson={content.isJson} />

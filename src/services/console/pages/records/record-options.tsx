@@ -9,7 +9,15 @@ import {
 } from '../../address.ts'
 import type { RequestTo } from '../../api/call.ts'
 import { formatTime } from '../../text/format.ts'
-import { Checkbox, NumberField, SearchBox, SelectField, TimeField, useDraft } from '../../ui/fields.tsx'
+import {
+  Checkbox,
+  NumberField,
+  SearchBox,
+  SelectField,
+  TextField,
+  TimeField,
+  useDraft,
+} from '../../ui/fields.tsx'
 import type { pageRoute } from './shown-record.ts'
 
 export type PageQuery = NonNullable<RequestTo<typeof pageRoute>['query']>
@@ -40,25 +48,35 @@ export const currentDecoding = () =>
     valueEncoding: decodingOf('value'),
     headerEncoding: 'auto',
     details: true,
+    checkSchema: true,
   }) as const
 
 /** What a page and a live tail have in common. */
 export function currentSelection() {
   const partition = integerParameter('partition')
   const search = parameter('search')
+  const filter = parameter('where')
   return {
     ...currentDecoding(),
     ...(partition === null ? {} : { partition }),
     ...(search === '' ? {} : { search }),
+    ...(filter === '' ? {} : { filter }),
     isolation: parameter('committed') === 'true' ? 'read_committed' : 'read_uncommitted',
     maxValueBytes: 500,
   } as const
 }
 
+export const isSearching = (): boolean => parameter('search') !== '' || parameter('where') !== ''
+
 export function currentPosition(): PageQuery {
+  const cursor = parameter('cursor')
+  return cursor === '' ? firstPosition() : { order: firstPosition().order, cursor }
+}
+
+/** Where the first page starts. */
+export function firstPosition(): PageQuery & Required<Pick<PageQuery, 'order'>> {
   const start = currentStart()
   const order = start === 'newest' ? 'newest' : 'oldest'
-  if (parameter('cursor') !== '') return { order, cursor: parameter('cursor') }
   if (start === 'offset') return { order, from: integerParameter('offset') ?? 0 }
   if (start === 'time') return { order, since: integerParameter('time') ?? 0 }
   return { order }
@@ -94,6 +112,7 @@ export function RecordOptions({ partitions }: { partitions: number }) {
   const time = integerParameter('time')
   const [draft, setDraft] = useDraft({
     search: parameter('search'),
+    where: parameter('where'),
     offset: parameter('offset'),
     time: time === null ? '' : localTime(time),
   })
@@ -101,6 +120,7 @@ export function RecordOptions({ partitions }: { partitions: number }) {
     navigate(
       linkWith({
         search: draft.search,
+        where: draft.where.trim(),
         offset: draft.offset,
         time: Date.parse(draft.time) || null,
         cursor: null,
@@ -148,6 +168,14 @@ export function RecordOptions({ partitions }: { partitions: number }) {
       <DecodingField part="key" label="Key as" />
       <DecodingField part="value" label="Value as" />
       <SearchBox label="Search keys, values and headers" value={draft.search} onChange={search} />
+      <div class="field-filter">
+        <TextField
+          label="Filter by field"
+          placeholder="value.cents > 500 and header.source = web"
+          value={draft.where}
+          onChange={(where) => setDraft({ ...draft, where })}
+        />
+      </div>
       <button type="submit">{start === 'offset' || start === 'time' ? 'Apply' : 'Search'}</button>
       <Checkbox
         label="Committed only"

@@ -10,7 +10,12 @@ import { type Content, recordId, type ShownRecord } from './shown-record.ts'
 function ContentSnippet({ content }: { content: Content }) {
   return (
     <>
-      {content.error !== undefined && (
+      {content.mismatch !== undefined && (
+        <span title={visibleText(content.mismatch)}>
+          <Badge tone="warning">Schema mismatch</Badge>{' '}
+        </span>
+      )}
+      {content.mismatch === undefined && content.error !== undefined && (
         <span title={visibleText(content.error)}>
           <Badge tone="warning">Not decoded</Badge>{' '}
         </span>
@@ -27,36 +32,49 @@ function ContentSnippet({ content }: { content: Content }) {
 
 export const nullContent = <i class="muted">null</i>
 
+export const offsetColumn: Column<ShownRecord> = {
+  title: 'Offset',
+  layout: 'number',
+  cell: (record) => (
+    <a
+      href={linkWith({ record: recordId(record) })}
+      aria-label={`Offset ${formatCount(record.offset)} of partition ${record.partition}`}
+    >
+      {formatCount(record.offset)}
+    </a>
+  ),
+}
+
+export const partitionColumn: Column<ShownRecord> = {
+  title: 'Partition',
+  layout: 'number',
+  isOptional: true,
+  cell: ({ partition }) => partition,
+}
+
+export const keyColumn: Column<ShownRecord> = {
+  title: 'Key',
+  cell: ({ key }) => (
+    <span class="clip">{key === null ? nullContent : <ContentSnippet content={key} />}</span>
+  ),
+}
+
+export const valueColumn: Column<ShownRecord> = {
+  title: 'Value',
+  layout: 'fill',
+  cell: ({ value }) => (value === null ? <Badge>Tombstone</Badge> : <ContentSnippet content={value} />),
+}
+
 const columns: readonly Column<ShownRecord>[] = [
-  {
-    title: 'Offset',
-    layout: 'number',
-    cell: (record) => (
-      <a
-        href={linkWith({ record: recordId(record) })}
-        aria-label={`Offset ${formatCount(record.offset)} of partition ${record.partition}`}
-      >
-        {formatCount(record.offset)}
-      </a>
-    ),
-  },
-  { title: 'Partition', layout: 'number', isOptional: true, cell: ({ partition }) => partition },
+  offsetColumn,
+  partitionColumn,
   {
     title: 'Time',
     isOptional: true,
     cell: ({ timestamp }) => <span class="muted">{formatTime(timestamp)}</span>,
   },
-  {
-    title: 'Key',
-    cell: ({ key }) => (
-      <span class="clip">{key === null ? nullContent : <ContentSnippet content={key} />}</span>
-    ),
-  },
-  {
-    title: 'Value',
-    layout: 'fill',
-    cell: ({ value }) => (value === null ? <Badge>Tombstone</Badge> : <ContentSnippet content={value} />),
-  },
+  keyColumn,
+  valueColumn,
   {
     title: 'Headers',
     layout: 'number',

@@ -4,12 +4,21 @@ import { linkWith, navigate, parameter } from '../../address.ts'
 import { callForText } from '../../api/call.ts'
 import { useQuery } from '../../api/use-query.ts'
 import { formatCount, plural } from '../../text/format.ts'
+import { DialogButton } from '../../ui/dialog.tsx'
 import { Icon } from '../../ui/icon.tsx'
 import { Card } from '../../ui/page.tsx'
 import { Empty, Loaded, Notice } from '../../ui/states.tsx'
+import { DeadLetterTable } from './dead-letters.tsx'
+import { ExportDialog } from './export-dialog.tsx'
 import { LiveRecords } from './live-records.tsx'
 import { RecordDialog } from './record-dialog.tsx'
-import { currentPosition, currentSelection, type PageQuery, RecordOptions } from './record-options.tsx'
+import {
+  currentPosition,
+  currentSelection,
+  isSearching,
+  type PageQuery,
+  RecordOptions,
+} from './record-options.tsx'
 import { RecordTable } from './record-table.tsx'
 import { pageRoute, parsePage, type ShownPage } from './shown-record.ts'
 
@@ -24,7 +33,12 @@ export function RecordsTab({ topic, partitions }: { topic: string; partitions: n
       <RecordOptions partitions={partitions} />
       {parameter('live') === 'true' ? <LiveRecords topic={topic} /> : <RecordPages topic={topic} />}
       {offset !== undefined && (
-        <RecordDialog topic={topic} partition={Number(partition)} offset={Number(offset)} />
+        <RecordDialog
+          key={parameter('record')}
+          topic={topic}
+          partition={Number(partition)}
+          offset={Number(offset)}
+        />
       )}
     </>
   )
@@ -56,10 +70,13 @@ function RecordPages({ topic }: { topic: string }) {
   const cursorsBefore = useRef(new Map<string, string>()).current
   const cursor = parameter('cursor')
   const turnTo = (to: string): void => navigate(linkWith({ cursor: to }))
-  const isSearch = query.search !== undefined
+  const isSearch = isSearching()
   const [back, onward] = query.order === 'newest' ? ['Newer', 'Older'] : ['Older', 'Newer']
   const actions = (
     <>
+      <DialogButton label="Export" icon="down" class="small">
+        {(close) => <ExportDialog topic={topic} onClose={close} />}
+      </DialogButton>
       <button type="button" class="small" onClick={cursor === '' ? page.reload : () => turnTo('')}>
         <Icon name="refresh" /> {cursor === '' ? 'Refresh' : 'First page'}
       </button>
@@ -86,7 +103,11 @@ function RecordPages({ topic }: { topic: string }) {
                 belong between these.
               </Notice>
             )}
-            <RecordTable records={records} empty={<NoRecords isSearch={isSearch} hasMore={more} />} />
+            {records.some(({ deadLetter }) => deadLetter !== null) ? (
+              <DeadLetterTable topic={topic} records={records} />
+            ) : (
+              <RecordTable records={records} empty={<NoRecords isSearch={isSearch} hasMore={more} />} />
+            )}
             {(records.length > 0 || isSearch || more || cursor !== '') && (
               <div class="pager">
                 <span role="status">

@@ -9,6 +9,7 @@ export const pageRoute = 'GET /api/topics/:topic/records/page'
 type SentPage = ResponseFrom<typeof pageRoute>
 type SentRecord = SentPage['records'][number]
 type Details = NonNullable<NonNullable<SentRecord['details']>['value']>
+export type DeadLetter = NonNullable<NonNullable<SentRecord['details']>['deadLetter']>
 
 /** A key, a value, or the value of a header. */
 export interface Content extends Details {
@@ -20,6 +21,7 @@ export interface ShownRecord extends Pick<SentRecord, 'partition' | 'offset' | '
   readonly key: Content | null
   readonly value: Content | null
   readonly headers: readonly { readonly key: string; readonly value: Content | null }[]
+  readonly deadLetter: DeadLetter | null
 }
 
 export interface ShownPage extends Omit<SentPage, 'records'> {
@@ -47,6 +49,7 @@ function shown(record: SentRecord, source: string, root: Node | undefined): Show
       key,
       value: contentAt(['headers', at, 'value'], details?.headers[at]),
     })),
+    deadLetter: details?.deadLetter ?? null,
   }
 }
 

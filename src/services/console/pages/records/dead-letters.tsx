@@ -1,0 +1,113 @@
+/** Dead letters: why they failed, and which of them to replay. */
+import { useState } from 'preact/hooks'
+import { linkTo } from '../../address.ts'
+import { formatTime } from '../../text/format.ts'
+import { DialogButton } from '../../ui/dialog.tsx'
+import { Checkbox } from '../../ui/fields.tsx'
+import { Badge, Notice } from '../../ui/states.tsx'
+import { type Column, Table } from '../../ui/table.tsx'
+import { Text } from '../../ui/text.tsx'
+import { keyColumn, offsetColumn, partitionColumn, valueColumn } from './record-table.tsx'
+import { ReplayDialog } from './replay-dialog.tsx'
+import { type DeadLetter, recordId, type ShownRecord } from './shown-record.ts'
+
+const isReplayable = ({ deadLetter }: ShownRecord): boolean => deadLetter?.refusal === null
+
+function Origin({ letter: { topic, partition, offset } }: { letter: DeadLetter }) {
+  const record = partition === null || offset === null ? null : recordId({ partition, offset })
+  return (
+    <a href={linkTo('topics', topic, { record })}>
+      <Text value={topic} />
+    </a>
+  )
+}
+
+export function FailureNotice({ letter }: { letter: DeadLetter }) {
+  const { group, reason, refusal } = letter
+  return (
+    <Notice tone="warning">
+      <p>
+        This record of <Origin letter={letter} /> failed
+        {group !== null && (
+          <>
+            {' '}
+            in <Text value={group} />
+          </>
+        )}
+        .
+      </p>
+      {reason !== null && (
+        <p>
+          <Text value={reason} lengthMax={2000} />
+        </p>
+      )}
+      {refusal !== null && <p>It cannot be replayed: {refusal}.</p>}
+    </Notice>
+  )
+}
+
+type Mark = 'none' | 'selected' | 'replayed'
+
+export function DeadLetterTable({ topic, records }: { topic: string; records: readonly ShownRecord[] }) {
+  const [marks, setMarks] = useState<Readonly<Record<string, Mark>>>({})
+  const markOf = (record: ShownRecord): Mark => marks[recordId(record)] ?? 'none'
+  const mark = (some: readonly ShownRecord[], as: Mark): void =>
+    setMarks((before) => ({ ...before, ...Object.fromEntries(some.map((record) => [recordId(record), as])) }))
+  const open = records.filter((record) => isReplayable(record) && markOf(record) !== 'replayed')
+  const selected = open.filter((record) => markOf(record) === 'selected')
+  const columns: Column<ShownRecord>[] = [
+    {
+      title: 'Select',
+      cell: (record) => (
+        <input
+          type="checkbox"
+          aria-label={`Select offset ${record.offset} of partition ${record.partition}`}
+          disabled={!open.includes(record)}
+          checked={selected.includes(record)}
+          onChange={(event) => mark([record], event.currentTarget.checked ? 'selected' : 'none')}
+        />
+      ),
+    },
+    offsetColumn,
+    partitionColumn,
+    { ...keyColumn, isOptional: true },
+    { title: 'Failure', layout: 'wrap', cell: (record) => <Failure record={record} mark={markOf(record)} /> },
+    { ...valueColumn, isOptional: true },
+  ]
+  return (
+    <div class="dead-letters">
+      <div class="toolbar">
+        <Checkbox
+          label="Select this page"
+          value={open.length > 0 && selected.length === open.length}
+          onChange={(isOn) => mark(open, isOn ? 'selected' : 'none')}
+        />
+        <DialogButton label="Replay selected" icon="refresh" class="small" disabled={selected.length === 0}>
+          {(close) => (
+            <ReplayDialog
+              topic={topic}
+              records={selected}
+              onReplayed={(record) => mark([record], 'replayed')}
+              onClose={close}
+            />
+          )}
+        </DialogButton>
+      </div>
+      <Table label="Dead letters" columns={columns} rows={records} keyOf={recordId} />
+    </div>
+  )
+}
+
+function Failure({ record: { deadLetter, timestamp }, mark }: { record: ShownRecord; mark: Mark }) {
+  if (deadLetter === null) return <span class="muted">Not a dead letter</span>
+  return (
+    <>
+      <Text value={deadLetter.reason ?? 'No reason given'} lengthMax={160} />{' '}
+      {mark === 'replayed' && <Badge tone="good">Replayed</Badge>}
+      {deadLetter.refusal !== null && <Badge tone="warning">Cannot be replayed</Badge>}
+      <div class="muted">
+        <Origin letter={deadLetter} />, {formatTime(timestamp)}
+      </div>
+    </>
+  )
+}

@@ -1,0 +1,51 @@
+/** Collects pages of records into a file in memory. */
+import { formatSize, plural, sum } from '../../text/format.ts'
+import type { ExportFormat } from './export-formats.ts'
+import type { ShownPage, ShownRecord } from './shown-record.ts'
+
+export const exportBytesMax = 128 * 2 ** 20
+const pageSize = 2000
+
+export interface ExportTask {
+  readonly format: ExportFormat
+  readonly limit: number
+  readonly readPage: (cursor: string | null, limit: number) => Promise<ShownPage>
+  readonly onProgress: (records: number, scanned: number) => void
+}
+
+export interface Exported {
+  readonly file: Blob
+  readonly records: number
+  /** A sentence for each reason why the file is incomplete. */
+  readonly omissions: readonly string[]
+}
+
+/** Binary data that is decoded as text loses bytes. */
+const isLossy = ({ key, value }: ShownRecord): boolean =>
+  [key, value].some((content) => content?.error !== undefined && content.text.includes('\ufffd'))
+
+/** Rejects when a page cannot be read, so that no file passes for complete. */
+export async function exportRecords({ format, limit, readPage, onProgress }: ExportTask): Promise<Exported> {
+  let file = new Blob([format.head])
+  let [records, scanned, deleted, lossy] = [0, 0, 0, 0]
+  let cursor: string | null = null
+  do {
+    const page = await readPage(cursor, Math.min(pageSize, limit - records))
+    file = new Blob([file, page.records.map((record) => format.line(record)).join('')], {
+      type: format.mediaType,
+    })
+    records += page.records.length
+    scanned += page.scanned
+    deleted += sum(page.gaps.map(({ from, to }) => to - from))
+    lossy += page.records.filter(isLossy).length
+    cursor = page.more ? page.next : null
+    onProgress(records, scanned)
+  } while (cursor !== null && records < limit && file.size < exportBytesMax)
+  const reached = records < limit ? formatSize(exportBytesMax) : plural(limit, 'record')
+  const omissions = [
+    cursor !== null && `The limit of ${reached} was reached before the end of the topic.`,
+    deleted > 0 && `${plural(deleted, 'offset')} had been deleted.`,
+    lossy > 0 && `Binary data of ${plural(lossy, 'record')} was lost as text: decode as Automatic or Base64.`,
+  ]
+  return { file, records, omissions: omissions.filter((sentence) => sentence !== false) }
+}

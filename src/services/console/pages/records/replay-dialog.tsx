@@ -1,0 +1,81 @@
+/** Shows where dead letters would go, and sends them there. */
+import { useEffect, useState } from 'preact/hooks'
+import { call } from '../../api/call.ts'
+import { asApiError } from '../../api/request.ts'
+import { formatCount, plural } from '../../text/format.ts'
+import { FormDialog } from '../../ui/dialog.tsx'
+import { Notice } from '../../ui/states.tsx'
+import { Table } from '../../ui/table.tsx'
+import { Text } from '../../ui/text.tsx'
+import { showToast } from '../../ui/toast.tsx'
+import type { ShownRecord } from './shown-record.ts'
+
+const route = 'POST /api/topics/:topic/partitions/:partition/records/:offset/replay'
+
+interface ReplayProps {
+  readonly topic: string
+  readonly records: readonly ShownRecord[]
+  readonly onReplayed?: (record: ShownRecord) => void
+  readonly onClose: () => void
+}
+
+const originOf = ({ deadLetter }: ShownRecord): string => deadLetter?.topic ?? ''
+
+/** Records are sent one by one, in the order of their offsets. After a failure, the button continues with the rest. */
+export function ReplayDialog({ topic, records, onReplayed, onClose }: ReplayProps) {
+  const [queue] = useState(() => records.toSorted((a, b) => a.partition - b.partition || a.offset - b.offset))
+  const [sent, setSent] = useState(0)
+  const [closed] = useState(() => new AbortController())
+  useEffect(() => () => closed.abort(), [])
+  const replay = async (): Promise<void> => {
+    let count = sent
+    for (const record of queue.slice(sent)) {
+      if (closed.signal.aborted) break
+      const { partition, offset, timestamp } = record
+      await call(route, {
+        params: { topic, partition, offset },
+        body: { to: originOf(record), timestamp },
+      }).catch((error) => {
+        throw new Error(`Offset ${offset} of partition ${partition}: ${asApiError(error).message}`)
+      })
+      setSent(++count)
+      onReplayed?.(record)
+    }
+    showToast(`Replayed ${plural(count, 'record')}.`)
+  }
+  const origins = queue.map(originOf)
+  return (
+    <FormDialog
+      title="Replay dead letters"
+      submit={`Replay ${plural(queue.length - sent, 'record')}`}
+      onSubmit={replay}
+      onClose={onClose}
+    >
+      <p>Check the destinations: they come from headers, which any writer of this topic can set.</p>
+      <div class="card">
+        <Table
+          label="Destinations"
+          rows={[...new Set(origins)]}
+          keyOf={(name) => name}
+          columns={[
+            { title: 'Destination', layout: 'wrap', cell: (name) => <Text value={name} /> },
+            {
+              title: 'Records',
+              layout: 'number',
+              cell: (name) => origins.filter((one) => one === name).length,
+            },
+          ]}
+        />
+      </div>
+      <p class="muted">
+        Every group of a destination reads the records again. The dead letters stay here, so a second replay
+        sends them twice.
+      </p>
+      {sent > 0 && (
+        <Notice tone="info">
+          Replayed {formatCount(sent)} of {plural(queue.length, 'record')}.
+        </Notice>
+      )}
+    </FormDialog>
+  )
+}
