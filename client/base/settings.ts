@@ -2,6 +2,7 @@
  * The settings of a client and their defaults. Comments give Kafka's name of a setting where there is one.
  */
 
+import { releaseVersion } from '../../src/base/version.ts'
 import type { Mechanism } from '../security/mechanism.ts'
 import { mechanismOf, type SaslOptions } from '../security/sasl-options.ts'
 import { type Address, parseBootstrap, securityProtocol } from './address.ts'
@@ -171,7 +172,7 @@ export function settingsOf(options: ClientOptions): ClientSettings {
     tls,
     sasl,
     bootstrap: parseBootstrap(options.bootstrap, securityProtocol(tls !== null, sasl !== null)),
-    softwareVersion: '0.4.0',
+    softwareVersion: releaseVersion,
   }
   for (const name of durations) checkMinimum(name, settings[name], 0)
   // A shorter time could pass between the handshake and the first request.

@@ -1,3 +1,4 @@
+import { listItems } from '../config/values.ts'
 import type { Topic } from '../machines/cluster/state.ts'
 import type { Broker } from './broker.ts'
 import type { PartitionHealth } from './health/partition-health.ts'
@@ -12,6 +13,12 @@ export function statusOf(broker: LocalBroker, traffic: Traffic, health: Partitio
     controllerId: () => broker.controllerId,
     isAlive: (nodeId) => broker.isAlive(nodeId),
     topics: () => [...broker.image.topics.all()].map((topic) => topicStatus(broker, topic, traffic)),
+    brokerIds: () => [...broker.image.brokers.keys()].sort((a, b) => a - b),
+    cleanupPolicy: (topicId) => {
+      const topic = broker.image.topics.byId(topicId)
+      if (topic === undefined) return null
+      return listItems(topic.configs.get('cleanup.policy') ?? broker.settings.get('log.cleanup.policy'))
+    },
     unhealthyPartitions: () => health.survey(),
     authorization: () =>
       broker.authorizer && { acls: broker.image.acls.size, denials: broker.authorizer.denials },

@@ -126,6 +126,8 @@ export interface Gathered<Item> {
 
 /** Gathers reports from all brokers, without authorization. `topicIds` null selects all topics and all groups. */
 export interface ClusterReports {
+  /** The release that a broker runs; null if it does not report it. */
+  version(nodeId: number): Promise<string | null>
   topics(topicIds: readonly string[] | null): Promise<Gathered<TopicReport>>
   groups(topicIds: readonly string[] | null, groupId?: string): Promise<Gathered<GroupReport>>
   /** The groups that this broker coordinates. */
@@ -156,7 +158,11 @@ export interface BrokerStatus {
   controllerId(): number
   /** Whether this broker is connected to another one. */
   isAlive(nodeId: number): boolean
+  /** The registered brokers in ascending order, including those that are down. */
+  brokerIds(): readonly number[]
   topics(): readonly TopicStatus[]
+  /** The items of a topic's `cleanup.policy`; null for an unknown topic. */
+  cleanupPolicy(topicId: string): readonly string[] | null
   /** The names of the partitions that have each problem, in the whole cluster. */
   unhealthyPartitions(): Readonly<Record<PartitionProblem, ReadonlySet<string>>>
   compaction(): CompactionTotals

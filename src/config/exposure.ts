@@ -29,7 +29,8 @@ export function clientAuthOf(settings: Settings, listener: Listener): 'none' | '
   return own.get('ssl.client.auth').toLowerCase() as 'none' | 'requested' | 'required'
 }
 
-function isOpen(settings: Settings, listener: Listener): boolean {
+/** Whether the listener serves clients without credentials. */
+export function isOpen(settings: Settings, listener: Listener): boolean {
   return (
     listener.protocol === 'PLAINTEXT' ||
     (listener.protocol === 'SSL' && clientAuthOf(settings, listener) !== 'required')

@@ -1,4 +1,7 @@
 /** Serves this broker's reports to its peers, and gathers theirs (docs/internals/services.md). */
+
+import { Refused } from '../../base/errors.ts'
+import { releaseVersion } from '../../base/version.ts'
 import { lazyModule } from '../../io/lazy-module.ts'
 import { TaskScope } from '../../io/task-scope.ts'
 import { isEnabled } from '../../machines/cluster/features.ts'
@@ -51,6 +54,7 @@ export class BrokerReports implements ClusterReports {
     this.#scope = new TaskScope(broker.world.clock)
     const startedMs = Math.round(broker.world.clock.now())
     const topics = async ({ topicIds }: { topicIds: TopicIds }) => ({ topics: await this.#topics(topicIds) })
+    broker.calls.serve(reportCalls.version, () => ({ version: releaseVersion }))
     broker.calls.serve(reportCalls.topics, topics)
     broker.calls.serve(reportCalls.tieredTopics, topics)
     broker.calls.serve(reportCalls.groups, async ({ topicIds, groupId }) => ({
@@ -81,6 +85,18 @@ export class BrokerReports implements ClusterReports {
     const { HistorySampler } = await loadSampler()
     this.#history ??= new HistorySampler(this.#broker, this, this.#scope)
     return this.#history
+  }
+
+  async version(nodeId: number): Promise<string | null> {
+    const broker = this.#broker
+    if (nodeId === broker.nodeId) return releaseVersion
+    if (!broker.isAlive(nodeId) || !isEnabled(broker.image, 'versionReports')) return null
+    try {
+      return (await broker.calls.call(nodeId, reportCalls.version, {})).version
+    } catch (error) {
+      if (error instanceof Refused) return null
+      throw error
+    }
   }
 
   topics(topicIds: TopicIds): Promise<Gathered<TopicReport>> {

@@ -1,9 +1,9 @@
 /** The controller's decisions about ACLs. @source Kafka's AclControlManager */
 
 import { Refused } from '../../base/errors.ts'
-import { type Acl, type AclFilter, clusterResourceName } from '../../protocol/acl.ts'
+import type { Acl, AclFilter } from '../../protocol/acl.ts'
 import { encodeAcl } from '../../protocol/acl-codes.ts'
-import { isSnapshotsTopic } from '../../protocol/snapshot-format.ts'
+import { checkAcl } from '../../protocol/check-acl.ts'
 import { aclBytes, aclKey, selectAcls } from '../security/acl-index.ts'
 import type { ClusterChange } from './changes.ts'
 import type { ClusterCommand, ClusterReplies } from './commands.ts'
@@ -21,19 +21,6 @@ const comparisonsMax = 1_000_000
 const invalid = (detail: string) => new Refused('INVALID_REQUEST', detail)
 const bytesOf = (acls: readonly Acl[]) => acls.reduce((sum, acl) => sum + aclBytes(acl), 0)
 const distinctAcls = (acls: readonly Acl[]) => [...new Map(acls.map((acl) => [aclKey(acl), acl])).values()]
-
-/** @throws Refused INVALID_REQUEST */
-export function checkAcl({ resourceType, resourceName, principal }: Acl): void {
-  if (resourceName === '') throw invalid('the resource name of an ACL must not be empty')
-  if (resourceType === 'Cluster' && resourceName !== clusterResourceName)
-    throw invalid(`the only valid name for the cluster resource is ${clusterResourceName}`)
-  if (!principal.includes(':'))
-    throw invalid(`the principal '${principal}' must be TYPE:NAME, such as User:alice`)
-  if (resourceType === 'Topic' && isSnapshotsTopic(resourceName))
-    throw invalid(
-      `an ACL for '${resourceName}' would have no effect: snapshots follow the ACLs of their topic`,
-    )
-}
 
 /** @throws Refused UNSUPPORTED_VERSION */
 export function checkAclsEnabled(state: Readonly<ClusterState>, level: number): void {

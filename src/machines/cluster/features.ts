@@ -40,6 +40,8 @@ export const featureLevels = {
   incarnations: 4,
   /** Partitions have manifests, and the controller remembers deleted topics that may have objects. */
   tieredStorage: 4,
+  /** Brokers tell each other which release they run. */
+  versionReports: 4,
   /** Every broker knows the hosts of the others. A release below this level skips them in a registration. */
   hosts: 4,
   /** Brokers report their counters and the lag of their groups in calls that are cheap enough to repeat. */

@@ -19,6 +19,9 @@ const counters = {
 }
 
 export const reportCalls = {
+  /** The release that the receiver runs. */
+  version: peerCall({ kind: 115, timeoutMs, request: {}, response: { version: string } }),
+
   /** The partitions that the receiver leads, and what producers write through it. */
   topics: peerCall({
     kind: 76,

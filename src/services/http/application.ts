@@ -14,11 +14,15 @@ import { guard } from './access/guard.ts'
 import { needsCluster } from './access/route-access.ts'
 import type { HttpSecurity } from './access/security.ts'
 import { sessionRoutes } from './access/session-routes.ts'
+import { aclRoutes } from './admin/acls.ts'
+import { brokerRoutes } from './admin/brokers.ts'
 import { clusterRoutes } from './admin/cluster.ts'
 import { groupRoutes } from './admin/groups.ts'
+import { quotaRoutes } from './admin/quotas.ts'
 import { retentionRoutes } from './admin/retention.ts'
 import { statsRoutes } from './admin/stats.ts'
 import { topicRoutes } from './admin/topics.ts'
+import { userRoutes } from './admin/users.ts'
 import { newBrokerClient, newHttpClient } from './broker-client.ts'
 import { CallerClients } from './caller-clients.ts'
 import { consoleRoutes } from './console.ts'
@@ -75,7 +79,7 @@ export async function httpApplication(
   const clients = new CallerClients(clock, (origin) => newHttpClient(gateway, context, origin))
   const brokerClient = newBrokerClient(gateway, context)
   const authentication = new HttpAuthentication(context, security)
-  guard(app, policy, { clock, authorizer, authentication, clients }, new HttpConnections(context, sockets))
+  guard(app, security, { clock, authorizer, authentication, clients }, new HttpConnections(context, sockets))
   await app.register(swagger, openApiOptions(policy))
   await nextTurn(clock)
   parseJsonBodies(app)
@@ -92,12 +96,16 @@ export async function httpApplication(
     reply.type('text/plain; version=0.0.4; charset=utf-8').send(await scrape()),
   )
   clusterRoutes(app, context)
+  brokerRoutes(app, context)
   statsRoutes(app, context, brokerClient)
   topicRoutes(app, context)
   retentionRoutes(app, context, brokerClient)
   readRoutes(app, context, shutdown.scope)
   await produceRoute(app, context, gateway.topics)
   groupRoutes(app, context)
+  userRoutes(app)
+  aclRoutes(app)
+  quotaRoutes(app)
   registryRoutes(app, context)
   await nextTurn(clock)
   await consoleRoutes(app)

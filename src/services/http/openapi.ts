@@ -67,6 +67,8 @@ function documented(operation: HttpOperation, access: RouteAccess | undefined): 
 
 function accessText(access: RouteAccess | undefined): string {
   if (access === 'per resource') return 'Each resource is authorized by its own ACLs.'
+  if (typeof access === 'object')
+    return `Needs ${permissionText(access.administrator)}, and is restricted for callers whom only HTTP admits.`
   return typeof access === 'function' ? `Needs ${permissionText(access(placeholders))}.` : ''
 }
 

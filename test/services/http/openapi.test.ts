@@ -92,10 +92,12 @@ const pathOf = (path: string): string => path.replace(/\{[^}]+\}/g, '1')
 t.test(
   'an unknown query parameter is rejected by name, except by probes, metrics and the registry',
   async (t) => {
-    for (const { method, path, requestBody } of all
+    for (const { method, path, requestBody, parameters } of all
       .filter(isOwn)
       .filter(({ requestBody }) => requestBody === undefined)) {
-      const { status, body } = await request(method, `${pathOf(path)}?misspelt=1`, requestBody)
+      const required = parameters.filter((one) => one.in === 'query' && one.required)
+      const query = [...required, { name: 'misspelt' }].map(({ name }) => `${name}=1`).join('&')
+      const { status, body } = await request(method, `${pathOf(path)}?${query}`, requestBody)
       if (/^\/(health|metrics)/.test(path)) t.equal(status, 200, path)
       else t.match(`${status} ${JSON.stringify(body)}`, /^4\d\d .*misspelt/, `${method} ${path}`)
     }

@@ -12,7 +12,7 @@ import type { HttpSecurity } from './security.ts'
 import { ConsoleSessions, type PasswordCredential, sessionPrefix } from './sessions.ts'
 
 /** The principal of the token in `lograft.http.token.file`. */
-const tokenPrincipal = 'User:http-token'
+export const tokenPrincipal = 'User:http-token'
 
 export interface HttpIdentity extends Authenticated {
   readonly method: AuthenticationMethod | 'anonymous'

@@ -1,16 +1,18 @@
 /** Checks every request against the access that its route declares, before its body is read. */
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
 import { HttpProblem } from '../problem.ts'
+import { requireAdministrator } from './administrators.ts'
 import { type CallerEnvironment, HttpCaller, setCaller } from './caller.ts'
 import { type HttpConnections, remoteAddressOf } from './connections.ts'
 import { protectiveHeaders, refuseCrossSite } from './cross-site.ts'
 import type { HttpPolicy } from './policy.ts'
 import type { PathParams } from './route-access.ts'
+import type { HttpSecurity } from './security.ts'
 
 /** To be called before any route is added. */
 export function guard(
   app: FastifyInstance,
-  policy: HttpPolicy,
+  { policy, exposure }: Pick<HttpSecurity, 'policy' | 'exposure'>,
   environment: CallerEnvironment,
   connections: HttpConnections,
 ): void {
@@ -40,6 +42,10 @@ export function guard(
     if (environment.authorizer?.isLoaded === false)
       throw new HttpProblem(503, 'Starting', 'this broker has not loaded the ACLs yet: try again')
     if (typeof access === 'function') caller.require(access(request.params as PathParams))
+    if (typeof access === 'object') {
+      caller.require(access.administrator)
+      requireAdministrator(caller.identity, exposure)
+    }
   })
 
   async function authenticate(request: FastifyRequest, reply: FastifyReply): Promise<HttpCaller> {

@@ -15,6 +15,8 @@ export type RouteAccess =
   | 'per resource'
   /** Checked before the body is read. The handlers that the route calls check again. */
   | ((params: PathParams) => Permission)
+  /** Checked likewise, and closed to callers whom only HTTP admits (administrators.ts). */
+  | { readonly administrator: Permission }
 
 declare module 'fastify' {
   interface FastifyContextConfig {
@@ -36,6 +38,10 @@ export const needsCluster =
   (operation: AclOperation): RouteAccess =>
   () =>
     onCluster(operation)
+
+export const needsAdministrator = (operation: AclOperation): RouteAccess => ({
+  administrator: onCluster(operation),
+})
 
 export function permissionText({ operation, resourceType, resourceName, or }: Permission): string {
   const resource =

@@ -33,7 +33,11 @@ export type HttpEncryption = Pick<HttpSecurity, 'tls' | 'certificates'>
 
 export type HttpIdentities = Pick<HttpContext, 'authenticator' | 'authorizer'>
 
+/** What is needed to compare the callers of HTTP with those of the Kafka listeners. */
+export type HttpExposure = Pick<HttpSecurityOptions, 'host' | 'settings' | 'listeners'>
+
 export interface HttpSecurity {
+  readonly exposure: HttpExposure
   readonly policy: HttpPolicy
   /** The content of `lograft.http.token.file`. */
   readonly token: string | null
@@ -85,5 +89,5 @@ export function httpSecurity(
     ],
     hostNames: new HostNames(host, ownNames, listItems(settings.get('lograft.http.allowed.hosts'))),
   })
-  return { policy, token, tls, certificates }
+  return { exposure: { host, settings, listeners }, policy, token, tls, certificates }
 }

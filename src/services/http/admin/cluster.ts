@@ -1,5 +1,6 @@
 /** The brokers, the balancer, and the Raft quorums of the controllers and of partitions. */
 import type { FastifyInstance } from 'fastify'
+import type { QuorumReplica } from '../../../../client/client.ts'
 import { callerOf } from '../access/caller.ts'
 import { needsCluster, needsTopic } from '../access/route-access.ts'
 import type { HttpContext } from '../context.ts'
@@ -17,9 +18,13 @@ export function clusterRoutes(app: FastifyInstance, { status }: HttpContext): vo
     }
   })
 
-  serve(app, clusterApi['GET /api/cluster/quorum'], needsCluster('Describe'), (request) =>
-    readerOf(request).describeQuorum(),
-  )
+  serve(app, clusterApi['GET /api/cluster/quorum'], needsCluster('Describe'), async (request) => {
+    const quorum = await readerOf(request).describeQuorum()
+    // The leader remembers the log end of a dead member, which looks caught up until the metadata changes.
+    const current = (member: QuorumReplica) =>
+      status.isAlive(member.nodeId) ? member : { ...member, lag: -1 }
+    return { ...quorum, voters: quorum.voters.map(current), observers: quorum.observers.map(current) }
+  })
 
   serve(app, clusterApi['GET /api/cluster/balancer'], needsCluster('Describe'), (request) =>
     readerOf(request).describeBalancer(),

@@ -43,3 +43,14 @@ export function sortedPage<Field extends string, Item extends Record<Field, stri
   )
   return { items: found.slice(offset, offset + limit), total: found.length }
 }
+
+/** Returns one page of items that are searched and sorted by a text, which need not be unique. */
+export function pageByText<Item>(
+  all: readonly Item[],
+  textOf: (item: Item) => string,
+  query: Omit<SortedQuery<never>, 'sort' | 'order'>,
+): { items: Item[]; total: number } {
+  const rows = all.map((item) => ({ item, text: textOf(item) }))
+  const { items, total } = sortedPage(rows, ({ text }) => text, { ...query, sort: 'text', order: 'asc' })
+  return { items: items.map(({ item }) => item), total }
+}

@@ -1,12 +1,16 @@
 /** /api/topics: topics, their partitions and configs. */
 import type { FastifyInstance } from 'fastify'
 import type { TopicMetadata } from '../../../../client/client.ts'
+import type { BrokerStatus } from '../../../broker/status.ts'
 import { table, topicSettingDefaults } from '../../../config/table.ts'
-import { callerOf } from '../access/caller.ts'
+import { onTopic } from '../../../protocol/acl.ts'
+import { callerOf, type HttpCaller } from '../access/caller.ts'
 import { needsTopic } from '../access/route-access.ts'
 import type { HttpContext } from '../context.ts'
 import { topicApi } from '../operations/topics.ts'
+import { HttpProblem } from '../problem.ts'
 import { serve } from '../serve.ts'
+import { emptyTopic, refuseInternal } from './empty-topic.ts'
 import { readerOf, topicMetadataOf } from './leaders.ts'
 import { pageByName } from './paging.ts'
 import { offsetsOf, remoteSizeOf } from './topic-offsets.ts'
@@ -19,10 +23,25 @@ export const topicListing = ({ name, topicId, isInternal, partitions }: TopicMet
   replicationFactor: partitions[0]?.replicas.length ?? 0,
 })
 
-export function topicRoutes(app: FastifyInstance, { reports }: HttpContext): void {
+/** Adds the cleanup policy to those topics whose configs the caller may describe. */
+export function withCleanupPolicies<Listed extends Pick<TopicMetadata, 'name' | 'topicId'>>(
+  topics: readonly Listed[],
+  caller: HttpCaller,
+  status: BrokerStatus,
+): (Listed & { cleanupPolicy?: string })[] {
+  return topics.map((topic) => {
+    const policies = caller.may(onTopic('DescribeConfigs', topic.name))
+      ? status.cleanupPolicy(topic.topicId)
+      : null
+    return policies === null ? topic : { ...topic, cleanupPolicy: policies.join(',') }
+  })
+}
+
+export function topicRoutes(app: FastifyInstance, { reports, status, clock }: HttpContext): void {
   serve(app, topicApi['GET /api/topics'], 'per resource', async (request) => {
     const topics = await readerOf(request).listTopics({ internal: true })
-    return pageByName(topics.map(topicListing), ({ name }) => name, request.query)
+    const { items, next } = pageByName(topics.map(topicListing), ({ name }) => name, request.query)
+    return { items: withCleanupPolicies(items, callerOf(request), status), next }
   })
 
   serve(app, topicApi['POST /api/topics'], 'per resource', async (request, reply) => {
@@ -49,6 +68,30 @@ export function topicRoutes(app: FastifyInstance, { reports }: HttpContext): voi
 
   serve(app, topicApi['DELETE /api/topics/:topic'], needsTopic('Delete'), async (request, reply) => {
     await callerOf(request).client.admin().deleteTopics([request.params.topic])
+    return reply.code(204).send()
+  })
+
+  serve(app, topicApi['DELETE /api/topics/:topic/records'], needsTopic('Delete'), async (request) => {
+    const topic = await topicMetadataOf(readerOf(request), request.params.topic)
+    const { topicId = topic.topicId } = request.query
+    if (topicId !== topic.topicId) {
+      const detail = `topic '${topic.name}' has a different id: it may have been deleted and created again`
+      throw new HttpProblem(409, 'Different topic', detail, 'INCONSISTENT_TOPIC_ID')
+    }
+    const policies = status.cleanupPolicy(topicId)
+    if (policies === null)
+      throw new HttpProblem(
+        503,
+        'Topic not ready',
+        `this broker does not know '${topic.name}' yet: try again`,
+      )
+    return await emptyTopic({ client: callerOf(request).client, clock }, topic, policies)
+  })
+
+  serve(app, topicApi['PATCH /api/topics/:topic'], needsTopic('Alter'), async (request, reply) => {
+    const { params, body } = request
+    refuseInternal(await topicMetadataOf(readerOf(request), params.topic))
+    await callerOf(request).client.admin().createPartitions(params.topic, body.partitions)
     return reply.code(204).send()
   })
 

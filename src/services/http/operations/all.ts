@@ -6,6 +6,7 @@ import type { recordApi } from './records.ts'
 import type { schemaApi, subjectApi } from './registry.ts'
 import type { registrySettingApi } from './registry-settings.ts'
 import type { retentionApi } from './retention.ts'
+import type { securityApi } from './security.ts'
 import type { sessionApi } from './session.ts'
 import type { statsApi } from './stats.ts'
 import type { topicApi } from './topics.ts'
@@ -17,6 +18,7 @@ type All = typeof clusterApi &
   typeof schemaApi &
   typeof subjectApi &
   typeof retentionApi &
+  typeof securityApi &
   typeof sessionApi &
   typeof statsApi &
   typeof topicApi

@@ -1,7 +1,8 @@
 /** The brokers, the balancer, and the Raft quorums of the controllers and of partitions. */
 import { Type } from '@sinclair/typebox'
 import { operations } from './operation.ts'
-import { StringOrNull, TopicParams } from './schemas.ts'
+import { int32From, nullableInteger, nullableString, StringOrNull, strict, TopicParams } from './schemas.ts'
+import { DescribedConfig } from './topics.ts'
 
 const Cluster = Type.Object({
   clusterId: StringOrNull,
@@ -15,6 +16,20 @@ const Cluster = Type.Object({
       isReachable: Type.Boolean({ description: 'from the broker that responds' }),
     }),
   ),
+})
+
+const Broker = Type.Object({
+  nodeId: Type.Integer(),
+  isReachable: Type.Boolean({ description: 'from the broker that responds' }),
+  version: nullableString({
+    description: 'null if it has not reported; other brokers report from feature level 4',
+  }),
+  diskBytes: nullableInteger({ description: 'of the volume with its data; null if it has not responded' }),
+  freeBytes: nullableInteger(),
+})
+const BrokerConfig = Type.Object({
+  ...DescribedConfig.properties,
+  isSensitive: Type.Boolean({ description: 'a secret, whose value is always null' }),
 })
 
 const Balancer = Type.Object({
@@ -67,12 +82,25 @@ export const clusterApi = operations('cluster', {
   'GET /api/cluster/quorum': {
     id: 'getClusterQuorum',
     summary: 'Describe the quorum of the controllers',
+    description: 'The lag of a member that cannot be reached is unknown.',
     responses: { 200: Type.Object(quorum) },
   },
   'GET /api/cluster/balancer': {
     id: 'getClusterBalancer',
     summary: 'Describe hosts, drains and what the balancer is doing',
     responses: { 200: Balancer },
+  },
+  'GET /api/brokers': {
+    id: 'listBrokers',
+    summary: 'List all registered brokers with their version and free disk space',
+    responses: { 200: Type.Array(Broker) },
+  },
+  'GET /api/brokers/:id/configs': {
+    id: 'listBrokerConfigs',
+    summary: 'List the configs of a broker, without secrets',
+    params: strict({ id: int32From(0) }),
+    responses: { 200: Type.Array(BrokerConfig) },
+    errors: [404],
   },
   'GET /api/topics/:topic/quorums': {
     id: 'listPartitionQuorums',

@@ -29,7 +29,12 @@ const ConfigChanges = Type.Unsafe<Record<string, string | null>>({
 
 const identity = { name: Type.String(), topicId: Type.String() }
 const counts = { partitions: Type.Integer(), replicationFactor: Type.Integer() }
-export const TopicListing = Type.Object({ ...identity, isInternal: Type.Boolean(), ...counts })
+export const TopicListing = Type.Object({
+  ...identity,
+  isInternal: Type.Boolean(),
+  ...counts,
+  cleanupPolicy: Type.Optional(Type.String({ description: 'absent without DescribeConfigs on the topic' })),
+})
 
 const Topic = Type.Object({
   ...identity,
@@ -52,12 +57,17 @@ const Topic = Type.Object({
     }),
   ),
 })
-const ConfigEntry = Type.Object({
+export const DescribedConfig = Type.Object({
   name: Type.String(),
   value: StringOrNull,
   source: Type.String(),
   isDefault: Type.Boolean(),
   documentation: StringOrNull,
+})
+const EmptiedPartition = Type.Object({
+  index: Type.Integer(),
+  logStart: Type.Integer({ description: 'the first remaining offset' }),
+  kept: Type.Integer({ description: 'offsets that were not deleted because a transaction is open' }),
 })
 
 export const topicApi = operations('topics', {
@@ -91,11 +101,32 @@ export const topicApi = operations('topics', {
     responses: { 204: null },
     errors: [404, 409],
   },
+  'DELETE /api/topics/:topic/records': {
+    id: 'emptyTopic',
+    summary: 'Delete all records of a topic',
+    description:
+      'It deletes from both tiers, up to the first open transaction of each partition. Internal topics, and those with the cleanup policy `snapshot` or only `compact`, get 409.',
+    params: TopicParams,
+    query: strict({
+      topicId: Type.Optional(Type.String({ description: 'a topic with a different id gets 409' })),
+    }),
+    responses: { 200: Type.Object({ partitions: Type.Array(EmptiedPartition) }) },
+    errors: [404, 409],
+  },
+  'PATCH /api/topics/:topic': {
+    id: 'addPartitions',
+    summary: 'Add partitions to a topic',
+    params: TopicParams,
+    body: strict({ partitions: int32From(1, { description: 'the new total' }) }),
+    bodyBytesMax: adminBodyBytesMax,
+    responses: { 204: null },
+    errors: [404, 409],
+  },
   'GET /api/topics/:topic/configs': {
     id: 'listTopicConfigs',
     summary: 'List the configs of a topic',
     params: TopicParams,
-    responses: { 200: Type.Array(ConfigEntry) },
+    responses: { 200: Type.Array(DescribedConfig) },
     errors: [404],
   },
   'PATCH /api/topics/:topic/configs': {

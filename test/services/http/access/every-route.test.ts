@@ -55,6 +55,16 @@ const absent = {
   guid: 'none',
 }
 
+const acl = {
+  principal: 'User:x',
+  host: '*',
+  permissionType: 'Allow',
+  operation: 'Read',
+  resourceType: 'Topic',
+  resourceName: 'x',
+  patternType: 'Literal',
+}
+
 function requestOf(route: string, names: Readonly<Record<string, string>>): [string, string, unknown] {
   const [method = '', url = ''] = route.split(' ')
   const path = url
@@ -66,11 +76,17 @@ function requestOf(route: string, names: Readonly<Record<string, string>>): [str
     [/^POST .*\/records$/, { value: 'forged' }],
     [/^POST .*\/reset-offsets$/, { to: 'end' }],
     [/^PATCH .*\/configs$/, { 'retention.ms': '1234567' }],
+    [/^PATCH .*:topic$/, { partitions: 2 }],
+    [/^POST \/api\/users/, { user: 'x', password: 'x' }],
+    [/^PUT \/api\/users/, { password: 'x' }],
+    [/^POST \/api\/acls/, [acl]],
+    [/^PATCH \/api\/quotas/, { entity: { user: 'x' }, quotas: { producer_byte_rate: 1 } }],
     [/^PUT \/config/, { compatibility: 'NONE' }],
     [/^PUT \/mode/, { mode: 'READONLY' }],
     [/^POST .*\/subjects\//, { schema: '"string"' }],
   ]
-  return [method, path, bodies.find(([pattern]) => pattern.test(route))?.[1]]
+  const query = route === 'DELETE /api/acls' ? `?${new URLSearchParams(acl)}` : ''
+  return [method, path + query, bodies.find(([pattern]) => pattern.test(route))?.[1]]
 }
 
 const urlOf = (route: string): string => route.split(' ')[1] ?? ''
@@ -91,6 +107,9 @@ async function everything(): Promise<string> {
     '/api/topics',
     '/api/topics/payroll/configs',
     '/api/topics/payroll/records',
+    '/api/users',
+    '/api/acls',
+    '/api/quotas',
     '/api/groups',
     '/api/groups/auditors',
     '/api/topics/_schemas/records',
