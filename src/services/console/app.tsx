@@ -2,12 +2,14 @@
 import { type ComponentChildren, render } from 'preact'
 import { useEffect, useErrorBoundary, useRef } from 'preact/hooks'
 import { type Address, linkTo, useAddress } from './address.ts'
+import { BrokerPage } from './pages/broker.tsx'
 import { ClusterPage } from './pages/cluster.tsx'
 import { GroupPage } from './pages/groups/group.tsx'
 import { GroupList } from './pages/groups/group-list.tsx'
 import { OverviewPage } from './pages/overview.tsx'
 import { SubjectPage } from './pages/schemas/subject.tsx'
 import { SubjectList } from './pages/schemas/subject-list.tsx'
+import { SecurityPage } from './pages/security/security.tsx'
 import { TopicPage } from './pages/topics/topic.tsx'
 import { TopicList } from './pages/topics/topic-list.tsx'
 import { Account, SignIn, useSession } from './session.tsx'
@@ -23,6 +25,7 @@ const sections = [
   ['groups', 'Groups'],
   ['schemas', 'Schemas'],
   ['cluster', 'Cluster'],
+  ['security', 'Security'],
 ] as const
 
 function pageOf({ section, name }: Address) {
@@ -36,7 +39,9 @@ function pageOf({ section, name }: Address) {
     case 'schemas':
       return name === null ? <SubjectList /> : <SubjectPage subject={name} />
     case 'cluster':
-      return <ClusterPage />
+      return name === null ? <ClusterPage /> : <BrokerPage id={name} />
+    case 'security':
+      return <SecurityPage />
     default:
       return (
         <Page title="Not found">

@@ -6,6 +6,7 @@ import { startHttp } from '../http/fixture.ts'
 import { chromiumPath, launchBrowser } from './browser.ts'
 import { createShop } from './sample-shop.ts'
 import { accessTasks } from './tasks/access.ts'
+import { administrationTasks } from './tasks/administration.ts'
 import { clusterTasks } from './tasks/cluster.ts'
 import { dialogTasks } from './tasks/dialogs.ts'
 import { groupTasks } from './tasks/groups.ts'
@@ -36,6 +37,7 @@ else {
     shellTasks,
     clusterTasks,
     accessTasks,
+    administrationTasks,
   ])
     tasks(t, context)
 }

@@ -26,6 +26,10 @@ export const samplePages: Readonly<Record<string, SamplePage>> = {
   compare: { address: 'schemas/payments-value?tab=compare' },
   register: { address: 'schemas/payments-value', buttons: ['New version', 'Check'] },
   cluster: { address: 'cluster' },
+  broker: { address: 'cluster/1' },
+  users: { address: 'security', buttons: ['Create user'] },
+  acls: { address: 'security?tab=acls' },
+  quotas: { address: 'security?tab=quotas', buttons: ['Set quota'] },
   missing: { address: 'topics/absent' },
 }
 

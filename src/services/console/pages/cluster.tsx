@@ -1,4 +1,5 @@
 /** The brokers, the balancer, and the quorum of the controllers. */
+import { linkTo } from '../address.ts'
 import { type ResponseFrom, useRoute } from '../api/call.ts'
 import { defaultPollMs } from '../api/use-query.ts'
 import { formatCount, unknownValue } from '../text/format.ts'
@@ -6,6 +7,7 @@ import { Card, Page } from '../ui/page.tsx'
 import { Badge, Loaded, Message, Notice, type Tone } from '../ui/states.tsx'
 import { Table } from '../ui/table.tsx'
 import { Count, Size, Text } from '../ui/text.tsx'
+import { useBrokers } from './broker.tsx'
 
 const polled = { pollMs: defaultPollMs }
 
@@ -13,6 +15,8 @@ export function ClusterPage() {
   const cluster = useRoute('GET /api/cluster', {}, polled)
   const stats = useRoute('GET /api/stats/cluster', {}, polled).value
   const balancer = useRoute('GET /api/cluster/balancer', {}, polled)
+  const details = useBrokers().value
+  const detailsOf = (id: number) => details?.find(({ nodeId }) => nodeId === id)
   const registered = (id: number) => balancer.value?.brokers.find(({ nodeId }) => nodeId === id)
   const statsOf = (id: number) => stats?.brokers.find(({ nodeId }) => nodeId === id)
   const id = cluster.value?.clusterId
@@ -40,7 +44,14 @@ export function ClusterPage() {
                 rows={[...brokers, ...down].sort((a, b) => a.nodeId - b.nodeId)}
                 keyOf={({ nodeId }) => nodeId}
                 columns={[
-                  { title: 'Broker', cell: ({ nodeId }) => <b>{nodeId}</b> },
+                  {
+                    title: 'Broker',
+                    cell: ({ nodeId }) => (
+                      <a class="name" href={linkTo('cluster', String(nodeId))}>
+                        Broker {nodeId}
+                      </a>
+                    ),
+                  },
                   {
                     title: 'State',
                     cell: ({ nodeId, isReachable }) => (
@@ -75,6 +86,11 @@ export function ClusterPage() {
                     cell: ({ rack }) => <Text value={rack ?? unknownValue} />,
                   },
                   {
+                    title: 'Version',
+                    isOptional: true,
+                    cell: ({ nodeId }) => <Text value={detailsOf(nodeId)?.version ?? unknownValue} />,
+                  },
+                  {
                     title: 'Leaders',
                     layout: 'number',
                     isOptional: true,
@@ -98,13 +114,19 @@ export function ClusterPage() {
                     isOptional: true,
                     cell: ({ nodeId }) => <Size bytes={statsOf(nodeId)?.bytes} />,
                   },
+                  {
+                    title: 'Free disk',
+                    layout: 'number',
+                    isOptional: true,
+                    cell: ({ nodeId }) => <Size bytes={detailsOf(nodeId)?.freeBytes} />,
+                  },
                 ]}
               />
             </Card>
             <Card title="Balancer">
               <Loaded query={balancer}>{(value) => <Balancer {...value} />}</Loaded>
             </Card>
-            <ControllerQuorum />
+            <ControllerQuorum isDown={(id) => statsOf(id)?.isReachable === false} />
           </>
         )}
       </Loaded>
@@ -163,7 +185,7 @@ function Balancer({
   )
 }
 
-function ControllerQuorum() {
+function ControllerQuorum({ isDown }: { isDown: (nodeId: number) => boolean }) {
   const quorum = useRoute('GET /api/cluster/quorum', {}, polled)
   return (
     <Card
@@ -181,7 +203,16 @@ function ControllerQuorum() {
             keyOf={({ nodeId }) => nodeId}
             columns={[
               { title: 'Broker', cell: ({ nodeId }) => <b>{nodeId}</b> },
-              { title: 'Role', layout: 'wrap', cell: ({ role }) => role },
+              {
+                title: 'Role',
+                layout: 'wrap',
+                cell: ({ role, nodeId }) => (
+                  <span class="badges">
+                    {role}
+                    {isDown(nodeId) && <Badge tone="bad">Unreachable</Badge>}
+                  </span>
+                ),
+              },
               { title: 'Log end', layout: 'number', cell: ({ logEnd }) => formatCount(logEnd) },
               { title: 'Lag', layout: 'number', cell: ({ lag }) => <Count value={lag} /> },
             ]}

@@ -25,18 +25,28 @@ export function DeleteButton({ isSmall, ...props }: DeleteProps & { isSmall?: bo
   )
 }
 
-function DeleteDialog({
+/** For a row of a table, whose `name` tells the buttons apart for screen readers. */
+export function DeleteRowButton({ name, ...props }: DeleteProps & { name: string }) {
+  return (
+    <DialogButton label="Delete" description={`Delete ${props.kind}: ${name}`} class="destructive small">
+      {(close) => <DeleteDialog {...props} onClose={close} />}
+    </DialogButton>
+  )
+}
+
+export function DeleteDialog({
+  verb = 'Delete',
   kind,
   typedName,
   onDelete,
   onClose,
   children,
-}: DeleteProps & { onClose: () => void }) {
+}: DeleteProps & { verb?: string; onClose: () => void }) {
   const [typed, setTyped] = useState('')
   return (
     <FormDialog
-      title={`Delete this ${kind}?`}
-      submit="Delete"
+      title={`${verb} this ${kind}?`}
+      submit={verb}
       isDestructive
       canSubmit={typedName === undefined || typed.trim() === typedName}
       onSubmit={onDelete}

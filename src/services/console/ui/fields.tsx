@@ -68,6 +68,37 @@ export function TextField({
   )
 }
 
+/** For a new password, which the browser must not fill in with that of the user who is signed in. */
+export function PasswordField({
+  label,
+  hint,
+  value,
+  onChange,
+  autofocus,
+}: FieldProps<string> & Pick<InputOptions, 'autofocus'>) {
+  const [isShown, setShown] = useState(false)
+  const type = isShown ? {} : ({ type: 'password' } as const)
+  return (
+    <div>
+      <Field label={label} hint={hint}>
+        {(association) => (
+          <input
+            {...association}
+            {...verbatim}
+            {...type}
+            autocomplete="new-password"
+            required
+            autofocus={autofocus}
+            value={value}
+            onInput={(event) => onChange(event.currentTarget.value)}
+          />
+        )}
+      </Field>
+      <Checkbox label="Show the password" value={isShown} onChange={setShown} />
+    </div>
+  )
+}
+
 type NumberOptions = InputOptions & Pick<InputHTMLAttributes, 'min' | 'max' | 'step'>
 
 export function NumberField({

@@ -39,8 +39,15 @@ export function Page({ title, parent, badges, actions, children }: PageProps) {
   )
 }
 
+interface TabsProps<Id extends string> {
+  readonly ids: readonly Id[]
+  readonly current: Id
+  /** For tabs whose title is not their capitalized id. */
+  readonly titles?: Partial<Record<Id, string>>
+}
+
 /** Tabs are links, so each has an address and the browser's history works. */
-export function Tabs<Id extends string>({ ids, current }: { ids: readonly Id[]; current: Id }) {
+export function Tabs<Id extends string>({ ids, current, titles }: TabsProps<Id>) {
   const { section, name } = parseAddress(location.hash)
   return (
     <nav class="tabs" aria-label="Views">
@@ -50,7 +57,7 @@ export function Tabs<Id extends string>({ ids, current }: { ids: readonly Id[]; 
           href={linkTo(section, name, { tab: at === 0 ? null : id })}
           aria-current={id === current ? 'page' : undefined}
         >
-          {id.charAt(0).toUpperCase() + id.slice(1)}
+          {titles?.[id] ?? id.charAt(0).toUpperCase() + id.slice(1)}
         </a>
       ))}
     </nav>

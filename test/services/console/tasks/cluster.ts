@@ -46,6 +46,8 @@ export function clusterTasks(t: Test, context: TaskContext): void {
     await tab.link('Cluster').click()
     await tab.sees('Unreachable')
     await tab.sees('The balancer is off')
-    t.equal((await tab.rows('Quorum of the controllers')).length, 3)
+    const quorum = await tab.rows('Quorum of the controllers')
+    t.equal(quorum.length, 3)
+    t.equal(quorum.find(([, role]) => role?.includes('Unreachable'))?.at(-1), '–', 'its lag is unknown')
   })
 }

@@ -11,7 +11,14 @@ export function topicTasks(t: Test, context: TaskContext): void {
     t.equal((await tab.rows('Topics', 'tenant-0045')).length, 50)
 
     await tab.button('Size').click()
-    t.match((await tab.rows('Topics', 'orders'))[0], ['orders', '4', '1', '1,000,000', /^\d+(\.\d+)? MiB$/])
+    t.match((await tab.rows('Topics', 'orders'))[0], [
+      'orders',
+      'delete',
+      '4',
+      '1',
+      '1,000,000',
+      /^\d+(\.\d+)? MiB$/,
+    ])
     await tab.page.reload()
     await tab.rows('Topics', 'orders')
     t.equal(await tab.page.locator('th[aria-sort=descending]').textContent(), 'Size')

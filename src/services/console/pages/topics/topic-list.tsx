@@ -3,7 +3,7 @@ import { useState } from 'preact/hooks'
 import { linkTo, navigate, parameter, replaceParameters } from '../../address.ts'
 import { call, type ResponseFrom, useRoute } from '../../api/call.ts'
 import { defaultPollMs } from '../../api/use-query.ts'
-import { formatCount, plural } from '../../text/format.ts'
+import { formatCount, plural, unknownValue } from '../../text/format.ts'
 import { DialogButton, FormDialog } from '../../ui/dialog.tsx'
 import { Checkbox, currentFilter, Filter, NumberField, SelectField, TextField } from '../../ui/fields.tsx'
 import { Page } from '../../ui/page.tsx'
@@ -17,6 +17,7 @@ type TopicStats = ResponseFrom<'GET /api/stats/topics'>['items'][number]
 
 const columns: readonly Column<TopicStats>[] = [
   { title: 'Topic', layout: 'fill', sortBy: 'name', cell: (topic) => <TopicName topic={topic} /> },
+  { title: 'Cleanup', isOptional: true, cell: ({ cleanupPolicy = unknownValue }) => cleanupPolicy || 'none' },
   {
     title: 'Partitions',
     layout: 'number',

@@ -1,9 +1,9 @@
 /** One topic: its key numbers, and a tab for each of its aspects. */
 import { choiceParameter, linkTo, navigate } from '../../address.ts'
 import { call, type ResponseFrom, useRoute } from '../../api/call.ts'
-import { defaultPollMs } from '../../api/use-query.ts'
+import { defaultPollMs, reloadQueries } from '../../api/use-query.ts'
 import { formatCount, formatRate, isKnown, plural, sum } from '../../text/format.ts'
-import { DeleteButton } from '../../ui/delete-button.tsx'
+import { DeleteButton, DeleteDialog } from '../../ui/delete-button.tsx'
 import { DialogButton } from '../../ui/dialog.tsx'
 import { Page, Stat, Stats, Tabs } from '../../ui/page.tsx'
 import { Badge, Loaded } from '../../ui/states.tsx'
@@ -12,6 +12,7 @@ import { showToast } from '../../ui/toast.tsx'
 import { ProduceDialog } from '../records/produce.tsx'
 import { RecordsTab } from '../records/records.tsx'
 import { RetentionTab } from '../retention/retention.tsx'
+import { AddPartitions } from './add-partitions.tsx'
 import { ConfigsTab } from './configs.tsx'
 import { ConsumersTab } from './consumers.tsx'
 import { PartitionsTab, recordsIn } from './partitions.tsx'
@@ -30,7 +31,7 @@ export function TopicPage({ topic }: { topic: string }) {
       title={topic}
       parent="Topics"
       badges={value && <Badges topic={value} />}
-      actions={value && !value.isInternal && <Actions topic={value} />}
+      actions={value && !value.isInternal && <Actions key={value.topicId} topic={value} />}
     >
       <Loaded query={details}>
         {(loaded) => (
@@ -39,6 +40,9 @@ export function TopicPage({ topic }: { topic: string }) {
             <Tabs ids={tabs} current={tab} />
             {tab === 'records' && (
               <RecordsTab key={loaded.topicId} topic={topic} partitions={loaded.partitions.length} />
+            )}
+            {tab === 'partitions' && !loaded.isInternal && (
+              <AddPartitions topic={topic} count={loaded.partitions.length} />
             )}
             {tab === 'partitions' && <PartitionsTab topic={topic} partitions={loaded.partitions} />}
             {tab === 'consumers' && <ConsumersTab topic={topic} />}
@@ -93,15 +97,37 @@ function Totals({ topic: { name, partitions } }: { topic: Topic }) {
   )
 }
 
-function Actions({ topic: { name, partitions } }: { topic: Topic }) {
+function Actions({ topic: { name, topicId, partitions } }: { topic: Topic }) {
   const remove = async (): Promise<void> => {
     await call('DELETE /api/topics/:topic', { params: { topic: name } })
     showToast(`Deleted topic ${name}.`)
     navigate(linkTo('topics'))
   }
+  const empty = async (): Promise<void> => {
+    const emptied = await call('DELETE /api/topics/:topic/records', {
+      params: { topic: name },
+      query: { topicId },
+    })
+    const kept = sum(emptied.partitions.map((partition) => partition.kept))
+    showToast(
+      kept === 0
+        ? `Emptied topic ${name}.`
+        : `Emptied topic ${name} up to an open transaction, which keeps ${plural(kept, 'record')}.`,
+    )
+    reloadQueries()
+  }
   const records = totalOf(partitions.map(recordsIn))
   return (
     <>
+      <DialogButton label="Empty topic" class="destructive">
+        {(close) => (
+          <DeleteDialog verb="Empty" kind="topic" typedName={name} onDelete={empty} onClose={close}>
+            This deletes all records of <b class="text">{name}</b>
+            {partitions.some(({ remoteBytes }) => remoteBytes !== undefined) && ', also in the object store'}.
+            It cannot be undone. Partitions and configs stay, and offsets do not start over.
+          </DeleteDialog>
+        )}
+      </DialogButton>
       <DeleteButton kind="topic" typedName={name} onDelete={remove}>
         This deletes <b class="text">{name}</b> and{' '}
         {records === null ? 'all its records' : `its ${plural(records, 'record')}`}. It cannot be undone.
