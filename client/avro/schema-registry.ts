@@ -1,5 +1,5 @@
 /**
- * A client for the HTTP API of a schema registry, as far as serdes need it. Schemas and their ids never
+ * A client for the HTTP API of a schema registry. Schemas and their ids never
  * change, so both are cached. Concurrent calls for the same schema share one request. Failures are not
  * cached.
  * @source https://docs.confluent.io/platform/current/schema-registry/develop/api.html
@@ -62,6 +62,19 @@ export interface SchemaVersion extends RegisteredSchema {
   readonly subject: string
   readonly id: number
   readonly version: number
+}
+
+export interface NewSchema {
+  readonly schema: string
+  /** AVRO by default. */
+  readonly schemaType?: SchemaType
+  readonly references?: readonly SchemaReference[]
+}
+
+export interface CompatibilityResult {
+  readonly compatible: boolean
+  /** What breaks, where the registry tells. */
+  readonly messages: readonly string[]
 }
 
 interface ErrorBody {
@@ -132,7 +145,7 @@ export class SchemaRegistry {
     references: readonly SchemaReference[] = [],
     schemaType: SchemaType = 'AVRO',
   ): Promise<number> {
-    return this.#id(`/subjects/${encodeURIComponent(subject)}/versions`, {
+    return this.#id(`${subjectPath(subject)}/versions`, {
       schema,
       references,
       schemaType,
@@ -149,7 +162,7 @@ export class SchemaRegistry {
     references: readonly SchemaReference[] = [],
     schemaType: SchemaType = 'AVRO',
   ): Promise<number> {
-    return this.#id(`/subjects/${encodeURIComponent(subject)}`, {
+    return this.#id(subjectPath(subject), {
       schema,
       references,
       schemaType,
@@ -172,12 +185,82 @@ export class SchemaRegistry {
       ...(options.qualified === true ? ['referenceFormat=qualified'] : []),
     ]
     const query = parameters.length === 0 ? '' : `?${parameters.join('&')}`
-    const path = `/subjects/${encodeURIComponent(subject)}/versions/${version}${query}`
+    const path = `${subjectPath(subject)}/versions/${version}${query}`
     const result = await this.#request<Partial<RegisteredSchema> & { id: number; version: number }>(
       'GET',
       path,
     )
     return { ...toRegisteredSchema(result), subject, id: result.id, version: result.version }
+  }
+
+  /** Lists the subjects; with `deleted`, also the soft-deleted ones. */
+  subjects(options: { readonly deleted?: boolean } = {}): Promise<string[]> {
+    return this.#list('GET', `/subjects${flagQuery('deleted', options.deleted)}`)
+  }
+
+  /**
+   * Lists the versions of a subject; with `deleted`, also the soft-deleted ones.
+   * @throws RegistryFailed with errorCode 40401 when the subject does not exist
+   */
+  versions(subject: string, options: { readonly deleted?: boolean } = {}): Promise<number[]> {
+    return this.#list('GET', `${subjectPath(subject)}/versions${flagQuery('deleted', options.deleted)}`)
+  }
+
+  /** As `register`, but never cached, and also returns the version. */
+  async registerVersion(subject: string, schema: NewSchema): Promise<{ id: number; version: number }> {
+    const post = (path: string) => this.#request<Partial<SchemaVersion>>('POST', path, bodyOf(schema))
+    const registered = await post(`${subjectPath(subject)}/versions`)
+    // Many registries respond with the id alone.
+    const { id, version } = registered.version === undefined ? await post(subjectPath(subject)) : registered
+    if (typeof id === 'number' && typeof version === 'number') return { id, version }
+    throw new RegistryFailed('schema registry: the response has no id and version', 200, 0)
+  }
+
+  /** Compares a schema with one version, or by default with those that the subject's compatibility level names. */
+  async checkCompatibility(
+    subject: string,
+    schema: NewSchema,
+    version?: number | 'latest',
+  ): Promise<CompatibilityResult> {
+    const path = `/compatibility${subjectPath(subject)}/versions${version === undefined ? '' : `/${version}`}?verbose=true`
+    const { is_compatible: compatible, messages } = await this.#request<Record<string, unknown>>(
+      'POST',
+      path,
+      bodyOf(schema),
+    )
+    if (typeof compatible === 'boolean')
+      return { compatible, messages: Array.isArray(messages) ? messages.map(String) : [] }
+    throw new RegistryFailed(`schema registry: POST ${path}: the response has no verdict`, 200, 0)
+  }
+
+  /**
+   * Soft-deletes a subject or one `version`, and returns the deleted versions. `permanent` removes what is already
+   * soft-deleted.
+   * @throws RegistryFailed with errorCode 42206 when another schema refers to it
+   */
+  async delete(
+    subject: string,
+    options: { readonly version?: number | undefined; readonly permanent?: boolean } = {},
+  ): Promise<number[]> {
+    checkOptions('delete', options, ['version', 'permanent'])
+    const { version, permanent } = options
+    const query = flagQuery('permanent', permanent)
+    try {
+      if (version === undefined) return await this.#list('DELETE', subjectPath(subject) + query)
+      // 'latest' and -1 are rejected, because a retry would delete a second version.
+      checkMinimum('version', version, 1)
+      await this.#request('DELETE', `${subjectPath(subject)}/versions/${version}${query}`)
+      return [version]
+    } finally {
+      this.#ids.clear()
+      this.#schemas.clear()
+    }
+  }
+
+  async #list<Item>(method: string, path: string): Promise<Item[]> {
+    const items = await this.#request<Item[]>(method, path)
+    if (Array.isArray(items)) return items
+    throw new RegistryFailed(`schema registry: ${method} ${path}: the response is not a list`, 200, 0)
   }
 
   #schemaAt(path: string): Promise<RegisteredSchema> {
@@ -186,13 +269,8 @@ export class SchemaRegistry {
     )
   }
 
-  #id(path: string, { schema, references, schemaType }: RegisteredSchema) {
-    // Registries before Confluent 5.5 know neither of these fields.
-    const sent = {
-      schema,
-      ...(references.length > 0 && { references }),
-      ...(schemaType !== 'AVRO' && { schemaType }),
-    }
+  #id(path: string, schema: NewSchema) {
+    const sent = bodyOf(schema)
     return this.#cached(this.#ids, `${path} ${JSON.stringify(sent)}`, async () => {
       const { id } = await this.#request<{ id?: unknown }>('POST', path, sent)
       if (typeof id === 'number' && id === (id | 0)) return id
@@ -273,6 +351,18 @@ export class SchemaRegistry {
   }
 }
 
+const subjectPath = (subject: string): string => `/subjects/${encodeURIComponent(subject)}`
+const flagQuery = (name: string, isSet = false): string => (isSet ? `?${name}=true` : '')
+
+/** Omits the defaults, because registries before Confluent 5.5 know neither field. */
+function bodyOf({ schema, references = [], schemaType = 'AVRO' }: NewSchema): object {
+  return {
+    schema,
+    ...(references.length > 0 && { references }),
+    ...(schemaType !== 'AVRO' && { schemaType }),
+  }
+}
+
 function toRegisteredSchema(result: Partial<RegisteredSchema>): RegisteredSchema {
   const { schema, schemaType = 'AVRO', references = [], ruleSet } = result
   if (typeof schema !== 'string')
@@ -283,7 +373,8 @@ function toRegisteredSchema(result: Partial<RegisteredSchema>): RegisteredSchema
 function parseJson(text: string): unknown {
   try {
     const value: unknown = JSON.parse(text)
-    return typeof value === 'object' ? value : null
+    // The response to the deletion of a version is a number.
+    return typeof value === 'object' || typeof value === 'number' ? value : null
   } catch {
     return null
   }

@@ -1,0 +1,257 @@
+/** `lograft schema`: manages subjects through the HTTP API of a schema registry. */
+import { createReadStream } from 'node:fs'
+import type {
+  NewSchema,
+  RegisteredSchema,
+  SchemaRegistry,
+  SchemaVersion,
+} from '../../../../client/avro/schema-registry.ts'
+import { RegistryFailed } from '../../../../client/base/errors.ts'
+import { messageOf } from '../../../base/errors.ts'
+import { decodeStrictText } from '../../../io/strict-text.ts'
+import { Semaphore } from '../../../io/waiting.ts'
+import { parseMarked, withNumbers } from '../../../services/registry/json-text.ts'
+import { detectSchemaType, schemaTypeNames } from '../../../services/registry/type-detection.ts'
+import { type ConfirmFlags, confirmOnTerminal } from '../confirm.ts'
+import { chooseCluster } from '../contexts/cluster-choice.ts'
+import { CommandError, UsageError } from '../errors.ts'
+import { count, visible } from '../format.ts'
+import { RegistryCodecs } from '../registry-codecs.ts'
+import { print, printJson, printMessage, printTable } from '../terminal.ts'
+import { type ClientFlags, withClientOptions } from '../with-client.ts'
+
+export type VersionChoice = number | 'latest'
+
+export interface ReferenceFlag {
+  readonly name: string
+  readonly subject: string
+  readonly version: VersionChoice
+}
+
+interface ReadFlags extends ClientFlags {
+  readonly deleted?: boolean
+}
+
+interface InputFlags extends ClientFlags {
+  readonly type?: string
+  readonly reference?: readonly ReferenceFlag[]
+}
+
+/** The registry of `lograft start` without flags. */
+const defaultRegistry = 'http://127.0.0.1:8081'
+const requestsInFlightMax = 8
+const schemaBytesMax = 16 * 1024 * 1024
+const errorCodes = {
+  noSubject: 40401,
+  noVersion: 40402,
+  subjectSoftDeleted: 40404,
+  versionSoftDeleted: 40406,
+}
+
+function withRegistry(
+  flags: ClientFlags,
+  command: (registry: SchemaRegistry) => Promise<void>,
+): Promise<void> {
+  return withClientOptions(flags, (_, settings) => {
+    // A cluster that the user has chosen never gets the local registry by default.
+    const isLocal = settings === undefined && chooseCluster(flags, process.env).by === 'default'
+    return command(
+      new RegistryCodecs(flags.registry ?? (isLocal ? defaultRegistry : undefined), settings).connect(),
+    )
+  })
+}
+
+/** Resolves with null when the registry responds with one of these error codes. */
+function tolerating<T>(codes: readonly number[], request: Promise<T>): Promise<T | null> {
+  return request.catch((error: unknown) => {
+    if (error instanceof RegistryFailed && codes.includes(error.errorCode)) return null
+    throw error
+  })
+}
+
+export function printSchemas(only: string | undefined, flags: ReadFlags): Promise<void> {
+  const options = { deleted: flags.deleted === true }
+  return withRegistry(flags, async (registry) => {
+    const wanted =
+      only === undefined
+        ? (await registry.subjects(options))
+            .sort()
+            .map((subject) => ({ subject, version: 'latest' as const }))
+        : (await registry.versions(only, options)).map((version) => ({ subject: only, version }))
+    const turns = new Semaphore(requestsInFlightMax)
+    const failed = new AbortController()
+    const describe = async (subject: string, version: VersionChoice) => {
+      failed.signal.throwIfAborted()
+      const found = await readableVersion(registry, subject, version, options)
+      return {
+        subject,
+        version: found?.version ?? (version === 'latest' ? null : version),
+        id: found?.id ?? null,
+        schemaType: found?.schemaType ?? null,
+      }
+    }
+    const rows = await Promise.all(
+      wanted.map(({ subject, version }) => turns.run(() => describe(subject, version))),
+    ).finally(() => failed.abort())
+    if (flags.json === true) for (const row of rows) await printJson(row)
+    else
+      await printTable(
+        ['SUBJECT', 'VERSION', 'ID', 'TYPE'],
+        rows.map((row) => Object.values(row).map((cell) => cell ?? '-')),
+      )
+  })
+}
+
+/** Resolves with null for a version that the user may only list, or that has just been deleted. */
+function readableVersion(
+  registry: SchemaRegistry,
+  ...which: Parameters<SchemaRegistry['version']>
+): Promise<SchemaVersion | null> {
+  return registry.version(...which).catch((error: unknown) => {
+    if (error instanceof RegistryFailed && [403, 404].includes(error.status)) return null
+    throw error
+  })
+}
+
+export function printSchema(
+  subject: string | undefined,
+  version: VersionChoice | undefined,
+  flags: ReadFlags & { readonly id?: number },
+): Promise<void> {
+  const { id, deleted = false } = flags
+  const show = <Found extends RegisteredSchema>(found: Found) =>
+    flags.json === true ? printJson(found) : print(`${textOf(found)}\n`)
+  if (subject !== undefined && id === undefined)
+    return withRegistry(flags, async (registry) =>
+      show(await registry.version(subject, version ?? 'latest', { deleted })),
+    )
+  if (subject === undefined && id !== undefined)
+    return withRegistry(flags, async (registry) => show({ ...(await registry.schema(id)), id }))
+  throw new UsageError('name either a subject or --id')
+}
+
+/** A pipe gets the registered text. On a terminal, JSON is indented and control characters are escaped. */
+function textOf({ schema }: RegisteredSchema): string {
+  return process.stdout.isTTY
+    ? indented(schema)
+        .trimEnd()
+        .replace(/[^\n\t]+/g, visible)
+    : schema.replace(/\n$/, '')
+}
+
+function indented(schema: string): string {
+  try {
+    return withNumbers(JSON.stringify(parseMarked(schema), null, 2))
+  } catch {
+    return schema.replaceAll('\r\n', '\n')
+  }
+}
+
+export function registerSchemaFile(subject: string, file: string, flags: InputFlags): Promise<void> {
+  return withRegistry(flags, async (registry) => {
+    const { id, version } = await registry.registerVersion(subject, await readSchema(registry, file, flags))
+    if (flags.json === true) await printJson({ subject, version, id })
+    else await print(`the schema is version ${version} of ${visible(subject)}, with id ${id}\n`)
+  })
+}
+
+export function checkSchemaFile(
+  subject: string,
+  file: string,
+  flags: InputFlags & { readonly against?: VersionChoice },
+): Promise<void> {
+  return withRegistry(flags, async (registry) => {
+    const schema = await readSchema(registry, file, flags)
+    const isNew =
+      typeof flags.against !== 'number' &&
+      (await tolerating([errorCodes.noSubject], registry.versions(subject))) === null
+    if (isNew) printMessage(`lograft: warning: ${visible(subject)} has no versions to compare with`)
+    const checking = registry.checkCompatibility(subject, schema, flags.against).catch((error: unknown) => {
+      if (flags.against !== undefined || !isUnknownRoute(error)) throw error
+      printMessage(
+        'lograft: warning: this registry can only be asked about one version, so the latest is used',
+      )
+      return registry.checkCompatibility(subject, schema, 'latest')
+    })
+    // Some registries validate the first schema of a subject, and others report the subject as missing.
+    const verdict = await tolerating(isNew ? [errorCodes.noSubject, errorCodes.noVersion] : [], checking)
+    const { compatible, messages } = verdict ?? { compatible: true, messages: [] }
+    if (flags.json === true) await printJson({ subject, compatible, messages })
+    else if (compatible) await print(`the schema is compatible with ${visible(subject)}\n`)
+    else await print(messages.map((message) => `${visible(message)}\n`).join(''))
+    if (!compatible) throw new CommandError(`the schema is not compatible with ${visible(subject)}`)
+  })
+}
+
+function isUnknownRoute(error: unknown): boolean {
+  return (
+    error instanceof RegistryFailed &&
+    [404, 405].includes(error.status) &&
+    error.errorCode !== errorCodes.noSubject
+  )
+}
+
+async function readSchema(registry: SchemaRegistry, file: string, flags: InputFlags): Promise<NewSchema> {
+  const schema = await readInput(file)
+  const schemaType =
+    schemaTypeNames.find((name) => name === flags.type?.toUpperCase()) ?? detectSchemaType(schema, file)
+  if (schemaType === null)
+    throw new UsageError('the type of the schema is unclear: pass --type avro, protobuf or json')
+  const references = (flags.reference ?? []).map(async ({ name, subject, version }) => ({
+    name,
+    subject,
+    version: await versionNumber(registry, subject, version),
+  }))
+  return { schema, schemaType, references: await Promise.all(references) }
+}
+
+async function readInput(file: string): Promise<string> {
+  const chunks: Buffer[] = []
+  let size = 0
+  try {
+    const input: AsyncIterable<Buffer> = file === '-' ? process.stdin : createReadStream(file)
+    for await (const chunk of input) {
+      size += chunk.length
+      if (size > schemaBytesMax) throw new Error('it is larger than 16 MiB')
+      chunks.push(chunk)
+    }
+    const text = decodeStrictText(Buffer.concat(chunks))
+    if (text.trim() === '') throw new Error('it is empty')
+    return text
+  } catch (error) {
+    throw new UsageError(`no schema can be read from ${file === '-' ? 'stdin' : file}: ${messageOf(error)}`)
+  }
+}
+
+async function versionNumber(
+  registry: SchemaRegistry,
+  subject: string,
+  version: VersionChoice,
+): Promise<number> {
+  return version === 'latest' ? (await registry.version(subject, version)).version : version
+}
+
+export function deleteSchemas(
+  subject: string,
+  choice: VersionChoice | undefined,
+  flags: ClientFlags & ConfirmFlags & { readonly permanent?: boolean },
+): Promise<void> {
+  const { permanent = false } = flags
+  return withRegistry(flags, async (registry) => {
+    // Resolve 'latest' once, because it means a different version after each deletion.
+    const version = choice && (await versionNumber(registry, subject, choice))
+    const what = version === undefined ? `subject ${subject}` : `version ${version} of ${subject}`
+    await confirmOnTerminal(
+      permanent
+        ? `Delete ${what} permanently? Its records can then no longer be decoded.`
+        : `Delete ${what}?`,
+      flags,
+    )
+    // A registry deletes permanently only what is soft-deleted. If nothing exists, the second request reports that.
+    if (permanent) await tolerating(Object.values(errorCodes), registry.delete(subject, { version }))
+    const versions = await registry.delete(subject, { version, permanent })
+    const extent = version === undefined ? ` (${count(versions.length, 'version')})` : ''
+    if (flags.json === true) await printJson({ subject, versions, deleted: true, permanent })
+    else await print(`${visible(what)} deleted${permanent ? ' permanently' : ''}${extent}\n`)
+  })
+}
