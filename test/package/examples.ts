@@ -24,8 +24,8 @@ export function examplesOf(page: string): Example[] {
         ([, code = '']) => code,
       )
     const files: Record<string, string> = Object.fromEntries(
-      blocks('js|ts|jsonc').flatMap((code) => {
-        const name = /^\/\/ (\S+\.\w+)\n/.exec(code)?.[1]
+      blocks('js|ts|jsonc|yaml').flatMap((code) => {
+        const name = /^(?:\/\/|#) (\S+\.\w+)\n/.exec(code)?.[1]
         return name === undefined ? [] : [[name, code]]
       }),
     )

@@ -1,9 +1,10 @@
 /** One run of a broker inside this process, from its start until it is stopped or killed. */
+import { assert } from '../../base/assert.ts'
 import { Refused } from '../../base/errors.ts'
 import type { LocalBroker } from '../../broker/local-broker.ts'
 import type { ApiHandler } from '../../handlers/handler.ts'
 import type { World } from '../../io/world.ts'
-import { type RunningBroker, type StartOptions, startBroker } from '../../main.ts'
+import { type BrokerServices, type RunningBroker, type StartOptions, startBroker } from '../../main.ts'
 import { ProcessClock } from '../world/process-clock.ts'
 import { ProcessDisk, type SpaceLimit } from '../world/process-disk.ts'
 import { ProcessNet } from '../world/process-net.ts'
@@ -30,6 +31,7 @@ export class BrokerProcess {
   readonly #host: ProcessHost
   readonly #interruptions = new Set<(error: Refused) => void>()
   #running: RunningBroker | null = null
+  #services: BrokerServices | null = null
   #closeHttp: (() => Promise<void>) | null = null
   #stopping: Promise<void> | null = null
   #ending: Promise<void> | null = null
@@ -52,6 +54,9 @@ export class BrokerProcess {
         opened: (broker) => {
           this.broker = broker
         },
+        connected: (services) => {
+          this.#services = services
+        },
         serving: (closeHttp) => {
           this.#closeHttp = closeHttp
           if (this.#ending !== null) void closeHttp()
@@ -73,6 +78,11 @@ export class BrokerProcess {
   /** Whether the process is starting or serving. */
   get isAlive(): boolean {
     return this.#ending === null && this.#stopping === null
+  }
+
+  get services(): BrokerServices {
+    assert(this.#services !== null, 'the broker has served')
+    return this.#services
   }
 
   get hasEnded(): boolean {

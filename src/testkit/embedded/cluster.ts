@@ -1,6 +1,4 @@
 /** Composes a cluster and its test kit on a platform. */
-import { Refused } from '../../base/errors.ts'
-import { defaultReplicationFactor } from '../../handlers/topics/new-topic.ts'
 import { Semaphore } from '../../io/waiting.ts'
 import { SeededRandom } from '../world/seeded-random.ts'
 import { AdvancingClock } from './advancing-clock.ts'
@@ -12,19 +10,20 @@ import { ClusterView } from './cluster-view.ts'
 import { type Faults, faultsOf } from './faults/faults.ts'
 import { ForcedRebalances } from './faults/forced-rebalances.ts'
 import { RequestFaults } from './faults/request-faults.ts'
+import { createInitialTopics } from './initial-topics.ts'
 import { type KitContext, storeOf } from './kit-context.ts'
 import { kitHandlers } from './kit-handlers.ts'
 import { KitStore } from './kit-store.ts'
 import { type EmbeddedBroker, Lifecycle } from './lifecycle.ts'
-import { type ClusterOptions, initialTopics, type TopicOptions } from './options.ts'
-import { pendingReplication } from './pending-work.ts'
+import { type ClusterOptions, initialTopics } from './options.ts'
 import { memoryDirectory, type Platform } from './platform.ts'
-import { type RecordsOptions, storedRecords, type TopicRecord } from './records.ts'
+import { type RecordsOptions, storedRecords } from './records.ts'
 import { type ClientConfigOptions, type ClientConfigs, clientConfigOf } from './security/client-configs.ts'
 import { ClusterSecurity } from './security/cluster-security.ts'
 import { SeenFetches } from './seen-fetches.ts'
 import { type SettledOptions, whenSettled } from './settled.ts'
 import { StaleMembers } from './stale-members.ts'
+import type { SchemaDecodedRecord, TopicRecord } from './topic-record.ts'
 import { type TimeoutOptions, timeoutChecks, Waits } from './waits.ts'
 
 export interface Cluster {
@@ -47,6 +46,10 @@ export interface Cluster {
     topic: string,
     options: RecordsOptions & { readonly encoding: 'utf8' },
   ): Promise<TopicRecord<string>[]>
+  records<Value = unknown, Key = unknown>(
+    topic: string,
+    options: RecordsOptions & { readonly encoding: 'schema' },
+  ): Promise<SchemaDecodedRecord<Value, Key>[]>
   records(topic: string, options?: RecordsOptions): Promise<TopicRecord[]>
   /**
    * Resolves when every partition has a leader, the running replicas have caught up, and the consumer groups are stable
@@ -65,7 +68,8 @@ export interface Cluster {
   storedObjects(): { key: string; size: number }[]
   /**
    * Returns the options with which a client library connects: addresses, and with `security` the certificates and the
-   * password of a user. `library` is 'lograft', 'kafkajs' or 'librdkafka'. The kit's own methods need no credentials.
+   * password of a user. `library` is 'lograft', 'kafkajs', 'platformatic' (@platformatic/kafka), 'confluent'
+   * (`KafkaJS.Kafka` of @confluentinc/kafka-javascript) or 'librdkafka'. The kit's own methods need no credentials.
    */
   clientConfig<Library extends keyof ClientConfigs>(
     library: Library,
@@ -106,7 +110,7 @@ export async function launchCluster(
   try {
     await waits.keepingAlive(() => lifecycle.startAll(view.nodes))
     await waits.keepingAlive(() => security.apply(context.view))
-    await waits.keepingAlive(() => createTopics(context, initialTopics(options)))
+    await waits.keepingAlive(() => createInitialTopics(context, initialTopics(options)))
   } catch (error) {
     await stop()
     throw error
@@ -126,7 +130,8 @@ export async function launchCluster(
       return [...objects.keys()].sort().map((key) => ({ key, size: objects.get(key)?.length ?? 0 }))
     },
     clientConfig: (library, options) => clientConfigOf(library, options, { brokers, security }),
-    records: ((topic, options) => storedRecords(context, topic, options)) as Cluster['records'],
+    records: ((topic: string, options?: RecordsOptions) =>
+      storedRecords(context, topic, options)) as Cluster['records'],
     settled: (options) => whenSettled(context, options),
     leader: async (topic, partition = 0, options = {}) =>
       brokers[(await leaderIdOf(context, topic, partition, options)) - 1] as EmbeddedBroker,
@@ -172,32 +177,6 @@ export function kitContextOf(
     )
   }
   return context
-}
-
-async function createTopics({ view, waits }: KitContext, topics: readonly TopicOptions[]): Promise<void> {
-  if (topics.length === 0) return
-  const unknown = () =>
-    view.informed.broker.image.brokers.size < view.nodes.length ? ['a broker is not registered'] : []
-  await waits.until('startCluster', unknown)
-  const { broker } = view.informed
-  const created = topics.map(async ({ name, partitions, replicationFactor, configs = {} }) => {
-    try {
-      await broker.controller.createTopic({
-        name,
-        partitions: partitions ?? broker.settings.get('num.partitions'),
-        replicationFactor: replicationFactor ?? defaultReplicationFactor(broker),
-        assignment: null,
-        configs: new Map(Object.entries(configs).map(([key, value]) => [key, String(value)])),
-        validateOnly: false,
-      })
-    } catch (error) {
-      if (!(error instanceof Refused)) throw error
-      if (error.code !== 'TOPIC_ALREADY_EXISTS')
-        throw new Refused(error.code, `topic '${name}' cannot be created: ${error.detail}`)
-    }
-  })
-  await Promise.all(created)
-  await waits.until('startCluster', () => pendingReplication(view))
 }
 
 async function leaderIdOf(

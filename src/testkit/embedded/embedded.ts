@@ -13,6 +13,7 @@
  *   cluster.ts                    composes the kit on a platform (platform.ts): this machine, or a simulation
  *   lifecycle.ts                  starts and ends the processes (broker-process.ts) of the nodes (cluster-node.ts)
  *   cluster-view.ts               finds leaders and coordinators inside the running brokers
+ *   declaration/                  reads and applies the file with topics, schemas and seed records
  *   records.ts, settled.ts, cluster-clock.ts, checkpoint.ts, kit-store.ts, faults/, security/   one feature each
  */
 import { type Cluster, launchCluster } from './cluster.ts'
@@ -25,6 +26,7 @@ export type { RunningBroker } from '../../main.ts'
 export type { Checkpoint } from './checkpoint.ts'
 export type { Cluster } from './cluster.ts'
 export type { ClusterClock } from './cluster-clock.ts'
+export { DeclarationError } from './declaration/declaration-error.ts'
 export type { Duration } from './duration.ts'
 export type { Fault } from './faults/fault.ts'
 export type {
@@ -42,19 +44,23 @@ export type { FaultApi } from './faults/request-rows.ts'
 export type { StoreMatch } from './kit-store.ts'
 export type { EmbeddedBroker } from './lifecycle.ts'
 export type { ClusterOptions, TopicOptions } from './options.ts'
-export type { RecordsOptions, TopicRecord } from './records.ts'
+export type { RecordsOptions } from './records.ts'
 export type { ClientConfigOptions, ClientConfigs } from './security/client-configs.ts'
 export type { AclRule, QuotaRule, SecurityOptions } from './security/security-options.ts'
 export type { SettledOptions } from './settled.ts'
+export type { SchemaDecodedRecord, TopicRecord } from './topic-record.ts'
 export { ClusterTimeout, type TimeoutOptions } from './waits.ts'
 
 /**
  * Starts the brokers, creates the topics, and resolves when all of them serve.
  * @throws TypeError for an unknown option, with the nearest known one; RangeError when `nodes` is not a positive
  * integer or `port` is not a port; Refused with the name of an invalid setting or topic; Faulted when `port` is in
- * use; DataFolderRefused and Faulted when `dataDir` cannot be used
+ * use; DataFolderRefused and Faulted when `dataDir` cannot be used; DeclarationError with the line of `file`
  */
 export async function startCluster(options: ClusterOptions = {}): Promise<Cluster> {
   checkClusterOptions('startCluster', options)
-  return await launchCluster(options, nodePlatform(options))
+  const platform = nodePlatform(options)
+  if (options.file === undefined) return await launchCluster(options, platform)
+  const { launchDeclaredCluster } = await import('./declaration/declared-cluster.ts')
+  return await launchDeclaredCluster(options.file, options, platform)
 }

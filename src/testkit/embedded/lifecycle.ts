@@ -58,7 +58,7 @@ export class Lifecycle {
 
   /** Resolves when the broker serves. */
   async #start(node: ClusterNode, isWithAll: boolean): Promise<void> {
-    const { port, http, onEvent } = this.#options
+    const { port, httpPort, http = httpPort !== undefined, onEvent } = this.#options
     const { nodes } = this.#context.view
     const { nodeId } = node
     const voters = nodes
@@ -70,7 +70,7 @@ export class Lifecycle {
       reservesPorts: isWithAll && node.running !== null,
       settings: brokerSettings(this.#options, { votesAtStart: isWithAll ? 1 : 0 }),
       onEvent: (event) => onEvent?.(event, nodeId),
-      http: http === true ? { port: 0 } : undefined,
+      http: http ? { port: httpPort ? httpPort + nodeId - 1 : 0 } : undefined,
       ...(nodes.length > 1 && { voters }),
     })
     const { instance } = node

@@ -4,7 +4,7 @@ import { hasMachine } from '../../broker/partitions/internal-topics.ts'
 import type { Knobs } from '../../config/knobs.ts'
 import { Settings } from '../../config/settings.ts'
 import type { World } from '../../io/world.ts'
-import { checkArguments, is, required } from './check-options.ts'
+import { type Check, checkArguments, is, required } from './check-options.ts'
 import { checkSecurity, type SecurityOptions } from './security/security-options.ts'
 
 export type ConfigValues = Readonly<Record<string, string | number | boolean>>
@@ -15,7 +15,7 @@ export interface TopicOptions {
   readonly partitions?: number | undefined
   /** By default a replica on each broker, at most three. */
   readonly replicationFactor?: number | undefined
-  /** By Kafka's names: { 'cleanup.policy': 'compact' }. */
+  /** By Kafka's names: { 'cleanup.policy': 'compact' }. Times and sizes may have units: '7d', '10GiB'. */
   readonly configs?: ConfigValues | undefined
 }
 
@@ -31,6 +31,11 @@ export interface ClusterOptions {
    * left as it is.
    */
   readonly topics?: readonly (string | TopicOptions)[] | undefined
+  /**
+   * The path of a [declaration file](testing/declaration-file.md) in YAML or JSON, with topics, schemas and seed
+   * records.
+   */
+  readonly file?: string | undefined
   /**
    * The port of the first broker; further brokers listen on the ports that follow. 0, the default, picks a
    * free port for each.
@@ -50,11 +55,16 @@ export interface ClusterOptions {
    * with the node id, and an empty host is 127.0.0.1.
    */
   readonly settings?: ConfigValues | undefined
-  /** Whether each broker serves HTTP and the schema registry on a free port, `brokers[i].http`. */
+  /**
+   * Whether each broker serves HTTP and the schema registry, at `brokers[i].http`. By default it does only with
+   * `httpPort`, or when `file` declares schemas.
+   */
   readonly http?: boolean | undefined
+  /** As `port`, for HTTP and the schema registry. */
+  readonly httpPort?: number | undefined
   /**
    * The longest wait of a fetch that finds no records; 100 by default, because kafkajs disconnects only when its
-   * fetch has returned. With Infinity a fetch waits as long as it asks for.
+   * fetch has returned. With Infinity a fetch waits as long as it asks for, as in Kafka.
    */
   readonly emptyFetchWaitMs?: number | undefined
   /** Turns on TLS, SASL, ACLs and quotas. `cluster.clientConfig` returns what a client then needs. */
@@ -83,13 +93,16 @@ const topicOptions = is.options<TopicOptions>({
 /** @throws TypeError, RangeError */
 export function checkClusterOptions(method: string, options: ClusterOptions): void {
   const unchecked = (): void => {}
+  const firstPort: Check = (port, name) => is.integer(0, portMax - (options.nodes ?? 1) + 1)(port, name)
   checkArguments(method, options, {
     nodes: is.integer(1),
     topics: is.listOf((topic, name) => (typeof topic === 'string' ? is.text : topicOptions)(topic, name)),
-    port: (port, name) => is.integer(0, portMax - (options.nodes ?? 1) + 1)(port, name),
+    file: is.text,
+    port: firstPort,
     dataDir: is.text,
     settings: is.object,
     http: is.flag,
+    httpPort: firstPort,
     emptyFetchWaitMs: is.integer(1, Infinity),
     security: checkSecurity,
     tieredStorage: is.flag,
@@ -104,6 +117,13 @@ export function checkClusterOptions(method: string, options: ClusterOptions): vo
       objectStore: unchecked,
     }),
   })
+  const { nodes = 1, port, http, httpPort } = options
+  if (http === false && httpPort !== undefined)
+    throw new TypeError(`${method}: httpPort excludes http: false`)
+  if (port && httpPort && Math.abs(port - httpPort) < nodes)
+    throw new RangeError(
+      `${method}: the ports from ${port} and the HTTP ports from ${httpPort} overlap; each broker needs one of each`,
+    )
   const hasOtherStore =
     options.world?.objectStore !== undefined || 'lograft.remote.url' in (options.settings ?? {})
   if (options.tieredStorage === true && (hasOtherStore || options.dataDir !== undefined)) {

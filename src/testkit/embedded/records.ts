@@ -3,6 +3,7 @@ import { AbortedTransactions } from '../../../client/consumer/aborted-transactio
 import { releaseAll } from '../../base/buffer-pool.ts'
 import { hasMachine } from '../../broker/partitions/internal-topics.ts'
 import type { IsolationLevel, Partition } from '../../broker/partitions/partition.ts'
+import { lazyModule } from '../../io/lazy-module.ts'
 import { isControl } from '../../records/batch.ts'
 import { type RecordView, readRecords } from '../../records/records.ts'
 import { batchPositions } from '../../records/scan.ts'
@@ -10,6 +11,7 @@ import { checkArguments, is } from './check-options.ts'
 import type { HostedReplica } from './cluster-view.ts'
 import type { KitContext } from './kit-context.ts'
 import { pendingWrites } from './pending-writes.ts'
+import type { TopicRecord } from './topic-record.ts'
 import { type TimeoutOptions, timeoutChecks } from './waits.ts'
 
 export interface RecordsOptions extends TimeoutOptions {
@@ -19,21 +21,15 @@ export interface RecordsOptions extends TimeoutOptions {
   readonly partition?: number | undefined
   /** 'read_uncommitted' includes the records of open and aborted transactions. 'read_committed' by default. */
   readonly isolation?: 'read_committed' | 'read_uncommitted' | undefined
-  /** Decodes keys, values and the values of headers to strings. They are Buffers by default. */
-  readonly encoding?: 'utf8' | undefined
+  /**
+   * Keys, values and the values of headers are Buffers by default, and strings with 'utf8'. 'schema' decodes those that
+   * name a registered schema to the JSON that `lograft consume --decode` prints, parsed. Others become strings if they
+   * are text. It throws for a value whose schema is unknown, and for bytes that do not match their schema.
+   */
+  readonly encoding?: 'utf8' | 'schema' | undefined
 }
 
-export interface TopicRecord<Data = Buffer> {
-  readonly topic: string
-  readonly partition: number
-  readonly offset: number
-  /** In ms since 1970. */
-  readonly timestamp: number
-  readonly key: Data | null
-  /** null is a tombstone. */
-  readonly value: Data | null
-  readonly headers: readonly { readonly key: string; readonly value: Data | null }[]
-}
+const loadSchemaDecoding = lazyModule(() => import('./schema-decoding.ts'))
 
 const readBytesMax = 1024 * 1024
 /** No limit is needed, because Produce has validated the size of the records. */
@@ -78,13 +74,13 @@ export async function storedRecords(
   context: KitContext,
   name: string,
   options: RecordsOptions = {},
-): Promise<TopicRecord<Buffer | string>[]> {
+): Promise<TopicRecord<unknown>[]> {
   is.text(name, 'records: the topic')
   checkArguments('records', options, {
     count: is.integer(0),
     partition: is.integer(0),
     isolation: is.oneOf(['read_committed', 'read_uncommitted']),
-    encoding: is.oneOf(['utf8']),
+    encoding: is.oneOf(['utf8', 'schema']),
     ...timeoutChecks,
   })
   if (hasMachine(name))
@@ -122,17 +118,21 @@ export async function storedRecords(
     return total >= count ? [] : [`'${name}' has ${total} of ${count} records`, ...held]
   }
   await waits.until('records', hasEnough, options)
-  const decode = (bytes: Buffer | null) =>
-    encoding === undefined || bytes === null ? bytes : bytes.toString(encoding)
-  return indexes.flatMap((index, at) =>
-    (found[at] ?? []).map(({ offset, timestamp, key, value, headers }) => ({
-      topic: name,
-      partition: index,
-      offset,
-      timestamp,
-      key: decode(key),
-      value: decode(value),
-      headers: headers.map((header) => ({ key: header.key, value: decode(header.value) })),
-    })),
-  )
+  const recordsWith = <Data>(decode: (bytes: Buffer | null) => Data | null): TopicRecord<Data>[] =>
+    indexes.flatMap((index, at) =>
+      (found[at] ?? []).map(({ offset, timestamp, key, value, headers }) => ({
+        topic: name,
+        partition: index,
+        offset,
+        timestamp,
+        key: decode(key),
+        value: decode(value),
+        headers: headers.map((header) => ({ key: header.key, value: decode(header.value) })),
+      })),
+    )
+  if (encoding === 'utf8') return recordsWith((bytes) => bytes?.toString() ?? null)
+  const records = recordsWith((bytes) => bytes)
+  return encoding === 'schema'
+    ? await (await loadSchemaDecoding()).decodeBySchema(context, records, options)
+    : records
 }

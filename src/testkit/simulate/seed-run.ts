@@ -9,6 +9,7 @@ import { type Cluster, kitContextOf, launchCluster } from '../embedded/cluster.t
 import { millisecondsOf } from '../embedded/duration.ts'
 import type { KitContext } from '../embedded/kit-context.ts'
 import { simulatedPlatform } from '../embedded/platform.ts'
+import type { RecordsOptions } from '../embedded/records.ts'
 import { SeededRandom } from '../world/seeded-random.ts'
 import { SimNet } from '../world/sim-net.ts'
 import { VirtualClock } from '../world/virtual-clock.ts'
@@ -230,7 +231,7 @@ class SeedRun<T> {
       seed: random.seed,
       cluster: {
         ...cluster,
-        records: ((topic, options) =>
+        records: ((topic: string, options?: RecordsOptions) =>
           cluster.records(topic, { ...patient, ...options })) as Cluster['records'],
         settled: (options) => cluster.settled({ ...patient, ...options }),
         stop,

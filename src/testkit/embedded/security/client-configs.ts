@@ -22,6 +22,12 @@ interface ClientCertificates {
   cert?: string
 }
 
+interface CertificateProperties {
+  'ssl.ca.pem'?: string
+  'ssl.key.pem'?: string
+  'ssl.certificate.pem'?: string
+}
+
 /** A union of objects, as the types of kafkajs need it. */
 type Login<Mechanism> = Mechanism extends string
   ? { mechanism: Mechanism; username: string; password: string }
@@ -32,9 +38,20 @@ export interface ClientConfigs {
   lograft: { bootstrap: string[]; tls?: ClientCertificates; sasl?: Login<PasswordMechanism> }
   /** For `new Kafka(...)`. */
   kafkajs: { brokers: string[]; ssl?: ClientCertificates; sasl?: Login<Lowercase<PasswordMechanism>> }
+  /** For the `Producer`, `Consumer` and `Admin` of @platformatic/kafka, which require a client id. */
+  platformatic: {
+    clientId: string
+    bootstrapBrokers: string[]
+    tls?: ClientCertificates
+    sasl?: Login<PasswordMechanism>
+  }
+  /** For `new KafkaJS.Kafka(...)` of @confluentinc/kafka-javascript, which accepts certificates only as properties. */
+  confluent: CertificateProperties & {
+    kafkaJS: { brokers: string[]; ssl?: boolean; sasl?: Login<Lowercase<PasswordMechanism>> }
+  }
   /**
-   * Properties for node-rdkafka, @confluentinc/kafka-javascript, and the clients of other languages that use
-   * librdkafka.
+   * Properties for node-rdkafka, the callback API of @confluentinc/kafka-javascript, and the clients of other languages
+   * that use librdkafka.
    */
   librdkafka: Record<string, string>
 }
@@ -52,17 +69,29 @@ const spellings: {
       sasl: { ...sasl, mechanism: sasl.mechanism.toLowerCase() as Lowercase<PasswordMechanism> },
     }),
   }),
+  platformatic: ({ protocol: _, bootstrap, ...security }) => ({
+    clientId: 'platformatic',
+    bootstrapBrokers: bootstrap,
+    ...security,
+  }),
+  confluent: (connection) => {
+    const { ssl, ...kafkaJS } = spellings.kafkajs(connection)
+    return { kafkaJS: { ...kafkaJS, ...(ssl && { ssl: true }) }, ...(ssl && certificateProperties(ssl)) }
+  },
   librdkafka: ({ bootstrap, protocol, tls, sasl }) => ({
     'bootstrap.servers': bootstrap.join(),
     'security.protocol': protocol.toLowerCase(),
-    ...(tls && { 'ssl.ca.pem': tls.ca }),
-    ...(tls?.key && tls.cert && { 'ssl.key.pem': tls.key, 'ssl.certificate.pem': tls.cert }),
+    ...(tls && certificateProperties(tls)),
     ...(sasl && {
       'sasl.mechanism': sasl.mechanism,
       'sasl.username': sasl.username,
       'sasl.password': sasl.password,
     }),
   }),
+}
+
+function certificateProperties({ ca, key, cert }: ClientCertificates): CertificateProperties {
+  return { 'ssl.ca.pem': ca, ...(key && cert && { 'ssl.key.pem': key, 'ssl.certificate.pem': cert }) }
 }
 
 interface SecuredCluster {

@@ -14,6 +14,10 @@ import { printMessage } from '../terminal.ts'
 export interface RunFlags {
   readonly nodes?: number
   readonly port?: number
+  readonly httpPort?: number
+  readonly file?: string
+  readonly dataDir?: string
+  readonly emptyFetchWait?: number
   readonly topic?: ClusterOptions['topics']
   readonly set?: Readonly<Record<string, string>>
 }
@@ -38,24 +42,22 @@ export async function runWithCluster(
     KAFKA_BROKERS: cluster.bootstrap.join(','),
     SCHEMA_REGISTRY_URL: cluster.brokers[0]?.http ?? '',
   })
-  // Exit at once: the cluster has nothing to flush, and a clean stop would wait for clients that the command left
-  // behind.
+  // A cluster in memory has nothing to flush, and a clean stop would wait for clients that the command left behind.
+  if (flags.dataDir !== undefined) await cluster.stop()
   process.exit(exitCode)
 }
 
-async function open({
-  nodes = 1,
-  port = 0,
-  topic: topics = [],
-  set: settings = {},
-}: RunFlags): Promise<Cluster> {
+async function open(flags: RunFlags): Promise<Cluster> {
   try {
     return await startCluster({
-      nodes,
-      port,
-      topics,
-      settings,
-      http: true,
+      nodes: flags.nodes,
+      port: flags.port,
+      httpPort: flags.httpPort ?? 0,
+      file: flags.file,
+      dataDir: flags.dataDir,
+      emptyFetchWaitMs: flags.emptyFetchWait,
+      topics: flags.topic,
+      settings: flags.set,
       onEvent: ({ level, message }, nodeId) => {
         if (level === 'error') printMessage(`lograft: broker ${nodeId}: ${message}`)
       },
@@ -63,7 +65,8 @@ async function open({
   } catch (error) {
     const code = systemErrorCode(error)
     if (code === undefined) throw new UsageError(messageOf(error))
-    const advice = code === 'EADDRINUSE' ? '; choose a different --port, or omit it' : ''
+    const flag = messageOf(error).includes('HTTP') ? '--http-port' : '--port'
+    const advice = code === 'EADDRINUSE' ? `; choose a different ${flag}, or omit it` : ''
     throw new CommandError(`the cluster did not start: ${messageOf(error)}${advice}`)
   }
 }

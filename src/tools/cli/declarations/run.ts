@@ -1,6 +1,7 @@
 /** Declares `lograft run`. */
 import { type Command, InvalidArgumentError } from 'commander'
 import type { NewTopic } from '../../../../client/client.ts'
+import { parseDuration } from '../../../config/units.ts'
 import * as values from '../option-values.ts'
 
 export function addRun(root: Command, words: readonly string[]): void {
@@ -19,6 +20,22 @@ export function addRun(root: Command, words: readonly string[]): void {
       values.integer('The number of brokers', 1, 100),
     )
     .option('--port <PORT>', 'the port of the first broker (default: any free port)', values.parsePort)
+    .option(
+      '--http-port <PORT>',
+      'the port of the first broker for HTTP and the schema registry (default: any free port)',
+      values.parsePort,
+    )
+    .option(
+      '-f, --file <FILE>',
+      'create the topics, schemas and records that a YAML or JSON file declares',
+      values.once(values.notEmpty),
+    )
+    .option('--data-dir <DIR>', 'keep the data between runs (default: in memory)', values.parseDirectoryPath)
+    .option(
+      '--empty-fetch-wait <TIME>',
+      'the longest wait of a fetch that finds no records, or kafka to wait as long as the client asks (default: 100ms)',
+      parseFetchWait,
+    )
     .option('--topic <NAME[:PARTITIONS][:CONFIG=VALUE]...>', 'create a topic; may be repeated', collectTopic)
     .option('--set <NAME=VALUE>', 'change a setting; may be repeated', values.collectNameValue)
     .addHelpText(
@@ -34,6 +51,13 @@ exited. In the foreground of a terminal, SIGINT and SIGQUIT reach the command di
 forwarded; a script can send SIGTERM.`,
     )
     .action(async (command, options) => (await import('../commands/run.ts')).runWithCluster(command, options))
+}
+
+function parseFetchWait(text: string): number {
+  const ms = text === 'kafka' ? Infinity : parseDuration(/^\d+$/.test(text) ? `${text}ms` : text)
+  if (ms === null || ms < 1)
+    throw new InvalidArgumentError('It must be kafka, or a time of at least 1ms, such as 500ms.')
+  return ms
 }
 
 function collectTopic(text: string, previous: readonly NewTopic[] = []): NewTopic[] {

@@ -4,6 +4,7 @@ import { once } from 'node:events'
 import { join } from 'node:path'
 import t from 'tap'
 import { startCluster } from '../../../../src/testkit/embedded/embedded.ts'
+import { freePortsAt } from '../../../support/ports.ts'
 import { executable, jsonLines, lograft, outcomeOf, start } from '../executable.ts'
 
 t.jobs = 2
@@ -117,4 +118,47 @@ t.test('the command does not run when the cluster does not start', async (t) => 
     t.match(outcome, { code, stderr, stdout: /^$/ }, flags)
   }
   t.match(await lograft(['run']), { code: 2, stderr: /COMMAND/ })
+})
+
+t.test('fixed HTTP ports, a declaration file and a data directory replace a compose file', async (t) => {
+  const cwd = t.testdir({
+    'kafka.yaml':
+      'schemas: [{ subject: a-value, schema: long }]\ntopics: [{ name: a, records: [{ value: 7 }] }]',
+    'wrong.yaml': 'topics: []\nshemas: []',
+  })
+  const port = (await freePortsAt([81, 82])) * 1000 + 81
+  const flags = `--nodes 2 --http-port ${port} -f kafka.yaml --data-dir data --topic b:1:retention.ms=7d`
+  const script = `fetch('http://127.0.0.1:${port + 1}/subjects').then((response) => response.text()).then(console.log)`
+  t.strictSame(await lograft(['run', ...flags.split(' '), ...node(script)], { cwd }), {
+    code: 0,
+    stdout: '["a-value"]\n',
+    stderr: '',
+  })
+  await using cluster = await startCluster({
+    nodes: 2,
+    dataDir: join(cwd, 'data'),
+    file: join(cwd, 'kafka.yaml'),
+    httpPort: port,
+  })
+  t.strictSame(
+    (await cluster.records('a', { encoding: 'schema' })).map(({ value }) => value),
+    [7],
+  )
+  t.match(await lograft(['run', '--http-port', `${port}`, ...node('')]), {
+    code: 1,
+    stderr: /different --http-port/,
+  })
+  t.match(await lograft(['run', '-f', 'wrong.yaml', ...node('')], { cwd }), {
+    code: 2,
+    stderr: /wrong.yaml, line 2: .*'schemas'/,
+  })
+})
+
+t.test('with --empty-fetch-wait kafka, a fetch waits as long as it asks for', async (t) => {
+  const script = `
+    const kafka = new (require('kafkajs').Kafka)({ brokers: [process.env.KAFKA_BROKERS], logLevel: 0 })
+    const consumer = kafka.consumer({ groupId: 'billing', maxWaitTimeInMs: 1000 })
+    consumer.on(consumer.events.FETCH, ({ payload }) => process.exit(payload.duration > 900 ? 0 : 1))
+    consumer.subscribe({ topic: 'a' }).then(() => consumer.run({ eachMessage() {} }))`
+  t.match(await lograft(['run', '--topic', 'a', '--empty-fetch-wait', 'kafka', ...node(script)]), { code: 0 })
 })

@@ -1,0 +1,94 @@
+/** Brings a cluster that has just started in line with its declaration file. */
+import type { Admin, Producer } from '../../../../client/client.ts'
+import { messageOf, Refused } from '../../../base/errors.ts'
+import { brokerPrincipal } from '../../../base/request-origin.ts'
+import { GatewayClient } from '../../../services/gateway/gateway-client.ts'
+import { createMissingTopic, whenBrokersRegistered } from '../initial-topics.ts'
+import type { KitContext } from '../kit-context.ts'
+import { pendingReplication } from '../pending-work.ts'
+import { applySchemas } from './apply-schemas.ts'
+import type { ClusterDeclaration, DeclaredTopic } from './declaration.ts'
+import { DeclarationError } from './declaration-error.ts'
+import { type EncodedSeed, encodeSeed } from './seed-records.ts'
+
+const seedsInFlightMax = 1000
+/** Above any record of a file, so that only max.message.bytes limits their size. */
+const requestBytesMax = 16 * 1024 * 1024
+
+/** @throws DeclarationError */
+export async function applyDeclaration(context: KitContext, declaration: ClusterDeclaration): Promise<void> {
+  const { view, waits, clock } = context
+  const replicated = () => waits.until('startCluster', () => pendingReplication(view))
+  await whenBrokersRegistered(context)
+  await replicated()
+  const { broker, instance } = view.informed
+  const codecs = await applySchemas(instance.services, declaration, clock.now())
+  const seeds = declaration.topics.flatMap(({ name, records }) =>
+    records.map((seed) => encodeSeed(name, seed, codecs)),
+  )
+  const client = new GatewayClient(instance.services.gateway, {
+    origin: { listener: 'TESTKIT', principal: brokerPrincipal(broker.nodeId), address: '127.0.0.1' },
+    clientId: 'lograft-declaration',
+    event: 'registry.client',
+    onEvent: () => {},
+  })
+  const created = new Set<string>()
+  try {
+    for (const topic of declaration.topics) {
+      try {
+        if (await createMissingTopic(broker, topic)) created.add(topic.name)
+        else await updateTopic(client.admin(), topic)
+      } catch (cause) {
+        throw topicError(topic, cause)
+      }
+    }
+    await replicated()
+    await produceSeeds(
+      client.producer({ requestBytesMax }),
+      seeds.filter(({ record }) => created.has(record.topic)),
+    )
+    await replicated()
+  } catch (error) {
+    // Only new topics are seeded, so one that stayed in `dataDir` would lack its records for good.
+    if (created.size > 0) await client.admin().deleteTopics([...created])
+    throw error
+  } finally {
+    await client.close({ timeoutMs: 0 })
+  }
+}
+
+async function updateTopic(
+  admin: Admin,
+  { name, partitions, replicationFactor, configs }: DeclaredTopic,
+): Promise<void> {
+  const existing = (await admin.describeTopics([name])).flatMap((topic) => topic.partitions)
+  const replicas = existing[0]?.replicas.length
+  const conflict = (what: string) =>
+    new Error(`topic '${name}' exists with ${what}; declare that, or delete the topic or the data directory`)
+  if (partitions !== undefined && partitions < existing.length)
+    throw conflict(`${existing.length} partitions`)
+  if (replicationFactor !== undefined && replicationFactor !== replicas)
+    throw conflict(`a replication factor of ${replicas}`)
+  if (Object.keys(configs).length > 0) await admin.alterConfigs({ type: 'topic', name }, configs)
+  if (partitions !== undefined && partitions > existing.length) await admin.createPartitions(name, partitions)
+}
+
+/** Points to the config that the broker's message names first, or else to the topic. */
+function topicError({ at, configLines }: DeclaredTopic, cause: unknown): DeclarationError {
+  const reason = cause instanceof Refused ? cause.detail : messageOf(cause)
+  const config = reason.match(/\w+(?:[.-]\w+)*/g)?.find((word) => configLines.has(word))
+  return new DeclarationError(configLines.get(config ?? '') ?? at, reason, { cause })
+}
+
+async function produceSeeds(producer: Producer, seeds: readonly EncodedSeed[]): Promise<void> {
+  const send = ({ at, record }: EncodedSeed) =>
+    producer.send(record).then(
+      () => null,
+      (cause: unknown) =>
+        new DeclarationError(at, `this record or its batch was rejected: ${messageOf(cause)}`, { cause }),
+    )
+  for (let from = 0; from < seeds.length; from += seedsInFlightMax) {
+    const failures = await Promise.all(seeds.slice(from, from + seedsInFlightMax).map(send))
+    for (const failure of failures) if (failure !== null) throw failure
+  }
+}

@@ -1,0 +1,79 @@
+/** Registers declared schemas directly in a broker's store, which needs neither HTTP nor credentials. */
+import { messageOf } from '../../../base/errors.ts'
+import type { BrokerServices } from '../../../main.ts'
+import { encryptionRuleOf } from '../../../services/registry/contract.ts'
+import { sourceOf } from '../../../services/registry/references.ts'
+import { register } from '../../../services/registry/registration.ts'
+import { SchemaAnalysis } from '../../../services/registry/schema-analysis.ts'
+import type { SubjectAccess } from '../../../services/registry/schema-request.ts'
+import { parseLevel } from '../../../services/registry/setting-values.ts'
+import { changeConfig } from '../../../services/registry/settings.ts'
+import type { StoredSchema } from '../../../services/registry/stored-schema.ts'
+import { defaultContext } from '../../../services/registry/subject-names.ts'
+import { loadCodec, type ValueCodec } from '../../../services/registry/value-codec.ts'
+import type { ClusterDeclaration, DeclaredSchema } from './declaration.ts'
+import { DeclarationError } from './declaration-error.ts'
+import { seedSubjects } from './seed-records.ts'
+
+const access: SubjectAccess = { mayDescribe: () => true, mayRead: () => true, requireReferenced: () => {} }
+
+/** Returns the codecs that the seed records need, by subject. @throws DeclarationError */
+export async function applySchemas(
+  services: BrokerServices,
+  { schemas, topics }: ClusterDeclaration,
+  nowMs: number,
+): Promise<Map<string, ValueCodec>> {
+  const needed = new Set(topics.flatMap(({ records }) => records.flatMap(seedSubjects)))
+  const versions = new Map<string, number>()
+  const codecs = new Map<string, ValueCodec>()
+  for (const declared of schemas) {
+    const { at, subject } = declared
+    try {
+      const stored = await registerDeclared(services, declared, versions, nowMs)
+      versions.set(subject, stored.version)
+      if (!needed.has(subject)) continue
+      const source = sourceOf(await services.schemas.read(), stored)
+      codecs.set(
+        subject,
+        await loadCodec(stored.id, { ...source, encryptionRule: encryptionRuleOf(stored.ruleSet) }),
+      )
+    } catch (cause) {
+      throw new DeclarationError(at, `the schema of '${subject}' was rejected: ${messageOf(cause)}`, {
+        cause,
+      })
+    }
+  }
+  return codecs
+}
+
+/** @param versions the version that each subject's last declaration has got */
+async function registerDeclared(
+  { schemas, workers }: BrokerServices,
+  declared: DeclaredSchema,
+  versions: ReadonlyMap<string, number>,
+  registeredMs: number,
+): Promise<StoredSchema> {
+  const { schema, schemaType, compatibility } = declared
+  const current = await schemas.read()
+  const { recordLevel } = schemas
+  const subject = current.resolveAlias(current.qualify(defaultContext, declared.subject))
+  const compatibilityLevel = compatibility && parseLevel(compatibility)
+  if (compatibilityLevel && compatibilityLevel !== current.configs.get(subject)?.compatibilityLevel)
+    await schemas.write((state) => changeConfig(state, recordLevel, subject, { compatibilityLevel }))
+  const references = declared.references.map((target) => ({
+    ...target,
+    version: target.version ?? versions.get(target.subject) ?? -1,
+  }))
+  const request = {
+    schema,
+    schemaType,
+    references,
+    registeredMs,
+    normalize: false,
+    version: 0,
+    origin: null,
+    force: false,
+  }
+  const analysis = new SchemaAnalysis(workers)
+  return await schemas.write((state) => register({ state, recordLevel, analysis, access }, subject, request))
+}

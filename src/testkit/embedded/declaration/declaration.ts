@@ -1,0 +1,177 @@
+/** Reads and checks a declaration file (docs/testing/declaration-file.md). This needs no broker. */
+import type { SchemaType } from '../../../../client/avro/schema-registry.ts'
+import { messageOf } from '../../../base/errors.ts'
+import { hasMachine } from '../../../broker/partitions/internal-topics.ts'
+import { withPlainUnits } from '../../../config/units.ts'
+import { decodeStrictText } from '../../../io/strict-text.ts'
+import type { Disk } from '../../../io/world.ts'
+import { readWholeFile } from '../../../log/files/whole-file.ts'
+import { schemasTopicName } from '../../../protocol/schemas-topic.ts'
+import { detectSchemaType, schemaTypeNames } from '../../../services/registry/type-detection.ts'
+import type { TopicOptions } from '../options.ts'
+import { DeclarationError, type FileLine } from './declaration-error.ts'
+import { type SeedRecord, schemaChoiceKeys, seedRecordsOf } from './seed-records.ts'
+import { scalarText, YamlFields } from './yaml-fields.ts'
+import { parseYamlTree, type YamlValue, yamlToJson } from './yaml-tree.ts'
+
+export interface ClusterDeclaration {
+  readonly schemas: readonly DeclaredSchema[]
+  readonly topics: readonly DeclaredTopic[]
+}
+
+export interface DeclaredSchema {
+  readonly at: FileLine
+  readonly subject: string
+  readonly schemaType: SchemaType
+  readonly schema: string
+  readonly references: readonly DeclaredReference[]
+  readonly compatibility: string | undefined
+}
+
+interface DeclaredReference {
+  readonly name: string
+  readonly subject: string
+  readonly version: number | undefined
+}
+
+export interface DeclaredTopic extends TopicOptions {
+  readonly at: FileLine
+  readonly configs: Readonly<Record<string, string>>
+  readonly configLines: ReadonlyMap<string, FileLine>
+  readonly records: readonly SeedRecord[]
+}
+
+/** The parser takes about a hundred times a file's size in memory. */
+const fileBytesMax = 8 * 1024 * 1024
+
+/**
+ * @param otherTopics those that the options of the cluster name
+ * @throws DeclarationError
+ */
+export function readDeclaration(
+  disk: Disk,
+  path: string,
+  otherTopics: readonly TopicOptions[],
+): ClusterDeclaration {
+  const root = parseYamlTree(readText(disk, path, { path, line: null }), path)
+  if (root.kind === 'null') return { schemas: [], topics: [] }
+  const fields = new YamlFields(root, 'the file', ['topics', 'schemas'])
+  const schemas = fields.list('schemas').map((value) => schemaOf(value, disk))
+  const subjects = new Set<string>()
+  for (const { at, subject, references } of schemas) {
+    const early = references.find((target) => target.version === undefined && !subjects.has(target.subject))
+    if (early !== undefined)
+      throw new DeclarationError(at, `declare '${early.subject}' before '${subject}', which refers to it`)
+    subjects.add(subject)
+  }
+  const topics = fields.list('topics').map((value) => topicOf(value, subjects))
+  const names = new Set(otherTopics.map(({ name }) => name))
+  for (const { at, name } of topics) {
+    if (hasMachine(name) || name === schemasTopicName)
+      throw new DeclarationError(at, `topic '${name}' is internal: the broker creates it itself`)
+    if (names.has(name)) throw new DeclarationError(at, `topic '${name}' is declared twice`)
+    names.add(name)
+  }
+  return { schemas, topics }
+}
+
+function readText(disk: Disk, path: string, namedAt: FileLine): string {
+  try {
+    const stat = disk.stat(path)
+    if (stat === null) throw new Error('the file does not exist')
+    if (stat.isFolder) throw new Error('it is a directory')
+    if (stat.size === 0) throw new Error('it is empty, or not a regular file')
+    if (stat.size > fileBytesMax) throw new Error('the file is larger than 8 MiB')
+    return decodeStrictText(readWholeFile({ disk, files: disk }, path))
+  } catch (cause) {
+    throw new DeclarationError(namedAt, `${path === namedAt.path ? '' : `${path}: `}${messageOf(cause)}`, {
+      cause,
+    })
+  }
+}
+
+function schemaOf(at: YamlValue, disk: Disk): DeclaredSchema {
+  const fields = new YamlFields(at, 'a schema', [
+    'subject',
+    'file',
+    'schema',
+    'type',
+    'references',
+    'compatibility',
+  ])
+  const subject = fields.text('subject') ?? fields.missing('subject')
+  const [file, inline] = [fields.text('file'), fields.get('schema')]
+  let schema: string
+  if (file !== undefined && inline === undefined)
+    schema = readText(disk, besideFile(at.path, file), fields.get('file') ?? at)
+  else if (inline !== undefined && file === undefined) schema = inlineSchema(inline)
+  else throw new DeclarationError(at, "a schema needs either the key 'file' or the key 'schema'")
+  const type = fields.text('type')?.toUpperCase() ?? detectSchemaType(schema, file)
+  if (type === null)
+    throw new DeclarationError(
+      at,
+      "the format of this schema is unclear, so it needs the key 'type': avro, protobuf or json",
+    )
+  return {
+    at,
+    subject,
+    schema,
+    schemaType:
+      schemaTypeNames.find((name) => name === type) ?? fields.invalid('type', 'avro, protobuf or json'),
+    references: fields.list('references').map(referenceOf),
+    compatibility: fields.text('compatibility'),
+  }
+}
+
+/** A single word is the name of an Avro type, whose quotes YAML has removed. */
+function inlineSchema(value: YamlValue): string {
+  return value.kind === 'string' && !/^[\w.]+$/.test(value.text) ? value.text : yamlToJson(value)
+}
+
+function besideFile(file: string, path: string): string {
+  return /^([a-z]:)?[\\/]/i.test(path) ? path : file.replace(/[^\\/]*$/, '') + path
+}
+
+function referenceOf(at: YamlValue): DeclaredReference {
+  const fields = new YamlFields(at, 'a reference', ['name', 'subject', 'version'])
+  return {
+    name: fields.text('name') ?? fields.missing('name'),
+    subject: fields.text('subject') ?? fields.missing('subject'),
+    version: fields.integer('version', 1),
+  }
+}
+
+function topicOf(at: YamlValue, subjects: ReadonlySet<string>): DeclaredTopic {
+  if ('text' in at)
+    return { at, name: scalarText(at, 'a topic'), configs: {}, configLines: new Map(), records: [] }
+  const fields = new YamlFields(at, 'a topic', [
+    'name',
+    'partitions',
+    'replicationFactor',
+    'configs',
+    'records',
+    ...schemaChoiceKeys,
+  ])
+  const name = fields.text('name') ?? fields.missing('name')
+  const entries = fields.entries('configs')
+  const configs = withPlainUnits(
+    Object.fromEntries(entries.map(([config, { value }]) => [config, configText(value, config)])),
+  )
+  const records = seedRecordsOf(name, fields, subjects)
+  // The broker would reject the whole batch, which would not tell the line.
+  const keyless = configs['cleanup.policy']?.includes('compact') && records.find(({ key }) => key === null)
+  if (keyless) throw new DeclarationError(keyless.at, 'a record of a compacted topic needs a key')
+  return {
+    at,
+    name,
+    partitions: fields.integer('partitions', 1),
+    replicationFactor: fields.integer('replicationFactor', 1),
+    configs,
+    configLines: new Map(entries.map(([config, { key }]) => [config, key])),
+    records,
+  }
+}
+
+function configText(value: YamlValue, config: string): string {
+  return (value.kind === 'list' ? value.items : [value]).map((item) => scalarText(item, config)).join()
+}

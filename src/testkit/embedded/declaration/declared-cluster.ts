@@ -1,0 +1,25 @@
+/** Starts a cluster with a declaration file. This directory and the YAML parser are loaded only then. */
+import { nodeWorld } from '../../../io/node-world.ts'
+import { type Cluster, kitContextOf, launchCluster } from '../cluster.ts'
+import { type ClusterOptions, initialTopics } from '../options.ts'
+import type { Platform } from '../platform.ts'
+import { applyDeclaration } from './apply-declaration.ts'
+import { readDeclaration } from './declaration.ts'
+
+export async function launchDeclaredCluster(
+  file: string,
+  options: ClusterOptions,
+  platform: Platform,
+): Promise<Cluster> {
+  const declaration = readDeclaration(nodeWorld().disk, file, initialTopics(options))
+  const http = options.http ?? (declaration.schemas.length > 0 || undefined)
+  const context = kitContextOf(options, platform)
+  const cluster = await launchCluster({ ...options, http }, platform, context)
+  try {
+    await context.waits.keepingAlive(() => applyDeclaration(context, declaration))
+    return cluster
+  } catch (error) {
+    await cluster.stop()
+    throw error
+  }
+}

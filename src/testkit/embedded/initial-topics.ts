@@ -1,0 +1,49 @@
+/** Creates the topics that a cluster starts with. */
+import { Refused } from '../../base/errors.ts'
+import type { LocalBroker } from '../../broker/local-broker.ts'
+import { withPlainUnits } from '../../config/units.ts'
+import { defaultReplicationFactor } from '../../handlers/topics/new-topic.ts'
+import type { KitContext } from './kit-context.ts'
+import type { TopicOptions } from './options.ts'
+import { pendingReplication } from './pending-work.ts'
+
+export async function createInitialTopics(
+  context: KitContext,
+  topics: readonly TopicOptions[],
+): Promise<void> {
+  if (topics.length === 0) return
+  const { view, waits } = context
+  await whenBrokersRegistered(context)
+  await Promise.all(topics.map((topic) => createMissingTopic(view.informed.broker, topic)))
+  await waits.until('startCluster', () => pendingReplication(view))
+}
+
+/** The default replication factor and the placement of replicas depend on the registered brokers. */
+export function whenBrokersRegistered({ view, waits }: KitContext): Promise<void> {
+  return waits.until('startCluster', () =>
+    view.informed.broker.image.brokers.size < view.nodes.length ? ['a broker is not registered'] : [],
+  )
+}
+
+/** Resolves with false when the topic exists. @throws Refused */
+export async function createMissingTopic(
+  broker: LocalBroker,
+  { name, partitions, replicationFactor, configs = {} }: TopicOptions,
+): Promise<boolean> {
+  const texts = Object.fromEntries(Object.entries(configs).map(([key, value]) => [key, String(value)]))
+  try {
+    await broker.controller.createTopic({
+      name,
+      partitions: partitions ?? broker.settings.get('num.partitions'),
+      replicationFactor: replicationFactor ?? defaultReplicationFactor(broker),
+      assignment: null,
+      configs: new Map(Object.entries(withPlainUnits(texts))),
+      validateOnly: false,
+    })
+    return true
+  } catch (error) {
+    if (!(error instanceof Refused)) throw error
+    if (error.code === 'TOPIC_ALREADY_EXISTS') return false
+    throw new Refused(error.code, `topic '${name}' cannot be created: ${error.detail}`)
+  }
+}
