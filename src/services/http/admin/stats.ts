@@ -20,7 +20,7 @@ import {
   sumIfKnown,
   type TopicOffsets,
 } from './topic-offsets.ts'
-import { topicListing } from './topics.ts'
+import { topicListing, withCleanupPolicies } from './topics.ts'
 
 /** Adds the routes. Totals use `brokerClient`, which may describe every topic, so they are the same for all callers. */
 export function statsRoutes(
@@ -70,7 +70,12 @@ export function statsRoutes(
     )
     const offsets = await offsetsOf(topics, reports, callerOf(request).client)
     const all = [...offsets.topics.values()].map(topicStats)
-    return { ...sortedPage(all, ({ name }) => name, request.query), unreportedBrokers: offsets.unreported }
+    const { items, total } = sortedPage(all, ({ name }) => name, request.query)
+    return {
+      items: withCleanupPolicies(items, callerOf(request), status),
+      total,
+      unreportedBrokers: offsets.unreported,
+    }
   })
 
   serve(app, statsApi['GET /api/stats/groups'], 'per resource', async (request) => {
