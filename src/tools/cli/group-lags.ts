@@ -1,36 +1,45 @@
 /** The total lags that `group list` shows. */
+
 import type { Admin } from '../../../client/admin/admin.ts'
 import type { GroupListing } from '../../../client/admin/group-descriptions.ts'
+import type { Client } from '../../../client/client.ts'
 import { messageOf } from '../../base/errors.ts'
 import { count } from './format.ts'
 import { printWarning } from './terminal.ts'
 
 const concurrentGroups = 16
+const waitMsMax = 5_000
 
 /** 'none' is for a group without offsets. A sum that lacks a partition would mislead, so it is 'unknown'. */
 export type TotalLag = number | 'none' | 'unknown'
 
-/** A group whose offsets cannot be read does not fail the others. */
+/**
+ * A group whose offsets cannot be read does not fail the others.
+ * @param isRequested false when no flag has asked for the lags, which then must not delay the list for long
+ */
 export async function totalLags(
-  admin: Admin,
+  client: Client,
   groups: readonly GroupListing[],
+  isRequested: boolean,
 ): Promise<Map<string, TotalLag>> {
+  const limit = isRequested ? {} : { signal: AbortSignal.timeout(waitMsMax) }
+  const admin = client.admin(limit)
   const lags = new Map<string, TotalLag>()
-  const failures: unknown[] = []
+  const failures: string[] = []
   const queue = groups.values()
   const work = async (): Promise<void> => {
     for (const group of queue) {
       try {
         lags.set(group.groupId, await totalLag(admin, group))
       } catch (error) {
-        failures.push(error)
+        failures.push(limit.signal?.aborted ? 'it took too long; --lag waits for it' : messageOf(error))
         lags.set(group.groupId, 'unknown')
       }
     }
   }
   await Promise.all(Array.from({ length: concurrentGroups }, work))
   if (failures.length > 0)
-    printWarning(`the lag of ${count(failures.length, 'group')} is unknown: ${messageOf(failures[0])}`)
+    printWarning(`the lag of ${count(failures.length, 'group')} is unknown: ${failures[0]}`)
   return lags
 }
 

@@ -6,7 +6,7 @@ const columnWidthMin = 12
 
 /**
  * Returns the lines of the table. If it is too wide, the `abbreviated` columns lose the middle of their text, and then
- * the widest columns wrap. Numbers stay whole. If that is not enough, each row becomes a list of fields.
+ * the widest columns wrap. Numbers and IP addresses stay whole. If that is not enough, each row becomes a list of fields.
  */
 export function layOutTable(
   head: readonly string[],
@@ -16,7 +16,7 @@ export function layOutTable(
 ): string[] {
   const columns = head.map((title, at) => {
     const width = rows.reduce((max, row) => Math.max(max, widthOf(row[at] ?? '')), title.length)
-    const isNumeric = rows.every((row) => /^ *[\d?-]*$/.test(row[at] ?? ''))
+    const isNumeric = rows.every((row) => /^ *[\d.:?-]*$/.test(row[at] ?? ''))
     const widthMin = isNumeric ? width : Math.max(title.length, columnWidthMin)
     return { width: Math.min(width, widthMax), widthMin, isAbbreviated: abbreviated.includes(title) }
   })

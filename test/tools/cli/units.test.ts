@@ -1,10 +1,15 @@
 // @integration starts the executable many times
 /** Ages, counts from the end, and configs with units. */
+
 import t from 'tap'
-import { clientFor, clusterFor } from '../../testkit/embedded/fixture.ts'
+import { until } from '../../support/until.ts'
+import { clientFor, clusterFor, valuesOf } from '../../testkit/embedded/fixture.ts'
 import { commandsFor } from './executable.ts'
 
-const cluster = await clusterFor(t, { topics: [{ name: 'orders', partitions: 3 }, { name: 'ledger' }] })
+const cluster = await clusterFor(t, {
+  settings: { 'log.cleaner.backoff.ms': 50, 'log.retention.check.interval.ms': 50 },
+  topics: [{ name: 'orders', partitions: 3 }, { name: 'ledger' }],
+})
 const { run, runWithInput, json } = commandsFor(cluster.bootstrap.join())
 const read = async (line: string) =>
   (await run('consume', '--exit-at-end', ...line.split(' '))).stdout.split('\n').sort().join('')
@@ -33,6 +38,21 @@ t.test('--from -N counts records, not offsets', async (t) => {
   for (const value of 'xyz') await t.rejects(commit(value), /aborted/)
   t.equal(await read('ledger --from -2'), 'yz')
   t.equal(await read('ledger --from -2 --isolation read_committed'), 'bc')
+})
+
+t.test('--from -N reaches back over the gaps of compaction', async (t) => {
+  await run(
+    'topic',
+    'create',
+    'keyed',
+    '--config',
+    'cleanup.policy=compact',
+    '--config',
+    'max.compaction.lag.ms=1ms',
+  )
+  await runWithInput(`a:a\nb:b\n${'c:c\n'.repeat(100)}`, 'produce', 'keyed', '--key-separator', ':')
+  await until('the topic is compacted', async () => (await valuesOf(cluster, 'keyed')).length === 3)
+  t.equal(await read('keyed --from -2'), 'bc')
 })
 
 t.test('an age is a position', async (t) => {

@@ -17,16 +17,13 @@ interface ListFlags extends ClientFlags {
   readonly lag?: boolean
 }
 
-/** How long a list waits for lags that no flag has asked for. */
-const lagWaitMs = 5_000
 const lagMarks = { none: '-', unknown: '?' }
 
 export function runGroupList(flags: ListFlags): Promise<void> {
   return withClient(flags, async (client) => {
     const groups = await client.admin().listGroups(flags.type === undefined ? {} : { types: [flags.type] })
     const hasLag = flags.lag ?? (process.stdout.isTTY && flags.json !== true)
-    const limit = flags.lag === true ? {} : { signal: AbortSignal.timeout(lagWaitMs) }
-    const lags = await totalLags(client.admin(limit), hasLag ? groups : [])
+    const lags = await totalLags(client, hasLag ? groups : [], flags.lag === true)
     if (flags.json === true) {
       for (const { groupId: group, ...rest } of groups) {
         const lag = lags.get(group)
