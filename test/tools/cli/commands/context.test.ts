@@ -77,7 +77,7 @@ t.test('commands connect to the chosen cluster', async (t) => {
 })
 
 t.test("a context's token goes only to its own registry, unless flags name both", async (t) => {
-  for (const command of ['produce secured --value-schema orders']) {
+  for (const command of ['produce secured --value-schema orders', 'schema get orders']) {
     const seen = async (flags: string, env = {}) => {
       await run(command + flags, env)
       return [...new Set(requests.splice(0))].join()
