@@ -41,7 +41,7 @@ t.test("a consumer's dead letters are listed, and return byte for byte", async (
       stopAtEnd: true,
       deadLetter: { topic: 'orders-failed' },
     })
-    .run(() => Promise.reject(new RejectRecord('no \x1b[2Jcard')))
+    .run(() => Promise.reject(new RejectRecord('no \x1b[0mcard')))
   const { stdout } = await run('dead-letter', 'list', 'orders-failed')
   t.match(stdout, /\d:0 +\S+Z +orders 2:0 +billing .*no .*card/)
   t.notMatch(stdout, '\x1b')
@@ -123,4 +123,16 @@ t.test('only what was confirmed is sent: no later failure, and nothing of a re-c
   await client.producer().send(letter('loop', 'new'))
   await t.rejects(carryOut(), /created again/)
   t.strictSame(await valuesOf('loop'), ['planned'])
+})
+
+t.test('through the loss of a leader, each record is replayed once and in order', async (t) => {
+  await using three = await startCluster({ nodes: 3 })
+  await using other = new Client({ bootstrap: three.bootstrap })
+  await other.admin().createTopics(['jobs', 'jobs-failed'].map((name) => ({ name, replicationFactor: 3 })))
+  const values = Array.from({ length: 1500 }, (_, n) => `${n}`)
+  await other.producer().sendAll(values.map((value) => letter('jobs', value)))
+  const plan = await planReplay(other, 'jobs-failed', { group: 'replay' })
+  for await (const [first] of replay(other, plan, new AbortController().signal))
+    if (first?.record.offset === 0) await (await three.leader('jobs', 0)).kill()
+  t.equal((await contentsOf(other, 'jobs')).map(({ value }) => String(value)).join(), values.join())
 })
