@@ -46,8 +46,8 @@ export function ProduceDialog({
 }) {
   const registered = useRoute('GET /subjects', {})
   const subjects = registered.value ?? []
-  const keyEditor = useContentDraft(`${topic}-key`, subjects)
-  const valueEditor = useContentDraft(`${topic}-value`, subjects)
+  const keyEditor = useContentDraft(`${topic}-key`, registered)
+  const valueEditor = useContentDraft(`${topic}-value`, registered)
   const [key, value] = [keyEditor.draft, valueEditor.draft]
   const [headers, setHeaders] = useState<readonly Header[]>([])
   const [partition, setPartition] = useState('')
@@ -85,7 +85,7 @@ export function ProduceDialog({
       title="Produce a record"
       shape="wide"
       submit="Produce"
-      canSubmit={!registered.isLoading}
+      canSubmit={!keyEditor.isLoading && !valueEditor.isLoading}
       isDestructive={value.format === 'null'}
       onSubmit={produce}
       onClose={onClose}
@@ -136,10 +136,10 @@ interface ContentProps extends DraftEditor {
   readonly subjects: readonly string[]
 }
 
-function ContentFields({ name, draft, subjects, problem, onChange, ...editor }: ContentProps) {
+function ContentFields({ name, draft, subjects, problem, isLoading, onChange, ...editor }: ContentProps) {
   return (
     <div class="content-fields">
-      <div>
+      <fieldset disabled={isLoading}>
         {draft.format !== 'null' && (
           <CodeField
             label={name}
@@ -149,7 +149,7 @@ function ContentFields({ name, draft, subjects, problem, onChange, ...editor }: 
             onChange={(text) => onChange({ text })}
           />
         )}
-      </div>
+      </fieldset>
       <div>
         <SelectField
           label={`${name} format`}
@@ -165,7 +165,12 @@ function ContentFields({ name, draft, subjects, problem, onChange, ...editor }: 
   )
 }
 
-function SchemaFields({ name, draft, subjects, onChange }: Omit<ContentProps, 'rows' | 'problem'>) {
+function SchemaFields({
+  name,
+  draft,
+  subjects,
+  onChange,
+}: Omit<ContentProps, 'rows' | 'problem' | 'isLoading'>) {
   const { subject } = draft
   const latest = useRoute('GET /subjects/:subject/versions/:version', {
     params: { subject, version: 'latest' },
