@@ -46,11 +46,7 @@ export function ClusterPage() {
                 columns={[
                   {
                     title: 'Broker',
-                    cell: ({ nodeId }) => (
-                      <a class="name" href={linkTo('cluster', String(nodeId))}>
-                        Broker {nodeId}
-                      </a>
-                    ),
+                    cell: ({ nodeId }) => <a href={linkTo('cluster', String(nodeId))}>Broker {nodeId}</a>,
                   },
                   {
                     title: 'State',
