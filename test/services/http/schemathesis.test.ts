@@ -70,6 +70,8 @@ t.test(
           '--request-timeout=60',
           '--continue-on-failure',
           '--no-shrink',
+          // A generated default quota would throttle all further requests.
+          '--exclude-operation-id=alterQuotas',
           '--suppress-health-check=all',
           ...scope,
         ],
@@ -77,6 +79,7 @@ t.test(
       { timeoutMs, cwd: directory },
     )
     t.equal(code, 0, 'no check has failed', { report: `${stdout}${stderr}` })
-    t.match(String(stdout), /Selected: (\d\d+)\/\1\s+Tested: \1/, 'every operation')
+    const [, tested, all] = /Selected: (\d\d+)\/(\d+)\s+Tested: \1/.exec(String(stdout)) ?? []
+    t.equal(Number(all) - Number(tested), 1, 'every other operation')
   },
 )

@@ -75,6 +75,8 @@ function requestOf(route: string, names: Readonly<Record<string, string>>): [str
     [/^POST \/api\/topics$/, { name: names.topic }],
     [/^POST .*\/records$/, { value: 'forged' }],
     [/^POST .*\/reset-offsets$/, { to: 'end' }],
+    [/^POST .*\/resend$/, {}],
+    [/^POST .*\/replay$/, { to: names.topic }],
     [/^PATCH .*\/configs$/, { 'retention.ms': '1234567' }],
     [/^PATCH .*:topic$/, { partitions: 2 }],
     [/^POST \/api\/users/, { user: 'x', password: 'x' }],
