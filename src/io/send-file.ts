@@ -17,14 +17,32 @@ interface SystemCall {
   async(...args: [...Arguments, done: (error: Error | null, bytes: number) => void]): void
 }
 
+type ReadVector = (
+  file: number,
+  vector: BigUint64Array,
+  count: number,
+  position: number,
+  flags: number,
+) => number
+
 interface Koffi {
   /** null stands for the running program, which has glibc or musl loaded. */
-  load(library: null): { func(prototype: string): SystemCall }
+  load(library: null): { func(prototype: string): unknown }
+  alloc(type: string, count: number): unknown
+  address(pointer: unknown): bigint
 }
+
+/** RWF_NOWAIT: the read fails instead of waiting for the disk. @source preadv2(2) */
+const noWait = 8
+/** The distance between the bytes that are probed. It is the kernel's default unit of readahead. */
+const probeIntervalBytes = 128 * 1024
 
 export class SendFile {
   static #loaded: SendFile | null | undefined
   readonly #call: SystemCall
+  readonly #readVector: ReadVector
+  /** A `struct iovec` for one byte. */
+  readonly #probe: BigUint64Array
   readonly #nullDevice = openSync('/dev/null', 'w')
 
   /** null where the system call cannot be reached. The first call takes about 20 ms. */
@@ -38,15 +56,18 @@ export class SendFile {
     if (runtime !== 'Node' || process.platform !== 'linux' || !process.arch.endsWith('64')) return null
     const koffi = loadNative<Koffi>('koffi', ({ load }) => typeof load === 'function')
     try {
-      return koffi && new SendFile(koffi.load(null).func('long sendfile(int, int, int64_t *, size_t)'))
+      return koffi && new SendFile(koffi)
     } catch {
-      // A statically linked Node has no such symbol, and a sandbox may have no /dev/null.
+      // A statically linked Node or an old C library lacks a symbol, and a sandbox may have no /dev/null.
       return null
     }
   }
 
-  private constructor(call: SystemCall) {
-    this.#call = call
+  private constructor(koffi: Koffi) {
+    const libc = koffi.load(null)
+    this.#call = libc.func('long sendfile(int, int, int64_t *, size_t)') as SystemCall
+    this.#readVector = libc.func('long preadv2(int, void *, int, int64_t, int)') as ReadVector
+    this.#probe = BigUint64Array.of(koffi.address(koffi.alloc('char', 1)), 1n)
   }
 
   /** Returns the number of bytes that the non-blocking socket has accepted. */
@@ -59,8 +80,16 @@ export class SendFile {
    * readahead(2), that waits for the disk; unlike a read, it copies nothing.
    */
   prefetch(file: number, position: number, length: number): Promise<boolean> {
+    if (this.#isCached(file, position, length)) return Promise.resolve(true)
     return new Promise((resolve) =>
       this.#call.async(this.#nullDevice, file, [position], length, (_, bytes) => resolve(bytes === length)),
     )
+  }
+
+  /** Samples the range, which costs far less than the thread pool. Always false on a file system without RWF_NOWAIT. */
+  #isCached(file: number, position: number, length: number): boolean {
+    const has = (at: number): boolean => this.#readVector(file, this.#probe, 1, at, noWait) === 1
+    for (let at = position; at < position + length; at += probeIntervalBytes) if (!has(at)) return false
+    return has(position + length - 1)
   }
 }

@@ -35,21 +35,17 @@ export class SegmentRecords implements FileRecords {
   async prefetch(): Promise<boolean> {
     const segment = this.#segment
     const { position } = this.#from
-    if (this.#reader.isCached(segment, position)) return true
     const length = Math.min(this.#to.position + batchHeaderSize, segment.bytes) - position
     const isCached = (await segment.file.prefetch?.(position, length)) === true
-    if (isCached) this.#options.pageCache.add(length)
+    if (isCached && !this.#reader.isCached(segment, position)) this.#options.pageCache.add(length)
     return isCached
   }
 
   sendTo(socket: RawSocket): SentBatches | null {
     const segment = this.#segment
     const [from, to] = [this.#from, this.#to]
-    const sentBytes = this.#reader.timed(segment, from.position, () =>
-      segment.isBoundary(from) && segment.isBoundary(to)
-        ? (segment.file.sendTo?.(socket, from.position, to.position - from.position) ?? null)
-        : null,
-    )
+    if (!segment.isBoundary(from) || !segment.isBoundary(to)) return null
+    const sentBytes = segment.file.sendTo?.(socket, from.position, to.position - from.position) ?? null
     if (sentBytes === null) return null
     // End at an indexed batch, so that the caller can continue by offset and needs to hold no file.
     const position = from.position + sentBytes

@@ -90,7 +90,7 @@ export class SegmentReader {
     const bytesMax = Math.min(maxBytes, cachedReadBytesMax)
     const buffer = this.#bufferFor(segment, floor.position, bytesMax)
     try {
-      const got = this.timed(segment, floor.position, () => segment.file.read(buffer, floor.position))
+      const got = this.#readNow(segment, floor.position, buffer)
       const cursor = new BatchCursor(segment, floor, buffer.subarray(0, got))
       cursor.skipTo(offset)
       // At the end of a segment half of what was asked for is enough: the rest is not worth another read.
@@ -204,14 +204,14 @@ export class SegmentReader {
     return buffers.take(Math.max(0, Math.min(size, segment.bytes - position)))
   }
 
-  /** Runs a read on the event loop. The time it takes corrects the estimate of what is cached. */
-  timed<Result>(segment: Segment, position: number, read: () => Result): Result {
+  /** Reads on the event loop. The time it takes corrects the estimate of what is cached. */
+  #readNow(segment: Segment, position: number, buffer: Buffer): number {
     const { clock } = this.#options
     const startMs = clock.monotonic()
-    const result = read()
+    const got = segment.file.read(buffer, position)
     if (clock.monotonic() - startMs < slowReadMs) this.#cachedTail.readFast()
     else this.#cachedTail.readSlowly(this.#log.segments.bytesAfter(segment, position))
-    return result
+    return got
   }
 }
 
