@@ -16,7 +16,16 @@ const durationTerm = /(\d+(?:\.\d+)?) ?(ms|min|[smhdw]) ?/gy
 export function parseDuration(text: string): number | null {
   const terms = [...text.trim().matchAll(durationTerm)]
   if (terms.length === 0 || terms.map(([term]) => term).join('') !== text.trim()) return null
-  return rounded(terms.reduce((sum, [, number, unit = '']) => sum + Number(number) * (unitMs[unit] ?? 0), 0))
+  let totalMs = 0
+  let previousMs = Infinity
+  for (const [, number, unit = ''] of terms) {
+    const ms = unitMs[unit] ?? 0
+    // Units must descend: whoever writes 6m1d means months, and would get a retention of one day.
+    if (ms >= previousMs) return null
+    totalMs += Number(number) * ms
+    previousMs = ms
+  }
+  return rounded(totalMs)
 }
 
 /** Parses 512B, 50MB or 1.5GiB to bytes. Returns null for any other text: 1G may be either base, and 1Gb may be bits. */

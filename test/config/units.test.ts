@@ -18,6 +18,8 @@ t.test('numbers, ambiguous units and other configs stay as they are', async (t) 
     '9223372036854775807',
     '1M',
     '1mo',
+    '6m1d',
+    '7D',
     '1h30',
     '-1d',
     '1,5h',
