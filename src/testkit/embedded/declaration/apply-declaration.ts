@@ -15,8 +15,16 @@ const seedsInFlightMax = 1000
 /** Above any record of a file, so that only max.message.bytes limits their size. */
 const requestBytesMax = 16 * 1024 * 1024
 
-/** @throws DeclarationError */
-export async function applyDeclaration(context: KitContext, declaration: ClusterDeclaration): Promise<void> {
+/**
+ * @param isFirstStart whether the brokers have started without data. A topic that exists then has just been created by
+ * a client that was waiting for the port, and is seeded too.
+ * @throws DeclarationError
+ */
+export async function applyDeclaration(
+  context: KitContext,
+  declaration: ClusterDeclaration,
+  isFirstStart: boolean,
+): Promise<void> {
   const { view, waits, clock } = context
   const replicated = () => waits.until('startCluster', () => pendingReplication(view))
   await whenBrokersRegistered(context)
@@ -45,12 +53,13 @@ export async function applyDeclaration(context: KitContext, declaration: Cluster
     await replicated()
     await produceSeeds(
       client.producer({ requestBytesMax }),
-      seeds.filter(({ record }) => created.has(record.topic)),
+      seeds.filter(({ record }) => isFirstStart || created.has(record.topic)),
     )
     await replicated()
   } catch (error) {
     // Only new topics are seeded, so one that stayed in `dataDir` would lack its records for good.
-    if (created.size > 0) await client.admin().deleteTopics([...created])
+    // The deletion may be disabled, and its failure must not hide the mistake in the file.
+    if (created.size > 0) await Promise.allSettled([client.admin().deleteTopics([...created])])
     throw error
   } finally {
     await client.close({ timeoutMs: 0 })

@@ -1,4 +1,5 @@
 /** Starts a cluster with a declaration file. This directory and the YAML parser are loaded only then. */
+import { readIdentity } from '../../../broker/storage/identity.ts'
 import { nodeWorld } from '../../../io/node-world.ts'
 import { type Cluster, kitContextOf, launchCluster } from '../cluster.ts'
 import { type ClusterOptions, initialTopics } from '../options.ts'
@@ -14,9 +15,10 @@ export async function launchDeclaredCluster(
   const declaration = readDeclaration(nodeWorld().disk, file, initialTopics(options))
   const http = options.http ?? (declaration.schemas.length > 0 || undefined)
   const context = kitContextOf(options, platform)
+  const isFirstStart = context.view.nodes.every(({ disk, dataDir }) => readIdentity(disk, dataDir) === null)
   const cluster = await launchCluster({ ...options, http }, platform, context)
   try {
-    await context.waits.keepingAlive(() => applyDeclaration(context, declaration))
+    await context.waits.keepingAlive(() => applyDeclaration(context, declaration, isFirstStart))
     return cluster
   } catch (error) {
     await cluster.stop()

@@ -1,9 +1,13 @@
+// @integration starts many clusters, some on the real disk
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import kafkajs from 'kafkajs'
 import t, { type Test } from 'tap'
 import { nodeWorld } from '../../../../src/io/node-world.ts'
 import { readDeclaration } from '../../../../src/testkit/embedded/declaration/declaration.ts'
 import { startCluster } from '../../../../src/testkit/embedded/embedded.ts'
+import { freePortsAt } from '../../../support/ports.ts'
+import { until } from '../../../support/until.ts'
 import { clientFor, clusterFor, valuesOf } from '../fixture.ts'
 
 const page = readFileSync(new URL('../../../../../docs/testing/declaration-file.md', import.meta.url), 'utf8')
@@ -194,4 +198,27 @@ t.test('what the brokers reject names its line, and leaves no topic half seeded'
   const cluster = await start(withRecords('value: 1', 'value: 2'))
   t.strictSame(await valuesOf(cluster, 'a'), ['1', '2'])
   await cluster.stop()
+})
+
+t.test('the line is named also when topics cannot be deleted', async (t) => {
+  const file = writerFor(t)(withRecords('{value: 1, partition: 1}'))
+  await t.rejects(startCluster({ file, settings: { 'delete.topic.enable': false } }), /line 4: .*partition/)
+})
+
+t.test('a topic is seeded although a client that waits for the port creates it', async (t) => {
+  const file = writerFor(t)(`${withRecords('value: seed')}schemas: [{ subject: s, schema: int }]`)
+  const port = (await freePortsAt([92])) * 1000 + 92
+  const kafka = new kafkajs.Kafka({ brokers: [`127.0.0.1:${port}`], logLevel: 0, retry: { retries: 0 } })
+  const producer = kafka.producer({ retry: { retries: 0 } })
+  const send = () =>
+    producer
+      .connect()
+      .then(() => producer.send({ topic: 'a', messages: [{ value: 'early' }] }))
+      .then(
+        () => true,
+        () => false,
+      )
+  const [cluster] = await Promise.all([clusterFor(t, { file, port }), until('the client has produced', send)])
+  await producer.disconnect()
+  t.ok((await valuesOf(cluster, 'a')).includes('seed'))
 })
