@@ -55,7 +55,12 @@ export async function withClientOptions(
     const config = await configOf(choice)
     for (const warning of config?.warnings ?? [])
       printWarning(`${flags.commandConfig ?? describeChoice(choice)}: ${warning}`)
-    await command(clientOptionsOf(choice, config), chooseRegistry(flags, process.env, config?.registry))
+    const registry = chooseRegistry(flags, process.env, config?.registry)
+    if (config !== null && registry !== config.registry && flags.registry === undefined)
+      printWarning(
+        `SCHEMA_REGISTRY_URL is set, and takes precedence over the registry of ${describeChoice(choice)}`,
+      )
+    await command(clientOptionsOf(choice, config), registry)
   } catch (error) {
     throw toCommandError(error, choice)
   }

@@ -5,6 +5,7 @@ import { commandsFor, lograft } from './executable.ts'
 import { lograftLine, noTerminal, PseudoTerminal } from './pseudo-terminal.ts'
 
 const cluster = await clusterFor(t, {
+  http: true,
   settings: {
     'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
     'allow.everyone.if.no.acl.found': true,
@@ -13,7 +14,7 @@ const cluster = await clusterFor(t, {
 })
 const client = clientFor(t, cluster)
 const admin = client.admin()
-const env = { KAFKA_BROKERS: cluster.bootstrap.join() }
+const env = { KAFKA_BROKERS: cluster.bootstrap.join(), SCHEMA_REGISTRY_URL: `${cluster.brokers[0]?.http}` }
 const { run, runWithInput, json } = commandsFor(env.KAFKA_BROKERS)
 const options = { skip: noTerminal }
 const open = (words: string, columns = 100) =>
@@ -62,6 +63,7 @@ t.test('the other destructive commands ask before they change anything', options
     'user delete ann': /password of user ann/,
     [`acl remove ${rule}`]: /User:ann.*remove these ACLs/s,
     'transaction abort payments': /transaction of payments/,
+    'schema delete orders-value': `On ${env.SCHEMA_REGISTRY_URL}: delete subject orders-value?`,
     'cluster decommission 1': /off broker 1/,
   }
   for (const [words, screen] of Object.entries(questions))

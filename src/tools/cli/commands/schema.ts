@@ -50,14 +50,13 @@ const errorCodes = {
 
 function withRegistry(
   flags: ClientFlags,
-  command: (registry: SchemaRegistry) => Promise<void>,
+  command: (registry: SchemaRegistry, address: string) => Promise<void>,
 ): Promise<void> {
   return withClientOptions(flags, (_, settings) => {
     // A cluster that the user has chosen never gets the local registry by default.
     const isLocal = settings === undefined && chooseCluster(flags, process.env).by === 'default'
-    return command(
-      new RegistryCodecs(flags.registry ?? (isLocal ? defaultRegistry : undefined), settings).connect(),
-    )
+    const url = flags.registry ?? (isLocal ? defaultRegistry : undefined)
+    return command(new RegistryCodecs(url, settings).connect(), String(url ?? settings?.().url))
   })
 }
 
@@ -237,14 +236,19 @@ export function deleteSchemas(
   flags: ClientFlags & ConfirmFlags & { readonly permanent?: boolean },
 ): Promise<void> {
   const { permanent = false } = flags
-  return withRegistry(flags, async (registry) => {
+  // After a soft deletion of the latest version, the same word would select the live version before it.
+  if (permanent && choice === 'latest')
+    throw new UsageError(
+      '--permanent needs the number of the version: lograft schema list SUBJECT --deleted shows all',
+    )
+  return withRegistry(flags, async (registry, address) => {
     // Resolve 'latest' once, because it means a different version after each deletion.
     const version = choice && (await versionNumber(registry, subject, choice))
     const what = version === undefined ? `subject ${subject}` : `version ${version} of ${subject}`
     await confirmOnTerminal(
       permanent
-        ? `Delete ${what} permanently? Its records can then no longer be decoded.`
-        : `Delete ${what}?`,
+        ? `On ${address}: delete ${what} permanently? Its records can then no longer be decoded.`
+        : `On ${address}: delete ${what}?`,
       flags,
     )
     // A registry deletes permanently only what is soft-deleted. If nothing exists, the second request reports that.

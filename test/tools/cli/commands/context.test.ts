@@ -83,6 +83,8 @@ t.test("a context's token goes only to its own registry, unless flags name both"
       return [...new Set(requests.splice(0))].join()
     }
     const variable = { SCHEMA_REGISTRY_URL: `${registry}/variable` }
+    t.match(await run(command, variable), { stderr: /precedence over the registry of context prod/ })
+    requests.length = 0
     t.equal(await seen(''), 'own Bearer hunter2')
     t.equal(await seen(` --registry ${registry}/flag`), 'flag anonymous')
     t.equal(await seen('', variable), 'variable anonymous')
