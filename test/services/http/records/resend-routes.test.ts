@@ -21,6 +21,15 @@ t.test('a record is sent again with its bytes, even one that fits only compresse
   t.strictSame(await contentsOf(client, 'orders'), [original, original])
 })
 
+t.test("the registry's records are not sent again", async (t) => {
+  const http = await startHttp(t)
+  await http.request('POST', '/subjects/orders-value/versions', { schema: '"int"' })
+  t.match(await http.request('POST', '/api/topics/_schemas/partitions/0/records/0/resend', {}), {
+    status: 409,
+    body: { detail: 'schema registry' },
+  })
+})
+
 t.test('a dead letter goes only to an origin that the caller has named', async (t) => {
   const http = await startHttp(t)
   const { client } = http

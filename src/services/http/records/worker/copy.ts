@@ -5,6 +5,7 @@ import {
   replayPartition,
 } from '../../../../../client/handlers/dead-letter-headers.ts'
 import { partitionOfKey } from '../../../../../client/producer/partitioner.ts'
+import { schemasTopicName } from '../../../../protocol/schemas-topic.ts'
 import { BatchBuilder, type RecordContent } from '../../../../records/records.ts'
 import type { ProduceRules } from '../../../../records/validate.ts'
 import type { KnownTopic } from '../../../gateway/gateway.ts'
@@ -43,6 +44,8 @@ export async function copy({
   destination,
   rules,
 }: CopyTask): Promise<Encoded> {
+  if (destination.name === schemasTopicName)
+    throw conflict('it would undo later changes in the schema registry')
   const stored: Base64Record = JSON.parse(new TextDecoder().decode(json))
   if (expectedTimestamp !== undefined && stored.timestamp !== expectedTimestamp)
     throw conflict(`its timestamp is not ${expectedTimestamp}, so the topic may have been created again`)
