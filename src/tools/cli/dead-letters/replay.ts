@@ -4,7 +4,14 @@ import type { Client } from '../../../../client/client.ts'
 import { originalHeaders, replayPartition } from '../../../../client/handlers/dead-letter-headers.ts'
 import { messageOf } from '../../../base/errors.ts'
 import { CommandError } from '../errors.ts'
-import { placeOf, readSelection, replayRefusal, type Selected, type SelectionFlags } from './selection.ts'
+import {
+  filterMark,
+  placeOf,
+  readSelection,
+  replayRefusal,
+  type Selected,
+  type SelectionFlags,
+} from './selection.ts'
 
 interface Destination {
   readonly partitionCount: number
@@ -118,11 +125,15 @@ export async function* replay(
     if (first === undefined || last === undefined) continue
     const commit = async (offset: number): Promise<void> => {
       if (selection.group !== undefined)
-        await consumer.commit([{ topic, partition: first.partition, offset }])
+        await consumer.commit([
+          { topic, partition: first.partition, offset, metadata: filterMark(selection) },
+        ])
     }
     // This commit fails before anything is sent if the group has members, or the user may not use it.
     await commit(first.offset)
-    const outcomes = await Promise.all(planned.map(send))
+    // A group resumes at a rejected record. It goes alone, or every attempt would duplicate the records after it.
+    const outcomes = await Promise.all(planned.slice(0, 1).map(send))
+    if (outcomes[0]?.state !== 'failed') outcomes.push(...(await Promise.all(planned.slice(1).map(send))))
     yield outcomes
     const failed = outcomes.find(({ state }) => state === 'failed')
     await commit(failed?.record.offset ?? last.offset + 1)

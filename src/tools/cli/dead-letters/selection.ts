@@ -1,4 +1,5 @@
 /** Reads the records of a dead-letter topic that the flags select. */
+import { createHash } from 'node:crypto'
 import type { Position } from '../../../../client/base/offsets.ts'
 import type { ConsumerRecord } from '../../../../client/base/record.ts'
 import type { Client } from '../../../../client/client.ts'
@@ -36,9 +37,29 @@ export const placeOf = ({ partition, offset }: Pick<ConsumerRecord, 'partition' 
 export const replayRefusal = ({ letter }: Selected): string | null =>
   letter === null ? 'it has no dead-letter headers' : letter.refusal
 
+const markPrefix = 'dead-letter replay '
+
+/** The metadata of a replay's commits. It identifies the filter by a digest, because brokers limit its size. */
+export function filterMark({ origin, reason = '' }: SelectionFlags): string {
+  const filter = JSON.stringify([[...new Set(origin)].sort(), reason.toLowerCase()])
+  return markPrefix + createHash('sha256').update(filter).digest('base64url')
+}
+
+/** A group has passed the records that its filter left out, so a different filter would miss them without notice. */
+async function checkGroupFilter(client: Client, topic: string, flags: SelectionFlags): Promise<void> {
+  if (flags.group === undefined) return
+  const harmless = [filterMark(flags), filterMark({})]
+  const isOtherFilter = (mark: string) => mark.startsWith(markPrefix) && !harmless.includes(mark)
+  const offsets = await client.admin().committedOffsets(flags.group)
+  if (offsets.some((one) => one.topic === topic && isOtherFilter(one.metadata ?? '')))
+    throw new CommandError(
+      `group ${flags.group} has replayed ${topic} with a different --origin or --reason, and has passed the other records: use the same flags, or another group`,
+    )
+}
+
 /**
  * Reads committed records up to the present end.
- * @throws CommandError at the end, if a record that was named has not been found
+ * @throws CommandError if the group has a different filter; at the end, if a record that was named has not been found
  */
 export async function* readSelection(
   client: Client,
@@ -46,6 +67,7 @@ export async function* readSelection(
   flags: SelectionFlags,
   signal?: AbortSignal,
 ): AsyncGenerator<SelectedBatch> {
+  await checkGroupFilter(client, topic, flags)
   const [described] = await client.admin().describeTopics([topic])
   const consumer = client.consumer({
     assignments: (described?.partitions ?? []).map((_, partition) => ({ topic, partition })),

@@ -42,7 +42,11 @@ function addSelectionFlags(command: Command): Command {
       values.once(values.notEmpty),
     )
     .option('--from <POSITION>', 'start at this offset or time (default: beginning)', values.parsePosition)
-    .option('--group <GROUP>', 'the consumer group that remembers how far replays have come', values.notEmpty)
+    .addOption(
+      new Option('--group <GROUP>', 'the consumer group that remembers how far replays have come')
+        .argParser(values.notEmpty)
+        .conflicts('from'),
+    )
 }
 
 function collectRecord(text: string, previous: readonly string[] = []): string[] {

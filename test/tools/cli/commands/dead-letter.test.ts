@@ -99,13 +99,27 @@ t.test('with a group, an interrupted replay continues, and a repeated one sends 
   t.equal((await valuesOf('jobs')).sort().join(), values.sort().join())
 })
 
-t.test('a group does not pass a record that its destination has rejected', async (t) => {
-  await client.admin().createTopics([{ name: 'keyed', configs: { 'cleanup.policy': 'compact' } }])
-  await producer.send(letter('keyed', 'no key'))
+t.test('a group refuses flags whose records it may have passed', async (t) => {
+  await create('bills')
+  await producer.sendAll([letter('bills', 'late'), letter('bills', 'bounced')])
+  const withGroup = (...words: string[]) => attempt('bills-failed', '--group', 'bills', ...words)
+  t.match(await withGroup('--reason', 'bounced'), { code: 0, stdout: '0:1 replayed' })
+  t.match(await withGroup(), { code: 1, stderr: 'a different --origin or --reason' })
+  t.match(await withGroup('--from', '0'), { code: 2, stderr: 'cannot be used with' })
+  t.match(await withGroup('--reason', 'Bounced'), { code: 0, stderr: 'Replayed 0 records' })
+})
+
+t.test('a group stays at a rejected record, and sends none of those after it', async (t) => {
+  await client
+    .admin()
+    .createTopics([{ name: 'keyed', configs: { 'cleanup.policy': 'compact' } }, { name: 'plain' }])
+  await producer.sendAll([letter('keyed', 'no key'), letter('keyed', 'next', { topic: 'plain' })])
   t.match(await attempt('keyed-failed', '--group', 'keyed'), { code: 1, stdout: '0:0 failed' })
   t.match(await json('dead-letter', 'list', 'keyed-failed', '--group', 'keyed'), [
     { offset: 0, deadLetter: { topic: 'keyed' } },
+    { offset: 1 },
   ])
+  t.strictSame(await valuesOf('plain'), [])
 })
 
 t.test('only what was confirmed is sent: no later failure, and nothing of a re-created topic', async (t) => {
