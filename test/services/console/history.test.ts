@@ -5,6 +5,7 @@ import { Client, RejectRecord } from '../../../client/client.ts'
 import { onGroup, onTopic } from '../../../src/protocol/acl.ts'
 import { startCluster } from '../../../src/testkit/embedded/embedded.ts'
 import { notInstalled } from '../../install/cache.ts'
+import { until } from '../../support/until.ts'
 import { passwordOf, SecuredBrokers } from '../http/access/secured.ts'
 import { type ConsoleTab, chromiumPath, launchBrowser, phone } from './browser.ts'
 import { openTab } from './tasks/context.ts'
@@ -91,7 +92,9 @@ t.test(
     const deliveries = await secured.as('alice')('GET', '/api/groups/mailers/deliveries')
     t.match(deliveries.body, { acquired: 1, inFlight: { length: 1 }, failures: { length: 1 } })
     t.notMatch(deliveries.text, 'secret')
-    t.match((await secured.as('alice')('GET', '/api/groups/mailers/lag-history')).text, /"lag":1}]}$/)
+    // The total of 2 may have been sampled when the worker had reached only one topic.
+    const lags = async () => (await secured.as('alice')('GET', '/api/groups/mailers/lag-history')).text
+    await until('the lag of the visible topic', async () => (await lags()).endsWith('"lag":1}]}'), 60_000)
     // As in Kafka, a share group cannot be described while its members are assigned a hidden topic.
     finish()
     await worker.close()
