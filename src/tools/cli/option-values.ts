@@ -127,6 +127,23 @@ export function collectConfig(
   return withPlainUnits(collectNameValue(text, previous))
 }
 
+export interface TopicSelection {
+  readonly topic: string
+  /** undefined selects all. */
+  readonly partitions: readonly number[] | undefined
+}
+
+/** Collects NAME or NAME:0,1, as in kafka-consumer-groups.sh. */
+export function collectTopicSelection(
+  text: string,
+  previous: readonly TopicSelection[] = [],
+): TopicSelection[] {
+  const [, topic, list] = /^([^:]+)(?::(\d+(?:,\d+)*))?$/.exec(text) ?? []
+  if (topic === undefined)
+    throw new InvalidArgumentError('It must be NAME or NAME:PARTITIONS, such as orders:0,1.')
+  return [...previous, { topic, partitions: list?.split(',').map(Number) }]
+}
+
 /** Rejects a repeated flag. For flags that choose data, one of two values would otherwise be ignored silently. */
 export function once<T>(parse: (text: string) => T): (text: string, previous: T | undefined) => T {
   return (text, previous) => {

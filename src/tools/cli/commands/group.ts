@@ -4,11 +4,14 @@ import type { GroupOffset, OffsetReset } from '../../../../client/admin/admin-gr
 import type { GroupDescription, GroupType } from '../../../../client/admin/group-descriptions.ts'
 import type { Position } from '../../../../client/base/offsets.ts'
 import { groupByTopic, partitionName, type TopicPartition } from '../../../../client/base/partition.ts'
+import type { Client } from '../../../../client/client.ts'
 import { partitionsOf } from '../../../../client/connection/metadata.ts'
 import { asksOnTerminal, type ConfirmFlags, confirmOnCluster } from '../confirm.ts'
 import { deleteEach } from '../delete-each.ts'
+import { CommandError } from '../errors.ts'
 import { count, dashIfUnknown, named, nullIfUnknown } from '../format.ts'
 import { totalLags } from '../group-lags.ts'
+import type { TopicSelection } from '../option-values.ts'
 import { print, printJson, printTable } from '../terminal.ts'
 import { type ClientFlags, withClient } from '../with-client.ts'
 
@@ -130,7 +133,7 @@ function toJson({ topic, partition, committed, end, lag, member }: GroupOffset) 
 
 interface ResetOffsetsFlags extends ClientFlags, ConfirmFlags {
   readonly to: Position
-  readonly topic?: readonly string[]
+  readonly topic?: readonly TopicSelection[]
   readonly type?: GroupType
   readonly dryRun?: boolean
 }
@@ -138,7 +141,11 @@ interface ResetOffsetsFlags extends ClientFlags, ConfirmFlags {
 export function runGroupResetOffsets(group: string, flags: ResetOffsetsFlags): Promise<void> {
   return withClient(flags, async (client) => {
     const { to, topic: topics, type, dryRun = false } = flags
-    const options = { to, ...(topics !== undefined && { topics }), ...(type !== undefined && { type }) }
+    const options = {
+      to,
+      ...(topics !== undefined && { partitions: await selectedPartitions(client, topics) }),
+      ...(type !== undefined && { type }),
+    }
     const isAsked = !dryRun && asksOnTerminal(flags)
     const planned = isAsked ? await client.admin().resetOffsets(group, { ...options, dryRun: true }) : []
     if (planned.length > 0) {
@@ -159,6 +166,20 @@ export function runGroupResetOffsets(group: string, flags: ResetOffsetsFlags): P
     }
     if (dryRun) await print('dry run: nothing was changed\n')
     return printResets(resets)
+  })
+}
+
+async function selectedPartitions(
+  client: Client,
+  selections: readonly TopicSelection[],
+): Promise<TopicPartition[]> {
+  const described = await client.admin().describeTopics(selections.map(({ topic }) => topic))
+  const byTopic = groupByTopic(partitionsOf(described))
+  return selections.flatMap(({ topic, partitions }) => {
+    const all = byTopic.get(topic) ?? []
+    const missing = partitions?.find((partition) => partition >= all.length)
+    if (missing !== undefined) throw new CommandError(`topic ${topic} has no partition ${missing}`)
+    return partitions?.map((partition) => ({ topic, partition })) ?? all
   })
 }
 

@@ -36,8 +36,8 @@ export function addGroup(root: Command): void {
     )
     .option(
       '--topic <NAME>',
-      'all partitions of this topic; may be repeated (default: all committed offsets)',
-      values.collect,
+      'this topic, or with NAME:0,1 these partitions; may be repeated (default: all committed offsets)',
+      values.collectTopicSelection,
     )
     .addOption(typeOption("with 'share', a group that does not exist is created as a share group"))
     .option('--dry-run', 'only show what would change')

@@ -48,6 +48,26 @@ t.test('groups', async (t) => {
   t.match(gone.stderr, `lograft: group ${group}: `)
 })
 
+t.test('reset-offsets selects partitions', async (t) => {
+  const topic = newName('topic')
+  await run('topic', 'create', topic, '--partitions', '3')
+  const reset = (...lists: string[]) =>
+    json(
+      'group',
+      'reset-offsets',
+      newName('group'),
+      '--to',
+      'end',
+      ...lists.map((list) => `--topic=${topic}:${list}`),
+    )
+  t.strictSame(
+    (await reset('0,2', '2')).map(({ partition }) => partition),
+    [0, 2],
+  )
+  await t.rejects(reset('3'), /has no partition 3/)
+  await t.rejects(reset(''), /exit 2/)
+})
+
 t.test('group config shows, sets and deletes configs', async (t) => {
   const name = 'share.auto.offset.reset'
   const config = (...words: string[]) =>
