@@ -85,7 +85,7 @@ export function runDeadLetterReplay(topic: string, flags: ReplayFlags): Promise<
     const total = sendable + plan.refused
     if (replayed === total) return printMessage(`Replayed ${count(replayed, 'record')}.`)
     const again =
-      flags.group === undefined ? 'would send those again' : 'continues where this one has stopped'
+      flags.resumeAs === undefined ? 'would send those again' : 'continues where this one has stopped'
     throw new CommandError(
       `replayed ${replayed} of ${count(total, 'record')}${replayed > 0 ? `; the same command ${again}` : ''}`,
     )

@@ -1,4 +1,5 @@
 /** A replay reads its topic twice: first for a plan that the user can confirm, then to send what the plan covers. */
+import { asKafkaError } from '../../../../client/base/errors.ts'
 import type { RecordMetadata } from '../../../../client/base/record.ts'
 import type { Client } from '../../../../client/client.ts'
 import { originalHeaders, replayPartition } from '../../../../client/handlers/dead-letter-headers.ts'
@@ -40,13 +41,17 @@ const recordBytesMax = 128 * 1024 * 1024
 
 const describe = async (client: Client, topic: string) => (await client.admin().describeTopics([topic]))[0]
 
-/** @throws CommandError when a destination is missing or hidden from the user */
+/** @throws CommandError when an origin or a destination is missing or hidden from the user */
 export async function planReplay(
   client: Client,
   topic: string,
   selection: SelectionFlags,
 ): Promise<ReplayPlan> {
   const topicId = (await describe(client, topic))?.topicId
+  for (const origin of selection.origin ?? [])
+    await describe(client, origin).catch((error: unknown) => {
+      throw new CommandError(`nothing was replayed; check --origin: ${messageOf(error)}`)
+    })
   const destinations = new Map<string, Destination>()
   const lastOffsets = new Map<number, number>()
   let refused = 0
@@ -74,6 +79,14 @@ async function destinationOf(client: Client, topic: string, place: string): Prom
       `nothing was replayed, because record ${place} cannot go to ${topic}: ${messageOf(error)}; --origin selects other records`,
     )
   }
+}
+
+/** A user who may write to no topic is already refused a producer id, with an error that names only the cluster. */
+function sendFailure(error: unknown, topic: string): string {
+  const { code } = asKafkaError(error)
+  return code === 'CLUSTER_AUTHORIZATION_FAILED' || code === 'TOPIC_AUTHORIZATION_FAILED'
+    ? `the user needs Write on topic ${topic} (${code})`
+    : messageOf(error)
 }
 
 /**
@@ -111,7 +124,7 @@ export async function* replay(
       })
       return { record, state: 'replayed', to }
     } catch (error) {
-      return { record, state: 'failed', reason: messageOf(error) }
+      return { record, state: 'failed', reason: sendFailure(error, letter.topic) }
     }
   }
 
@@ -124,7 +137,7 @@ export async function* replay(
     const [first, last] = [planned[0]?.record, planned.at(-1)?.record]
     if (first === undefined || last === undefined) continue
     const commit = async (offset: number): Promise<void> => {
-      if (selection.group !== undefined)
+      if (selection.resumeAs !== undefined)
         await consumer.commit([
           { topic, partition: first.partition, offset, metadata: filterMark(selection) },
         ])

@@ -1,8 +1,10 @@
 /** Reads the records of a dead-letter topic that the flags select. */
 import { createHash } from 'node:crypto'
+import { asKafkaError } from '../../../../client/base/errors.ts'
 import type { Position } from '../../../../client/base/offsets.ts'
 import type { ConsumerRecord } from '../../../../client/base/record.ts'
 import type { Client } from '../../../../client/client.ts'
+import { partitionsOf } from '../../../../client/connection/metadata.ts'
 import type { Consumer } from '../../../../client/consumer/consumer.ts'
 import { type DeadLetter, deadLetterOf } from '../../../../client/handlers/dead-letter-headers.ts'
 import { CommandError } from '../errors.ts'
@@ -11,9 +13,11 @@ export interface SelectionFlags {
   /** Each is PARTITION:OFFSET. */
   readonly record?: readonly string[]
   readonly origin?: readonly string[]
+  readonly failedBy?: readonly string[]
   readonly reason?: string
   readonly from?: Position
-  readonly group?: string
+  /** The consumer group that stores the position of replays. */
+  readonly resumeAs?: string
 }
 
 export interface Selected {
@@ -40,26 +44,64 @@ export const replayRefusal = ({ letter }: Selected): string | null =>
 const markPrefix = 'dead-letter replay '
 
 /** The metadata of a replay's commits. It identifies the filter by a digest, because brokers limit its size. */
-export function filterMark({ origin, reason = '' }: SelectionFlags): string {
-  const filter = JSON.stringify([[...new Set(origin)].sort(), reason.toLowerCase()])
+export function filterMark({ origin, failedBy, reason = '' }: SelectionFlags): string {
+  const filter = JSON.stringify([
+    [...new Set(origin)].sort(),
+    [...new Set(failedBy)].sort(),
+    reason.toLowerCase(),
+  ])
   return markPrefix + createHash('sha256').update(filter).digest('base64url')
 }
 
-/** A group has passed the records that its filter left out, so a different filter would miss them without notice. */
-async function checkGroupFilter(client: Client, topic: string, flags: SelectionFlags): Promise<void> {
-  if (flags.group === undefined) return
+/** Returns the offset of each partition at which the group's replays have stopped. */
+async function resumeOffsets(
+  client: Client,
+  topic: string,
+  flags: SelectionFlags,
+): Promise<Map<number, number>> {
+  const { resumeAs } = flags
+  if (resumeAs === undefined) return new Map()
+  if (await isShareGroup(client, resumeAs))
+    throw new CommandError(
+      `${resumeAs} is a share group, and cannot store the position of replays: give --resume-as a new name; --failed-by selects the records of a group`,
+    )
+  const offsets = (await client.admin().committedOffsets(resumeAs)).filter((one) => one.topic === topic)
+  // A group has passed records that its filter left out, so a different filter would miss them without notice.
   const harmless = [filterMark(flags), filterMark({})]
   const isOtherFilter = (mark: string) => mark.startsWith(markPrefix) && !harmless.includes(mark)
-  const offsets = await client.admin().committedOffsets(flags.group)
-  if (offsets.some((one) => one.topic === topic && isOtherFilter(one.metadata ?? '')))
+  if (offsets.some(({ metadata }) => isOtherFilter(metadata ?? '')))
     throw new CommandError(
-      `group ${flags.group} has replayed ${topic} with a different --origin or --reason, and has passed the other records: use the same flags, or another group`,
+      `group ${resumeAs} has replayed ${topic} with a different --origin, --failed-by or --reason, and may have passed other records: use the same flags, or another group`,
     )
+  return new Map(offsets.map(({ partition, offset }) => [partition, offset]))
+}
+
+async function isShareGroup(client: Client, group: string): Promise<boolean> {
+  try {
+    return (await client.admin().describeGroup(group)).type === 'share'
+  } catch (error) {
+    if (asKafkaError(error).code === 'GROUP_ID_NOT_FOUND') return false
+    throw error
+  }
+}
+
+/** A group's offset before the log start is expected once dead letters are deleted, but the consumer would warn of it. */
+async function assignmentsOf(client: Client, topic: string, flags: SelectionFlags) {
+  const offsets = await resumeOffsets(client, topic, flags)
+  const described = await client.admin().describeTopics([topic])
+  const partitions = partitionsOf(described).map(({ partition }) => ({ topic, partition }))
+  if (offsets.size === 0) return partitions
+  const starts = await client.admin().listOffsets(partitions.map((one) => ({ ...one, at: 'beginning' })))
+  return starts.map(({ partition, offset }) => ({
+    topic,
+    partition,
+    from: Math.max(offset, offsets.get(partition) ?? 0),
+  }))
 }
 
 /**
  * Reads committed records up to the present end.
- * @throws CommandError if the group has a different filter; at the end, if a record that was named has not been found
+ * @throws CommandError if the group cannot be resumed; at the end, if a record that was named has not been found
  */
 export async function* readSelection(
   client: Client,
@@ -67,12 +109,10 @@ export async function* readSelection(
   flags: SelectionFlags,
   signal?: AbortSignal,
 ): AsyncGenerator<SelectedBatch> {
-  await checkGroupFilter(client, topic, flags)
-  const [described] = await client.admin().describeTopics([topic])
   const consumer = client.consumer({
-    assignments: (described?.partitions ?? []).map((_, partition) => ({ topic, partition })),
+    assignments: await assignmentsOf(client, topic, flags),
     from: flags.from ?? 'beginning',
-    ...(flags.group !== undefined && { groupId: flags.group, autoCommit: false }),
+    ...(flags.resumeAs !== undefined && { groupId: flags.resumeAs, autoCommit: false }),
     isolation: 'read_committed',
     stopAtEnd: true,
     batchRecordsMax,
@@ -95,7 +135,8 @@ export async function* readSelection(
     throw new CommandError(`topic ${topic} has no committed record at ${[...missing].join(', ')}`)
 }
 
-function matches(letter: DeadLetter | null, { origin, reason = '' }: SelectionFlags): boolean {
+function matches(letter: DeadLetter | null, { origin, failedBy, reason = '' }: SelectionFlags): boolean {
   if (origin !== undefined && (letter === null || !origin.includes(letter.topic))) return false
+  if (failedBy !== undefined && !failedBy.some((group) => group === letter?.group)) return false
   return (letter?.reason ?? '').toLowerCase().includes(reason.toLowerCase())
 }

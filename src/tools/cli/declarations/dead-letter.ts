@@ -19,8 +19,8 @@ export function addDeadLetter(root: Command): void {
 Records return to their partition with their key, value and original headers, and every group of
 that topic reads them again. Only records that were committed before the start are replayed.
 
-Dead letters stay in their topic, so a second replay sends them again. With --group it continues
-after the last record that the first one has handled; keep the other flags the same.
+Dead letters stay in their topic, so a second replay sends them again. With --resume-as it
+continues after the last record that the first one has handled; keep the other flags the same.
 
 The destination comes from headers that any writer of TOPIC can forge. In a script, give --origin.
 The exit code is 1 unless every selected record was replayed.`,
@@ -33,9 +33,10 @@ function addSelectionFlags(command: Command): Command {
     .addOption(
       new Option('--record <PARTITION:OFFSET>', 'only this record; may be repeated')
         .argParser(collectRecord)
-        .conflicts(['from', 'group']),
+        .conflicts(['from', 'resumeAs']),
     )
     .option('--origin <TOPIC>', 'only records that failed in this topic; may be repeated', values.collect)
+    .option('--failed-by <GROUP>', 'only records that failed in this group; may be repeated', values.collect)
     .option(
       '--reason <TEXT>',
       'only records whose reason contains this text, in any case',
@@ -43,7 +44,10 @@ function addSelectionFlags(command: Command): Command {
     )
     .option('--from <POSITION>', 'start at this offset or time (default: beginning)', values.parsePosition)
     .addOption(
-      new Option('--group <GROUP>', 'the consumer group that remembers how far replays have come')
+      new Option(
+        '--resume-as <GROUP>',
+        'continue after earlier replays; this consumer group stores their position',
+      )
         .argParser(values.notEmpty)
         .conflicts('from'),
     )

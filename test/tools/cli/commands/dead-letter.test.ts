@@ -1,8 +1,10 @@
 // @integration runs commands in processes of their own
 import t from 'tap'
 import { Client, RejectRecord } from '../../../../client/client.ts'
+import { onTopic } from '../../../../src/protocol/acl.ts'
 import { startCluster } from '../../../../src/testkit/embedded/embedded.ts'
 import { planReplay, replay } from '../../../../src/tools/cli/dead-letters/replay.ts'
+import { passwordOf, SecuredBrokers } from '../../../services/http/access/secured.ts'
 import { binaryContent, contentsOf, failureHeaders, sendAborted } from '../../../support/dead-letters.ts'
 import { commandsFor, lograft } from '../executable.ts'
 
@@ -71,6 +73,7 @@ t.test('records are selected, and aborted, truncated and misdirected ones are no
     stderr: 'no committed record at 0:4',
   })
   t.match(await attempt('mails-failed', '--record', '4'), { code: 2, stderr: 'PARTITION:OFFSET' })
+  t.match(await attempt('mails-failed', '--origin', 'mials'), { code: 1, stderr: /--origin: .*mials/ })
   await attempt('mails-failed', '--record', '0:1')
   await attempt('mails-failed', '--reason', 'bounce')
   t.match(await attempt('mails-failed', '--origin', 'mails', '--from', '1'), {
@@ -89,22 +92,23 @@ t.test('with a group, an interrupted replay continues, and a repeated one sends 
   const interrupt = new AbortController()
   for await (const _ of replay(
     client,
-    await planReplay(client, 'jobs-failed', { group: 'replay' }),
+    await planReplay(client, 'jobs-failed', { resumeAs: 'replay' }),
     interrupt.signal,
   ))
     interrupt.abort()
   t.ok((await valuesOf('jobs')).length <= 500)
-  t.equal((await attempt('jobs-failed', '--group', 'replay')).code, 0)
-  t.match(await attempt('jobs-failed', '--group', 'replay'), { code: 0, stderr: 'Replayed 0 records' })
+  t.equal((await attempt('jobs-failed', '--resume-as', 'replay')).code, 0)
+  t.match(await attempt('jobs-failed', '--resume-as', 'replay'), { code: 0, stderr: 'Replayed 0 records' })
   t.equal((await valuesOf('jobs')).sort().join(), values.sort().join())
 })
 
 t.test('a group refuses flags whose records it may have passed', async (t) => {
   await create('bills')
   await producer.sendAll([letter('bills', 'late'), letter('bills', 'bounced')])
-  const withGroup = (...words: string[]) => attempt('bills-failed', '--group', 'bills', ...words)
+  const withGroup = (...words: string[]) => attempt('bills-failed', '--resume-as', 'bills', ...words)
   t.match(await withGroup('--reason', 'bounced'), { code: 0, stdout: '0:1 replayed' })
-  t.match(await withGroup(), { code: 1, stderr: 'a different --origin or --reason' })
+  t.match(await withGroup(), { code: 1, stderr: 'a different --origin, --failed-by or --reason' })
+  t.match(await withGroup('--reason', 'bounced', '--failed-by', 'a'), { code: 1, stderr: 'a different' })
   t.match(await withGroup('--from', '0'), { code: 2, stderr: 'cannot be used with' })
   t.match(await withGroup('--reason', 'Bounced'), { code: 0, stderr: 'Replayed 0 records' })
 })
@@ -114,12 +118,14 @@ t.test('a group stays at a rejected record, and sends none of those after it', a
     .admin()
     .createTopics([{ name: 'keyed', configs: { 'cleanup.policy': 'compact' } }, { name: 'plain' }])
   await producer.sendAll([letter('keyed', 'no key'), letter('keyed', 'next', { topic: 'plain' })])
-  t.match(await attempt('keyed-failed', '--group', 'keyed'), { code: 1, stdout: '0:0 failed' })
-  t.match(await json('dead-letter', 'list', 'keyed-failed', '--group', 'keyed'), [
+  t.match(await attempt('keyed-failed', '--resume-as', 'keyed'), { code: 1, stdout: '0:0 failed' })
+  t.match(await json('dead-letter', 'list', 'keyed-failed', '--resume-as', 'keyed'), [
     { offset: 0, deadLetter: { topic: 'keyed' } },
     { offset: 1 },
   ])
   t.strictSame(await valuesOf('plain'), [])
+  await run('group', 'reset-offsets', 'keyed', '--topic', 'keyed-failed:0', '--to', '1')
+  t.match(await attempt('keyed-failed', '--resume-as', 'keyed'), { code: 0, stdout: '0:1 replayed' })
 })
 
 t.test('only what was confirmed is sent: no later failure, and nothing of a re-created topic', async (t) => {
@@ -145,8 +151,50 @@ t.test('through the loss of a leader, each record is replayed once and in order'
   await other.admin().createTopics(['jobs', 'jobs-failed'].map((name) => ({ name, replicationFactor: 3 })))
   const values = Array.from({ length: 1500 }, (_, n) => `${n}`)
   await other.producer().sendAll(values.map((value) => letter('jobs', value)))
-  const plan = await planReplay(other, 'jobs-failed', { group: 'replay' })
+  const plan = await planReplay(other, 'jobs-failed', { resumeAs: 'replay' })
   for await (const [first] of replay(other, plan, new AbortController().signal))
     if (first?.record.offset === 0) await (await three.leader('jobs', 0)).kill()
   t.equal((await contentsOf(other, 'jobs')).map(({ value }) => String(value)).join(), values.join())
+})
+
+t.test('a share group selects records, but stores no position', async (t) => {
+  await create('tasks')
+  await producer.sendAll(['others', 'workers'].map((group) => letter('tasks', group, { group })))
+  await client.admin().resetOffsets('workers', { type: 'share', topics: ['tasks'], to: 'end' })
+  t.match(await attempt('tasks-failed', '--resume-as', 'workers'), {
+    code: 1,
+    stderr: 'workers is a share group',
+  })
+  await attempt('tasks-failed', '--failed-by', 'workers')
+  t.strictSame(await valuesOf('tasks'), ['workers'])
+})
+
+t.test('a group continues without a warning after its topic was emptied', async (t) => {
+  await create('notes')
+  await producer.send(letter('notes', 'deleted'))
+  await client.admin().resetOffsets('notes', { topics: ['notes-failed'], to: 0 })
+  await client.admin().deleteRecords([{ topic: 'notes-failed', partition: 0, before: 1 }])
+  await producer.send(letter('notes', 'new'))
+  const { stdout, stderr } = await attempt('notes-failed', '--resume-as', 'notes')
+  t.match(stdout, '0:1 replayed')
+  t.notMatch(stderr, 'offsetReset')
+})
+
+t.test('a user who may write to no topic is told the missing right', async (t) => {
+  const secured = await SecuredBrokers.start(t)
+  await secured.client.admin().createTopics([{ name: 'jobs' }, { name: 'jobs-failed' }])
+  await secured.client.producer().send(letter('jobs', 'late'))
+  await secured.allow('alice', [onTopic('Read', '*')])
+  await using alice = new Client({
+    bootstrap: secured.brokers.running.get(1)?.bootstrap ?? '',
+    sasl: { mechanism: 'PLAIN', username: 'alice', password: passwordOf('alice') },
+  })
+  const outcomes: unknown[] = []
+  for await (const batch of replay(
+    alice,
+    await planReplay(alice, 'jobs-failed', {}),
+    new AbortController().signal,
+  ))
+    outcomes.push(...batch)
+  t.match(outcomes, [{ state: 'failed', reason: 'needs Write on topic jobs' }])
 })
