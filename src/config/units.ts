@@ -10,6 +10,12 @@ const unitMs: Readonly<Record<string, number>> = {
   w: 604_800_000,
 }
 
+/** The accepted units for error messages, by the last word of a config's name. */
+export const unitNames = {
+  ms: 'ms, s, m or min (minutes), h, d, w',
+  bytes: 'B, kB, MB, GB, TB, KiB, MiB, GiB, TiB',
+} as const
+
 const durationTerm = /(\d+(?:\.\d+)?) ?(ms|min|[smhdw]) ?/gy
 
 /** Parses 90s, 1.5h or 1h30m to milliseconds. Returns null for any other text, also for a number without a unit. */

@@ -69,7 +69,11 @@ t.test('an age is a position', async (t) => {
 t.test('configs have units', async (t) => {
   await run('topic', 'create', 'kept', '--config', 'retention.ms=7d')
   await run('topic', 'alter', 'kept', '--config', 'retention.bytes=10GiB')
-  await t.rejects(run('topic', 'alter', 'kept', '--config', 'retention.ms=1M'), /retention.ms.*'1M'/)
+  await t.rejects(
+    run('topic', 'alter', 'kept', '--config', 'retention.ms=1M'),
+    /retention.ms.*'1M'.*units: ms, s/,
+  )
+  await t.rejects(run('topic', 'create', 'u', '--config', 'retention.bytes=1gb'), /'1gb'.*units: B, kB/)
   t.hasStrict(await json('topic', 'describe', 'kept'), [
     { configs: { 'retention.ms': '604800000', 'retention.bytes': '10737418240' } },
   ])
