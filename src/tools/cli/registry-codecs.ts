@@ -33,7 +33,7 @@ export class RegistryCodecs {
       const url = this.#url ?? options.url
       if (url === undefined)
         throw new UsageError(
-          'schemas need --registry URL, or schema.registry.url in a context or a file for --command-config',
+          'schemas need --registry URL, or schema.registry.url in a file for --command-config',
         )
       this.#registry = new SchemaRegistry({ ...options, url })
       return this.#registry
