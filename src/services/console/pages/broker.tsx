@@ -1,5 +1,5 @@
 /** One broker: its version, disk and configs. */
-import { useRoute } from '../api/call.ts'
+import { type ResponseFrom, useRoute } from '../api/call.ts'
 import { unknownValue } from '../text/format.ts'
 import { ConfigTable } from '../ui/config-table.tsx'
 import { Page, Stat, Stats } from '../ui/page.tsx'
@@ -8,6 +8,20 @@ import { Size, Text } from '../ui/text.tsx'
 
 /** Polls seldom, because each broker lists all its replicas to report its disk. */
 export const useBrokers = () => useRoute('GET /api/brokers', {}, { pollMs: 20_000 })
+
+interface DiskSpaceProps {
+  readonly broker: ResponseFrom<'GET /api/brokers'>[number] | undefined
+  readonly field: 'diskBytes' | 'freeBytes'
+}
+
+/** An in-memory disk reports the largest safe integer as its size. */
+export function DiskSpace({ broker, field }: DiskSpaceProps) {
+  return broker?.diskBytes === Number.MAX_SAFE_INTEGER ? (
+    <span>unlimited</span>
+  ) : (
+    <Size bytes={broker?.[field]} />
+  )
+}
 
 export function BrokerPage({ id }: { id: string }) {
   const broker = useBrokers().value?.find(({ nodeId }) => nodeId === Number(id))
@@ -23,10 +37,10 @@ export function BrokerPage({ id }: { id: string }) {
           <Text value={broker?.version ?? unknownValue} />
         </Stat>
         <Stat label="Free disk">
-          <Size bytes={broker?.freeBytes} />
+          <DiskSpace broker={broker} field="freeBytes" />
         </Stat>
         <Stat label="Disk size">
-          <Size bytes={broker?.diskBytes} />
+          <DiskSpace broker={broker} field="diskBytes" />
         </Stat>
       </Stats>
       <Loaded query={configs}>{(all) => <ConfigTable configs={all} />}</Loaded>

@@ -7,7 +7,7 @@ import { Card, Page } from '../ui/page.tsx'
 import { Badge, Loaded, Message, Notice, type Tone } from '../ui/states.tsx'
 import { Table } from '../ui/table.tsx'
 import { Count, Size, Text } from '../ui/text.tsx'
-import { useBrokers } from './broker.tsx'
+import { DiskSpace, useBrokers } from './broker.tsx'
 
 const polled = { pollMs: defaultPollMs }
 
@@ -114,7 +114,7 @@ export function ClusterPage() {
                     title: 'Free disk',
                     layout: 'number',
                     isOptional: true,
-                    cell: ({ nodeId }) => <Size bytes={detailsOf(nodeId)?.freeBytes} />,
+                    cell: ({ nodeId }) => <DiskSpace broker={detailsOf(nodeId)} field="freeBytes" />,
                   },
                 ]}
               />

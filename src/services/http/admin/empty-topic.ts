@@ -7,6 +7,7 @@ import { schemasTopicName } from '../../../protocol/schemas-topic.ts'
 import type { GatewayClient } from '../../gateway/gateway-client.ts'
 import type { Isolation } from '../../gateway/topic-reader.ts'
 import type { ResponseFrom } from '../operations/all.ts'
+import { emptyingObstacle } from '../operations/emptying-obstacle.ts'
 import { HttpProblem } from '../problem.ts'
 
 interface OffsetSource {
@@ -25,14 +26,6 @@ export function refuseInternal({ name, isInternal }: TopicMetadata): void {
     )
 }
 
-function obstacleOf(policies: readonly string[]): string | null {
-  if (policies.includes('snapshot'))
-    return 'its snapshots would stay, without the records that follow them. Delete the topic and create it again'
-  if (policies.includes('compact') && !policies.includes('delete'))
-    return 'compaction keeps the latest value of every key. Set cleanup.policy to compact,delete first'
-  return null
-}
-
 /**
  * Stops at the last stable offset: beyond it, an open transaction would lose its first records and commit the rest.
  * All offsets are listed first, so a partition without a leader fails the request before anything is deleted, and a
@@ -44,7 +37,7 @@ export async function emptyTopic(
   policies: readonly string[],
 ): Promise<ResponseFrom<'DELETE /api/topics/:topic/records'>> {
   refuseInternal(topic)
-  const obstacle = obstacleOf(policies)
+  const obstacle = emptyingObstacle(policies)
   if (obstacle !== null)
     throw new HttpProblem(
       409,

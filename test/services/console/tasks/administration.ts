@@ -46,7 +46,7 @@ export function administrationTasks(t: Test, { browser }: Pick<TaskContext, 'bro
     await tab.link('Records of partition 2').waitFor()
     t.equal(await tab.stat('Records'), '0')
     await kafka.alterConfigs({ type: 'topic', name: 'orders' }, { 'cleanup.policy': 'compact' })
-    await submit(tab, 'Empty topic', confirmation, 'Empty')
+    await tab.button('Empty topic').click()
     await tab.sees('Set cleanup.policy to compact,delete first')
   })
 
@@ -109,7 +109,7 @@ export function administrationTasks(t: Test, { browser }: Pick<TaskContext, 'bro
     await tab.rows('Brokers', readVersion())
     await tab.link('Broker 1').click()
     await tab.sees('secret, never shown')
-    await tab.page.locator('.stats', { hasText: /Free disk\d/ }).waitFor()
+    await tab.page.locator('.stats', { hasText: /Free disk\s*unlimited/ }).waitFor()
     t.equal(await tab.stat('Version'), readVersion())
     t.notMatch(await tab.page.content(), passwordOf('admin'))
   })

@@ -3,7 +3,7 @@ import { choiceParameter, linkTo, navigate } from '../../address.ts'
 import { call, type ResponseFrom, useRoute } from '../../api/call.ts'
 import { defaultPollMs, reloadQueries } from '../../api/use-query.ts'
 import { formatCount, formatRate, isKnown, plural, sum } from '../../text/format.ts'
-import { DeleteButton, DeleteDialog } from '../../ui/delete-button.tsx'
+import { DeleteButton } from '../../ui/delete-button.tsx'
 import { DialogButton } from '../../ui/dialog.tsx'
 import { Page, Stat, Stats, Tabs } from '../../ui/page.tsx'
 import { Badge, Loaded } from '../../ui/states.tsx'
@@ -15,6 +15,7 @@ import { RetentionTab } from '../retention/retention.tsx'
 import { AddPartitions } from './add-partitions.tsx'
 import { ConfigsTab } from './configs.tsx'
 import { ConsumersTab } from './consumers.tsx'
+import { EmptyDialog } from './empty-dialog.tsx'
 import { PartitionsTab, recordsIn } from './partitions.tsx'
 import { PartitionProblems } from './topic-list.tsx'
 
@@ -121,11 +122,11 @@ function Actions({ topic: { name, topicId, partitions } }: { topic: Topic }) {
     <>
       <DialogButton label="Empty topic" class="destructive">
         {(close) => (
-          <DeleteDialog verb="Empty" kind="topic" typedName={name} onDelete={empty} onClose={close}>
+          <EmptyDialog topic={name} onEmpty={empty} onClose={close}>
             This deletes all records of <b class="text">{name}</b>
             {partitions.some(({ remoteBytes }) => remoteBytes !== undefined) && ', also in the object store'}.
             It cannot be undone. Partitions and configs stay, and offsets do not start over.
-          </DeleteDialog>
+          </EmptyDialog>
         )}
       </DialogButton>
       <DeleteButton kind="topic" typedName={name} onDelete={remove}>
