@@ -25,15 +25,15 @@ function headlines(): string {
   const rows = [
     ...saved('defaults', /^MB\/s/, /^(java-1|java-100|three-100)$/),
     ...saved('defaults', /p99/, /keyed/),
-    ...ifSaved('defaults', /^MB\/s/, /^backlog$/),
-    ...ifSaved('defaults', /peak/, /^backlog-20$/),
-    ...ifSaved('defaults', /^MB\/s/, /^java-\d+-sync$/),
-    ...ifSaved('failover'),
+    ...saved('defaults', /^MB\/s/, /^backlog$/),
+    ...saved('defaults', /peak/, /^backlog-20$/),
+    ...saved('defaults', /^MB\/s/, /^java-\d+-sync$/),
+    ...saved('failover'),
     ...saved('start', /./, /one/),
   ]
   return [
     'Compared with Apache Kafka 4.3.1, with default settings: lograft syncs to disk before it acknowledges, and Kafka does so only where a row says "both sync".\n' +
-      `Brokers and clients share one machine (${machinesOf(rows)}). Values are medians, and a ratio is followed by its range.`,
+      `Brokers and clients share one machine (${machinesOf(rows)}). Values are medians of five separate runs, and a ratio is followed by its range.`,
     markdownTable(rows),
   ].join('\n\n')
 }
