@@ -87,7 +87,7 @@ export interface LoadPoint {
   readonly lag: number
   /** Whether the rates and latencies lack a broker that may have served clients. */
   readonly isLoadPartial: boolean
-  /** Whether the lag lacks a coordinator or a leader. */
+  /** Whether the lag is inexact, because a group coordinator or a partition leader has not reported. */
   readonly isLagPartial: boolean
   /** Whether samples are missing before this one. */
   readonly isAfterGap: boolean

@@ -37,7 +37,7 @@ export class HistorySampler implements ClusterHistory {
   /** When the last reading began; monotonic. */
   #readAtMs = Number.NEGATIVE_INFINITY
 
-  /** Samples until `scope` is cancelled. */
+  /** Starts sampling in the background, which continues until `scope` is cancelled. */
   constructor(broker: Broker, reports: Pick<ClusterReports, 'groups' | 'loads'>, scope: TaskScope) {
     this.#broker = broker
     this.#reports = reports

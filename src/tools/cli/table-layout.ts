@@ -76,7 +76,7 @@ function abbreviate(text: string, width: number): string {
   return [...take(text, half), '…', ...take(Array.from(text).reverse(), width - half - 1).reverse()].join('')
 }
 
-/** Returns the first characters that fit, and at least one. */
+/** Returns the leading characters that fit in `width` cells. It returns at least one, so that wrapping advances. */
 function take(characters: Iterable<string>, width: number): string[] {
   const taken: string[] = []
   let used = 0
