@@ -7,7 +7,7 @@ import { parseBootstrap } from '../../../client/base/address.ts'
 import type { Position } from '../../../client/base/offsets.ts'
 import { messageOf } from '../../base/errors.ts'
 import type { HostPort } from '../../config/listeners.ts'
-import { parseDuration, withPlainUnits } from '../../config/units.ts'
+import { parseDuration, parseSize, withPlainUnits } from '../../config/units.ts'
 import { brokersPerHostMax } from '../supervisor/layout.ts'
 
 export const int32Max = 0x7fffffff
@@ -35,12 +35,9 @@ export function byteCount(
   max = Number.MAX_SAFE_INTEGER,
 ): (text: string) => number {
   return (text) => {
-    // Accept only a capital B, because a lower-case b may mean bits.
-    const [, number, prefix, binary] =
-      /^(\d+(?:\.\d+)?) ?(?:(?:([kKMG])(i)?)?B(?:\/s)?)?$/.exec(text.trim()) ?? []
-    const power = prefix === undefined ? 0 : 'KMG'.indexOf(prefix.toUpperCase()) + 1
-    const bytes = Math.round(Number(number) * (binary === undefined ? 1000 : 1024) ** power)
-    if (bytes >= min && bytes <= max) return bytes
+    // A plain number means bytes, and a rate may end in /s.
+    const bytes = parseSize(text.trim().replace(/(?<=\d)$|B\/s$/, 'B'))
+    if (bytes !== null && bytes >= min && bytes <= max) return bytes
     const bounds = max === Number.MAX_SAFE_INTEGER ? `at least ${min}` : `from ${min} to ${max}`
     throw new InvalidArgumentError(
       `${subject} must be ${bounds} bytes, optionally in kB, MB, GB, KiB, MiB or GiB.`,
