@@ -6,7 +6,7 @@
  */
 import { type BufferPool, releaseAll } from '../base/buffer-pool.ts'
 import { sizeOf } from '../base/bytes.ts'
-import { type DeferredBytes, isInMemory, type ResponsePart } from '../io/deferred-bytes.ts'
+import { type DeferredBytes, isInMemory, type Piece, type ResponsePart } from '../io/deferred-bytes.ts'
 import type { Clock, Connection, RawSocket } from '../io/world.ts'
 import type { ReadLines } from './read-slots.ts'
 import { type ResponseMemory, ResponseQueue } from './response-queue.ts'
@@ -123,21 +123,16 @@ export class ResponseStream {
   }
 
   async #sendPiece(isCached: boolean): Promise<void> {
-    const bytesMax = this.#context.responseMemory.isFull ? smallPieceBytes : pieceBytes
+    const memory = this.#context.responseMemory
     try {
       // Small parts share a write. Each read may have the full size, so that no part is split just to fill a piece.
-      for (let bytes = 0; bytes < bytesMax / 2; ) {
+      for (let bytes = 0; bytes < pieceBytes / 2; ) {
         const [section] = this.#sections
         if (section?.deferred?.isCached !== isCached) break
-        const { bytes: size, unsent } = await section.deferred.next(bytesMax, this.#socket)
-        if (this.#isClosed) return releaseAll(unsent)
+        const { bytes: size, unsent } = await this.#read(section, section.deferred)
         bytes += size
-        section.unreadBytes -= size
-        this.#unreadBytes -= size
-        this.#queue.add(unsent, unsent)
-        this.#advance()
         const isSocketFull = unsent.length > 0 && sizeOf(unsent) < size
-        if (isSocketFull || this.stalledSinceMs !== null) break
+        if (isSocketFull || this.stalledSinceMs !== null || memory.isFull) break
       }
     } catch (error) {
       if (!this.#isClosed) this.#owner.onFailure(error)
@@ -147,6 +142,25 @@ export class ResponseStream {
     this.#state = 'idle'
     this.flush(this.#context.clock.monotonic())
     this.#owner.onProgress()
+  }
+
+  /** Moves the next piece of the first section to the socket or the queue. Its memory is reserved during the read. */
+  async #read(section: Section, deferred: DeferredBytes): Promise<Piece> {
+    const memory = this.#context.responseMemory
+    const reserved = memory.reserve(Math.min(pieceBytes, section.unreadBytes))
+    try {
+      const piece = await deferred.next(Math.max(reserved, smallPieceBytes), this.#socket)
+      if (this.#isClosed) releaseAll(piece.unsent)
+      else {
+        section.unreadBytes -= piece.bytes
+        this.#unreadBytes -= piece.bytes
+        this.#queue.add(piece.unsent, piece.unsent)
+        this.#advance()
+      }
+      return piece
+    } finally {
+      memory.used -= reserved
+    }
   }
 
   #push(section: Section): void {
