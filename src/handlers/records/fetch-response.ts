@@ -102,6 +102,8 @@ export class FetchResponse {
   /** The size of the response's records so far, and of those among them that are in memory. */
   #bytes = 0
   #heldBytes = 0
+  /** Whether a partition has had more to read than the response could still take. */
+  #isNearlyFull = false
 
   constructor(
     request: RequestOf<typeof Fetch>,
@@ -131,7 +133,7 @@ export class FetchResponse {
       let bytes = 0
       if (partition !== null && status.availableBytes === 0) {
         if (this.#mayHaveSession && !status.isDownloading) session.markIdle(entry, partition)
-      } else if (partition !== null && (this.#bytes < this.#limits.bytes || this.#bytes === 0)) {
+      } else if (partition !== null && (this.#bytesLeft > 0 || this.#bytes === 0)) {
         bytes = await this.#readPartition(partition, requested, response, status.availableBytes)
         this.#plan.timePassed()
         this.#bytes += bytes
@@ -183,7 +185,7 @@ export class FetchResponse {
     response: PartitionResponse,
     availableBytes: number,
   ): Promise<number> {
-    const maxBytes = Math.max(0, Math.min(partitionMaxBytes, this.#limits.bytes - this.#bytes))
+    const maxBytes = Math.max(0, Math.min(partitionMaxBytes, this.#bytesLeft))
     // Use the bounds that `#prepare` captured, when this broker was known to serve the partition.
     const boundOffset =
       this.#isolation === 'read_committed' ? response.lastStableOffset : response.highWatermark
@@ -202,6 +204,11 @@ export class FetchResponse {
       return await this.#readPartition(partition, local, response, availableBytes)
     }
     let extent = this.#extentToDefer(partition, fetchOffset, { maxBytes, boundOffset }, availableBytes)
+    if (extent === null && this.#bytes > 0 && availableBytes > this.#holdable(this.#bytesLeft)) {
+      // One partition may fill the rest. Trying all the others would cost a read each, for less than a batch.
+      if (this.#isNearlyFull) return 0
+      this.#isNearlyFull = true
+    }
     const records: Records = { batches: [], bytes: 0, nextOffset: fetchOffset }
     try {
       if (extent === null) await this.#readInto(records, partition, maxBytes, boundOffset)
@@ -233,6 +240,10 @@ export class FetchResponse {
     Object.assign(response, { records: joinEmptyBatches(read.batches), abortedTransactions })
     await this.#context.broker.loopBudget.yieldIfSpent()
     return read.bytes
+  }
+
+  get #bytesLeft(): number {
+    return this.#limits.bytes - this.#bytes
   }
 
   /** How many of these bytes the response may still hold in memory. */

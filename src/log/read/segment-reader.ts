@@ -88,7 +88,8 @@ export class SegmentReader {
     if (!this.isCached(segment, floor.position)) return null
     const { maxBytes } = limits
     const bytesMax = Math.min(maxBytes, cachedReadBytesMax)
-    const buffer = this.#bufferFor(segment, floor.position, bytesMax)
+    const wanted = Math.min(bytesMax, this.#bytesWorthReading(segment, floor, maxBytes))
+    const buffer = this.#bufferFor(segment, floor.position, wanted)
     try {
       const got = this.#readNow(segment, floor.position, buffer)
       const cursor = new BatchCursor(segment, floor, buffer.subarray(0, got))
@@ -162,7 +163,12 @@ export class SegmentReader {
     truncations: number,
   ): Promise<ReadSlice> {
     const { maxBytes } = limits
-    let cursor = await this.#load(segment, floor, maxBytes, truncations)
+    let cursor = await this.#load(
+      segment,
+      floor,
+      this.#bytesWorthReading(segment, floor, maxBytes),
+      truncations,
+    )
     cursor.skipTo(offset)
     while (cursor.isAtEnd) {
       cursor = await this.#load(segment, cursor.release(), maxBytes, truncations)
@@ -176,6 +182,16 @@ export class SegmentReader {
     if (whole !== null) return whole
     const problem = `a batch of ${batchSize} bytes where ${cursor.bytesLeft} are left`
     throw damaged(segment.file.path, cursor.place.position, problem)
+  }
+
+  /**
+   * The size of a first read, without its margin. It is 0 if the distance to the next index entry shows a batch that
+   * exceeds the limit: the margin holds the batches before it, and its header.
+   */
+  #bytesWorthReading(segment: Segment, floor: OffsetPosition, maxBytes: number): number {
+    if (segment.bytes - floor.position <= maxBytes) return maxBytes
+    const distance = segment.entryAfter(floor.offset).position - floor.position
+    return distance > maxBytes + this.#options.settings().indexIntervalBytes ? 0 : maxBytes
   }
 
   /** Reads `bytes` bytes and a margin, starting at the batch at `from`. @throws Faulted, StaleRead */
