@@ -25,6 +25,8 @@ type ReadVector = (
   flags: number,
 ) => number
 
+type Advise = (file: number, position: number, length: number, advice: number) => number
+
 interface Koffi {
   /** null stands for the running program, which has glibc or musl loaded. */
   load(library: null): { func(prototype: string): unknown }
@@ -34,6 +36,8 @@ interface Koffi {
 
 /** RWF_NOWAIT: the read fails instead of waiting for the disk. @source preadv2(2) */
 const noWait = 8
+/** POSIX_FADV_SEQUENTIAL: doubles the readahead window of the descriptor. @source posix_fadvise(2) */
+const sequential = 2
 /** The distance between the bytes that are probed. It is the kernel's default unit of readahead. */
 const probeIntervalBytes = 128 * 1024
 
@@ -41,6 +45,7 @@ export class SendFile {
   static #loaded: SendFile | null | undefined
   readonly #call: SystemCall
   readonly #readVector: ReadVector
+  readonly #advise: Advise
   /** A `struct iovec` for one byte. */
   readonly #probe: BigUint64Array
   readonly #nullDevice = openSync('/dev/null', 'w')
@@ -67,6 +72,7 @@ export class SendFile {
     const libc = koffi.load(null)
     this.#call = libc.func('long sendfile(int, int, int64_t *, size_t)') as SystemCall
     this.#readVector = libc.func('long preadv2(int, void *, int, int64_t, int)') as ReadVector
+    this.#advise = libc.func('int posix_fadvise(int, int64_t, int64_t, int)') as Advise
     this.#probe = BigUint64Array.of(koffi.address(koffi.alloc('char', 1)), 1n)
   }
 
@@ -81,6 +87,7 @@ export class SendFile {
    */
   prefetch(file: number, position: number, length: number): Promise<boolean> {
     if (this.#isCached(file, position, length)) return Promise.resolve(true)
+    this.#advise(file, 0, 0, sequential)
     return new Promise((resolve) =>
       this.#call.async(this.#nullDevice, file, [position], length, (_, bytes) => resolve(bytes === length)),
     )
