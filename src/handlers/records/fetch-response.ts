@@ -87,6 +87,8 @@ const turnBytes = 1024 * 1024
  * of a response.
  */
 const partBytes = 2 * 1024 * 1024
+/** A response is nearly full when its free space is less than this share of its records. */
+const nearlyFullShare = 1 / 4
 
 export class FetchResponse {
   readonly #context: RequestContext
@@ -102,8 +104,8 @@ export class FetchResponse {
   /** The size of the response's records so far, and of those among them that are in memory. */
   #bytes = 0
   #heldBytes = 0
-  /** Whether a partition has had more to read than the response could still take. */
-  #isNearlyFull = false
+  /** Whether a partition has had the chance to fill the rest of the nearly full response. */
+  #isToppedUp = false
 
   constructor(
     request: RequestOf<typeof Fetch>,
@@ -204,10 +206,11 @@ export class FetchResponse {
       return await this.#readPartition(partition, local, response, availableBytes)
     }
     let extent = this.#extentToDefer(partition, fetchOffset, { maxBytes, boundOffset }, availableBytes)
-    if (extent === null && this.#bytes > 0 && availableBytes > this.#holdable(this.#bytesLeft)) {
+    const freeBytes = this.#holdable(this.#bytesLeft)
+    if (extent === null && freeBytes < availableBytes && freeBytes < this.#bytes * nearlyFullShare) {
       // One partition may fill the rest. Trying all the others would cost a read each, for less than a batch.
-      if (this.#isNearlyFull) return 0
-      this.#isNearlyFull = true
+      if (this.#isToppedUp) return 0
+      this.#isToppedUp = true
     }
     const records: Records = { batches: [], bytes: 0, nextOffset: fetchOffset }
     try {

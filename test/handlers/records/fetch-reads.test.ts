@@ -3,7 +3,7 @@ import t, { type Test } from 'tap'
 import { sizeOf } from '../../../src/base/bytes.ts'
 import { Fetch } from '../../../src/protocol/apis/fetch.ts'
 import type { RequestInput } from '../../../src/protocol/notation.ts'
-import { type BacklogOptions, fetchFrom, fetchVersion, startWithBacklog } from './backlog-fixture.ts'
+import { type BacklogOptions, fetchFrom, fetchVersion, startWithBacklog, topic } from './backlog-fixture.ts'
 
 const partitions = 30
 const fromStart = Array<number>(partitions).fill(0)
@@ -61,3 +61,13 @@ for (const cache of ['warm', 'cold']) {
     t.equal(served.length, partitions)
   })
 }
+
+t.test('a batch that does not fit leaves an almost empty response to the next partition', async (t) => {
+  const { node } = await startWithBacklog(t, { partitions: 3, batches: [] })
+  await node.produce(topic, ['small'], { partition: 0 })
+  await node.produce(topic, ['x'.repeat(600_000)], { partition: 1 })
+  for (let i = 0; i < 60; i++) await node.produce(topic, ['x'.repeat(10_000)], { partition: 2 })
+  const { responses } = await node.ask(Fetch, fetchFrom([0, 0, 0], { maxBytes: 500_000 }), fetchVersion)
+  const sizes = responses[0]?.partitions.map(({ records }) => sizeOf(records)) ?? []
+  t.ok(Number(sizes[2]) > 0, `the partitions return ${sizes.join(', ')} bytes`)
+})
