@@ -173,7 +173,7 @@ export interface Log {
   scrub(bytesMax: number): Promise<number>
   /**
    * Size of the batches between two offsets, which are base offsets of batches. Exact near the end of the
-   * log, elsewhere rounded to index entries; 0 only when there is no batch.
+   * log, elsewhere rounded to index entries; 0 only when there is no batch. Too low if a file cannot be read.
    */
   bytesBetween(offset: number, boundOffset: number): number
 

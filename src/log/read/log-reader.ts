@@ -165,14 +165,20 @@ export class LogReader {
     for (let i = Math.max(0, segments.indexOf(offset)); i < segments.list.length; i++) {
       const segment = segments.list[i] as Segment
       if (segment.baseOffset >= to || offset >= to) break
-      bytes += Math.max(1, this.#positionIn(segment, to) - this.#positionIn(segment, offset))
+      try {
+        bytes += Math.max(1, this.#positionIn(segment, to) - this.#positionIn(segment, offset))
+      } catch (error) {
+        if (!(error instanceof Faulted)) throw error
+        // A read reports the fault. Estimate low, because retention by size would otherwise delete too much.
+        bytes += 1
+      }
     }
     return bytes
   }
 
   /**
    * Where the batch that holds `offset` begins: exact near the end of the log, else rounded down by the
-   * index.
+   * index. @throws Faulted
    */
   #positionIn(segment: Segment, offset: number): number {
     if (offset <= segment.baseOffset) return 0
@@ -181,13 +187,7 @@ export class LogReader {
     if (floor === offset) return position
     const isNearEnd = this.#log.segments.bytesAfter(segment, position, exactBytes) <= exactBytes
     const isExact = isNearEnd && this.#segmentReader.isCached(segment, position)
-    try {
-      return isExact ? segment.locate(offset).position : position
-    } catch (error) {
-      // Fall back to the index: callers need only an estimate, and the read that follows reports the fault.
-      if (error instanceof Faulted) return position
-      throw error
-    }
+    return isExact ? segment.locate(offset).position : position
   }
 
   /** See Log.offsetForTime. */

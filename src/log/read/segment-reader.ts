@@ -84,13 +84,14 @@ export class SegmentReader {
    * reach a whole batch.
    */
   readCached(segment: Segment, offset: number, limits: FetchLimits): ReadSlice | null {
-    const floor = segment.floorOfOffset(offset)
-    if (!this.isCached(segment, floor.position)) return null
-    const { maxBytes } = limits
-    const bytesMax = Math.min(maxBytes, cachedReadBytesMax)
-    const wanted = Math.min(bytesMax, this.#bytesWorthReading(segment, floor, maxBytes))
-    const buffer = this.#bufferFor(segment, floor.position, wanted)
+    let buffer: Buffer | undefined
     try {
+      const floor = segment.floorOfOffset(offset)
+      if (!this.isCached(segment, floor.position)) return null
+      const { maxBytes } = limits
+      const bytesMax = Math.min(maxBytes, cachedReadBytesMax)
+      const wanted = Math.min(bytesMax, this.#bytesWorthReading(segment, floor, maxBytes))
+      buffer = this.#bufferFor(segment, floor.position, wanted)
       const got = this.#readNow(segment, floor.position, buffer)
       const cursor = new BatchCursor(segment, floor, buffer.subarray(0, got))
       cursor.skipTo(offset)
@@ -101,7 +102,7 @@ export class SegmentReader {
       // Ignore the fault: the caller falls back to a read from the disk, which handles the damage.
       if (!(error instanceof Faulted)) throw error
     }
-    release(buffer)
+    if (buffer !== undefined) release(buffer)
     return null
   }
 

@@ -138,6 +138,21 @@ t.test('bytes between two offsets are estimated while the segment cannot be read
   for (let from = 0; from < 20; from++) t.ok(log.bytesBetween(from, log.end) > 0)
 })
 
+t.test('bytes between two offsets are not overestimated while the index cannot be read', async (t) => {
+  let isFailing = false
+  const bench = new Bench({
+    settings: { segmentBytesMax: 3000, indexIntervalBytes: 100 },
+    onOperation: ({ kind }) => (isFailing && kind === 'read' ? { code: 'EIO' } : undefined),
+  })
+  await (await filled(bench)).close()
+  const log = await bench.open()
+  const end = log.segmentSummaries[0]?.endOffset ?? 0
+  isFailing = true
+  const estimate = log.bytesBetween(end - 1, end)
+  isFailing = false
+  t.ok(estimate > 0 && estimate < log.bytesBetween(end - 1, end), `${estimate} bytes`)
+})
+
 t.test('bytes between two offsets: exact near the end, where a consumer waits for more', async (t) => {
   const bench = new Bench({
     settings: { segmentBytesMax: 3000, indexIntervalBytes: 500 },
