@@ -45,8 +45,9 @@ export class RecordDecoder {
       if (!(error instanceof UnusableSchema || error instanceof InvalidValue)) throw error
       if (!this.#warned.has(part)) {
         const where = `offset ${record.offset} of partition ${record.partition}`
+        const mismatch = error instanceof InvalidValue ? ` (it does not match schema ${schema})` : ''
         printMessage(
-          `lograft: warning: the ${part} at ${where} and any like it are printed undecoded: ${error.message}`,
+          `lograft: warning: the ${part} at ${where} and any like it are printed undecoded: ${error.message}${mismatch}`,
         )
       }
       this.#warned.add(part)

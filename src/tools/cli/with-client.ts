@@ -81,7 +81,7 @@ async function configOf(choice: ClusterChoice): Promise<CommandConfig | null> {
     return (await import('./command-config/command-config.ts')).readCommandConfig(choice.path)
   if (!('context' in choice)) return null
   const { readContext } = await import('./contexts/read-context.ts')
-  return readContext(new ContextDirectory().pathOf(choice.context)).toConfig()
+  return readContext(new ContextDirectory().pathOf(choice.context, choice.by)).toConfig()
 }
 
 function clientOptionsOf({ bootstrap }: ClusterChoice, config: CommandConfig | null): ClientOptions {

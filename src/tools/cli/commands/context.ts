@@ -145,7 +145,7 @@ export async function runContextDescribe(name: string | undefined, flags: Output
   if (!('context' in choice))
     throw new CommandError(`no context is in use: commands connect to ${describeChoice(choice)}`)
   const { context } = choice
-  const file = contexts.pathOf(context)
+  const file = contexts.pathOf(context, choice.by)
   const settings = [...readContext(file).settings].map(
     ([setting, value]) => [setting, holdsSecret(setting, value) ? '[hidden]' : value] as const,
   )

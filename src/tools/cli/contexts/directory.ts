@@ -39,10 +39,14 @@ export class ContextDirectory {
     return existsSync(this.#fileOf(name))
   }
 
-  /** @throws UsageError unless the context exists */
-  pathOf(name: string): string {
+  /**
+   * @param chosenBy where the name is from, for the message
+   * @throws UsageError unless the context exists
+   */
+  pathOf(name: string, chosenBy?: string): string {
     if (this.has(name)) return this.#fileOf(name)
-    throw new UsageError(`context ${name} does not exist: lograft context list shows all`)
+    const source = chosenBy === 'LOGRAFT_CONTEXT' ? ` (${chosenBy})` : ''
+    throw new UsageError(`context ${name}${source} does not exist: lograft context list shows all`)
   }
 
   write(name: string, text: string): void {

@@ -110,6 +110,10 @@ t.test('a mistake is named, and changes nothing', async (t) => {
   for (const [line, stderr] of Object.entries(mistakes))
     t.match(await run(line), { code: /[12]/, stderr }, line)
   t.match(await run('topic list', { KAFKA_BROKERS: 'a:b' }), { code: 2, stderr: /KAFKA_BROKERS: / })
+  t.match(await run('topic list', { LOGRAFT_CONTEXT: 'gone' }), {
+    code: 2,
+    stderr: /gone \(LOGRAFT_CONTEXT\)/,
+  })
   t.strictSame(await run('context list'), before)
 })
 
