@@ -122,9 +122,9 @@ export interface Log {
    */
   write(): void
   /**
-   * Makes durable what was appended before the last `write`. Returns the durable end position, which a truncation
-   * meanwhile may have lowered, and which is below the end of the log while there is a `shortage`. Calls that
-   * overlap run one after the other. @throws Faulted
+   * Makes durable what was appended before the last `write`. Returns the durable end position, which is below the
+   * end of the log while there is a `shortage`. After a truncation meanwhile, only `durablePosition` is reliable
+   * (R-11). Calls that overlap run one after the other. @throws Faulted
    */
   sync(): Promise<number>
 

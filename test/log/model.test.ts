@@ -113,7 +113,8 @@ class Run {
       case 'syncLater': {
         log.write()
         this.#doLater(log.sync(), (position) => {
-          model.durable = Math.min(position, model.units.length)
+          // A truncation may come between the end of the sync and this callback (R-11).
+          model.durable = Math.min(position, log.durablePosition)
         })
         return
       }
@@ -309,4 +310,24 @@ t.test('a log equals a plain array after any sequence of operations', async (t) 
     ? `${(result.errorInstance as Error).stack}\n${fc.defaultReportMessage(result)}`
     : `${runs} runs`
   t.equal(result.failed, false, report)
+})
+
+t.test('a truncation at any step of a sync leaves nothing durable that a power loss removes', async (t) => {
+  const record = { op: 'append', count: 1, size: 8, timestamp: 0, producer: 0 } as const
+  const truncateAfter = async (count: number) => {
+    const run = new Run(603_979_764)
+    await run.start()
+    const operations: Operation[] = [
+      { op: 'sync' },
+      record,
+      { op: 'syncLater' },
+      { op: 'steps', count },
+      { op: 'truncate', part: 0 },
+      record,
+      { op: 'steps', count: 13 },
+      { op: 'power' },
+    ]
+    for (const one of operations) await run.do(one)
+  }
+  for (let count = 0; count < 50; count++) await t.resolves(truncateAfter(count), `after ${count} steps`)
 })
