@@ -123,8 +123,8 @@ export interface Log {
   write(): void
   /**
    * Makes durable what was appended before the last `write`. Returns the durable end position, which is below the
-   * end of the log while there is a `shortage`. After a truncation meanwhile, only `durablePosition` is reliable
-   * (R-11). Calls that overlap run one after the other. @throws Faulted
+   * end of the log while there is a `shortage`. If the log is truncated during the call, the result may count removed
+   * entries, so the caller must discard it (R-11). Calls that overlap run one after the other. @throws Faulted
    */
   sync(): Promise<number>
 
@@ -173,7 +173,8 @@ export interface Log {
   scrub(bytesMax: number): Promise<number>
   /**
    * Size of the batches between two offsets, which are base offsets of batches. Exact near the end of the
-   * log, elsewhere rounded to index entries; 0 only when there is no batch. Too low if a file cannot be read.
+   * log, elsewhere rounded to index entries; 0 only when there is no batch.
+   * The result is too low if a segment or its index cannot be read.
    */
   bytesBetween(offset: number, boundOffset: number): number
 

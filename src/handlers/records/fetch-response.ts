@@ -87,7 +87,7 @@ const turnBytes = 1024 * 1024
  * of a response.
  */
 const partBytes = 2 * 1024 * 1024
-/** A response is nearly full when its free space is less than this share of its records. */
+/** A response is nearly full when its free space is less than this fraction of the bytes that it has. */
 const nearlyFullShare = 1 / 4
 
 export class FetchResponse {
@@ -208,7 +208,8 @@ export class FetchResponse {
     let extent = this.#extentToDefer(partition, fetchOffset, { maxBytes, boundOffset }, availableBytes)
     const freeBytes = this.#holdable(this.#bytesLeft)
     if (extent === null && freeBytes < availableBytes && freeBytes < this.#bytes * nearlyFullShare) {
-      // One partition may fill the rest. Trying all the others would cost a read each, for less than a batch.
+      // Only the first such partition may fill the remaining space. Less than a batch is free after it, so a read of
+      // each later partition would delay the response and rarely add a record.
       if (this.#isToppedUp) return 0
       this.#isToppedUp = true
     }

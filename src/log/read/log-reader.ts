@@ -169,7 +169,8 @@ export class LogReader {
         bytes += Math.max(1, this.#positionIn(segment, to) - this.#positionIn(segment, offset))
       } catch (error) {
         if (!(error instanceof Faulted)) throw error
-        // A read reports the fault. Estimate low, because retention by size would otherwise delete too much.
+        // The unreadable segment counts as one byte. With 0, no fetch would read it and report the fault. With too
+        // many, `retention.bytes` would delete older records early.
         bytes += 1
       }
     }

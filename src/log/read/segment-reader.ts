@@ -186,8 +186,9 @@ export class SegmentReader {
   }
 
   /**
-   * The size of a first read, without its margin. It is 0 if the distance to the next index entry shows a batch that
-   * exceeds the limit: the margin holds the batches before it, and its header.
+   * Returns `maxBytes`, or 0 if the next index entry is so far away that a batch before it must exceed `maxBytes`.
+   * `#bufferFor` adds an index interval and a header, so a read of 0 still gets that batch's size and the batches
+   * before it.
    */
   #bytesWorthReading(segment: Segment, floor: OffsetPosition, maxBytes: number): number {
     if (segment.bytes - floor.position <= maxBytes) return maxBytes
