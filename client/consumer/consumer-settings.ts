@@ -263,7 +263,10 @@ export function consumerSettingsOf(
   return settings
 }
 
-function isSubscribed({ topics, assignments, topicPattern }: ConsumerSettings, topic: string): boolean {
+export function isSubscribed(
+  { topics, assignments, topicPattern }: ConsumerSettings,
+  topic: string,
+): boolean {
   if (topics.includes(topic) || assignments?.some((assigned) => assigned.topic === topic) === true)
     return true
   return topicPattern !== null && toRegExp(topicPattern)?.test(topic) === true

@@ -355,8 +355,12 @@ export class Consumer implements AsyncIterable<ConsumerRecord> {
 
   /**
    * Commits the given offsets, or those of all delivered records, including the loop's current record. With `run`
-   * it commits the records up to the first unfinished one.
-   * @throws KafkaError; REBALANCE_IN_PROGRESS means that partitions are about to be revoked
+   * it commits the records up to the first unfinished one. In a loop without a group, `commit()` only counts the
+   * records as processed.
+   *
+   * Commits take effect in the order of their calls, awaited or not. The committed offset moves back only to an offset
+   * that is given here, or after `seek` or `offsetReset`.
+   * @throws KafkaError; REBALANCE_IN_PROGRESS means that a partition is about to be revoked, or is not this member's
    */
   async commit(offsets?: readonly OffsetToCommit[], options: CallOptions = {}): Promise<void> {
     const committed =
@@ -439,7 +443,7 @@ export class Consumer implements AsyncIterable<ConsumerRecord> {
   async #leave(timeoutMs: number, drainMs: number): Promise<void> {
     await this.#delivery.drain(drainMs)
     if (this.#member !== null) await this.#delivery.reportRevoked(this.assignment, false)
-    await this.#committer.commitProcessed()
+    await this.#committer.flush()
     await this.#member?.leave(timeoutMs)
   }
 

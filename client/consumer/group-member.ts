@@ -98,16 +98,18 @@ export class GroupMember implements Member {
    */
   async run(): Promise<void> {
     try {
+      // After a failure the member still has its partitions, which others may have read since.
+      if (!this.#isCooperative && this.#owned.length > 0) await this.#revoke(this.#owned, false)
       while (!this.#isLeaving) {
-        await this.#leaveIfHanging()
+        if (await this.#leaveIfHanging()) await this.#losePartitions()
         await this.#pollWatch.untilAlive()
         await this.#join()
         const isLost = await this.#sendHeartbeats()
         this.#isStable = false
         if (this.#isLeaving) return
         this.#settings.extension?.rebalancing?.()
-        if (isLost || !this.#isCooperative) await this.#revoke(this.#owned, isLost)
-        if (isLost) this.#resetGeneration()
+        if (isLost) await this.#losePartitions()
+        else if (!this.#isCooperative) await this.#revoke(this.#owned, false)
       }
     } catch (cause) {
       this.#isStable = false
@@ -116,7 +118,8 @@ export class GroupMember implements Member {
   }
 
   /** The member's partitions may have other owners now. */
-  #resetGeneration(): void {
+  async #losePartitions(): Promise<void> {
+    await this.#revoke(this.#owned, true)
     if (this.#isCooperative) this.#owned = []
     this.#membership.generationId = -1
   }
@@ -191,10 +194,7 @@ export class GroupMember implements Member {
         if (this.#isLeaving) return
         if (error.code === 'UNKNOWN_MEMBER_ID') this.#membership.memberId = ''
         else if (error.code !== 'REBALANCE_IN_PROGRESS' && error.code !== 'ILLEGAL_GENERATION') throw error
-        if (this.#isCooperative && membershipLost.has(error.code)) {
-          await this.#revoke(this.#owned, true)
-          this.#resetGeneration()
-        }
+        if (this.#isCooperative && membershipLost.has(error.code)) await this.#losePartitions()
         await this.#scope.sleep(this.#cluster.settings.retryBackoffMs)
       }
     }

@@ -102,6 +102,7 @@ const OffsetCommitWithIds = { ...OffsetCommit, clientMax: topicIdsSince }
 /**
  * Makes one attempt to commit. A coordinator before Kafka 4.2 accepts only names, so the ids are then compared just
  * before.
+ * @param offsetsToSend has the last word on the offsets of these partitions, when the request takes its place on the connection
  * @throws KafkaError the first error of a partition; UNKNOWN_TOPIC_OR_PARTITION for a topic that was created again
  */
 export async function commitOffsets(
@@ -109,6 +110,7 @@ export async function commitOffsets(
   membership: Readonly<GroupMembership>,
   offsets: readonly OffsetToCommit[],
   topicIds: TopicIds = new Map(),
+  offsetsToSend = (): readonly OffsetToCommit[] => offsets,
 ): Promise<void> {
   const { groupId, memberId, generationId, groupInstanceId } = membership
   const coordinator = await cluster.coordinator(groupId)
@@ -124,7 +126,7 @@ export async function commitOffsets(
       memberId,
       generationIdOrMemberEpoch: generationId,
       ...(version >= 7 && { groupInstanceId }),
-      topics: offsetsByTopic(offsets).map((topic) => ({
+      topics: offsetsByTopic(offsetsToSend()).map((topic) => ({
         ...topic,
         topicId: topicIds.get(topic.name) ?? zeroUuid,
       })),

@@ -1,4 +1,7 @@
-/** Commits offsets: those of processed records periodically, any others when the application asks for it. */
+/**
+ * Commits offsets: those of processed records periodically, any others when the application asks for it. Commits take
+ * effect in the order of their calls, and a member of a group commits a partition only while it owns it.
+ */
 
 import { zeroUuid } from '../../src/protocol/notation.ts'
 import type { CancellationScope } from '../base/cancellation-scope.ts'
@@ -10,16 +13,19 @@ import { checkPartition, partitionName } from '../base/partition.ts'
 import type { Timer } from '../base/transport.ts'
 import type { Cluster } from '../connection/cluster.ts'
 import { tracedCommit } from '../telemetry/traced-calls.ts'
-import type { ConsumerSettings } from './consumer-settings.ts'
+import { type Checkpoint, type Commit, CommitHistory, markProcessed, type Verdict } from './commit-history.ts'
+import { type ConsumerSettings, isSubscribed } from './consumer-settings.ts'
 import {
   type CommitClaim,
   checkTopicIds,
   commitOffsets,
+  committedOffsets,
   commitWithClaim,
   type GroupMembership,
   type TopicIds,
 } from './group-offsets.ts'
 import { isOfDeletedTopic, type PartitionReader } from './partition-reader.ts'
+import type { RevokedReaders } from './revoked-readers.ts'
 
 export interface UncommittedOffsets {
   readonly claim: CommitClaim
@@ -36,6 +42,7 @@ export interface UncommittedOffsets {
 /** How far the application is in its partitions. */
 export interface Progress {
   readonly readers: readonly PartitionReader[]
+  readonly revoked: RevokedReaders
   /** The partition of the loop's current item. */
   readonly current: PartitionReader | null
   /** With `run`, records that were delivered may be unfinished in any number. */
@@ -44,7 +51,6 @@ export interface Progress {
   topicIdOf(reader: PartitionReader): string | null
 }
 
-const topicIdOfPosition = ({ topicId }: PartitionReader): string | null => topicId
 /** Such an error is not retried, because a deleted topic will not return. */
 const isOfMissingTopic = ({ code }: KafkaError): boolean => code === 'UNKNOWN_TOPIC_OR_PARTITION'
 const noGroup = () => new InvalidArgument('groupId is needed to commit offsets')
@@ -57,6 +63,23 @@ function revokedEarly(name: string): KafkaError {
   })
 }
 
+function notOwned({ reader, target }: Checkpoint): KafkaError {
+  const code = reader?.isLost === true ? 'UNKNOWN_MEMBER_ID' : 'REBALANCE_IN_PROGRESS'
+  const why = 'this member does not own the partition, whose uncommitted records go to its present owner'
+  return new BrokerRefused(code, `commit of ${partitionName(target)}`, why)
+}
+
+const offsetsOf = (checkpoints: readonly Checkpoint[]): OffsetToCommit[] =>
+  checkpoints.map(({ target }) => target)
+
+/** Leaves out topics whose id is unknown. */
+function topicIdsOf(checkpoints: readonly Checkpoint[]): TopicIds {
+  const topicIds = new Map<string, string>()
+  for (const { target, topicId } of checkpoints)
+    if (topicId !== null && topicId !== zeroUuid) topicIds.set(target.topic, topicId)
+  return topicIds
+}
+
 export class OffsetCommitter {
   readonly #cluster: Cluster
   readonly #settings: ConsumerSettings
@@ -64,8 +87,9 @@ export class OffsetCommitter {
   readonly #progress: Progress
   /** null without a group. */
   readonly #membership: Readonly<GroupMembership> | null
-  /** The latest offset to commit, by topic id and partition. */
-  readonly #newest = new Map<string, OffsetToCommit>()
+  readonly #history = new CommitHistory()
+  /** Resolves when all commits that were begun so far have succeeded or failed. */
+  #settled: Promise<void> = Promise.resolve()
   #timer: Timer | null = null
   #isStopped = false
   /** The last partition that was revoked with records that were delivered and not committed, at a monotonic time. */
@@ -89,7 +113,7 @@ export class OffsetCommitter {
   start(): void {
     if (!this.#settings.autoCommit) return
     this.#timer = this.#scope.setTimer(this.#settings.autoCommitIntervalMs, () => {
-      void this.commitProcessed().then(() => {
+      void this.#commitProcessed().then(() => {
         if (!this.#isStopped) this.start()
       })
     })
@@ -100,13 +124,19 @@ export class OffsetCommitter {
     this.#timer?.cancel()
   }
 
+  /** Completes the commits before partitions are given up, also those that nobody awaits. Never rejects. */
+  async flush(): Promise<void> {
+    await this.#commitProcessed()
+    await this.#settled
+  }
+
   /**
    * Commits the offsets of processed records if `autoCommit` is on. Never rejects: the next commit includes
    * what failed.
    */
-  async commitProcessed(): Promise<void> {
+  async #commitProcessed(): Promise<void> {
     if (!this.#settings.autoCommit) return
-    const commit = () => this.#commit(this.#processedOffsets(), topicIdOfPosition)
+    const commit = () => this.#track(this.#commitProgress(this.#processed()))
     try {
       // Commit outside the active span, which belongs to whichever call started the consumer.
       await (this.#cluster.telemetry.instruments?.detached(commit) ?? commit())
@@ -122,11 +152,45 @@ export class OffsetCommitter {
 
   /**
    * Commits the offsets of all delivered records, including the loop's current one; with `run`, of the finished ones.
+   * A loop without a group only counts them as processed.
    * @throws KafkaError
    */
-  commitDelivered(): Promise<void> {
-    const offsets = this.#progress.hasHandlers ? this.#processedOffsets() : this.#deliveredOffsets()
-    return this.#commit(offsets, topicIdOfPosition)
+  async commitDelivered(): Promise<void> {
+    if (this.#progress.hasHandlers) return this.#track(this.#commitProgress(this.#processed()))
+    const checkpoints = this.#delivered()
+    if (this.#membership !== null && !checkpoints.every((one) => this.#history.verdictOn(one) === 'covered'))
+      await this.#track(this.#commitProgress(checkpoints))
+    for (const checkpoint of checkpoints) markProcessed(checkpoint)
+  }
+
+  /**
+   * Commits offsets that the application has chosen, which may be lower than the committed ones.
+   * @throws KafkaError
+   */
+  async commit(offsets: readonly OffsetToCommit[]): Promise<void> {
+    const { readers, current } = this.#progress
+    const byName = new Map(readers.map((reader) => [reader.name, reader]))
+    // The loop's record may date from before a rebalance, and its partition may have had another owner since.
+    if (current !== null) byName.set(current.name, current)
+    const checkpoints = offsets.map((target): Checkpoint => {
+      checkPartition(target.partition)
+      if (!Number.isSafeInteger(target.offset) || target.offset < 0)
+        throw new InvalidArgument(`offset must be a whole number from 0, not ${describeValue(target.offset)}`)
+      const reader = byName.get(partitionName(target)) ?? null
+      const topicId = reader === null ? null : this.#progress.topicIdOf(reader)
+      return this.#history.checkpoint({ ...target }, reader, topicId)
+    })
+    await this.#track(this.#commit(checkpoints))
+  }
+
+  /** The offset of the partition's commit in progress; -1 without one. */
+  pendingOffset(reader: PartitionReader): number {
+    const floor = this.#history.floorOf(reader)
+    return floor?.state === 'pending' ? floor.target.offset : -1
+  }
+
+  partitionAssigned(reader: PartitionReader): void {
+    this.#history.adopt(reader)
   }
 
   partitionsRevoked(readers: readonly PartitionReader[]): void {
@@ -148,17 +212,20 @@ export class OffsetCommitter {
         'the offsets of run(handler) cannot be part of a transaction: use producer.transform',
       )
     this.#checkIsComplete(begunAt)
-    const offsets = this.#deliveredOffsets()
-    const topicIds = this.#topicIds(offsets, topicIdOfPosition)
-    const seeks = this.#seeks()
+    const delivered = this.#delivered()
+    const checkpoints = delivered.filter((one) => this.#history.verdictOn(one) !== 'covered')
+    const topicIds = topicIdsOf(checkpoints)
     return {
-      claim: this.#claim(this.#membership, offsets),
-      offsets,
+      claim: this.#claim(this.#membership, checkpoints),
+      offsets: offsetsOf(checkpoints),
       checkTopics: () =>
         this.#cluster.retry('topics of the offsets', () => checkTopicIds(this.#cluster, topicIds), {
           isFinal: isOfMissingTopic,
         }),
-      committed: () => this.#markCommitted(offsets, topicIds, seeks),
+      committed: () => {
+        for (const checkpoint of checkpoints) this.#history.stored(this.#history.begin(checkpoint))
+        for (const checkpoint of delivered) markProcessed(checkpoint)
+      },
     }
   }
 
@@ -171,26 +238,21 @@ export class OffsetCommitter {
       throw new BrokerRefused('UNKNOWN_TOPIC_OR_PARTITION', `commit of ${current.name}`)
   }
 
-  #processedOffsets(): OffsetToCommit[] {
-    return this.#presentReaders()
-      .filter(({ processed, committed, isLost }) => !isLost && processed >= 0 && processed !== committed)
-      .map(({ topic, partition, processed: offset, processedEpoch: leaderEpoch }) => ({
-        topic,
-        partition,
-        offset,
-        leaderEpoch,
-      }))
+  #checkpoint(reader: PartitionReader, offset: number, leaderEpoch: number): Checkpoint {
+    const { topic, partition, topicId } = reader
+    return this.#history.checkpoint({ topic, partition, offset, leaderEpoch }, reader, topicId)
   }
 
-  #deliveredOffsets(): OffsetToCommit[] {
+  #processed(): Checkpoint[] {
     return this.#presentReaders()
-      .filter(({ delivered, committed }) => delivered >= 0 && delivered !== committed)
-      .map(({ topic, partition, delivered: offset, deliveredEpoch: leaderEpoch }) => ({
-        topic,
-        partition,
-        offset,
-        leaderEpoch,
-      }))
+      .filter(({ processed, isLost }) => !isLost && processed >= 0)
+      .map((reader) => this.#checkpoint(reader, reader.processed, reader.processedEpoch))
+  }
+
+  #delivered(): Checkpoint[] {
+    return this.#presentReaders()
+      .filter(({ delivered }) => delivered >= 0)
+      .map((reader) => this.#checkpoint(reader, reader.delivered, reader.deliveredEpoch))
   }
 
   /**
@@ -204,89 +266,108 @@ export class OffsetCommitter {
     )
   }
 
-  /** Leaves out topics whose id is unknown. */
-  #topicIds(offsets: readonly OffsetToCommit[], idOf: (reader: PartitionReader) => string | null): TopicIds {
-    const names = new Set(offsets.map(partitionName))
-    const topicIds = new Map<string, string>()
-    for (const reader of this.#progress.readers) {
-      const topicId = names.has(reader.name) ? idOf(reader) : null
-      if (topicId !== null && topicId !== zeroUuid) topicIds.set(reader.topic, topicId)
-    }
-    return topicIds
+  #track(commit: Promise<void>): Promise<void> {
+    this.#settled = Promise.allSettled([this.#settled, commit]).then(() => {})
+    return commit
   }
 
-  /** @throws KafkaError */
-  commit(offsets: readonly OffsetToCommit[]): Promise<void> {
-    return this.#commit(offsets, (reader) => this.#progress.topicIdOf(reader))
+  /**
+   * Commits the checkpoints that would not undo an earlier commit. Those that depend on its outcome wait for it, and the
+   * others go at once, so that they keep their place in the order of the calls.
+   */
+  async #commitProgress(checkpoints: readonly Checkpoint[]): Promise<void> {
+    const undecided = this.#having('undecided', checkpoints)
+    await Promise.all([
+      this.#commit(this.#having('needed', checkpoints)),
+      undecided.length === 0 ? null : this.#settled.then(() => this.#commitUndecided(undecided)),
+    ])
   }
 
-  async #commit(
-    offsets: readonly OffsetToCommit[],
-    idOf: (reader: PartitionReader) => string | null,
-  ): Promise<void> {
-    if (offsets.length === 0) return
+  /** Asks the coordinator what has become of failed commits. */
+  async #commitUndecided(checkpoints: readonly Checkpoint[]): Promise<void> {
     if (this.#membership === null) throw noGroup()
-    for (const { partition, offset } of offsets) {
-      checkPartition(partition)
-      if (!Number.isSafeInteger(offset) || offset < 0)
-        throw new InvalidArgument(`offset must be a whole number from 0, not ${describeValue(offset)}`)
+    const inDoubt = this.#having('undecided', checkpoints)
+      .flatMap(({ reader }) => (reader && this.#history.floorOf(reader)) ?? [])
+      .filter(({ state }) => state === 'inDoubt')
+    if (inDoubt.length > 0) {
+      const rows = await committedOffsets(this.#cluster, this.#membership.groupId, offsetsOf(inDoubt), false)
+      const stored = new Map(rows.map((row) => [partitionName(row), row.offset]))
+      for (const commit of inDoubt)
+        this.#history.resolve(commit, stored.get(partitionName(commit.target)) ?? -1)
     }
-    const claim = this.#claim(this.#membership, offsets)
+    await this.#commit(checkpoints.flatMap((one) => this.#history.remainderOf(one) ?? []))
+  }
+
+  #having(verdict: Verdict, checkpoints: readonly Checkpoint[]): Checkpoint[] {
+    return checkpoints.filter((checkpoint) => this.#history.verdictOn(checkpoint) === verdict)
+  }
+
+  async #commit(checkpoints: readonly Checkpoint[]): Promise<void> {
+    if (checkpoints.length === 0) return
+    if (this.#membership === null) throw noGroup()
+    const claim = this.#claim(this.#membership, checkpoints)
     const { groupId, memberId } = claim.membership
-    const topicIds = this.#topicIds(offsets, idOf)
-    const keyOf = (offset: OffsetToCommit): string => `${topicIds.get(offset.topic)} ${partitionName(offset)}`
-    for (const offset of offsets) this.#newest.set(keyOf(offset), offset)
-    const seeks = this.#seeks()
-    let sent = offsets
+    const checkOwner = (): void => {
+      const foreign = this.#findForeign(checkpoints, claim.membership)
+      if (foreign !== undefined) throw notOwned(foreign)
+    }
+    checkOwner()
+    const commits = checkpoints.map((checkpoint) => this.#history.begin(checkpoint))
+    const [offsets, topicIds] = [offsetsOf(commits), topicIdsOf(commits)]
+    let sent: readonly Commit[] = []
+    const offsetsToSend = (): OffsetToCommit[] => {
+      checkOwner()
+      sent = commits.map((one) => this.#history.send(one))
+      return offsetsOf(sent)
+    }
     const commit = (membership: Readonly<GroupMembership>) =>
       this.#cluster.retry(
         `commit for group ${groupId}`,
-        () => {
-          // A retry must not undo a later commit.
-          sent = offsets.map((offset) => this.#newest.get(keyOf(offset)) ?? offset)
-          return commitOffsets(this.#cluster, membership, sent, topicIds)
-        },
+        () => commitOffsets(this.#cluster, membership, offsets, topicIds, offsetsToSend),
         { isFinal: isOfMissingTopic },
       )
-    await tracedCommit(this.#cluster.telemetry, groupId, offsets, () => commitWithClaim(claim, commit))
-    if (channels.committed.hasSubscribers) channels.committed.publish({ groupId, memberId, offsets: sent })
-    this.#markCommitted(sent, topicIds, seeks)
+    try {
+      await tracedCommit(this.#cluster.telemetry, groupId, offsets, () => commitWithClaim(claim, commit))
+    } catch (error) {
+      for (const one of commits) this.#history.failed(one)
+      throw error
+    }
+    if (channels.committed.hasSubscribers)
+      channels.committed.publish({ groupId, memberId, offsets: offsetsOf(sent) })
+    for (const one of sent) this.#history.stored(one)
   }
 
-  #claim(live: Readonly<GroupMembership>, offsets: readonly OffsetToCommit[]): CommitClaim {
+  /**
+   * Finds a partition that may belong to another member. A coordinator checks only the generation, so it would accept
+   * the commit. A consumer that has not joined yet commits from outside the group, which succeeds only while that is empty.
+   */
+  #findForeign(
+    checkpoints: readonly Checkpoint[],
+    { memberId }: Readonly<GroupMembership>,
+  ): Checkpoint | undefined {
+    const { readers, revoked } = this.#progress
+    const present = new Set(readers)
+    return checkpoints.find(({ reader, target }) => {
+      if (reader !== null) return reader.isLost || !present.has(reader)
+      if (revoked.wasRevoked(partitionName(target))) return true
+      // kafkajs lets a member set the offsets of partitions that it has never read.
+      return (
+        memberId !== '' &&
+        this.#settings.extension === undefined &&
+        isSubscribed(this.#settings, target.topic)
+      )
+    })
+  }
+
+  #claim(live: Readonly<GroupMembership>, checkpoints: readonly Checkpoint[]): CommitClaim {
     const { refreshEpoch } = live
     if (refreshEpoch === undefined) return { membership: { ...live } }
-    const names = new Set(offsets.map(partitionName))
-    const readers = this.#progress.readers.filter(({ name }) => names.has(name))
-    const isOwner = (): boolean => {
-      const present = new Set(this.#progress.readers)
-      return readers.length === names.size && readers.every((reader) => present.has(reader) && !reader.isLost)
-    }
+    const isOwner = (): boolean =>
+      checkpoints.every(({ reader }) => reader !== null) && this.#findForeign(checkpoints, live) === undefined
     const renew = async () => {
       if (isOwner()) await refreshEpoch()
       return isOwner() ? { ...live } : null
     }
     return { membership: { ...live }, renew }
-  }
-
-  #seeks(): ReadonlyMap<PartitionReader, number> {
-    return new Map(this.#progress.readers.map((reader) => [reader, reader.seeks]))
-  }
-
-  /** @param seeks those of the readers when the commit began */
-  #markCommitted(
-    offsets: readonly OffsetToCommit[],
-    topicIds: TopicIds,
-    seeks: ReadonlyMap<PartitionReader, number>,
-  ): void {
-    const readers = new Map(this.#progress.readers.map((reader) => [reader.name, reader]))
-    for (const offset of offsets) {
-      const reader = readers.get(partitionName(offset))
-      if (reader === undefined || (topicIds.get(reader.topic) ?? reader.topicId) !== reader.topicId) continue
-      reader.committed = offset.offset
-      // A commit by hand declares all earlier records processed, unless the consumer has returned to them since.
-      if (seeks.get(reader) === reader.seeks)
-        reader.markProcessedBelow(offset.offset, offset.leaderEpoch ?? -1)
-    }
   }
 }

@@ -111,6 +111,8 @@ export class PartitionReader {
   version = 0
   /** Incremented when the consumer continues elsewhere, so that the records delivered before no longer move it. */
   seeks = 0
+  /** Like `seeks`, but the lookup of a start does not count. Only after a jump may progress be committed backwards. */
+  jumps = 0
   /** The state that the application continues with these records, if it has restored one. */
   readonly restored: RestoredState | undefined
   readonly #isReadCommitted: boolean
@@ -161,6 +163,7 @@ export class PartitionReader {
   /** Sets the position and discards fetched data. */
   startAt(offset: number, leaderEpoch = -1): void {
     this.seeks++
+    if (this.hasPosition) this.jumps++
     this.start = null
     this.startedAt = offset
     if (this.soughtTo !== null) this.soughtTo = offset
@@ -177,6 +180,7 @@ export class PartitionReader {
   /** Sets a position whose offset must be looked up first. */
   seek(start: Position | 'committed'): void {
     this.seeks++
+    this.jumps++
     this.start = start
     this.uncommittedStart = null
     this.startedAt = null
@@ -214,7 +218,7 @@ export class PartitionReader {
     const from = Math.max(offset, this.processed)
     if (from >= this.delivered) return
     this.delivered = from
-    this.deliveredEpoch = leaderEpoch
+    this.deliveredEpoch = from === offset ? leaderEpoch : this.processedEpoch
     this.dropFetched()
   }
 

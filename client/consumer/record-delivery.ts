@@ -17,6 +17,7 @@ import type { GroupMembership } from './group-offsets.ts'
 import type { MemberListener } from './member.ts'
 import { OffsetCommitter, type Progress } from './offset-committer.ts'
 import { PartitionReader } from './partition-reader.ts'
+import { RepeatWatch } from './repeat-watch.ts'
 import { RevokedReaders } from './revoked-readers.ts'
 
 /** How a loop gets its items, which are records or batches. */
@@ -41,6 +42,7 @@ export class RecordDelivery implements FetcherListener, MemberListener, Progress
   readonly #cluster: Cluster
   readonly #settings: ConsumerSettings
   readonly #scope: CancellationScope
+  readonly #repeats: RepeatWatch
   /** The partition of the record or batch that the loop is processing, even if that has been revoked since. */
   #current: PartitionReader | null = null
   /** The state of that partition before the item was taken. */
@@ -74,6 +76,7 @@ export class RecordDelivery implements FetcherListener, MemberListener, Progress
     this.#cluster = cluster
     this.#settings = settings
     this.#scope = scope
+    this.#repeats = new RepeatWatch(cluster.settings.logger)
     this.fetcher = new Fetcher(cluster.within(scope), settings, purpose, scope, this)
     this.committer = new OffsetCommitter(cluster, settings, scope, this, membership)
     this.revoked = new RevokedReaders(cluster.metadata, settings)
@@ -216,11 +219,15 @@ export class RecordDelivery implements FetcherListener, MemberListener, Progress
       await this.#scope.race(new Promise<void>((resolve) => this.#pollCallbacks.push(resolve)))
   }
 
-  /** The loop was left, perhaps by an exception, so the next loop gets the current item again. */
+  /** The loop was left, perhaps by an exception, so the next loop gets the current item again unless it is committed. */
   returnCurrent(): void {
-    this.redeliverFrom(this.#before.delivered)
+    const reader = this.#current
+    if (reader === null) return
+    const { delivered } = reader
+    this.redeliverFrom(Math.max(this.#before.delivered, this.committer.pendingOffset(reader)))
+    if (reader.delivered < delivered) this.#repeats.returned(reader)
     // An item that keeps failing must not hold up the other partitions.
-    if (this.#current !== null) this.#nextTurn()
+    this.#nextTurn()
     this.dropCurrent()
   }
 
@@ -264,7 +271,11 @@ export class RecordDelivery implements FetcherListener, MemberListener, Progress
       ),
     )
     this.revoked.carryOver(this.readers, before)
-    for (const reader of this.readers) if (!before.has(reader.name)) this.#checkIsNewPartition(reader)
+    for (const reader of this.readers) {
+      if (before.has(reader.name)) continue
+      this.#checkIsNewPartition(reader)
+      this.committer.partitionAssigned(reader)
+    }
     if (groupId !== null && channels.assigned.hasSubscribers) {
       channels.assigned.publish({ groupId, partitions: added })
     }
@@ -312,7 +323,7 @@ export class RecordDelivery implements FetcherListener, MemberListener, Progress
     // The membership may have ended meanwhile.
     const hasLost = isLost || revoked.some((reader) => reader.isLost)
     await this.reportRevoked(revoked.map(toTopicPartition), hasLost)
-    if (!hasLost) await this.committer.commitProcessed()
+    if (!hasLost) await this.committer.flush()
     const kept = this.readers.filter((reader) => !names.has(reader.name))
     if (kept.length === 0) this.#hasAssignment = false
     this.fetcher.assign(kept)
