@@ -31,6 +31,18 @@ export interface ErrorOptions {
   readonly cause?: unknown
 }
 
+/** These may be reported after a broker has appended the records. */
+const inconclusive = new Set<ErrorCode>([
+  'NETWORK_EXCEPTION',
+  'REQUEST_TIMED_OUT',
+  'NOT_ENOUGH_REPLICAS_AFTER_APPEND',
+  'NOT_LEADER_OR_FOLLOWER',
+  'KAFKA_STORAGE_ERROR',
+  'UNKNOWN_SERVER_ERROR',
+  'CLIENT_CLOSED',
+  'ABORTED',
+])
+
 /** The base class of all errors. `code` is a name in Kafka's table of errors, or one of the client's own. */
 export class KafkaError extends Error {
   override name = 'KafkaError'
@@ -47,6 +59,15 @@ export class KafkaError extends Error {
     super(message, options.cause === undefined ? undefined : { cause: options.cause })
     this.retriable = options.retriable ?? false
     this.advice = options.advice ?? ''
+  }
+
+  /**
+   * For an error of a producer or a transaction: true when the record may be stored or the transaction committed, now
+   * or later. False when it is not and never will be.
+   */
+  get mayHaveSucceeded(): boolean {
+    // A response that cannot be decoded may have been an acknowledgement.
+    return this instanceof NotKafka || (inconclusive.has(this.code) && !(this instanceof TransactionAborted))
   }
 }
 recognizeCopies(KafkaError)
@@ -148,16 +169,29 @@ export class NotKafka extends KafkaError {
   }
 }
 
-/** No response arrived in time. The broker may have carried out the request. */
+/**
+ * No response arrived in time, or a response was lost and the retry has failed with `cause`. The broker may have carried
+ * out the request.
+ */
 export class TimedOut extends KafkaError {
   override name = 'TimedOut'
-  constructor(what: string, timeoutMs: number, options: { cause?: unknown } = {}) {
+  /** @param timeoutMs null when `cause` has ended the attempts before any time limit */
+  constructor(what: string, timeoutMs: number | null, options: Omit<ErrorOptions, 'retriable'> = {}) {
+    const why =
+      timeoutMs === null ? 'the outcome is unknown' : `no success within ${Math.round(timeoutMs)} ms`
     const last = isError(options.cause) ? `; the last error was: ${options.cause.message}` : ''
-    super('REQUEST_TIMED_OUT', `${what}: no success within ${Math.round(timeoutMs)} ms${last}`, {
+    super('REQUEST_TIMED_OUT', `${what}: ${why}${last}`, {
+      advice: 'check that the brokers are reachable and not overloaded, or raise the timeout',
       ...options,
       retriable: true,
-      advice: 'check that the brokers are reachable and not overloaded, or raise the timeout',
     })
+  }
+}
+
+/** An attempt may have been carried out, and `cause` keeps the client from finding out. */
+export class OutcomeUnknown extends TimedOut {
+  constructor(what: string, cause: KafkaError) {
+    super(what, null, { cause, advice: cause.advice })
   }
 }
 

@@ -5,13 +5,13 @@ import type { Produce } from '../../src/protocol/apis/produce.ts'
 import type { ResponseOf } from '../../src/protocol/notation.ts'
 import { responseMs } from '../base/delay-warnings.ts'
 import { channels } from '../base/diagnostics.ts'
-import { type KafkaError, missingFromResponse, TimedOut } from '../base/errors.ts'
+import { type KafkaError, missingFromResponse, OutcomeUnknown, TimedOut } from '../base/errors.ts'
 import type { Cluster } from '../connection/cluster.ts'
 import type { LeaderHint } from '../connection/metadata.ts'
 import type { PartitionQueue, ProducerBatch } from './partition-queue.ts'
 import {
+  failureOf,
   isSequenceGap,
-  mayHaveBeenStored,
   type PartitionProduceResponse,
   produceResponseOf,
   recordErrorsOf,
@@ -57,9 +57,8 @@ export class BatchCompletion {
     endpoints: LeaderHint['endpoints'],
   ): void {
     const errorOf = recordErrorsOf(batch, response)
-    if (errorName(response.errorCode) === 'MESSAGE_TOO_LARGE' && batch.count > 1 && !batch.isCompleted) {
-      batch.partition.replaceWithSplit(batch, batch.split())
-    } else if (response.recordErrors.length > 0) {
+    if (response.recordErrors.length > 0) {
+      batch.partition.sequencer.reject(batch, { kind: 'final', mayBeStored: false })
       this.fail(batch, errorOf)
     } else {
       const { topic, index, inFlightNode } = batch.partition
@@ -73,12 +72,15 @@ export class BatchCompletion {
   #retryOrFailBatch(batch: ProducerBatch, error: KafkaError, isLeaderKnown = false): void {
     const { partition } = batch
     batch.lastError = error
-    if (mayHaveBeenStored(error)) batch.unknownOutcomes++
-    const isGap = batch.producerId !== null && isSequenceGap(error)
-    if (batch.isCompleted || !(isGap || error.retriable) || (isGap && isTransactionOver(batch, error))) {
-      this.fail(batch, () => error)
-      return
-    }
+    const verdict = partition.sequencer.reject(batch, failureOf(error))
+    if (verdict === 'split') partition.sequencer.split(batch, batch.split())
+    else if (verdict === 'abandon') this.fail(batch, () => error)
+    else this.#scheduleRetry(batch, error, isLeaderKnown)
+  }
+
+  #scheduleRetry(batch: ProducerBatch, error: KafkaError, isLeaderKnown: boolean): void {
+    const { partition } = batch
+    const isGap = isSequenceGap(error)
     if (!isGap && this.#hasRunOutOfRetries(batch)) {
       this.#cluster.dropStaleMetadata(error)
       this.fail(batch, () => error)
@@ -90,10 +92,12 @@ export class BatchCompletion {
       error,
       batch.refusedAt,
     )
-    if (isGap) partition.reportSequenceGap(batch)
-    else if (!isLeaderKnown) this.#cluster.dropStaleMetadata(error)
-    const delayMs = isGap || isLeaderKnown ? 0 : this.#cluster.retryDelayMs(error, partition.failures)
-    partition.reenqueue(batch, this.#cluster.clock.monotonic() + delayMs)
+    if (!isLeaderKnown) this.#cluster.dropStaleMetadata(error)
+    // Batches that were in flight together fail together, which must not multiply the backoff.
+    if (batch !== partition.sequencer.batches[0]) return
+    const failures = partition.failures++
+    if (isLeaderKnown || (isGap && failures === 0)) return
+    partition.retryAt = this.#cluster.clock.monotonic() + this.#cluster.retryDelayMs(error, failures)
   }
 
   /** The batches that wait in this partition cannot be sent at present, because of a retriable error. */
@@ -103,7 +107,7 @@ export class BatchCompletion {
   }
 
   #hasRunOutOfRetries(batch: ProducerBatch): boolean {
-    if (batch.producerId === null && batch.unknownOutcomes > this.#settings.duplicatesMax) return true
+    if (batch.sequence < 0 && batch.unknownOutcomes > this.#settings.duplicatesMax) return true
     const now = this.#cluster.clock.monotonic()
     batch.failingSince ??= now
     return now - batch.failingSince >= this.#settings.retryTimeoutMs
@@ -114,7 +118,10 @@ export class BatchCompletion {
   }
 
   succeed(batch: ProducerBatch, acknowledgement = unknownOffsets): void {
-    batch.partition.complete(batch, true)
+    const { partition } = batch
+    partition.sequencer.acknowledge(batch)
+    partition.failures = 0
+    partition.acknowledgedAt = this.#cluster.clock.monotonic()
     if (batch.isCompleted) return
     batch.succeed(acknowledgement)
     this.#reportCompletion(batch, null)
@@ -122,10 +129,20 @@ export class BatchCompletion {
 
   /** @param errorOf returns the error of each record */
   fail(batch: ProducerBatch, errorOf: (recordIndex: number) => KafkaError): void {
-    batch.partition.complete(batch, false)
+    const { sequencer, name } = batch.partition
+    const isUnknown = sequencer.abandon(batch) === 'unknown'
     if (batch.isCompleted) return
-    batch.fail(errorOf)
-    this.#reportCompletion(batch, errorOf(0))
+    const error = errorOf(0)
+    let reportedOf = errorOf
+    if (sequencer.producer?.isTransactional === true) {
+      // The failure aborts the transaction, so the records do not count even if they are stored.
+      if (isUnknown || isSequenceGap(error)) sequencer.producer.hasSequenceGap = true
+    } else if (isUnknown && !error.mayHaveSucceeded) {
+      const unknown = new OutcomeUnknown(`delivery to ${name}`, error)
+      reportedOf = () => unknown
+    }
+    batch.fail(reportedOf)
+    this.#reportCompletion(batch, reportedOf(0))
   }
 
   #reportCompletion(batch: ProducerBatch, error: KafkaError | null): void {
@@ -145,24 +162,14 @@ export class BatchCompletion {
 
   /** Fails batches whose `deliveryTimeoutMs` is over. Returns the next deadline. */
   expire(partition: PartitionQueue, now: number, lastError: KafkaError | undefined): number {
-    let nextDeadline = Infinity
-    for (const batch of partition.queued.filter(({ deadline }) => deadline <= now)) {
+    const { batches } = partition.sequencer
+    for (const batch of batches.filter(({ deadline, isCompleted }) => deadline <= now && !isCompleted)) {
       const error = this.#timeoutError(batch, lastError)
       this.fail(batch, () => error)
     }
-    for (const batch of partition.inFlight) {
-      if (batch.isCompleted) continue
-      if (batch.deadline > now) {
-        nextDeadline = Math.min(nextDeadline, batch.deadline, this.#checkDelay(batch, now))
-        continue
-      }
-      // The callbacks are called now, but the batch stays in flight until its response: the broker may have
-      // stored it.
-      const error = this.#timeoutError(batch, lastError)
-      batch.fail(() => error)
-      this.#reportCompletion(batch, error)
-    }
-    return Math.min(nextDeadline, partition.queued[0]?.deadline ?? Infinity)
+    const oldest = batches.find(({ isCompleted }) => !isCompleted)
+    if (oldest === undefined) return Infinity
+    return Math.min(oldest.deadline, oldest.phase === 'inFlight' ? this.#checkDelay(oldest, now) : Infinity)
   }
 
   /** Returns when to check again. */
@@ -181,10 +188,4 @@ export class BatchCompletion {
     const what = `delivery to ${batch.partition.name}`
     return new TimedOut(what, this.#settings.deliveryTimeoutMs, { cause: batch.lastError ?? lastError })
   }
-}
-
-/** Whether the transaction cannot continue: earlier records are permanently missing, or its epoch has changed. */
-function isTransactionOver(batch: ProducerBatch, { code }: KafkaError): boolean {
-  if (batch.producerId?.isTransactional !== true) return false
-  return code !== 'OUT_OF_ORDER_SEQUENCE_NUMBER' || batch.partition.isOldest(batch)
 }

@@ -26,7 +26,6 @@ import { checkPartition, checkTopic, partitionName, type TopicPartition } from '
 import { estimateSize, type ProducerRecord, type RecordMetadata, toRecordContent } from '../base/record.ts'
 import type { Cluster } from '../connection/cluster.ts'
 import type { TracedSend } from '../telemetry/instruments.ts'
-import { mayHaveBeenStored } from './produce-request.ts'
 import type { ProducerSettings } from './producer-settings.ts'
 
 export interface Append extends TopicPartition {
@@ -145,7 +144,7 @@ export class ConditionalAppend {
       return response.logAppendTimeMs
     } catch (cause) {
       const error = asKafkaError(cause)
-      if (mayHaveBeenStored(error)) this.#mayBeStored = true
+      if (error.mayHaveSucceeded) this.#mayBeStored = true
       if (error.code !== 'OFFSET_OUT_OF_RANGE') throw error
       const stored = this.#mayBeStored ? await this.#findInLog(cluster, leader, topicId) : null
       if (stored !== null) return stored.logAppendTimeMs

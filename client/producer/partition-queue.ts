@@ -1,40 +1,31 @@
-/**
- * The batches of one partition and their sequence numbers, which make retries idempotent.
- *
- *     queued      not sent yet, oldest first; the last batch may still accept records
- *     inFlight    sent and not acknowledged, oldest first, all to the same broker
- *
- * Three rules keep records in order and prevent duplicates (KIP-98):
- * - A batch keeps its producer id and sequence number through all retries. A broker that has stored it
- *   already recognizes it and responds with its offset.
- * - When a batch fails, nothing is sent until all batches in flight have completed. Then they are sent again
- *   in order.
- * - A broker reports a sequence gap when an earlier batch has failed for good. If that happens to the oldest
- *   incomplete batch, no later batch can have been stored under this epoch. All of them restart at sequence 0
- *   under the next epoch (KIP-360). A transaction is aborted instead, and the next one has another epoch.
- */
+/** The batches of one partition, and when and where they may be sent. Their order is the business of sequencer.ts. */
 import type { Codec } from '../../src/records/codecs.ts'
 import {
   BatchBuilder,
   type BatchOptions,
+  forEachExpandedRecord,
   type RecordContent,
-  readRecords,
 } from '../../src/records/records.ts'
 import { asKafkaError, type KafkaError } from '../base/errors.ts'
 import type { RecordMetadata } from '../base/record.ts'
 import type { Compressor } from '../connection/compressor.ts'
+import { type ProducerIdAndEpoch, type SequencedBatch, Sequencer } from './sequencer.ts'
 
-const epochMax = 32767
 const sequenceModulus = 0x80000000
+
+/**
+ * After this long without batches, a partition no longer relies on its broker to know the producer. A client cannot
+ * tell when a broker expires or evicts that state, and a probe costs only one round trip.
+ */
+const idleMs = 100
 
 export class PartitionQueue {
   readonly topic: string
   readonly index: number
   /** For error messages: 'partition orders-3'. */
   readonly name: string
-  queued: ProducerBatch[] = []
-  inFlight: ProducerBatch[] = []
-  /** The broker that received the batches in flight; -1 when there are none. */
+  readonly sequencer = new Sequencer<ProducerBatch>()
+  /** The broker that received the last batch, and so all that are in flight. */
   inFlightNode = -1
   /** Monotonic milliseconds: nothing is sent earlier. */
   retryAt = 0
@@ -43,11 +34,9 @@ export class PartitionQueue {
   missingSince: number | null = null
   /** The size of the batch that was sent last, as an estimate for the next one. */
   lastBatchBytes = 0
-  #isRecovering = false
-  #hasGap = false
-  #producerId: ProducerIdAndEpoch | null = null
-  #nextSequence = 0
-  #order = 0
+  /** Monotonic milliseconds. */
+  acknowledgedAt = -Infinity
+  #topicId: string | undefined
 
   constructor(topic: string, index: number) {
     this.topic = topic
@@ -55,140 +44,50 @@ export class PartitionQueue {
     this.name = `partition ${topic}-${index}`
   }
 
-  nextOrder(): number {
-    return this.#order++
-  }
-
   /** The batch that accepts records, if there is one. */
   get open(): ProducerBatch | undefined {
-    const last = this.queued[this.queued.length - 1]
+    const { batches } = this.sequencer
+    const last = batches[batches.length - 1]
     return last?.isClosed === false ? last : undefined
   }
 
+  /** A copy of the list of batches that are not in flight, oldest first. */
+  get queued(): ProducerBatch[] {
+    return this.sequencer.batches.filter(({ phase }) => phase === 'queued')
+  }
+
   get isIdle(): boolean {
-    return this.queued.length === 0 && this.inFlight.length === 0
+    return this.sequencer.batches.length === 0
   }
 
-  /** Returns whether the oldest batch may be sent to the broker `nodeId` now. */
-  maySend(nodeId: number, now: number, inFlightMax: number): boolean {
-    if (this.queued.length === 0 || now < this.retryAt) return false
-    if (this.inFlight.length === 0) return true
-    return (
-      !this.#isRecovering &&
-      !this.#hasGap &&
-      this.inFlightNode === nodeId &&
-      this.inFlight.length < inFlightMax
-    )
+  add(batch: ProducerBatch): void {
+    if (this.isIdle && batch.openedAt - this.acknowledgedAt >= idleMs) this.sequencer.probe()
+    this.sequencer.add(batch)
   }
 
-  /** Returns true when there is no producer id yet, or when its last epoch is used up. */
-  needsNewProducerId(current: ProducerIdAndEpoch | null): boolean {
-    if (current === null) return true
-    const known = this.#producerId
-    return (
-      this.#hasGap && known !== null && known.epoch >= epochMax && known.producerId === current.producerId
-    )
+  /** A topic that was created again knows no producers. */
+  setTopicId(topicId: string | undefined): void {
+    if (topicId !== this.#topicId) this.sequencer.probe()
+    this.#topicId = topicId
+  }
+
+  /** Returns whether the next batch may be sent to the broker `nodeId`. */
+  maySend(nodeId: number, inFlightMax: number): boolean {
+    return this.sequencer.maySend(this.inFlightNode === nodeId ? inFlightMax : 1)
   }
 
   /**
-   * Takes the oldest batch to send it.
+   * Takes the next batch to send it.
    * @param current the producer id; null without idempotence
    */
   take(nodeId: number, current: ProducerIdAndEpoch | null): ProducerBatch | undefined {
-    if (this.inFlight.length === 0) {
-      this.#isRecovering = false
-      if (current !== null) this.#resetSequence(current)
-    }
-    const batch = this.queued.shift()
+    const batch = this.sequencer.take(current)
     if (batch === undefined) return undefined
-    if (batch.sequence < 0 && this.#producerId !== null) {
-      batch.setProducerState(this.#producerId, this.#nextSequence)
-      this.#nextSequence = (this.#nextSequence + batch.count) % sequenceModulus
-    }
-    this.inFlight.push(batch)
+    batch.seal(this.sequencer.producer)
     this.inFlightNode = nodeId
     this.missingSince = null
     this.lastBatchBytes = batch.sizeBytes
     return batch
-  }
-
-  /**
-   * Removes a batch that was acknowledged or has failed for good.
-   * @param isStored the broker has acknowledged it
-   */
-  complete(batch: ProducerBatch, isStored: boolean): void {
-    this.#remove(batch)
-    if (isStored) {
-      this.failures = 0
-      return
-    }
-    // The next batch can reuse the sequence numbers when no later batch has any. Otherwise the broker will
-    // report a gap.
-    const isLast = this.inFlight.length === 0 && this.queued.every((other) => other.sequence < 0)
-    if (isLast && batch.sequence >= 0 && batch.unknownOutcomes === 0) this.#nextSequence = batch.sequence
-    else if (batch.producerId?.isTransactional === true) batch.producerId.hasSequenceGap = true
-  }
-
-  /** Puts a failed batch back in its place, to be sent again at `retryAt`. */
-  reenqueue(batch: ProducerBatch, retryAt: number): void {
-    this.#remove(batch)
-    this.#insert(batch)
-    // Batches that were in flight together fail together, which must not multiply the backoff.
-    if (!this.#isRecovering) this.failures++
-    this.#isRecovering = true
-    this.retryAt = Math.max(this.retryAt, retryAt)
-  }
-
-  /** Replaces a batch that was too large for the broker by its parts. */
-  replaceWithSplit(batch: ProducerBatch, parts: readonly ProducerBatch[]): void {
-    this.#remove(batch)
-    let sequence = batch.sequence
-    for (const part of parts) {
-      if (sequence >= 0) {
-        part.setProducerState(batch.producerId, sequence)
-        sequence = (sequence + part.count) % sequenceModulus
-      }
-      part.isClosed = true
-      this.#insert(part)
-    }
-    this.#isRecovering = true
-  }
-
-  /** The broker reports that records before this batch are missing. */
-  reportSequenceGap(batch: ProducerBatch): void {
-    if (this.isOldest(batch)) this.#hasGap = true
-  }
-
-  isOldest(batch: ProducerBatch): boolean {
-    return [...this.inFlight, ...this.queued].every((other) => other.order >= batch.order)
-  }
-
-  #resetSequence(current: ProducerIdAndEpoch): void {
-    const known = this.#producerId
-    if (known === null || (current.isTransactional === true && current !== known)) {
-      this.#producerId = current
-    } else if (this.#hasGap) {
-      this.#producerId =
-        known.producerId === current.producerId ? { ...known, epoch: known.epoch + 1 } : current
-    } else {
-      return
-    }
-    this.#hasGap = false
-    this.#nextSequence = 0
-    for (const batch of this.queued) batch.setProducerState(null, -1)
-  }
-
-  #remove(batch: ProducerBatch): void {
-    const position = this.inFlight.indexOf(batch)
-    if (position >= 0) this.inFlight.splice(position, 1)
-    else this.queued = this.queued.filter((other) => other !== batch)
-    if (this.inFlight.length === 0) this.inFlightNode = -1
-  }
-
-  #insert(batch: ProducerBatch): void {
-    const at = this.queued.findIndex((other) => other.order > batch.order)
-    if (at < 0) this.queued.push(batch)
-    else this.queued.splice(at, 0, batch)
   }
 }
 
@@ -223,18 +122,7 @@ export interface SendFormat {
   readonly compress?: ((records: Buffer) => Promise<Buffer>) | undefined
 }
 
-/** Identifies an idempotent producer (KIP-98). */
-export interface ProducerIdAndEpoch {
-  readonly producerId: number
-  readonly epoch: number
-  readonly isTransactional?: boolean
-  /** A batch has failed, and no later one can take its sequence numbers. */
-  hasSequenceGap?: boolean
-}
-
 export interface BatchSettings {
-  /** Orders the batches of a partition by age. */
-  readonly order: number
   /** Monotonic milliseconds, as is `deadline`. */
   readonly openedAt: number
   readonly deadline: number
@@ -245,8 +133,7 @@ export interface BatchSettings {
 }
 
 /** A batch of records for one partition, from its first record to its acknowledgement. */
-export class ProducerBatch {
-  readonly order: number
+export class ProducerBatch implements SequencedBatch {
   readonly openedAt: number
   readonly deadline: number
   readonly partition: PartitionQueue
@@ -268,11 +155,10 @@ export class ProducerBatch {
   isClosed = false
   /** All callbacks have been called. */
   isCompleted = false
-  /** The requests with this batch that have failed in a way that leaves open whether the broker stored it. */
-  unknownOutcomes = 0
-  producerId: ProducerIdAndEpoch | null = null
-  /** The sequence number of the first record; -1 until the batch is sent for the first time. */
+  phase: SequencedBatch['phase'] = 'queued'
   sequence = -1
+  unknownOutcomes = 0
+  #producerId: ProducerIdAndEpoch | null = null
   lastError: KafkaError | null = null
   /** When the batch was first refused, monotonic milliseconds; null if it was not. */
   refusedAt: number | null = null
@@ -282,7 +168,6 @@ export class ProducerBatch {
 
   constructor(partition: PartitionQueue, settings: BatchSettings) {
     this.partition = partition
-    this.order = settings.order
     this.openedAt = settings.openedAt
     this.deadline = settings.deadline
     this.#settings = settings
@@ -309,10 +194,12 @@ export class ProducerBatch {
     this.#timestamps.push(content.timestamp)
   }
 
-  /** Sets the producer id and the sequence number, which are part of the batch's header. */
-  setProducerState(producerId: ProducerIdAndEpoch | null, sequence: number): void {
-    this.producerId = producerId
-    this.sequence = sequence
+  /** Closes the batch, and puts the producer id and the sequence number into its header. */
+  seal(producerId: ProducerIdAndEpoch | null): void {
+    this.isClosed = true
+    const sequence = this.sequence % sequenceModulus
+    if (producerId === this.#producerId && sequence === this.#options.baseSequence) return
+    this.#producerId = producerId
     this.#options.producerId = producerId?.producerId ?? -1
     this.#options.producerEpoch = producerId?.epoch ?? -1
     this.#options.baseSequence = sequence
@@ -320,9 +207,8 @@ export class ProducerBatch {
     this.#bytes = null
   }
 
-  /** Closes the batch and returns its bytes, which a retry sends again unchanged. */
+  /** Returns the bytes of a sealed batch, which a retry sends again unchanged. */
   build(): Buffer {
-    this.isClosed = true
     this.#bytes ??= this.#builder.build(this.#compressed)
     return this.#bytes
   }
@@ -378,24 +264,29 @@ export class ProducerBatch {
 
   /** Moves the records into two batches with half of them each. */
   split(): readonly [ProducerBatch, ProducerBatch] {
+    const settings = { ...this.#settings, estimatedBytes: Math.ceil(this.sizeBytes / 2) }
     const halves = [
-      new ProducerBatch(this.partition, this.#settings),
-      new ProducerBatch(this.partition, this.#settings),
+      new ProducerBatch(this.partition, settings),
+      new ProducerBatch(this.partition, settings),
     ] as const
-    const records = readRecords(this.build(), 0, { maxExpandedBytes: Number.MAX_SAFE_INTEGER })
-    const middle = Math.ceil(records.length / 2)
-    records.forEach((record, i) => {
+    const middle = Math.ceil(this.count / 2)
+    // The builder still has the uncompressed records. A batch that is not stored yet has offsets from 0.
+    forEachExpandedRecord(this.build(), 0, this.#builder.records, (record) => {
+      const i = record.offset
       const callback = this.#callbacks[i]
       if (callback !== undefined) halves[i < middle ? 0 : 1].append(record, callback, this.#indexes[i] ?? 0)
     })
-    // Without idempotence the second half may be stored before the first.
+    // The second half may complete before the first.
     let incomplete = halves.length
     const completeHalf = (): void => {
       if (--incomplete === 0) for (const callback of this.onCompleted) callback()
     }
-    for (const half of halves) half.onCompleted.push(completeHalf)
-    halves[0].bufferedBytes = halves[0].sizeBytes
-    halves[1].bufferedBytes = this.bufferedBytes - halves[0].sizeBytes
+    for (const half of halves) {
+      half.isClosed = true
+      half.onCompleted.push(completeHalf)
+    }
+    halves[0].bufferedBytes = Math.floor((this.bufferedBytes * middle) / this.count)
+    halves[1].bufferedBytes = this.bufferedBytes - halves[0].bufferedBytes
     this.isCompleted = true
     return halves
   }

@@ -1,27 +1,20 @@
 /** Encodes batches as a Produce request, and finds each batch in the response. */
 import type { Produce } from '../../src/protocol/apis/produce.ts'
 import type { RequestInput, ResponseOf } from '../../src/protocol/notation.ts'
-import { BrokerRefused, type KafkaError, NotKafka, refused } from '../base/errors.ts'
+import { BrokerRefused, type ErrorCode, type KafkaError, refused } from '../base/errors.ts'
 import type { ProducerBatch } from './partition-queue.ts'
+import type { Failure } from './sequencer.ts'
 
 export type PartitionProduceResponse = ResponseOf<
   typeof Produce
 >['responses'][number]['partitionResponses'][number]
 
-const ambiguousErrors = new Set<string>([
-  'NETWORK_EXCEPTION',
-  'REQUEST_TIMED_OUT',
-  'NOT_ENOUGH_REPLICAS_AFTER_APPEND',
-  'NOT_LEADER_OR_FOLLOWER',
-  'KAFKA_STORAGE_ERROR',
-  'UNKNOWN_SERVER_ERROR',
-])
-
-const sequenceGapErrors = new Set<string>([
-  'OUT_OF_ORDER_SEQUENCE_NUMBER',
-  'UNKNOWN_PRODUCER_ID',
-  'INVALID_PRODUCER_EPOCH',
-])
+const failureKinds: { readonly [Code in ErrorCode]?: Failure['kind'] } = {
+  MESSAGE_TOO_LARGE: 'tooLarge',
+  OUT_OF_ORDER_SEQUENCE_NUMBER: 'gap',
+  UNKNOWN_PRODUCER_ID: 'epoch',
+  INVALID_PRODUCER_EPOCH: 'epoch',
+}
 
 /** Brokers accept at most one batch for each partition. */
 export function produceRequest(
@@ -71,13 +64,11 @@ export function recordErrorsOf(
     reasons.has(i) ? new BrokerRefused('INVALID_RECORD', what, reasons.get(i)) : otherRecordError
 }
 
-/** The error leaves open whether the broker has stored the batch or will store it. */
-export function mayHaveBeenStored(error: KafkaError): boolean {
-  // A response that cannot be decoded may have been an acknowledgement.
-  return ambiguousErrors.has(error.code) || error instanceof NotKafka
+export function failureOf({ code, retriable, mayHaveSucceeded }: KafkaError): Failure {
+  return { kind: failureKinds[code] ?? (retriable ? 'retriable' : 'final'), mayBeStored: mayHaveSucceeded }
 }
 
-/** The broker lacks records with earlier sequence numbers (KIP-98). */
+/** The broker cannot place the batch among those of its producer (KIP-98). */
 export function isSequenceGap({ code }: KafkaError): boolean {
-  return sequenceGapErrors.has(code)
+  return failureKinds[code] === 'gap' || failureKinds[code] === 'epoch'
 }

@@ -7,7 +7,7 @@ import { errorName } from '../../src/base/error-codes.ts'
 import { InitProducerId } from '../../src/protocol/apis/init-producer-id.ts'
 import { asKafkaError, BrokerRefused, type KafkaError, refused } from '../base/errors.ts'
 import type { Cluster } from '../connection/cluster.ts'
-import type { ProducerIdAndEpoch } from './partition-queue.ts'
+import type { ProducerIdAndEpoch } from './sequencer.ts'
 
 export class ProducerIdentity {
   /** The cluster has no producer ids, and the producer continues without idempotence. */

@@ -61,7 +61,7 @@ export class Producer {
   /**
    * Resolves when the record is acknowledged as `acks` demands. A record that the broker finds invalid, such as one
    * without a key for a compacted topic, fails its whole batch.
-   * @throws KafkaError; after TimedOut, Aborted and ClientClosed the record may still be stored
+   * @throws KafkaError; the record is not stored unless the error's `mayHaveSucceeded` is true
    */
   send(record: ProducerRecord, options: CallOptions = {}): Promise<RecordMetadata> {
     if (options.signal?.aborted === true) return Promise.reject(new Aborted('send', options.signal.reason))
@@ -277,8 +277,9 @@ export class Producer {
 
   #end(reason: KafkaError): void {
     if (this.#scope.isCancelled) return
-    this.#accumulator.failAll(reason)
+    // Cancel first, so that a record that a callback sends fails too.
     this.#scope.cancel(reason)
+    this.#accumulator.failAll(reason)
   }
 }
 

@@ -172,8 +172,9 @@ export class RecordAccumulator implements SenderListener {
   }
 
   failAll(reason: KafkaError): void {
-    this.#sender.failAll(reason)
+    // Waiting records fail first, or they would move into the space that the batches free.
     for (const topic of this.#topics.values()) this.#failWaiting(topic, reason)
+    this.#sender.failAll(reason)
   }
 
   /** Fails the records that are not sent yet, and resolves when those that are have their responses. */
@@ -368,14 +369,13 @@ export class RecordAccumulator implements SenderListener {
   #openBatch(partition: PartitionQueue, format: SendFormat): ProducerBatch {
     const openedAt = this.#clock.monotonic
     const batch = new ProducerBatch(partition, {
-      order: partition.nextOrder(),
       openedAt,
       deadline: openedAt + this.#settings.deliveryTimeoutMs,
       format,
       level: this.#settings.compressionLevel,
       estimatedBytes: partition.lastBatchBytes,
     })
-    partition.queued.push(batch)
+    partition.add(batch)
     return batch
   }
 
@@ -388,9 +388,9 @@ export class RecordAccumulator implements SenderListener {
 }
 
 function endingSpan(traced: TracedSend, callback: IndexedDeliveryCallback): IndexedDeliveryCallback {
-  return (error, metadata, index) => {
+  return (error, metadata, index, batch) => {
     traced.end(error, metadata)
-    callback(error, metadata, index)
+    callback(error, metadata, index, batch)
   }
 }
 

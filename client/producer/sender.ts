@@ -72,7 +72,7 @@ export class Sender implements ConnectionListener {
   }
 
   get incompleteBatches(): readonly ProducerBatch[] {
-    return [...this.#partitions].flatMap((partition) => [...partition.inFlight, ...partition.queued])
+    return [...this.#partitions].flatMap(({ sequencer }) => sequencer.batches)
   }
 
   /** Adds a partition that has a batch to send. */
@@ -91,7 +91,7 @@ export class Sender implements ConnectionListener {
    * fills. A busy broker gets a larger batch later instead.
    */
   sendEarly(partition: PartitionQueue): void {
-    if (partition.queued[0]?.format.acks === 0 || this.#scope.isCancelled) return
+    if (partition.sequencer.next?.format.acks === 0 || this.#scope.isCancelled) return
     const ready = new Map<number, PartitionQueue[]>()
     this.#addIfReady(partition, this.#cluster.clock.monotonic(), ready)
     for (const [nodeId, partitions] of ready) {
@@ -136,7 +136,7 @@ export class Sender implements ConnectionListener {
   }
 
   #failQueued({ queued }: PartitionQueue, error: KafkaError): void {
-    for (const batch of [...queued]) this.#completion.fail(batch, () => error)
+    for (const batch of queued) this.#completion.fail(batch, () => error)
   }
 
   #run(): void {
@@ -159,10 +159,10 @@ export class Sender implements ConnectionListener {
    * Adds the partition to those of its leader if its oldest batch can be sent. Returns when to check again.
    */
   #addIfReady(partition: PartitionQueue, now: number, ready: Map<number, PartitionQueue[]>): number {
-    const oldest = partition.queued[0]
+    const oldest = partition.sequencer.batches.find(({ phase }) => phase === 'queued')
     if (oldest === undefined) return Infinity
     if (partition.retryAt > now) return partition.retryAt
-    const lingersUntil = this.#lingersUntil(partition, oldest)
+    const lingersUntil = this.#lingersUntil(oldest)
     if (lingersUntil > now) return lingersUntil
     const { topic, index } = partition
     const leader = this.#cluster.metadata.cachedLeader(topic, index)
@@ -170,8 +170,13 @@ export class Sender implements ConnectionListener {
       this.#refreshLeader(partition)
       return Infinity
     }
+    partition.setTopicId(this.#cluster.metadata.lastKnownTopic(topic)?.topicId)
     const isWaived = this.#identity instanceof ProducerIdentity && this.#identity.isWaived
-    if (this.#settings.idempotent && !isWaived && partition.needsNewProducerId(this.#identity.current)) {
+    if (
+      this.#settings.idempotent &&
+      !isWaived &&
+      partition.sequencer.needsProducerId(this.#identity.current)
+    ) {
       this.#requestProducerId()
       return Infinity
     }
@@ -181,18 +186,15 @@ export class Sender implements ConnectionListener {
     }
     // Without sequence numbers, only one batch at a time keeps the order that the default settings promise.
     const isSerial = isWaived || (this.#settings.keepsOrder && !this.#settings.idempotent)
-    const maySend = partition.maySend(leader, now, isSerial ? 1 : this.#settings.inFlightMax)
-    if (this.#compress(partition, maySend) || !maySend) return Infinity
+    const maySend = partition.maySend(leader, isSerial ? 1 : this.#settings.inFlightMax)
+    if (oldest.format.codec !== 'none') this.#compress(partition, maySend)
+    if (oldest.isCompressing || !maySend) return Infinity
     addTo(ready, leader, partition)
     return Infinity
   }
 
-  /**
-   * Has large batches compressed on threads; full ones before it is their turn. Returns true while the oldest
-   * batch is being compressed.
-   */
-  #compress(partition: PartitionQueue, maySend: boolean): boolean {
-    if (partition.queued[0]?.format.codec === 'none') return false
+  /** Has large batches compressed on threads; full ones before it is their turn. */
+  #compress(partition: PartitionQueue, maySend: boolean): void {
     partition.queued.slice(0, this.#settings.inFlightMax).forEach((batch, i) => {
       if (!batch.isClosed && !(i === 0 && maySend)) return
       batch.compress(this.#cluster.compressor, (error) => {
@@ -200,12 +202,11 @@ export class Sender implements ConnectionListener {
         this.wake()
       })
     })
-    return partition.queued[0]?.isCompressing === true
   }
 
-  #lingersUntil(partition: PartitionQueue, oldest: ProducerBatch): number {
+  #lingersUntil(oldest: ProducerBatch): number {
     const { lingerMs } = this.#settings
-    if (oldest.isClosed || lingerMs === 0 || partition.queued.length > 1 || !this.#listener.hasSpace) return 0
+    if (oldest.isClosed || lingerMs === 0 || !this.#listener.hasSpace) return 0
     return oldest.openedAt <= this.#flushedAt ? 0 : oldest.openedAt + lingerMs
   }
 
@@ -243,7 +244,8 @@ export class Sender implements ConnectionListener {
     send(broker.connection)
     // A partition may have more batches that are ready. Each turn sends one more until `inFlightMax` is
     // reached.
-    if (broker.inFlight < inFlightMax && partitions.some(({ queued }) => queued.length > 0)) this.wake()
+    if (broker.inFlight < inFlightMax && partitions.some(({ sequencer }) => sequencer.next !== undefined))
+      this.wake()
   }
 
   #track(request: Promise<void>): void {
@@ -264,7 +266,10 @@ export class Sender implements ConnectionListener {
         throw new UnsupportedVersion(connection.address, Produce.name, 'zstd needs Kafka 2.1')
       request = produceRequest(batches, { acks, timeoutMs: leaderTimeoutMs, transactionalId })
     } catch (cause) {
+      // After `sendEarly` the accumulator is still adding a record, and a completion would re-enter it.
+      await Promise.resolve()
       this.#completion.retryOrFail(batches, asKafkaError(cause))
+      this.wake()
       return
     }
     if (acks === 0) {

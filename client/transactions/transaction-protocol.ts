@@ -21,6 +21,7 @@ import {
   BrokerRefused,
   expectNoError,
   KafkaError,
+  OutcomeUnknown,
   ProducerFenced,
   refused,
   TransactionAborted,
@@ -31,7 +32,7 @@ import { groupByTopic, partitionName, type TopicPartition } from '../base/partit
 import type { Clock } from '../base/transport.ts'
 import type { Cluster } from '../connection/cluster.ts'
 import { expectCommitted, type GroupMembership, offsetsByTopic } from '../consumer/group-offsets.ts'
-import type { ProducerIdAndEpoch } from '../producer/partition-queue.ts'
+import type { ProducerIdAndEpoch } from '../producer/sequencer.ts'
 import { tracedCommit } from '../telemetry/traced-calls.ts'
 
 /** The newest versions that do not belong to the second protocol. */
@@ -57,8 +58,8 @@ export class TransactionProtocol {
   #fenced: ProducerFenced | null = null
   /** The coordinator may know that there is an open transaction. */
   #hasStarted = false
-  /** A request to end the transaction has failed, and the coordinator may have carried it out. */
-  #mayHaveEnded = false
+  /** The error of a request to end the transaction that the coordinator may have carried out. */
+  #inconclusiveEnd: KafkaError | null = null
   /** The partitions of the open transaction, in the first protocol. */
   readonly #partitions = new Set<string>()
   /** Partitions that wait for AddPartitionsToTxn. */
@@ -297,16 +298,31 @@ export class TransactionProtocol {
       } catch (cause) {
         const error = asKafkaError(cause)
         this.#isStale = true
-        if (error.retriable) throw error
+        if (error.mayHaveSucceeded) throw error
+        if (error.retriable || this.#inconclusiveEnd !== null) throw this.#unknownCommit(error)
         await this.#finish()
         throw new TransactionAborted(error)
       }
     }
+    // In the first protocol an attempt that arrives late would commit the next transaction.
+    if (this.#inconclusiveEnd !== null && this.#version < 2 && this.#canBumpEpoch) this.#isStale = true
     this.#reset()
   }
 
-  /** @throws ProducerFenced; other errors are left to the next transaction */
+  #unknownCommit(cause: KafkaError): OutcomeUnknown {
+    return new OutcomeUnknown(`commit of the transaction of ${this.#transactionalId}`, cause)
+  }
+
+  /**
+   * @throws ProducerFenced; OutcomeUnknown after a commit that may have succeeded. Other errors are left to the next
+   *   transaction, whose new epoch aborts this one
+   */
   async abort(): Promise<void> {
+    const commitError = this.#inconclusiveEnd
+    if (commitError !== null) {
+      this.#reset()
+      throw this.#unknownCommit(commitError)
+    }
     // In the first protocol a request that arrives late would count for the next transaction.
     this.#isAborting = true
     await Promise.allSettled(this.#requests)
@@ -338,7 +354,7 @@ export class TransactionProtocol {
 
   #reset(): void {
     this.#hasStarted = false
-    this.#mayHaveEnded = false
+    this.#inconclusiveEnd = null
     this.#isAborting = false
     this.#partitions.clear()
   }
@@ -359,8 +375,8 @@ export class TransactionProtocol {
         if (response.producerId >= 0) this.#continueAs(response)
       } catch (cause) {
         const error = asKafkaError(cause)
-        this.#mayHaveEnded ||= leavesOutcomeOpen(error)
-        if (this.#mayHaveEnded && !error.retriable) throw new OutcomeUnknown(what, error)
+        if (leavesOutcomeOpen(error)) this.#inconclusiveEnd = error
+        if (this.#inconclusiveEnd !== null && !error.retriable) throw new OutcomeUnknown(what, error)
         throw error
       }
     }
@@ -389,18 +405,8 @@ const undecided = new Set<string>(['COORDINATOR_LOAD_IN_PROGRESS', 'CONCURRENT_T
  * that open: a coordinator that resigns returns NOT_COORDINATOR, and its successor may find the decision in the log.
  * @source Kafka's TransactionStateManager.appendTransactionToLog (4.3.1)
  */
-function leavesOutcomeOpen({ code, retriable }: KafkaError): boolean {
-  return code === 'UNKNOWN_SERVER_ERROR' || (retriable && !undecided.has(code))
-}
-
-/** The coordinator refused to end the transaction again after a request that it may have carried out. */
-class OutcomeUnknown extends KafkaError {
-  constructor(what: string, cause: KafkaError) {
-    super('REQUEST_TIMED_OUT', `${what}: the outcome is unknown: ${cause.message}`, {
-      cause,
-      retriable: true,
-    })
-  }
+function leavesOutcomeOpen({ code, retriable, mayHaveSucceeded }: KafkaError): boolean {
+  return mayHaveSucceeded || (retriable && !undecided.has(code))
 }
 
 /**

@@ -10,14 +10,14 @@ import {
   Aborted,
   asKafkaError,
   InvalidArgument,
-  type KafkaError,
+  KafkaError,
   ProducerFenced,
   TransactionAborted,
 } from '../base/errors.ts'
 import type { OffsetToCommit } from '../base/offsets.ts'
 import type { ProducerRecord, RecordMetadata } from '../base/record.ts'
 import type { Consumer } from '../consumer/consumer.ts'
-import { commitWithClaim, outsideGroup } from '../consumer/group-offsets.ts'
+import { commitWithClaim, type GroupMembership, outsideGroup } from '../consumer/group-offsets.ts'
 import type { DeliveryCallback, IndexedDeliveryCallback, SendFormat } from '../producer/partition-queue.ts'
 import type { RecordAccumulator } from '../producer/record-accumulator.ts'
 import type { TransactionProtocol } from './transaction-protocol.ts'
@@ -38,8 +38,9 @@ export class Transaction {
   #failure: KafkaError | null = null
   #discarded: Promise<void> | null = null
   #committing: Promise<void> | null = null
-  /** Settle when the offsets are committed or have failed. */
-  readonly #offsetCommits = new Set<Promise<void>>()
+  #aborting: Promise<TransactionAborted | ProducerFenced> | null = null
+  /** Resolves when all offsets so far are committed or have failed. */
+  #offsetCommits: Promise<void> = Promise.resolve()
   /** Called with the offsets that a consumer has committed here, once they count. */
   readonly #onCommitted: (() => void)[] = []
 
@@ -112,28 +113,34 @@ export class Transaction {
    * current one, or the given ones of a group. The consumer needs `autoCommit: false`. `commit` waits for this, too. It
    * fails if a rebalance has taken away records whose offsets were not committed. So commit a transaction that spans
    * several items of a loop in `rebalance.revoked`, and after an abort continue with a new consumer; `transform` needs
-   * neither.
+   * neither. Calls take effect in their order, awaited or not.
    * @throws KafkaError, after which the transaction can only be aborted
    */
   commitOffsets(of: OffsetSource): Promise<void> {
-    const committed = this.#commitOffsets(of)
-    this.#offsetCommits.add(committed)
+    const earlier = this.#offsetCommits
+    const committed = this.#commitOffsets(of, earlier)
     // `commit` reports the error.
-    committed.catch(() => {})
+    this.#offsetCommits = committed.catch(() => {}).then(() => earlier)
     return committed
   }
 
-  async #commitOffsets(of: OffsetSource): Promise<void> {
+  async #commitOffsets(of: OffsetSource, earlier: Promise<void>): Promise<void> {
     if (this.#phase !== 'open') throw ended()
     if (this.#failure !== null) throw this.#failure
+    // One commit at a time, or the retry of an older offset would overwrite a newer one.
+    const commit = async (membership: Readonly<GroupMembership>, offsets: readonly OffsetToCommit[]) => {
+      await earlier
+      if (this.#failure !== null) throw this.#failure
+      await this.#protocol.commitOffsets(membership, offsets)
+    }
     try {
       if ('groupId' in of) {
-        await this.#protocol.commitOffsets(outsideGroup(of.groupId), of.offsets)
+        await commit(outsideGroup(of.groupId), of.offsets)
         return
       }
       const { claim, offsets, checkTopics, committed } = of.uncommitted(this.#begunAt)
       if (offsets.length === 0) return
-      await commitWithClaim(claim, (membership) => this.#protocol.commitOffsets(membership, offsets))
+      await commitWithClaim(claim, (membership) => commit(membership, offsets))
       await checkTopics()
       this.#onCommitted.push(committed)
     } catch (cause) {
@@ -158,7 +165,7 @@ export class Transaction {
   async #commit(): Promise<void> {
     if (this.#phase === 'ended') throw ended()
     this.#phase = 'committing'
-    await Promise.allSettled([this.#accumulator.flush(), ...this.#offsetCommits])
+    await Promise.allSettled([this.#accumulator.flush(), this.#offsetCommits])
     if (this.#failure !== null) throw await this.#abort(this.#failure)
     try {
       await this.#protocol.commit()
@@ -170,11 +177,17 @@ export class Transaction {
     for (const committed of this.#onCommitted) committed()
   }
 
-  /** Aborts the transaction unless it has ended. @throws ProducerFenced */
+  /**
+   * Aborts the transaction unless it has ended.
+   * @throws ProducerFenced; TimedOut after a `commit` whose outcome is unknown; INVALID_TXN_STATE when a `commit` that
+   *   was in progress has succeeded
+   */
   async abort(): Promise<void> {
-    // Nobody may have awaited the commit.
-    await this.#committing?.catch(() => {})
-    if (this.#phase === 'ended') return
+    if (await this.#awaitCommit()) throw new AlreadyCommitted()
+    if (this.#phase === 'ended') {
+      await this.#aborting
+      return
+    }
     const outcome = await this.#abort(new Aborted('the transaction', undefined))
     if (outcome instanceof ProducerFenced) throw outcome
   }
@@ -184,6 +197,7 @@ export class Transaction {
    * application's own, unless that came from the transaction.
    */
   async abortAfter(thrown: unknown): Promise<unknown> {
+    if (this.#committing !== null) await this.#awaitCommit()
     if (this.#phase === 'ended') return thrown
     const isOwn = this.#failure !== null && thrown === this.#failure
     const outcome = await this.#abort(this.#failure ?? asKafkaError(thrown))
@@ -195,8 +209,21 @@ export class Transaction {
     await this.abort().catch(() => {})
   }
 
-  /** Returns what the caller of a failed transaction is told. */
-  async #abort(reason: KafkaError): Promise<TransactionAborted | ProducerFenced> {
+  /** Waits for a commit that nobody may have awaited, and resolves with whether it has succeeded. */
+  #awaitCommit(): Promise<boolean> | undefined {
+    return this.#committing?.then(
+      () => true,
+      () => false,
+    )
+  }
+
+  /** Returns what the caller of a failed transaction is told. @throws OutcomeUnknown */
+  #abort(reason: KafkaError): Promise<TransactionAborted | ProducerFenced> {
+    this.#aborting ??= this.#discardAndAbort(reason)
+    return this.#aborting
+  }
+
+  async #discardAndAbort(reason: KafkaError): Promise<TransactionAborted | ProducerFenced> {
     this.#failure ??= reason
     this.#phase = 'ended'
     try {
@@ -226,6 +253,16 @@ export class Transaction {
   #end(): void {
     this.#phase = 'ended'
     this.#onEnd()
+  }
+}
+
+class AlreadyCommitted extends KafkaError {
+  constructor() {
+    super('INVALID_TXN_STATE', 'the transaction cannot be aborted: an earlier call has committed it')
+  }
+
+  override get mayHaveSucceeded(): boolean {
+    return true
   }
 }
 

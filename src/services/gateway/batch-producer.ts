@@ -7,7 +7,7 @@ import { CancellationScope } from '../../../client/base/cancellation-scope.ts'
 import { ClientClosed, KafkaError, refused } from '../../../client/base/errors.ts'
 import type { ClientSettings } from '../../../client/base/settings.ts'
 import type { Connection } from '../../../client/connection/connection.ts'
-import { isSequenceGap, mayHaveBeenStored } from '../../../client/producer/produce-request.ts'
+import { isSequenceGap } from '../../../client/producer/produce-request.ts'
 import { putInt64 } from '../../base/big-endian.ts'
 import { InitProducerId } from '../../protocol/apis/init-producer-id.ts'
 import { Produce } from '../../protocol/apis/produce.ts'
@@ -142,7 +142,7 @@ export class BatchProducer {
     const { responses } = await connection
       .send(Produce, { acks: -1, timeoutMs: commitTimeoutMs, topicData }, produceVersion, responseTimeoutMs)
       .catch((error: KafkaError) => {
-        if (mayHaveBeenStored(error))
+        if (error.mayHaveSucceeded)
           for (const attempt of attempts) attempt.outcome = { state: 'unknown', error }
         throw error
       })
@@ -160,7 +160,7 @@ export class BatchProducer {
         continue
       }
       const error = refused(row?.errorCode ?? -1, `${topic.name}-${attempt.partition}`, row?.errorMessage)
-      if (mayHaveBeenStored(error)) attempt.outcome = { state: 'unknown', error }
+      if (error.mayHaveSucceeded) attempt.outcome = { state: 'unknown', error }
       // The partition has forgotten this producer. A new epoch begins at sequence 0 (KIP-360).
       const restarts = isSequenceGap(error) && attempt.outcome.state !== 'unknown'
       if (restarts) Object.assign(sequence, { epoch: sequence.epoch + 1, next: 0 })

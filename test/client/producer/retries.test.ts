@@ -2,6 +2,7 @@
 import t from 'tap'
 import { type KafkaError, TimedOut } from '../../../client/base/errors.ts'
 import { Client } from '../../../client/client.ts'
+import { InitProducerId } from '../../../src/protocol/apis/init-producer-id.ts'
 import { Produce } from '../../../src/protocol/apis/produce.ts'
 import { baseSequence, producerEpoch } from '../../../src/records/batch.ts'
 import { hangUp, ScriptedBroker, stall } from '../scripted-broker.ts'
@@ -160,8 +161,8 @@ t.test('records behind a timed-out record are still stored', async (t) => {
   t.same(values(broker), ['first', 'next', 'last'])
   t.same(
     named,
-    ['epoch 0 sequence 2', 'epoch 1 sequence 0', 'epoch 1 sequence 1'],
-    'the broker reports the gap that the lost record left, and a new epoch begins',
+    ['epoch 1 sequence 0', 'epoch 1 sequence 1'],
+    'the lost record may have left a gap, so a new epoch begins',
   )
 })
 
@@ -173,11 +174,7 @@ t.test('an error that is not retriable', async (t) => {
     retriable: false,
   })
   broker.on(Produce, (request) => broker.produce(request))
-  t.match(
-    await producer.send({ topic: 'orders', value: 'y' }),
-    { offset: 0 },
-    'its numbers are used again: no gap',
-  )
+  t.match(await producer.send({ topic: 'orders', value: 'y' }), { offset: 0 })
 
   broker.on(Produce, (request) => {
     const [topic] = broker.refuse(request, 'INVALID_RECORD').responses
@@ -214,7 +211,6 @@ t.test('a batch that is too large for its topic is split', async (t) => {
 t.test('flush and close wait for both parts of a batch that was split', async (t) => {
   for (const end of ['flush', 'close'] as const) {
     const { broker, producer } = await fixture(t, { orders: 1 }, { idempotent: false })
-    // Without idempotence the broker stores the second part although it refuses the first.
     const refusals = ['MESSAGE_TOO_LARGE', 'NOT_ENOUGH_REPLICAS'] as const
     let calls = 0
     broker.on(Produce, (request) => {
@@ -229,10 +225,34 @@ t.test('flush and close wait for both parts of a batch that was split', async (t
           resolve()
         })
       })
-    void send('a')
-    const second = send('b')
-    if (end === 'close') await second
+    const first = send('a')
+    void send('b')
+    if (end === 'close') await first
     await producer[end]()
-    t.same(outcomes, ['b', 'a'], end)
+    t.same(outcomes, ['a', 'b'], end)
   }
+})
+
+t.test('a producer whose epochs are used up continues with a new id', async (t) => {
+  const { broker, producer } = await fixture(t)
+  let producerId = 0
+  broker.on(InitProducerId, () => ({ errorCode: 0, producerId: ++producerId, producerEpoch: 32766 }))
+  let calls = 0
+  broker.on(Produce, (request) =>
+    ++calls % 2 === 0 ? broker.refuse(request, 'INVALID_RECORD') : broker.produce(request),
+  )
+  for (const value of numbers(9)) await producer.send({ topic: 'orders', value }).catch(() => {})
+  t.same(values(broker), ['0', '2', '4', '6', '8'])
+  t.equal(producerId, 3)
+})
+
+t.test('close fails the records that wait for the buffer', async (t) => {
+  const { broker, producer } = await fixture(t, { orders: 1 }, { bufferBytesMax: 100 })
+  await producer.send({ topic: 'orders', value: 'first' })
+  broker.on(Produce, () => stall)
+  const codes: unknown[] = []
+  for (const value of numbers(50))
+    void producer.enqueue({ topic: 'orders', value }, (error) => codes.push(error?.code))
+  await producer.close({ timeoutMs: 1 })
+  t.same(codes, Array(50).fill('CLIENT_CLOSED'))
 })

@@ -15,7 +15,7 @@ import { Produce } from '../../../src/protocol/apis/produce.ts'
 import { TxnOffsetCommit } from '../../../src/protocol/apis/txn-offset-commit.ts'
 import { baseSequence, isTransactional, producerEpoch } from '../../../src/records/batch.ts'
 import { fixture, values } from '../producer/fixture.ts'
-import { hangUp } from '../scripted-broker.ts'
+import { hangUp, stall } from '../scripted-broker.ts'
 
 /** A broker that coordinates the transactions of one producer, with transaction.version `level`. */
 async function start(t: Test, level: 1 | 2, options: ProducerOptions = {}) {
@@ -143,7 +143,8 @@ async function refusedAfter(t: Test, first: ErrorName): Promise<void> {
     t.ok(error instanceof KafkaError && !(error instanceof TransactionAborted), attempt)
     t.match(error, { code: 'REQUEST_TIMED_OUT', retriable: true, message: /outcome is unknown/ })
   }
-  await transaction.abort()
+  for (const attempt of ['first', 'second'])
+    await t.rejects(transaction.abort(), { name: 'TimedOut', mayHaveSucceeded: true }, `${attempt} abort`)
   broker.on(EndTxn, () => ({ errorCode: 0, producerId: 7, producerEpoch: 9 }))
   await producer.transaction((transaction) => transaction.send(order('b')))
 }
@@ -265,6 +266,35 @@ t.test('commit waits for all that was not awaited, and takes nothing more', asyn
   }
   t.strictSame(ended, [true], 'the end of the block does not abort it')
   t.equal(seen().at(-1), 'EndTxn 5')
+})
+
+t.test('abort rejects when the commit that it has waited for succeeds', async (t) => {
+  const { producer, ended } = await start(t, 2)
+  const transaction = producer.transaction()
+  void transaction.send(order('a'))
+  void transaction.commit()
+  await t.rejects(transaction.abort(), { code: 'INVALID_TXN_STATE', mayHaveSucceeded: true })
+  t.strictSame(ended, [true])
+})
+
+t.test('a commit that the closing client interrupts is not reported as aborted', async (t) => {
+  const { broker, client, producer } = await start(t, 2)
+  broker.on(EndTxn, () => {
+    void client.close({ timeoutMs: 1 })
+    return stall
+  })
+  await t.rejects(
+    producer.transaction((transaction) => transaction.send(order('a'))),
+    { code: 'CLIENT_CLOSED', mayHaveSucceeded: true },
+  )
+})
+
+t.test('in the first protocol a repeated commit is followed by a new epoch', async (t) => {
+  const { broker, producer, end, batches } = await start(t, 1)
+  let calls = 0
+  broker.on(EndTxn, ({ committed }) => (++calls === 1 ? hangUp : end(committed)))
+  for (const value of ['a', 'b']) await producer.transaction((transaction) => transaction.send(order(value)))
+  t.match(batches, [{ epoch: 0 }, { epoch: 1 }])
 })
 
 t.test('a closed producer aborts its transaction', async (t) => {
