@@ -6,16 +6,19 @@ import { Aborted } from '../../client/base/errors.ts'
 import { Client } from '../../client/client.ts'
 import { Metadata } from '../../src/protocol/apis/metadata.ts'
 import { Produce } from '../../src/protocol/apis/produce.ts'
+import { freePort } from '../support/ports.ts'
 import { until } from '../support/until.ts'
 import { createClient } from './create-client.ts'
 import { failure } from './failure.ts'
+import { loopTransport } from './loop-transport.ts'
 import { hangUp, ScriptedBroker, stall } from './scripted-broker.ts'
 import { watch } from './watch.ts'
 
 t.test('aborting a signal rejects pending calls', async (t) => {
   const broker = await ScriptedBroker.listen(t, { orders: 1 })
   const stop = new AbortController()
-  const client = createClient(t, broker.bootstrap)
+  const transport = loopTransport(t)
+  const client = createClient(t, broker.bootstrap, { transport })
   const producer = client.producer()
   await producer.send({ topic: 'orders', value: 'x' })
   broker.on(Produce, () => stall)
@@ -24,7 +27,7 @@ t.test('aborting a signal rejects pending calls', async (t) => {
   broker.on(Metadata, () => stall)
   const described = failure(client.admin({ signal: stop.signal }).describeCluster())
   const listed = failure(client.admin({ signal: stop.signal }).listTopics())
-  await new Promise((resolve) => setTimeout(resolve, 20))
+  await transport.clock.pass(20)
   const reason = new Error('enough')
   stop.abort(reason)
   for (const error of await Promise.all([sent, all, described, listed])) {
@@ -44,9 +47,11 @@ t.test('a timeout for a single call', async (t) => {
 
   // The timeouts of a request are longer.
   broker.on(Metadata, () => stall)
-  const client = createClient(t, broker.bootstrap, { callTimeoutMs: 100 })
-  for (const admin of [client.admin(), createClient(t, broker.bootstrap).admin({ timeoutMs: 100 })]) {
-    const late = await failure(admin.describeCluster(), 1_000)
+  const transport = loopTransport(t)
+  const client = createClient(t, broker.bootstrap, { transport, callTimeoutMs: 100 })
+  const other = createClient(t, broker.bootstrap, { transport })
+  for (const admin of [client.admin(), other.admin({ timeoutMs: 100 })]) {
+    const late = await Promise.race([failure(admin.describeCluster()), transport.clock.pass(1_000)])
     t.match(late, { code: 'REQUEST_TIMED_OUT', message: /^the cluster: no success within 100 ms/ })
   }
 })
@@ -136,12 +141,10 @@ t.test('the log says why a call waits', async (t) => {
   await sent
 
   warnings.length = 0
-  const { bootstrap } = broker
-  await broker.close()
-  const started = performance.now()
-  const listed = failure(createClient(t, bootstrap, { logger }).admin({ timeoutMs: 3_000 }).listTopics())
-  await until('it has warned', () => warnings.length > 0)
-  t.ok(performance.now() - started < 2_000)
+  const transport = loopTransport(t)
+  const unconnected = createClient(t, `127.0.0.1:${await freePort()}`, { logger, transport })
+  const listed = failure(unconnected.admin({ timeoutMs: 3_000 }).listTopics())
+  await transport.clock.pass(2_000)
   t.match(warnings[0], /^list of topics: retrying after an error: .* refused the connection/)
   await listed
   t.equal(warnings.length, 1, 'once')

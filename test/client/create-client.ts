@@ -1,6 +1,7 @@
 import type { Test } from 'tap'
 import type { ClientOptions, Logger } from '../../client/base/settings.ts'
 import { Client } from '../../client/client.ts'
+import { loopTransport } from './loop-transport.ts'
 
 /** Creates a client that is closed when the test ends. */
 export function createClient(t: Test, bootstrap: string, options: Partial<ClientOptions> = {}): Client {
@@ -9,13 +10,14 @@ export function createClient(t: Test, bootstrap: string, options: Partial<Client
   return client
 }
 
-/** Creates a client whose calls fail within a second. */
+/** Creates a client whose calls fail within a second of its `LoopClock`. */
 export function createImpatientClient(
   t: Test,
   bootstrap: string,
   options: Partial<ClientOptions> = {},
 ): Client {
   return createClient(t, bootstrap, {
+    transport: loopTransport(t),
     bootstrapTimeoutMs: 0,
     requestTimeoutMs: 300,
     connectTimeoutMs: 300,

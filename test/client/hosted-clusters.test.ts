@@ -13,6 +13,7 @@ import { Produce } from '../../src/protocol/apis/produce.ts'
 import { until } from '../support/until.ts'
 import { createClient } from './create-client.ts'
 import { failure } from './failure.ts'
+import { loopTransport } from './loop-transport.ts'
 import { numbers, values } from './producer/fixture.ts'
 import { hangUp, ScriptedBroker } from './scripted-broker.ts'
 import { simulated } from './simulated.ts'
@@ -32,7 +33,7 @@ function limitVersion(broker: ScriptedBroker, api: { key: number }, maxVersion: 
 async function movingCluster(t: Test) {
   const [entrance, old, next] = [await listen(t), await listen(t), await listen(t)]
   entrance.on(Metadata, (request) => old.metadata(request))
-  const client = createClient(t, entrance.bootstrap, { requestTimeoutMs: 200 })
+  const client = createClient(t, entrance.bootstrap, { transport: loopTransport(t), requestTimeoutMs: 200 })
   const producer = client.producer()
   await producer.send(order)
   const disconnected = watch(t, 'disconnected')

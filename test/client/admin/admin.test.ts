@@ -12,6 +12,7 @@ import { Metadata } from '../../../src/protocol/apis/metadata.ts'
 import { ShareGroupDescribe } from '../../../src/protocol/apis/share-group-describe.ts'
 import { UnregisterBroker } from '../../../src/protocol/apis/unregister-broker.ts'
 import { zeroUuid } from '../../../src/protocol/notation.ts'
+import { loopTransport } from '../loop-transport.ts'
 import { hangUp, ScriptedBroker } from '../scripted-broker.ts'
 
 /** Starts brokers 1 and 2. Broker 1 is the controller until `leave` is called. */
@@ -28,6 +29,7 @@ async function start(t: Test) {
   }
   const client = new Client({
     bootstrap: `${first.bootstrap},${second.bootstrap}`,
+    transport: loopTransport(t),
     requestTimeoutMs: 500,
     callTimeoutMs: 5_000,
     retryBackoffMs: 10,

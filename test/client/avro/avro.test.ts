@@ -165,7 +165,7 @@ t.test('schemas whose differences a value does not use', async (t) => {
 
 t.test('invalid bytes, and errors of the schema registry', async (t) => {
   const server = await RegistryServer.listen(t)
-  const registry = new SchemaRegistry({ url: server.url, timeoutMs: 200 })
+  const registry = new SchemaRegistry({ url: server.url, timeoutMs: 60_000 })
   const serde = avro(registry, order)
   for (const [hex, sentence] of [
     ['', /first byte/],

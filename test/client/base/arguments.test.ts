@@ -1,7 +1,7 @@
 /** Mistakes of plain JavaScript are refused by name before any request, unless an earlier release worked in spite of them. */
 import t, { type Test } from 'tap'
 import { Client } from '../../../client/client.ts'
-import { createImpatientClient, warningLogger } from '../create-client.ts'
+import { createClient, createImpatientClient, warningLogger } from '../create-client.ts'
 import { ScriptedBroker } from '../scripted-broker.ts'
 import { simulated } from '../simulated.ts'
 
@@ -99,7 +99,7 @@ t.test(
     const debug = () => {
       throw new Error('the log is full')
     }
-    const client = createImpatientClient(t, broker.bootstrap, { logger: wrong({ debug }) })
+    const client = createClient(t, broker.bootstrap, { logger: wrong({ debug }) })
     t.match(await client.producer().send({ topic: 'a', value: 'x' }), { offset: 0 })
     await client.admin().listTopics(wrong({ all: true }))
     t.match(emitted.args(), [[/no option 'all'/, 'LograftWarning']])

@@ -61,10 +61,12 @@ t.test('threads start on demand, up to the maximum', async (t) => {
   )
 
   let turns = 0
-  const turning = setInterval(() => turns++, 1)
+  let turning = setImmediate(function turn() {
+    if (++turns <= 20) turning = setImmediate(turn)
+  })
   const work = compressed.flatMap((codec) => [codec, codec])
   const results = await Promise.all(work.map((codec) => compressor.compress(codec, undefined, megabyte)))
-  clearInterval(turning)
+  clearImmediate(turning)
   t.equal(compressor.threadCount, 2)
   t.ok(turns > 20, `the event loop went round ${turns} times`)
   results.forEach((bytes, i) => {

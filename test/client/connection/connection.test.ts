@@ -1,24 +1,14 @@
 /** Errors of connections: each fault of a broker becomes a typed error within a bounded time. */
-import { once } from 'node:events'
-import { type AddressInfo, createServer } from 'node:net'
 import t from 'tap'
 import { ConnectFailed, ConnectionLost, NotKafka, TimedOut } from '../../../client/base/errors.ts'
 import { Metadata } from '../../../src/protocol/apis/metadata.ts'
-import { createImpatientClient } from '../create-client.ts'
+import { freePorts } from '../../support/ports.ts'
+import { createClient, createImpatientClient } from '../create-client.ts'
 import { failure } from '../failure.ts'
 import { hangUp, ScriptedBroker, silence, stall } from '../scripted-broker.ts'
 
-/** Ports that were free a moment ago. */
-async function closedPorts(count: number): Promise<number[]> {
-  const servers = Array.from({ length: count }, () => createServer().listen(0, '127.0.0.1'))
-  await Promise.all(servers.map((server) => once(server, 'listening')))
-  const ports = servers.map((server) => (server.address() as AddressInfo).port)
-  await Promise.all(servers.map((server) => new Promise((resolve) => server.close(resolve))))
-  return ports
-}
-
 t.test('no broker listens', async (t) => {
-  const [port, other] = await closedPorts(2)
+  const [port, other] = await freePorts(2)
   const error = await failure(createImpatientClient(t, `127.0.0.1:${port}`).admin().describeCluster())
   t.type(error, ConnectFailed)
   t.equal(error.message, `broker 127.0.0.1:${port} refused the connection`)
@@ -100,7 +90,7 @@ t.test('a broker that does not respond', async (t) => {
 t.test('a timeout without end', async (t) => {
   const broker = await ScriptedBroker.listen(t)
   const bootstrap = `localhost:${broker.port}`
-  const client = createImpatientClient(t, bootstrap, { connectTimeoutMs: Infinity })
+  const client = createClient(t, bootstrap, { connectTimeoutMs: Infinity })
   t.match(await client.admin().describeCluster(), { clusterId: 'scripted' })
 })
 

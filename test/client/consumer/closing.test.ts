@@ -7,26 +7,23 @@ import { LeaveGroup } from '../../../src/protocol/apis/leave-group.ts'
 import { ListOffsets } from '../../../src/protocol/apis/list-offsets.ts'
 import { Metadata } from '../../../src/protocol/apis/metadata.ts'
 import { until } from '../../support/until.ts'
+import type { LoopClock } from '../loop-transport.ts'
 import { hangUp, stall } from '../scripted-broker.ts'
 import { fixture, Log, serveGroup, take } from './fixture.ts'
 
-/** Resolves with how long it takes, or with 'too long' after two seconds. */
-async function duration(closed: Promise<void>): Promise<'short' | 'too long'> {
-  let timer: NodeJS.Timeout | undefined
-  const late = new Promise<'too long'>((resolve) => {
-    timer = setTimeout(resolve, 2_000, 'too long')
-  })
-  return Promise.race([closed.then(() => 'short' as const), late]).finally(() => clearTimeout(timer))
+/** Resolves with 'too long' if closing takes two seconds on the client's clock. */
+function duration(clock: LoopClock, closed: Promise<void>): Promise<string> {
+  return Promise.race([closed.then(() => 'short'), clock.pass(2_000).then(() => 'too long')])
 }
 
 t.test('a consumer that is closed while it joins does not join any more', async (t) => {
-  const { broker, consumer } = await fixture(t, new Log(), { groupId: 'g' })
+  const { broker, clock, consumer } = await fixture(t, new Log(), { groupId: 'g' })
   serveGroup(broker)
   let joins = 0
   let closed: Promise<string> | undefined
   broker.on(JoinGroup, () => {
     // At any other moment a request may be in flight, and arrive after the close.
-    if (++joins === 2) closed = duration(consumer.close())
+    if (++joins === 2) closed = duration(clock, consumer.close())
     return {
       ...{ errorCode: errorCode('COORDINATOR_LOAD_IN_PROGRESS'), generationId: -1, memberId: '', leader: '' },
       ...{ protocolName: null, skipAssignment: false, members: [] },
@@ -36,12 +33,12 @@ t.test('a consumer that is closed while it joins does not join any more', async 
   await until('the consumer joins', () => joins > 1)
   t.equal(await closed, 'short')
   t.same(await loop, [])
-  await new Promise((resolve) => setTimeout(resolve, 100))
+  await clock.pass(100)
   t.equal(joins, 2)
 })
 
 t.test('a consumer that is closed while it checks the access to its topics does not join', async (t) => {
-  const { broker, consumer } = await fixture(t, new Log(), { groupId: 'g' })
+  const { broker, clock, consumer } = await fixture(t, new Log(), { groupId: 'g' })
   serveGroup(broker)
   let joins = 0
   broker.on(JoinGroup, () => {
@@ -53,12 +50,12 @@ t.test('a consumer that is closed while it checks the access to its topics does 
     return broker.metadata(request)
   })
   t.same(await take(consumer, 1), [])
-  await new Promise((resolve) => setTimeout(resolve, 100))
+  await clock.pass(100)
   t.equal(joins, 0)
 })
 
 t.test('a consumer can be closed while its coordinator does not answer', async (t) => {
-  const { broker, consumer } = await fixture(t, new Log(), {
+  const { broker, clock, consumer } = await fixture(t, new Log(), {
     groupId: 'g',
     autoCommit: false,
     heartbeatIntervalMs: 10,
@@ -72,11 +69,11 @@ t.test('a consumer can be closed while its coordinator does not answer', async (
   })
   broker.on(LeaveGroup, () => stall)
   await until('the consumer sends a heartbeat', () => heartbeats > 0)
-  t.equal(await duration(consumer.close({ timeoutMs: 50 })), 'short')
+  t.equal(await duration(clock, consumer.close({ timeoutMs: 50 })), 'short')
 })
 
 t.test('a consumer can be closed by its own rebalance hook', async (t) => {
-  const { broker, consumer } = await fixture(t, new Log(), {
+  const { broker, clock, consumer } = await fixture(t, new Log(), {
     groupId: 'g',
     autoCommit: false,
     heartbeatIntervalMs: 10,
@@ -88,11 +85,11 @@ t.test('a consumer can be closed by its own rebalance hook', async (t) => {
   await until('the consumer has read the log', () => consumer.positions[0]?.lag === 0)
   broker.on(Heartbeat, () => ({ errorCode: errorCode('UNKNOWN_MEMBER_ID') }))
   t.equal((await loop).length, 10)
-  t.equal(await duration(consumer.close()), 'short')
+  t.equal(await duration(clock, consumer.close()), 'short')
 })
 
 t.test('a closed consumer does not look for its position any more', async (t) => {
-  const { broker, consumer } = await fixture(t, new Log())
+  const { broker, clock, consumer } = await fixture(t, new Log())
   let asked = 0
   broker.on(ListOffsets, () => {
     asked++
@@ -103,6 +100,6 @@ t.test('a closed consumer does not look for its position any more', async (t) =>
   await consumer.close()
   t.same(await loop, [])
   const before = asked
-  await new Promise((resolve) => setTimeout(resolve, 100))
+  await clock.pass(100)
   t.equal(asked, before)
 })

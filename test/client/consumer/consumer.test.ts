@@ -151,11 +151,11 @@ t.test('fetched data are bounded', async (t) => {
   const log = new Log()
   log.end = 1_000
   log.valueBytes = 1_000
-  const { consumer } = await fixture(t, log, { partitionBytesMax: 10_000, prefetchBytesMax: 30_000 })
+  const { clock, consumer } = await fixture(t, log, { partitionBytesMax: 10_000, prefetchBytesMax: 30_000 })
   const records = consumer[Symbol.asyncIterator]()
   await records.next()
   const { fetches } = log
-  await new Promise((resolve) => setTimeout(resolve, 100))
+  await clock.pass(100)
   const ahead = fetches[fetches.length - 1]?.offset ?? 0
   t.ok(ahead <= 40, `with one record read it has asked for ${ahead}`)
   for (let n = 1; n < 1_000; n++) await records.next()

@@ -15,6 +15,7 @@ import { OffsetForLeaderEpoch } from '../../../src/protocol/apis/offset-for-lead
 import { SyncGroup } from '../../../src/protocol/apis/sync-group.ts'
 import type { RequestOf } from '../../../src/protocol/notation.ts'
 import { BatchBuilder } from '../../../src/records/records.ts'
+import { loopTransport } from '../loop-transport.ts'
 import { ScriptedBroker } from '../scripted-broker.ts'
 
 /** Serves a partition with `end` records. */
@@ -143,10 +144,11 @@ export async function fixture(
       row.apiKey === Fetch.key ? { ...row, maxVersion: Math.min(row.maxVersion, log.fetchVersionMax) } : row,
     ),
   })
-  const client = new Client({ bootstrap: broker.bootstrap, retryBackoffMs: 5, metadataMaxAgeMs })
+  const transport = loopTransport(t)
+  const client = new Client({ transport, bootstrap: broker.bootstrap, retryBackoffMs: 5, metadataMaxAgeMs })
   t.teardown(() => client.close({ timeoutMs: 100 }))
   const consumer = client.consumer({ topics: ['orders'], from: 'beginning', ...options })
-  return { broker, client, consumer }
+  return { broker, client, clock: transport.clock, consumer }
 }
 
 /** Serves a group with one member, which is also its leader. */

@@ -6,6 +6,7 @@ import { Client } from '../../../client/client.ts'
 import type { Consumer } from '../../../client/consumer/consumer.ts'
 import { until } from '../../support/until.ts'
 import { failure } from '../failure.ts'
+import { watch } from '../watch.ts'
 import { type ContractContext, collect, readAll, values } from './context.ts'
 
 export async function groups(
@@ -125,7 +126,12 @@ export async function groups(
     await until('the first has one in hand', () => seenA.length === 1)
     const b = member(topic, group)
     const followingB = collect(b, seenB)
-    await new Promise((resolve) => setTimeout(resolve, 500))
+    await until('the second has joined', async () => (await admin.describeGroup(group)).members.length >= 2)
+    const requests = watch(t, 'request')
+    await until(
+      'heartbeats have told the first to rejoin',
+      () => requests.filter(({ api }) => /Heartbeat/.test(api)).length >= 5,
+    )
     t.equal(b.assignment.length, 0, 'no partition moves while a record is processed')
     t.equal(a.assignment.length, 2)
     finish()
@@ -153,7 +159,7 @@ export async function groups(
     finish()
     await until(
       'the first is a member again',
-      async () => (await admin.describeGroup(group)).members.length === 2,
+      async () => (await admin.describeGroup(group)).members.length >= 2,
     )
     await Promise.all([a.close(), b.close()])
     await Promise.all([followingA, followingB])

@@ -18,7 +18,12 @@ export async function processExit(t: Test, { address, newTopic }: ContractContex
     producer.send({ topic: '${topic}', value: 'y'.repeat(200_000) }).catch(() => {})
     await client.close()
     await waiting
-    console.log('closed')
+    // This timer fires only while something else keeps the process alive, such as a thread that is stopping.
+    let turns = 0
+    setInterval(() => {
+      const left = process.getActiveResourcesInfo().filter((name) => /Timeout|TCP/.test(name))
+      if (++turns > 100 && left.length > 0) throw new Error('still active: ' + left)
+    }, 1).unref()
   `
   // The client rightly warns when an election takes long, as it may while brokers are killed.
   const child = spawn(
@@ -26,7 +31,7 @@ export async function processExit(t: Test, { address, newTopic }: ContractContex
     ['--disable-warning=LograftWarning', '--input-type=module', '--eval', script],
     {
       env: environment(),
-      stdio: ['ignore', 'pipe', 'pipe'],
+      stdio: ['ignore', 'ignore', 'pipe'],
       timeout: 60_000,
       killSignal: 'SIGKILL',
     },
@@ -36,12 +41,6 @@ export async function processExit(t: Test, { address, newTopic }: ContractContex
   child.stderr.on('data', (chunk: Buffer) => {
     errors += chunk
   })
-  let closedAt = -Infinity
-  child.stdout.once('data', () => {
-    closedAt = performance.now()
-  })
   const [code] = await once(child, 'close')
   t.same([code, errors], [0, ''])
-  const tookMs = performance.now() - closedAt
-  t.ok(tookMs < 1_000, `it took ${tookMs} ms`)
 }

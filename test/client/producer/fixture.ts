@@ -2,6 +2,7 @@
 import type { Test } from 'tap'
 import { Client } from '../../../client/client.ts'
 import type { ProducerOptions } from '../../../client/producer/producer-settings.ts'
+import { loopTransport } from '../loop-transport.ts'
 import { ScriptedBroker } from '../scripted-broker.ts'
 
 export async function fixture(
@@ -10,7 +11,9 @@ export async function fixture(
   options: ProducerOptions = {},
 ) {
   const broker = await ScriptedBroker.listen(t, topics)
+  const transport = loopTransport(t)
   const client = new Client({
+    transport,
     bootstrap: broker.bootstrap,
     requestTimeoutMs: 400,
     retryBackoffMs: 2,
@@ -18,7 +21,7 @@ export async function fixture(
     topicTimeoutMs: 300,
   })
   t.teardown(() => client.close({ timeoutMs: 100 }))
-  return { broker, client, producer: client.producer(options) }
+  return { broker, client, clock: transport.clock, producer: client.producer(options) }
 }
 
 export function values(broker: ScriptedBroker, topic = 'orders', partition = 0): string[] {

@@ -83,7 +83,7 @@ t.test('limits', async (t) => {
     t.notOk(broker.seen.some(({ api }) => api === 'Produce'))
   })
   await t.test('above bufferBytesMax records wait, in order', async (t) => {
-    const { broker, producer } = await fixture(
+    const { broker, clock, producer } = await fixture(
       t,
       { orders: 1 },
       { bufferBytesMax: 2_000, batchBytesMax: 500 },
@@ -100,7 +100,7 @@ t.test('limits', async (t) => {
     let accepted = 0
     const sends = numbers(200).map((value) => producer.send({ topic: 'orders', value: value.padStart(50) }))
     for (const send of sends) send.then(() => accepted++).catch(() => {})
-    await new Promise((resolve) => setTimeout(resolve, 50))
+    await clock.pass(50)
     t.ok(producer.bufferedBytes < 2_200, `${producer.bufferedBytes} bytes`)
     t.equal(accepted, 0)
     release()
@@ -205,7 +205,7 @@ t.test('a lost connection may cost records with acks 0, which the client logs', 
 })
 
 t.test('linger, flush and close', async (t) => {
-  const { broker, client } = await fixture(t)
+  const { broker, client, clock } = await fixture(t)
   const producer = client.producer({ lingerMs: 60_000 })
   const sent = producer.send({ topic: 'orders', value: 'a' })
   await producer.flush()
@@ -217,9 +217,7 @@ t.test('linger, flush and close', async (t) => {
   const before = broker.seen.filter(({ api }) => api === 'Produce').length
   await Promise.all([
     lingering.send({ topic: 'orders', value: 'c' }),
-    new Promise((resolve) => setTimeout(resolve, 10)).then(() =>
-      lingering.send({ topic: 'orders', value: 'd' }),
-    ),
+    clock.pass(10).then(() => lingering.send({ topic: 'orders', value: 'd' })),
   ])
   t.equal(broker.seen.filter(({ api }) => api === 'Produce').length, before + 1, 'one batch for both')
 
