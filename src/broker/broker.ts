@@ -31,7 +31,6 @@ import type { RemovalOffsets } from './partitions/removal-offsets.ts'
 import type { ShareGroups } from './share/share-groups.ts'
 import type { Snapshots } from './snapshots/snapshots.ts'
 import type { Markers } from './transactions/markers.ts'
-import type { PartitionJoins } from './transactions/partition-joins.ts'
 import type { TransactionCoordinators } from './transactions/transaction-coordinators.ts'
 
 export interface Broker {
@@ -53,7 +52,6 @@ export interface Broker {
   readonly coordinators: Coordinators
   readonly shareGroups: ShareGroups
   readonly transactions: TransactionCoordinators
-  readonly partitionJoins: PartitionJoins
   /** Writes the markers of transactions in the partitions that this broker leads. */
   readonly markers: Pick<Markers, 'write'>
   readonly purgatory: Purgatory

@@ -68,7 +68,6 @@ import { openRemoteTier, tieredCluster } from './tiering.ts'
 import { Completions } from './transactions/completions.ts'
 import { InterruptedTransactions } from './transactions/interrupted-transactions.ts'
 import { Markers } from './transactions/markers.ts'
-import { PartitionJoins } from './transactions/partition-joins.ts'
 import { TransactionCoordinators } from './transactions/transaction-coordinators.ts'
 import { TransactionsTopic } from './transactions/transactions-topic.ts'
 
@@ -133,7 +132,6 @@ export class LocalBroker implements Broker {
   readonly coordinators: Coordinators
   readonly shareGroups: ShareGroups
   readonly transactions: TransactionCoordinators
-  readonly partitionJoins: PartitionJoins
   readonly markers: Markers
   readonly controller: ClusterController
   readonly leaders: Leaders
@@ -326,7 +324,6 @@ export class LocalBroker implements Broker {
     this.transactions = new TransactionCoordinators({
       clock, image, topic, completions, controller, producerIds, calls,
     })
-    this.partitionJoins = new PartitionJoins(this.transactions)
     this.#interrupted = new InterruptedTransactions({
       clock, image, partitions, topic, markers, calls, onEvent,
     })

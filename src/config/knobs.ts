@@ -20,7 +20,7 @@ export const defaultKnobs = {
   walRecordBytesMax: 131_072,
   /** The memory for records that were downloaded from the object store. */
   remoteCacheBytes: 134_217_728,
-  /** What one partition may hold uncommitted before it refuses records. */
+  /** What one partition may hold uncommitted before producers have to wait. */
   uncommittedBytesMax: 67_108_864,
   /** Batches that decompress to more than this are validated off the event loop. gzip takes about 1 ms for it. */
   inlineValidationBytesMax: 262_144,

@@ -1,5 +1,6 @@
 import type { Broker } from '../broker/broker.ts'
 import type { Permissions } from '../machines/security/authorizer.ts'
+import type { ProduceOrder } from './produce-order.ts'
 
 /** The client that sent a request, and what its handler may use. */
 export interface RequestContext {
@@ -15,6 +16,7 @@ export interface RequestContext {
   readonly clientHost: string
   /** The id of the connection, for fetches that wait and for the log. */
   readonly connection: string
+  readonly produceOrder: ProduceOrder
   readonly arrivedMs: number
   readonly quota: RequestQuota
   /**

@@ -77,6 +77,7 @@ interface Notified {
   readonly role: Replica['role'] | ''
   readonly epoch: number
   readonly isReady: boolean
+  readonly acceptsProposals: boolean
   readonly leaderId: number
   readonly start: number
   readonly membership: PlacedMembership
@@ -132,6 +133,7 @@ export class QuorumMember implements Replica, HostedMember {
       role: '',
       epoch: -1,
       isReady: false,
+      acceptsProposals: false,
       leaderId: -1,
       start: logStartOf(log),
       membership: raft.membership,
@@ -237,6 +239,11 @@ export class QuorumMember implements Replica, HostedMember {
     this.step({ type: 'proposed', count: log.end - baseOffset })
     this.#uncommitted.add(batch.length)
     return { baseOffset, endOffset: log.end, epoch }
+  }
+
+  isBusy(bytes: number): boolean {
+    if (this.#isStopping || this.#raft.role !== 'leader') return false
+    return !(this.isReady && this.#raft.acceptsProposals && this.#uncommitted.accepts(bytes))
   }
 
   onCommitted(endOffset: number, epoch: number, callback: OnSettled): void {
@@ -577,6 +584,7 @@ export class QuorumMember implements Replica, HostedMember {
   /** Reacts to a change of the role, the voters or the log start since the last turn. Returns whether there was one. */
   #noteStateChanges(): boolean {
     const { log, role, epoch, isReady, leaderId, membership, isMembershipCommitted, isStandIn } = this
+    const { acceptsProposals } = this.#raft
     const before = this.#notified
     const hasRoleChanged =
       epoch !== before.epoch ||
@@ -587,12 +595,17 @@ export class QuorumMember implements Replica, HostedMember {
       membership !== before.membership ||
       isMembershipCommitted !== before.isMembershipCommitted ||
       isStandIn !== before.isStandIn
-    const hasChanged = hasRoleChanged || haveVotersChanged || logStartOf(log) !== before.start
+    const hasChanged =
+      hasRoleChanged ||
+      haveVotersChanged ||
+      acceptsProposals !== before.acceptsProposals ||
+      logStartOf(log) !== before.start
     if (hasChanged)
       this.#notified = {
         role,
         epoch,
         isReady,
+        acceptsProposals,
         leaderId,
         start: logStartOf(log),
         membership,

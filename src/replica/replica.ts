@@ -56,6 +56,11 @@ export interface Replica {
    */
   propose(batch: Buffer): Proposed
   /**
+   * Whether this member leads, but would refuse a batch of this size for the moment: it is not ready yet, is handing
+   * over its leadership, or has too many uncommitted bytes. `onChange` announces the end of each.
+   */
+  isBusy(bytes: number): boolean
+  /**
    * Calls back once: with null when everything below `endOffset` is committed and was proposed in `epoch`,
    * else with the refusal. After a loss of leadership the refusal is REQUEST_TIMED_OUT, because the next
    * leader may still commit the batch. When it is committed already, the callback comes before this returns.
@@ -123,8 +128,8 @@ export interface Replica {
   /**
    * The listener is called at most once per turn, when the high watermark, the log start, the role, the epoch,
    * the leader, the membership or `followerSync` has changed, when all voters of a new leader
-   * are in sync, and when the replica closes or fails. Returns the
-   * unsubscriber.
+   * are in sync, when a transfer of leadership begins or is abandoned, and when the replica closes or fails. Returns
+   * the unsubscriber.
    */
   onChange(listener: (replica: Replica) => void): () => void
   configure(settings: ReplicaSettings): void

@@ -4,8 +4,8 @@
  *     socket -> decoder -> pipeline -> responses -> socket
  *
  * When no request may start (earlier ones are in progress, there are too many, the client does not read its responses,
- * memory is short, or its share of the event loop's turn is used up), the socket is not read. TCP then slows the client
- * down, and nothing accumulates here.
+ * memory is short, a batch waits for its partition, or its share of the event loop's turn is used up), the socket is
+ * not read. TCP then slows the client down, and nothing accumulates here.
  *
  * Bytes that are not a request close the connection, after the responses to the requests before them.
  */
@@ -16,6 +16,7 @@ import { Faulted, isError, messageOf, Refused } from '../base/errors.ts'
 import type { BrokerEvent } from '../base/event.ts'
 import type { RequestOrigin } from '../base/request-origin.ts'
 import type { Listener } from '../config/listeners.ts'
+import { ProduceOrder, type ProducerConnection } from '../handlers/produce-order.ts'
 import type { LoopBudget } from '../io/loop-budget.ts'
 import type { Connection } from '../io/world.ts'
 import type { SaslListener } from '../security/authentication/sasl-listener.ts'
@@ -54,11 +55,13 @@ const discardedBytesMax = 1024 * 1024
 const shortBytes = 64 * 1024
 const prefixBytes = 4
 
-export class ClientConnection implements Caller, WaitingReader {
+export class ClientConnection implements Caller, ProducerConnection, WaitingReader {
   readonly id: string
   /** The listener that has accepted the connection; undefined for a connection of the gateway. */
   readonly acceptedBy: Listener | undefined
   readonly throttle: Throttle
+  readonly produceOrder: ProduceOrder
+  isPipelining = false
   readonly #origin: RequestOrigin
   readonly #connection: Connection
   readonly #listener: ListenerContext
@@ -121,6 +124,7 @@ export class ClientConnection implements Caller, WaitingReader {
     })
     this.#share = new TurnShare(listener.loopBudget, listener.limits, () => this.#resume())
     this.throttle = new Throttle(listener.quotas, () => this.#resume())
+    this.produceOrder = new ProduceOrder(this, listener.clock)
     this.#lastActiveMs = listener.clock.monotonic()
     connection.onData = (chunk) => this.#received(chunk)
     connection.readInto = () => this.#decoder.readInto
@@ -148,6 +152,16 @@ export class ClientConnection implements Caller, WaitingReader {
     this.#nextRequest = null
     this.#maybeEnd()
     this.#updateReading()
+  }
+
+  async pauseUntil(wait: Promise<unknown>): Promise<void> {
+    this.#pipeline.pauses.add(wait)
+    await wait
+    // Stay paused for the rest of the turn, in which the connection's next batch may begin to wait.
+    this.#listener.clock.soon(() => {
+      this.#pipeline.pauses.delete(wait)
+      if (!this.#isClosed) this.#startRequests()
+    })
   }
 
   destroy(): void {
@@ -217,7 +231,9 @@ export class ClientConnection implements Caller, WaitingReader {
       while (this.#closingSinceMs === null && !this.throttle.isMuted && !this.#isBlocked()) {
         const next = this.#nextRequest ?? this.#decodeNext()
         this.#nextRequest = next
-        if (next === null || !this.#pipeline.mayStart(next.route) || !this.#share.tryStart()) break
+        if (next === null) break
+        this.isPipelining ||= this.#pipeline.overlaps(next.route)
+        if (!this.#pipeline.mayStart(next.route) || !this.#share.tryStart()) break
         this.#nextRequest = null
         this.#start(next.frame, next.route)
       }

@@ -25,6 +25,7 @@ export interface Caller {
   readonly id: string
   readonly origin: RequestOrigin
   readonly reserve: RequestContext['reserve']
+  readonly produceOrder: RequestContext['produceOrder']
   readonly throttle?: Pick<Throttle, 'meter'>
 }
 
@@ -99,6 +100,7 @@ export class Dispatch {
       clientId: header.clientId,
       clientHost: `/${origin.address}`,
       connection: caller.id,
+      produceOrder: caller.produceOrder,
       arrivedMs: broker.world.clock.now(),
       quota: meter ?? noQuota,
       reserve: caller.reserve,

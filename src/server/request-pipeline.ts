@@ -3,7 +3,7 @@
  * ready first.
  *
  * A request starts when all requests before it are complete, or when it and all those in progress are
- * pipelined. Only produce requests are pipelined, because the log fixes their order before their responses are known.
+ * pipelined. Only produce requests are pipelined, because their order is fixed before their responses are known.
  * Any other request could take effect before an earlier one.
  */
 import { sizeOf } from '../base/bytes.ts'
@@ -29,6 +29,8 @@ export class RequestPipeline {
   readonly #requests: PendingRequest[] = []
   #inProgress = 0
   #responseBytes = 0
+  /** The waits during which no request starts. */
+  readonly pauses = new Set<Promise<unknown>>()
 
   constructor(limits: { requestsMax: number; pipelinedMax: number }, pipelined: PipelinedCount) {
     this.#requestsMax = limits.requestsMax
@@ -48,16 +50,15 @@ export class RequestPipeline {
     return this.#responseBytes
   }
 
+  /** Whether a request and the one before it, whose response has not been sent, are both pipelined. */
+  overlaps(route: Route): boolean {
+    return route.handler.isPipelined && this.#requests.at(-1)?.route.handler.isPipelined === true
+  }
+
   mayStart(route: Route): boolean {
-    const last = this.#requests.at(-1)
-    if (last === undefined) return true
-    if (this.#requests.length >= this.#requestsMax) return false
-    if (this.#inProgress === 0) return true
-    return (
-      route.handler.isPipelined &&
-      last.route.handler.isPipelined &&
-      this.#pipelined.count < this.#pipelinedMax
-    )
+    if (this.isEmpty) return true
+    if (this.#requests.length >= this.#requestsMax || this.pauses.size > 0) return false
+    return this.#inProgress === 0 || (this.overlaps(route) && this.#pipelined.count < this.#pipelinedMax)
   }
 
   start(route: Route, frameBytes: number): PendingRequest {

@@ -40,6 +40,7 @@ export class FakeReplica implements Replica {
   /** When set, reads fail with this error. */
   readFault: Error | null = null
   reads = 0
+  uncommittedBytesMax = Infinity
   readonly #waiters = new Set<Waiter>()
   readonly #listeners = new Set<(replica: Replica) => void>()
 
@@ -63,6 +64,10 @@ export class FakeReplica implements Replica {
     batch.stamp(bytes, 0, { baseOffset, leaderEpoch: this.epoch })
     this.batches.push(bytes)
     return { baseOffset, endOffset: this.end, epoch: this.epoch }
+  }
+  isBusy(bytes: number): boolean {
+    const uncommitted = this.log.bytesBetween(this.highWatermark, this.end)
+    return this.role === 'leader' && (!this.isReady || uncommitted + bytes > this.uncommittedBytesMax)
   }
   onCommitted(endOffset: number, epoch: number, callback: (refused: Refused | null) => void): void {
     if (endOffset <= this.highWatermark) callback(null)

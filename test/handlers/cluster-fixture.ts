@@ -21,6 +21,7 @@ import { SeededRandom } from '../../src/testkit/world/seeded-random.ts'
 import { frameOf } from '../server/fixture.ts'
 import { ManualClock } from '../server/world.ts'
 import { bytesOf } from '../support/encoded-response.ts'
+import { socketlessOrder } from './socketless-order.ts'
 
 export const diskOf = (id: number) => `00000000-0000-4000-8000-00000000000${id}`
 export const idOf = (topic: string) =>
@@ -129,6 +130,7 @@ export function startCluster(placements: Readonly<Record<string, string>>) {
         id: 'c',
         origin: { listener: 'PLAINTEXT', principal: 'User:ANONYMOUS', address: '127.0.0.1' },
         reserve: (bytes: number) => bytes,
+        produceOrder: socketlessOrder(),
       }
       const answer = await dispatch.run(frame, dispatch.route(frame), caller)
       const reader = new Reader(await bytesOf(answer), 4)

@@ -21,6 +21,7 @@ import type { AnyApi } from '../../src/protocol/notation.ts'
 import { Dispatch } from '../../src/server/dispatch.ts'
 import { frameOf } from '../server/fixture.ts'
 import { batchOf, startHandlers, topicId } from './fixture.ts'
+import { socketlessOrder } from './socketless-order.ts'
 
 const rounds = 300
 const requests: readonly (readonly [AnyApi, object])[] = [
@@ -97,6 +98,7 @@ t.test('damaged requests get a response or are malformed', async (t) => {
     id: 'c',
     origin: { listener: 'PLAINTEXT', principal: 'User:ANONYMOUS', address: '127.0.0.1' },
     reserve: (bytes: number) => bytes,
+    produceOrder: socketlessOrder(),
   }
   const below = chance(1)
   for (const [api, request] of requests) {

@@ -27,6 +27,7 @@ import { frameOf } from '../server/fixture.ts'
 import { ManualClock } from '../server/world.ts'
 import { bytesOf } from '../support/encoded-response.ts'
 import { type SettingValues, settingsOf } from '../support/settings.ts'
+import { socketlessOrder } from './socketless-order.ts'
 
 export const topicId = '11111111-1111-4111-8111-111111111111'
 
@@ -135,6 +136,7 @@ export function startHandlers(
     event: onEvent,
   } as unknown as Broker
   const dispatch = new Dispatch(broker, options.handlers ?? apiHandlers)
+  const produceOrder = socketlessOrder()
 
   return {
     broker,
@@ -153,6 +155,7 @@ export function startHandlers(
         id: connection,
         origin: { listener: 'PLAINTEXT', principal: 'User:ANONYMOUS', address: '127.0.0.1' },
         reserve: (bytes: number) => Math.min(bytes, reserved),
+        produceOrder,
       }
       const answer = await dispatch.run(frame, dispatch.route(frame), caller)
       if (answer === null) return undefined

@@ -32,6 +32,7 @@ import { Dispatch } from '../../src/server/dispatch.ts'
 import { GroupsHarness } from '../machines/groups/harness.ts'
 import { frameOf } from '../server/fixture.ts'
 import { bytesOf } from '../support/encoded-response.ts'
+import { socketlessOrder } from './socketless-order.ts'
 
 const handlers = [
   findCoordinatorHandler,
@@ -168,6 +169,7 @@ export function startGroups(settings: Partial<GroupSettings> = {}, options: { pa
         id: 'c',
         origin: { listener: 'PLAINTEXT', principal: 'User:ANONYMOUS', address: '127.0.0.1' },
         reserve: (bytes: number) => bytes,
+        produceOrder: socketlessOrder(),
       }
       return await bytesOf(await dispatch.run(frame, dispatch.route(frame), caller))
     },

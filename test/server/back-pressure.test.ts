@@ -157,18 +157,15 @@ t.test('memory is bounded while producers are faster than the disk', async (t) =
   open()
   gate = null
   let written = 0
-  let refused = 0
   for (const one of producers) {
     for (let i = 0; i < each; i++) {
       const answer = await one.answer(Produce, 9)
       t.equal(answer?.correlationId, i)
       const errorCode = answer?.response.responses[0]?.partitionResponses[0]?.errorCode
       if (errorCode === 0) written++
-      else refused++
     }
   }
-  t.equal(written + refused, producerCount * each, 'every one is answered')
-  t.ok(written >= (1024 * 1024) / 16_500, `${written} are written, ${refused} refused, to be sent again`)
+  t.equal(written, producerCount * each, 'none is refused')
   const asker = producers[0] as RawClient
   const partitions = [{ partitionIndex: 0, timestamp: -1 }]
   asker.ask(ListOffsets, 5, { replicaId: -1, isolationLevel: 0, topics: [{ name: 'events', partitions }] })

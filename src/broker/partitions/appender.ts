@@ -12,15 +12,12 @@ import type { Proposed, Replica } from '../../replica/replica.ts'
 import type { DiskSpace } from '../storage/disk-space.ts'
 import { produceRules } from './component-settings.ts'
 import { type ProducerSequence, producerSequence, type RefusedSequences } from './refused-sequences.ts'
-import { checkSchemas, type RegisteredSchemas } from './schema-validation.ts'
 import { type TrafficMeter, UncommittedBatches } from './traffic.ts'
 import { checkTransaction, type TransactionVerification } from './transactions.ts'
 
 export interface AppenderOptions {
   /** Refuses batches while disk space is low. Without it, free space is not checked. */
   readonly space?: Pick<DiskSpace, 'refusal'>
-  /** The schema registry against which values are checked. Without it, they are not. */
-  readonly schemas?: RegisteredSchemas | undefined
   /** Counts the committed batches, if present. */
   readonly meter?: TrafficMeter | undefined
   readonly onEvent: (event: BrokerEvent) => void
@@ -36,7 +33,7 @@ export interface AppendOptions {
   readonly verification?: TransactionVerification | null
   /** The result of `BatchValidator`, whose batch is appended in place of `records`. Without it, `append` validates. */
   readonly verdict?: Verdict
-  /** The caller's reason to refuse the batch. It does not apply to a duplicate, which is stored already. */
+  /** The caller's reason to refuse a batch that would otherwise be appended. A duplicate is stored already. */
   readonly refusal?: Refused | null
 }
 
@@ -145,7 +142,6 @@ export class Appender {
       if (verdict !== 'append') throw new Refused(verdict.refused, verdict.detail)
       if (batch.isTransactional(records, 0)) checkTransaction(replica, sequence, options)
     }
-    checkSchemas(partition, valid, this.#options.schemas)
     if (isStampedHere) batch.setLogAppendTime(records, 0, options.nowMs)
     const { baseOffset, endOffset, epoch } = this.#propose(records, options, sequence)
     return { baseOffset, endOffset, epoch, logAppendTimeMs: isStampedHere ? options.nowMs : -1, sequence }
@@ -156,17 +152,19 @@ export class Appender {
     const { replica, refusedSequences } = partition
     try {
       const refusal =
-        options.refusal ??
         (options.isForAll === true ? inSyncRefusal(partition) : null) ??
         this.#options.space?.refusal() ??
-        shortageRefusal(partition)
-      if (refusal !== null) throw refusal
+        shortageRefusal(partition) ??
+        options.refusal
+      if (refusal) throw refusal
       const proposed = replica.propose(records)
       this.uncommitted?.add(proposed, records.length)
       if (sequence !== null) refusedSequences.placed(sequence.producerId)
       return proposed
     } catch (error) {
-      if (error instanceof Refused) refusedSequences.refused(sequence, error.code)
+      // The caller's reason concerns only this batch, so those behind it get a retriable error.
+      if (error instanceof Refused)
+        refusedSequences.refused(sequence, error === options.refusal ? 'NOT_ENOUGH_REPLICAS' : error.code)
       throw error
     }
   }

@@ -6,7 +6,7 @@ import { messageOf, Refused } from '../../base/errors.ts'
 import { registryFullMessage } from '../../protocol/schemas-topic.ts'
 import { readRecords } from '../../records/records.ts'
 import type { Partition } from './partition.ts'
-import type { RegisteredSchemas } from './schema-validation.ts'
+import { type RegisteredSchemas, registryUnreadable } from './schema-validation.ts'
 
 /** The decompression limit for batches of `_schemas`. It is low because they are decompressed on the event loop. */
 export const schemasReadLimits = { maxExpandedBytes: 16 * 1024 * 1024 }
@@ -27,21 +27,18 @@ export class DirectWrites {
 
   async #refusalOf(partition: Partition, batch: Buffer): Promise<Refused | null> {
     if (this.#schemas === undefined) return null
-    if (partition.refusal(-1) !== null) return notNow('this broker does not lead its topic')
+    if (partition.refusal(-1) !== null) return registryUnreadable('this broker does not lead its topic')
     const { replica } = partition
     // Wait until earlier batches are committed, because the registry counts only committed records.
     const refused = await new Promise<Refused | null>((resolve) =>
       replica.onCommitted(replica.log.end, replica.epoch, resolve),
     )
-    if (refused !== null) return notNow(refused.detail)
+    if (refused !== null) return registryUnreadable(refused.detail)
     try {
       const fits = await this.#schemas.fitsInHeap(readRecords(batch, 0, schemasReadLimits))
       return fits ? null : new Refused('POLICY_VIOLATION', registryFullMessage)
     } catch (error) {
-      return error instanceof Refused ? error : notNow(messageOf(error))
+      return error instanceof Refused ? error : registryUnreadable(messageOf(error))
     }
   }
 }
-
-const notNow = (why: string): Refused =>
-  new Refused('NOT_ENOUGH_REPLICAS', `the schema registry could not be read (${why}): send the batch again`)

@@ -2,8 +2,8 @@
  * One partition as this broker serves it to clients: Kafka's rules on top of a replica.
  *
  * An elected leader serves clients only when it is *ready*, that is, when the start of its own epoch is
- * committed (R-08). Until then its high watermark may lie below what consumers have seen, so appends are
- * refused and fetches wait.
+ * committed (R-08). Until then its high watermark may lie below what consumers have seen, so appends and
+ * fetches wait.
  *
  * Consumers read below the high watermark, or below the last stable offset if they ask for committed
  * transactions only. A fetch between that bound and the log end offset waits, because the record there may soon
@@ -25,6 +25,7 @@ import type { RemoteBatches, RemoteLog, RemoteLogs } from '../../log/remote-log.
 import { logStartOf, uploadedEnd } from '../../log/state/manifest.ts'
 import type { Topic } from '../../machines/cluster/state.ts'
 import type { EndTransactionMarker } from '../../records/end-transaction-marker.ts'
+import type { ValidBatch } from '../../records/validate-records.ts'
 import type { Replica } from '../../replica/replica.ts'
 import { acceptLossName } from '../storage/accepted-losses.ts'
 import { Appender, type AppenderOptions, type AppendOptions, type AppendResult } from './appender.ts'
@@ -39,7 +40,9 @@ import { readCachedForConsumer, readForConsumer } from './consumer-read.ts'
 import { DeferredRecords, type RecordSource } from './deferred-records.ts'
 import { hasMachine } from './internal-topics.ts'
 import { keyOf } from './partition-table.ts'
+import { ProposalQueue } from './proposal-queue.ts'
 import { producerSequence, RefusedSequences } from './refused-sequences.ts'
+import { knowsSchemas, loadSchemas, type RegisteredSchemas } from './schema-validation.ts'
 import {
   appendMarker,
   type MarkerOptions,
@@ -52,6 +55,8 @@ export interface PartitionOptions extends AppenderOptions {
   readonly index: number
   readonly replica: Replica
   readonly settings: TopicSettings
+  /** The schema registry against which values are checked. Without it, they are not. */
+  readonly schemas?: RegisteredSchemas | undefined
   /** Called when the log, or a machine's image in it, turns out to be damaged while the partition is open. */
   readonly onDamaged?: (fault: Faulted) => void
   /** Absent on a broker without tiered storage. */
@@ -82,6 +87,7 @@ export class Partition {
   /** The log end offset that the replica found on disk; 0 for a new one. */
   readonly endOffsetAtOpen: number
   readonly refusedSequences = new RefusedSequences()
+  readonly proposalQueue: ProposalQueue = new ProposalQueue(this)
   /**
    * The epoch in which leadership-broadcast.ts has published this leader, kept here because it is read after
    * every turn.
@@ -93,6 +99,7 @@ export class Partition {
   readonly #watchers = new Set<PartitionWatcher>()
   readonly #unsubscribe: () => void
   readonly #appender: Appender
+  readonly #schemas: RegisteredSchemas | undefined
   readonly #onEvent: (event: BrokerEvent) => void
   /** The last read fault. It is reported only once, because a consumer repeats its fetch. */
   #reportedFault = ''
@@ -109,6 +116,7 @@ export class Partition {
     this.name = `${options.topic.name}-${options.index}`
     this.#settings = options.settings
     this.#appender = new Appender(this, options)
+    this.#schemas = options.schemas
     this.#onDamaged = options.onDamaged ?? (() => {})
     this.#onEvent = options.onEvent
     this.#remoteReader = options.remoteReader
@@ -202,6 +210,14 @@ export class Partition {
    */
   append(records: Buffer, options: AppendOptions): AppendResult {
     return this.#appender.append(records, options)
+  }
+
+  /** If this returns false, the batch has to pass `loadSchemas` before it is appended; see schema-validation.ts. */
+  knowsSchemas(batch: ValidBatch): boolean {
+    return knowsSchemas(this.topic.name, batch, this.#schemas)
+  }
+  loadSchemas(batch: ValidBatch): Promise<Refused | null> {
+    return loadSchemas(this.topic.name, batch, this.#schemas)
   }
 
   /** Returns null unless the coordinator must confirm the transaction first; see transactions.ts. */
@@ -458,7 +474,7 @@ export class Partition {
     this.#watchers.delete(watcher)
   }
 
-  /** Refuses all clients from now on, and wakes the fetches that wait. The replica is closed by its owner. */
+  /** Refuses all clients from now on, and wakes the requests that wait. The replica is closed by its owner. */
   close(): void {
     this.isClosed = true
     this.#unsubscribe()
@@ -467,6 +483,7 @@ export class Partition {
 
   /** Notifies all watchers. They may watch or unwatch during the loop, which iterating a Set allows. */
   #notifyWatchers(): void {
+    this.proposalQueue.wakeFirst()
     for (const watcher of this.#watchers) watcher.partitionChanged()
   }
 

@@ -1,6 +1,6 @@
 /**
- * Keeps the order of an idempotent producer after a retriable refusal (the leadership moves, too much is
- * uncommitted, too few replicas are in sync). A producer sends its next batches before it hears of the
+ * Keeps the order of an idempotent producer after a retriable refusal (the leadership moves, a wait times
+ * out, too few replicas are in sync). A producer sends its next batches before it hears of the
  * refusal. Each of these pipelined batches is refused with the same error, however late the broker comes to
  * it. Otherwise:
  *

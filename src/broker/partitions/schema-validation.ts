@@ -7,7 +7,6 @@
 import { messageOf, Refused } from '../../base/errors.ts'
 import type { RecordView } from '../../records/records.ts'
 import type { ValidBatch } from '../../records/validate-records.ts'
-import { producerSequence, type RefusedSequences } from './refused-sequences.ts'
 
 /** What a broker knows of the schema registry. */
 export interface RegisteredSchemas {
@@ -19,42 +18,43 @@ export interface RegisteredSchemas {
   fitsInHeap(records: readonly RecordView[]): Promise<boolean>
 }
 
-/**
- * Refuses a batch with a schema that this broker does not know yet. Refusing instead of waiting keeps the order of the
- * producer's batches. `outcome` is the final error, which is retriable unless the schema turns out to be unregistered.
- */
-export class UnknownSchema extends Refused {
-  override name = 'UnknownSchema'
-  constructor(
-    detail: string,
-    readonly outcome: Promise<Refused>,
-  ) {
-    // Kafka also uses this code when it only wants the producer to retry (KIP-890).
-    super('NOT_ENOUGH_REPLICAS', detail)
+/** Whether this broker already knows that all schemas of the batch are registered for the topic. */
+export function knowsSchemas(
+  topic: string,
+  { schemaIds }: ValidBatch,
+  schemas: RegisteredSchemas | undefined,
+): boolean {
+  if (schemas === undefined || schemaIds === null) return true
+  for (const [id] of schemaIds) if (!schemas.isKnown(id, subjectOf(topic))) return false
+  return true
+}
+
+/** Looks up the schemas of the batch in the registry. Resolves with null if all are registered for the topic. */
+export async function loadSchemas(
+  topic: string,
+  { schemaIds }: ValidBatch,
+  schemas: RegisteredSchemas | undefined,
+): Promise<Refused | null> {
+  if (schemas === undefined || schemaIds === null) return null
+  const subject = subjectOf(topic)
+  try {
+    for (const [id, index] of schemaIds) {
+      if (schemas.isKnown(id, subject) || (await schemas.isRegistered(id, subject))) continue
+      const detail = `record ${index} of the batch has schema id ${id}, which is not registered for subject '${subject}'`
+      return new Refused('INVALID_RECORD', detail)
+    }
+    return null
+  } catch (error) {
+    return registryUnreadable(messageOf(error))
   }
 }
 
-/** Checks the schema ids of a batch whose sequence number has been accepted. @throws UnknownSchema */
-export function checkSchemas(
-  { topic, refusedSequences }: { topic: { name: string }; refusedSequences: RefusedSequences },
-  { records, schemaIds }: ValidBatch,
-  schemas: RegisteredSchemas | undefined,
-): void {
-  if (schemas === undefined || schemaIds === null) return
-  const subject = `${topic.name}-value`
-  for (const [id, index] of schemaIds) {
-    if (schemas.isKnown(id, subject)) continue
-    const detail = `record ${index} of the batch has schema id ${id}, which is not registered for subject '${subject}'`
-    const again = (why: string) => new Refused('NOT_ENOUGH_REPLICAS', `${why}: send the batch again`)
-    const outcome = schemas.isRegistered(id, subject).then(
-      (isRegistered) =>
-        isRegistered
-          ? again(`schema id ${id} is not known to this broker yet`)
-          : new Refused('INVALID_RECORD', detail),
-      (error) => again(`the schema registry could not be read (${messageOf(error)})`),
-    )
-    const refusal = new UnknownSchema(detail, outcome)
-    refusedSequences.refused(producerSequence(records), refusal.code)
-    throw refusal
-  }
+/** Kafka also uses this code when it only wants the producer to retry (KIP-890). */
+export function registryUnreadable(why: string): Refused {
+  return new Refused(
+    'NOT_ENOUGH_REPLICAS',
+    `the schema registry could not be read (${why}): send the batch again`,
+  )
 }
+
+const subjectOf = (topic: string): string => `${topic}-value`

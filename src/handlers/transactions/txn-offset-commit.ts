@@ -14,7 +14,7 @@ import { askCoordinator, checkGroupId } from '../groups/group-coordinator.ts'
 import { partitionErrors } from '../groups/partition-errors.ts'
 import { handler, type RequestContext } from '../handler.ts'
 import { txnOffsetCommitAccess, txnTopicIdsSince } from './access.ts'
-import { joinRefusal } from './join-refusal.ts'
+import { joinRefusal } from './join-transaction.ts'
 
 type Request = RequestOf<typeof TxnOffsetCommit>
 

@@ -3,7 +3,6 @@ import t from 'tap'
 import { errorName } from '../../../src/base/error-codes.ts'
 import { Refused } from '../../../src/base/errors.ts'
 import type { ValidationThread } from '../../../src/broker/partitions/validation-threads.ts'
-import { PartitionJoins } from '../../../src/broker/transactions/partition-joins.ts'
 import { Produce } from '../../../src/protocol/apis/produce.ts'
 import * as batch from '../../../src/records/batch.ts'
 import { buildEndTransactionMarker } from '../../../src/records/end-transaction-marker.ts'
@@ -135,7 +134,7 @@ t.test('a batch that the marker of its transaction overtakes does not begin anot
   const join = async (): Promise<void> => {
     if (!isOpen) throw new Refused('TRANSACTION_ABORTABLE')
   }
-  Object.assign(broker, { partitionJoins: new PartitionJoins({ join }) })
+  Object.assign(broker, { transactions: { join } })
   const inTransaction = (bytes: Buffer) => send(bytes, { transactionalId: 'tx' })
   const flags = { isTransactional: true }
   const first = [inTransaction(large(0, flags)), inTransaction(small(1, flags))]

@@ -202,7 +202,7 @@ t.test('a retry of an idempotent producer is stored once, also after a restart',
   await broker.close()
 })
 
-t.test('a batch that was refused and will be retried is not overtaken by the next one', async (t) => {
+t.test('a batch that waits at the limit of uncommitted bytes is not overtaken by the next one', async (t) => {
   const broker = await new Machine().open({}, 2000, 1000)
   const attempt = (producerId: number, baseSequence: number, values: string[]) =>
     send(broker, -1, batchOf(values, { producerId, producerEpoch: 0, baseSequence }))
@@ -213,14 +213,8 @@ t.test('a batch that was refused and will be retried is not overtaken by the nex
     attempt(7, 1, ['second']),
   ])
   t.match(filling, { errorCode: 0 })
-  t.match(first, { errorCode: errorCode('NOT_ENOUGH_REPLICAS') }, 'too many bytes are uncommitted')
-  t.match(
-    second,
-    { errorCode: errorCode('NOT_ENOUGH_REPLICAS') },
-    'there is room for this one, but it must wait for the first',
-  )
-  t.match(await attempt(7, 0, [large]), { errorCode: 0, baseOffset: 1 })
-  t.match(await attempt(7, 1, ['second']), { errorCode: 0, baseOffset: 2 })
+  t.match(first, { errorCode: 0, baseOffset: 1 })
+  t.match(second, { errorCode: 0, baseOffset: 2 })
   t.match(await attempt(8, 5, ['an unknown producer may begin with any sequence']), {
     errorCode: 0,
     baseOffset: 3,

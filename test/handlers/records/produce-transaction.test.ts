@@ -2,7 +2,6 @@
 import t from 'tap'
 import { type ErrorName, errorName } from '../../../src/base/error-codes.ts'
 import { Refused } from '../../../src/base/errors.ts'
-import { PartitionJoins } from '../../../src/broker/transactions/partition-joins.ts'
 import type { JoiningPartition } from '../../../src/broker/transactions/transaction-coordinators.ts'
 import { Produce } from '../../../src/protocol/apis/produce.ts'
 import * as batch from '../../../src/records/batch.ts'
@@ -20,7 +19,7 @@ function start() {
         refused === undefined ? resolve() : reject(new Refused(refused))
       asked.push({ ...partition, answer })
     })
-  Object.assign(fixture.broker, { partitionJoins: new PartitionJoins({ join }) })
+  Object.assign(fixture.broker, { transactions: { join } })
   const [replica] = fixture.replicas
   /** Names of errors, in the order of the answers. */
   const answers: string[] = []
@@ -115,18 +114,18 @@ t.test(
     await turns()
     await clock.advance(30_000)
     t.same(answers, ['REQUEST_TIMED_OUT', 'REQUEST_TIMED_OUT'])
-    asked[0]?.answer()
+    for (const { answer } of asked) answer()
     await turns()
     t.same(stored(), [], 'the memory of the request is released')
     send(2)
     await turns()
-    asked[1]?.answer()
+    asked.at(-1)?.answer()
     await turns()
     t.same(stored(), [])
     t.equal(answers[2], 'NOT_ENOUGH_REPLICAS')
     for (const sequence of [0, 1, 2]) send(sequence)
     await turns()
-    asked[2]?.answer()
+    asked.at(-1)?.answer()
     await turns()
     replica.commit()
     await turns()

@@ -94,9 +94,9 @@ export const transactionBugs: readonly Bug[] = [
     scenario: calm,
     edits: [
       edit(
-        'broker/transactions/partition-joins',
-        'await this.#transactions.join(partition)',
-        'void partition',
+        'handlers/transactions/join-transaction',
+        'await broker.transactions.join(joining)',
+        'void joining',
       ),
     ],
   },

@@ -1,0 +1,306 @@
+/**
+ * One batch of a produce request, from its arrival to its outcome.
+ *
+ *     validating -> waiting -> writing or committing -> done
+ *
+ * Most batches skip 'waiting', and a refusal leads to 'done' from any state.
+ *
+ * The records belong to the request, which releases them when all its batches are done. So they are never read in that
+ * state, and work that may outlast a timeout gets a copy.
+ */
+import type { ErrorName } from '../../base/error-codes.ts'
+import { Refused } from '../../base/errors.ts'
+import { isClosedToClients } from '../../broker/partitions/internal-topics.ts'
+import type { AppendResult, Partition } from '../../broker/partitions/partition.ts'
+import { type ProducerSequence, producerSequence } from '../../broker/partitions/refused-sequences.ts'
+import { WaitList } from '../../io/waiting.ts'
+import type { Topic } from '../../machines/cluster/state.ts'
+import { batchHeaderSize, crc } from '../../records/batch.ts'
+import type { RecordError } from '../../records/validate.ts'
+import type { ValidBatch, Verdict } from '../../records/validate-records.ts'
+import { findPartitionOf } from '../find-partition.ts'
+import type { BatchIdentity } from '../produce-order.ts'
+import { joinTransaction } from '../transactions/join-transaction.ts'
+import { type Checked, nextAdmissionStep, type ProduceTerms, unchecked } from './admission.ts'
+import { commitTimeoutMs } from './until-committed.ts'
+
+type BatchState =
+  | 'validating'
+  /** Not in the log yet: it waits for a step of admission.ts, or for an earlier batch of its connection. */
+  | 'waiting'
+  /** Waits for the leader's log. */
+  | 'writing'
+  /** Waits for the quorum. */
+  | 'committing'
+  /** Refused for a gap in its sequence, which is reported once the leadership is confirmed. */
+  | 'confirmingGap'
+  | 'done'
+
+/** A request may have thousands of refused batches, and a plain object costs no stack trace. */
+type Refusal = Pick<Refused, 'code' | 'detail'>
+
+/** The errors of a partition after which a producer sends the same batch again. */
+const retriedErrors: ReadonlySet<ErrorName> = new Set([
+  'NOT_LEADER_OR_FOLLOWER',
+  'NOT_ENOUGH_REPLICAS',
+  'KAFKA_STORAGE_ERROR',
+])
+/** The least time for which acks 0 and 1 may wait, in ms. Kafka ignores their timeout, so clients may send any. */
+const backPressureMs = 30_000
+
+export class ProducedBatch implements BatchIdentity {
+  readonly topicId: string
+  readonly index: number
+  readonly checksum: number
+  state: BatchState = 'validating'
+  /** How long the request may wait for this batch, in ms. */
+  timeoutMs = Infinity
+  refusal: Refusal | null = null
+  recordErrors: readonly RecordError[] | undefined
+  baseOffset = -1
+  logAppendTimeMs = -1
+  logStartOffset = -1
+  readonly #terms: ProduceTerms
+  readonly #topic: Topic | ErrorName
+  readonly #records: Buffer
+  #untilChanged: WaitList | null = null
+
+  /** @param topic or the error for all of its partitions */
+  constructor(terms: ProduceTerms, topic: Topic | ErrorName, index: number, records: Buffer) {
+    this.#terms = terms
+    this.#topic = topic
+    this.#records = records
+    this.topicId = typeof topic === 'string' ? '' : topic.id
+    this.index = index
+    this.checksum = records.length < batchHeaderSize ? 0 : crc(records, 0)
+  }
+
+  /** Passes the batch to the validator, which fixes its order among those of its partition. */
+  start(): void {
+    const partition = this.#findPartition()
+    if ('code' in partition) {
+      if (retriedErrors.has(partition.code)) this.#expectRetry()
+      this.#settle(partition)
+      return
+    }
+    const { broker, version, arrivedMs } = this.#terms.context
+    this.logStartOffset = partition.start
+    broker.validator.validate(partition, this.#records, { version, nowMs: arrivedMs }, (verdict) =>
+      this.#admit(partition, verdict),
+    )
+  }
+
+  /** Resolves at the next change of `state`. */
+  changed(): Promise<void> {
+    this.#untilChanged ??= new WaitList()
+    return this.#untilChanged.wait()
+  }
+
+  timeOut(): void {
+    const detail =
+      this.state === 'waiting'
+        ? 'still waiting for the replicas, the transaction coordinator or the schema registry at the timeout'
+        : 'not committed within the timeout, but it may still be'
+    this.#settle({ code: 'REQUEST_TIMED_OUT', detail })
+  }
+
+  #findPartition(): Partition | Refusal {
+    const topic = this.#topic
+    if (typeof topic === 'string') return { code: topic, detail: '' }
+    if (isClosedToClients(topic.name))
+      return { code: 'INVALID_TOPIC_EXCEPTION', detail: `topic '${topic.name}' is internal` }
+    const partition = findPartitionOf(this.#terms.context.broker, topic, this.index)
+    return typeof partition === 'string' ? { code: partition, detail: '' } : partition
+  }
+
+  /** Appends the batch at once if possible, and otherwise in its turn. */
+  #admit(partition: Partition, verdict: Verdict): void {
+    const { produceOrder } = this.#terms.context
+    const isReady =
+      !produceOrder.hasWaiting(partition) &&
+      ('code' in verdict || nextAdmissionStep(partition, verdict, this.#terms, unchecked) === 'append')
+    if (isReady) {
+      this.#append(partition, verdict, unchecked)
+      return
+    }
+    const sequence = producerSequence(this.#records)
+    this.#enterTimed('waiting', partition)
+    produceOrder.enqueue(partition, async () => {
+      const isOffered = this.state === 'waiting' && (await this.#takeSteps(partition, verdict))
+      if (!isOffered) this.#refuseSuccessors(partition, sequence, 'NOT_ENOUGH_REPLICAS')
+    })
+  }
+
+  /** Returns whether the batch was offered to the partition, which a timeout or the coordinator may prevent. */
+  async #takeSteps(partition: Partition, verdict: Verdict): Promise<boolean> {
+    if ('code' in verdict) {
+      this.#append(partition, verdict, unchecked)
+      return true
+    }
+    const { context, transactionalId } = this.#terms
+    const timedOut = this.changed().then(() => null)
+    let checked = unchecked
+    while (this.state === 'waiting') {
+      const step = nextAdmissionStep(partition, verdict, this.#terms, checked)
+      if (step !== 'awaitLeader') partition.proposalQueue.leave(verdict)
+      switch (step) {
+        case 'joinTransaction': {
+          checked = { ...checked, verification: partition.startVerification(verdict.records) }
+          const joined = joinTransaction(context, transactionalId, partition, verdict.records)
+          const refusal = await Promise.race([joined, timedOut])
+          if (refusal !== null) this.#settle(refusal)
+          break
+        }
+        case 'loadSchemas': {
+          const refusal = await Promise.race([partition.loadSchemas(verdict), timedOut])
+          checked = { ...checked, areSchemasLoaded: true, refusal }
+          break
+        }
+        case 'awaitLeader': {
+          const turn = Promise.race([partition.proposalQueue.wait(verdict), timedOut])
+          // Leave further requests in the socket, so that a slow partition does not fill the memory for requests.
+          await context.produceOrder.connection.pauseUntil(turn)
+          break
+        }
+        case 'appendToRegistry':
+          return await this.#appendToRegistry(partition, verdict, checked)
+        case 'publishSnapshot':
+          await this.#publishSnapshot(partition, verdict)
+          return true
+        case 'append':
+          this.#append(partition, verdict, checked)
+          return true
+      }
+    }
+    partition.proposalQueue.leave(verdict)
+    return false
+  }
+
+  /** Resolves with false if the batch times out first. */
+  async #appendToRegistry(partition: Partition, verdict: ValidBatch, checked: Checked): Promise<boolean> {
+    let isOffered = false
+    this.#terms.context.broker.directWrites.admit(partition, Buffer.from(verdict.records), (refusal) => {
+      isOffered = this.state === 'waiting'
+      if (isOffered) this.#append(partition, verdict, { ...checked, refusal })
+    })
+    await this.changed()
+    return isOffered
+  }
+
+  /** Resolves when the batch is done. The publication continues after a timeout. */
+  #publishSnapshot(partition: Partition, verdict: ValidBatch): Promise<void> {
+    const { broker, version, arrivedMs } = this.#terms.context
+    const records = Buffer.from(verdict.records)
+    const options = { version, nowMs: arrivedMs, isForAll: true, verdict: { ...verdict, records } }
+    this.#enter('committing')
+    void broker.snapshots.publish(partition, records, options).then(
+      (offset) => {
+        this.baseOffset = offset
+        this.#settle(null)
+      },
+      (error: unknown) => {
+        if (!(error instanceof Refused)) throw error
+        this.#settle(error)
+      },
+    )
+    return this.changed()
+  }
+
+  /** An invalid batch goes to the partition too, because another error, such as lost leadership, may take precedence. */
+  #append(partition: Partition, verdict: Verdict, { verification, refusal }: Checked): void {
+    const { context, acks, expectedEnd } = this.#terms
+    const { version, arrivedMs, produceOrder } = context
+    const overtaking = produceOrder.wouldOvertake(this)
+      ? new Refused('NOT_ENOUGH_REPLICAS', 'an earlier batch was rejected; send it again first')
+      : null
+    try {
+      if (expectedEnd !== undefined) checkLogEnd(partition, expectedEnd)
+      const appended = partition.append(this.#records, {
+        version,
+        nowMs: arrivedMs,
+        isForAll: acks === -1,
+        verification,
+        refusal: refusal ?? overtaking,
+        verdict,
+      })
+      produceOrder.placed(this)
+      this.#acknowledge(partition, appended)
+    } catch (error) {
+      if (!(error instanceof Refused)) throw error
+      if (error === overtaking) produceOrder.connection.finish()
+      if ('code' in verdict && verdict.code === error.code) this.recordErrors = verdict.recordErrors
+      this.#refuse(partition, error)
+    }
+  }
+
+  /** Settles an appended batch when it is as safe as `acks` demands. */
+  #acknowledge(partition: Partition, appended: AppendResult): void {
+    const { context, acks } = this.#terms
+    const { endOffset, epoch, sequence } = appended
+    this.baseOffset = appended.baseOffset
+    this.logAppendTimeMs = appended.logAppendTimeMs
+    const onSettled = (refusal: Refused | null): void => {
+      // The next leader may lack a batch that has failed here.
+      if (refusal !== null) this.#refuseSuccessors(partition, sequence, 'NOT_LEADER_OR_FOLLOWER')
+      this.#settle(refusal)
+    }
+    // Far ahead of the quorum even acks 0 and 1 wait for it, which limits what a failover can lose.
+    if (acks === -1 || partition.uncommittedBytes > context.broker.settings.knobs.uncommittedBytesMax / 4) {
+      this.#enterTimed('committing', partition)
+      partition.replica.onCommitted(endOffset, epoch, onSettled)
+    } else if (acks === 1) {
+      this.#enter('writing')
+      partition.replica.onWritten(endOffset, epoch, onSettled)
+    } else this.#settle(null)
+  }
+
+  /** Settles a batch that the partition has refused. The partition itself remembers one that has a sequence. */
+  #refuse(partition: Partition, refusal: Refused): void {
+    if (retriedErrors.has(refusal.code) && producerSequence(this.#records) === null) this.#expectRetry()
+    if (refusal.code === 'OUT_OF_ORDER_SEQUENCE_NUMBER' && this.#terms.acks !== 0) {
+      this.#enter('confirmingGap')
+      void partition.refusalOfGap(this.#records, refusal).then((confirmed) => this.#settle(confirmed))
+    } else this.#settle(refusal)
+  }
+
+  /** Keeps the batches that are pipelined behind this one from overtaking its retry. */
+  #refuseSuccessors(partition: Partition, sequence: ProducerSequence | null, code: ErrorName): void {
+    if (sequence === null) this.#expectRetry()
+    else partition.refusedSequences.refused(sequence, code)
+  }
+
+  /** With acks=0 there is no retry, and conditional appends are ordered by their conditions. */
+  #expectRetry(): void {
+    const { context, acks, expectedEnd } = this.#terms
+    if (acks !== 0 && expectedEnd === undefined) context.produceOrder.refused(this)
+  }
+
+  /** Enters a state that depends on other brokers, which may be unreachable. */
+  #enterTimed(state: 'waiting' | 'committing', partition: Partition): void {
+    const { acks, timeoutMs } = this.#terms
+    this.timeoutMs = acks === -1 ? commitTimeoutMs(partition, timeoutMs) : Math.max(timeoutMs, backPressureMs)
+    this.#enter(state)
+  }
+
+  #settle(refusal: Refusal | null): void {
+    if (this.state === 'done') return
+    this.refusal = refusal
+    this.#enter('done')
+  }
+
+  #enter(state: BatchState): void {
+    this.state = state
+    this.#untilChanged?.resolveAll()
+  }
+}
+
+/**
+ * Checks the condition of ConditionalProduce. Nothing may be awaited between this check and the append. A broker that
+ * does not lead the partition passes it, since its append fails with a more precise error.
+ * @throws Refused OFFSET_OUT_OF_RANGE
+ */
+function checkLogEnd(partition: Partition, expectedEnd: number): void {
+  const { end } = partition.replica.log
+  if (end === expectedEnd || partition.refusal(-1) !== null) return
+  throw new Refused('OFFSET_OUT_OF_RANGE', `${partition.name} ends at offset ${end}, not at ${expectedEnd}`)
+}
