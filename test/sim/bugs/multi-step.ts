@@ -71,19 +71,14 @@ const reassignedAndAttacked = (attack: 'isolateNewVoters' | 'isolate') =>
     ...every(500, (atMs) => ({ kind: 'attackAfterEvent', atMs, afterMs: 0, event: 'reconfigurationStarted', attack, forMs: 400, partition: 0 })), // biome-ignore format: one row
   ])
 
-/** Leadership moves to and fro, while producers have several batches in flight. */
+/** The disks run low, so the leader refuses batches while producers have several in flight. */
 const pipelinedBatches = (plan: Plan): Plan => {
-  const cluster = threeBrokers(
-    ...every(200, (atMs) => ({
-      kind: 'reassign',
-      atMs,
-      partition: 0,
-      replicas: (atMs / 200) % 2 === 0 ? [1, 2, 3] : [2, 1, 3],
-    })),
-    ...every(200, (atMs) => ({ kind: 'transferLeadership', atMs: atMs + 50, partition: 0 })),
-    ...every(500, (atMs) => ({ kind: 'pause', atMs, node: ((atMs / 500) % 2) + 1, forMs: 120 })),
-  )(plan)
-  const one = onePartition(cluster)
+  const faults = [1, 2, 3].map(
+    (node): Fault => ({ kind: 'fillDisk', atMs: 500, node, forMs: 2000, leftBytes: 39_000 }),
+  )
+  const one = onePartition(
+    withSettings(threeBrokers(...faults)(plan), { 'lograft.disk.free.bytes.min': 40_000 }),
+  )
   return { ...one, clients: { ...one.clients, producers: 6, rawProducers: 1 } }
 }
 
