@@ -3,16 +3,16 @@
  *
  * int, long, float and double are numbers; with `longs: 'bigint'` a long is a bigint. bytes and fixed are Buffers. A
  * union is the union of its branches, some of which may be wrapped (see `wrappers` in avro-notation.ts).
- * A field with a default may be omitted when
- * writing. A name refers to the record, enum or fixed type with that name anywhere in the schema, regardless
+ * A field with a default may be omitted when writing (`AvroInput`).
+ * A name refers to the record, enum or fixed type with that name anywhere in the schema, regardless
  * of its namespace; an unknown name yields `unknown`. avro-logical.ts lists the logical types that have their
  * own values.
  */
 export type LogicalTypes = 'values' | 'base'
 export type Longs = 'auto' | 'bigint' | 'number'
 
-/** The options that decide the types of values, as a union: 'values' or 'base', and possibly 'bigint'. */
-type Modes = LogicalTypes | 'bigint'
+/** The options that decide the types of values, as a union: 'values' or 'base', and possibly 'bigint' and 'input'. */
+type Modes = LogicalTypes | 'bigint' | 'input'
 
 export interface Primitives {
   null: null
@@ -56,7 +56,7 @@ type NamesIn<S> = {
 }
 
 /** The value of a logical type; never when it is that of the base type. */
-type LogicalValueOf<S, L extends Modes> = L extends 'base' | 'bigint'
+type LogicalValueOf<S, L extends Modes> = L extends 'base' | 'bigint' | 'input'
   ? never
   : S extends { readonly type: 'long'; readonly logicalType: 'timestamp-millis' }
     ? Date
@@ -84,7 +84,9 @@ export type AvroValue<S, L extends Modes = 'values', Env = NamesIn<S>> = S exten
     : S extends readonly (infer B)[]
       ? BranchValue<B, AmbiguousKinds<B, B, L, Env>, L, Env>
       : S extends RecordSchema
-        ? RecordValue<S['fields'], L, Env>
+        ? 'input' extends L
+          ? RecordInput<S['fields'][number], L, Env>
+          : RecordValue<S['fields'], L, Env>
         : [LogicalValueOf<S, L>] extends [never]
           ? S extends { readonly type: 'enum'; readonly symbols: readonly (infer Y)[] }
             ? Y
@@ -98,6 +100,9 @@ export type AvroValue<S, L extends Modes = 'values', Env = NamesIn<S>> = S exten
                     ? AvroValue<T, L, Env>
                     : unknown
           : LogicalValueOf<S, L>
+
+/** The type of the values that can be written: like `AvroValue`, but fields with a default are optional at any depth. */
+export type AvroInput<S, L extends Modes = 'values'> = AvroValue<S, L | 'input'>
 
 /** The definition of a type that is given by name. */
 type Resolved<S, Env> = S extends keyof Primitives
@@ -150,3 +155,13 @@ type BranchValue<B, Ambiguous, L extends Modes, Env> = B extends unknown
 export type RecordValue<F extends RecordSchema['fields'], L extends Modes, Env> = Simplify<{
   -readonly [M in F[number] as M['name']]: AvroValue<M['type'], L, Env>
 }>
+
+interface WithDefault {
+  readonly default: NonNullable<unknown> | null
+}
+
+type RecordInput<F extends RecordSchema['fields'][number], L extends Modes, Env> = Simplify<
+  { [M in F as M extends WithDefault ? never : M['name']]: AvroValue<M['type'], L, Env> } & {
+    [M in F as M extends WithDefault ? M['name'] : never]?: AvroValue<M['type'], L, Env> | undefined
+  }
+>

@@ -7,11 +7,11 @@
  */
 import { messageOf } from '../../src/base/errors.ts'
 import { InvalidArgument } from '../base/errors.ts'
-import type { Serde } from '../base/serdes.ts'
+import type { SerdeWithInput } from '../base/serdes.ts'
 import { type AvroType, type NamedType, parseType } from './avro-model.ts'
 import { javaScriptNotation, type Notation } from './avro-notation.ts'
 import { avroReader } from './avro-reader.ts'
-import type { AvroValue, LogicalTypes, Longs } from './avro-types.ts'
+import type { AvroInput, AvroValue, LogicalTypes, Longs } from './avro-types.ts'
 import { validateType } from './avro-validation.ts'
 import { avroWriter } from './avro-writer.ts'
 import {
@@ -25,7 +25,7 @@ import {
 import type { SchemaRegistry } from './schema-registry.ts'
 import { headerBytes } from './wire-format.ts'
 
-export type { AvroValue, LogicalTypes, Longs } from './avro-types.ts'
+export type { AvroInput, AvroValue, LogicalTypes, Longs } from './avro-types.ts'
 
 /** A registered schema whose types the serde's schema uses by name. */
 export type AvroReference = ReferencedSchema<unknown>
@@ -55,11 +55,17 @@ export function avro<const S = undefined, L extends LogicalTypes = 'values', N e
   registry: SchemaRegistry,
   schema?: S,
   options: AvroOptions<L, N> = {},
-): Serde<AvroValue<S, N extends 'bigint' ? L | 'bigint' : L>> {
+): SerdeWithInput<AvroValue<S, ModesOf<L, N>>, AvroInput<S, ModesOf<L, N>>> {
   return avroSerde(registry, schema, options)
 }
 
-function avroSerde<T>(registry: SchemaRegistry, schema: unknown, options: AvroOptions): RegistrySerde<T> {
+type ModesOf<L extends LogicalTypes, N extends Longs> = N extends 'bigint' ? L | 'bigint' : L
+
+function avroSerde<T, I>(
+  registry: SchemaRegistry,
+  schema: unknown,
+  options: AvroOptions,
+): SerdeWithInput<T, I> {
   checkSerdeOptions('avro', options, ['logicalTypes', 'longs'])
   const { logicalTypes = 'values', longs = 'auto', references = [] } = options
   if (!['auto', 'bigint', 'number'].includes(longs))
@@ -74,7 +80,7 @@ function avroSerde<T>(registry: SchemaRegistry, schema: unknown, options: AvroOp
       return avroReader(own?.type ?? writer, writer, notation)
     },
   }
-  return new RegistrySerde(registry, format, options)
+  return new RegistrySerde<T>(registry, format, options)
 }
 
 /** @throws InvalidArgument */

@@ -25,6 +25,15 @@ export interface Serde<T> {
   deserialize(bytes: Buffer | null, context: SerdeContext): T | Promise<T>
 }
 
+/** A serde that reads T, and also writes values of a looser type I, such as records that omit fields with a default. */
+export interface SerdeWithInput<T, I> extends Serde<T> {
+  /** Only carries the type, and is never set. */
+  readonly '~types'?: { readonly input: I }
+  serialize(value: T | I, context: SerdeContext): Buffer | null | Promise<Buffer | null>
+  /** The compiler infers from the last overload, so a function of a `Serde<T>` gets the type that is read. */
+  serialize(value: T, context: SerdeContext): Buffer | null | Promise<Buffer | null>
+}
+
 export const string: Serde<string> = {
   serialize(value) {
     if (typeof value !== 'string') throw new SerdeFailed(`it must be a string, not ${typeof value}`)
@@ -64,9 +73,10 @@ export function json<T>(check?: StandardSchema<T> | ((value: unknown) => T)): Se
 }
 
 /** Allows null: for records without a key, and for topics with tombstones. */
-export function nullable<T>(serde: Serde<T>): Serde<T | null> {
+export function nullable<T, S = unknown>(serde: Serde<T> & S): SerdeWithInput<T | null, InputOf<S>> {
   return {
-    serialize: (value, context) => (value === null ? null : serde.serialize(value, context)),
+    serialize: (value: T | null, context: SerdeContext) =>
+      value === null ? null : serde.serialize(value, context),
     deserialize: (encoded, context) => (encoded === null ? null : serde.deserialize(encoded, context)),
   }
 }
@@ -95,3 +105,14 @@ export type ValueOf<D extends TopicType> = TypeOf<D['value']>
 export type KeyOf<D extends TopicType> = D extends { readonly key: Serde<unknown> }
   ? TypeOf<D['key']>
   : Buffer | null
+
+type InputOf<S> = '~types' extends keyof S
+  ? NonNullable<S['~types']> extends { readonly input: infer I }
+    ? I
+    : never
+  : never
+
+/** What a producer accepts as the value of a topic. */
+export type ValueInputOf<D extends TopicType> = ValueOf<D> | InputOf<D['value']>
+/** What a producer accepts as the key of a topic. */
+export type KeyInputOf<D extends TopicType> = KeyOf<D> | InputOf<D['key']>

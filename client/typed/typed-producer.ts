@@ -2,7 +2,7 @@
 import type { CallOptions } from '../base/abort.ts'
 import { checkList } from '../base/options.ts'
 import type { Bytes, Headers, ProducerRecord, RecordMetadata } from '../base/record.ts'
-import type { KeyOf, Serde, TopicType, TopicTypes, ValueOf } from '../base/serdes.ts'
+import type { KeyInputOf, KeyOf, Serde, TopicType, TopicTypes, ValueInputOf } from '../base/serdes.ts'
 import type { Consumer, ConsumerBatch } from '../consumer/consumer.ts'
 import type { Append } from '../producer/conditional-append.ts'
 import type { Producer } from '../producer/producer.ts'
@@ -17,22 +17,22 @@ type RecordOptions<D extends TopicType> = {
   readonly timestamp?: number
 } & (D extends TopicType & { readonly key: Serde<unknown> }
   ? null extends KeyOf<D>
-    ? { readonly key?: KeyOf<D> }
-    : { readonly key: KeyOf<D> }
+    ? { readonly key?: KeyInputOf<D> }
+    : { readonly key: KeyInputOf<D> }
   : { readonly key?: Bytes | null })
 
 export type SendOptions<D extends TopicType> = CallOptions & RecordOptions<D>
 
 /** A record for one of the topics. The compiler checks key and value by `topic`. */
 export type TypedProducerRecord<T extends TopicTypes, N extends TopicName<T> = TopicName<T>> = {
-  [M in N]: RecordOptions<T[M]> & { readonly topic: M; readonly value: ValueOf<T[M]> }
+  [M in N]: RecordOptions<T[M]> & { readonly topic: M; readonly value: ValueInputOf<T[M]> }
 }[N]
 
 export interface TypedAppend<T extends TopicTypes, N extends TopicName<T>>
   extends Omit<Append, 'topic' | 'records'> {
   readonly topic: N
   readonly records: readonly (RecordOptions<T[N]> & {
-    readonly value: ValueOf<T[N]>
+    readonly value: ValueInputOf<T[N]>
     readonly partition?: never
   })[]
 }
@@ -70,7 +70,7 @@ class TypedSender<T extends TopicTypes> {
   /** @throws SerdeFailed when the key or the value cannot be serialized; otherwise like `Producer.send` */
   async send<N extends TopicName<T>>(
     topic: N,
-    value: ValueOf<T[N]>,
+    value: ValueInputOf<T[N]>,
     ...rest: OptionalIfEmpty<SendOptions<T[N]>>
   ): Promise<RecordMetadata> {
     // The producer refuses fields that a record does not have.
@@ -232,7 +232,7 @@ export class TypedTransaction<T extends TopicTypes> extends TypedSender<T> {
   /** There is no need to await this: the transaction waits for all records, and reports the first error. */
   override send<N extends TopicName<T>>(
     topic: N,
-    value: ValueOf<T[N]>,
+    value: ValueInputOf<T[N]>,
     ...rest: OptionalIfEmpty<SendOptions<T[N]>>
   ): Promise<RecordMetadata> {
     return this.#track(super.send(topic, value, ...rest))
