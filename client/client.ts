@@ -112,6 +112,7 @@ export {
   type Truncation,
   UnsupportedVersion,
 } from './base/errors.ts'
+export type { FailureCause, FailureDescription } from './base/failure.ts'
 export type { CommittedOffset, OffsetToCommit, PartitionOffset, Position } from './base/offsets.ts'
 export type { TopicPartition } from './base/partition.ts'
 export type { ConsumerRecord, ProducerRecord, RecordMetadata } from './base/record.ts'
@@ -119,13 +120,16 @@ export { AuthenticationFailed, TlsFailed, type TlsFailure } from './base/securit
 export {
   bytes,
   json,
+  type KeyInputOf,
   type KeyOf,
   nullable,
   type Serde,
   type SerdeContext,
+  type SerdeWithInput,
   string,
   type TopicType,
   type TopicTypes,
+  type ValueInputOf,
   type ValueOf,
 } from './base/serdes.ts'
 export type { ClientOptions, Logger, OpenTelemetryApi } from './base/settings.ts'
@@ -136,6 +140,7 @@ export type { TopicMetadata } from './connection/metadata.ts'
 export type { Consumer, ConsumerBatch, ConsumerPosition } from './consumer/consumer.ts'
 export type { AssignorName, ConsumerOptions, RebalanceHooks } from './consumer/consumer-settings.ts'
 export * from './deprecated.ts'
+export type { FailedDelivery } from './handlers/failure-hook.ts'
 export { type DeliveredRecord, type Handler, type HandlerContext, RejectRecord } from './handlers/handler.ts'
 export type { DeadLetterOptions } from './handlers/handler-settings.ts'
 export type { Append } from './producer/conditional-append.ts'

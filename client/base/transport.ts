@@ -11,6 +11,7 @@ import { performance } from 'node:perf_hooks'
 import timers from 'node:timers'
 import { type Address, formatAddress } from './address.ts'
 import { ConnectFailed, ConnectionLost, type KafkaError } from './errors.ts'
+import type { FailureDescription } from './failure.ts'
 import { TlsFailed } from './security-errors.ts'
 import { describeTlsError, type TlsSettings } from './tls.ts'
 import { nodeWorkerThreads, type WorkerThreads } from './worker-threads.ts'
@@ -154,7 +155,9 @@ export function defaultTransport(): Transport {
   return (globalThis as { [transportKey]?: Transport })[transportKey] ?? nodeTransport
 }
 
-const warn = (_details: object, message: string): void => process.emitWarning(message, 'LograftWarning')
+function warn({ failure }: { readonly failure?: FailureDescription }, message: string): void {
+  process.emitWarning(failure === undefined ? message : `${message}\n${failure.stack}`, 'LograftWarning')
+}
 
 /** Without a logger, what an operator should know still reaches stderr. */
 export const processWarnings = { warn, error: warn }

@@ -160,7 +160,7 @@ export interface ConsumerOptions extends HandlerOptions {
 }
 
 type Nullable = 'groupId' | 'groupInstanceId' | 'remoteAssignor' | 'topicPattern' | 'assignments'
-type Hooks = 'rebalance' | 'onTruncated' | 'signal' | 'deadLetter'
+type Hooks = 'rebalance' | 'onTruncated' | 'signal' | 'deadLetter' | 'onFailure'
 
 export interface ConsumerSettings
   extends Required<Omit<ConsumerOptions, Nullable | Hooks>>,
@@ -273,7 +273,14 @@ export function isSubscribed(
 }
 
 /** The options that a loop cannot honour. */
-export const runOptions = ['concurrency', 'order', 'retryDelayMs', 'deadLetter', 'handlerTimeoutMs'] as const
+export const runOptions = [
+  'concurrency',
+  'order',
+  'retryDelayMs',
+  'deadLetter',
+  'handlerTimeoutMs',
+  'onFailure',
+] as const
 
 const otherOptions = [
   'topics',
@@ -284,6 +291,7 @@ const otherOptions = [
   'rebalance',
   'onTruncated',
   'deadLetter',
+  'onFailure',
   'signal',
 ]
 

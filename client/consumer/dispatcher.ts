@@ -5,13 +5,15 @@
  */
 
 import { Aborted, type KafkaError, TimedOut } from '../base/errors.ts'
+import { type FailureDescription, oneLine } from '../base/failure.ts'
 import { isPromise } from '../base/is-promise.ts'
 import type { ConsumerRecord } from '../base/record.ts'
 import { ScheduledTask } from '../base/scheduled-task.ts'
 import { TimeSlice } from '../base/time-slice.ts'
 import type { Cluster } from '../connection/cluster.ts'
 import type { DeadLetters } from '../handlers/dead-letters.ts'
-import { Delivery, describeCause, type Invoker, isRejection, isSerdeOutage } from '../handlers/handler.ts'
+import { type FailedDelivery, reportFailure } from '../handlers/failure-hook.ts'
+import { Delivery, type Invoker, isRejection, isSerdeOutage } from '../handlers/handler.ts'
 import { retryDelayOf } from '../handlers/handler-settings.ts'
 import type { ConsumerSettings } from './consumer-settings.ts'
 import type { Dispatch } from './extension.ts'
@@ -303,7 +305,7 @@ export class Dispatcher implements Dispatch {
   #retry(attempt: Attempt, cause: unknown): void {
     try {
       const delayMs = retryDelayOf(this.#settings, attempt.job.failures)
-      this.#warn(attempt, `is retried in ${Math.round(delayMs)} ms`, cause)
+      this.#report(attempt, cause, 'retry', `is retried in ${Math.round(delayMs)} ms`)
       this.#delay(attempt, delayMs)
     } catch (error) {
       attempt.jobs.delay(attempt.job)
@@ -323,10 +325,10 @@ export class Dispatcher implements Dispatch {
   async #reject(attempt: Attempt, cause: unknown): Promise<void> {
     if (this.#deadLetters === null) return this.#retry(attempt, cause)
     const { jobs, job } = attempt
-    this.#warn(attempt, 'goes to the dead-letter topic', cause)
+    const failure = this.#report(attempt, cause, 'deadLetter', 'goes to the dead-letter topic')
     jobs.reject(job)
     const isWanted = (): boolean => this.#isCurrent(jobs) && !jobs.isStale
-    const isStored = await this.#deadLetters.write(attempt, cause, isWanted)
+    const isStored = await this.#deadLetters.write(attempt, failure, isWanted)
     if (!this.#isCurrent(jobs)) return
     if (isStored) return this.#finish(attempt)
     jobs.delay(job)
@@ -334,12 +336,22 @@ export class Dispatcher implements Dispatch {
     this.#dispatch()
   }
 
-  #warn({ jobs, job }: Attempt, consequence: string, cause: unknown): void {
-    const { topic, partition, name } = jobs.reader
-    this.#cluster.settings.logger.warn(
-      { groupId: this.#settings.groupId, topic, partition, offset: job.offset },
-      `consumer: offset ${job.offset} of ${name} (delivery ${job.failures}) has failed and ${consequence}: ${describeCause(cause)}`,
+  #report(
+    attempt: Attempt,
+    error: unknown,
+    action: FailedDelivery['action'],
+    consequence: string,
+  ): FailureDescription {
+    const { topic, partition, name } = attempt.jobs.reader
+    const { offset, failures } = attempt.job
+    const { logger } = this.#cluster.settings
+    const { groupId, onFailure } = this.#settings
+    const failure = reportFailure(onFailure, logger, attempt, { error, action })
+    logger.warn(
+      { groupId, topic, partition, offset, failure },
+      `consumer: offset ${offset} of ${name} (delivery ${failures}) has failed and ${consequence}: ${oneLine(failure.reason)}`,
     )
+    return failure
   }
 
   #watch(): void {

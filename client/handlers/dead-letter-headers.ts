@@ -17,6 +17,13 @@ export interface DeadLetter {
   readonly refusal: string | null
 }
 
+/** What was thrown. A field is null when its header is missing. */
+export interface DeadLetterError {
+  readonly className: string | null
+  readonly code: string | null
+  readonly stack: string | null
+}
+
 /** The header names of one library, after their common prefix. */
 interface Convention {
   readonly prefix: string
@@ -25,6 +32,7 @@ interface Convention {
   readonly group: string
   /** In order of preference: an exception may have no message. */
   readonly reasons: readonly string[]
+  readonly error: Partial<Record<keyof DeadLetterError, string>>
   integerOf(bytes: Buffer): number
 }
 
@@ -36,13 +44,21 @@ function bigEndian(bytes: Buffer): number {
 }
 
 const conventions: readonly Convention[] = [
-  { prefix: headerPrefix, origin: '', group: 'group', reasons: ['message'], integerOf: decimal },
+  {
+    prefix: headerPrefix,
+    origin: '',
+    group: 'group',
+    reasons: ['message'],
+    error: { className: 'class', code: 'code', stack: 'stack' },
+    integerOf: decimal,
+  },
   // Kafka Connect (KIP-298).
   {
     prefix: '__connect.errors.',
     origin: '',
     group: 'connector.name',
     reasons: ['exception.message', 'exception.class.name'],
+    error: { className: 'exception.class.name', stack: 'exception.stacktrace' },
     integerOf: decimal,
   },
   // Spring's DeadLetterPublishingRecoverer.
@@ -51,12 +67,17 @@ const conventions: readonly Convention[] = [
     origin: 'original-',
     group: 'original-consumer-group',
     reasons: ['exception-message', 'key-exception-message', 'exception-fqcn'],
+    error: { className: 'exception-fqcn', stack: 'exception-stacktrace' },
     integerOf: bigEndian,
   },
 ]
 const byTopicHeader = new Map(conventions.map((one) => [`${one.prefix}${one.origin}topic`, one]))
 
 const textBytesMax = 2000
+const stackBytesMax = 24_000
+
+const lastValue = (headers: readonly RecordHeader[], name: string): Buffer | null =>
+  headers.findLast(({ key }) => key === name)?.value ?? null
 
 /** Each failure appends its headers, so the last ones describe the latest failure. */
 const conventionOf = (headers: readonly RecordHeader[]): Convention | undefined =>
@@ -67,7 +88,7 @@ export function deadLetterOf(headers: readonly RecordHeader[]): DeadLetter | nul
   const convention = conventionOf(headers)
   if (convention === undefined) return null
   const { prefix, origin, group, reasons } = convention
-  const bytesOf = (name: string) => headers.findLast(({ key }) => key === prefix + name)?.value ?? null
+  const bytesOf = (name: string) => lastValue(headers, prefix + name)
   const text = (name: string) => bytesOf(name)?.toString('utf8', 0, textBytesMax) || null
   const integer = (name: string): number | null => {
     const bytes = bytesOf(name)
@@ -83,6 +104,17 @@ export function deadLetterOf(headers: readonly RecordHeader[]): DeadLetter | nul
     reason: reasons.map(text).find((one) => one !== null) ?? null,
     refusal: refusalOf(topic, text('truncated') !== null),
   }
+}
+
+/** Returns undefined when the headers say nothing about the error beyond its reason. */
+export function deadLetterErrorOf(headers: readonly RecordHeader[]): DeadLetterError | undefined {
+  const convention = conventionOf(headers)
+  if (convention === undefined) return undefined
+  const text = (name: string | undefined, bytesMax = textBytesMax) =>
+    (name && lastValue(headers, convention.prefix + name)?.toString('utf8', 0, bytesMax)) || null
+  const { className, code, stack } = convention.error
+  const error = { className: text(className), code: text(code), stack: text(stack, stackBytesMax) }
+  return Object.values(error).some((field) => field !== null) ? error : undefined
 }
 
 function refusalOf(topic: string, isTruncated: boolean): string | null {

@@ -3,16 +3,29 @@
  */
 
 import { asKafkaError } from '../base/errors.ts'
+import type { FailureDescription } from '../base/failure.ts'
 import { partitionName } from '../base/partition.ts'
 import type { ProducerRecord } from '../base/record.ts'
 import type { Cluster } from '../connection/cluster.ts'
 import type { ProducerOptions } from '../producer/producer-settings.ts'
 import { headerPrefix } from './dead-letter-headers.ts'
-import { type Delivery, describeCause } from './handler.ts'
+import type { Delivery } from './handler.ts'
 
 /** The producer's size limit is high, so that only the dead-letter topic's own limit applies. */
 const recordBytesMax = 128 * 1024 * 1024
 const tooLargeCodes = new Set<string>(['MESSAGE_TOO_LARGE', 'RECORD_LIST_TOO_LARGE'])
+
+/** What a copy contains, and the form to try if it is too large. The stack never displaces the record's value. */
+interface Form {
+  readonly isTruncated: boolean
+  readonly hasDetails: boolean
+  readonly smaller: Form | null
+}
+
+const minimal: Form = { isTruncated: true, hasDetails: false, smaller: null }
+const truncated: Form = { isTruncated: true, hasDetails: true, smaller: minimal }
+const withoutDetails: Form = { isTruncated: false, hasDetails: false, smaller: truncated }
+const complete: Form = { isTruncated: false, hasDetails: true, smaller: withoutDetails }
 
 interface RecordSender {
   send(record: ProducerRecord): Promise<unknown>
@@ -65,15 +78,15 @@ export class DeadLetters {
    * Tries until the copy is stored. Resolves with false when the consumer is closed, or the copy is no longer wanted.
    * A record that is too large for the topic is truncated: it would otherwise block one member after the other.
    */
-  async write(delivery: Delivery, cause: unknown, isWanted: () => boolean): Promise<boolean> {
+  async write(delivery: Delivery, failure: FailureDescription, isWanted: () => boolean): Promise<boolean> {
     const { record, offset } = delivery
     const { topic, partition } = record
     const { scope, settings, delays } = this.#cluster
     const what = `consumer: offset ${offset} of ${partitionName(record)}`
-    let isTruncated = false
+    let form = complete
     while (!scope.isCancelled && isWanted()) {
       try {
-        const send = () => this.#producer.send(this.#copyOf(delivery, cause, isTruncated))
+        const send = () => this.#producer.send(this.#copyOf(delivery, failure, form))
         // The copy stays in the trace of its original.
         await (this.#cluster.telemetry.instruments?.detached(send) ?? send())
         return true
@@ -81,8 +94,9 @@ export class DeadLetters {
         if (scope.isCancelled) break
         const { code, message } = asKafkaError(thrown)
         const fields = { code, topic, partition, offset }
-        if (!isTruncated && tooLargeCodes.has(code)) {
-          isTruncated = true
+        if (form.smaller !== null && tooLargeCodes.has(code)) {
+          form = form.smaller
+          if (form !== truncated) continue
           settings.logger.warn(
             fields,
             `${what} is too large for the dead-letter topic ${this.#topic} and is copied without its value and ` +
@@ -100,12 +114,14 @@ export class DeadLetters {
     return false
   }
 
-  #copyOf(delivery: Delivery, cause: unknown, isTruncated: boolean) {
+  #copyOf(delivery: Delivery, failure: FailureDescription, { isTruncated, hasDetails }: Form) {
     const { topic, partition, offset, key, value, headers, deliveryCount } = delivery.original()
+    const { reason, className, code, stack } = failure
     const origin = Object.entries({
       ...{ topic, partition, offset, group: this.#groupId ?? '', 'delivery.count': deliveryCount },
-      message: describeCause(cause),
+      message: reason,
       ...(isTruncated && { truncated: true }),
+      ...(hasDetails && { class: className, ...(code !== null && { code }), stack }),
     }).map(([name, text]) => ({ key: `${headerPrefix}${name}`, value: String(text) }))
     // A null value would be a tombstone in a compacted topic.
     if (isTruncated) return { topic: this.#topic, key, value: '', headers: origin }

@@ -4,10 +4,12 @@ import { InvalidArgument } from '../base/errors.ts'
 import { checkOptions } from '../base/options.ts'
 import { checkTopic } from '../base/partition.ts'
 import { checkMinimum } from '../base/settings.ts'
+import type { FailureHook } from './failure-hook.ts'
 
 /**
  * A dead letter has the original key, value and headers, and the headers `__dlq.errors.topic`, `.partition`, `.offset`,
- * `.group`, `.delivery.count` and `.message`. It is compressed with gzip. If it still exceeds the topic's
+ * `.group`, `.delivery.count` and `.message`, which is the `reason` of the `FailureDescription`. `.class`, `.code` and `.stack`
+ * follow unless they make it too large. It is compressed with gzip. If it still exceeds the topic's
  * `max.message.bytes`, the consumer logs a warning and writes only the key, an empty value and these headers, with
  * `__dlq.errors.truncated=true`.
  */
@@ -46,10 +48,15 @@ export interface HandlerOptions {
    * and may overlap with later records of its key.
    */
   readonly handlerTimeoutMs?: number
+  /**
+   * Called with a `FailedDelivery` for each delivery that counts as failed, which excludes the outage of a serde. It is
+   * not awaited, and what it throws is only logged.
+   */
+  readonly onFailure?: FailureHook
 }
 
-export type HandlerSettings = Required<Omit<HandlerOptions, 'deadLetter'>> &
-  Pick<HandlerOptions, 'deadLetter'>
+export type HandlerSettings = Required<Omit<HandlerOptions, 'deadLetter' | 'onFailure'>> &
+  Pick<HandlerOptions, 'deadLetter' | 'onFailure'>
 
 export const handlerDefaults = {
   concurrency: 1,
@@ -62,7 +69,9 @@ export function checkHandlerSettings(
   settings: HandlerSettings,
   isSubscribed: (topic: string) => boolean,
 ): void {
-  const { concurrency, retryDelayMs, deadLetter, handlerTimeoutMs } = settings
+  const { concurrency, retryDelayMs, deadLetter, handlerTimeoutMs, onFailure } = settings
+  if (onFailure !== undefined && typeof onFailure !== 'function')
+    throw invalid('onFailure', 'a function', onFailure)
   checkInteger('concurrency', concurrency, 1, 100_000)
   checkMinimum('handlerTimeoutMs', handlerTimeoutMs, 1)
   if (typeof retryDelayMs !== 'function') checkRetryDelay(retryDelayMs)

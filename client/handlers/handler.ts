@@ -1,7 +1,7 @@
 /** The application's handler, as `run` of a consumer and of a share consumer call it. */
-import { isError } from '../../src/base/errors.ts'
 import { describeValue } from '../base/describe-value.ts'
 import { InvalidArgument, KafkaError, RegistryFailed, SerdeUnavailable } from '../base/errors.ts'
+import { attempt } from '../base/failure.ts'
 import { isPromise } from '../base/is-promise.ts'
 import type { ConsumerRecord } from '../base/record.ts'
 import type { Telemetry } from '../telemetry/telemetry.ts'
@@ -38,7 +38,7 @@ export class RejectRecord extends KafkaError {
 }
 
 export function isRejection(cause: unknown): boolean {
-  return cause instanceof KafkaError && cause.code === 'RECORD_REJECTED'
+  return attempt(() => cause instanceof KafkaError && cause.code === 'RECORD_REJECTED') === true
 }
 
 /**
@@ -47,20 +47,11 @@ export function isRejection(cause: unknown): boolean {
  * delivery attempt.
  */
 export function isSerdeOutage(cause: unknown): cause is KafkaError {
-  if (cause instanceof RegistryFailed) return cause.retriable || cause.status === 401 || cause.status === 403
-  return cause instanceof SerdeUnavailable
-}
-
-const causeLengthMax = 1000
-
-/** A handler may throw anything: a value that `String` refuses, or an error whose message is a whole record. */
-export function describeCause(cause: unknown): string {
-  const text = isError(cause)
-    ? String(cause.message)
-    : typeof cause === 'string'
-      ? cause
-      : describeValue(cause)
-  return text.slice(0, causeLengthMax)
+  const isOutage = (): boolean =>
+    cause instanceof RegistryFailed
+      ? cause.retriable || cause.status === 401 || cause.status === 403
+      : cause instanceof SerdeUnavailable
+  return attempt(isOutage) === true
 }
 
 /** One delivery of a record to the handler. */

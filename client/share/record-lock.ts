@@ -1,5 +1,6 @@
 /** One delivery of a record to a share consumer, from its acquisition until its acknowledgement. */
 import { KafkaError } from '../base/errors.ts'
+import type { FailureDescription } from '../base/failure.ts'
 import type { PartitionId } from '../consumer/member-session.ts'
 import { type DeliveredRecord, Delivery, type Handler } from '../handlers/handler.ts'
 import type { EndSettlement } from '../telemetry/instruments.ts'
@@ -46,6 +47,8 @@ export class RecordLock extends Delivery {
   isDelivered = false
   outcome: Outcome | null = null
   cause: unknown
+  /** Set when the delivery counts as failed. */
+  failure: FailureDescription | null = null
   loss: KafkaError | null = null
   /** With OpenTelemetry, from the outcome until its confirmation. */
   endSettlement: EndSettlement | null = null

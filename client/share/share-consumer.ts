@@ -11,6 +11,7 @@
 import { alterConfigs } from '../admin/admin-configs.ts'
 import { channels } from '../base/diagnostics.ts'
 import { asKafkaError, BrokerRefused, ClientClosed, type KafkaError } from '../base/errors.ts'
+import { describeFailure, oneLine } from '../base/failure.ts'
 import { checkOptions } from '../base/options.ts'
 import { partitionName, type TopicPartition, toTopicPartition } from '../base/partition.ts'
 import { checkMinimum } from '../base/settings.ts'
@@ -20,7 +21,6 @@ import { type CreateProducer, DeadLetters } from '../handlers/dead-letters.ts'
 import {
   alreadyRunning,
   type Decoder,
-  describeCause,
   type Handler,
   type Invoker,
   invokerOf,
@@ -193,7 +193,7 @@ export class ShareConsumer {
   }
 
   #report(
-    { record, offset, outcome, cause, isDelivered, endSettlement }: RecordLock,
+    { record, offset, outcome, cause, failure, isDelivered, endSettlement }: RecordLock,
     error: KafkaError | null,
   ): void {
     endSettlement?.(error)
@@ -212,10 +212,10 @@ export class ShareConsumer {
       const what = `offset ${offset} of ${partitionName(record)} (delivery ${deliveryCount})`
       const why =
         error === null
-          ? `was ${outcome}: ${describeCause(cause)}`
+          ? `was ${outcome}: ${oneLine((failure ?? describeFailure(cause)).reason)}`
           : `may be delivered again: ${error.message}`
       this.#cluster.settings.logger.warn(
-        { groupId, topic, partition, offset },
+        { groupId, topic, partition, offset, ...(failure && { failure }) },
         `share consumer: ${what} ${why}`,
       )
     }

@@ -43,7 +43,7 @@ export interface ShareConsumerOptions extends HandlerOptions {
   readonly signal?: AbortSignal
 }
 
-const optional = ['from', 'deadLetter', 'onAcknowledgement', 'signal'] as const
+const optional = ['from', 'deadLetter', 'onFailure', 'onAcknowledgement', 'signal'] as const
 type Optional = (typeof optional)[number]
 
 export type ShareSettings = Required<Omit<ShareConsumerOptions, Optional>> &

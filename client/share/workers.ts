@@ -1,10 +1,12 @@
 /** Runs the application's handler for acquired records, at most `concurrency` at a time, and decides their outcomes. */
 import { TimedOut } from '../base/errors.ts'
+import type { FailureDescription } from '../base/failure.ts'
 import { partitionName } from '../base/partition.ts'
 import { ScheduledTask } from '../base/scheduled-task.ts'
 import type { Timer } from '../base/transport.ts'
 import type { Cluster } from '../connection/cluster.ts'
 import type { DeadLetters } from '../handlers/dead-letters.ts'
+import { type FailedDelivery, reportFailure } from '../handlers/failure-hook.ts'
 import { type Invoker, isRejection, isSerdeOutage, RejectRecord } from '../handlers/handler.ts'
 import { retryDelayOf } from '../handlers/handler-settings.ts'
 import { Prefetch } from './prefetch.ts'
@@ -152,6 +154,7 @@ export class Workers {
     const { deliveryCount } = lock.record
     if (isRejection(cause) || deliveryCount >= (this.#deadLetters?.deliveriesMax ?? Infinity))
       return this.#reject(lock, cause)
+    this.#report(lock, cause, 'retry')
     const delayMs = this.#isStopped || lock.loss !== null ? 0 : this.#retryDelayMs(deliveryCount)
     if (delayMs === 0) return lock.acknowledge('released', cause)
     this.#delayed.set(lock, {
@@ -162,11 +165,20 @@ export class Workers {
 
   async #reject(lock: RecordLock, cause: unknown): Promise<void> {
     const deadLetters = this.#deadLetters
+    const failure = this.#report(lock, cause, deadLetters === null ? 'discard' : 'deadLetter')
     // After a lost lock the record comes again, unless this was its last delivery.
     const isWanted = (): boolean =>
       lock.loss === null || lock.record.deliveryCount > (deadLetters?.deliveriesMax ?? Infinity)
-    const isSafe = deadLetters === null || (await deadLetters.write(lock, cause, isWanted))
+    const isSafe = deadLetters === null || (await deadLetters.write(lock, failure, isWanted))
     lock.acknowledge(isSafe ? 'rejected' : 'released', cause)
+  }
+
+  #report(lock: RecordLock, error: unknown, action: FailedDelivery['action']): FailureDescription {
+    lock.failure = reportFailure(this.#settings.onFailure, this.#cluster.settings.logger, lock, {
+      error,
+      action,
+    })
+    return lock.failure
   }
 
   #retryDelayMs(deliveryCount: number): number {

@@ -3,9 +3,10 @@
  * @source https://opentelemetry.io/docs/specs/semconv/messaging/kafka/
  */
 import type * as otel from '@opentelemetry/api'
-import { isError, messageOf } from '../../src/base/errors.ts'
+import { isError } from '../../src/base/errors.ts'
 import type { RecordContent, RecordHeader } from '../../src/records/record.ts'
 import { KafkaError } from '../base/errors.ts'
+import { attempt, describeFailure } from '../base/failure.ts'
 import { isPromise } from '../base/is-promise.ts'
 import type { OffsetToCommit } from '../base/offsets.ts'
 import type { ClientSettings, OpenTelemetryApi } from '../base/settings.ts'
@@ -236,12 +237,13 @@ export class MessagingInstruments implements Instruments {
 
   /** Returns the attribute that names the error. */
   #fail(span: otel.Span, error: unknown): otel.Attributes {
-    span.setStatus({
-      code: this.#api.SpanStatusCode.ERROR,
-      ...(isError(error) && { message: messageOf(error) }),
-    })
-    if (isError(error)) span.recordException(error)
-    return { 'error.type': error instanceof KafkaError ? error.code : isError(error) ? error.name : '_OTHER' }
+    const { className, code, reason, stack } = describeFailure(error)
+    span.setStatus({ code: this.#api.SpanStatusCode.ERROR, message: reason })
+    span.recordException({ name: className, message: reason, stack, ...(code !== null && { code }) })
+    const type = attempt(() =>
+      error instanceof KafkaError ? error.code : isError(error) ? error.name : null,
+    )
+    return { 'error.type': typeof type === 'string' ? type.slice(0, keyLengthMax) : '_OTHER' }
   }
 
   /** An instrument belongs to one provider, and an SDK may register that of metrics later than that of traces. */

@@ -30,7 +30,7 @@ const chapters = {
   'Connecting': ['Client', 'ClientOptions', 'PasswordOptions', 'OAuthBearerOptions', 'BearerToken', 'ClientEvents'],
   'Producing': ['Producer', 'ProducerOptions', 'ProducerRecord', 'RecordMetadata', 'Append', 'Transaction'],
   'Consuming': ['Consumer', 'ConsumerOptions', 'RebalanceHooks', 'ConsumerRecord', 'ConsumerPosition'],
-  'Handlers': ['HandlerOptions', 'HandlerContext', 'DeliveredRecord', 'DeadLetterOptions'],
+  'Handlers': ['HandlerOptions', 'HandlerContext', 'DeliveredRecord', 'DeadLetterOptions', 'FailedDelivery', 'FailureDescription', 'FailureCause'],
   'Queues': ['ShareConsumer', 'ShareConsumerOptions', 'Acknowledgement'],
   'Application state': ['Snapshots', 'NewSnapshot', 'RestoredSnapshot'],
   'Serdes': ['TypedClient', 'SchemaRegistry', 'SchemaRegistryOptions', 'RegistrySerdeOptions', 'AvroOptions', 'ProtobufOptions'],

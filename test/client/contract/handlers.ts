@@ -75,8 +75,8 @@ export async function handlers(
     const letters = await readAll(client.consumer({ topics: [dead], from: 'beginning', stopAtEnd: true }))
     t.same(values(letters), ['1', '2'])
     t.same(
-      letters[0]?.headers.map(({ value }) => String(value)),
-      [topic, '0', '1', topic, '3', 'failed'],
+      letters[0]?.headers.map(({ value }) => String(value).split('\n')[0]),
+      [topic, '0', '1', topic, '3', 'failed', 'Error', 'Error: failed'],
     )
     t.equal(await committed(topic), 4)
   })

@@ -143,7 +143,7 @@ export async function shareGroups(t: Test, context: ContractContext): Promise<vo
     t.same(
       letters.map(({ value, headers }) => [
         `${value}`,
-        ...headers.map(({ key, value }) => `${key}=${value}`),
+        ...headers.map(({ key, value }) => `${key}=${value}`.split('\n')[0]),
       ]),
       [
         [
@@ -155,6 +155,8 @@ export async function shareGroups(t: Test, context: ContractContext): Promise<vo
             `group=${topic}`,
             'delivery.count=2',
             'message=no luck',
+            'class=Error',
+            'stack=Error: no luck',
           ].map((header) => `__dlq.errors.${header}`),
         ],
       ],

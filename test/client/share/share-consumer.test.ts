@@ -160,7 +160,10 @@ t.test('a record that is too large for the dead-letter topic does not block the 
       stopAtEnd: true,
     }))
       copies.push(`${key}=${value} ${headers.map((header) => `${header.key}=${header.value}`).join(' ')}`)
-    t.match(copies, [/^k= __dlq.errors.topic=jobs .*offset=0 .*truncated=true$/, /^null=0 (?!.*truncated)/])
+    t.match(copies, [
+      /^k= __dlq.errors.topic=jobs .*offset=0 .*truncated=true .*stack=/,
+      /^null=0 (?!.*truncated)/,
+    ])
   })
 })
 

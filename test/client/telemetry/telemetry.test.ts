@@ -125,7 +125,12 @@ t.test('retries and the dead letter stay in the trace of their record', async (t
   const parentSpanContext = { spanId: idOf(sdk.spans('send orders')[0]) }
   t.match(sdk.spans('process orders'), [
     { parentSpanContext, attributes: { 'error.type': 'RangeError' }, status: { message: 'at once' } },
-    { parentSpanContext, attributes: { 'error.type': '_OTHER' } },
+    {
+      parentSpanContext,
+      attributes: { 'error.type': '_OTHER' },
+      status: { message: 'later' },
+      events: [{ attributes: { 'exception.stacktrace': 'string: later' } }],
+    },
   ])
   t.match(sdk.spans('send bills'), [{ parentSpanContext }])
 })

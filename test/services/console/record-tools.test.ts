@@ -53,7 +53,8 @@ t.test('a record that is shown shortened and as text is sent again exactly', opt
 
 t.test('dead letters show their reasons, and the chosen ones are replayed in order', options, async (t) => {
   await client.admin().createTopics([{ name: 'mails' }])
-  const failures = [{ message: 'mailbox full' }, { message: markup }, {}, { truncated: 'true' }]
+  const thrown = { message: markup, class: 'SmtpError', code: 'E552', stack: `${markup}\n    at deliver` }
+  const failures = [{ message: 'mailbox full' }, thrown, {}, { truncated: 'true' }]
   await producer.sendAll(
     failures.map((more, n) => ({
       topic: 'failed',
@@ -78,6 +79,8 @@ t.test('dead letters show their reasons, and the chosen ones are replayed in ord
   t.notOk(await tab.isTooWide())
   await tab.link('Offset 1 of partition 0').click()
   await tab.sees('This record of mails failed in mailer.')
+  await tab.sees('SmtpError E552')
+  t.equal(await tab.page.getByRole('region', { name: 'Stack' }).textContent(), thrown.stack)
   await tab.button('Replay').click()
   await tab.button('Replay 1 record').click()
   await tab.sees('Replayed 1 record.')

@@ -170,6 +170,12 @@ const DeadLetter = Type.Object(
     group: nullableString(),
     reason: nullableString(),
     refusal: nullableString({ description: 'why it cannot be replayed' }),
+    error: Type.Optional(
+      Type.Object(
+        { className: nullableString(), code: nullableString(), stack: nullableString() },
+        { description: 'what was thrown; the stack includes the causes' },
+      ),
+    ),
   },
   { description: 'where and why the record failed, according to its headers' },
 )

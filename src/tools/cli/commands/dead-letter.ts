@@ -1,5 +1,6 @@
 /** `lograft dead-letter` */
 import type { Client } from '../../../../client/client.ts'
+import { deadLetterErrorOf } from '../../../../client/handlers/dead-letter-headers.ts'
 import { type ConfirmFlags, confirmOnTerminal } from '../confirm.ts'
 import { planReplay, type ReplayOutcome, type ReplayPlan, replay } from '../dead-letters/replay.ts'
 import {
@@ -10,14 +11,16 @@ import {
   type SelectionFlags,
 } from '../dead-letters/selection.ts'
 import { CommandError } from '../errors.ts'
-import { count, visible } from '../format.ts'
+import { count, visible, visibleLines } from '../format.ts'
 import { storedRecordToJson } from '../record-format.ts'
 import { interruptSignal, isOutputClosed, print, printJson, printMessage, printTable } from '../terminal.ts'
 import { type ClientFlags, withClient } from '../with-client.ts'
 
-interface ListFlags extends ClientFlags, SelectionFlags {}
+interface ListFlags extends ClientFlags, SelectionFlags {
+  readonly stack?: boolean
+}
 
-interface ReplayFlags extends ListFlags, ConfirmFlags {
+interface ReplayFlags extends ClientFlags, SelectionFlags, ConfirmFlags {
   readonly dryRun?: boolean
 }
 
@@ -28,30 +31,50 @@ const keyBytesMax = 40
 export function runDeadLetterList(topic: string, flags: ListFlags): Promise<void> {
   return withClient(flags, async (client) => {
     const rows: string[][] = []
+    const isTable = flags.json !== true && flags.stack !== true
     let total = 0
     for await (const { selected } of readSelection(client, topic, flags)) {
       total += selected.length
-      if (flags.json !== true) rows.push(...selected.slice(0, rowsMax - rows.length).map(rowOf))
+      if (isTable) rows.push(...selected.slice(0, rowsMax - rows.length).map(rowOf))
       else
-        for (const { record, letter } of selected)
-          await printJson({
-            topic,
-            partition: record.partition,
-            ...storedRecordToJson(record),
-            deadLetter: letter,
-          })
+        for (const one of selected)
+          await (flags.json === true ? printJson(jsonOf(topic, one, flags)) : print(blockOf(one)))
       if (isOutputClosed()) return
     }
-    if (flags.json === true) return
+    if (!isTable) return
     await printTable(['RECORD', 'TIME', 'ORIGIN', 'GROUP', 'KEY', 'REASON'], rows)
     if (total > rowsMax) printMessage(`These are ${rowsMax} of ${total} records; --json prints all.`)
   })
+}
+
+function jsonOf(topic: string, { record, letter }: Selected, { stack }: ListFlags) {
+  const error = stack === true ? deadLetterErrorOf(record.headers) : undefined
+  return {
+    topic,
+    partition: record.partition,
+    ...storedRecordToJson(record),
+    deadLetter: letter && { ...letter, error },
+  }
+}
+
+/** The stack is indented, so that none of its lines can pass for another record. */
+function blockOf(one: Selected): string {
+  const stack = deadLetterErrorOf(one.record.headers)?.stack ?? errorNameOf(one)
+  const lines = stack === '' ? [] : visibleLines(stack).split(/\r?\n/)
+  return `${[visible(rowOf(one).join('  ')), ...lines].join('\n    ')}\n\n`
+}
+
+function errorNameOf({ record }: Selected): string {
+  const error = deadLetterErrorOf(record.headers)
+  return [error?.className, error?.code].filter(Boolean).join(' ')
 }
 
 function rowOf(one: Selected): string[] {
   const { record, letter } = one
   const { key, timestamp } = record
   const refusal = replayRefusal(one)
+  // Scripts read the reason from a pipe, so only a terminal gets more.
+  const name = process.stdout.isTTY ? errorNameOf(one) : ''
   const time = new Date(timestamp)
   return [
     placeOf(record),
@@ -59,7 +82,9 @@ function rowOf(one: Selected): string[] {
     letter === null ? '-' : `${letter.topic} ${letter.partition ?? '-'}:${letter.offset ?? '-'}`,
     letter?.group ?? '-',
     key === null ? '-' : key.toString('utf8', 0, keyBytesMax) + (key.length > keyBytesMax ? '...' : ''),
-    (letter?.reason ?? '-') + (refusal === null ? '' : ` (cannot be replayed: ${refusal})`),
+    (letter?.reason ?? '-') +
+      (name === '' ? '' : ` [${name}]`) +
+      (refusal === null ? '' : ` (cannot be replayed: ${refusal})`),
   ]
 }
 

@@ -8,6 +8,7 @@ export function addDeadLetter(root: Command): void {
   const load = () => import('../commands/dead-letter.ts')
   addSelectionFlags(group.command('list <TOPIC>'))
     .description('Show where and why the records of a dead-letter topic failed.')
+    .option('--stack', 'also show the class, code, causes and stack of each error')
     .action(async (topic, options) => (await load()).runDeadLetterList(topic, options))
   addSelectionFlags(group.command('replay <TOPIC>'))
     .description('Send dead letters back to their topics.')

@@ -47,6 +47,13 @@ t.test("a consumer's dead letters are listed, and return byte for byte", async (
   const { stdout } = await run('dead-letter', 'list', 'orders-failed')
   t.match(stdout, /\d:0 +\S+Z +orders 2:0 +billing .*no .*card/)
   t.notMatch(stdout, '\x1b')
+  t.notMatch(stdout, 'RejectRecord', 'a pipe gets the reason alone')
+  const stacks = await run('dead-letter', 'list', 'orders-failed', '--stack')
+  t.match(stacks.stdout, /card\n {4}RejectRecord \[RECORD_REJECTED\]: no .*\n {8}at .*dead-letter\.test/)
+  t.notMatch(stacks.stdout, '\x1b')
+  const withError = [{ deadLetter: { error: { className: 'RejectRecord', code: 'RECORD_REJECTED' } } }]
+  t.match(await json('dead-letter', 'list', 'orders-failed', '--stack'), withError)
+  t.notMatch(await json('dead-letter', 'list', 'orders-failed'), withError)
   t.strictSame(await json('dead-letter', 'replay', 'orders-failed', '--dry-run'), [
     { destination: 'orders', records: 2 },
   ])

@@ -2,11 +2,12 @@
 import { useState } from 'preact/hooks'
 import { linkTo } from '../../address.ts'
 import { formatTime } from '../../text/format.ts'
+import { CopyButton } from '../../ui/copy-button.tsx'
 import { DialogButton } from '../../ui/dialog.tsx'
 import { Checkbox } from '../../ui/fields.tsx'
 import { Badge, Notice } from '../../ui/states.tsx'
 import { type Column, Table } from '../../ui/table.tsx'
-import { Text } from '../../ui/text.tsx'
+import { CodeBlock, Text } from '../../ui/text.tsx'
 import { keyColumn, offsetColumn, partitionColumn, valueColumn } from './record-table.tsx'
 import { ReplayDialog } from './replay-dialog.tsx'
 import { type DeadLetter, recordId, type ShownRecord } from './shown-record.ts'
@@ -43,6 +44,27 @@ export function FailureNotice({ letter }: { letter: DeadLetter }) {
       )}
       {refusal !== null && <p>It cannot be replayed: {refusal}.</p>}
     </Notice>
+  )
+}
+
+const errorName = ({ error }: DeadLetter): string => [error?.className, error?.code].filter(Boolean).join(' ')
+
+export function ErrorDetails({ letter }: { letter: DeadLetter }) {
+  if (letter.error === undefined) return null
+  const { stack } = letter.error
+  return (
+    <div class="part">
+      <div class="part-head">
+        <h3>Error</h3>
+        {errorName(letter) !== '' && (
+          <span class="muted">
+            <Text value={errorName(letter)} lengthMax={80} />
+          </span>
+        )}
+        <div class="actions">{stack !== null && <CopyButton label="Copy stack" text={stack} />}</div>
+      </div>
+      {stack !== null && <CodeBlock label="Stack" text={stack} isJson={false} />}
+    </div>
   )
 }
 
@@ -106,6 +128,11 @@ function Failure({ record: { deadLetter, timestamp }, mark }: { record: ShownRec
       {mark === 'replayed' && <Badge tone="good">Replayed</Badge>}
       {deadLetter.refusal !== null && <Badge tone="warning">Cannot be replayed</Badge>}
       <div class="muted">
+        {errorName(deadLetter) !== '' && (
+          <>
+            <Text value={errorName(deadLetter)} lengthMax={80} /> in{' '}
+          </>
+        )}
         <Origin letter={deadLetter} />, {formatTime(timestamp)}
       </div>
     </>

@@ -10,7 +10,7 @@ import { Badge, Loaded, Message, Notice } from '../../ui/states.tsx'
 import { currentPaging, PagedTable } from '../../ui/table.tsx'
 import { CodeBlock, Text } from '../../ui/text.tsx'
 import { schemaTypeTitle } from '../schemas/schema.ts'
-import { FailureNotice } from './dead-letters.tsx'
+import { ErrorDetails, FailureNotice } from './dead-letters.tsx'
 import { currentDecoding, DecodingField } from './record-options.tsx'
 import { nullContent } from './record-table.tsx'
 import { ReplayDialog } from './replay-dialog.tsx'
@@ -74,6 +74,7 @@ export function RecordDialog(params: { topic: string; partition: number; offset:
               {deadLetter !== null && <FailureNotice letter={deadLetter} />}
               <Part part="key" title="Key" content={key} />
               <Part part="value" title="Value" content={value} />
+              {deadLetter !== null && <ErrorDetails letter={deadLetter} />}
               <Headers headers={headers} />
             </>
           )}

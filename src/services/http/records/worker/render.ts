@@ -5,7 +5,7 @@
 import { isUtf8 } from 'node:buffer'
 import { StringDecoder } from 'node:string_decoder'
 import { framingOf } from '../../../../../client/avro/wire-format.ts'
-import { deadLetterOf } from '../../../../../client/handlers/dead-letter-headers.ts'
+import { deadLetterErrorOf, deadLetterOf } from '../../../../../client/handlers/dead-letter-headers.ts'
 import { messageOf } from '../../../../base/errors.ts'
 import type { RecordView } from '../../../../records/records.ts'
 import type { ValueCodec } from '../../../registry/value-codec.ts'
@@ -114,7 +114,7 @@ export class RecordRenderer {
           key: detailsOf(key),
           value: detailsOf(value),
           headers: fields.map(detailsOf),
-          deadLetter: deadLetterOf(record.headers) ?? undefined,
+          deadLetter: deadLetterDetails(record),
         })}`
       : ''
     return (
@@ -229,4 +229,9 @@ function detailsOf(field: Field | null): FieldDetails | null {
   if (field === null) return null
   const { text: _, ...details } = field
   return details
+}
+
+function deadLetterDetails({ headers }: RecordView) {
+  const letter = deadLetterOf(headers)
+  return letter === null ? undefined : { ...letter, error: deadLetterErrorOf(headers) }
 }
