@@ -5,6 +5,7 @@ import { kafkaJars } from '../../support/java.ts'
 import { startApacheKafka } from '../../support/kafka.ts'
 import { createContext } from './context.ts'
 import { contract } from './contract.ts'
+import { delivery } from './delivery.ts'
 import { tracing } from './tracing.ts'
 
 const settings = {
@@ -18,5 +19,6 @@ const settings = {
 t.test('the contract with Apache Kafka', { skip: kafkaJars.skip }, async (t) => {
   const context = createContext(await startApacheKafka(t, 'PLAINTEXT', settings))
   await t.test('tracing', (t) => tracing(t, context))
+  await t.test('delivery', (t) => delivery(t, context))
   await contract(t, context)
 })

@@ -4,8 +4,10 @@ import t from 'tap'
 import { bootstrap } from '../../support/process-cluster.ts'
 import { createContext } from './context.ts'
 import { contract } from './contract.ts'
+import { delivery } from './delivery.ts'
 import { tracing } from './tracing.ts'
 
 const context = createContext(await bootstrap(t))
 await t.test('tracing', (t) => tracing(t, context))
+await t.test('delivery', (t) => delivery(t, context))
 await contract(t, context)
