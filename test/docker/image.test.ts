@@ -12,7 +12,6 @@ import { enterNamespaces } from './tools.ts'
 
 const timeout = 900_000
 t.setTimeout(timeout)
-t.comment(`timeout=${timeout}`)
 const skip = await enterNamespaces('/usr/bin/g++', '/usr/bin/make', '/usr/bin/kcat')
 
 t.test('the image', { skip, timeout }, async (t) => {

@@ -8,7 +8,6 @@ import { executable } from '../tools/cli/executable.ts'
 import { quote, runPage } from './page-shell.ts'
 
 t.setTimeout(4 * patienceMs)
-t.comment(`timeout=${4 * patienceMs}`)
 
 const page = readFileSync(new URL('../../../docs/migration.md', import.meta.url), 'utf8')
 

@@ -17,8 +17,6 @@ import type { Report } from './attack.ts'
 import { whyNot } from './faults.ts'
 import { whyNoNamespaces } from './namespaces.ts'
 
-t.setTimeout(240_000)
-
 const program = fileURLToPath(new URL('./nemesis.js', import.meta.url))
 const everywhere = ['kill', 'kill-leader', 'term', 'pause-leader', 'kill-controller', 'damage']
 

@@ -9,7 +9,6 @@ import { application, fix, simulationTest, tests } from './nest-billing.ts'
 
 const timeout = 1_200_000
 t.setTimeout(timeout)
-t.comment(`timeout=${timeout}`) // for the test runner
 const installation = new Installation()
 t.teardown(() => installation.remove())
 if (!skip) await installation.install()

@@ -105,7 +105,7 @@ function applyPolicy(skip: TestResult, policy: SkipPolicy): TestResult {
   return { ...skip, status: 'failed', details: `skipped, which this run does not allow: ${skip.details}\n` }
 }
 
-const withoutTap = (stack: string): string => stack.replace(/^.*node_modules\/tap\/.*\n?/gm, '')
+const withoutTap = (stack: string): string => stack.replace(/^.*node_modules\/@tapjs\/.*\n?/gm, '')
 
 /** Returns the innermost failures as TAP, each under the names of its subtests. */
 function failuresOf({ result, events = [] }: Point, parents: readonly string[]): string[] {

@@ -1,9 +1,11 @@
 /** The test runner, with the output of real test processes. */
 
+import { execFile } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { connect } from 'node:net'
 import { join } from 'node:path'
+import { promisify } from 'node:util'
 import t from 'tap'
 import { until } from '../support/until.ts'
 import { Report } from './report.ts'
@@ -131,7 +133,7 @@ t.test('a file that times out leaves no process behind', async (t) => {
     `import { spawn } from 'node:child_process'
      spawn(process.execPath, ['-e', ${JSON.stringify(server)}]).stdout.once('data', (port) => {
        t.comment('port ' + port)
-       t.comment('timeout=1')
+       process.send({ setTimeout: 1 })
        t.test('waits', () => new Promise(() => {}))
      })`,
   )
@@ -165,6 +167,12 @@ t.test('a skip at any depth is a failure unless the policy accepts it', async (t
   t.match(report(outputs, 'none'), { last: '1 passed, 2 failed', hasPassed: false })
 })
 
+t.test('the tap command runs a test by the name of its source', async (t) => {
+  const command = ['node_modules/tap/dist/esm/run.mjs', '--reporter=tap', 'test/base/uuid.test.ts']
+  const { stdout } = await promisify(execFile)(process.execPath, command, { cwd: root })
+  t.match(stdout, /^ {4}ok 1 - .*^ok 1 - test\/base\/uuid.test.ts/ms)
+})
+
 t.test('a stack trace is mapped to the sources', async (t) => {
   const stack = withSourcePositions(new Error('marker').stack ?? '')
   const line = Number(/\(test\/runner\/runner\.test\.ts:(\d+):\d+\)/.exec(stack)?.[1])
@@ -172,13 +180,14 @@ t.test('a stack trace is mapped to the sources', async (t) => {
   t.match(source.split('\n')[line - 1], "new Error('marker')")
 })
 
-t.test('a comment with a reason selects the integration tier', async (t) => {
+t.test('a comment with a reason selects the tier', async (t) => {
   t.equal(tierOf('// @integration needs kcat\nimport t from "tap"'), 'integration')
+  t.equal(tierOf('// @smoke needs kcat\n'), 'smoke')
   t.equal(tierOf('// @integration\n'), 'fast')
-  const [fast, integration] = [findTests(['test'], 'fast'), findTests(['test'], 'integration')]
+  const [fast, integration] = [findTests(['test'], ['fast']), findTests(['test'], ['smoke', 'integration'])]
   t.strictSame([...fast, ...integration].sort(), findTests(['test']))
   t.strictSame(
-    findTests(['build/test/wire/go.test.js'], 'fast'),
+    findTests(['build/test/wire/go.test.js'], ['fast']),
     ['test/wire/go.test.ts'],
     'a named file runs',
   )
@@ -186,7 +195,7 @@ t.test('a comment with a reason selects the integration tier', async (t) => {
 })
 
 t.test('files of the fast tier depend on no external tool and no platform', async (t) => {
-  const others = findTests(['test'], 'fast').filter((file) => !file.startsWith('test/runner/'))
+  const others = findTests(['test'], ['fast']).filter((file) => !file.startsWith('test/runner/'))
   const needsTool = /\b(missing\('|notInstalled\(|kafkaJars|flinkJars)|['`]platform: /
   const wrong = others.filter((file) => needsTool.test(readFileSync(join(root, file), 'utf8')))
   t.strictSame(wrong, [], 'these need a line "// @integration REASON"')
@@ -198,7 +207,7 @@ t.test('the fast tier has tests for every directory of src and client', async (t
       entry.isDirectory() ? entry.name : [],
     )
   const mirrors = [...directoriesOf('src'), ...directoriesOf('client').map((name) => `client/${name}`)]
-  const fast = findTests(['test'], 'fast')
+  const fast = findTests(['test'], ['fast'])
   t.strictSame(
     mirrors.filter((name) => !fast.some((file) => file.startsWith(`test/${name}/`))),
     [],

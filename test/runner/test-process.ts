@@ -7,9 +7,8 @@
 
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { withoutUserSettings } from '../support/user-settings.ts'
+import { defaultTimeoutMs, environment } from './environment.ts'
 import { root } from './tiers.ts'
 
 export interface Output {
@@ -20,28 +19,12 @@ export interface Output {
   readonly durationMs: number
 }
 
-/** For the file, and for each test in it that sets no other. A file gets more with `t.comment('timeout=MS')`. */
-export const defaultTimeoutMs = 300_000
 const stderrKept = 64 * 1024
-/** A shared process writes this to stderr before each file. */
-export const fileSeparator = '\f'
+/** A shared process writes this between two files: to stderr, and with the file's duration as a TAP comment. */
+export const endOfFile = 'lograft: end of file'
 /** In runs this short, inlining costs the optimizing compiler more CPU time than it saves. */
 const sharedFlags = ['--no-turbo-inlining']
 const sharedMain = fileURLToPath(new URL('shared-main.js', import.meta.url))
-
-const environment = {
-  // Processes are started from the bundle: what users get is what is tested.
-  LOGRAFT_EXECUTABLE: join(root, 'build/bundle/cli/lograft.js'),
-  ...process.env,
-  ...withoutUserSettings,
-  // A test that lacks AWS credentials must fail, and not ask the machine's metadata service for them.
-  AWS_EC2_METADATA_DISABLED: 'true',
-  TAP: '1',
-  TAP_TIMEOUT: `${defaultTimeoutMs / 1000}`,
-  // Node reads these certificates when a process is launched (nodejs.org/api/cli.html#node_extra_ca_certsfile),
-  // which on Node 20 can take longer than the rest of the start. No test uses TLS.
-  NODE_EXTRA_CA_CERTS: undefined,
-}
 
 /** Each test process leads a process group, which the brokers and tools that it starts inherit. Windows has none. */
 const hasGroups = process.platform !== 'win32'
@@ -70,26 +53,30 @@ export async function runTestProcess(command: readonly string[], graceMs = 10_00
   const child = spawn(process.execPath, command, {
     cwd: root,
     env: environment,
-    stdio: ['ignore', 'pipe', 'pipe'],
+    stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
     detached: hasGroups,
   })
   running.add(child)
   let [tap, stderr] = ['', '']
-  child.stdout.setEncoding('utf8').on('data', (text: string) => {
+  child.stdout?.setEncoding('utf8').on('data', (text: string) => {
     tap += text
   })
-  child.stderr.setEncoding('utf8').on('data', (text: string) => {
+  child.stderr?.setEncoding('utf8').on('data', (text: string) => {
     stderr = (stderr + text).slice(-stderrKept)
   })
 
+  // tap tells its parent process when a file sets its timeout.
+  let deadlineMs = startMs + defaultTimeoutMs
+  child.on('message', ({ setTimeout }: { setTimeout?: number }) => {
+    if (setTimeout !== undefined) deadlineMs = performance.now() + setTimeout
+  })
   let timedOut = false
   const watchdog = setInterval(() => {
-    const timeoutMs = Number([...tap.matchAll(/^# timeout=(\d+)$/gm)].at(-1)?.[1] ?? defaultTimeoutMs)
-    if (performance.now() - startMs < timeoutMs) return
+    if (performance.now() < deadlineMs) return
     if (timedOut) killGroup(child)
     else child.kill('SIGALRM')
     // A process that has left the group may still hold the pipes.
-    if (timedOut) for (const stream of [child.stdout, child.stderr]) stream.destroy()
+    if (timedOut) for (const stream of [child.stdout, child.stderr]) stream?.destroy()
     timedOut = true
   }, graceMs)
   const [code, signal] = (await once(child, 'close')) as [number | null, string | null]
@@ -119,22 +106,27 @@ export async function* runSharedProcess(scripts: readonly string[]): AsyncGenera
   }
 }
 
-/** Turns the subtests of a shared process into the outputs that their files would have had alone. */
+/** Divides the output of a shared process among its files. The last file accounts for how the process ended. */
 function split(whole: Output): Output[] {
-  const files = whole.tap.split(/^# Subtest: .*\n/m).slice(1)
-  const logs = whole.stderr.split(fileSeparator)
-  if (files.length === 0) return [whole]
-  return files.map((text, at) => {
-    const [subtest = '', verdict = ''] = text.split(/^(?:not )?ok \d+ - /m, 2)
-    const abnormalEnd = at === files.length - 1 ? whole.abnormalEnd : undefined
-    // An error that is thrown after the last file has ended is reported outside its subtest.
-    const outside =
-      abnormalEnd === undefined || /^ {4}not ok/m.test(subtest) ? '' : text.slice(subtest.length)
+  const parts = whole.tap.split(new RegExp(`^# ${endOfFile} (\\d+)\n`, 'm'))
+  const texts = parts.filter((_, at) => at % 2 === 0)
+  const durations = parts.filter((_, at) => at % 2 === 1).map(Number)
+  const logs = whole.stderr.split(endOfFile)
+  return texts.map((text, at) => {
+    const isLast = at === texts.length - 1
     return {
-      tap: subtest.replace(/^ {4}/gm, ''),
-      stderr: (logs.at(at - files.length) ?? '') + outside,
-      abnormalEnd,
-      durationMs: Number(/# time=([\d.]+)ms/.exec(verdict)?.[1] ?? 0),
+      tap: renumbered(isLast ? text : `${text}1..0\n`),
+      stderr: logs.at(at - texts.length) ?? '',
+      abnormalEnd: isLast ? whole.abnormalEnd : undefined,
+      durationMs: durations[at] ?? durations.reduce((left, ms) => left - ms, whole.durationMs),
     }
   })
+}
+
+/** Numbers the tests in a part of a TAP stream from 1, and corrects its plan. */
+function renumbered(tap: string): string {
+  let count = 0
+  return tap
+    .replace(/^((?:not )?ok) \d+/gm, (_, verdict: string) => `${verdict} ${++count}`)
+    .replace(/^1\.\.\d+/m, () => `1..${count}`)
 }

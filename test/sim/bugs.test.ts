@@ -6,10 +6,9 @@ import { hunt, seedsMax } from './bugs/hunt.ts'
 import { runAll, type Task } from './pool.ts'
 import { findingsOf } from './simulation.ts'
 
-/** The timeout allows for a busy machine. The comment tells the test runner. */
+/** The timeout allows for a busy machine. */
 const patience = { timeout: 1_200_000 }
 t.setTimeout(patience.timeout)
-t.comment(`timeout=${patience.timeout}`)
 
 /** The runs that caught a bug, without the bug. */
 const controls: Task[] = []

@@ -9,10 +9,9 @@ import { findingsOf, planFor, simulate } from './simulation.ts'
 
 /** LOGRAFT_SIM_SEEDS sets another number of seeds. */
 const seeds = Number(process.env.LOGRAFT_SIM_SEEDS ?? (isLongRun ? 1000 : 12))
-/** The timeout allows for a busy machine. The comment tells the test runner. */
+/** The timeout allows for a busy machine. */
 const patience = { timeout: 1_200_000 }
 t.setTimeout(patience.timeout)
-t.comment(`timeout=${patience.timeout}`)
 
 for (const mode of modeNames) {
   t.test(`${mode} seeds 0 to ${seeds - 1} find no violation and no anomaly`, patience, async (t) => {

@@ -7,8 +7,6 @@ import { bootstrap } from '../support/process-cluster.ts'
 import { kcat, missing, python, unique } from './clients.ts'
 import { kafkajs } from './readers.ts'
 
-t.setTimeout(120_000)
-
 const { ConfigResourceTypes } = library
 const broker = await bootstrap(t)
 const FIRST_MS = 1_700_000_000_000

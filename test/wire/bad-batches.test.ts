@@ -6,8 +6,6 @@ import { allBatches, type BatchFields, batch, fetchBody, produce, record } from 
 import { frame, out, Wire } from './raw.ts'
 import { another, Target } from './target.ts'
 
-t.setTimeout(120_000)
-
 const MIB = 1024 * 1024
 const target = await Target.start(t)
 const { broker } = target

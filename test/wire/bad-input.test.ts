@@ -10,8 +10,6 @@ import { seeded } from './chance.ts'
 import { frame, type In, out, sized, Wire } from './raw.ts'
 import { another, Target } from './target.ts'
 
-t.setTimeout(120_000)
-
 const target = await Target.start(t)
 const { broker } = target
 

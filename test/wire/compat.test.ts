@@ -11,8 +11,6 @@ import { frame, out } from './raw.ts'
 import { kafkajs } from './readers.ts'
 import { sharedBroker } from './shared-broker.ts'
 
-t.setTimeout(120_000)
-
 const UNKNOWN_TOPIC_OR_PARTITION = 3
 const UNSUPPORTED_VERSION = 35
 const INVALID_REQUEST = 42

@@ -12,7 +12,6 @@ import { until } from '../support/until.ts'
 import { Peer } from './clients.ts'
 
 t.setTimeout(4 * patienceMs)
-t.comment(`timeout=${4 * patienceMs}`)
 
 const { LOGRAFT_PYTHON: python = join(toolsDirectory, 'python/bin/python') } = process.env
 const skip = kafkaJars.skip || (!existsSync(python) && notInstalled('confluent-kafka'))

@@ -7,8 +7,6 @@ import type { MemberArgs } from './member.ts'
 import { Member } from './observed-member.ts'
 import { kafkajs } from './readers.ts'
 
-t.setTimeout(280_000)
-
 const PARTITIONS = 6
 const all = [0, 1, 2, 3, 4, 5]
 const broker = await bootstrap(t)

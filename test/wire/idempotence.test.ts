@@ -11,8 +11,6 @@ import * as readers from './readers.ts'
 import { sharedBroker } from './shared-broker.ts'
 import { realLines, sent } from './text.ts'
 
-t.setTimeout(120_000)
-
 const OUT_OF_ORDER_SEQUENCE_NUMBER = 45
 const INVALID_PRODUCER_EPOCH = 47
 const SEQUENCE_MAX = 2 ** 31 - 1

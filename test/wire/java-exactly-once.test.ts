@@ -17,7 +17,6 @@ import { until } from '../support/until.ts'
 
 const timeout = 10 * patienceMs
 t.setTimeout(timeout)
-t.comment(`timeout=${timeout}`)
 
 /** Transactions stay open for long enough that the kill falls into one. */
 const commitIntervalMs = 2000

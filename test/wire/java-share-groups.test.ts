@@ -11,7 +11,6 @@ import { kafkaJars, patienceMs } from '../support/java.ts'
 import { startApacheKafka } from '../support/kafka.ts'
 
 t.setTimeout(3 * patienceMs)
-t.comment(`timeout=${3 * patienceMs}`)
 
 const source = (name: string) => fileURLToPath(new URL(`../../../test/wire/java/${name}`, import.meta.url))
 const settings = {

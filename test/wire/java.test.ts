@@ -15,7 +15,6 @@ import { until } from '../support/until.ts'
 
 const { skip } = kafkaJars
 t.setTimeout(4 * patienceMs)
-t.comment(`timeout=${4 * patienceMs}`)
 
 async function startCompacting(
   t: Test,

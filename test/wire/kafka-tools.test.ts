@@ -10,7 +10,6 @@ import { kafkaJars, patienceMs } from '../support/java.ts'
 import { until } from '../support/until.ts'
 
 t.setTimeout(4 * patienceMs)
-t.comment(`timeout=${4 * patienceMs}`)
 
 const { skip } = kafkaJars
 const cluster = await startCluster({ nodes: 3, settings: { 'auto.leader.rebalance.enable': false } })

@@ -14,8 +14,6 @@ import { Member } from './observed-member.ts'
 import { In } from './raw.ts'
 import { kafkajs } from './readers.ts'
 
-t.setTimeout(280_000)
-
 const KILLS = Number(process.env.LOGRAFT_TEST_KILLS ?? (isLongRun ? 20 : 8))
 const PARTITIONS = 3
 const PER_SECOND = 1500

@@ -7,7 +7,6 @@ import { kafkaJars, patienceMs } from '../support/java.ts'
 import { until } from '../support/until.ts'
 
 t.setTimeout(4 * patienceMs)
-t.comment(`timeout=${4 * patienceMs}`)
 
 t.test(
   'MirrorMaker 2 copies records, topic settings and committed offsets',

@@ -7,8 +7,6 @@ import { unique } from './clients.ts'
 import { frame, out } from './raw.ts'
 import { sharedBroker } from './shared-broker.ts'
 
-t.setTimeout(60_000)
-
 const UNKNOWN_TOPIC_OR_PARTITION = 3
 const FETCH_SESSION_ID_NOT_FOUND = 70
 

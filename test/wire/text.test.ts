@@ -10,8 +10,6 @@ import { consistent, murmur2, murmur2Hash } from './partitioners.ts'
 import * as readers from './readers.ts'
 import { type Line, realLines, sent } from './text.ts'
 
-t.setTimeout(300_000)
-
 const PARTITIONS = 4
 /** For each codec. */
 const LINES = isLongRun ? 100_000 : 20_000

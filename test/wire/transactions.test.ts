@@ -8,8 +8,6 @@ import { bootstrap } from '../support/process-cluster.ts'
 import { missing, python, unique } from './clients.ts'
 import { kafkajs } from './readers.ts'
 
-t.setTimeout(120_000)
-
 const broker = await bootstrap(t)
 const records = 100
 const size = 7

@@ -12,8 +12,6 @@ import { NodeClient } from '../../support/node.ts'
 import { RealTimeCluster } from '../../support/real-time-cluster.ts'
 import { type ModelSettings, RetentionModel } from './retention-model.ts'
 
-t.setTimeout(240_000)
-
 const hour = 3_600_000
 const day = 24 * hour
 const large = 'x'.repeat(1200)

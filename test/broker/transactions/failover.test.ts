@@ -8,8 +8,6 @@ import { RealTimeCluster } from '../../support/real-time-cluster.ts'
 import { ClusterClient } from './cluster-client.ts'
 import { TransactionalProducer } from './producer.ts'
 
-t.setTimeout(120_000)
-
 const topic = 'events'
 const partitions = [0, 1, 2]
 

@@ -4,8 +4,6 @@ import { TransactionAborted } from '../../../client/base/errors.ts'
 import { until } from '../../support/until.ts'
 import { clientFor, clusterFor } from '../../testkit/embedded/fixture.ts'
 
-t.setTimeout(180_000)
-
 const topic = 'events'
 
 t.test('no transaction is lost, repeated or torn', async (t) => {

@@ -4,8 +4,6 @@ import t from 'tap'
 import { partitionsOf } from '../../../client/connection/metadata.ts'
 import { RealTimeCluster } from '../../support/real-time-cluster.ts'
 
-t.setTimeout(120_000)
-
 for (const leaving of [
   [4, 5],
   [1, 2],

@@ -8,7 +8,6 @@ import { adapter, type Library, original, quickConsumer, quickRetry } from './li
 
 const topic = 'orders'
 const partitions = 4
-t.setTimeout(280_000)
 
 interface Member {
   readonly consumer: Consumer

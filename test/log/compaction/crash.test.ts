@@ -5,8 +5,6 @@ import type { DiskFault, DiskOperation } from '../../../src/testkit/world/sim-di
 import { Bench, directory, flush, startEpoch } from '../fixture.ts'
 import { compactionOptions, KeyedLog, keyedRecordsOf } from './keyed-log.ts'
 
-t.setTimeout(120_000)
-
 const seeds = Number(process.env.LOG_CRASH_SEEDS ?? 1)
 
 /** A log with closed segments that compaction joins, and an older compaction behind it. */

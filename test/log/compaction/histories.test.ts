@@ -21,7 +21,6 @@ import {
 
 const timeout = isLongRun ? 1_200_000 : 120_000
 t.setTimeout(timeout)
-t.comment(`timeout=${timeout}`) // for the test runner
 
 /** COMPACTION_SEEDS sets the number of histories, COMPACTION_SEED the first. */
 const count = Number(process.env.COMPACTION_SEEDS ?? (isLongRun ? 1000 : 40))

@@ -16,7 +16,6 @@ import { schemaTasks } from './tasks/schemas.ts'
 import { shellTasks } from './tasks/shell.ts'
 import { topicTasks } from './tasks/topics.ts'
 
-t.comment('timeout=900000')
 t.setTimeout(900_000)
 
 if (chromiumPath === undefined) t.test('the console', { skip: notInstalled('chromium') }, async () => {})

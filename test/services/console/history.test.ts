@@ -10,8 +10,6 @@ import { passwordOf, SecuredBrokers } from '../http/access/secured.ts'
 import { type ConsoleTab, chromiumPath, launchBrowser, phone } from './browser.ts'
 import { openTab } from './tasks/context.ts'
 
-t.comment('timeout=300000')
-t.setTimeout(300_000)
 const options = { skip: chromiumPath === undefined && notInstalled('chromium'), timeout: 150_000 }
 
 const seesChart = (tab: ConsoleTab, name: RegExp) => tab.page.getByRole('img', { name }).waitFor()

@@ -11,9 +11,6 @@ import { startHttp } from '../http/fixture.ts'
 import { type ConsoleTab, chromiumPath, launchBrowser, phone } from './browser.ts'
 import { markup, openTab } from './tasks/context.ts'
 
-t.comment('timeout=300000')
-t.setTimeout(300_000)
-
 const browser = chromiumPath === undefined ? null : await launchBrowser()
 t.teardown(() => browser?.close())
 const options = browser === null ? { skip: notInstalled('chromium') } : {}

@@ -37,7 +37,6 @@ exclude-method = "DELETE"
 "path.id" = "1"
 `
 
-t.comment(`timeout=${timeoutMs + 20_000}`)
 t.setTimeout(timeoutMs + 20_000)
 t.test(
   'no response has a status, media type or body that the document does not describe',

@@ -7,8 +7,6 @@ import { type BrokerEvent, type Cluster, startCluster } from '../../../src/testk
 import { until } from '../../support/until.ts'
 import { kcat, missing } from '../../wire/clients.ts'
 
-t.setTimeout(120_000)
-
 const topic = 'accounts'
 const keys = 40
 const rounds = 50

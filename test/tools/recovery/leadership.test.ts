@@ -7,8 +7,6 @@ import { until } from '../../support/until.ts'
 import { commandsFor, lograft } from '../cli/executable.ts'
 import { filled, Processes } from './processes.ts'
 
-t.setTimeout(300_000)
-
 async function startFilled(t: Test): Promise<Processes> {
   const cluster = await new Processes(3).launch(t)
   await cluster.fill()

@@ -6,8 +6,6 @@ import { until } from '../../support/until.ts'
 import { commandsFor, jsonLines, lograft } from '../cli/executable.ts'
 import { filled, Processes } from './processes.ts'
 
-t.setTimeout(300_000)
-
 const recover = (words: readonly string[], stdin = '') => lograft(['cluster', 'recover', ...words], { stdin })
 
 t.test('one survivor of three', async (t) => {

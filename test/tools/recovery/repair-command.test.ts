@@ -6,8 +6,6 @@ import { FrameBuilder, fileIdBytes } from '../../../src/log/wal/frames.ts'
 import { jsonLines, lograft } from '../cli/executable.ts'
 import { filled, Processes } from './processes.ts'
 
-t.setTimeout(300_000)
-
 t.test('the damaged range is listed and given up, and everything else is kept', async (t) => {
   const cluster = await new Processes(1).launch(t)
   const { dataDir } = cluster.node(1)

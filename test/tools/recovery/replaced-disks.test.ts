@@ -5,8 +5,6 @@ import t from 'tap'
 import { commandsFor } from '../cli/executable.ts'
 import { filled, Processes } from './processes.ts'
 
-t.setTimeout(300_000)
-
 t.test(
   'an empty disk and an older copy are restored under their ids, and then serve on their own',
   async (t) => {

@@ -27,7 +27,6 @@ import { mechanisms, password } from './secured-broker.ts'
 import { startApacheKafka, startLograft } from './start.ts'
 
 t.setTimeout(4 * patienceMs)
-t.comment(`timeout=${4 * patienceMs}`)
 const broker = await (process.env.LOGRAFT_TEST_APACHE_KAFKA ? startApacheKafka : startLograft)(t)
 
 /** @param client returns, by the name of each scenario, the value that it has consumed or its error */

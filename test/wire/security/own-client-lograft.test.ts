@@ -5,5 +5,4 @@ import { testOwnClient } from './own-client.ts'
 import { startLograft } from './start.ts'
 
 t.setTimeout(4 * patienceMs)
-t.comment(`timeout=${4 * patienceMs}`)
 testOwnClient(t, await startLograft(t))

@@ -4,7 +4,6 @@ import { securedSettings } from '../../../handlers/security/secured.ts'
 import { startBroker } from '../../../support/process-cluster.ts'
 import { aclCommandFor, assertAclSession, clientOf } from './acl-session.ts'
 
-t.setTimeout(120_000)
 const { bootstrap } = await startBroker(t, {
   listeners: 'CLIENTS://127.0.0.1:0',
   'listener.security.protocol.map': 'CLIENTS:SASL_PLAINTEXT',

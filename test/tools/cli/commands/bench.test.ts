@@ -12,8 +12,6 @@ import { startProcessCluster } from '../../../support/process-cluster.ts'
 import { clusterFor } from '../../../testkit/embedded/fixture.ts'
 import { commandsFor, jsonLines, lograft, type Outcome, outcomeOf, start } from '../executable.ts'
 
-t.setTimeout(300_000)
-
 interface Result extends Throughput {
   readonly latencyMs: Record<LatencyName, Percentiles>
   readonly errors: number

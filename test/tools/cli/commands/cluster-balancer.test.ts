@@ -7,7 +7,6 @@ import { startProcessCluster } from '../../../support/process-cluster.ts'
 import { until } from '../../../support/until.ts'
 import { commandsFor } from '../executable.ts'
 
-t.setTimeout(300_000)
 const patienceMs = 120_000
 
 const settings = { 'lograft.balancer.absence.ms': 3000, 'offsets.topic.num.partitions': 2 }

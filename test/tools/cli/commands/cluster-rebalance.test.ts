@@ -9,8 +9,6 @@ import { startProcessCluster } from '../../../support/process-cluster.ts'
 import { until } from '../../../support/until.ts'
 import { commandsFor, jsonLines, lograft, outcomeOf, start } from '../executable.ts'
 
-t.setTimeout(300_000)
-
 const settings = {
   'lograft.election.timeout.ms': '1000',
   'lograft.heartbeat.ms': '100',

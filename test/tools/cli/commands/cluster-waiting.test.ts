@@ -6,8 +6,6 @@ import { startCluster } from '../../../../src/testkit/embedded/embedded.ts'
 import { until } from '../../../support/until.ts'
 import { commandsFor, lograft, outcomeOf, start } from '../executable.ts'
 
-t.setTimeout(120_000)
-
 const cluster = await startCluster({ nodes: 4 })
 t.teardown(() => cluster.stop())
 const { bootstrap } = cluster.brokers[0]!

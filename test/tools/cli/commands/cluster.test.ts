@@ -11,8 +11,6 @@ import { until } from '../../../support/until.ts'
 import { kafkajs } from '../../../wire/readers.ts'
 import { commandsFor, lograft } from '../executable.ts'
 
-t.setTimeout(300_000)
-
 const settings = { 'lograft.election.timeout.ms': '1000', 'lograft.heartbeat.ms': '100' }
 const cluster = await startProcessCluster({ count: 3, settings }, t)
 const fourth = cluster.add(4, {

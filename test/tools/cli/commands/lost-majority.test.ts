@@ -6,8 +6,6 @@ import { startProcessCluster } from '../../../support/process-cluster.ts'
 import { until } from '../../../support/until.ts'
 import { jsonLines, lograft } from '../executable.ts'
 
-t.setTimeout(120_000)
-
 t.test('the status says at once that the majority is lost', async (t) => {
   const cluster = await startProcessCluster({ count: 3 }, t)
   await Promise.all([cluster.node(2).kill(), cluster.node(3).kill()])

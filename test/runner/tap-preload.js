@@ -1,0 +1,46 @@
+/**
+ * Lets `npx tap test/x.test.ts` run the compiled file, after a build if a source has changed. tap cannot compile the
+ * sources itself: its ts-node needs an API that TypeScript 7 lacks. package.json names this file, which therefore is
+ * JavaScript.
+ */
+import { execSync } from 'node:child_process'
+import { readdirSync, statSync } from 'node:fs'
+import { register } from 'node:module'
+import { join } from 'node:path'
+import { fileURLToPath } from 'node:url'
+import { isMainThread } from 'node:worker_threads'
+
+const root = new URL('../../', import.meta.url).href
+const cwd = fileURLToPath(root)
+
+/** The module hook that leads from a test's source to its compiled file. */
+export function resolve(specifier, context, next) {
+  const isSource = specifier.startsWith(root) && specifier.endsWith('.test.ts')
+  return next(isSource ? `${root}build/${specifier.slice(root.length, -3)}.js` : specifier, context)
+}
+
+function isBuildStale() {
+  const modifiedMs = (...path) => statSync(join(cwd, ...path), { throwIfNoEntry: false })?.mtimeMs ?? 0
+  // Only the whole build writes this file.
+  const builtMs = modifiedMs('build/kafkajs/package.json')
+  return ['src', 'client', 'test', 'bench'].some((top) =>
+    readdirSync(join(cwd, top), { recursive: true }).some(
+      (name) => /\.(tsx?|css)$/.test(name) && modifiedMs(top, name) > builtMs,
+    ),
+  )
+}
+
+// Threads and forks of a test load this file too.
+if (isMainThread && /\.test\.[jt]s$/.test(process.argv[1])) {
+  // test/run.ts sets this variable, and other tests are then using the build.
+  if (process.env.LOGRAFT_EXECUTABLE === undefined && isBuildStale())
+    execSync('npm run build --silent', { cwd, stdio: ['ignore', 2, 2] })
+  const { environment } = await import(`${root}build/test/runner/environment.js`)
+  // Before Node 22, loading tap resets TAP_TYPE_STRIP_ONLY, which keeps ts-node out of those threads and forks.
+  await import('tap')
+  for (const [name, value] of Object.entries(environment)) {
+    if (value === undefined) delete process.env[name]
+    else process.env[name] = value
+  }
+  register(import.meta.url)
+}
