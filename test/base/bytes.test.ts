@@ -1,9 +1,9 @@
-import fc from 'fast-check'
 import t from 'tap'
 import { AssertionFailed } from '../../src/base/assert.ts'
 import { Malformed, Reader, stringSizeMax } from '../../src/base/bytes.ts'
 import { Faulted } from '../../src/base/errors.ts'
 import { Writer } from '../../src/base/writer.ts'
+import fc from '../support/fast-check.ts'
 
 /**
  * What `write` wrote, in the middle of other bytes, so that a Reader that forgets its position is found out.

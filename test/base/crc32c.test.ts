@@ -1,6 +1,6 @@
-import fc from 'fast-check'
 import t from 'tap'
 import { crc32c, crc32cByTables, crc32cCombine } from '../../src/base/crc32c.ts'
+import fc from '../support/fast-check.ts'
 
 t.test('crc32c has the values of RFC 3720', async (t) => {
   const ascending = Buffer.from(Array.from({ length: 32 }, (_, i) => i))

@@ -1,6 +1,6 @@
-import fc from 'fast-check'
 import t from 'tap'
 import { KeyedHeap } from '../../src/base/heap.ts'
+import fc from '../support/fast-check.ts'
 
 t.test('a heap answers as a sorted list would, whatever is set, moved and removed', async (t) => {
   const step = fc.record({ key: fc.nat(20), priority: fc.option(fc.integer({ min: -5, max: 30 })) })

@@ -1,7 +1,7 @@
 import { isIP } from 'node:net'
-import fc from 'fast-check'
 import t from 'tap'
 import { canonicalAddress } from '../../src/base/ip-address.ts'
+import fc from '../support/fast-check.ts'
 
 t.test('every spelling of an address gives the one that Java prints', async (t) => {
   const spellings = {
@@ -33,5 +33,5 @@ t.test('an address is what Node takes for one', async (t) => {
     const text = parts.join('')
     return (canonicalAddress(text) !== null) === (isIP(text) !== 0)
   })
-  t.doesNotThrow(() => fc.assert(property, { numRuns: 3000, seed: 1 }))
+  t.doesNotThrow(() => fc.assert(property, { numRuns: 3000 }))
 })

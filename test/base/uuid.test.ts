@@ -1,6 +1,6 @@
-import fc from 'fast-check'
 import t from 'tap'
 import { putUuid, shortUuid, uuidAt, uuidOf, zeroUuid } from '../../src/base/uuid.ts'
+import fc from '../support/fast-check.ts'
 
 t.test('bytes and text of a uuid', async (t) => {
   const bytes = fc.uint8Array({ minLength: 16, maxLength: 16 })

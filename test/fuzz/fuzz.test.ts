@@ -1,6 +1,7 @@
 // @integration loads the broker anew in a thread for each target
 /** A few fixed cases of each target. `npm run fuzz` tries new ones. */
 import t from 'tap'
+import { testSeed } from '../support/seed.ts'
 import { runFuzz } from './runner.ts'
 import type { TargetName } from './targets.ts'
 
@@ -22,7 +23,7 @@ for (const [target, [cases, outcomes]] of Object.entries(plans)) {
   t.test(`fuzzed ${target} cause no crash, hang or large allocation`, { timeout: 300_000 }, async (t) => {
     const { finding, counts } = await runFuzz({
       target: target as TargetName,
-      seed: 2,
+      seed: testSeed + 2,
       cases,
       untilMs: Infinity,
     })

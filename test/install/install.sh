@@ -15,6 +15,7 @@
 #   compose  Docker Compose, from conda-forge; needs micromamba
 #   stores   the S3 servers SeaweedFS and Garage; likewise
 #   releases builds of earlier releases, for the upgrade tests; needs the git history
+#   previous only the newest of these releases
 #
 # Jars, releases and the virtual environments go to $LOGRAFT_TEST_TOOLS, by default ~/.cache/lograft.
 set -euo pipefail
@@ -131,9 +132,12 @@ install_conda() {
   mark_current "$1" "$1.txt"
 }
 
-install_releases() {
+install_previous() { build_releases d83ce4ba; }
+install_releases() { build_releases 718c09a 68264e8 82d36b2c d83ce4ba; }
+
+build_releases() {
   local commit folder
-  for commit in 718c09a 68264e8 82d36b2c; do
+  for commit in "$@"; do
     folder=$cache/releases/$commit
     [ ! -d "$folder" ] || continue
     git cat-file -e "$commit^{commit}" || fail "commit $commit is not in this clone: run git fetch --unshallow"
@@ -148,9 +152,9 @@ install_releases() {
 for part in "$@"; do
   echo "install: $part"
   case $part in
-    debian | python | openapi | go | node | runtimes | image | releases) "install_$part" ;;
+    debian | python | openapi | go | node | runtimes | image | releases | previous) "install_$part" ;;
     compose | stores) install_conda "$part" ;;
     kafka | kafka-next | confluent | flink) install_jars "$part" ;;
-    *) fail "there is no part $part: the parts are debian, kafka, kafka-next, confluent, flink, python, openapi, go, node, runtimes, image, compose, stores and releases" ;;
+    *) fail "there is no part $part: the parts are debian, kafka, kafka-next, confluent, flink, python, openapi, go, node, runtimes, image, compose, stores, releases and previous" ;;
   esac
 done

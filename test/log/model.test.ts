@@ -1,8 +1,9 @@
 /** Compares a log with a plain array after random operations and crashes. */
-import fc from 'fast-check'
+
 import t from 'tap'
 import type { Log, Mark } from '../../src/log/log.ts'
 import { SeededRandom } from '../../src/testkit/world/seeded-random.ts'
+import fc from '../support/fast-check.ts'
 import { append, Bench, directory, recordsOf, startEpoch, votersMark } from './fixture.ts'
 import { LogModel } from './model.ts'
 

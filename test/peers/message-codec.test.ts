@@ -1,5 +1,4 @@
 import { isDeepStrictEqual } from 'node:util'
-import fc from 'fast-check'
 import t from 'tap'
 import { unpooledBuffers } from '../../src/base/buffer-pool.ts'
 import { Reader } from '../../src/base/bytes.ts'
@@ -13,6 +12,7 @@ import { stamp } from '../../src/records/batch.ts'
 import { areBatchesIntact } from '../../src/replica/log-entries.ts'
 import type { PeerMessage } from '../../src/replica/outbox.ts'
 import { batchOf } from '../replica/fixture.ts'
+import fc from '../support/fast-check.ts'
 import { topic } from './fixture.ts'
 
 function placed(baseOffset: number, ...values: string[]): Buffer {

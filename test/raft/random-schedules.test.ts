@@ -4,6 +4,7 @@
  * that many seeds, LOGRAFT_SEED=17 only that one.
  */
 import t from 'tap'
+import { testSeed } from '../support/seed.ts'
 import { type Outcome, RandomQuorum } from './random-quorum.ts'
 
 const one = process.env.LOGRAFT_SEED
@@ -29,8 +30,8 @@ for (const { voters, changes, isQuiescent } of kinds) {
       messagesInFlightMax: 0,
       quiescePromises: 0,
     }
-    const from = one === undefined ? 1 : Number(one)
-    const until = one === undefined ? seeds : Number(one)
+    const from = one === undefined ? testSeed + 1 : Number(one)
+    const until = one === undefined ? testSeed + seeds : Number(one)
     for (let seed = from; seed <= until; seed++) {
       let outcome: Outcome
       try {

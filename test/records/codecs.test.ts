@@ -1,5 +1,4 @@
 import { gzipSync } from 'node:zlib'
-import fc from 'fast-check'
 import t from 'tap'
 import { xxh32 } from '../../src/base/xxh32.ts'
 import { type Codec, codecImplementations, codecs, compress, expand } from '../../src/records/codecs.ts'
@@ -10,6 +9,7 @@ import { compressSnappy, expandSnappy, nativeSnappy } from '../../src/records/sn
 import { typescriptSnappy } from '../../src/records/snappy-block.ts'
 import { compressZstd, expandZstd } from '../../src/records/zstd.ts'
 import { compressZstdWasm, expandZstdWasm } from '../../src/records/zstd-wasm.ts'
+import fc from '../support/fast-check.ts'
 import { chance, fixture, line, noise, text } from './plain.ts'
 
 interface Coder {

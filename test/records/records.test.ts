@@ -1,4 +1,3 @@
-import fc from 'fast-check'
 import t from 'tap'
 import * as batch from '../../src/records/batch.ts'
 import { codecs, compress } from '../../src/records/codecs.ts'
@@ -13,6 +12,7 @@ import {
   readRecords,
 } from '../../src/records/records.ts'
 import { checkBatch } from '../../src/records/scan.ts'
+import fc from '../support/fast-check.ts'
 import { chance, fixture, line, text } from './plain.ts'
 
 const limits = { maxExpandedBytes: 1 << 20 }

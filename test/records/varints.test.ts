@@ -1,4 +1,3 @@
-import fc from 'fast-check'
 import t from 'tap'
 import { MalformedRecords } from '../../src/records/errors.ts'
 import {
@@ -8,6 +7,7 @@ import {
   writeVarint,
   writeVarlong,
 } from '../../src/records/varints.ts'
+import fc from '../support/fast-check.ts'
 
 t.test('varints of 32 and 64 bits', async () => {
   const buffer = Buffer.alloc(16)

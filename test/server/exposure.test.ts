@@ -4,7 +4,6 @@ import { writeFileSync } from 'node:fs'
 import { connect as connectPlain } from 'node:net'
 import { join } from 'node:path'
 import { connect as connectTls } from 'node:tls'
-import fc from 'fast-check'
 import t from 'tap'
 import { nodeWorld } from '../../src/io/node-world.ts'
 import type { Net } from '../../src/io/world.ts'
@@ -17,6 +16,7 @@ import { plainModule } from '../security/authentication/fixture.ts'
 import { temporaryDirectory } from '../security/tls/fixture.ts'
 import { basic, send } from '../services/http/send.ts'
 import { CertificateAuthority, type Identity } from '../support/certificates.ts'
+import fc from '../support/fast-check.ts'
 import { imageEnvironment } from '../tools/cli/kafka-env/container.ts'
 import { frameOf } from './fixture.ts'
 
@@ -226,7 +226,7 @@ t.test(
       }
     })
     const isLong = process.env.LOGRAFT_LONG_RUN !== undefined
-    await fc.assert(property, isLong ? { numRuns: 400 } : { numRuns: 25, seed: 50 })
+    await fc.assert(property, { numRuns: isLong ? 400 : 25 })
     t.strictSame(
       [...seen].sort(),
       ['anonymous', 'certificate', 'password'],

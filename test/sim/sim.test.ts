@@ -2,6 +2,7 @@
 /** Runs seeds on all cores: no acknowledged record may be lost, and the same seed must give the same run. */
 import t from 'tap'
 import { isLongRun } from '../support/long-run.ts'
+import { testSeed } from '../support/seed.ts'
 import { modeNames } from './modes.ts'
 import type { Plan } from './plan.ts'
 import { runAll } from './pool.ts'
@@ -14,14 +15,18 @@ const patience = { timeout: 1_200_000 }
 t.setTimeout(patience.timeout)
 
 for (const mode of modeNames) {
-  t.test(`${mode} seeds 0 to ${seeds - 1} find no violation and no anomaly`, patience, async (t) => {
-    const faults: string[] = []
-    const tasks = Array.from({ length: seeds }, (_, seed) => ({ seed, mode }))
-    await runAll(tasks, ({ seed }, result) => {
-      faults.push(...findingsOf(result).map((finding) => `seed ${seed}: ${finding}`))
-    })
-    t.same(faults, [])
-  })
+  t.test(
+    `${mode} seeds ${testSeed} to ${testSeed + seeds - 1} find no violation and no anomaly`,
+    patience,
+    async (t) => {
+      const faults: string[] = []
+      const tasks = Array.from({ length: seeds }, (_, n) => ({ seed: testSeed + n, mode }))
+      await runAll(tasks, ({ seed }, result) => {
+        faults.push(...findingsOf(result).map((finding) => `seed ${seed}: ${finding}`))
+      })
+      t.same(faults, [])
+    },
+  )
 }
 
 t.test('three seeds give the same trace in this process and in another', patience, async (t) => {

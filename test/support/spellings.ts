@@ -1,5 +1,5 @@
 /** Other ways to write the name of a resource: what some layer might trim, fold, decode or take for a prefix. */
-import fc from 'fast-check'
+import fc from './fast-check.ts'
 
 const prefixes = [' ', '\t', '\uFEFF', '\u200B', '.', './', '../', '/', '*', 'x,', '__snapshots.', 'User:']
 const suffixes = [' ', '\n', '\0', '.', '/', '/.', ';x', '#x', '?x', '*', ',x', '-0', ':0', '-value', '-key']

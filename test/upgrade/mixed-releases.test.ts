@@ -22,7 +22,7 @@ t.test(
   'HTTP, the registry and settings work in both directions between 82d36b2c and this build',
   { skip },
   async (t) => {
-    const cluster = await new ReleaseCluster(builds.previous, {
+    const cluster = await new ReleaseCluster(builds.level3, {
       'lograft.election.timeout.ms': '3000',
     }).launch(t)
     const [one, two, old] = cluster.nodes as [BrokerProcess, BrokerProcess, BrokerProcess]
@@ -70,7 +70,7 @@ t.test(
     })
 
     // The controller decides how a value is stored, and the earlier release has to apply it.
-    await cluster.restart(old, builds.previous)
+    await cluster.restart(old, builds.level3)
     t.not((await admin.describeCluster()).controllerId, old.id)
     const topic = { type: 'topic', name: 'orders' } as const
     await admin.alterConfigs(topic, {
@@ -78,7 +78,7 @@ t.test(
       'retention.bytes': '-5',
       'local.retention.ms': '1000',
     })
-    await cluster.restart(old, builds.previous)
+    await cluster.restart(old, builds.level3)
     t.match((await request(old, records)).body, { length: 18 })
     t.strictSame(cluster.errors, [])
     t.strictSame(
@@ -92,7 +92,7 @@ t.test(
   'a disk that is lost during the upgrade is replaced with the previous release',
   { skip },
   async (t) => {
-    const cluster = await new ReleaseCluster(builds.previous).launch(t)
+    const cluster = await new ReleaseCluster(builds.level3).launch(t)
     const node = cluster.nodes[0]!
     await cluster.client.admin().createTopics([{ name: 'orders', partitions: 1, replicationFactor: 3 }])
     await cluster.client.producer().send({ topic: 'orders', value: 'kept' })
@@ -108,7 +108,7 @@ t.test(
     )
     await node.kill()
     await starting
-    for (const build of [builds.previous, builds.current]) {
+    for (const build of [builds.level3, builds.current]) {
       await cluster.restart(node, build)
       t.match(await cluster.readFrom(node, 'orders', 0), [{ value: 'kept' }])
     }

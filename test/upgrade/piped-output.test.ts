@@ -84,10 +84,7 @@ async function transcript(t: Test, build: string) {
 }
 
 t.test('commands write to a pipe what the previous release wrote', { skip: missingReleases }, async (t) => {
-  const [previous, current] = await Promise.all([
-    transcript(t, builds.previous),
-    transcript(t, builds.current),
-  ])
+  const [previous, current] = await Promise.all([transcript(t, builds.level3), transcript(t, builds.current)])
   for (const [at, outcome] of current.entries()) t.strictSame(outcome, previous[at])
   t.match(current.at(-1), { code: 1, stdout: 'topic orders deleted\n' })
 })

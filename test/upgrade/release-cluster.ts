@@ -15,11 +15,13 @@ const executableOf = (commit: string) => join(releaseDirectory(commit), 'build/b
 export const builds = {
   level1: executableOf('718c09a'),
   level2: executableOf('68264e8'),
-  previous: executableOf('82d36b2c'),
+  level3: executableOf('82d36b2c'),
+  level4: executableOf('d83ce4ba'),
   current: executable,
 }
-export const missingReleases =
-  !Object.values(builds).every(existsSync) && notInstalled('the earlier releases')
+export const missingBuilds = (...needed: string[]): string | false =>
+  !needed.every(existsSync) && notInstalled('the earlier releases')
+export const missingReleases = missingBuilds(...Object.values(builds))
 
 export class ReleaseCluster extends ProcessCluster {
   #client: Client | undefined

@@ -115,7 +115,7 @@ t.test(
   '82d36b2c is upgraded, rolled back, upgraded and finalized under transactional load',
   { skip },
   async (t) => {
-    const cluster = await new ReleaseCluster(builds.previous, {
+    const cluster = await new ReleaseCluster(builds.level3, {
       'transaction.state.log.num.partitions': '3',
       'log.cleaner.backoff.ms': '200',
     }).launch(t)
@@ -133,7 +133,7 @@ t.test(
     }
     const load = new Load(client)
     await load.progress()
-    for (const build of [builds.current, builds.previous, builds.current]) {
+    for (const build of [builds.current, builds.level3, builds.current]) {
       for (const node of nodes) {
         await cluster.restart(node, build)
         await load.progress()
@@ -153,7 +153,7 @@ t.test(
     await load.progress()
 
     const last = nodes[2]!
-    await t.rejects(cluster.restart(last, builds.previous), /written by a newer release/)
+    await t.rejects(cluster.restart(last, builds.level3), /written by a newer release/)
     await cluster.restart(last, builds.current)
     await load.progress()
     await load.stop()
@@ -167,7 +167,7 @@ t.test(
 )
 
 t.test('a throttled move that is in progress at the upgrade completes after it', { skip }, async (t) => {
-  const cluster = await new ReleaseCluster(builds.previous).launch(t)
+  const cluster = await new ReleaseCluster(builds.level3).launch(t)
   const { nodes, client } = cluster
   const admin = client.admin()
   await createLoadTopics(client)
@@ -212,7 +212,7 @@ t.test('a throttled move that is in progress at the upgrade completes after it',
 })
 
 t.test('a throttled repair that is in progress at the upgrade completes after it', { skip }, async (t) => {
-  const cluster = await new ReleaseCluster(builds.previous).launch(t)
+  const cluster = await new ReleaseCluster(builds.level3).launch(t)
   const { nodes, client } = cluster
   const admin = client.admin()
   const configs = { 'leader.replication.throttled.replicas': '*' }
@@ -244,7 +244,7 @@ t.test('a throttled repair that is in progress at the upgrade completes after it
 })
 
 t.test('kafka-features describes and finalizes the level', { skip: skip || kafkaJars.skip }, async (t) => {
-  const cluster = await new ReleaseCluster(builds.previous).launch(t)
+  const cluster = await new ReleaseCluster(builds.level3).launch(t)
   for (const node of cluster.nodes) await cluster.restart(node, builds.current)
   const features = (...args: string[]) =>
     kafkaJars.run('org.apache.kafka.tools.FeatureCommand', ['--bootstrap-server', cluster.bootstrap, ...args])

@@ -1,4 +1,4 @@
-// @integration needs the Java client of Kafka 4.4
+// @smoke needs the Java client of Kafka 4.4
 import { fileURLToPath } from 'node:url'
 import t from 'tap'
 import { startCluster } from '../../src/testkit/embedded/embedded.ts'

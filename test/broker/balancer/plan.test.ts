@@ -1,4 +1,3 @@
-import fc from 'fast-check'
 import t from 'tap'
 import type { PlacedPartition } from '../../../client/admin/decommission-plan.ts'
 import { partitionName } from '../../../client/base/partition.ts'
@@ -6,6 +5,7 @@ import { groupBy } from '../../../src/base/maps.ts'
 import type { PlanPartition } from '../../../src/broker/balancer/layout.ts'
 import { addedBy, type Goal, planMoves } from '../../../src/broker/balancer/plan.ts'
 import { runSteps } from '../../../src/machines/image-codec.ts'
+import fc from '../../support/fast-check.ts'
 
 type RebalanceGoal = Omit<Goal, 'aims'>
 const planOf = (partitions: readonly PlanPartition[], goal: RebalanceGoal) =>
@@ -13,7 +13,7 @@ const planOf = (partitions: readonly PlanPartition[], goal: RebalanceGoal) =>
 const planRebalance = (partitions: readonly PlanPartition[], goal: RebalanceGoal) =>
   planOf(partitions, goal).moves
 
-const runs = { seed: 7, numRuns: Number(process.env.LOGRAFT_LONG_RUN === '1' ? 5000 : 120) }
+const runs = { numRuns: Number(process.env.LOGRAFT_LONG_RUN === '1' ? 5000 : 120) }
 const idsUpTo = (last: number) => Array.from({ length: last }, (_, at) => at + 1)
 const brokersOf = (last: number, rackOf: (id: number) => string | null = () => null) =>
   idsUpTo(last).map((nodeId) => ({ nodeId, rack: rackOf(nodeId) }))

@@ -1,9 +1,10 @@
 /** Properties of the balancer's decisions on random clusters, when it plans again after every single move. */
-import fc from 'fast-check'
+
 import t from 'tap'
 import { addedBy, planMoves } from '../../../src/broker/balancer/plan.ts'
 import { type BalancerView, decide, type ReasonedMove } from '../../../src/broker/balancer/policy.ts'
 import { runSteps } from '../../../src/machines/image-codec.ts'
+import fc from '../../support/fast-check.ts'
 import { isLongRun } from '../../support/long-run.ts'
 import { brokerView, partitionView, viewOf } from './views.ts'
 

@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict'
-import fc from 'fast-check'
 import t from 'tap'
 import { Refused } from '../../../src/base/errors.ts'
 import { type Acknowledgement, acknowledgementTypes } from '../../../src/broker/share/acknowledgements.ts'
@@ -7,6 +6,7 @@ import { Acquisition, type AcquisitionOptions, overshootMax } from '../../../src
 import { SharePartition } from '../../../src/broker/share/share-partition.ts'
 import { type DeliveryRange, lagOf } from '../../../src/machines/share-state/state.ts'
 import { runs } from '../../machines/properties/hostile.ts'
+import fc from '../../support/fast-check.ts'
 
 const defaults: AcquisitionOptions = {
   ...{ memberId: 'a', deadlineMs: 10, maxRecords: 500, isRecordLimit: false, batchSize: 500 },

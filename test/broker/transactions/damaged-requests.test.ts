@@ -2,7 +2,7 @@
  * Requests about transactions with changed, missing and repeated bytes: the broker answers or closes the
  * connection, and goes on.
  */
-import fc from 'fast-check'
+
 import t from 'tap'
 import { AddOffsetsToTxn } from '../../../src/protocol/apis/add-offsets-to-txn.ts'
 import { AddPartitionsToTxn } from '../../../src/protocol/apis/add-partitions-to-txn.ts'
@@ -13,6 +13,7 @@ import { ListTransactions } from '../../../src/protocol/apis/list-transactions.t
 import { WriteTxnMarkers } from '../../../src/protocol/apis/write-txn-markers.ts'
 import type { AnyApi } from '../../../src/protocol/notation.ts'
 import { frameOf } from '../../server/fixture.ts'
+import fc from '../../support/fast-check.ts'
 import { Node } from '../../support/node.ts'
 import { TransactionalProducer } from './producer.ts'
 

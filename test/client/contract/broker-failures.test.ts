@@ -1,4 +1,4 @@
-// @integration waits for real elections
+// @smoke waits for real elections
 /** The contract against three brokers that are killed in turn. */
 import { subscribe } from 'node:diagnostics_channel'
 import t from 'tap'

@@ -2,8 +2,8 @@
 import { readdirSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { join } from 'node:path'
-import fc from 'fast-check'
 import t from 'tap'
+import fc from '../../support/fast-check.ts'
 import { adapter, adapterPath, type Library, original, originalPath } from './libraries.ts'
 
 const require = createRequire(import.meta.url)
@@ -62,7 +62,7 @@ t.test('a key has the same partition with each partitioner', async (t) => {
       fc.string({ unit: 'binary' }),
       fc.uint8Array({ maxLength: 40 }).map((bytes) => Buffer.from(bytes)),
     ),
-    { numRuns: 2_000, seed: 1 },
+    { numRuns: 2_000 },
   )
   const partitionMetadata = Array.from({ length: 997 }, (_, partitionId) => ({
     partitionId,

@@ -1,4 +1,3 @@
-import fc from 'fast-check'
 import t from 'tap'
 import { Malformed } from '../../../src/base/bytes.ts'
 import { DeleteGroups } from '../../../src/protocol/apis/delete-groups.ts'
@@ -14,6 +13,7 @@ import { OffsetFetch } from '../../../src/protocol/apis/offset-fetch.ts'
 import { SyncGroup } from '../../../src/protocol/apis/sync-group.ts'
 import type { AnyApi } from '../../../src/protocol/notation.ts'
 import { frameOf } from '../../server/fixture.ts'
+import fc from '../../support/fast-check.ts'
 import { join, startGroups, versionsOf } from '../groups-fixture.ts'
 
 t.test('damaged requests get a response or are malformed, and leave the coordinator intact', async (t) => {

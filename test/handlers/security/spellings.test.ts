@@ -1,7 +1,6 @@
 // @integration takes ten seconds
 /** A principal that may do everything except with a few resources never reads or changes those, however it names them. */
 import assert from 'node:assert/strict'
-import fc from 'fast-check'
 import t from 'tap'
 import { DescribeConfigs } from '../../../src/protocol/apis/describe-configs.ts'
 import { DescribeGroups } from '../../../src/protocol/apis/describe-groups.ts'
@@ -9,6 +8,7 @@ import { DescribeTransactions } from '../../../src/protocol/apis/describe-transa
 import { OffsetCommit } from '../../../src/protocol/apis/offset-commit.ts'
 import { OffsetFetch } from '../../../src/protocol/apis/offset-fetch.ts'
 import { runs } from '../../machines/properties/hostile.ts'
+import fc from '../../support/fast-check.ts'
 import { spellingsOf } from '../../support/spellings.ts'
 import { accessCases, type Targets } from './access-cases.ts'
 import { populate } from './populate.ts'

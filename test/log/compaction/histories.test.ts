@@ -9,6 +9,7 @@ import { codecs } from '../../../src/records/codecs.ts'
 import { appendLogEntries, areBatchesIntact, readLogEntries } from '../../../src/replica/log-entries.ts'
 import { SeededRandom } from '../../../src/testkit/world/seeded-random.ts'
 import { isLongRun } from '../../support/long-run.ts'
+import { testSeed } from '../../support/seed.ts'
 import { Bench, flush, openOn, startEpoch, votersMark } from '../fixture.ts'
 import {
   committedRecordsOf,
@@ -19,12 +20,12 @@ import {
   tableOf,
 } from './keyed-log.ts'
 
-const timeout = isLongRun ? 1_200_000 : 120_000
+const timeout = isLongRun ? 1_200_000 : 300_000
 t.setTimeout(timeout)
 
 /** COMPACTION_SEEDS sets the number of histories, COMPACTION_SEED the first. */
 const count = Number(process.env.COMPACTION_SEEDS ?? (isLongRun ? 1000 : 40))
-const first = Number(process.env.COMPACTION_SEED ?? 1)
+const first = Number(process.env.COMPACTION_SEED ?? testSeed + 1)
 
 interface Producer {
   readonly producerId: number

@@ -1,7 +1,8 @@
 /** Idempotence as Kafka's ProducerAppendInfo and ProducerStateManager define it. */
-import fc from 'fast-check'
+
 import t from 'tap'
 import { Producers } from '../../../src/log/state/producers.ts'
+import fc from '../../support/fast-check.ts'
 import { append, Bench, batchAt, directory, flush, startEpoch } from '../fixture.ts'
 
 const still = { now: () => 0, monotonic: () => 0 }

@@ -1,5 +1,5 @@
 /** Transactions in a log, compared with a scan of all its batches. */
-import fc from 'fast-check'
+
 import t from 'tap'
 import type { AbortedTransaction, Log } from '../../../src/log/log.ts'
 import { Producers } from '../../../src/log/state/producers.ts'
@@ -8,6 +8,7 @@ import {
   buildEndTransactionMarker,
   readEndTransactionMarker,
 } from '../../../src/records/end-transaction-marker.ts'
+import fc from '../../support/fast-check.ts'
 import { append, Bench, batchAt, directory, flush, startEpoch } from '../fixture.ts'
 
 interface Transaction {

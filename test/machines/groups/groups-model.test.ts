@@ -4,9 +4,9 @@
  */
 
 import assert from 'node:assert/strict'
-import fc from 'fast-check'
 import t from 'tap'
 import type { JoinReply } from '../../../src/machines/groups/commands.ts'
+import fc from '../../support/fast-check.ts'
 import { isLongRun } from '../../support/long-run.ts'
 import { type Call, Client, GroupsHarness, topicId } from './harness.ts'
 

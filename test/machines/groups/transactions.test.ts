@@ -1,7 +1,7 @@
 /** Offsets that are committed within transactions, as Kafka's OffsetMetadataManager treats them. */
 import assert from 'node:assert/strict'
-import fc from 'fast-check'
 import t from 'tap'
+import fc from '../../support/fast-check.ts'
 import { Client, GroupsHarness, stabilize, topicId } from './harness.ts'
 
 const day = 86_400_000

@@ -3,11 +3,11 @@
  * of the leader, and survives an image. No decision throws, and none that a deadline triggers is rejected.
  */
 import assert from 'node:assert/strict'
-import fc from 'fast-check'
 import type { Test } from 'tap'
 import { Refused } from '../../../src/base/errors.ts'
 import { encodeDecision } from '../../../src/machines/encoded-decision.ts'
 import type { Machine } from '../../../src/machines/machine.ts'
+import fc from '../../support/fast-check.ts'
 import { runs } from './hostile.ts'
 
 export interface Subject<

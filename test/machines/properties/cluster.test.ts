@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict'
-import fc from 'fast-check'
 import t from 'tap'
 import { applyBrokerConfigs } from '../../../src/broker/controller/broker-configs.ts'
 import { logSettings, replicaSettings } from '../../../src/broker/partitions/component-settings.ts'
@@ -17,6 +16,7 @@ import {
 import { newestLevel } from '../../../src/machines/cluster/features.ts'
 import type { ClusterState } from '../../../src/machines/cluster/state.ts'
 import type { Acl, AclFilter } from '../../../src/protocol/acl.ts'
+import fc from '../../support/fast-check.ts'
 import { assertAlwaysApplies, unlessRefused } from './always-applies.ts'
 import {
   command,

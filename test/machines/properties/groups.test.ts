@@ -1,9 +1,9 @@
-import fc from 'fast-check'
 import t from 'tap'
 import { zeroUuid } from '../../../src/base/uuid.ts'
 import type { GroupCommand } from '../../../src/machines/groups/commands.ts'
 import { groupsMachine } from '../../../src/machines/groups/groups.ts'
 import { groupSettingDefaults } from '../../../src/machines/groups/settings.ts'
+import fc from '../../support/fast-check.ts'
 import { assertAlwaysApplies } from './always-applies.ts'
 import { bytes, command, fields, listOf, mostly, numberOf, rarely, textOf } from './hostile.ts'
 

@@ -1,5 +1,5 @@
 /** Values for commands: mostly ordinary ones, so that commands build on each other, and now and then a hostile one. */
-import fc from 'fast-check'
+import fc from '../../support/fast-check.ts'
 
 export function mostly<T>(usual: fc.Arbitrary<T>, hostile: fc.Arbitrary<T>): fc.Arbitrary<T> {
   return fc.oneof({ arbitrary: usual, weight: 15 }, { arbitrary: hostile, weight: 1 })
@@ -56,6 +56,6 @@ export function command<const Type extends string, T>(
 
 export const rarely = mostly(fc.constant(false), fc.constant(true))
 
-/** Fixed, so that the fast tier is repeatable. The long suite tries new histories. */
+/** The long suite tries more histories. */
 export const runs = (count: number): fc.Parameters<unknown> =>
-  process.env.LOGRAFT_LONG_RUN === undefined ? { numRuns: count, seed: 1 } : { numRuns: 20 * count }
+  process.env.LOGRAFT_LONG_RUN === undefined ? { numRuns: count } : { numRuns: 20 * count }

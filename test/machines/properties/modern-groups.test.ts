@@ -1,4 +1,3 @@
-import fc from 'fast-check'
 import t from 'tap'
 import type { GroupCommand } from '../../../src/machines/groups/commands.ts'
 import { groupsMachine } from '../../../src/machines/groups/groups.ts'
@@ -7,6 +6,7 @@ import { computeTarget, snapshotOf } from '../../../src/machines/groups/modern/t
 import { groupSettingDefaults } from '../../../src/machines/groups/settings.ts'
 import { runSteps } from '../../../src/machines/image-codec.ts'
 import { encodeSubscription } from '../../../src/protocol/consumer-protocol.ts'
+import fc from '../../support/fast-check.ts'
 import { Stage } from '../groups/modern/stage.ts'
 import { assertAlwaysApplies } from './always-applies.ts'
 import { bytes, command, fields, listOf, mostly, numberOf, rarely, textOf } from './hostile.ts'

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
-import fc from 'fast-check'
 import t from 'tap'
 import type { GroupCommand } from '../../../src/machines/groups/commands.ts'
 import { groupsMachine } from '../../../src/machines/groups/groups.ts'
 import { groupSettingDefaults } from '../../../src/machines/groups/settings.ts'
 import { listProgress, storedProgress } from '../../../src/machines/share-state/state.ts'
+import fc from '../../support/fast-check.ts'
 import { assertAlwaysApplies } from './always-applies.ts'
 import { command, fields, listOf, numberOf, textOf } from './hostile.ts'
 

@@ -1,9 +1,9 @@
-import fc from 'fast-check'
 import t from 'tap'
 import { partitionsOf } from '../../../src/machines/transactions/changes.ts'
 import type { TransactionCommand } from '../../../src/machines/transactions/commands.ts'
 import { transactionSettingDefaults } from '../../../src/machines/transactions/settings.ts'
 import { transactionsMachine } from '../../../src/machines/transactions/transactions.ts'
+import fc from '../../support/fast-check.ts'
 import { assertAlwaysApplies } from './always-applies.ts'
 import { command, fields, listOf, numberOf, textOf } from './hostile.ts'
 

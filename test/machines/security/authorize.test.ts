@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
-import fc from 'fast-check'
 import t from 'tap'
 import { AclIndex, aclKey, comparableHost, selectAcls } from '../../../src/machines/security/acl-index.ts'
 import { authorize, authorizeByResourceType, superUsersOf } from '../../../src/machines/security/authorize.ts'
 import { type Acl, type AclFilter, type AclOperation, onGroup, onTopic } from '../../../src/protocol/acl.ts'
+import fc from '../../support/fast-check.ts'
 import { fields, runs } from '../properties/hostile.ts'
 import { aclOf } from './acls.ts'
 

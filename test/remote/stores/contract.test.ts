@@ -1,4 +1,4 @@
-// @integration it starts S3 servers, and syncs a thousand files
+// @smoke it starts S3 servers, and syncs a thousand files
 import { pathToFileURL } from 'node:url'
 import t from 'tap'
 import { Settings } from '../../../src/config/settings.ts'

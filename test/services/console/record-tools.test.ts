@@ -1,4 +1,4 @@
-// @integration needs Chromium
+// @smoke needs Chromium
 /** Sending again, replaying, producing from a sample, filtering and exporting, in a browser. */
 import { readFile } from 'node:fs/promises'
 import t, { type Test } from 'tap'

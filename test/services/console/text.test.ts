@@ -1,6 +1,7 @@
 /** How the console turns data into text, without a browser. */
-import fc from 'fast-check'
+
 import t from 'tap'
+import fc from '../../support/fast-check.ts'
 import { importConsole } from './import-console.ts'
 
 type Format = (value: number | null) => string

@@ -2,7 +2,6 @@
 /** Whatever the registry accepts survives its records in `_schemas`, and can be served afterwards. */
 
 import assert from 'node:assert/strict'
-import fc from 'fast-check'
 import t from 'tap'
 import { deleteContext, deleteSubject, deleteVersion } from '../../../src/services/registry/deletion.ts'
 import { RegistryError } from '../../../src/services/registry/errors.ts'
@@ -10,6 +9,7 @@ import { sourceOf } from '../../../src/services/registry/references.ts'
 import { schemaTasks } from '../../../src/services/registry/schema-tasks.ts'
 import { changeMode, modeOf } from '../../../src/services/registry/settings.ts'
 import { command, fields, numberOf, runs, textOf } from '../../machines/properties/hostile.ts'
+import fc from '../../support/fast-check.ts'
 import { levelOf, MemoryRegistry } from './memory-registry.ts'
 
 const subject = textOf('a', 'b', 'c', ':.x:a', ':.x:b')

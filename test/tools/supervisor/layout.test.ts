@@ -1,4 +1,3 @@
-import fc from 'fast-check'
 import t from 'tap'
 import {
   automaticCount,
@@ -8,6 +7,7 @@ import {
   slotOf,
   sortStored,
 } from '../../../src/tools/supervisor/layout.ts'
+import fc from '../../support/fast-check.ts'
 
 t.test('an id names its host and slot, also after earlier ones were removed', async (t) => {
   t.equal(idForSlot(3, 1, new Set()), 1003)

@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict'
-import fc from 'fast-check'
 import t from 'tap'
 import type { Assignor, Cohort } from '../../../../src/machines/groups/assignors/assignor.ts'
 import { rangeAssignor } from '../../../../src/machines/groups/assignors/range.ts'
@@ -7,6 +6,7 @@ import { shareAssignor } from '../../../../src/machines/groups/assignors/share.t
 import { uniformAssignor } from '../../../../src/machines/groups/assignors/uniform.ts'
 import type { Assignment } from '../../../../src/machines/groups/modern/partitions.ts'
 import { runSteps } from '../../../../src/machines/image-codec.ts'
+import fc from '../../../support/fast-check.ts'
 
 type Targets = ReadonlyMap<string, Assignment>
 

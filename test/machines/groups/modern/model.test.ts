@@ -9,6 +9,7 @@ import t from 'tap'
 import type { InstallTargetCommand } from '../../../../src/machines/groups/modern/commands.ts'
 import { pick, SeededRandom } from '../../../../src/testkit/world/seeded-random.ts'
 import { isLongRun } from '../../../support/long-run.ts'
+import { testSeed } from '../../../support/seed.ts'
 import { ClassicClient, ConsumerClient, type ModelClient } from './model-clients.ts'
 import { Stage, sessionMs } from './stage.ts'
 
@@ -137,7 +138,8 @@ class History {
 }
 
 function runHistories(classicShare: number): string[] {
-  return Array.from({ length: seeds }, (_, seed) => {
+  return Array.from({ length: seeds }, (_, n) => {
+    const seed = testSeed + n
     const history = new History(new SeededRandom(seed), classicShare)
     try {
       for (let step = 0; step < 300; step++) history.step()

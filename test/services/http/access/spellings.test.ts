@@ -2,13 +2,13 @@
 /** A principal that may do everything except with a few resources never reads or changes those, however it names them. */
 import assert from 'node:assert/strict'
 import { subscribe } from 'node:diagnostics_channel'
-import fc from 'fast-check'
 import type { FastifyInstance } from 'fastify'
 import t from 'tap'
 import { onGroup, onTopic } from '../../../../src/protocol/acl.ts'
 import type { HttpOperation } from '../../../../src/services/http/operations/operation.ts'
 import type {} from '../../../../src/services/http/serve.ts'
 import { runs } from '../../../machines/properties/hostile.ts'
+import fc from '../../../support/fast-check.ts'
 import { spellingsOf } from '../../../support/spellings.ts'
 import { SecuredBrokers } from './secured.ts'
 

@@ -1,9 +1,10 @@
 /** Labels, and the bounds on the number of series. */
-import fc from 'fast-check'
+
 import t from 'tap'
 import { boundedLags } from '../../../../src/services/http/metrics/group-metrics.ts'
 import { exposition, gauge } from '../../../../src/services/http/metrics/metric.ts'
 import { labelledTopicsMax, TopicSeries } from '../../../../src/services/http/metrics/topic-metrics.ts'
+import fc from '../../../support/fast-check.ts'
 
 const topic = (name: string, records: number, topicId = name) => ({
   ...{ name, topicId, records },

@@ -1,6 +1,6 @@
-import fc from 'fast-check'
 import t from 'tap'
 import { formatCursor, parseCursor } from '../../../../src/services/http/records/cursor.ts'
+import fc from '../../../support/fast-check.ts'
 
 const topicTag = '0123456789ab'
 

@@ -1,0 +1,52 @@
+/**
+ * `npm run coverage [-- ARGUMENTS]`: runs tests under c8, and prints their coverage by directory. The arguments are those
+ * of test/run.ts, and the default is the fast tier. Processes that run the bundle are not counted.
+ */
+import { spawnSync } from 'node:child_process'
+import { readFileSync, rmSync } from 'node:fs'
+import { dirname, join, relative, sep } from 'node:path'
+import { root } from './runner/tiers.ts'
+
+const measures = ['lines', 'branches', 'functions'] as const
+type Measure = (typeof measures)[number]
+type FileCoverage = Record<Measure, { readonly total: number; readonly covered: number }>
+
+const reports = join(root, 'build/coverage')
+const selection = process.argv.length > 2 ? process.argv.slice(2) : ['--tier', 'fast']
+rmSync(reports, { recursive: true, force: true })
+const { status } = spawnSync(
+  process.execPath,
+  [
+    'node_modules/c8/bin/c8.js',
+    ...['--all', '--include=build/src/**', '--include=build/client/**', '--extension=.js', '--merge-async'],
+    ...['--reporter=json-summary', '--reporter=lcov', `--reports-dir=${reports}`],
+    ...[process.execPath, 'build/test/run.js', '--share-processes', ...selection],
+  ],
+  { cwd: root, stdio: 'inherit' },
+)
+
+const summary: Record<string, FileCoverage> = JSON.parse(
+  readFileSync(join(reports, 'coverage-summary.json'), 'utf8'),
+)
+const directories = new Map<string, FileCoverage[]>()
+for (const [path, file] of Object.entries(summary)) {
+  const name = path === 'total' ? path : dirname(relative(root, path)).split(sep).slice(0, 2).join('/')
+  directories.set(name, [...(directories.get(name) ?? []), file])
+}
+
+function percentage(files: readonly FileCoverage[], measure: Measure): string {
+  const sum = (key: 'total' | 'covered') => files.reduce((count, file) => count + file[measure][key], 0)
+  return sum('total') === 0 ? '-' : `${((100 * sum('covered')) / sum('total')).toFixed(1)}%`
+}
+
+const printRow = (name: string, cells: readonly string[]) =>
+  console.log(name.padEnd(22) + cells.map((cell) => cell.padStart(11)).join(''))
+
+printRow('directory', measures)
+for (const [name, files] of [...directories].sort(([a], [b]) => a.localeCompare(b)))
+  printRow(
+    name,
+    measures.map((measure) => percentage(files, measure)),
+  )
+console.log(`Line by line: ${join(reports, 'lcov-report/index.html')}`)
+process.exitCode = status ?? 1
