@@ -8,6 +8,7 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import t from 'tap'
 import { newDirectory } from '../../support/directory.ts'
+import { freePort } from '../../support/ports.ts'
 import { lograft } from './executable.ts'
 
 const golden = fileURLToPath(new URL('../../../../test/tools/cli/help.txt', import.meta.url))
@@ -187,8 +188,9 @@ t.test('errors for an address without a broker', async (t) => {
     socket.on('error', () => {})
     socket.on('data', () => socket.end('HTTP/1.1 400 Bad Request\r\n\r\n'))
   })
-  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))
-  const bootstrap = `127.0.0.1:${(server.address() as { port: number }).port}`
+  const port = await freePort()
+  await new Promise<void>((resolve) => server.listen(port, '127.0.0.1', resolve))
+  const bootstrap = `127.0.0.1:${port}`
   const foreign = await lograft(['topic', 'list', '--bootstrap', bootstrap])
   t.same([foreign.code, foreign.stdout], [1, ''])
   t.match(foreign.stderr, `lograft: ${bootstrap} does not speak the Kafka protocol: it is an HTTP server`)
