@@ -111,6 +111,18 @@ t.test('an idle loop is sampled less often', async (t) => {
 
 t.test('work of a real event loop shows in its delays', async (t) => {
   const clock = new NodeClock()
+  let [samples, hasWorked] = [0, false]
+  const work = (): void => {
+    const { usedMs } = cpuTime()
+    while (cpuTime().usedMs - usedMs < 80); // 80 ms of work, however long that takes here
+    hasWorked = true
+  }
+  // The work follows some samples of the same window, however late they are.
+  const setTimer = clock.setTimer.bind(clock)
+  clock.setTimer = (delayMs, callback) => {
+    if (++samples === 5) queueMicrotask(work)
+    return setTimer(delayMs, callback)
+  }
   const window = await new Promise<LoopWindow>((resolve) => {
     const loop = new LoopDelay({
       clock,
@@ -119,15 +131,12 @@ t.test('work of a real event loop shows in its delays', async (t) => {
       idleEveryMs: 10,
       windowMs: 300,
       onWindow: (ended) => {
+        samples = 0
+        if (!hasWorked) return
         loop.stop()
         resolve(ended)
       },
     })
-    setTimeout(() => {
-      const cpu = cpuTime
-      const { usedMs } = cpu()
-      while (cpu().usedMs - usedMs < 80); // 80 ms of work, however long that takes here
-    }, 50)
     const awake = setInterval(() => {}, 50)
     t.teardown(() => clearInterval(awake))
   })

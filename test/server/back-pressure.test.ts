@@ -146,11 +146,11 @@ t.test('memory is bounded while producers are faster than the disk', async (t) =
     const acks = at % 2 === 0 ? 1 : -1
     for (let i = 0; i < each; i++) one.ask(Produce, 9, { acks, timeoutMs: 60_000, topicData: data }, i)
   }
-  const ends = Date.now() + 1000
+  let turnsLeft = 2000
   const held = await most(
     () => broker.figures().requestBytes,
-    // A slow machine may need longer to fill the memory.
-    (largest) => Date.now() > (largest > 500_000 ? ends : ends + 30_000),
+    // Without back pressure the broker would read from each socket in every turn.
+    (largest) => largest > 500_000 && --turnsLeft === 0,
   )
   t.ok(held > 500_000, `it holds ${held} bytes`)
   t.ok(held <= requestBytes + producerCount * 256 * 1024 + 20_000, `${held} of 16 MB that were sent are held`)

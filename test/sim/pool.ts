@@ -3,9 +3,9 @@
  * process, and so does the state checker.
  */
 import { type ChildProcess, fork } from 'node:child_process'
-import { existsSync, readFileSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
 import { fileURLToPath } from 'node:url'
+import { cpuMs } from '../support/cpu-time.ts'
 import type { Mode } from './modes.ts'
 import type { Verdict } from './simulation.ts'
 
@@ -106,10 +106,11 @@ class Worker {
   }
 
   #watch(task: Task): NodeJS.Timeout {
-    const cpuFrom = cpuMs(this.#process)
+    const cpuFrom = cpuMs(this.#process.pid)
     const realFrom = performance.now()
     return setInterval(() => {
-      if (cpuMs(this.#process) - cpuFrom > cpuMsMax) this.#abandon(task, `${cpuMsMax / 1000} s of CPU time`)
+      if (cpuMs(this.#process.pid) - cpuFrom > cpuMsMax)
+        this.#abandon(task, `${cpuMsMax / 1000} s of CPU time`)
       else if (performance.now() - realFrom > realMsMax)
         this.#abandon(task, `${realMsMax / 1000} s of real time`)
     }, watchMs)
@@ -135,15 +136,4 @@ class Worker {
       this.#settle = { resolve, reject }
     })
   }
-}
-
-/** Returns the CPU time of a process; the real time where the system does not tell. */
-function cpuMs({ pid }: ChildProcess): number {
-  const path = `/proc/${pid}/stat`
-  if (!existsSync(path)) return performance.now()
-  const stat = readFileSync(path, 'latin1')
-  // The fields after the name, which may contain spaces: utime and stime in hundredths of a second, see
-  // proc(5).
-  const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ')
-  return (Number(fields[11]) + Number(fields[12])) * 10
 }

@@ -2,6 +2,7 @@
 /** Batches that must not get in, or must not do harm from where they lie. */
 import { gzipSync } from 'node:zlib'
 import t from 'tap'
+import { cpuMs } from '../support/cpu-time.ts'
 import { allBatches, type BatchFields, batch, fetchBody, produce, record } from './batches.ts'
 import { frame, out, Wire } from './raw.ts'
 import { another, Target } from './target.ts'
@@ -103,7 +104,7 @@ for (const [n, [what, attributes, payload]] of bombs.entries()) {
     const topic = `bombed-${n}`
     await target.create(topic)
     const wire = await Wire.open(broker.bootstrap)
-    const from = performance.now()
+    const from = cpuMs(broker.pid)
     const grown = await target.growth(async () => {
       const { errorCode } = await produce(wire, topic, 0, good({ attributes }, payload))
       t.comment(`Produce answers ${errorCode}`)
@@ -119,10 +120,10 @@ for (const [n, [what, attributes, payload]] of bombs.entries()) {
       answer.at += 4 + 4 + 2 + topic.length + 4 + 4
       t.comment(`a look-up by time answers ${answer.int16()}`)
     })
-    const tookMs = Math.round(performance.now() - from)
+    const tookMs = Math.round(cpuMs(broker.pid) - from)
     t.comment(`${tookMs} ms, ${grown} MiB more`)
     if (!another) t.ok(grown < 250, `memory stays bounded: ${grown} MiB more`)
-    t.ok(tookMs < 8000, `in bounded time: ${tookMs} ms`)
+    t.ok(tookMs < 8000, `in bounded CPU time: ${tookMs} ms`)
     wire.close()
     await target.unharmed(t)
   })

@@ -150,13 +150,11 @@ t.test('a fetch session is kept or declined, as the protocol has it', async (t) 
 t.test('a fetch waits for records, not for its time; what came after it waits its turn', async (t) => {
   const topic = await newTopic()
   const [reader, writer] = [await open(t), await open(t)]
-  const from = performance.now()
-  reader.send(frame(1, 4, fetchBody(topic, 0, 0n, 20_000, 1), 31))
+  reader.send(frame(1, 4, fetchBody(topic, 0, 0n, 3_600_000, 1), 31))
   reader.send(frame(18, 0, Buffer.alloc(0), 32))
   await produce(writer, topic, 0, single('here it is'))
-  const first = await reader.receive(15_000)
+  const first = await reader.receive()
   t.equal(first?.correlationId, 31, 'in the order of the requests')
-  t.ok(performance.now() - from < 10_000, 'at once when there was something')
   t.equal((await reader.receive())?.correlationId, 32)
 })
 

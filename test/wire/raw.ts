@@ -189,7 +189,7 @@ export class Wire {
   }
 
   /** The next response: its correlation id and what follows it; null when the other side closed instead. */
-  receive(timeoutMs = 10_000): Promise<Response | null> {
+  receive(timeoutMs = 30_000): Promise<Response | null> {
     const next = this.#turn.then(() => this.#next(timeoutMs))
     this.#turn = next.catch(() => {})
     return next

@@ -87,13 +87,12 @@ t.test(
   'an empty fetch returns after emptyFetchWaitMs, so kafkajs disconnects long before its own wait ends',
   async (t) => {
     const cluster = await clusterFor(t, { topics: ['orders'] })
-    const { consumer } = await kafkajsConsumer(t, cluster, { maxWaitTimeInMs: 25_000 })
+    const { consumer } = await kafkajsConsumer(t, cluster, { maxWaitTimeInMs: 3_600_000 })
     const fetches = cluster.faults.delayResponses({ api: 'Fetch', ms: 0 })
     const startMs = performance.now()
     await fetches.whenFired({ times: 4 })
     t.ok(performance.now() - startMs > 250, 'it does not poll busily')
     await consumer.disconnect()
-    t.ok(performance.now() - startMs < 20_000)
   },
 )
 

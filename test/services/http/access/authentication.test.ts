@@ -63,15 +63,22 @@ t.test('wrong credentials get 401, and no event or response repeats them', async
 })
 
 t.test('a failed attempt is delayed and logged', async (t) => {
+  const delayMs = 4321
   const slow = await SecuredBrokers.start(t, [{}], {
-    'connection.failed.authentication.delay.ms': 200,
+    'connection.failed.authentication.delay.ms': delayMs,
     'sasl.enabled.mechanisms': 'PLAIN',
   })
   await slow.as('alice')('GET', '/api/session')
+  const { clock } = slow.brokers
+  const timers = t.capture(clock, 'setTimer', clock.setTimer.bind(clock))
   for (const credentials of [basic('alice', 'wrong'), bearer('wrong')]) {
-    const [startedMs, eventsBefore] = [performance.now(), slow.brokers.events.length]
-    await slow.with(credentials)('GET', '/api/session')
-    t.ok(performance.now() - startedMs >= 190)
+    const [startedMs, eventsBefore] = [clock.monotonic(), slow.brokers.events.length]
+    const respondedMs = slow
+      .with(credentials)('GET', '/api/session')
+      .then(() => clock.monotonic())
+    await slow.brokers.until(() => timers.args().some(([ms]) => ms === delayMs))
+    await clock.skip(delayMs)
+    t.ok((await respondedMs) - startedMs >= delayMs - 10)
     t.ok(slow.brokers.events.slice(eventsBefore).some(({ event }) => event === 'authentication.failed'))
   }
 })

@@ -1,6 +1,6 @@
 /** HTTPS, and client certificates. */
 import { once } from 'node:events'
-import { connect } from 'node:net'
+import { connect, Socket } from 'node:net'
 import t, { type Test } from 'tap'
 import { reloadIntervalMs } from '../../../../src/security/tls/tls-contexts.ts'
 import { CertificateAuthority, type Identity } from '../../../support/certificates.ts'
@@ -151,9 +151,13 @@ t.test('a renewed certificate is served without a restart', async (t) => {
 
 t.test('a handshake that never completes does not outlast the shutdown', async (t) => {
   const { brokers, url } = await start(t, ['SSL'], { ...storesOf(''), 'controlled.shutdown.timeout.ms': 200 })
+  // Without its timeout, only the shutdown can end the handshake.
+  const timeouts = t.capture(Socket.prototype, 'setTimeout')
   const silent = connect(Number(new URL(url).port), '127.0.0.1').resume()
   await send(url, 'GET', '/health/live', { ca })
-  const startedMs = performance.now()
   await Promise.all([once(silent, 'close'), brokers.stop()])
-  t.ok(performance.now() - startedMs < 8000, 'the timeout of a handshake is 10 s')
+  t.ok(
+    timeouts.args().some(([ms]) => ms === 10_000),
+    'the timeout of the handshake was disabled',
+  )
 })

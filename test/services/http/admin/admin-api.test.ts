@@ -2,6 +2,7 @@
 import { connect } from 'node:net'
 import { setTimeout } from 'node:timers/promises'
 import t from 'tap'
+import { until } from '../../../support/until.ts'
 import { startHttp } from '../fixture.ts'
 
 t.test('topics: created, described, changed, listed in pages, deleted', async (t) => {
@@ -210,8 +211,7 @@ t.test('tails end for clients that leave at once', async (t) => {
     const { body }: { body: string } = await request('GET', '/metrics')
     return /^lograft_fetches_waiting (\d+)$/m.exec(body)?.[1]
   }
-  for (let n = 0; n < 50 && (await waiting()) !== '0'; n++) await setTimeout(100)
-  t.equal(await waiting(), '0')
+  await t.resolves(until('no fetch waits', async () => (await waiting()) === '0'))
 })
 
 t.test('groups: lag, a reset that is only tried, a reset', async (t) => {

@@ -119,11 +119,14 @@ t.test('a lost broker holds up no request, changes no counter, and what is unkno
 
   // The others still take it for the leader, and their requests to it get no response.
   cluster.faults.isolateBroker({ broker: 3 })
-  const startedMs = performance.now()
+  // A request that waited for the lost broker would outlast this signal.
+  const signal = AbortSignal.timeout(30_000)
   const [topic, quorums, timeline] = await Promise.all(
-    ['', '/quorums', '/timeline'].map((path) => get(`/api/topics/Single${path}`)),
+    ['', '/quorums', '/timeline'].map(async (path) => {
+      const response = await fetch(`${cluster.brokers[0]?.http}/api/topics/Single${path}`, { signal })
+      return (await response.json()) as never
+    }),
   )
-  t.ok(performance.now() - startedMs < 30_000)
   const ends = (topic as unknown as ResponseFrom<'GET /api/topics/:topic'>).partitions.map(
     ({ highWatermark }) => highWatermark,
   )

@@ -157,7 +157,7 @@ t.test('Ctrl-C leaves neither moves nor a throttle', async (t) => {
   child.kill('SIGINT')
   t.match(await outcome, { code: 1, stderr: /interrupted after \d+ of 12 moves: run the same command/ })
   t.strictSame(await admin.listPartitionReassignments(), [])
-  await until('no throttle', async () => (await throttles()).length === 0, 5000)
+  await until('no throttle', async () => (await throttles()).length === 0)
 })
 
 t.test('the run after a killed one completes it and removes its throttle', async (t) => {
@@ -173,7 +173,7 @@ t.test('the run after a killed one completes it and removes its throttle', async
   await outcome
   const lines = await json('cluster', 'rebalance', '--replication-factor', '3')
   t.match(lines.at(-1), { type: 'result', removedThrottle: true })
-  await until('no throttle', async () => (await throttles()).length === 0, 5000)
+  await until('no throttle', async () => (await throttles()).length === 0)
   t.strictSame((await loads()).replicas, [12, 12, 12])
 })
 

@@ -1,10 +1,10 @@
-// @integration measures real time
+// @integration waits for real elections
 /** `lograft cluster status` when two of three brokers are gone. */
 import t from 'tap'
 import { Client } from '../../../../client/client.ts'
 import { startProcessCluster } from '../../../support/process-cluster.ts'
 import { until } from '../../../support/until.ts'
-import { jsonLines, lograft } from '../executable.ts'
+import { commandsFor } from '../executable.ts'
 
 t.test('the status says at once that the majority is lost', async (t) => {
   const cluster = await startProcessCluster({ count: 3 }, t)
@@ -16,13 +16,11 @@ t.test('the status says at once that the majority is lost', async (t) => {
     const { controllerId } = await client.admin().describeCluster()
     return controllerId < 0
   })
-  const words = ['cluster', 'status', '--bootstrap', cluster.node(1).bootstrap]
-  const started = performance.now()
-  const { code, stdout, stderr } = await lograft(words)
-  t.ok(performance.now() - started < 5_000)
-  t.equal(code, 0)
+  // A command that waited for the usual timeout of a call would be killed first.
+  const { run, json } = commandsFor(cluster.node(1).bootstrap)
+  const { stdout, stderr } = await run('cluster', 'status')
   // On a busy machine the client warns that it is waiting.
   t.match(stderr, /^(lograft: warning: .*\n)*$/)
   t.match(stdout, /^NO CONTROLLER: the majority of the controllers cannot be reached/)
-  t.match(jsonLines(await lograft([...words, '--json'])), [{ controllerId: null, quorum: null }])
+  t.match(await json('cluster', 'status'), [{ controllerId: null, quorum: null }])
 })

@@ -40,7 +40,7 @@ async function startBroker(
   return { child, outcome, ready: JSON.parse(first) as Record<string, unknown> }
 }
 
-t.test('start prints one line of JSON, and SIGTERM stops it within ten seconds', async (t) => {
+t.test('start prints one line of JSON, and SIGTERM stops it before the timeout of the shutdown', async (t) => {
   const directory = await directoryFor(t)
   const { child, outcome, ready } = await startBroker(t, [
     '--data-dir',
@@ -48,6 +48,8 @@ t.test('start prints one line of JSON, and SIGTERM stops it within ten seconds',
     '--node-id',
     '7',
     '--no-http',
+    '--set',
+    'controlled.shutdown.timeout.ms=3600000',
   ])
   t.match(ready, {
     event: 'ready',
@@ -68,11 +70,9 @@ t.test('start prints one line of JSON, and SIGTERM stops it within ten seconds',
   )
   await client.close()
 
-  const asked = performance.now()
   child.kill('SIGTERM')
   const { code, stdout, stderr } = await outcome
   t.equal(code, 0)
-  t.ok(performance.now() - asked < 10_000)
   t.equal(stdout, `${JSON.stringify(ready)}\n`, 'stdout has no other output')
   for (const line of stderr.split('\n').filter((text) => text !== '')) {
     t.match(
