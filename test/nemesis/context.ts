@@ -1,7 +1,10 @@
 /** What every client of an attacked cluster uses. */
 import type { TopicPartition } from '../../client/base/partition.ts'
+import { randomFor } from '../support/random.ts'
 import type { NemesisCluster } from './cluster.ts'
 import type { Recording } from './recording.ts'
+
+const faultChoices = randomFor('faults')
 
 export interface Context {
   readonly cluster: NemesisCluster
@@ -18,8 +21,8 @@ export function sleep(ms: number): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve, ms))
 }
 
-export function pick<T>(items: readonly T[]): T {
-  const item = items[Math.floor(Math.random() * items.length)]
+export function pick<T>(items: readonly T[], random = faultChoices): T {
+  const item = items[random.below(items.length)]
   if (item === undefined) throw new Error('there is something to pick from')
   return item
 }

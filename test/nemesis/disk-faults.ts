@@ -12,7 +12,10 @@ import {
   writeSync,
 } from 'node:fs'
 import { join } from 'node:path'
+import { randomFor } from '../support/random.ts'
 import { sleep } from './context.ts'
+
+const random = randomFor('disk faults')
 
 const ballast = 'ballast'
 
@@ -64,10 +67,10 @@ export function damage(partitions: string, topicId: string, kind: Damage): strin
     .filter((name) => name.startsWith(topicId))
     .flatMap((name) => readdirSync(join(partitions, name)).map((file) => join(partitions, name, file)))
     .filter((path) => path.endsWith('.log') && statSync(path).size > 1000)
-  const path = segments[Math.floor(Math.random() * segments.length)]
+  const path = segments[random.below(segments.length)]
   if (path === undefined) return null
   const { size } = statSync(path)
-  const at = Math.floor(Math.random() * size * 0.9)
+  const at = Math.floor(random.float() * size * 0.9)
   if (kind === 'truncate') {
     truncateSync(path, at)
     return `${path} was cut from ${size} to ${at} bytes`
@@ -75,7 +78,7 @@ export function damage(partitions: string, topicId: string, kind: Damage): strin
   const file = openSync(path, 'r+')
   const byte = Buffer.alloc(1)
   readSync(file, byte, 0, 1, at)
-  byte.writeUInt8(byte.readUInt8(0) ^ (1 << Math.floor(Math.random() * 8)))
+  byte.writeUInt8(byte.readUInt8(0) ^ (1 << random.below(8)))
   writeSync(file, byte, 0, 1, at)
   closeSync(file)
   return `one bit of ${path} at ${at} of ${size} was flipped`

@@ -19,6 +19,7 @@ const consumer = client.consumer({
   ...{ groupId: 'bank', groupInstanceId: name, sessionTimeoutMs: 30_000 },
   ...{ from: 'beginning', isolation: 'read_committed', autoCommit: false, batchRecordsMax: 20 },
 })
+let batches = 0
 for (let isOver = false; !isOver; ) {
   try {
     await producer.transform(consumer, ({ records }, transaction) => {
@@ -33,7 +34,8 @@ for (let isOver = false; !isOver; ) {
           void transaction.send({ topic: 'accounts', partition, value: JSON.stringify(change) })
         }
       }
-      if (Math.random() < 0.05) throw new SecondThoughts()
+      // The first abort comes early, because a worker is soon killed.
+      if (++batches % 20 === 3) throw new SecondThoughts()
     })
     isOver = true
   } catch (error) {

@@ -9,8 +9,11 @@ import { fileURLToPath } from 'node:url'
 import { Client } from '../../../client/client.ts'
 import { startProcessCluster } from '../../support/process-cluster.ts'
 import { environment } from '../../support/processes.ts'
+import { randomFor } from '../../support/random.ts'
 import { until } from '../../support/until.ts'
 import { BrokerKiller } from '../contract/broker-killer.ts'
+
+const random = randomFor('bank')
 
 export interface Transfer {
   readonly id: number
@@ -74,8 +77,8 @@ export async function runBank(
         until('transfers go on', () => books.done >= goal || books.errors.length > 0),
         killing,
       ])
-      await delay(Math.random() * 200)
-      await workers[Math.floor(Math.random() * workers.length)]?.restart()
+      await delay(random.float() * 200)
+      await workers[random.below(workers.length)]?.restart()
       workerKills++
       books.check()
       if (workerKills % 10 === 0)
@@ -115,9 +118,9 @@ export async function runBank(
 }
 
 function newTransfer(id: number): string {
-  const from = Math.floor(Math.random() * accounts)
-  const to = (from + 1 + Math.floor(Math.random() * (accounts - 1))) % accounts
-  const transfer: Transfer = { id, from, to, amount: 1 + Math.floor(Math.random() * 100) }
+  const from = random.below(accounts)
+  const to = (from + 1 + random.below(accounts - 1)) % accounts
+  const transfer: Transfer = { id, from, to, amount: 1 + random.below(100) }
   return JSON.stringify(transfer)
 }
 

@@ -2,7 +2,10 @@
 
 import { partitionName } from '../../../client/base/partition.ts'
 import { Client } from '../../../client/client.ts'
+import { randomFor } from '../../support/random.ts'
 import { type Context, pick, sleep } from '../context.ts'
+
+const random = randomFor('producers')
 
 export interface Pace {
   readonly perSecond: number
@@ -34,7 +37,7 @@ async function send(
   producer: ReturnType<Client['producer']>,
 ): Promise<void> {
   const { recording } = context
-  const tp = pick(context.partitions)
+  const tp = pick(context.partitions, random)
   const value = context.nextValue()
   const end = recording.begin(process)
   const fixed = {

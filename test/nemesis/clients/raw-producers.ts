@@ -11,7 +11,10 @@ import { InitProducerId } from '../../../src/protocol/apis/init-producer-id.ts'
 import { Produce } from '../../../src/protocol/apis/produce.ts'
 import { BatchBuilder } from '../../../src/records/records.ts'
 import type { Outcome } from '../../sim/checker/history.ts'
+import { randomFor } from '../../support/random.ts'
 import { type Context, pick, sleep } from '../context.ts'
+
+const random = randomFor('raw producers')
 
 interface Identity {
   readonly producerId: number
@@ -87,7 +90,7 @@ class RawProducer {
       const { error, baseOffset } = await this.#ask(batch, -1)
       if (error === 'NONE') {
         end('ok', baseOffset)
-        if (Math.random() < 0.1) await this.#repeat(batch, baseOffset)
+        if (random.chance(0.1)) await this.#repeat(batch, baseOffset)
         return
       }
       if (error === 'OUT_OF_ORDER_SEQUENCE_NUMBER' || error === 'INVALID_PRODUCER_EPOCH')
@@ -127,9 +130,9 @@ class RawProducer {
   }
 
   #batch(identity: Identity | null): Batch {
-    const tp = pick(this.#partitions)
+    const tp = pick(this.#partitions, random)
     const key = partitionName(tp)
-    const values = Array.from({ length: 1 + Math.floor(Math.random() * 3) }, () => this.#context.nextValue())
+    const values = Array.from({ length: 1 + random.below(3) }, () => this.#context.nextValue())
     const baseSequence = identity?.sequences.get(key) ?? 0
     const own =
       identity === null

@@ -4,15 +4,13 @@ import { Client } from '../../../client/client.ts'
 import { errorName } from '../../../src/base/error-codes.ts'
 import { ListOffsets } from '../../../src/protocol/apis/list-offsets.ts'
 import { type TransactionContext, TransactionWorkload } from '../../sim/workloads/transactions.ts'
+import { randomFor } from '../../support/random.ts'
 import { until } from '../../support/until.ts'
 import { type Context, sleep } from '../context.ts'
 
 const listVersion = 6
 const decidedTimeoutMs = 60_000
-const random = {
-  below: (bound: number) => Math.floor(Math.random() * bound),
-  chance: (probability: number) => Math.random() < probability,
-}
+const random = randomFor('transactions')
 
 export class TransactionalClients {
   readonly #context: Context
