@@ -2,8 +2,8 @@
  * Keeps the order of the batches that one connection sends to each partition. Without idempotence, nothing else does.
  *
  * - While a batch waits for its admission, later ones for the same partition queue behind it.
- * - After a retriable refusal, the next batch to be stored must be the retry. Any other may have been in flight before
- *   the client heard of the refusal. It is refused too and the connection is closed, after which the client resends
+ * - After retriable refusals, the next batches to be stored must be the retries. Any other may have been in flight before
+ *   the client heard of a refusal. It is refused too and the connection is closed, after which the client resends
  *   its unacknowledged batches in order.
  */
 import type { Partition } from '../broker/partitions/partition.ts'
@@ -30,14 +30,18 @@ export interface BatchIdentity {
 const inFlightMs = 120_000
 /** Bounds the partitions whose refusals are remembered, by dropping the oldest. */
 const refusalsMax = 1000
+/** Bounds the retries that are expected for a partition. */
+const retriesMax = 16
+/** Stands for the retries beyond that bound. It equals no checksum, so the client has to reconnect. */
+const unknownChecksum = Infinity
 
 export class ProduceOrder {
   readonly connection: ProducerConnection
   readonly #clock: Pick<Clock, 'monotonic'>
   /** The last admission of each partition that has any. The connection's limit on requests bounds them. */
   readonly #tails = new Map<Partition, Promise<void>>()
-  /** By partition, oldest first: the checksum of the first refused batch, and the time of the last refusal. */
-  readonly #refusals = new Map<string, { readonly checksum: number; readonly atMs: number }>()
+  /** By partition, oldest first: the checksums of the refused batches in order, and the time of the last refusal. */
+  readonly #refusals = new Map<string, { readonly checksums: number[]; readonly atMs: number }>()
 
   constructor(connection: ProducerConnection, clock: Pick<Clock, 'monotonic'>) {
     this.connection = connection
@@ -58,29 +62,35 @@ export class ProduceOrder {
 
   /** Remembers a batch that the client is expected to send again. */
   refused(batch: BatchIdentity): void {
-    const checksum = this.#expectedRetry(batch) ?? batch.checksum
+    const checksums = this.#expectedRetries(batch)
+    if (checksums.length <= retriesMax && !checksums.includes(batch.checksum))
+      checksums.push(checksums.length < retriesMax ? batch.checksum : unknownChecksum)
     const key = keyOf(batch.topicId, batch.index)
     this.#refusals.delete(key)
-    this.#refusals.set(key, { checksum, atMs: this.#clock.monotonic() })
+    this.#refusals.set(key, { checksums, atMs: this.#clock.monotonic() })
   }
 
   /** Whether storing this batch could put it ahead of a refused one. */
   wouldOvertake(batch: BatchIdentity): boolean {
     if (this.#refusals.size === 0 || !this.connection.isPipelining) return false
-    return (this.#expectedRetry(batch) ?? batch.checksum) !== batch.checksum
+    return (this.#expectedRetries(batch)[0] ?? batch.checksum) !== batch.checksum
   }
 
-  placed({ topicId, index }: BatchIdentity): void {
-    if (this.#refusals.size > 0) this.#refusals.delete(keyOf(topicId, index))
+  /** Expects the next retry after this one. Any other stored batch shows that the client has moved on. */
+  placed(batch: BatchIdentity): void {
+    if (this.#refusals.size === 0) return
+    const checksums = this.#expectedRetries(batch)
+    const isRetry = checksums.shift() === batch.checksum
+    if (!isRetry || checksums.length === 0) this.#refusals.delete(keyOf(batch.topicId, batch.index))
   }
 
-  /** Drops old refusals, and returns the checksum of the batch that the partition must get next, if any. */
-  #expectedRetry({ topicId, index }: BatchIdentity): number | undefined {
+  /** Drops old refusals, and returns the checksums of the batches that the partition must get next. */
+  #expectedRetries({ topicId, index }: BatchIdentity): number[] {
     const nowMs = this.#clock.monotonic()
     for (const [key, { atMs }] of this.#refusals) {
       if (nowMs - atMs < inFlightMs && this.#refusals.size <= refusalsMax) break
       this.#refusals.delete(key)
     }
-    return this.#refusals.get(keyOf(topicId, index))?.checksum
+    return this.#refusals.get(keyOf(topicId, index))?.checksums ?? []
   }
 }

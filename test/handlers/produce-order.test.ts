@@ -45,11 +45,12 @@ async function start(configs: Record<string, string> = {}) {
     const client = await server.client()
     return {
       client,
+      acks,
       /** Sends a request for each value, without waiting for the responses. */
       async send(...values: string[]): Promise<void> {
         for (const value of values) {
           const topicData = [{ name: 'events', partitionData: [{ index, records: [batchOf([value])] }] }]
-          client.ask(Produce, 9, { acks, timeoutMs: 1500, topicData })
+          client.ask(Produce, 9, { acks: this.acks, timeoutMs: 1500, topicData })
         }
         await turns()
       },
@@ -203,6 +204,30 @@ for (const [name, setOutage] of Object.entries(outages)) {
     t.same(stored(), ['a', 'b', 'c', 'was not in flight', 'much later'])
   })
 }
+
+for (const count of [2, 17, 20]) {
+  t.test(`a batch in flight does not overtake the last of ${count} retries`, async (t) => {
+    const { state, connect, stored } = await start()
+    const producer = await connect()
+    const refused = Array.from({ length: count }, (_, i) => String(i))
+    state.isDiskFull = true
+    await producer.send(...refused)
+    state.isDiskFull = false
+    await producer.send(...refused.slice(0, -1), 'new')
+    t.same([stored(), producer.client.isClosed], [refused.slice(0, Math.min(count - 1, 16)), true])
+  })
+}
+
+t.test('a batch with acks=0 is stored while its connection has retries outstanding', async (t) => {
+  const { state, connect, stored } = await start()
+  const producer = await connect()
+  state.isDiskFull = true
+  await producer.send('a', 'b')
+  state.isDiskFull = false
+  await { ...producer, acks: 0 }.send('never retried')
+  await producer.send('c')
+  t.same(stored(), ['never retried'])
+})
 
 t.test('under random outages, commits and timeouts, the log has a prefix of what was sent', async (t) => {
   const setters = Object.values(outages)

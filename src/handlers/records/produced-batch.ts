@@ -210,9 +210,10 @@ export class ProducedBatch implements BatchIdentity {
   #append(partition: Partition, verdict: Verdict, { verification, refusal }: Checked): void {
     const { context, acks, expectedEnd } = this.#terms
     const { version, arrivedMs, produceOrder } = context
-    const overtaking = produceOrder.wouldOvertake(this)
-      ? new Refused('NOT_ENOUGH_REPLICAS', 'an earlier batch was rejected; send it again first')
-      : null
+    const overtaking =
+      this.#isRetriedInOrder && produceOrder.wouldOvertake(this)
+        ? new Refused('NOT_ENOUGH_REPLICAS', 'an earlier batch was rejected; send it again first')
+        : null
     try {
       if (expectedEnd !== undefined) checkLogEnd(partition, expectedEnd)
       const appended = partition.append(this.#records, {
@@ -223,7 +224,7 @@ export class ProducedBatch implements BatchIdentity {
         refusal: refusal ?? overtaking,
         verdict,
       })
-      produceOrder.placed(this)
+      if (this.#isRetriedInOrder) produceOrder.placed(this)
       this.#acknowledge(partition, appended)
     } catch (error) {
       if (!(error instanceof Refused)) throw error
@@ -270,9 +271,12 @@ export class ProducedBatch implements BatchIdentity {
   }
 
   /** With acks=0 there is no retry, and conditional appends are ordered by their conditions. */
+  get #isRetriedInOrder(): boolean {
+    return this.#terms.acks !== 0 && this.#terms.expectedEnd === undefined
+  }
+
   #expectRetry(): void {
-    const { context, acks, expectedEnd } = this.#terms
-    if (acks !== 0 && expectedEnd === undefined) context.produceOrder.refused(this)
+    if (this.#isRetriedInOrder) this.#terms.context.produceOrder.refused(this)
   }
 
   /** Enters a state that depends on other brokers, which may be unreachable. */
