@@ -99,6 +99,13 @@ export class CommitHistory {
     return verdict === 'needed' ? checkpoint : undefined
   }
 
+  /** After a jump, even the committed offset is needed: it replaces a higher one that the transaction may hold. */
+  isNeededInTransaction(checkpoint: Checkpoint): boolean {
+    const { reader, jumps } = checkpoint
+    const hasJumped = reader !== null && jumps > 0 && this.floorOf(reader) === null
+    return hasJumped || this.verdictOn(checkpoint) !== 'covered'
+  }
+
   /** Decides whether the consumer's own progress is to be committed. */
   verdictOn({ reader, target, jumps, sequence }: Checkpoint): Verdict {
     const last = this.#lastBegun.get(partitionName(target))

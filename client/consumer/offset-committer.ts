@@ -213,7 +213,7 @@ export class OffsetCommitter {
       )
     this.#checkIsComplete(begunAt)
     const delivered = this.#delivered()
-    const checkpoints = delivered.filter((one) => this.#history.verdictOn(one) !== 'covered')
+    const checkpoints = delivered.filter((one) => this.#history.isNeededInTransaction(one))
     const topicIds = topicIdsOf(checkpoints)
     return {
       claim: this.#claim(this.#membership, checkpoints),

@@ -86,6 +86,18 @@ const programs: Record<string, Program> = {
       await leaveAt(consumer, 2)
     },
   },
+  'a seek back to the committed offset replaces the higher one of an open transaction': {
+    expected: 4,
+    options: { autoCommit: false },
+    async run(consumer, { client }) {
+      await leaveAt(consumer, 3, () => consumer.commit())
+      const transaction = client.producer({ transactionalId: 'tx' }).transaction()
+      await leaveAt(consumer, 6, () => transaction.commitOffsets(consumer))
+      consumer.seek(jobs, 3)
+      await leaveAt(consumer, 3, () => transaction.commitOffsets(consumer))
+      await transaction.commit()
+    },
+  },
   'the last call decides, also with a lower offset': {
     expected: 1,
     options: { autoCommit: false },
