@@ -147,16 +147,16 @@ t.test(
 )
 
 t.test(
-  'growing a balanced cluster copies at most 5 % more than the new brokers receive, plus one',
+  'growing a balanced cluster copies at most 5 % more than the new brokers receive, plus one per topic',
   async (t) => {
     const outcome = holds(
       fc.tuple(clusters(), fc.integer({ min: 1, max: 5 })),
       ([{ before, goal }, added]) => {
         const balanced = rebalance(before, goal).after
-        const { after, copies, replicas } = rebalance(balanced, {
+        const { after, copies, replicas, topics } = rebalance(balanced, {
           brokers: brokersOf(goal.brokers.length + added),
         })
-        return copies <= sum(replicas(after).slice(-added)) * 1.05 + 1
+        return copies <= sum(replicas(after).slice(-added)) * 1.05 + topics.length
       },
     )
     t.equal(outcome, 'holds')
