@@ -241,7 +241,9 @@ t.test('on real sockets, neither load nor a stalled event loop causes an electio
   t.ok(acknowledged > 100)
 
   for (let untilMs = performance.now() + 900; performance.now() < untilMs; );
-  await brokers.pass(500)
+  propose(first, fates, 'after the stall')
+  await brokers.until('the followers have responded', () => fates.length === 21)
+  await brokers.converged()
   t.same(brokers.epochs, epochs, 'a stalled event loop causes no election (R-43)')
   for (const node of brokers.nodes) t.same(node.messagesOf('peer.disconnected'), [])
 
