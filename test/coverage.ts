@@ -30,8 +30,16 @@ const summary: Record<string, FileCoverage> = JSON.parse(
 )
 const directories = new Map<string, FileCoverage[]>()
 for (const [path, file] of Object.entries(summary)) {
-  const name = path === 'total' ? path : dirname(relative(root, path)).split(sep).slice(0, 2).join('/')
-  directories.set(name, [...(directories.get(name) ?? []), file])
+  const source = relative(root, path)
+  if (!/^(src|client)\b/.test(source) || hasOnlyTypes(source)) continue
+  for (const name of [dirname(source).split(sep).slice(0, 2).join('/'), 'total'])
+    directories.set(name, [...(directories.get(name) ?? []), file])
+}
+
+/** Such a file is never loaded, so c8 reports all its lines as missed. */
+function hasOnlyTypes(source: string): boolean {
+  const compiled = readFileSync(join(root, 'build', source.replace(/\.ts$/, '.js')), 'utf8')
+  return compiled.replace(/\/\*.*?\*\/|\/\/[^\n]*/gs, '').trim() === 'export {};'
 }
 
 function percentage(files: readonly FileCoverage[], measure: Measure): string {
