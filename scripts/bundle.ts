@@ -3,10 +3,10 @@
  * threads and the console. A bundle starts faster than a thousand modules.
  */
 import { rmSync, writeFileSync } from 'node:fs'
+import { basename } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { build } from 'esbuild'
-import { bundleLibraries, licensesOf, linking } from './bundle-libraries.ts'
-import { bundleStart } from './bundle-start.ts'
+import { type BuildOptions, build, type Plugin } from 'esbuild'
+import { licensesOf } from './licenses.ts'
 
 const root = fileURLToPath(new URL('../../', import.meta.url))
 
@@ -33,26 +33,29 @@ const threadPrograms = [
   'services/http/records/worker/record-thread',
 ]
 
+const forNode: BuildOptions = {
+  absWorkingDir: root,
+  bundle: true,
+  packages: 'external',
+  platform: 'node',
+  target: 'node20',
+  sourcemap: true,
+  // The package has the sources once, for the maps of all its copies of the code.
+  sourcesContent: false,
+  logLevel: 'warning',
+}
+
+/** Leaves out the other commands, which `lograft start` never loads. */
+const onlyStart: Plugin = {
+  name: 'only-start',
+  setup: (bundler) =>
+    bundler.onLoad({ filter: /[\\/]src[\\/]tools[\\/]cli[\\/]commands[\\/]/ }, ({ path }) =>
+      basename(path) === 'start.js' ? undefined : { contents: '', loader: 'empty' },
+    ),
+}
+
 rmSync(new URL('../bundle', import.meta.url), { recursive: true, force: true })
-const [product, webConsole, libraries] = await Promise.all([
-  build({
-    absWorkingDir: root,
-    entryPoints: [
-      ...Object.entries(entryPoints).map(([out, source]) => ({ in: `build/${source}.js`, out })),
-      ...threadPrograms.map((path) => ({ in: `build/src/${path}.js`, out: path })),
-    ],
-    outdir: 'build/bundle',
-    chunkNames: 'chunks/[name]-[hash]',
-    bundle: true,
-    splitting: true,
-    alias: linking.alias,
-    external: linking.external,
-    format: 'esm',
-    platform: 'node',
-    target: 'node20',
-    metafile: true,
-    logLevel: 'warning',
-  }),
+const [webConsole] = await Promise.all([
   build({
     absWorkingDir: root,
     entryPoints: ['app.tsx', 'index.html', 'style.css'].map((name) => `src/services/console/${name}`),
@@ -65,10 +68,29 @@ const [product, webConsole, libraries] = await Promise.all([
     metafile: true,
     logLevel: 'warning',
   }),
-  bundleLibraries(),
-  bundleStart(),
+  build({
+    ...forNode,
+    entryPoints: [
+      ...Object.entries(entryPoints).map(([out, source]) => ({ in: `build/${source}.js`, out })),
+      ...threadPrograms.map((path) => ({ in: `build/src/${path}.js`, out: path })),
+    ],
+    outdir: 'build/bundle',
+    chunkNames: 'chunks/[name]-[hash]',
+    splitting: true,
+    format: 'esm',
+  }),
+  // The script of `lograft start`: the whole broker as one function, in the form that src/io/code-cache.ts loads.
+  build({
+    ...forNode,
+    entryPoints: ['build/src/tools/cli/program.js'],
+    outfile: 'build/bundle/chunks/start-script.js',
+    plugins: [onlyStart],
+    format: 'cjs',
+    // Node 20 has no stable import() for a script of node:vm.
+    supported: { 'dynamic-import': false },
+    define: { 'import.meta.url': 'importMetaUrl' },
+    banner: { js: '(function (module, require, importMetaUrl) { "use strict";' },
+    footer: { js: '})' },
+  }),
 ])
-writeFileSync(
-  new URL('../bundle/LICENSES.txt', import.meta.url),
-  licensesOf([product.metafile, webConsole.metafile, libraries]),
-)
+writeFileSync(new URL('../bundle/LICENSES.txt', import.meta.url), licensesOf(webConsole.metafile, root))

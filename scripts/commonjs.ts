@@ -1,6 +1,7 @@
 /**
  * The last step before packing: writes build/commonjs, which has the bundle as CommonJS and the type declarations.
  * Only loaders that cannot `require` an ES module use that copy of the code, above all jest.
+ * An argument names a copy of the package to complete instead of the checkout.
  */
 import { readFileSync, rmSync } from 'node:fs'
 import { mkdir, writeFile } from 'node:fs/promises'
@@ -13,10 +14,10 @@ interface EntryPoint {
   readonly default: string
 }
 
-const root = fileURLToPath(new URL('../../', import.meta.url))
-const compiled = join(root, 'build')
-const bundle = join(compiled, 'bundle')
-const output = join(compiled, 'commonjs')
+const compiled = fileURLToPath(new URL('../', import.meta.url))
+const root = process.argv[2] ?? dirname(compiled)
+const bundle = join(root, 'build/bundle')
+const output = join(root, 'build/commonjs')
 const types = join(output, 'types')
 
 /** Returns the files and all that they import by a relative path, directly or not. */
@@ -42,9 +43,10 @@ async function convert(file: string): Promise<void> {
   // The URL of the original, so that worker threads and the console are found in the bundle.
   const url = `const importMetaUrl = new URL(${original}, require("node:url").pathToFileURL(__filename)).href;`
   await build({
-    // The libraries are CommonJS already, so both copies share them.
-    stdin: { contents: source.replaceAll('"../libraries/', '"../../bundle/libraries/') },
+    entryPoints: [file],
     outfile,
+    sourcemap: true,
+    sourcesContent: false,
     format: 'cjs',
     platform: 'node',
     target: 'node20',
@@ -64,7 +66,7 @@ const entryPoints = Object.values(manifest.exports).filter((entry) => typeof ent
 rmSync(output, { recursive: true, force: true })
 await write(join(output, 'package.json'), '{ "type": "commonjs" }\n')
 const modules = withImports(entryPoints.map((entry) => join(root, entry.default)))
-await Promise.all(modules.filter((file) => !file.endsWith('.cjs')).map(convert))
+await Promise.all(modules.map(convert))
 
 // Both module systems share the declarations, because two declarations of a class with private fields are
 // incompatible types.

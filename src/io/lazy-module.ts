@@ -4,6 +4,9 @@ const loaders = new Set<() => Promise<unknown>>()
 /**
  * Returns a function that imports the module once. A failure is not kept, because its cause may pass, as a shortage of
  * file descriptors does. Call this at the top level of a module.
+ *
+ * The script of `lograft start` runs each of our modules only once, even if it throws. So a caller that retries must
+ * load the module's libraries first.
  */
 export function lazyModule<Module>(load: () => Promise<Module>): () => Promise<Module> {
   let loading: Promise<Module> | null = null

@@ -12,6 +12,11 @@ export function readVersion(): string {
   return (JSON.parse(readFileSync(pathOf('../../../package.json'), 'utf8')) as { version: string }).version
 }
 
+/** Ends with a separator. */
+export function buildDirectory(): string {
+  return pathOf('../../')
+}
+
 export function consoleDirectory(): string {
   return pathOf('../../bundle/console/')
 }

@@ -1,6 +1,15 @@
 /** Packs lograft, installs the tarball in an empty directory, and runs commands in projects below it. */
 import { execFile } from 'node:child_process'
-import { existsSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs'
 import { tmpdir } from 'node:os'
 import { delimiter, dirname, join } from 'node:path'
 import { promisify } from 'node:util'
@@ -40,13 +49,13 @@ export class Installation {
   /** The installed package. */
   readonly path = join(this.#application, 'node_modules/lograft')
 
-  async install(): Promise<void> {
-    // `prepack` would also rebuild the bundle, which other test files are using.
-    await exec(process.execPath, [join(root, 'build/scripts/commonjs.js')])
-    const pack = ['pack', '--silent', '--ignore-scripts', '--pack-destination', this.#directory]
-    const { stdout } = await exec('npm', pack, { cwd: root })
-    symlinkSync(stdout.trim(), this.tarball)
+  /** @param versions of the dependencies: what a user gets today, or those of the checkout's lock file */
+  async install(versions: 'newest' | 'locked' = 'newest'): Promise<void> {
+    await this.#pack()
     writeFiles(this.#application, { 'package.json': '{}' })
+    // npm keeps the entries that the tarball needs, and prunes the rest.
+    if (versions === 'locked')
+      cpSync(join(root, 'package-lock.json'), join(this.#application, 'package-lock.json'))
     const install = ['install', '--ignore-scripts', '--prefer-offline', '--no-audit', this.tarball]
     await exec('npm', install, { cwd: this.#application })
     mkdirSync(join(this.#directory, 'node_modules'))
@@ -55,12 +64,32 @@ export class Installation {
     }
   }
 
+  /** Packs a copy, because `prepack` rewrites the build, which other test files are using. */
+  async #pack(): Promise<void> {
+    const copy = this.newDirectory()
+    const { files } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as { files: string[] }
+    const included = files.filter((path) => !path.startsWith('!') && path !== 'build/commonjs')
+    // A broker that starts meanwhile renames its code cache.
+    const filter = (path: string): boolean => !path.endsWith('.cache')
+    for (const path of ['package.json', 'README.md', 'LICENSE', ...included]) {
+      cpSync(join(root, path), join(copy, path), { recursive: true, filter })
+    }
+    await exec(process.execPath, [join(root, 'build/scripts/commonjs.js'), copy])
+    const { stdout } = await exec('npm', ['pack', '--silent', '--ignore-scripts'], { cwd: copy })
+    symlinkSync(join(copy, stdout.trim()), this.tarball)
+  }
+
+  /** Creates a directory that is removed with the installation. */
+  newDirectory(): string {
+    return mkdtempSync(join(this.#directory, 'files-'))
+  }
+
   /** Installs the tarball with Yarn 1, which refuses any package that does not declare support for this Node. */
   async runWithYarn(command: string, files: Files): Promise<Result> {
     const yarn = join(toolsDirectory, 'runtimes/node_modules/.bin/yarn')
     const flags =
       '--non-interactive --ignore-scripts --ignore-optional --registry "$(npm config get registry)"'
-    const cache = `--cache-directory '${join(this.#directory, 'yarn')}'`
+    const cache = `--cache-folder '${join(this.#directory, 'yarn')}'`
     // Outside the application, whose node_modules would supply what Yarn has left out.
     return await this.run(
       `'${yarn}' add ${flags} ${cache} '${this.tarball}'; ${command}`,

@@ -14,6 +14,14 @@ t.test('dependencies are caret ranges, so that users get fixes and no duplicates
   )
 })
 
+t.test("light-my-request is optional with fastify's range, so that Yarn 1 installs on Node 20", async (t) => {
+  const rangeIn = (file: string, field: string): unknown => JSON.parse(read(file))[field]['light-my-request']
+  t.equal(
+    rangeIn('package.json', 'optionalDependencies'),
+    rangeIn('node_modules/fastify/package.json', 'dependencies'),
+  )
+})
+
 t.test('lock files name no registry, so that they work with any', async (t) => {
   for (const file of ['package-lock.json', 'test/install/node/package-lock.json']) {
     t.equal(/"resolved": .*/.exec(read(file))?.[0], undefined, file)

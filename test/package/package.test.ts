@@ -93,10 +93,9 @@ t.test('attw finds the right types for every entry point and module resolution',
 t.test('every shipped file of code is loaded, and every dependency', { skip }, async (t) => {
   const { unreachable, packages, dependencies } = shippedCode(installation.path)
   t.strictSame(unreachable, [])
-  // Only fastify's `inject` loads the first. The second is named in a template for ajv's standalone code.
-  const unused = ['light-my-request', 'ajv-formats']
+  // It is declared only for Yarn 1 (manifest.test.ts).
   t.strictSame(
-    packages.filter((name) => !unused.includes(name)),
-    dependencies,
+    packages,
+    dependencies.filter((name) => name !== 'light-my-request'),
   )
 })

@@ -55,13 +55,14 @@ export function shippedCode(directory: string): ShippedCode {
       if (existsSync(join(directory, path))) reached.add(path)
     }
   }
-  // Users run the examples themselves.
+  // Users run the examples themselves, and read the sources.
   const files = readdirSync(directory, { recursive: true, encoding: 'utf8' }).filter(
-    (file) => !file.startsWith('examples/'),
+    (file) => !/^(examples|src|client)\//.test(file),
   )
   return {
     unreachable: files.filter(
-      (file) => /^(?!node_modules).*\.([cm]?[jt]sx?|map)$/.test(file) && !reached.has(file),
+      (file) =>
+        /^(?!node_modules).*\.([cm]?[jt]sx?|map)$/.test(file) && !reached.has(file.replace(/\.map$/, '')),
     ),
     packages: [...packages].sort(),
     dependencies: Object.keys({

@@ -62,7 +62,8 @@ const completionShare = 0.75
 
 /**
  * Node evaluates a module and all that it imports without a pause, and clients of the broker wait meanwhile. So
- * these are loaded one after the other, with a turn of the event loop after each.
+ * these are loaded one after the other, with a turn of the event loop after each. The list has every library that
+ * the application imports, so that the next request can retry one that failed to load.
  */
 const largePackages = [
   lazyModule(() => import('ajv')),
@@ -71,6 +72,7 @@ const largePackages = [
   lazyModule(() => import('fastify')),
   lazyModule(() => import('@fastify/static')),
   lazyModule(() => import('@fastify/swagger')),
+  lazyModule(() => import('@sinclair/typebox')),
 ] as const
 const loadApplication = lazyModule(() => import('./application.ts'))
 

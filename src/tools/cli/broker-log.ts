@@ -5,6 +5,7 @@
  */
 import type { Logger } from 'pino'
 import type { BrokerEvent } from '../../base/event.ts'
+import { withSourceFrames } from '../../io/stack-traces.ts'
 import { visible } from './format.ts'
 
 const levels = ['debug', 'info', 'warn', 'error'] as const
@@ -13,6 +14,10 @@ export type LogLevel = (typeof levels)[number]
 export function isLogLevel(text: string): text is LogLevel {
   return (levels as readonly string[]).includes(text)
 }
+
+const withSources = (value: unknown): unknown => (typeof value === 'string' ? withSourceFrames(value) : value)
+/** An event has its stack trace in the message or in a field of its own. */
+const serializers = { msg: withSources, stack: withSources }
 
 const bufferedMax = 10_000
 /** How many characters of log lines are kept while they cannot be written. */
@@ -52,7 +57,7 @@ export class BrokerLog {
     const { pino } = await import('pino')
     // Synchronous, so that no line is lost when the process ends right after logging it.
     const stderr = process.stderr.isTTY ? { write: writeReadable } : logFile(pino)
-    const logger = pino({ level: this.level, base: this.#base }, stderr)
+    const logger = pino({ level: this.level, base: this.#base, serializers }, stderr)
     for (const { event, time } of this.#buffered) this.#log(logger, event, time)
     this.#buffered = []
     if (this.#dropped > 0)

@@ -1,4 +1,5 @@
 /** Output and signals of the process, for all commands. Results go to stdout, everything else to stderr. */
+import { withSourceFrames } from '../../io/stack-traces.ts'
 import { CommandError } from './errors.ts'
 import { visible, visibleJson, visibleLines } from './format.ts'
 
@@ -81,7 +82,8 @@ export function printJson(value: unknown): Promise<void> {
 
 /** Prints a message for the user on stderr. */
 export function printMessage(sentence: string): void {
-  process.stderr.write(`${isInteractive() ? visibleLines(sentence) : sentence}\n`)
+  const text = withSourceFrames(sentence)
+  process.stderr.write(`${isInteractive() ? visibleLines(text) : text}\n`)
 }
 
 export function printWarning(sentence: string): void {
