@@ -428,6 +428,11 @@ async function isFenced(
       { coordinator: 'transaction' },
     )
     const [found] = transactionStates
+    if (found !== undefined && found.errorCode !== 0) {
+      const refusal = refused(found.errorCode, `transactional id ${transactionalId}`)
+      // A coordinator that is still loading may be ready by the time InitProducerId arrives.
+      if (refusal.retriable) throw refusal
+    }
     if (found?.errorCode !== 0 || found.producerId !== producerId) return false
     // A timeout or a lost response leaves the producer one epoch behind, but nobody uses the new epoch then.
     return found.producerEpoch > (found.transactionState === 'Ongoing' ? epoch : epoch + 1)

@@ -356,3 +356,46 @@ t.test(
     await t.rejects(send(), { code: 'PRODUCER_FENCED' })
   },
 )
+
+t.test('a partition that cannot be added aborts the transaction, and the next one adds it', async (t) => {
+  const { broker, producer, ended } = await start(t, 1)
+  let calls = 0
+  broker.on(AddPartitionsToTxn, () => {
+    const partitionErrorCode = ++calls === 1 ? errorCode('TOPIC_AUTHORIZATION_FAILED') : 0
+    const resultsByPartition = [{ partitionIndex: 0, partitionErrorCode }]
+    return { resultsByTopicV3AndBelow: [{ name: 'orders', resultsByPartition }] }
+  })
+  const transact = (value: string) =>
+    producer.transaction((transaction) => void transaction.send(order(value)))
+  await t.rejects(transact('a'), { name: 'TransactionAborted', code: 'TOPIC_AUTHORIZATION_FAILED' })
+  await transact('b')
+  t.equal(calls, 2)
+  t.strictSame(values(broker), ['b'])
+  t.strictSame(ended, [false, true])
+})
+
+for (const first of ['NETWORK_EXCEPTION', 'NOT_COORDINATOR', 'COORDINATOR_LOAD_IN_PROGRESS'] as const) {
+  t.test(`a fenced producer leaves its successor alone after ${first}`, async (t) => {
+    const { broker, producer, refuse, seen } = await start(t, 2)
+    const successor = {
+      ...{
+        errorCode: 0,
+        transactionalId: 'tx',
+        transactionState: 'Ongoing',
+        producerId: 7,
+        producerEpoch: 1,
+      },
+      ...{ transactionTimeoutMs: 1000, transactionStartTimeMs: 0, topics: [] },
+    }
+    const failed =
+      first === 'NETWORK_EXCEPTION' ? hangUp : { transactionStates: [{ ...successor, ...refuse(first) }] }
+    let calls = 0
+    broker.on(DescribeTransactions, () => (++calls === 1 ? failed : { transactionStates: [successor] }))
+    broker.on(EndTxn, () => refuse('PRODUCER_FENCED'))
+    await t.rejects(
+      producer.transaction((transaction) => transaction.send(order('a'))),
+      ProducerFenced,
+    )
+    t.equal(seen().filter((request) => request.startsWith('InitProducerId')).length, 1)
+  })
+}
