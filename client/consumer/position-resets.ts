@@ -108,6 +108,7 @@ export class PositionResets {
     const { offsetReset, onTruncated } = this.#settings
     if (channels.truncated.hasSubscribers) channels.truncated.publish(truncation)
     const error = new LogTruncated(truncation)
+    const { seeks } = reader
     try {
       onTruncated?.(truncation)
     } catch (cause) {
@@ -118,6 +119,8 @@ export class PositionResets {
       this.#listener.failed(error)
       return
     }
+    // The hook has chosen a position itself.
+    if (reader.seeks !== seeks) return
     this.#cluster.settings.logger.warn(
       { code: error.code, ...truncation },
       `consumer: ${error.message}; it continues from offset ${truncation.divergedAt} (offsetReset)`,
