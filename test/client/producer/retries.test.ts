@@ -2,6 +2,7 @@
 import t from 'tap'
 import { type KafkaError, TimedOut } from '../../../client/base/errors.ts'
 import { Client } from '../../../client/client.ts'
+import { errorCode } from '../../../src/base/error-codes.ts'
 import { InitProducerId } from '../../../src/protocol/apis/init-producer-id.ts'
 import { Produce } from '../../../src/protocol/apis/produce.ts'
 import { baseSequence, producerEpoch } from '../../../src/records/batch.ts'
@@ -255,4 +256,29 @@ t.test('close fails the records that wait for the buffer', async (t) => {
     void producer.enqueue({ topic: 'orders', value }, (error) => codes.push(error?.code))
   await producer.close({ timeoutMs: 1 })
   t.same(codes, Array(50).fill('CLIENT_CLOSED'))
+})
+
+t.test('a response that omits the partition leaves the outcome unknown', async (t) => {
+  const { broker, producer } = await fixture(t)
+  broker.on(Produce, (request) => ({ ...broker.produce(request), responses: [] }))
+  await t.rejects(producer.send({ topic: 'orders', value: 'first' }), {
+    message: /missing from the response/,
+    mayHaveSucceeded: true,
+  })
+  broker.on(Produce, (request) => broker.produce(request))
+  await producer.send({ topic: 'orders', value: 'second' })
+  t.same(values(broker), ['first', 'second'])
+})
+
+t.test('records wait in order for a producer id that the broker cannot issue yet', async (t) => {
+  const { broker, producer } = await fixture(t, { orders: 1 }, { batchBytesMax: 200 })
+  let calls = 0
+  broker.on(InitProducerId, () => ({
+    errorCode: ++calls <= 3 ? errorCode('COORDINATOR_LOAD_IN_PROGRESS') : 0,
+    producerId: 7,
+    producerEpoch: 0,
+  }))
+  await producer.sendAll(numbers(50).map((value) => ({ topic: 'orders', value })))
+  t.equal(calls, 4)
+  t.same(values(broker), numbers(50))
 })

@@ -9,7 +9,10 @@ import {
   type ShareConsumerOptions,
   type ShareHandler,
 } from '../../../client/client.ts'
+import { errorCode } from '../../../src/base/error-codes.ts'
+import { ShareAcknowledge } from '../../../src/protocol/apis/share-acknowledge.ts'
 import { summary } from '../contract/share-groups.ts'
+import { Interceptor } from '../interceptor.ts'
 import { simulated } from '../simulated.ts'
 import { watch } from '../watch.ts'
 
@@ -227,5 +230,62 @@ t.test('run rejects when the consumer cannot continue', async (t) => {
       throw new RangeError('of the application')
     }
     await t.rejects(work(client, () => {}, { onAcknowledgement }).running, RangeError)
+  })
+})
+
+t.test('a batch that one member cannot decompress is logged and released, never accepted', async (t) => {
+  await simulated({}, async ({ client, logged, send, until }) => {
+    await client.producer({ compression: 'gzip' }).send({ topic: 'jobs', value: 'x'.repeat(500_000) })
+    await send(1)
+    const { results } = work(client, () => {}, { expandedBytesMax: 100_000 })
+    await until(() => results.length === 1 && logged.length === 5)
+    t.same(results, ['1#1 accepted'])
+    t.match(logged, Array(5).fill(/offsets 0 to 0 of jobs-0 cannot be read and are released/))
+  })
+})
+
+t.test('a refused renewal aborts the handler, and the record comes again', async (t) => {
+  await simulated({}, async ({ connect, send, until }) => {
+    await send(1)
+    const interceptor = new Interceptor()
+    interceptor.on(ShareAcknowledge, async ({ isRenewAck }, forward) => {
+      const response = await forward()
+      if (isRenewAck) {
+        for (const row of response.responses.flatMap(({ partitions }) => partitions))
+          Object.assign(row, { errorCode: errorCode('INVALID_RECORD_STATE') })
+      }
+      return response
+    })
+    const client = connect('worker', { transport: interceptor.transport })
+    const signals: AbortSignal[] = []
+    const { results } = work(client, (_, { signal }) => signals.push(signal) === 1 && once(signal, 'abort'))
+    await until(() => results.length === 2)
+    t.match(signals[0]?.reason, { code: 'LOCK_LOST', cause: { code: 'INVALID_RECORD_STATE' } })
+    t.same(results, ['0#1 accepted LOCK_LOST', '0#2 accepted'])
+  })
+})
+
+t.test('an invalid result of retryDelayMs ends the run, and another member gets the record', async (t) => {
+  await simulated({}, async ({ client, connect, send, until }) => {
+    await send(1)
+    const { running } = work(client, () => Promise.reject(new Error('later')), { retryDelayMs: () => -1 })
+    await t.rejects(running, { code: 'INVALID_ARGUMENT', message: /retryDelayMs/ })
+    const { results } = work(connect(), () => {})
+    await until(() => results.length === 1)
+    t.same(results, ['0#2 accepted'])
+  })
+})
+
+t.test('a member that may not read the delivery limit warns, and assumes the default', async (t) => {
+  await simulated({ topics: ['jobs', 'dead'] }, async ({ cluster, client, logged, send, until }) => {
+    await send(1)
+    cluster.faults.failRequests({ api: 'DescribeConfigs', error: 'GROUP_AUTHORIZATION_FAILED' })
+    const { results } = work(client, () => Promise.reject(new Error('never')), {
+      deadLetter: { topic: 'dead' },
+    })
+    await until(() => results.length === 4)
+    t.same(results, ['0#1 released', '0#2 released', '0#3 released', '0#4 rejected'])
+    t.match(logged[0], /share.delivery.count.limit of group g cannot be read and is assumed to be 5/)
+    t.equal((await cluster.records('dead')).length, 1)
   })
 })
