@@ -32,7 +32,7 @@ export class AbortedIndex {
   /** The rebuilt summaries by segment, oldest first. `end` is the segment's end at that time: the active one grows. */
   readonly #rebuilt = new Map<
     Segment,
-    { readonly end: number; readonly summary: Promise<TransactionSummary> }
+    { readonly end: number; readonly summary: Promise<TransactionSummary | null> }
   >()
   #truncations = 0
 
@@ -80,24 +80,22 @@ export class AbortedIndex {
    * Reads the batches up to the end of the segment that holds `offset`. Resolves with null when a segment was
    * deleted meanwhile. @throws Faulted
    */
-  async #rebuild(offset: number): Promise<TransactionSummary | null> {
+  #rebuild(offset: number): Promise<TransactionSummary | null> {
     const { segments } = this.#options
     const last = segments.holding(offset)
     assert(last !== undefined && last.endOffset > offset, 'the log holds what is read')
     const known = this.#rebuilt.get(last)
     if (known?.end === last.endOffset) return known.summary
     const read = segments.list.slice(0, segments.indexOf(offset) + 1)
-    const rebuilding = this.#replay(read, last)
-    this.#rebuilt.set(last, { end: last.endOffset, summary: rebuilding })
-    const [oldest] = this.#rebuilt.keys()
-    if (this.#rebuilt.size > rebuiltMax && oldest !== undefined) this.#rebuilt.delete(oldest)
-    try {
-      return await rebuilding
-    } catch (error) {
+    const rebuilding = this.#replay(read, last).catch((error: unknown) => {
       this.#rebuilt.delete(last)
       if (read.some(({ isRemoved }) => isRemoved)) return null
       throw error
-    }
+    })
+    this.#rebuilt.set(last, { end: last.endOffset, summary: rebuilding })
+    const [oldest] = this.#rebuilt.keys()
+    if (this.#rebuilt.size > rebuiltMax && oldest !== undefined) this.#rebuilt.delete(oldest)
+    return rebuilding
   }
 
   async #replay(read: readonly Segment[], last: Segment): Promise<TransactionSummary> {
