@@ -11,6 +11,8 @@ import type { SyncContext, SyncTask } from './sync-queue.ts'
 
 /** The delay before a ballot is stored again after the disk was full. */
 const shortageRetryMs = 500
+/** On a full disk, each heartbeat adds a waiting reply. Only the newest are kept: Raft tolerates lost messages. */
+const waitingMessagesMax = 256
 
 export interface BallotListener {
   readonly onDurable: (ballot: Ballot) => void
@@ -45,7 +47,7 @@ export class BallotWriter implements SyncTask {
   /** Sends the messages when every earlier ballot is durable, which is usually at once. */
   sendAfterBallot(messages: readonly Envelope<LogEntries>[]): void {
     if (messages.length === 0) return
-    if (this.#isStoring) this.#messages.push(...messages)
+    if (this.#isStoring) this.#messages = [...this.#messages, ...messages].slice(-waitingMessagesMax)
     else this.#listener.send(messages)
   }
 

@@ -1,6 +1,8 @@
 /** Votes and candidacies leave only after their ballot is durable (R-07). */
 import t from 'tap'
+import { diskFault } from '../../src/base/errors.ts'
 import { Cluster } from './cluster.ts'
+import { type Broker, propose, valuesOf } from './fixture.ts'
 
 t.test('a vote is on disk before it leaves: a crash in between elects nobody twice (R-07)', async (t) => {
   const cluster = new Cluster()
@@ -32,4 +34,59 @@ t.test('no candidacy and no vote leaves before its ballot is on disk (R-07)', as
   for (const broker of cluster.brokers) broker.device = () => Promise.resolve()
   for (const resolve of held.splice(0)) resolve()
   t.ok((await cluster.leader()).epoch > 0)
+})
+
+/** Makes every store of a ballot fail with the code that `codeOf` returns, if any. */
+const failures: Record<string, (broker: Broker, codeOf: () => string | null) => void> = {
+  written(broker, codeOf) {
+    broker.fault = ({ kind, path }) => {
+      const code = codeOf()
+      return code !== null && kind === 'write' && path.includes('/vote') ? { code } : undefined
+    }
+  },
+  'recorded as required'(broker, codeOf) {
+    broker.requiredFiles = {
+      has: (file) => file !== 'vote',
+      async add() {
+        const code = codeOf()
+        if (code !== null) throw diskFault('write the inventory', Object.assign(new Error(code), { code }))
+      },
+    }
+  },
+}
+
+for (const [step, fail] of Object.entries(failures)) {
+  t.test(`a ballot that cannot be ${step} is retried on a full disk, and never after EIO`, async (t) => {
+    for (const code of ['ENOSPC', 'EIO']) {
+      const cluster = new Cluster(2)
+      let isFailing = true
+      for (const broker of cluster.brokers) fail(broker, () => (isFailing ? code : null))
+      await cluster.open()
+      await cluster.clock.advance(2000)
+      t.equal(cluster.sent.get('voteRequest'), undefined)
+      isFailing = false
+      await cluster.clock.advance(2000)
+      t.equal(cluster.sent.has('voteRequest'), code === 'ENOSPC', code)
+      t.equal(cluster.members.filter(({ isReady }) => isReady).length, code === 'ENOSPC' ? 1 : 0)
+    }
+  })
+}
+
+t.test('a bounded number of replies wait for a ballot, and the follower then catches up', async (t) => {
+  const cluster = new Cluster()
+  for (const id of [1, 2]) await cluster.start(id)
+  const leader = await cluster.leader()
+  const broker = cluster.brokers[2] as Broker
+  broker.fault = ({ kind, path }) =>
+    kind === 'write' && path.includes('/vote') ? { code: 'ENOSPC' } : undefined
+  const follower = await cluster.start(3)
+  await cluster.clock.advance(60_000)
+  broker.fault = () => undefined
+  cluster.sent.clear()
+  await cluster.clock.advance(600)
+  const sent = [...cluster.sent.values()].reduce((sum, count) => sum + count, 0)
+  t.ok(sent < 400, `${sent} messages`)
+  propose(leader, [], 'value')
+  await cluster.clock.advance(500)
+  t.same(await valuesOf(follower), ['value'])
 })
