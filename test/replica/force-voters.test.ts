@@ -1,7 +1,7 @@
 /** A crash may come between storing a leader's image and replacing the log. Nobody resends it to an only voter. */
 import t from 'tap'
-import { restoredManifest } from '../../src/log/state/manifest.ts'
-import { forceVoters } from '../../src/replica/force-voters.ts'
+import { type ManifestChange, restoredManifest } from '../../src/log/state/manifest.ts'
+import { disownObjects, forceVoters } from '../../src/replica/force-voters.ts'
 import { append, Bench, flush, startEpoch } from '../log/fixture.ts'
 
 /** Forces a log of epoch 1 next to an image. Resolves with its offsets and epoch after a restart. */
@@ -58,3 +58,29 @@ t.test(
     t.strictSame(reopened.epochEnd(5), { epoch: 5, endOffset: 20 })
   },
 )
+
+t.test('a forced log forgets an object that its last change has added, which may be deleted', async (t) => {
+  const sizes = { bytes: 100, objectBytes: 150, lastAppendMs: 0, maxTimestamp: 0 }
+  const a = { kind: 'records', key: 'a', baseOffset: 0, endOffset: 1, ...sizes } as const
+  const b = { ...a, key: 'b', baseOffset: 1, endOffset: 2 }
+  const index = { ...a, kind: 'index', key: 'index', endOffset: 2, depth: 1 } as const
+  const keysAfter = async (...later: ManifestChange[]): Promise<string[]> => {
+    const log = await new Bench().open()
+    startEpoch(log, 1)
+    while (log.end < 2) append(log)
+    const uploads = [a, b].map((range): ManifestChange => ({ type: 'uploaded', range, epochs: [] }))
+    for (const [at, change] of [...uploads, ...later].entries())
+      log.appendMark({ kind: 'manifest', revision: at + 1, change }, 1)
+    await forceVoters(log, { member: 1, revision: 0, epoch: 5 })
+    disownObjects(log)
+    await flush(log)
+    log.commitMarks(log.endPosition)
+    t.equal(log.manifest.ownedEpoch, 5)
+    return log.manifest.entries.map(({ key }) => key)
+  }
+  const indexed = { type: 'indexed', ranges: [index] } as const
+  t.strictSame(await keysAfter(), ['a'])
+  t.strictSame(await keysAfter(indexed), ['a', 'b'])
+  t.strictSame(await keysAfter(indexed, { type: 'localStart', offset: 1 }), ['index'])
+  t.strictSame(await keysAfter(indexed, { type: 'indexed', ranges: [a, b] }), ['a', 'b'])
+})

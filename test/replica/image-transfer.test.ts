@@ -251,3 +251,39 @@ t.test(
     knows(await cluster.start(trimmed.away))
   },
 )
+
+for (const [problem, change] of Object.entries({
+  'arrived damaged': { crc: 1 },
+  'larger than allowed': { size: 2 ** 40 },
+})) {
+  t.test(
+    `a bad image is reported, and the log is kept until an intact one arrives: ${problem}`,
+    async (t) => {
+      const trimmed = new Trimmed()
+      await trimmed.open()
+      const { cluster, broker, leader } = trimmed
+      broker.kill()
+      const start = await trimmed.trim(30)
+      const receive = broker.host.receive.bind(broker.host)
+      const starts: number[] = []
+      broker.host.receive = (from, received) => {
+        const { message } = received
+        if (message.type !== 'installRequest') return receive(from, received)
+        starts.push(cluster.member(trimmed.away).log.start)
+        return receive(
+          from,
+          starts.length === 1 ? { ...received, message: { ...message, ...change } } : received,
+        )
+      }
+      const follower = await cluster.start(trimmed.away)
+      await cluster.clock.advance(2000)
+      t.match(
+        broker.events.filter(({ event }) => event.startsWith('replica.install')),
+        [{ event: 'replica.install.failed', message: problem }, { event: 'replica.installed' }],
+      )
+      t.same(starts.slice(0, 2), [0, 0])
+      t.equal(follower.log.start, start)
+      t.same(await valuesOf(follower), await valuesOf(leader))
+    },
+  )
+}

@@ -51,11 +51,6 @@ export class Marks {
     return this.#list
   }
 
-  /** The number of marks at and above the base. */
-  get count(): number {
-    return this.#list.length - this.#below
-  }
-
   get lastEpoch(): number {
     return this.#list.at(-1)?.epoch ?? this.#base.epoch
   }

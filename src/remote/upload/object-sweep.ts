@@ -8,13 +8,15 @@ import type { ManifestState, RemoteRange } from '../../log/state/manifest.ts'
 import { parseObjectKey, readIndex } from '../object-format.ts'
 import type { UploadContext } from './tiered-partition.ts'
 
+type SweepContext = Pick<UploadContext, 'store' | 'world' | 'intervalMs' | 'totals'>
+
 /** The delays between sweeps of the whole prefix grow by this factor, up to a day. */
 const delayFactor = 4
 const delayMsMin = 1000
 const delayMsMax = 86_400_000
 
 export class ObjectSweep {
-  readonly #context: UploadContext
+  readonly #context: SweepContext
   readonly #prefix: string
   readonly #epoch: number
   /** The manifest's first entry, or its start, when the objects below that were last removed. */
@@ -24,7 +26,7 @@ export class ObjectSweep {
   #dueMs = -Infinity
   #delayMs: number
 
-  constructor(context: UploadContext, prefix: string, epoch: number) {
+  constructor(context: SweepContext, prefix: string, epoch: number) {
     this.#context = context
     this.#prefix = prefix
     this.#epoch = epoch
@@ -99,12 +101,12 @@ export class ObjectSweep {
 
 /** Looks objects up in a manifest, in the order of their offsets. It holds one index object for each depth. */
 class NamedObjects {
-  readonly #context: UploadContext
+  readonly #context: SweepContext
   readonly #manifest: ManifestState
   /** The index objects on the way to the last object. `ranges` is null for one that is missing or damaged. */
   readonly #path: { readonly key: string; readonly ranges: readonly RemoteRange[] | null }[] = []
 
-  constructor(context: UploadContext, manifest: ManifestState) {
+  constructor(context: SweepContext, manifest: ManifestState) {
     this.#context = context
     this.#manifest = manifest
   }

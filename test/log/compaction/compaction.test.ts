@@ -1,5 +1,7 @@
 /** Log compaction: what stays, and in which batches. */
 import t from 'tap'
+import { OutOfResources } from '../../../src/base/errors.ts'
+import { writeCleanerOffset } from '../../../src/log/compaction/cleaner-offset.ts'
 import * as batch from '../../../src/records/batch.ts'
 import { recompress } from '../../../src/records/recompress.ts'
 import type { RecompressionOutcome, RecompressionTask } from '../../../src/records/recompression-thread.ts'
@@ -349,4 +351,39 @@ t.test('a look-up goes on while the segments that it goes through are replaced',
   t.match(await compaction, { isComplete: true, recordsRemoved: 8 })
   t.same([...found], [8])
   await log.close()
+})
+
+t.test('a round that lacks disk space or cannot read changes no file, and the next one cleans', async (t) => {
+  let isUnreadable = false
+  const bench = new Bench({
+    settings,
+    onOperation: ({ kind, path }) =>
+      isUnreadable && kind === 'read' && path.endsWith('.log') ? { code: 'EIO' } : undefined,
+  })
+  const keyed = await KeyedLog.open(bench)
+  for (const value of ['1', '2']) keyed.append([['a', value]])
+  await keyed.roll()
+  const before = bench.contents()
+  bench.disk.fill(10)
+  const shortage = await keyed.compact().catch((error: unknown) => error)
+  t.ok(shortage instanceof OutOfResources)
+  t.match(shortage, { message: /and 10 are free/ })
+  bench.disk.fill(null)
+  isUnreadable = true
+  await t.rejects(keyed.compact(), { message: /EIO/ })
+  isUnreadable = false
+  t.strictSame(bench.contents(), before)
+  t.has(await keyed.compact(), { isComplete: true, recordsRemoved: 1 })
+})
+
+t.test('a clean offset beyond the end does not count, even when the log has grown past it', async (t) => {
+  const bench = new Bench({ settings })
+  await (await bench.open()).close()
+  writeCleanerOffset({ disk: bench.mount, files: bench.files, directory }, 2)
+  const keyed = await KeyedLog.open(bench)
+  t.equal(keyed.log.cleanOffset, 0)
+  for (const value of ['1', '2', '3']) keyed.append([['a', value]])
+  await keyed.roll()
+  await keyed.log.close()
+  t.equal((await bench.open()).cleanOffset, 0)
 })

@@ -279,3 +279,38 @@ t.test('a checkpoint during a start does not make each remaining log read the fi
     t.ok(partitions.every(({ log, model }) => log.end === model.end))
   }),
 )
+
+t.test('nothing is written to a file whose name could not be synced', (t) =>
+  withStore({ fileBytes: 4096 }, async (store) => {
+    store.fault = ({ kind, path }) =>
+      kind === 'syncFolder' && path === '/data/wal' ? { code: 'EIO' } : undefined
+    for (let second = 0; second < 3; second++) {
+      await store.rounds(2)
+      await store.bench.clock.advance(1000)
+    }
+    t.equal(store.metrics.rounds, 1)
+    t.match(eventsOf(store, 'wal.failed')[0], { message: /EIO/ })
+    store.fault = () => undefined
+    t.same(await store.problemsAfterPowerLoss(), [])
+  }),
+)
+
+t.test('a log keeps its records while its deletion is not durable', (t) =>
+  withStore({}, async (store) => {
+    await store.first.log.discard()
+    await store.bench.mount.removeFolder(store.first.directory)
+    store.fault = ({ path }) => (path === '/data/partitions' ? { code: 'EIO' } : undefined)
+    await store.stop()
+    t.equal(store.walPaths.length, 1)
+  }),
+)
+
+t.test('a file that cannot be removed fails neither the stop nor the next start', (t) =>
+  withStore({}, async (store) => {
+    store.fault = ({ kind, path }) =>
+      kind === 'remove' && path.startsWith('/data/wal/') ? { code: 'EIO' } : undefined
+    await store.stop()
+    t.equal(store.walPaths.length, 1)
+    t.same(await store.problemsAfterPowerLoss(), [])
+  }),
+)

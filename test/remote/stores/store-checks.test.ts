@@ -1,9 +1,10 @@
 /** What a broker says about its object store when it starts, and about those of the other brokers. */
 import t from 'tap'
 import type { BrokerEvent } from '../../../src/base/event.ts'
-import { checkStoreAccess } from '../../../src/remote/stores/store-checks.ts'
+import { checkStoreAccess, SharedStore } from '../../../src/remote/stores/store-checks.ts'
 import { SeededRandom } from '../../../src/testkit/world/seeded-random.ts'
 import { SimObjectStore, type StoreFaults } from '../../../src/testkit/world/sim-object-store.ts'
+import { VirtualClock } from '../../../src/testkit/world/virtual-clock.ts'
 import { ManualClock } from '../../server/world.ts'
 import { Node } from '../../support/node.ts'
 import { SimulatedCluster } from '../../support/simulated-cluster.ts'
@@ -50,4 +51,17 @@ t.test('the same directory on the disks of different machines is reported', asyn
     const reported = cluster.events.filter(({ event }) => event === 'remote.store.mismatch')
     t.strictSame(reported.map(({ broker }) => broker).sort(), [1, 2])
   })
+})
+
+t.test('a store is refused unless more than half of the replicas use it', async (t) => {
+  const clock = new VirtualClock()
+  const store = new SimObjectStore({ clock, random: new SeededRandom(1) })
+  const members = { nodeId: 1, running: () => [] }
+  const shared = new SharedStore({ store, members, clusterId: 'ours', onEvent() {} })
+  const check = (...replicas: number[]) => Promise.all([shared.checkUsedBy(replicas), clock.advance(1000)])
+  for (const key of ['ours/brokers/20', 'theirs/brokers/2']) store.objects.set(key, Buffer.alloc(1))
+  await t.rejects(check(1, 2, 3), { failure: 'refused', message: /only 1 of its 3 replicas/ })
+  store.objects.set('ours/brokers/2', Buffer.alloc(1))
+  await t.resolves(check(1, 2, 3))
+  await t.rejects(check(1, 2, 3, 4), { message: /only 2 of its 4 replicas/ })
 })
