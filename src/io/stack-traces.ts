@@ -8,8 +8,11 @@ import { dirname, join, normalize } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { buildDirectory } from './package-files.ts'
 
-/** A frame is `at FILE:LINE:COLUMN` or `at FUNCTION (FILE:LINE:COLUMN)`, optionally with `async`. */
-const frames = /^( {4}at (?:async )?(?:[^(/\\\n]* \()?)(.+\.js):(\d+):(\d+)/gm
+/**
+ * A frame is `at FILE:LINE:COLUMN` or `at FUNCTION (FILE:LINE:COLUMN)`, optionally with `async`. No part may cross a line
+ * terminator, or text from a client could take quadratic time.
+ */
+const frames = /^( {4}at (?:async )?(?:[^(/\\\n\r\u2028\u2029]* \()?)(.+\.js):(\d+):(\d+)/gm
 
 /** At most one entry for each file of the build. Parsing the largest map blocks the event loop, so it is done once. */
 const maps = new Map<string, SourceMap>()

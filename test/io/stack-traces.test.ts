@@ -34,3 +34,10 @@ t.test('messages, frames of other packages and frames without a map stay as they
   ].join('\n    at ')
   t.equal(withSourceFrames(stack), stack)
 })
+
+t.test('megabytes of false frames are scanned in linear time, whatever ends their lines', async (t) => {
+  for (const terminator of '\n\r\u2028\u2029') {
+    const text = `${terminator}    at `.repeat(500_000)
+    t.ok(withSourceFrames(text) === text)
+  }
+})
