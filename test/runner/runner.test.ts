@@ -119,6 +119,17 @@ t.test('files share a process until one fails, and each has its own results and 
   t.match(report(outputs), { last: '3 passed, 1 failed', text: /not ok test\/b.test.ts.*the sum/s })
 })
 
+t.test('a file that throws or exits while it loads fails in a shared process', async (t) => {
+  const passes = "await t.test('a', async (t) => t.ok(1))\n"
+  const outputs = await runShared({
+    throws:
+      "const timer = setInterval(() => {}, 1000); t.teardown(() => clearInterval(timer)); throw new Error('no setup')",
+    leaves: `${passes} process.exit(0)`,
+    passes,
+  })
+  t.match(report(outputs), { last: '2 passed, 2 failed', text: /no setup.*exited with code 1/s })
+})
+
 t.test('only files of the fast tier share a process, unless they opt out', async (t) => {
   const names = ['base/heap', 'wire/go', 'base/uuid', 'client/fake-timers', 'log/reset']
   const [heap, go, uuid, timers, reset] = names.map((name) => `test/${name}.test.ts`)

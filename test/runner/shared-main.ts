@@ -35,13 +35,21 @@ process.on('uncaughtException', (error: unknown, origin) => {
   innermost(root).threw(Object.assign(error instanceof Object ? error : { error }, { tapCaught: origin }))
 })
 
+// tap would end its plan without the tests that a file has yet to declare.
+const failEarlyExit = () => {
+  process.exitCode ||= 1
+}
+process.on('exit', failEarlyExit)
 for (const script of scripts) {
   const startMs = performance.now()
   root.setTimeout(defaultTimeoutMs)
-  await import(pathToFileURL(script).href)
+  await import(pathToFileURL(script).href).catch((error: unknown) => {
+    void root.test('the file loads', () => Promise.reject(error))
+  })
   if (!root.idle) await once(root, 'idle')
   for (const teardown of teardowns.splice(0)) await teardown()
   if (!root.passing() || script === scripts.at(-1)) break
   root.comment(`${endOfFile} ${Math.round(performance.now() - startMs)}`)
   process.stderr.write(endOfFile)
 }
+process.off('exit', failEarlyExit)
