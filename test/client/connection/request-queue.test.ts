@@ -24,7 +24,7 @@ async function start(t: Test) {
   const connection = new Connection(stream, { address: 'broker', clientId: 'c', clock, ...limits })
   const request = (name: string, timeoutMs = 60_000) =>
     connection.send(Metadata, { topics: [{ name }] }, 8, timeoutMs)
-  return { request, release, received }
+  return { request, release, received, stream }
 }
 
 t.test('a full queue refuses requests until it has drained', async (t) => {
@@ -51,5 +51,14 @@ t.test('a request that cannot be encoded leaves the connection usable', async (t
   release()
   await t.rejects(request('x'.repeat(2 ** 15)), { code: 'INVALID_REQUEST', message: /^Metadata: / })
   await request('a')
+  t.strictSame(received, ['a'])
+})
+
+t.test('no request is sent after an unsolicited response', async (t) => {
+  const { request, release, received, stream } = await start(t)
+  release()
+  await request('a')
+  stream.onData(Buffer.from([0, 0, 0, 4, 0, 0, 0, 2]))
+  await t.rejects(request('b'), { name: 'NotKafka', message: /a response without a request/ })
   t.strictSame(received, ['a'])
 })

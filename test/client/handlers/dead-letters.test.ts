@@ -92,3 +92,21 @@ for (const kind of ['consumer', 'shareConsumer'] as const) {
     })
   })
 }
+
+t.test('a seek abandons a dead letter that cannot be written', async (t) => {
+  await simulated({ topics: ['jobs', 'dead'] }, async ({ cluster, client, logged, send, until }) => {
+    await send(3)
+    cluster.faults.failRequests({ api: 'Produce', error: 'TOPIC_AUTHORIZATION_FAILED' })
+    const consumer = client.consumer({ ...group, deadLetter: { topic: 'dead' } })
+    const seen: number[] = []
+    void consumer.run(({ offset }) => {
+      if (seen.push(offset) === 1) throw new RejectRecord()
+    })
+    await until(() => logged.some((line) => line.includes('stays unfinished')))
+    consumer.seek({ topic: 'jobs', partition: 0 }, 0)
+    await until(() => seen.length === 4)
+    await consumer.close()
+    t.same(seen, [0, 0, 1, 2])
+    t.match(await client.admin().committedOffsets('g'), [{ offset: 3 }])
+  })
+})

@@ -127,3 +127,14 @@ t.test('each kind of damage is found at its position, and no file changes', asyn
     { kind: 'damage', path: /barrier$/ },
   ])
 })
+
+t.test('a torn journal is reported and left unchanged', async (t) => {
+  const directory = await closedLog()
+  const path = join(directory, 'journal')
+  const torn = Buffer.concat([readFileSync(path), Buffer.from([1, 2, 3])])
+  writeFileSync(path, torn)
+  const { findings, records } = await check(directory)
+  t.match(findings, { length: 1, 0: { kind: 'torn', detail: '3 bytes after the last complete mark' } })
+  t.equal(records, 36)
+  t.same(readFileSync(path), torn)
+})

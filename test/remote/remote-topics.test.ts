@@ -1,0 +1,93 @@
+/** Listing the topics of a cluster that still replaces its manifests, or whose manifests are damaged. */
+import t from 'tap'
+import { type StoreFailure, StoreFaulted } from '../../src/io/object-store.ts'
+import { copyKey, encodeCopy } from '../../src/remote/manifest-copy.ts'
+import { RemoteTopics } from '../../src/remote/remote-topics.ts'
+
+const partition = { clusterId: 'old', topicId: '0b5c7f4e-8d1a-4f57-9a53-3f1f6f2f9c01', index: 0 }
+
+class Store {
+  readonly objects = new Map<string, Buffer>()
+  downloads = 0
+  beforeGet = (): void => {}
+
+  /** Stores a manifest of partition 0 under a key of partition `index`. */
+  add(start: number, index = 0): void {
+    const manifest = { start, entries: [], epochs: [] }
+    const content = encodeCopy({ ...partition, topicName: 'orders', partitions: 1, configs: {}, manifest })
+    const version = { epoch: 1, revision: 1, start, sequence: 1 }
+    this.objects.set(copyKey({ ...partition, index }, version, content), content)
+  }
+
+  async get(key: string, into: Buffer): Promise<number> {
+    this.downloads++
+    this.beforeGet()
+    const content = this.objects.get(key)
+    if (content === undefined) throw new StoreFaulted('missing', key)
+    return content.copy(into)
+  }
+
+  async list(prefix: string, after = '') {
+    const objects = [...this.objects]
+      .filter(([key]) => key.startsWith(prefix) && key > after)
+      .map(([key, { length }]) => ({ key, size: length }))
+    return { objects, isTruncated: false }
+  }
+}
+
+async function topicsIn(store: Store, name: string | null = null) {
+  return (await new RemoteTopics(store).list('own', name, null)).topics
+}
+
+t.test('only the newest copy is downloaded', async (t) => {
+  const store = new Store()
+  store.add(1)
+  store.add(2)
+  t.match(await topicsIn(store), [{ name: 'orders', partitions: [{ startOffset: 2 }] }])
+  t.equal(store.downloads, 1)
+})
+
+t.test('a copy that is replaced before its download is looked up again', async (t) => {
+  const store = new Store()
+  store.add(0)
+  store.beforeGet = () => {
+    if (store.downloads > 3) return
+    store.objects.clear()
+    store.add(store.downloads)
+  }
+  t.match(await topicsIn(store), [{ partitions: [{ startOffset: 3, damage: null }] }])
+})
+
+t.test('only a missing copy is retried, and not forever', async (t) => {
+  const cases: [StoreFailure, number][] = [
+    ['missing', 4],
+    ['unavailable', 1],
+    ['refused', 1],
+  ]
+  for (const [failure, downloads] of cases) {
+    const store = new Store()
+    store.add(0)
+    store.beforeGet = () => {
+      throw new StoreFaulted(failure, 'get')
+    }
+    await t.rejects(topicsIn(store), { name: 'StoreFaulted', failure })
+    t.equal(store.downloads, downloads, failure)
+  }
+})
+
+t.test('a copy under the key of a different partition damages only that partition', async (t) => {
+  const store = new Store()
+  store.add(5)
+  store.add(5, 1)
+  t.match(await topicsIn(store, 'orders'), [
+    { partitions: [{ startOffset: 5, damage: null }, { damage: /a different partition/ }] },
+  ])
+})
+
+t.test('a topic whose only copy is truncated is listed without a name', async (t) => {
+  const store = new Store()
+  store.add(0)
+  for (const [key, content] of store.objects) store.objects.set(key, content.subarray(0, -1))
+  t.match(await topicsIn(store), [{ name: null, partitions: [{ damage: /checksum/ }] }])
+  t.strictSame(await topicsIn(store, 'orders'), [])
+})
