@@ -40,7 +40,7 @@ async function startBroker(
   return { child, outcome, ready: JSON.parse(first) as Record<string, unknown> }
 }
 
-t.test('start prints one line of JSON, and SIGTERM stops it before the timeout of the shutdown', async (t) => {
+t.test('start prints one line of JSON, and SIGTERM stops it before its shutdown timeout', async (t) => {
   const directory = await directoryFor(t)
   const { child, outcome, ready } = await startBroker(t, [
     '--data-dir',
