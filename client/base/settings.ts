@@ -84,7 +84,7 @@ export interface ClientOptions {
    * usually elected within milliseconds.
    */
   readonly leaderBackoffMs?: number
-  /** metadata.max.age.ms */
+  /** metadata.max.age.ms. Values below 50 count as 50, so that a response is used before it expires. */
   readonly metadataMaxAgeMs?: number
   /** max.in.flight.requests.per.connection */
   readonly inFlightMax?: number
@@ -122,6 +122,8 @@ export type ClientSettings = Required<Omit<ClientOptions, 'bootstrap' | 'signal'
   /** Sent to brokers, which report it in their metrics (KIP-511). */
   readonly softwareVersion: string
 }
+
+const metadataAgeMsMin = 50
 
 const silent: Logger = { debug: () => {}, info: () => {}, warn: () => {}, error: () => {} }
 
@@ -181,7 +183,7 @@ export function settingsOf(options: ClientOptions): ClientSettings {
   for (const name of ['inFlightMax', 'queueMax', 'responseBytesMax'] as const)
     checkMinimum(name, settings[name], 1)
   if (tls?.warning !== undefined) settings.logger.warn({ code: 'INVALID_ARGUMENT' }, tls.warning)
-  return settings
+  return { ...settings, metadataMaxAgeMs: Math.max(settings.metadataMaxAgeMs, metadataAgeMsMin) }
 }
 
 /**

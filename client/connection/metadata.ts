@@ -71,6 +71,9 @@ interface CachedTopic {
  */
 const laggingMs = 3_000
 
+/** A topic stays in the cache for at least this long after its last use, however often the cache is refreshed. */
+const idleMsMin = 300_000
+
 /**
  * The next refresh while one is in progress: it covers the names of all callers that arrive in the meantime.
  */
@@ -300,7 +303,8 @@ export class Metadata {
   #dropUnused(): void {
     const now = this.#settings.transport.clock.monotonic()
     for (const [name, cached] of this.#topics) {
-      if (now - cached.lastUsed > this.#settings.metadataMaxAgeMs) this.#topics.delete(name)
+      if (now - cached.lastUsed > Math.max(this.#settings.metadataMaxAgeMs, idleMsMin))
+        this.#topics.delete(name)
     }
   }
 }

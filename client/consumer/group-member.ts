@@ -402,9 +402,9 @@ export class GroupMember implements Member {
   /** Whether a topic has gained partitions since this member, as the leader, assigned them. */
   #havePartitionCountsChanged(): boolean {
     for (const [topic, count] of this.#assignedCounts) {
-      const current = this.#cluster.metadata.cachedTopic(topic)?.partitions.length
+      const current = this.#cluster.metadata.lastKnownTopic(topic)?.partitions.length
       if (current !== undefined && current !== count) return true
-      if (current === undefined) {
+      if (this.#cluster.metadata.cachedTopic(topic) === undefined) {
         this.#cluster.metadata.refresh([topic]).catch((cause: unknown) => {
           this.#cluster.settings.logger.debug({ topic }, `consumer: ${asKafkaError(cause).message}`)
         })

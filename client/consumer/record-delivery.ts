@@ -291,7 +291,7 @@ export class RecordDelivery implements FetcherListener, MemberListener, Progress
   #checkIsNewPartition(reader: PartitionReader): void {
     const count =
       this.#firstCounts.get(reader.topic) ??
-      this.#cluster.metadata.cachedTopic(reader.topic)?.partitions.length
+      this.#cluster.metadata.lastKnownTopic(reader.topic)?.partitions.length
     if (count === undefined) return
     this.#firstCounts.set(reader.topic, count)
     const { from, assignments } = this.#settings
