@@ -29,16 +29,17 @@ export interface CompressionThread {
 
 /**
  * The thread's script is next to this file, or next to the bundle that contains this file. A CommonJS bundle has no
- * import.meta.url.
+ * import.meta.url, and when that is bundled again as an ES module, it has no __filename either.
  */
-const file = new URL('./compression-thread.js', import.meta.url ?? pathToFileURL(__filename))
+const location = import.meta.url ?? (typeof __filename === 'string' ? pathToFileURL(__filename) : null)
 
 export const nodeWorkerThreads: WorkerThreads = {
   // One core is left to the event loop.
   max: Math.min(4, Math.max(1, availableParallelism() - 1)),
   start(events) {
+    if (location === null) return null
     const thread = new WorkerThread<CompressionTask, CompressionOutcome>(
-      file,
+      new URL('./compression-thread.js', location),
       'lograft-compression',
       events.ended,
     )
