@@ -61,11 +61,23 @@ export function outsideGroup(groupId: string): GroupMembership {
  * @param requireStable waits while a transaction that commits offsets is open (KIP-447)
  * @throws KafkaError
  */
-export function committedOffsets(
+export async function committedOffsets(
   cluster: Cluster,
   groupId: string,
   partitions: readonly TopicPartition[] | null,
   requireStable = true,
+): Promise<CommittedOffset[]> {
+  return (await storedOffsets(cluster, groupId, partitions, requireStable)).filter(
+    ({ offset }) => offset >= 0,
+  )
+}
+
+/** Like `committedOffsets`, but includes the -2 that kafkajs stores for the beginning of a partition. */
+export function storedOffsets(
+  cluster: Cluster,
+  groupId: string,
+  partitions: readonly TopicPartition[] | null,
+  requireStable: boolean,
 ): Promise<CommittedOffset[]> {
   return cluster.retry(`offsets of group ${groupId}`, async () => {
     const topics =
@@ -84,7 +96,7 @@ export function committedOffsets(
     return group.topics.flatMap(({ name, partitions: rows }) =>
       rows.flatMap((row) => {
         expectNoError(row.errorCode, `partition ${name}-${row.partitionIndex}`)
-        if (row.committedOffset < 0) return []
+        if (row.committedOffset === -1) return []
         const { partitionIndex: partition, committedOffset: offset, committedLeaderEpoch: leaderEpoch } = row
         return [{ topic: name, partition, offset, leaderEpoch, metadata: row.metadata }]
       }),

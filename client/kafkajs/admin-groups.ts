@@ -3,14 +3,13 @@ import { DeleteGroups } from '../../src/protocol/apis/delete-groups.ts'
 import { DescribeGroups } from '../../src/protocol/apis/describe-groups.ts'
 import { ListGroups } from '../../src/protocol/apis/list-groups.ts'
 import { groupByTopic, partitionName } from '../base/partition.ts'
-import { commitOffsets, committedOffsets, outsideGroup } from '../consumer/group-offsets.ts'
+import { commitOffsets, outsideGroup, storedOffsets } from '../consumer/group-offsets.ts'
 import { checkArray, checkName, checkString, type OptionsOf, type ResultOf } from './admin-requests.ts'
 import { offsetsAt, partitionsOf } from './admin-topics.ts'
-import { specialOffsets } from './constants.ts'
 import { check, expectSuccess, protocolError } from './error-mapping.ts'
 import { KafkaJSDeleteGroupsError } from './errors.ts'
 import { isUnknownTopic } from './metadata.ts'
-import { flattenOffsets, parsePartition, toPosition } from './offsets.ts'
+import { type GroupPosition, parsePartition, toGroupPosition, toPosition } from './offsets.ts'
 import type { Session } from './session.ts'
 import type { ConsumerGroupState, DeleteGroupsResult, GroupDescription, GroupDescriptions } from './types.ts'
 
@@ -99,7 +98,7 @@ export async function deleteGroups(
 }
 
 /**
- * A partition without a committed offset has '-1'.
+ * A partition without a committed offset has '-1', or '-2' if kafkajs has reset it to the earliest.
  * @param topics empty for all partitions with an offset
  */
 export async function fetchGroupOffsets(
@@ -111,7 +110,7 @@ export async function fetchGroupOffsets(
     topics.length === 0
       ? null
       : topics.flatMap(({ topic, partitions }) => partitions.map(({ partition }) => ({ topic, partition })))
-  const found = await committedOffsets(await session.open(), groupId, wanted, false).catch((error: unknown) =>
+  const found = await storedOffsets(await session.open(), groupId, wanted, false).catch((error: unknown) =>
     Promise.reject(session.finalError(error)),
   )
   const byName = new Map(found.map((offset) => [partitionName(offset), offset]))
@@ -139,10 +138,11 @@ export async function fetchOffsets(
   const found = await fetchGroupOffsets(session, groupId, wanted)
   if (!resolveOffsets) return found
   for (const { topic, partitions } of found) {
-    const unset = partitions.filter(({ offset }) => offset === '-1')
+    const unset = partitions.filter(({ offset }) => Number(offset) < 0)
     if (unset.length === 0) continue
-    const ends = await commitPositions(session, { groupId, topic, partitions: unset })
-    for (const [i, one] of unset.entries()) one.offset = ends[i]?.offset ?? one.offset
+    const positions = unset.map(({ partition, offset }) => ({ partition, at: toPosition(offset) }))
+    const resolved = await commitPositions(session, groupId, topic, positions)
+    for (const [i, one] of unset.entries()) one.offset = resolved[i]?.offset ?? one.offset
   }
   return found
 }
@@ -152,7 +152,11 @@ export async function setOffsets(session: Session, options: OptionsOf<'setOffset
   checkName(options.topic, 'topic')
   checkArray(options.partitions, 'partitions', 1)
   await partitionsOf(session, options.topic)
-  await commitPositions(session, options)
+  const positions = options.partitions.map(({ partition, offset }) => ({
+    partition: parsePartition(partition),
+    at: toGroupPosition(offset),
+  }))
+  await commitPositions(session, options.groupId, options.topic, positions)
 }
 
 export async function resetOffsets(
@@ -161,24 +165,27 @@ export async function resetOffsets(
 ): Promise<void> {
   checkName(groupId, 'groupId')
   checkName(topic, 'topic')
-  const offset = String(earliest ? specialOffsets.EARLIEST_OFFSET : specialOffsets.LATEST_OFFSET)
-  const partitions = (await partitionsOf(session, topic)).map((partition) => ({ partition, offset }))
-  await commitPositions(session, { groupId, topic, partitions })
+  const at: GroupPosition = earliest ? 'beginning' : 'none'
+  const positions = (await partitionsOf(session, topic)).map((partition) => ({ partition, at }))
+  await commitPositions(session, groupId, topic, positions)
 }
 
-/** Commits the offsets that -1 and -2 stand for now, so that every client understands them. Returns what it has committed. */
-async function commitPositions(session: Session, { groupId, topic, partitions }: OptionsOf<'setOffsets'>) {
-  const wanted = partitions.map(({ partition, offset }) => ({
-    partition: parsePartition(partition),
-    at: toPosition(offset),
-  }))
+/** Commits the offsets that the positions stand for now, and returns them. 'none' is stored as -1, and not returned. */
+async function commitPositions(
+  session: Session,
+  groupId: string,
+  topic: string,
+  positions: readonly { partition: number; at: GroupPosition | 'end' }[],
+) {
   const { state } = (await describeGroups(session, [groupId])).groups[0] as GroupDescription
   check(
     state === 'Empty' || state === 'Dead',
     `Group ${groupId} must have no running instances, and its state is ${state}`,
   )
+  const wanted = positions.flatMap(({ partition, at }) => (at === 'none' ? [] : { partition, at }))
   const resolved = await offsetsAt(session, topic, wanted)
-  const offsets = flattenOffsets([{ topic, partitions: resolved }])
+  const found = new Map(resolved.map(({ partition, offset }) => [partition, Number(offset)]))
+  const offsets = positions.map(({ partition }) => ({ topic, partition, offset: found.get(partition) ?? -1 }))
   await session.retry((cluster) => commitOffsets(cluster, outsideGroup(groupId), offsets), isUnknownTopic)
   return resolved
 }

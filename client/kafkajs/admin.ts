@@ -17,14 +17,10 @@ export function createAdmin({
   logger: rootLogger,
 }: FactoryArguments<api.AdminConfig>): api.Admin {
   const logger = rootLogger.namespace('Admin')
-  return {
+  const operations: Omit<api.Admin, 'disconnect' | 'events' | 'on' | 'logger'> = {
     async connect() {
       await session.connect()
       session.events.emit('CONNECT')
-    },
-    async disconnect() {
-      await session.disconnect()
-      session.events.emit('DISCONNECT')
     },
     async describeCluster() {
       const { brokers, controllerId, clusterId } = await session.retry(({ metadata }) =>
@@ -68,6 +64,16 @@ export function createAdmin({
     createAcls: (options) => acls.createAcls(session, options),
     describeAcls: (filter) => acls.describeAcls(session, filter),
     deleteAcls: (options) => acls.deleteAcls(session, options),
+  }
+  const ordered = Object.entries<(...args: never[]) => Promise<unknown>>(operations).map(
+    ([name, operation]) => [name, (...args: never[]) => session.calls.run(() => operation(...args))],
+  )
+  return {
+    ...(Object.fromEntries(ordered) as typeof operations),
+    async disconnect() {
+      await session.calls.disconnect(() => session.disconnect())
+      session.events.emit('DISCONNECT')
+    },
     events: adminEvents,
     on: session.events.on,
     logger: () => logger,

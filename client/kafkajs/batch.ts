@@ -115,6 +115,10 @@ function toHeaders(list: readonly RecordHeader[]): api.IHeaders {
   return headers as api.IHeaders
 }
 
+/** Private fields would fail behind a Proxy. */
+const first = Symbol('first')
+const last = Symbol('last')
+
 export class Batch implements api.Batch {
   readonly topic: string
   readonly partition: number
@@ -122,8 +126,8 @@ export class Batch implements api.Batch {
   readonly fetchedOffset: string
   /** Filled only for `eachBatch`. */
   messages: api.KafkaMessage[] = []
-  readonly #first: number
-  readonly #last: number
+  readonly [first]: number
+  readonly [last]: number
 
   constructor(
     { topic, partition, highWatermark }: TopicPartition & { highWatermark: number },
@@ -133,8 +137,8 @@ export class Batch implements api.Batch {
     this.partition = partition
     this.highWatermark = String(highWatermark)
     this.fetchedOffset = String(fetched.start)
-    this.#first = fetched.firstOffset
-    this.#last = fetched.end - 1
+    this[first] = fetched.firstOffset
+    this[last] = fetched.end - 1
   }
 
   isEmpty(): boolean {
@@ -142,18 +146,18 @@ export class Batch implements api.Batch {
   }
 
   firstOffset(): string {
-    return String(this.#first)
+    return String(this[first])
   }
 
   lastOffset(): string {
-    return String(this.#last)
+    return String(this[last])
   }
 
   offsetLag(): string {
-    return String(Number(this.highWatermark) - 1 - this.#last)
+    return String(Number(this.highWatermark) - 1 - this[last])
   }
 
   offsetLagLow(): string {
-    return String(Number(this.highWatermark) - 1 - this.#first)
+    return String(Number(this.highWatermark) - 1 - this[first])
   }
 }

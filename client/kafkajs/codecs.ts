@@ -6,7 +6,8 @@ interface CodecFunctions {
   decompress(buffer: Buffer): Promise<Buffer>
 }
 
-const expandedBytesMax = 2 ** 30
+/** The size to which one batch may decompress. */
+export const expandedBytesMax = 2 ** 30
 
 const builtIn = codecs.map(
   (codec: Codec) => (): CodecFunctions => ({

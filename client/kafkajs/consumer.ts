@@ -13,7 +13,9 @@ import { check, fieldsOf } from './error-mapping.ts'
 import { consumerEvents } from './events.ts'
 import type { FactoryArguments, OffsetsListener } from './kafka.ts'
 import { Membership, toConsumerOptions } from './membership.ts'
-import { parsePartition, toOffsetToCommit, toPosition } from './offsets.ts'
+import { type GroupPosition, parsePartition, toGroupPosition, toOffsetToCommit } from './offsets.ts'
+import type { Ending } from './runner.ts'
+import { Subscriptions } from './subscriptions.ts'
 import type * as api from './types.ts'
 
 /** What `run` has asked for. It outlasts crashes, until the application stops the consumer or runs it anew. */
@@ -26,10 +28,10 @@ interface Intent {
 export function createConsumer(args: FactoryArguments<api.ConsumerConfig>): api.Consumer {
   const { config, session, cluster, offsetsListeners } = args
   const { groupId, heartbeatInterval = 3_000, sessionTimeout = 30_000 } = config
-  const { events } = session
+  const { events, calls } = session
   check(groupId, 'Invalid groupId: a consumer needs a non-empty string')
   check(
-    Number(heartbeatInterval) < Number(sessionTimeout),
+    !(Number(heartbeatInterval) >= Number(sessionTimeout)),
     `Invalid heartbeatInterval ${heartbeatInterval}: it must be below the sessionTimeout of ${sessionTimeout}`,
   )
   const usesAssigners =
@@ -42,18 +44,25 @@ export function createConsumer(args: FactoryArguments<api.ConsumerConfig>): api.
   const assigners = (usesAssigners ? (config.partitionAssigners ?? [PartitionAssigners.roundRobin]) : []).map(
     (create) => create({ groupId, logger, cluster }),
   )
-  const topics = new Map<string, 'beginning' | 'end'>()
+  const subscriptions = new Subscriptions(session, cluster)
+  const everAssigned = new Set<string>()
+  const missedSeeks = new Map<string, GroupPosition>()
   let intent: Intent | null = null
-  let membership: Membership | null = null
-  let leaving: Promise<void> | null = null
+  /** Oldest first. There are several when `run` follows a `stop` that has not completed; each waits for the one before. */
+  const runs: Membership[] = []
+  /** Resolves when the runs that are ending have left the group. */
+  let leaving: Promise<void> = Promise.resolve()
 
   const onOffsets: OffsetsListener = (group, offsets) => {
-    if (group === groupId) membership?.markCommitted(offsets)
+    if (group === groupId) runs[0]?.markCommitted(offsets)
   }
 
-  function running(): Membership {
-    check(membership !== null, 'Consumer group was not initialized, consumer#run must be called first')
-    return membership
+  const isRunning = (): boolean => runs.some(({ ending }) => ending !== 'stopped')
+
+  function latestRun(): Membership {
+    const run = runs.at(-1)
+    check(run, 'Consumer group was not initialized, consumer#run must be called first')
+    return run
   }
 
   /** Resolves when the member has joined, or when its crash has been reported. */
@@ -69,12 +78,14 @@ export function createConsumer(args: FactoryArguments<api.ConsumerConfig>): api.
       session,
       logger: args.logger,
       assigners,
-      topics: new Map(topics),
+      subscriptions,
+      everAssigned,
+      missedSeeks,
       onCrash,
     })
-    membership = started
+    runs.push(started)
     offsetsListeners.add(onOffsets)
-    void started.run()
+    void Promise.all([leaving, calls.disconnecting]).then(() => started.run())
     await started.ready
     await crashing
   }
@@ -82,7 +93,7 @@ export function createConsumer(args: FactoryArguments<api.ConsumerConfig>): api.
   async function crash(own: Intent, error: unknown): Promise<void> {
     const { name, message, stack, retryCount, retryTime = session.policy.delayMs(0) } = fieldsOf(error)
     logger.error(`Crash: ${name}: ${message}`, { groupId, retryCount, stack })
-    await leaveAndDisconnect()
+    await leaveAndDisconnect('crashed')
     const restart = (await wantsRestart(error)) && intent === own
     events.emit('CRASH', { error, groupId, restart })
     // A listener may have stopped the consumer.
@@ -113,22 +124,28 @@ export function createConsumer(args: FactoryArguments<api.ConsumerConfig>): api.
     intent = next
   }
 
-  async function leave(): Promise<void> {
-    leaving ??=
-      membership?.stop().then(() => {
-        membership = null
-        leaving = null
-        offsetsListeners.delete(onOffsets)
+  async function leave(ending: Ending): Promise<void> {
+    const run = runs.at(-1)
+    const wasActive = run?.ending === null
+    run?.end(ending)
+    if (wasActive) {
+      leaving = Promise.all([leaving, run.leave()]).then(() => {
+        runs.shift()
+        if (runs.length === 0) offsetsListeners.delete(onOffsets)
         events.emit('STOP')
-      }) ?? null
+      })
+    }
     await leaving
     logger.info('Stopped', { groupId })
   }
 
-  async function leaveAndDisconnect(): Promise<void> {
-    await leave()
-    await session.disconnect()
-    events.emit('DISCONNECT')
+  function leaveAndDisconnect(ending: Ending): Promise<void> {
+    const left = leave(ending)
+    return calls.disconnect(async () => {
+      await left
+      await session.disconnect()
+      events.emit('DISCONNECT')
+    })
   }
 
   function setPaused(list: Parameters<api.Consumer['pause']>[0], isPaused: boolean): void {
@@ -138,70 +155,50 @@ export function createConsumer(args: FactoryArguments<api.ConsumerConfig>): api.
       check(Array.isArray(partitions), `Invalid partitions ${partitions}: expected a list of numbers`)
       partitions.forEach(parsePartition)
     }
-    running().setPaused(list, isPaused)
+    latestRun().setPaused(list, isPaused)
   }
 
   return {
     async connect() {
-      await session.connect()
+      await calls.run(() => session.connect())
       events.emit('CONNECT')
     },
     disconnect() {
       setIntent(null)
-      return leaveAndDisconnect()
+      return leaveAndDisconnect('stopped')
     },
     async subscribe(subscription) {
-      check(membership === null, 'Cannot subscribe to topic while consumer is running')
-      const names = await resolveTopics(subscription, cluster)
-      await cluster.addMultipleTargetTopics(names)
-      for (const name of names) topics.set(name, subscription.fromBeginning ? 'beginning' : 'end')
+      check(!isRunning(), 'Cannot subscribe to topic while consumer is running')
+      await subscriptions.add(subscription)
     },
     stop() {
       setIntent(null)
-      return leave()
+      return leave('stopped')
     },
     async run(runConfig = {}) {
-      if (membership !== null) return logger.warn('The consumer is already running', { groupId })
+      if (isRunning()) return logger.warn('The consumer is already running', { groupId })
       const own = { runConfig, startOffsets: new Map() }
       setIntent(own)
       await start(own)
     },
     async commitOffsets(offsets = []) {
       const parsed = offsets.map(toOffsetToCommit)
-      await running().commit(parsed)
+      // The next run cannot begin before the handlers of the last one have returned.
+      await (runs.find(({ isHandling }) => isHandling) ?? latestRun()).commit(parsed)
     },
     seek({ topic, partition, offset }) {
       check(topic, `Invalid topic ${topic}`)
-      const [index, position] = [parsePartition(partition), toPosition(offset)]
-      running().seek({ topic, partition: index }, position)
+      const [index, position] = [parsePartition(partition), toGroupPosition(offset)]
+      latestRun().seek({ topic, partition: index }, position)
     },
     describeGroup: async () => (await describeGroups(session, [groupId])).groups[0] as api.GroupDescription,
     pause: (list = []) => setPaused(list, true),
-    paused: () => membership?.paused ?? [],
+    paused: () => runs.at(-1)?.paused ?? [],
     resume: (list = []) => setPaused(list, false),
     on: events.on,
     events: consumerEvents,
     logger: () => logger,
   }
-}
-
-/** A pattern stands for the topics that match it now. */
-async function resolveTopics(
-  {
-    topic,
-    topics = topic ? [topic] : undefined,
-  }: Partial<api.ConsumerSubscribeTopic & api.ConsumerSubscribeTopics>,
-  cluster: api.Cluster,
-): Promise<string[]> {
-  check(Array.isArray(topics), 'Invalid subscription: "topics" must be a list of names and patterns')
-  // Under jest a RegExp may belong to a different realm.
-  const isPattern = (one: unknown): one is RegExp => Object.prototype.toString.call(one) === '[object RegExp]'
-  for (const one of topics)
-    check(typeof one === 'string' || isPattern(one), `Invalid topic ${one}: expected a string or a RegExp`)
-  const existing = topics.some(isPattern)
-    ? (await cluster.metadata()).topicMetadata.map(({ topic }) => topic)
-    : []
-  return topics.flatMap((one) => (isPattern(one) ? existing.filter((name) => name.search(one) >= 0) : one))
 }
 
 function rootCause(error: unknown): unknown {

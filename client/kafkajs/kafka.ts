@@ -5,6 +5,7 @@
  *     session.ts                          connections and retries, on the client's Cluster
  *     producer.ts, send.ts                producers and transactions, on the client's Producer
  *     consumer.ts                         the life cycle of a consumer: run, stop, crash, restart
+ *     subscriptions.ts, call-order.ts     keep the order of calls that are not awaited
  *     membership.ts                       one run in the group, on the client's Consumer
  *     runner.ts, progress.ts, batch.ts    calls eachMessage and eachBatch, resolves and commits offsets
  *     admin*.ts                           the admin client
@@ -78,26 +79,38 @@ function copyOf<Config extends object>(config: Config, names: readonly (keyof Co
   return copy
 }
 
+/** Unlike private fields, symbols also work when `this` is a Proxy or a derived object. */
+const rootLogger = Symbol('logger')
+const argumentsFor = Symbol('argumentsFor')
+
 /** The package passes the factories in as `require` returns them, because tracers replace those modules. */
 export function defineKafka(factories: Factories): typeof api.Kafka {
   return class Kafka {
-    readonly #config: api.KafkaConfig
-    readonly #logger: api.Logger
-    readonly #offsetsListeners = new Set<OffsetsListener>()
+    readonly [rootLogger]: api.Logger
+    readonly [argumentsFor]: <Config extends SessionOptions>(
+      config: Config,
+      events: EventNames,
+    ) => FactoryArguments<Config>
 
-    constructor(config: api.KafkaConfig) {
-      this.#config = copyOf(config, kafkaOptions)
-      this.#logger = createLogger({ level: config.logLevel, logCreator: config.logCreator })
+    constructor(given: api.KafkaConfig) {
+      const kafkaConfig = copyOf(given, kafkaOptions)
+      const logger = createLogger({ level: given.logLevel, logCreator: given.logCreator })
+      const offsetsListeners = new Set<OffsetsListener>()
+      this[rootLogger] = logger
+      this[argumentsFor] = (config, events) => {
+        const session = new Session(kafkaConfig, config, logger, events)
+        return { config, session, cluster: new ClusterView(session), logger, offsetsListeners }
+      }
     }
 
     producer(config: api.ProducerConfig = {}): api.Producer {
-      return factories.producer(this.#arguments(config, producerEvents))
+      return factories.producer(this[argumentsFor](config, producerEvents))
     }
 
     consumer(config = {} as api.ConsumerConfig): api.Consumer {
       // A consumer's default wins over the retries of the client.
       return factories.consumer(
-        this.#arguments(
+        this[argumentsFor](
           { ...copyOf(config, consumerOptions), retry: config.retry ?? { retries: 5 } },
           consumerEvents,
         ),
@@ -106,18 +119,12 @@ export function defineKafka(factories: Factories): typeof api.Kafka {
 
     admin(config: api.AdminConfig = {}): api.Admin {
       return factories.admin(
-        this.#arguments({ ...copyOf(config, ['retry']), allowAutoTopicCreation: false }, adminEvents),
+        this[argumentsFor]({ ...copyOf(config, ['retry']), allowAutoTopicCreation: false }, adminEvents),
       )
     }
 
     logger(): api.Logger {
-      return this.#logger
-    }
-
-    #arguments<Config extends SessionOptions>(config: Config, events: EventNames): FactoryArguments<Config> {
-      const session = new Session(this.#config, config, this.#logger, events)
-      const offsetsListeners = this.#offsetsListeners
-      return { config, session, cluster: new ClusterView(session), logger: this.#logger, offsetsListeners }
+      return this[rootLogger]
     }
   }
 }

@@ -18,13 +18,15 @@ import type { RecordDelivery } from '../consumer/record-delivery.ts'
 import { partitionsByTopic } from '../consumer/subscription.ts'
 import { Producer } from '../producer/producer.ts'
 import { AssignerProtocol } from './assigners.ts'
-import { customCodec } from './codecs.ts'
-import { fieldsOf, rethrow } from './error-mapping.ts'
-import { loadTopics } from './metadata.ts'
+import { customCodec, expandedBytesMax } from './codecs.ts'
+import { fieldsOf, rethrow, toKafkaJSError } from './error-mapping.ts'
+import type { GroupPosition } from './offsets.ts'
+import { int32Or } from './options.ts'
 import { PausedPartitions } from './paused-partitions.ts'
 import { nonRetriable } from './retry.ts'
-import { Runner, type RunnerOwner } from './runner.ts'
+import { type Ending, Runner, type RunnerOwner } from './runner.ts'
 import type { Session } from './session.ts'
+import type { Start, Subscriptions } from './subscriptions.ts'
 import type { Assigner, ConsumerConfig, ConsumerRunConfig, Logger, TopicPartitions } from './types.ts'
 
 export interface MembershipOptions {
@@ -34,8 +36,14 @@ export interface MembershipOptions {
   readonly logger: Logger
   /** Empty when the client's own assignors or the brokers assign. */
   readonly assigners: readonly Assigner[]
-  /** Where to start in each subscribed topic without a committed offset. */
-  readonly topics: ReadonlyMap<string, 'beginning' | 'end'>
+  readonly subscriptions: Subscriptions
+  /** The names of the partitions that the consumer has had in any of its runs. */
+  readonly everAssigned: Set<string>
+  /**
+   * By partition name: the seeks that a run could not carry out, because it crashed or was stopped before it had joined.
+   * kafkajs may or may not have got that far, so the next run repeats those that skip nothing.
+   */
+  readonly missedSeeks: Map<string, GroupPosition>
   /**
    * By partition name: where earlier runs have started. Looking up the end again after a crash would skip the message
    * that has caused it.
@@ -54,30 +62,36 @@ const fetchWaitMsMax = 500
 const remoteSessionMs = 45_000
 
 function sessionMsOf({ groupProtocol, sessionTimeout }: ConsumerConfig): number {
-  return groupProtocol === 'consumer' ? remoteSessionMs : Number(sessionTimeout ?? 30_000)
+  return groupProtocol === 'consumer' ? remoteSessionMs : int32Or(sessionTimeout, 30_000, 1)
+}
+
+function rebalanceMsOf({ rebalanceTimeout }: ConsumerConfig): number {
+  return int32Or(rebalanceTimeout, 60_000)
 }
 
 /** @throws KafkaJSNonRetriableError naming an invalid option */
 export function toConsumerOptions(config: ConsumerConfig): ConsumerOptions {
-  const { groupId, groupInstanceId, groupProtocol, remoteAssignor, assignors, minBytes = 1 } = config
-  const maxWaitMs = Number(config.maxWaitTimeInMs ?? 5_000)
+  const { groupId, groupInstanceId, groupProtocol, remoteAssignor, assignors } = config
+  const minBytes = int32Or(config.minBytes, 1)
+  const maxWaitMs = int32Or(config.maxWaitTimeInMs, 5_000)
   const classic = groupProtocol !== 'consumer' && {
     sessionTimeoutMs: sessionMsOf(config),
-    heartbeatIntervalMs: Math.max(1, Number(config.heartbeatInterval ?? 3_000)),
+    heartbeatIntervalMs: Math.max(1, int32Or(config.heartbeatInterval, 3_000)),
   }
   const options = {
     groupId: String(groupId),
     ...withoutUndefined({ groupInstanceId, groupProtocol, remoteAssignor, assignors }),
     ...classic,
-    rebalanceTimeoutMs: Number(config.rebalanceTimeout ?? 60_000),
-    maxPollIntervalMs: Number(config.maxPollInterval ?? Math.max(300_000, config.sessionTimeout ?? 0)),
+    rebalanceTimeoutMs: rebalanceMsOf(config),
+    maxPollIntervalMs: Number(config.maxPollInterval ?? Math.max(300_000, sessionMsOf(config))),
     autoCommit: false,
     isolation: config.readUncommitted ? 'read_uncommitted' : 'read_committed',
-    rack: config.rackId ?? '',
-    fetchBytesMin: Number(minBytes),
+    rack: String(config.rackId ?? ''),
+    fetchBytesMin: minBytes,
     fetchWaitMs: minBytes > 1 ? maxWaitMs : Math.min(maxWaitMs, fetchWaitMsMax),
-    fetchBytesMax: Number(config.maxBytes ?? 10 * 1024 * 1024),
-    partitionBytesMax: Number(config.maxBytesPerPartition ?? 1024 * 1024),
+    fetchBytesMax: Math.max(1, int32Or(config.maxBytes, 10 * 1024 * 1024)),
+    partitionBytesMax: Math.max(1, int32Or(config.maxBytesPerPartition, 1024 * 1024)),
+    expandedBytesMax,
   } as ConsumerOptions
   try {
     consumerSettingsOf(options, {})
@@ -104,12 +118,13 @@ export class Membership implements ConsumerExtension, RunnerOwner {
   readonly #options: MembershipOptions
   readonly #paused = new PausedPartitions()
   /** By partition name, until the partition is assigned. */
-  readonly #seeks = new Map<string, Position>()
+  readonly #seeks = new Map<string, GroupPosition>()
   /** By node id: when its fetch began. */
   readonly #fetches = new Map<number, number>()
   #started: Started | null = null
   #sessionEnd: Timer | null = null
-  #isStopped = false
+  #topics: ReadonlyMap<string, Start> = new Map()
+  #ending: Ending | null = null
   #hasJoined = false
   #joinBeganAt = 0
   #resolveReady: (() => void) | null = null
@@ -128,33 +143,42 @@ export class Membership implements ConsumerExtension, RunnerOwner {
     return this.#started?.delivery.readers ?? []
   }
 
-  /** Takes part in the group until `stop`. Never rejects. */
+  /** Includes those of partitions that the present rebalance may return. */
+  get #knownReaders(): PartitionReader[] {
+    return [...this.#readers, ...(this.#started?.delivery.revoked.undecided ?? [])]
+  }
+
+  /** null until the run begins to end. */
+  get ending(): Ending | null {
+    return this.#ending
+  }
+
+  get isHandling(): boolean {
+    return this.#started?.runner.isHandling === true
+  }
+
+  /** Takes part in the group until `leave`. Never rejects. */
   async run(): Promise<void> {
     const { session } = this
-    const { config, runConfig } = this.#options
-    const topics = [...this.#options.topics.keys()]
+    const { config, subscriptions } = this.#options
     try {
-      await session.connect()
-      if (this.#isStopped) return
+      if (this.#ending === null) await session.connect()
+      if (this.#ending !== null) return
       session.events.emit('CONNECT')
-      await session.retry((cluster) => loadTopics(cluster, topics, session.createsTopics))
+      this.#topics = await subscriptions.load()
       const { cluster } = session
-      if (this.#isStopped || cluster === null) return
+      if (this.#ending !== null || cluster === null) return
       this.#joinBeganAt = session.now()
-      session.onOutage = (error) => this.crash(nonRetriable(session.finalError(error)))
+      session.onOutage = (error) => {
+        // kafkajs uses up no retries while a handler runs.
+        if ((this.#started?.runner.idleMs ?? Infinity) >= session.policy.totalMs)
+          this.crash(nonRetriable(session.finalError(error)))
+      }
       const rebalance = { assigned: (added: readonly TopicPartition[]) => this.#prepare(added) }
-      const consumer = new Consumer(
-        cluster,
-        (...args) => new Producer(...args),
-        { ...toConsumerOptions(config), topics, rebalance },
-        undefined,
-        this,
+      const options = { ...toConsumerOptions(config), topics: [...this.#topics.keys()], rebalance }
+      await this.#dispatch(
+        new Consumer(cluster, (...args) => new Producer(...args), options, undefined, this),
       )
-      await consumer.dispatchTo((scoped, delivery, membership) => {
-        const runner = new Runner(runConfig, this, scoped, delivery, membership)
-        this.#started = { consumer, delivery, membership, runner, scope: scoped.scope }
-        return runner
-      })
     } catch (thrown) {
       const error = session.finalError(thrown)
       this.crash(
@@ -163,28 +187,80 @@ export class Membership implements ConsumerExtension, RunnerOwner {
     }
   }
 
-  /** Waits for the handlers, which commit their progress, and leaves the group. Never rejects. */
-  async stop(): Promise<void> {
-    this.#isStopped = true
+  /** The client has retried its own errors. Those of the application's codecs and assigners count like a handler's. */
+  async #dispatch(consumer: Consumer): Promise<void> {
+    const { policy, transport } = this.session
+    while (this.#ending === null) {
+      try {
+        return await consumer.dispatchTo((scoped, delivery, membership) => {
+          const runner =
+            this.#started?.runner ?? new Runner(this.#options.runConfig, this, scoped, delivery, membership)
+          this.#started = { consumer, delivery, membership, runner, scope: scoped.scope }
+          return runner
+        })
+      } catch (thrown) {
+        const error = toKafkaJSError(thrown)
+        const isOfApplication = error === fieldsOf(thrown).cause
+        if (!isOfApplication || this.#started === null) throw thrown
+        const { runner, scope } = this.#started
+        const retryCount = runner.retryCount++
+        const final = policy.finalError(error, retryCount)
+        if (final !== null) throw final
+        const retryTime = policy.delayMs(retryCount, transport.random.float())
+        this.logger.warn(`Retrying after an error: ${fieldsOf(error).message}`, { retryCount, retryTime })
+        await scope.sleep(retryTime)
+      }
+    }
+  }
+
+  /** Starts no further handler. The application may stop a run that has crashed. */
+  end(ending: Ending): void {
+    this.#ending = ending
     this.session.onOutage = null
+    this.#started?.runner.end()
+  }
+
+  /** After `end`: waits for the handlers, which commit their progress, and leaves the group. Never rejects. */
+  async leave(): Promise<void> {
+    const keepsSeeks = this.#ending === 'crashed' || !this.#hasJoined
     if (this.#started !== null) {
       const { runner, consumer } = this.#started
-      runner.stop()
-      await runner.drain(runner.busyReaders, Number(this.#options.config.rebalanceTimeout ?? 60_000))
+      await runner.drain(runner.busyReaders, rebalanceMsOf(this.#options.config))
       // A committed offset wins over these.
       for (const { name, startedAt } of this.#readers)
         if (startedAt !== null) this.#options.startOffsets.set(name, startedAt)
       await consumer.close({ timeoutMs: 5_000 })
     }
+    if (keepsSeeks) this.#keepSeeks()
     this.#becomeReady()
   }
 
-  get hasJoined(): boolean {
-    return this.#hasJoined
+  #keepSeeks(): void {
+    const { missedSeeks } = this.#options
+    for (const { name, soughtTo, committed } of this.#knownReaders)
+      if (soughtTo === 'beginning' || (typeof soughtTo === 'number' && soughtTo !== committed))
+        missedSeeks.set(name, soughtTo)
+    for (const [name, position] of this.#seeks) missedSeeks.set(name, position)
+  }
+
+  #repeatMissedSeek(reader: PartitionReader): void {
+    const missed = this.#options.missedSeeks.get(reader.name)
+    if (missed === undefined || reader.startedAt === null) return
+    this.#options.missedSeeks.delete(reader.name)
+    const position = this.#positionOf(reader, missed)
+    const movesBack =
+      position === 'beginning' || (typeof position === 'number' && position < reader.startedAt)
+    if (movesBack && reader.soughtTo === null) this.seek(reader, missed)
+  }
+
+  hasMoved(name: string): boolean {
+    if (!this.#options.everAssigned.has(name) || this.#readers.some((reader) => reader.name === name))
+      return false
+    return this.#started?.delivery.revoked.find(name) === undefined
   }
 
   crash(error: unknown): void {
-    if (!this.#isStopped) this.#options.onCrash(error)
+    if (this.#ending === null) this.#options.onCrash(error)
   }
 
   async commit(offsets: readonly OffsetToCommit[]): Promise<void> {
@@ -192,7 +268,7 @@ export class Membership implements ConsumerExtension, RunnerOwner {
     try {
       await this.#started?.runner.commit(offsets)
     } catch (error) {
-      if (!this.#isStopped)
+      if (this.#ending !== 'stopped')
         throw fieldsOf(error).retriable === true ? this.session.finalError(error) : nonRetriable(error)
     }
   }
@@ -205,11 +281,18 @@ export class Membership implements ConsumerExtension, RunnerOwner {
     }
   }
 
-  seek(partition: TopicPartition, position: Position): void {
+  seek(partition: TopicPartition, position: GroupPosition): void {
     const reader = this.#findReader(partition)
     if (reader === undefined || reader.isRevoked) this.#seeks.set(partitionName(partition), position)
-    reader?.seekForApplication(position)
+    reader?.seekForApplication(this.#positionOf(reader, position))
     this.#started?.delivery.fetcher.wake()
+  }
+
+  #positionOf(reader: PartitionReader, position: GroupPosition): Position {
+    if (position !== 'none') return position
+    const { autoCommit = true } = this.#options.runConfig
+    // Without autoCommit, kafkajs fetches from offset 0, and `fromBeginning` decides only if that is out of range.
+    return autoCommit ? (this.#topics.get(reader.topic) ?? 'end') : 0
   }
 
   setPaused(topics: readonly { topic: string; partitions?: readonly number[] }[], isPaused: boolean): void {
@@ -225,11 +308,12 @@ export class Membership implements ConsumerExtension, RunnerOwner {
   }
 
   get paused(): TopicPartitions[] {
-    const known = [...this.#readers, ...(this.#started?.delivery.revoked.undecided ?? [])]
-    return partitionsByTopic(known.filter((reader) => this.#paused.has(reader)))
+    return partitionsByTopic(this.#knownReaders.filter((reader) => this.#paused.has(reader)))
   }
 
   readersChanged(readers: readonly PartitionReader[]): void {
+    if (this.#ending === null && this.#options.missedSeeks.size > 0)
+      for (const reader of readers) this.#repeatMissedSeek(reader)
     if (this.#resolveReady !== null && this.#hasJoined && readers.every(({ hasPosition }) => hasPosition))
       this.#becomeReady()
   }
@@ -240,7 +324,7 @@ export class Membership implements ConsumerExtension, RunnerOwner {
   }
 
   accepts({ topic }: TopicPartition): boolean {
-    return this.#options.topics.has(topic)
+    return this.#topics.has(topic)
   }
 
   joined(generation: Generation | null): void {
@@ -255,9 +339,9 @@ export class Membership implements ConsumerExtension, RunnerOwner {
         : (AssignerProtocol.MemberAssignment.decode(generation.assignment)?.assignment ?? {}),
     )
     const assignedTopics = assigned.map(([topic]) => topic)
-    const topicsNotSubscribed = assignedTopics.filter((topic) => !this.#options.topics.has(topic))
+    const topicsNotSubscribed = assignedTopics.filter((topic) => !this.#topics.has(topic))
     if (topicsNotSubscribed.length > 0) {
-      const topicsSubscribed = [...this.#options.topics.keys()]
+      const topicsSubscribed = [...this.#topics.keys()]
       const payload = {
         groupId,
         generationId,
@@ -277,7 +361,7 @@ export class Membership implements ConsumerExtension, RunnerOwner {
       memberId,
       leaderId: generation?.leaderId ?? '',
       isLeader: generation?.leaderId === memberId,
-      memberAssignment: Object.fromEntries(assigned.filter(([topic]) => this.#options.topics.has(topic))),
+      memberAssignment: Object.fromEntries(assigned.filter(([topic]) => this.#topics.has(topic))),
       groupProtocol: generation?.protocolName ?? 'consumer',
       duration: this.session.now() - this.#joinBeganAt,
     }
@@ -342,14 +426,15 @@ export class Membership implements ConsumerExtension, RunnerOwner {
   #prepare(added: readonly TopicPartition[]): void {
     const names = new Set(added.map(partitionName))
     for (const reader of this.#readers.filter(({ name }) => names.has(name))) {
-      const from = this.#options.topics.get(reader.topic) ?? 'end'
+      this.#options.everAssigned.add(reader.name)
+      const from = this.#topics.get(reader.topic) ?? 'end'
       reader.offsetReset = from === 'beginning' ? 'earliest' : 'latest'
       if (from === 'beginning') reader.uncommittedStart = from
       else reader.uncommittedStart ??= this.#options.startOffsets.get(reader.name) ?? null
       reader.isPaused = this.#paused.has(reader)
       const position = this.#seeks.get(reader.name)
       this.#seeks.delete(reader.name)
-      if (position !== undefined) reader.seekForApplication(position)
+      if (position !== undefined) reader.seekForApplication(this.#positionOf(reader, position))
     }
   }
 

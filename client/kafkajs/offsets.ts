@@ -26,6 +26,15 @@ export function toPosition(offset: unknown): 'beginning' | 'end' | number {
   return number
 }
 
+/** For a group, -1 is not the end but the absence of an offset. */
+export type GroupPosition = 'beginning' | 'none' | number
+
+/** @throws KafkaJSNonRetriableError */
+export function toGroupPosition(offset: unknown): GroupPosition {
+  const position = toPosition(offset)
+  return position === 'end' ? 'none' : position
+}
+
 /** @throws KafkaJSNonRetriableError */
 export function parsePartition(partition: unknown): number {
   const number = toNumber(partition)
@@ -46,10 +55,12 @@ export function toOffsetToCommit(given: TopicPartitionOffsetAndMetadata): Offset
   return { topic, partition, offset, metadata }
 }
 
-/** @throws KafkaJSNonRetriableError */
+/** Leaves out partitions without an offset. @throws KafkaJSNonRetriableError */
 export function flattenOffsets(topics: readonly TopicOffsets[]): OffsetToCommit[] {
   return topics.flatMap(({ topic, partitions }) =>
-    partitions.map((one) => toOffsetToCommit({ ...one, topic })),
+    partitions
+      .filter(({ offset }) => toGroupPosition(offset) !== 'none')
+      .map((one) => toOffsetToCommit({ ...one, topic })),
   )
 }
 

@@ -2,25 +2,24 @@
 import type { TopicPartition } from '../base/partition.ts'
 
 export class PausedPartitions {
-  /** By topic: whether it is paused as a whole, and the partitions for which the opposite holds. */
-  readonly #topics = new Map<string, { readonly isPaused: boolean; readonly exceptions: Set<number> }>()
+  /** By topic: whether it is paused as a whole, and the partitions that were paused or resumed by their number since. */
+  readonly #topics = new Map<string, { isPaused: boolean; readonly partitions: Map<number, boolean> }>()
 
   /** @param partitions undefined for the whole topic */
   set(topic: string, partitions: readonly number[] | undefined, isPaused: boolean): void {
     if (partitions === undefined) {
-      this.#topics.set(topic, { isPaused, exceptions: new Set() })
+      this.#topics.set(topic, { isPaused, partitions: new Map() })
       return
     }
-    const state = this.#topics.get(topic) ?? { isPaused: false, exceptions: new Set<number>() }
+    const state = this.#topics.get(topic) ?? { isPaused: false, partitions: new Map<number, boolean>() }
     this.#topics.set(topic, state)
-    for (const partition of partitions) {
-      if (isPaused === state.isPaused) state.exceptions.delete(Number(partition))
-      else state.exceptions.add(Number(partition))
-    }
+    // As in kafkajs, pausing some partitions replaces a pause of the whole topic.
+    if (isPaused) state.isPaused = false
+    for (const partition of partitions) state.partitions.set(Number(partition), isPaused)
   }
 
   has({ topic, partition }: TopicPartition): boolean {
     const state = this.#topics.get(topic)
-    return state !== undefined && state.isPaused !== state.exceptions.has(partition)
+    return state?.partitions.get(partition) ?? state?.isPaused ?? false
   }
 }

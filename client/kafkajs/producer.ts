@@ -10,6 +10,7 @@ import { KafkaJSError, KafkaJSNonRetriableError } from './errors.ts'
 import { producerEvents } from './events.ts'
 import type { FactoryArguments } from './kafka.ts'
 import { flattenOffsets } from './offsets.ts'
+import { int32Or } from './options.ts'
 import { Partitioners } from './partitioners.ts'
 import { MessageSender } from './send.ts'
 import type * as api from './types.ts'
@@ -23,10 +24,12 @@ interface Connected {
   hasTransaction: boolean
 }
 
+/** As of the application's last call, which may still wait for earlier ones. */
 type State =
   | Connected
   | { readonly name: 'disconnected' }
-  | { readonly name: 'disconnecting'; readonly done: Promise<void> }
+  | { readonly name: 'connecting'; readonly done: Promise<Connected> }
+  | { readonly name: 'disconnecting' }
 
 export function createProducer(args: FactoryArguments<api.ProducerConfig>): api.Producer {
   const { config, session, offsetsListeners } = args
@@ -36,16 +39,18 @@ export function createProducer(args: FactoryArguments<api.ProducerConfig>): api.
     transactionTimeout,
     createPartitioner = Partitioners.DefaultPartitioner,
   } = config
-  const { events, policy } = session
+  const { calls, events, policy } = session
   check(!idempotent || policy.retries >= 1, 'An idempotent producer needs at least one retry')
   const logger = args.logger.namespace('Producer')
   const messages = new MessageSender(session, createPartitioner())
   const fail = (error: unknown): Promise<never> => Promise.reject(session.finalError(error))
   let state: State = { name: 'disconnected' }
+  /** What the next `disconnect` has to close. */
+  let opened: Connected | null = null
 
   function connected(): Connected {
-    if (state.name === 'disconnected') throw new KafkaJSError('The producer is disconnected')
     if (state.name === 'disconnecting') throw new KafkaJSNonRetriableError('The producer is disconnecting')
+    if (state.name !== 'connected') throw new KafkaJSError('The producer is disconnected')
     return state
   }
 
@@ -66,44 +71,64 @@ export function createProducer(args: FactoryArguments<api.ProducerConfig>): api.
     )
   }
 
-  async function connect(): Promise<void> {
-    if (state.name === 'disconnecting') await state.done
+  async function open(): Promise<Connected> {
     await session.connect()
     const { cluster } = session
     check(cluster !== null, 'The producer was disconnected while it was connecting')
-    if (state.name === 'disconnected') {
-      const plain = openProducer(cluster, { idempotent: Boolean(idempotent) })
-      state = { name: 'connected', cluster, plain, transactional: null, hasTransaction: false }
+    opened ??= {
+      name: 'connected',
+      cluster,
+      plain: openProducer(cluster, { idempotent: Boolean(idempotent) }),
+      transactional: null,
+      hasTransaction: false,
+    }
+    return opened
+  }
+
+  async function connect(): Promise<void> {
+    const connecting: State =
+      state.name === 'connecting' ? state : { name: 'connecting', done: calls.run(open) }
+    if (state.name !== 'connected') state = connecting
+    try {
+      await connecting.done
+    } finally {
+      if (state === connecting) state = opened ?? { name: 'disconnected' }
     }
     events.emit('CONNECT')
   }
 
   /** Messages that were accepted are sent first, and an open transaction is aborted. */
-  async function close(before: State): Promise<void> {
-    await messages.drain()
-    if (before.name === 'connected') {
-      await Promise.all([before.plain.close(), before.transactional?.close()])
-      await awaitUnacknowledged(before.cluster)
-    }
-    await session.disconnect()
-    state = { name: 'disconnected' }
+  async function disconnect(): Promise<void> {
+    const disconnecting: State = { name: 'disconnecting' }
+    state = disconnecting
+    const drained = messages.drain()
+    await calls.disconnect(async () => {
+      await drained
+      if (opened !== null) {
+        await Promise.all([opened.plain.close(), opened.transactional?.close()])
+        await awaitUnacknowledged(opened.cluster)
+      }
+      opened = null
+      await session.disconnect()
+    })
+    if (state === disconnecting) state = { name: 'disconnected' }
+    events.emit('DISCONNECT')
   }
 
-  async function disconnect(): Promise<void> {
-    if (state.name !== 'disconnecting') state = { name: 'disconnecting', done: close(state) }
-    await state.done
-    events.emit('DISCONNECT')
+  function plainProducer(): Producer | Promise<Producer> {
+    return state.name === 'connecting' ? state.done.then(({ plain }) => plain) : connected().plain
   }
 
   async function transaction(): Promise<api.Transaction> {
     check(transactionalId, 'A transaction needs a producer with a transactionalId')
     // In kafkajs a transaction connects by itself.
     if (state.name === 'disconnected') await connect()
+    else if (state.name === 'connecting') await state.done
     const owner = connected()
     check(!owner.hasTransaction, 'There is already an ongoing transaction: commit or abort it first')
     owner.hasTransaction = true
     try {
-      const transactionTimeoutMs = Number(transactionTimeout ?? 60_000)
+      const transactionTimeoutMs = int32Or(transactionTimeout, 60_000, 1)
       owner.transactional ??= openProducer(owner.cluster, { transactionalId, transactionTimeoutMs })
       await owner.transactional.initTransactions()
       return adapt(owner, owner.transactional.transaction())
@@ -126,8 +151,7 @@ export function createProducer(args: FactoryArguments<api.ProducerConfig>): api.
       active()
       const wasOpen = !inner.hasEnded
       try {
-        await messages.drain()
-        await finish().catch(fail)
+        await calls.run(() => messages.drain().then(finish)).catch(fail)
         isActive = false
       } finally {
         if (wasOpen && inner.hasEnded) owner.hasTransaction = false
@@ -157,7 +181,7 @@ export function createProducer(args: FactoryArguments<api.ProducerConfig>): api.
     isIdempotent: () => idempotent,
     events: producerEvents,
     on: events.on,
-    ...messages.senderFor(() => connected().plain, idempotent),
+    ...messages.senderFor(plainProducer, idempotent),
     transaction,
     logger: () => logger,
   }

@@ -1,7 +1,8 @@
 /** The `retry` option: a number of retries with delays that grow exponentially. */
-import { withoutUndefined } from '../base/settings.ts'
+
 import { fieldsOf } from './error-mapping.ts'
 import { KafkaJSNonRetriableError, KafkaJSNumberOfRetriesExceeded } from './errors.ts'
+import { numberOr } from './options.ts'
 import type { RetryOptions } from './types.ts'
 
 const defaults = { retries: 5, initialRetryTime: 300, maxRetryTime: 30_000, multiplier: 2, factor: 0.2 }
@@ -13,11 +14,13 @@ export class RetryPolicy {
   readonly #options: typeof defaults
 
   constructor(options: RetryOptions | undefined) {
-    this.#options = { ...defaults, ...withoutUndefined(options ?? {}) }
+    this.#options = { ...defaults }
+    for (const name of Object.keys(defaults) as (keyof typeof defaults)[])
+      this.#options[name] = numberOr(options?.[name], defaults[name])
   }
 
   get retries(): number {
-    return Math.min(this.#options.retries, Number.MAX_SAFE_INTEGER)
+    return Math.min(Math.ceil(this.#options.retries), Number.MAX_SAFE_INTEGER)
   }
 
   /** @param random uniform in [0, 1); the default gives no jitter */

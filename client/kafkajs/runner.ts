@@ -2,10 +2,11 @@
  * Calls `eachMessage` or `eachBatch` with what the client's consumer has fetched, and commits the resolved offsets.
  *
  *     running --(a handler throws)--> failing --> backing off --> running
- *                                        '--(no retry is left)--> stopped, and the consumer crashes
+ *                                        '--(no retry is left)--> ended, and the consumer crashes
  */
 import { BrokerRefused, type KafkaError } from '../base/errors.ts'
 import type { OffsetToCommit } from '../base/offsets.ts'
+import { partitionName } from '../base/partition.ts'
 import { TimeSlice } from '../base/time-slice.ts'
 import type { Cluster } from '../connection/cluster.ts'
 import type { Dispatch } from '../consumer/extension.ts'
@@ -19,20 +20,30 @@ import { Progress } from './progress.ts'
 import type { Session } from './session.ts'
 import type { ConsumerRunConfig, EachBatchHandler, EachMessageHandler, Logger } from './types.ts'
 
+/** Why a run ends. Handlers are told only of a stop, which the application has asked for. */
+export type Ending = 'stopped' | 'crashed'
+
 export interface RunnerOwner {
+  readonly ending: Ending | null
   readonly session: Session
   readonly logger: Logger
   /** Returns a function that resumes the partition. */
   pausePartition(reader: PartitionReader): () => void
   /** Called whenever the assignment or a position may have changed. */
   readersChanged(readers: readonly PartitionReader[]): void
+  /** Whether a rebalance has given a partition of this consumer to another member. */
+  hasMoved(name: string): boolean
   crash(error: unknown): void
 }
 
+/** How long a partition that is given up waits for the offset of its last seek, in order to commit it. */
+const seekMs = 1_000
+const seekPollMs = 10
+
 type State =
-  | { readonly name: 'running' | 'backing off' }
-  /** Once handlers have outlasted the wait for them, they are abandoned: nothing waits for them again. */
-  | { readonly name: 'stopped'; readonly isAbandoned: boolean }
+  | { readonly name: 'running' | 'backing off' | 'ended' }
+  /** Handlers have outlasted the wait at the end of the run. Nothing waits for them again. */
+  | { readonly name: 'abandoned' }
   /** The other partitions get one more turn, so that a message that always fails does not hold them up. */
   | { readonly name: 'failing'; readonly error: unknown; readonly turns: Set<PartitionReader> }
 
@@ -58,6 +69,8 @@ export class Runner implements Dispatch {
   #isCommitOwed = false
   /** Monotonic milliseconds. */
   #committedAt: number
+  /** The number of batches that handlers are working on, and the monotonic time at which the last one ended. */
+  readonly #handling = { count: 0, endedAt: -Infinity }
 
   constructor(
     config: ConsumerRunConfig,
@@ -81,6 +94,19 @@ export class Runner implements Dispatch {
     return this.#jobs.size === 0
   }
 
+  get isHandling(): boolean {
+    return this.#handling.count > 0
+  }
+
+  /** For how long no handler has run; -1 while one does. */
+  get idleMs(): number {
+    return this.isHandling ? -1 : this.#cluster.clock.monotonic() - this.#handling.endedAt
+  }
+
+  get #hasEnded(): boolean {
+    return this.#state.name === 'ended' || this.#state.name === 'abandoned'
+  }
+
   get busyReaders(): PartitionReader[] {
     return [...this.#jobs.values()].map(({ progress }) => progress.reader)
   }
@@ -101,14 +127,15 @@ export class Runner implements Dispatch {
   }
 
   async drain(readers: readonly PartitionReader[], timeoutMs: number): Promise<void> {
-    if (this.#state.name === 'stopped' && this.#state.isAbandoned) return
+    if (this.#state.name === 'abandoned') return
     const jobs = readers.flatMap(({ name }) => this.#jobs.get(name)?.done ?? [])
     const drained = Promise.all(jobs).then(async () => {
+      if (this.#autoCommit) await this.#takeSeeks(readers)
       // Without this commit, the next owner processes the messages again.
       if (this.#isCommitOwed && !this.#cluster.brokers.isUnreachable) await this.commit().catch(() => {})
     })
     await this.#cluster.scope.withTimeout(drained, timeoutMs, 'handlers').catch(() => {
-      if (this.#state.name === 'stopped') this.#state = { name: 'stopped', isAbandoned: true }
+      if (this.#hasEnded) this.#state = { name: 'abandoned' }
       const { groupId } = this.#membership
       this.#owner.logger.warn(
         `A handler has not returned within ${timeoutMs} ms; its messages will be delivered again`,
@@ -117,9 +144,18 @@ export class Runner implements Dispatch {
     })
   }
 
+  /** The next owner of a partition learns of a seek only through its commit. */
+  async #takeSeeks(readers: readonly PartitionReader[]): Promise<void> {
+    const isSeeking = ({ soughtTo, hasPosition }: PartitionReader): boolean =>
+      soughtTo !== null && !hasPosition
+    for (let ms = 0; ms < seekMs && readers.some(isSeeking); ms += seekPollMs)
+      await this.#cluster.scope.sleep(seekPollMs)
+    for (const reader of readers) if (this.#progressOf(reader).takeSeek()) this.#isCommitOwed = true
+  }
+
   /** Starts no further handler. */
-  stop(): void {
-    this.#state = { name: 'stopped', isAbandoned: false }
+  end(): void {
+    if (!this.#hasEnded) this.#state = { name: 'ended' }
   }
 
   offer(readers: readonly PartitionReader[]): void {
@@ -135,7 +171,7 @@ export class Runner implements Dispatch {
 
   /** Commits these offsets, or else the resolved ones of all partitions. */
   async commit(given?: readonly OffsetToCommit[]): Promise<void> {
-    const offsets = given ?? this.#uncommitted()
+    const offsets = given?.filter((offset) => this.#mayCommit(partitionName(offset))) ?? this.#uncommitted()
     if (offsets.length > 0) {
       const { groupId, memberId, generationId: groupGenerationId } = this.#membership
       await this.#delivery.committer.commit(offsets).catch(rethrow)
@@ -147,6 +183,23 @@ export class Runner implements Dispatch {
       })
     }
     this.#committedAt = this.#cluster.clock.monotonic()
+  }
+
+  /**
+   * kafkajs does not rejoin under a running handler, so the coordinator refuses the commit of one that has outlasted a
+   * rebalance. Later commits succeed there even if they name a partition that has moved, so they must not fail here.
+   * @throws KafkaJSProtocolError
+   */
+  #mayCommit(name: string): boolean {
+    const reader = this.#jobs.get(name)?.progress.reader
+    if (reader?.isRevoked === true && !this.#delivery.readers.includes(reader))
+      rethrow(
+        new BrokerRefused('UNKNOWN_MEMBER_ID', `commit of ${name}`, 'its handler has outlasted a rebalance'),
+      )
+    if (!this.#owner.hasMoved(name)) return true
+    const { groupId } = this.#membership
+    this.#cluster.delays.warn({ groupId }, `The commit leaves out ${name}, which has moved to another member`)
+    return false
   }
 
   async #commitResolved(): Promise<void> {
@@ -207,8 +260,7 @@ export class Runner implements Dispatch {
   }
 
   async #processBatch(progress: Progress): Promise<void> {
-    if (this.#state.name === 'stopped' || !progress.hasBatch()) return
-    const { eachMessage, eachBatch } = this.#config
+    if (this.#hasEnded || !progress.hasBatch()) return
     const { events } = this.#owner.session
     const fetched = progress.take()
     this.#delivery.fetcher.wake()
@@ -227,18 +279,29 @@ export class Runner implements Dispatch {
     events.emit('START_BATCH_PROCESS', description)
     try {
       if (description.batchSize === 0) progress.resolve(fetched.end)
-      else if (eachMessage) await this.#callEachMessage(eachMessage, progress, fetched)
-      else if (eachBatch) await this.#callEachBatch(eachBatch, progress, fetched, batch)
+      else await this.#callHandler(progress, fetched, batch)
     } catch (error) {
       progress.finish(false)
       // The handler's error is the one to report, and the next commit includes these offsets.
       if (this.#autoCommit) await this.#commitResolved().catch(() => {})
       throw error
     }
-    progress.finish(!eachMessage)
+    progress.finish(!this.#config.eachMessage)
     const duration = Math.round(this.#cluster.clock.monotonic() - startedAt)
     events.emit('END_BATCH_PROCESS', { ...description, duration })
     if (this.#autoCommit) await this.#commitResolved()
+  }
+
+  async #callHandler(progress: Progress, fetched: Fetched, batch: Batch): Promise<void> {
+    const { eachMessage, eachBatch } = this.#config
+    this.#handling.count++
+    try {
+      if (eachMessage) await this.#callEachMessage(eachMessage, progress, fetched)
+      else if (eachBatch) await this.#callEachBatch(eachBatch, progress, fetched, batch)
+    } finally {
+      this.#handling.count--
+      this.#handling.endedAt = this.#cluster.clock.monotonic()
+    }
   }
 
   async #callEachMessage(
@@ -254,7 +317,7 @@ export class Runner implements Dispatch {
     for (const { records, context, isLast } of fetched.groups()) {
       const last = isLast ? records.at(-1) : undefined
       for (const record of records) {
-        if (this.#state.name === 'stopped' || progress.isStale || !reader.wantsData) return
+        if (this.#hasEnded || progress.isStale || !reader.wantsData) return
         try {
           await eachMessage({ topic, partition, message: toMessage(record, context), heartbeat, pause })
         } catch (error) {
@@ -281,6 +344,8 @@ export class Runner implements Dispatch {
     for (const { records, context } of fetched.groups())
       for (const record of records) batch.messages.push(toMessage(record, context))
     const lastOffset = Number(batch.messages.at(-1)?.offset)
+    // A handler that was told to give up may return in the middle of its batch.
+    let isInterrupted = false
     try {
       await eachBatch({
         batch,
@@ -288,14 +353,22 @@ export class Runner implements Dispatch {
           const offset = parseOffset(text)
           if (reader.seeks === seeks) progress.resolve(offset === lastOffset ? end : offset + 1)
         },
-        heartbeat: () => this.#heartbeat(reader),
+        heartbeat: () =>
+          this.#heartbeat(reader).catch((error: unknown) => {
+            isInterrupted ||= reader.isStalled
+            throw error
+          }),
         pause: () => this.#owner.pausePartition(reader),
         commitOffsetsIfNecessary: async (offsets) => {
           if (offsets) await this.commit(offsets.topics && flattenOffsets(offsets.topics))
           else if (this.#isCommitDue()) await this.commit()
         },
         uncommittedOffsets: () => ({ topics: resolvedByTopic(this.#uncommitted()) }),
-        isRunning: () => this.#state.name !== 'stopped',
+        isRunning: () => {
+          const isStopped = this.#owner.ending === 'stopped'
+          isInterrupted ||= isStopped
+          return !isStopped
+        },
         isStale: () => reader.seeks !== seeks || reader.isLost,
       })
     } catch (error) {
@@ -303,14 +376,14 @@ export class Runner implements Dispatch {
       throw error
     }
     const { eachBatchAutoResolve = true } = this.#config
-    if (eachBatchAutoResolve) progress.resolve(end)
+    if (eachBatchAutoResolve && !isInterrupted) progress.resolve(end)
   }
 
   /** The member sends heartbeats by itself, as long as the event loop runs. */
   async #heartbeat(reader: PartitionReader): Promise<void> {
     this.steps++
     if (this.#slice.shouldYield()) await this.#slice.yieldToEventLoop()
-    if (reader.isRevoked || reader.isStalled)
+    if (reader.isRevoked || reader.isStalled || this.#state.name === 'abandoned')
       rethrow(new BrokerRefused('REBALANCE_IN_PROGRESS', `group ${this.#membership.groupId}`))
   }
 
@@ -342,7 +415,6 @@ export class Runner implements Dispatch {
     const isCounted = !isOfRebalance(error)
     const final = isCounted ? policy.finalError(error, this.retryCount) : null
     if (final !== null) {
-      this.stop()
       this.#owner.crash(final)
       return
     }

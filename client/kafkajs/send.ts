@@ -13,6 +13,7 @@ import { check, fieldsOf, toKafkaJSError } from './error-mapping.ts'
 import { KafkaJSNonRetriableError } from './errors.ts'
 import { loadTopics, partitionMetadataOf } from './metadata.ts'
 import { toNumber } from './offsets.ts'
+import { int32Or } from './options.ts'
 import { nonRetriable } from './retry.ts'
 import type { Session } from './session.ts'
 import type {
@@ -49,8 +50,8 @@ export class MessageSender {
     await Promise.all(this.#turns.values())
   }
 
-  /** @param sinkOf throws when nothing may be sent at present */
-  senderFor(sinkOf: () => RecordSink, isIdempotent: boolean): Sender {
+  /** @param sinkOf throws when nothing may be sent at present, and returns a promise while the producer connects */
+  senderFor(sinkOf: () => RecordSink | Promise<RecordSink>, isIdempotent: boolean): Sender {
     const sendBatch = async (batch: ProducerBatch): Promise<RecordMetadata[]> => {
       const { topicMessages = [] } = batch
       for (const topic of topicMessages) checkMessages(topic)
@@ -64,7 +65,7 @@ export class MessageSender {
   #formatOf({ acks: givenAcks, timeout, compression }: SendOptions): SendFormat {
     const [acks, timeoutMs, type] = [
       toNumber(givenAcks ?? -1),
-      Number(timeout ?? 30_000),
+      int32Or(timeout, 30_000),
       Number(compression ?? 0),
     ]
     if (Number.isNaN(acks))
@@ -81,11 +82,16 @@ export class MessageSender {
     )
       return last
     const compress = factory && (async (buffer: Buffer) => await factory().compress({ buffer }))
-    this.#format = { acks, timeoutMs, codec, compress, factory }
+    this.#format = { acks, timeoutMs, codec, compress, factory, isolatesCalls: true }
     return this.#format
   }
 
-  #send(sink: RecordSink, format: SendFormat, topics: readonly TopicMessages[]): Promise<RecordMetadata[]> {
+  #send(
+    sink: RecordSink | Promise<RecordSink>,
+    format: SendFormat,
+    topics: readonly TopicMessages[],
+  ): Promise<RecordMetadata[]> {
+    if ('then' in sink) return this.#sendAfterLookUp(sink, format, topics)
     const known: TopicMetadata[] = []
     for (const { topic } of topics) {
       const cached = this.#turns.has(topic) ? undefined : this.#session.cluster?.metadata.cachedTopic(topic)
@@ -96,19 +102,21 @@ export class MessageSender {
   }
 
   async #sendAfterLookUp(
-    sink: RecordSink,
+    sink: RecordSink | Promise<RecordSink>,
     format: SendFormat,
     topics: readonly TopicMessages[],
   ): Promise<RecordMetadata[]> {
     const names = topics.map(({ topic }) => topic)
-    const loading = this.#session.retry((cluster) => loadTopics(cluster, names, this.#session.createsTopics))
+    const loading = Promise.resolve(sink).then(() =>
+      this.#session.retry((cluster) => loadTopics(cluster, names, this.#session.createsTopics)),
+    )
     // The outcome is wrapped, so that the turn ends before the messages are acknowledged.
     const enqueued = Promise.allSettled([loading, ...names.map((name) => this.#turns.get(name))]).then(
       async () => {
         const known = await loading.catch((error: unknown) => {
           throw fieldsOf(error).name === 'KafkaJSProtocolError' ? nonRetriable(error) : error
         })
-        return { outcome: this.#enqueue(sink, format, topics, known) }
+        return { outcome: this.#enqueue(await sink, format, topics, known) }
       },
     )
     const turn = enqueued.catch(() => {})
@@ -120,7 +128,7 @@ export class MessageSender {
     }
   }
 
-  /** Nothing is sent unless all messages are valid. */
+  /** Nothing is sent unless all messages are valid. As in kafkajs, one without a partition does not hold the others back. */
   #enqueue(
     sink: RecordSink,
     format: SendFormat,
@@ -128,21 +136,25 @@ export class MessageSender {
     known: readonly TopicMetadata[],
   ): Promise<RecordMetadata[]> {
     const records: ProducerRecord[] = []
+    let unplaced: Error | undefined
     try {
       for (const { topic, messages } of topics) {
         const partitionMetadata = partitionMetadataOf(
           known.find(({ name }) => name === topic) as TopicMetadata,
         )
-        for (const message of messages)
-          records.push(toRecord(topic, this.#partitioner({ topic, partitionMetadata, message }), message))
+        for (const message of messages) {
+          const chosen = this.#partitioner({ topic, partitionMetadata, message })
+          const partition = Number(chosen)
+          if (Number.isInteger(partition) && partition >= 0) records.push(toRecord(topic, partition, message))
+          else unplaced ??= new KafkaJSNonRetriableError(`Invalid partition ${chosen} for topic "${topic}"`)
+        }
       }
     } catch (error) {
       throw toKafkaJSError(error)
     }
-    if (records[0] === undefined) return Promise.resolve([])
-    const outcome = this.#deliver(sink, format, records)
-    this.#session.countSend(outcome, records[0])
-    return outcome
+    const outcome = records.length === 0 ? Promise.resolve([]) : this.#deliver(sink, format, records)
+    if (records[0] !== undefined) this.#session.countSend(outcome, records[0])
+    return unplaced === undefined ? outcome : outcome.then(() => Promise.reject(unplaced))
   }
 
   #deliver(
@@ -211,12 +223,9 @@ function checkMessages({ topic, messages }: TopicMessages): void {
 /** @throws InvalidArgument, KafkaJSNonRetriableError */
 function toRecord(
   topic: string,
-  chosen: number,
+  partition: number,
   { key, value, headers, timestamp: time }: Message,
 ): ProducerRecord {
-  const partition = Number(chosen)
-  if (!Number.isInteger(partition) || partition < 0)
-    throw new KafkaJSNonRetriableError(`Invalid partition ${chosen} for topic "${topic}"`)
   const timestamp = time == null ? undefined : Math.trunc(Number(time))
   if (timestamp !== undefined && !Number.isSafeInteger(timestamp))
     throw new KafkaJSNonRetriableError(`Invalid timestamp ${time}: expected milliseconds since 1970`)

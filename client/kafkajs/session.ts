@@ -18,10 +18,12 @@ import {
   type Transport,
 } from '../base/transport.ts'
 import { Cluster } from '../connection/cluster.ts'
+import { CallOrder } from './call-order.ts'
 import { check, fieldsOf, lateRequests, toKafkaJSError } from './error-mapping.ts'
 import { KafkaJSConnectionError, KafkaJSError } from './errors.ts'
 import { type EventNames, Events } from './events.ts'
 import { toClientLogger } from './logger.ts'
+import { int32Or, numberOr } from './options.ts'
 import { connectSocket } from './platform.ts'
 import { RetryPolicy } from './retry.ts'
 import { toMechanism } from './sasl.ts'
@@ -38,6 +40,7 @@ export interface SessionOptions {
 const callMsMin = 5_000
 
 export class Session implements RequestObserver {
+  readonly calls = new CallOrder(() => this.transport.clock)
   readonly events: Events
   readonly retryOptions: RetryOptions
   readonly policy: RetryPolicy
@@ -52,6 +55,7 @@ export class Session implements RequestObserver {
   readonly #options: SessionOptions
   readonly #logger: Logger
   readonly #clientId: string
+  readonly #connectionMs: number
   #opening: Promise<Cluster> | null = null
   #bootstrap: readonly Address[] = []
   #isLookingUp = false
@@ -65,10 +69,11 @@ export class Session implements RequestObserver {
     this.#options = options
     this.#logger = logger.namespace('Connection')
     this.#clientId = String(config.clientId ?? 'kafkajs')
+    this.#connectionMs = int32Or(config.connectionTimeout, 1_000, 1)
     this.events = new Events(eventNames, logger, () => this.now())
     this.retryOptions = { ...config.retry, ...options.retry }
     this.policy = new RetryPolicy(this.retryOptions)
-    this.createsTopics = options.allowAutoTopicCreation ?? true
+    this.createsTopics = Boolean(options.allowAutoTopicCreation ?? true)
   }
 
   now(): number {
@@ -190,7 +195,7 @@ export class Session implements RequestObserver {
   }
 
   async #createCluster(): Promise<Cluster> {
-    const { sasl, requestTimeout, enforceRequestTimeout, authenticationTimeout } = this.#config
+    const { sasl, requestTimeout, enforceRequestTimeout = true, authenticationTimeout } = this.#config
     const base = defaultTransport()
     this.transport = base
     this.#failingSince = null
@@ -199,13 +204,14 @@ export class Session implements RequestObserver {
     const settings = settingsOf({
       bootstrap: brokers,
       clientId: this.#clientId,
-      requestTimeoutMs: enforceRequestTimeout === false ? Infinity : Number(requestTimeout ?? 30_000),
-      connectTimeoutMs: Number(authenticationTimeout ?? 10_000),
+      requestTimeoutMs: enforceRequestTimeout ? int32Or(requestTimeout, 30_000, 1) : Infinity,
+      // kafkajs allows one connectionTimeout for the socket and one for the exchange of versions.
+      connectTimeoutMs: 2 * this.#connectionMs + int32Or(authenticationTimeout, 10_000),
       callTimeoutMs: Math.max(totalMs, callMsMin),
       bootstrapTimeoutMs: totalMs,
       retryBackoffMs: Math.min(100, Math.max(this.policy.delayMs(0), 1)),
-      metadataMaxAgeMs: Number(this.#options.metadataMaxAge ?? 300_000),
-      inFlightMax: Number(this.#options.maxInFlightRequests || 1_000),
+      metadataMaxAgeMs: numberOr(this.#options.metadataMaxAge, 300_000),
+      inFlightMax: int32Or(this.#options.maxInFlightRequests, 1_000, 1),
       logger: toClientLogger(this.#logger),
       // Applications trace the adapter with the instrumentations for kafkajs.
       openTelemetry: false,
@@ -242,7 +248,7 @@ export class Session implements RequestObserver {
   }
 
   async #connectSocket(base: Transport, options: ConnectOptions): Promise<Stream> {
-    const limited = { ...options, timeoutMs: Number(this.#config.connectionTimeout ?? 1_000) }
+    const limited = { ...options, timeoutMs: this.#connectionMs }
     try {
       // A simulated network has neither TLS nor sockets.
       return await (base === nodeTransport ? connectSocket(this.#config, limited) : base.net.connect(limited))

@@ -58,8 +58,11 @@ export class BatchCompletion {
   ): void {
     const errorOf = recordErrorsOf(batch, response)
     if (response.recordErrors.length > 0) {
-      batch.partition.sequencer.reject(batch, { kind: 'final', mayBeStored: false })
-      this.fail(batch, errorOf)
+      const { callBoundary, partition } = batch
+      const kind = callBoundary > 0 ? 'tooLarge' : 'final'
+      if (partition.sequencer.reject(batch, { kind, mayBeStored: false }) === 'split')
+        partition.sequencer.split(batch, batch.split(callBoundary))
+      else this.fail(batch, errorOf)
     } else {
       const { topic, index, inFlightNode } = batch.partition
       const hint = { ...response.currentLeader, endpoints }

@@ -120,6 +120,8 @@ export interface SendFormat {
   readonly codec: Codec
   /** Replaces the built-in implementation of `codec`. */
   readonly compress?: ((records: Buffer) => Promise<Buffer>) | undefined
+  /** An invalid record fails only the records that have its callback, and not the rest of its batch. */
+  readonly isolatesCalls?: boolean
 }
 
 export interface BatchSettings {
@@ -262,14 +264,20 @@ export class ProducerBatch implements SequencedBatch {
     this.#complete()
   }
 
-  /** Moves the records into two batches with half of them each. */
-  split(): readonly [ProducerBatch, ProducerBatch] {
+  /** The index near the middle at which the records of another call begin; 0 if the batch fails as a whole. */
+  get callBoundary(): number {
+    if (this.format.isolatesCalls !== true) return 0
+    const starts = this.#callbacks.flatMap((callback, i) => (callback === this.#callbacks[i - 1] ? [] : i))
+    return starts[starts.length >> 1] ?? 0
+  }
+
+  /** Moves the records into two batches, the second of which begins at the index `middle`. */
+  split(middle = Math.ceil(this.count / 2)): readonly [ProducerBatch, ProducerBatch] {
     const settings = { ...this.#settings, estimatedBytes: Math.ceil(this.sizeBytes / 2) }
     const halves = [
       new ProducerBatch(this.partition, settings),
       new ProducerBatch(this.partition, settings),
     ] as const
-    const middle = Math.ceil(this.count / 2)
     // The builder still has the uncompressed records. A batch that is not stored yet has offsets from 0.
     forEachExpandedRecord(this.build(), 0, this.#builder.records, (record) => {
       const i = record.offset

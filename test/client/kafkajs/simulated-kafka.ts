@@ -1,0 +1,73 @@
+/** Runs either library in `simulate`. kafkajs reaches the simulated network through its option `socketFactory`. */
+import { EventEmitter } from 'node:events'
+import { createRequire } from 'node:module'
+import type { Socket } from 'node:net'
+import { join } from 'node:path'
+import type { ISocketFactory, Kafka, KafkaConfig } from 'kafkajs'
+import { defaultTransport, type Stream } from '../../../client/base/transport.ts'
+import type { SimulateOptions } from '../../../src/testkit/simulate/testing.ts'
+import { type Stage, simulated } from '../simulated.ts'
+import { type Library, originalPath } from './libraries.ts'
+
+export interface KafkaStage extends Stage {
+  readonly library: Library
+  readonly kafka: Kafka
+  kafkaWith(this: void, config: Partial<KafkaConfig>, library?: Library): Kafka
+  /** Kills the broker, and resolves when it serves again. */
+  outage(this: void, ms: number): Promise<void>
+}
+
+const requestQueue: { scheduleCheckPendingRequests: () => void } = createRequire(import.meta.url)(
+  join(originalPath, 'src/network/requestQueue'),
+).prototype
+
+const socketFactory: ISocketFactory = ({ host, port, onConnect }) => {
+  let stream: Stream | undefined
+  const socket = Object.assign(new EventEmitter(), {
+    write: (bytes: Buffer) => stream?.write([bytes]),
+    end() {
+      if (stream === undefined) return
+      stream.onClose = () => {}
+      stream.destroy()
+    },
+    unref() {},
+  })
+  defaultTransport()
+    .net.connect({ host, port, timeoutMs: 1_000 })
+    .then(
+      (connected) => {
+        stream = connected
+        stream.onData = (bytes) => socket.emit('data', bytes)
+        stream.onClose = (fault) => socket.emit(fault === null ? 'end' : 'error', fault)
+        onConnect()
+      },
+      (error: unknown) => socket.emit('error', error),
+    )
+  return socket as unknown as Socket
+}
+
+export async function simulatedWith<T>(
+  library: Library,
+  options: Omit<SimulateOptions, 'seeds'>,
+  scenario: (stage: KafkaStage) => Promise<T>,
+): Promise<T> {
+  // Each connection of kafkajs polls for the end of throttling every millisecond, which would take most of the CPU time.
+  const { scheduleCheckPendingRequests } = requestQueue
+  requestQueue.scheduleCheckPendingRequests = () => {}
+  try {
+    const { value } = await simulated(options, (stage) => {
+      const { bootstrap, brokers } = stage.cluster
+      const kafkaWith = (config: Partial<KafkaConfig>, chosen = library): Kafka =>
+        new chosen.Kafka({ brokers: [...bootstrap], logLevel: 0, socketFactory, ...config })
+      const outage = async (ms: number): Promise<void> => {
+        await brokers[0]?.kill()
+        await stage.sleep(ms)
+        await brokers[0]?.restart()
+      }
+      return scenario({ ...stage, library, kafka: kafkaWith({}), kafkaWith, outage })
+    })
+    return value
+  } finally {
+    requestQueue.scheduleCheckPendingRequests = scheduleCheckPendingRequests
+  }
+}
