@@ -6,7 +6,7 @@ import { type KafkaStage, simulatedWith } from '../simulated-kafka.ts'
 import { backlog, type Program, partitions, type Step } from './program.ts'
 
 const [topic, groupId] = ['jobs', 'workers']
-/** A program has ended when none of its handlers, codecs and assigners was called for this long. It exceeds the retries and a rebalance. */
+/** A program has ended after this long without a new message or a planned error. It exceeds the retries and a rebalance. */
 const quietMs = 45_000
 
 /** Resolves with a description of each message that a handler has finished. */
@@ -61,8 +61,9 @@ class Execution {
   }
 
   #mayFail(where: 'handler' | 'codec' | 'assigner'): void {
+    if (this.#failures[where]-- <= 0) return
     this.#activeAt = Date.now()
-    if (this.#failures[where]-- > 0) throw new Error(`the ${where} is busy`)
+    throw new Error(`the ${where} is busy`)
   }
 
   async #send(count: number): Promise<void> {
@@ -157,7 +158,9 @@ class Execution {
     this.#hangMs = 0
     await this.#stage.sleep(ms)
     this.#mayFail('handler')
-    this.#processed.add(`${partition}@${offset} ${key} ${headers?.id} ${value}`.trim())
+    const description = `${partition}@${offset} ${key} ${headers?.id} ${value}`.trim()
+    if (!this.#processed.has(description)) this.#activeAt = Date.now()
+    this.#processed.add(description)
     if (commits !== 'manual') return
     const committed = consumer.commitOffsets([{ topic, partition, offset: `${Number(offset) + 1}` }])
     if (unawaited.includes('commitOffsets')) committed.catch(() => {})
