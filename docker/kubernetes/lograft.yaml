@@ -84,7 +84,7 @@ spec:
       containers:
         - name: lograft
           # Replace this with the name under which you have pushed the image of docker/Dockerfile.
-          image: registry.example.com/lograft:0.4.0
+          image: registry.example.com/lograft:0.5.0
           env:
             - name: POD
               valueFrom: { fieldRef: { fieldPath: metadata.name } }
