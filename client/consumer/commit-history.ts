@@ -75,7 +75,7 @@ export class CommitHistory {
     const { reader, target } = commit
     if (reader === null || this.floorOf(reader) !== commit) return
     reader.committed = offset
-    // A higher offset dates from before a seek, and is no floor.
+    // A higher offset was committed before the application sought back, so it must not hold back later commits.
     if (offset > target.offset) this.#lastBegun.delete(reader.name)
     else this.#lastBegun.set(reader.name, { ...commit, target: { ...target, offset }, state: 'stored' })
   }
@@ -99,7 +99,10 @@ export class CommitHistory {
     return verdict === 'needed' ? checkpoint : undefined
   }
 
-  /** After a jump, even the committed offset is needed: it replaces a higher one that the transaction may hold. */
+  /**
+   * Decides whether a transaction must carry the checkpoint. After a seek or a reset it must, even if the group has
+   * committed that offset already, because the transaction may hold a higher one from before.
+   */
   isNeededInTransaction(checkpoint: Checkpoint): boolean {
     const { reader, jumps } = checkpoint
     const hasJumped = reader !== null && jumps > 0 && this.floorOf(reader) === null
@@ -120,7 +123,7 @@ export class CommitHistory {
   }
 }
 
-/** Counts the delivered records before the checkpoint as processed, unless the reader has jumped since. */
+/** Counts the delivered records before the checkpoint as processed, unless a seek or a reset has followed. */
 export function markProcessed({ reader, target, jumps }: Checkpoint): void {
   if (reader?.jumps !== jumps) return
   if (target.offset > reader.delivered) reader.markProcessed()

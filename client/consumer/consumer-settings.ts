@@ -152,7 +152,7 @@ export interface ConsumerOptions extends HandlerOptions {
   readonly rebalance?: RebalanceHooks
   /**
    * Called when records that were read are no longer in the log after an unclean leader election, before
-   * `offsetReset` applies. A position that it sets with `seek` is kept.
+   * `offsetReset` applies. It is not awaited: a position that it sets with `seek` before it returns is kept.
    */
   readonly onTruncated?: (truncation: Truncation) => void
   /** Aborting this signal closes the consumer and ends its loop, within `requestTimeoutMs`. */
