@@ -3,7 +3,7 @@ import { rmSync } from 'node:fs'
 import t from 'tap'
 import type { BrokerProcess } from '../support/broker-process.ts'
 import { until } from '../support/until.ts'
-import { builds, missingReleases, ReleaseCluster } from './release-cluster.ts'
+import { builds, missingReleases, peerReleases, ReleaseCluster } from './release-cluster.ts'
 
 const skip = missingReleases
 const partitions = [0, 1, 2]
@@ -18,78 +18,80 @@ async function request(node: BrokerProcess, path: string, body?: unknown, header
   return { status: response.status, body: (await response.json()) as unknown }
 }
 
-t.test(
-  'HTTP, the registry and settings work in both directions between 82d36b2c and this build',
-  { skip },
-  async (t) => {
-    const cluster = await new ReleaseCluster(builds.level3, {
-      'lograft.election.timeout.ms': '3000',
-    }).launch(t)
-    const [one, two, old] = cluster.nodes as [BrokerProcess, BrokerProcess, BrokerProcess]
-    for (const node of [one, two]) await cluster.restart(node, builds.current)
-    const admin = cluster.client.admin()
-    await admin.createTopics([{ name: 'orders', partitions: 3, replicationFactor: 3 }])
-    const [orders] = await admin.describeTopics(['orders'])
-    t.strictSame(
-      orders?.partitions.map(({ leader }) => leader).sort(),
-      [1, 2, 3],
-      'each broker leads a partition',
-    )
+for (const earlier of peerReleases) {
+  t.test(
+    `HTTP, the registry and settings work in both directions between ${earlier.name} and this build`,
+    { skip },
+    async (t) => {
+      const cluster = await new ReleaseCluster(earlier.build, {
+        'lograft.election.timeout.ms': '3000',
+      }).launch(t)
+      const [one, two, old] = cluster.nodes as [BrokerProcess, BrokerProcess, BrokerProcess]
+      for (const node of [one, two]) await cluster.restart(node, builds.current)
+      const admin = cluster.client.admin()
+      await admin.createTopics([{ name: 'orders', partitions: 3, replicationFactor: 3 }])
+      const [orders] = await admin.describeTopics(['orders'])
+      t.strictSame(
+        orders?.partitions.map(({ leader }) => leader).sort(),
+        [1, 2, 3],
+        'each broker leads a partition',
+      )
 
-    const records = '/api/topics/orders/records'
-    for (const node of cluster.nodes) {
-      for (const partition of partitions) {
-        const append = async (headers = {}) =>
-          (await request(node, records, { value: 'x', partition }, headers)).status
-        const ifMatch = { 'if-match': `"${2 * node.id - 1}"` }
-        const statuses = [await append(), await append(ifMatch), await append(ifMatch)]
-        t.strictSame(statuses, [200, 200, 412], `through broker ${node.id} to partition ${partition}`)
+      const records = '/api/topics/orders/records'
+      for (const node of cluster.nodes) {
+        for (const partition of partitions) {
+          const append = async (headers = {}) =>
+            (await request(node, records, { value: 'x', partition }, headers)).status
+          const ifMatch = { 'if-match': `"${2 * node.id - 1}"` }
+          const statuses = [await append(), await append(ifMatch), await append(ifMatch)]
+          t.strictSame(statuses, [200, 200, 412], `through broker ${node.id} to partition ${partition}`)
+        }
+        t.match((await request(node, records)).body, { length: 6 * node.id })
+        const schema = JSON.stringify({ type: 'fixed', name: 'Id', size: node.id })
+        t.match(await request(node, `/subjects/s${node.id}/versions`, { schema }), {
+          status: 200,
+          body: { id: node.id },
+        })
       }
-      t.match((await request(node, records)).body, { length: 6 * node.id })
-      const schema = JSON.stringify({ type: 'fixed', name: 'Id', size: node.id })
-      t.match(await request(node, `/subjects/s${node.id}/versions`, { schema }), {
-        status: 200,
-        body: { id: node.id },
+
+      const withMetadata = { schema: '"int"', metadata: { properties: { team: 'depot' } } }
+      t.match((await request(one, '/subjects/s/versions', withMetadata)).body, { id: 4 })
+      t.match((await request(old, '/subjects/s/versions/1')).body, withMetadata)
+
+      await admin.resetOffsets('billing', { topics: ['orders'], to: 'beginning' })
+      t.hasStrict((await request(one, '/api/stats/topics?name=orders')).body, {
+        items: [{ records: 18 }],
+        unreportedBrokers: [],
       })
-    }
+      t.hasStrict((await request(one, '/api/stats/groups')).body, {
+        items: [{ groupId: 'billing', type: 'classic' }],
+      })
+      t.hasStrict((await request(one, '/api/groups/billing')).body, {
+        partitions: partitions.map(() => ({ lag: 6 })),
+      })
 
-    const withMetadata = { schema: '"int"', metadata: { properties: { team: 'depot' } } }
-    t.match((await request(one, '/subjects/s/versions', withMetadata)).body, { id: 4 })
-    t.match((await request(old, '/subjects/s/versions/1')).body, withMetadata)
-
-    await admin.resetOffsets('billing', { topics: ['orders'], to: 'beginning' })
-    t.hasStrict((await request(one, '/api/stats/topics?name=orders')).body, {
-      items: [{ records: 18 }],
-      unreportedBrokers: [],
-    })
-    t.hasStrict((await request(one, '/api/stats/groups')).body, {
-      items: [{ groupId: 'billing', type: 'classic' }],
-    })
-    t.hasStrict((await request(one, '/api/groups/billing')).body, {
-      partitions: partitions.map(() => ({ lag: 6 })),
-    })
-
-    // The controller decides how a value is stored, and the earlier release has to apply it.
-    await cluster.restart(old, builds.level3)
-    t.not((await admin.describeCluster()).controllerId, old.id)
-    const topic = { type: 'topic', name: 'orders' } as const
-    await admin.alterConfigs(topic, {
-      'min.cleanable.dirty.ratio': '1.0E-7',
-      'retention.bytes': '-5',
-      'local.retention.ms': '1000',
-    })
-    await cluster.restart(old, builds.level3)
-    t.match((await request(old, records)).body, { length: 18 })
-    t.strictSame(cluster.errors, [])
-    t.strictSame(
-      cluster.nodes.filter(({ counts }) => counts.has('peer.frame')).map(({ id }) => id),
-      [],
-    )
-  },
-)
+      // The controller decides how a value is stored, and the earlier release has to apply it.
+      await cluster.restart(old, earlier.build)
+      t.not((await admin.describeCluster()).controllerId, old.id)
+      const topic = { type: 'topic', name: 'orders' } as const
+      await admin.alterConfigs(topic, {
+        'min.cleanable.dirty.ratio': '1.0E-7',
+        'retention.bytes': '-5',
+        'local.retention.ms': '1000',
+      })
+      await cluster.restart(old, earlier.build)
+      t.match((await request(old, records)).body, { length: 18 })
+      t.strictSame(cluster.errors, [])
+      t.strictSame(
+        cluster.nodes.filter(({ counts }) => counts.has('peer.frame')).map(({ id }) => id),
+        [],
+      )
+    },
+  )
+}
 
 t.test(
-  'a disk that is lost during the upgrade is replaced with the previous release',
+  'a disk that is lost during the upgrade from 82d36b2c is replaced with that release',
   { skip },
   async (t) => {
     const cluster = await new ReleaseCluster(builds.level3).launch(t)
@@ -114,3 +116,27 @@ t.test(
     }
   },
 )
+
+for (const [controllers, replacement] of [
+  ['level4', 'current'],
+  ['current', 'level4'],
+] as const) {
+  t.test(
+    `controllers of the ${controllers} build admit a new disk of the ${replacement} build`,
+    { skip },
+    async (t) => {
+      const cluster = await new ReleaseCluster(builds.level4).launch(t)
+      const [lost, ...others] = cluster.nodes as [BrokerProcess, ...BrokerProcess[]]
+      await cluster.client.admin().createTopics([{ name: 'orders', partitions: 1, replicationFactor: 3 }])
+      await cluster.client.producer().send({ topic: 'orders', value: 'kept' })
+      for (const node of others) await cluster.restart(node, builds[controllers])
+      await lost.kill()
+      rmSync(lost.dataDir, { recursive: true })
+      await cluster.restart(lost, builds[replacement])
+      t.match(await cluster.readFrom(lost, 'orders', 0), [{ value: 'kept' }])
+
+      for (const node of cluster.nodes) await cluster.restart(node, builds.level4)
+      t.match(await cluster.readFrom(lost, 'orders', 0), [{ value: 'kept' }], 'after a rollback')
+    },
+  )
+}

@@ -19,6 +19,11 @@ export const builds = {
   level4: executableOf('d83ce4ba'),
   current: executable,
 }
+/** The releases that can share a cluster with this build. */
+export const peerReleases = [
+  { name: '82d36b2c', build: builds.level3, level: 3 },
+  { name: 'd83ce4ba', build: builds.level4, level: 4 },
+]
 export const missingBuilds = (...needed: string[]): string | false =>
   !needed.every(existsSync) && notInstalled('the earlier releases')
 export const missingReleases = missingBuilds(...Object.values(builds))

@@ -1,0 +1,102 @@
+/** The data directories, the object store and the backups of d83ce4ba (test/fixtures/level-4) open whole. */
+import { cpSync } from 'node:fs'
+import { join } from 'node:path'
+import { fileURLToPath, pathToFileURL } from 'node:url'
+import t, { type Test } from 'tap'
+import { Client } from '../../../client/client.ts'
+import { newestLevel } from '../../../src/machines/cluster/features.ts'
+import { type BrokerEvent, startCluster } from '../../../src/testkit/embedded/embedded.ts'
+import { untilEvicted } from '../../remote/until-evicted.ts'
+import { newDirectory } from '../../support/directory.ts'
+import { lograft } from '../../tools/cli/executable.ts'
+
+const fixtures = fileURLToPath(new URL('../../../../test/fixtures/level-4/', import.meta.url))
+const committedBelow = (length: number) => Array.from({ length }, (_, n) => n).filter((n) => n % 3 !== 2)
+
+function copyOf(t: Test, fixture: string): string {
+  const directory = newDirectory(t)
+  cpSync(join(fixtures, fixture), directory, { recursive: true })
+  return directory
+}
+
+const copyOfStore = (t: Test): string => pathToFileURL(copyOf(t, 'store')).href
+
+async function start(dataDir: string, nodes: number, storeUrl?: string) {
+  const settings = {
+    // The fixture ages, and nothing in it may expire.
+    'offsets.retention.minutes': 2 ** 31 - 1,
+    'log.retention.check.interval.ms': 50,
+    'remote.log.manager.task.interval.ms': 50,
+    ...(storeUrl && { 'remote.log.storage.system.enable': true, 'lograft.remote.url': storeUrl }),
+  }
+  const errors: BrokerEvent[] = []
+  const onEvent = (event: BrokerEvent) => event.level === 'error' && errors.push(event)
+  const cluster = await startCluster({ nodes, dataDir, settings, onEvent })
+  const bootstrap = cluster.bootstrap.join(',')
+  const client = new Client({ bootstrap })
+  return { client, bootstrap, errors, [Symbol.asyncDispose]: () => client.close().then(() => cluster.stop()) }
+}
+
+async function values(client: Client, topic: string, partition: number): Promise<string[]> {
+  const options = { from: 'beginning', isolation: 'read_committed', stopAtEnd: true } as const
+  const found: string[] = []
+  for await (const { value } of client.consumer({ assignments: [{ topic, partition }], ...options }))
+    found.push(`${value}`)
+  return found
+}
+
+const events = async (client: Client, partition: number) =>
+  (await values(client, 'events', partition)).map(Number)
+
+async function checkWhole(t: Test, client: Client): Promise<void> {
+  t.strictSame(await events(client, 0), committedBelow(75))
+  t.strictSame(await events(client, 1), committedBelow(9))
+  t.strictSame(await values(client, 'moved', 0), ['kept'])
+  t.match(await client.admin().committedOffsets('audit'), [{ offset: 6 }, { offset: 6 }])
+}
+
+t.test('a cluster continues its tiered topic, before and after the upgrade is finalized', async (t) => {
+  await using running = await start(copyOf(t, 'three'), 3, copyOfStore(t))
+  const { client, bootstrap } = running
+  await checkWhole(t, client)
+  const features = await client.admin().describeFeatures()
+  t.equal(features.find(({ name }) => name === 'lograft.version')?.level, 4)
+
+  const expected = committedBelow(75)
+  await using producer = client.producer({ compression: 'none' })
+  const append = () => {
+    expected.push(expected.at(-1)! + 1)
+    return producer.send({ topic: 'events', partition: 0, value: `${expected.at(-1)}`.padEnd(900) })
+  }
+  for (const level of [4, newestLevel]) {
+    await client.admin().updateFeatures({ 'lograft.version': level })
+    const { offset } = await append()
+    for (let n = 0; n < 3; n++) await append()
+    await untilEvicted(bootstrap, 'events', offset + 1)
+    t.strictSame(await events(client, 0), expected, `at level ${level}`)
+  }
+  t.strictSame(running.errors, [])
+})
+
+t.test('a topic is restored from the store alone', async (t) => {
+  await using running = await start(newDirectory(t), 1, copyOfStore(t))
+  t.match(await lograft(['topic', 'restore', 'events', '--bootstrap', running.bootstrap]), { code: 0 })
+  t.strictSame(await events(running.client, 0), committedBelow(75))
+  t.strictSame(await events(running.client, 1), committedBelow(9))
+  t.strictSame(running.errors, [])
+})
+
+for (const [name, title] of [
+  ['backup', 'refers to the store'],
+  ['full-backup', 'includes the remote records'],
+] as const) {
+  t.test(`a backup that ${title} is verified and restored`, async (t) => {
+    const [backup, dataDir] = [join(fixtures, name), newDirectory(t)]
+    const storeUrl = name === 'backup' ? copyOfStore(t) : undefined
+    t.match(await lograft(['backup', 'verify', backup]), { code: 0 })
+    t.match(await lograft(['backup', 'restore', backup, '--data-dir', join(dataDir, 'node-1')]), { code: 0 })
+    await using running = await start(dataDir, 1, storeUrl)
+    await checkWhole(t, running.client)
+    t.strictSame(running.errors, [])
+  })
+}
