@@ -5,7 +5,8 @@ import type { SeededRandom } from '../../src/testkit/world/seeded-random.ts'
 import { SimNet } from '../../src/testkit/world/sim-net.ts'
 import { quickPath } from '../../src/testkit/world/sim-path.ts'
 import type { VirtualClock } from '../../src/testkit/world/virtual-clock.ts'
-import { hostOf, type MachineOptions } from '../support/machine.ts'
+import { firstIdOf } from '../../src/tools/supervisor/layout.ts'
+import { hostOf, type Machine, type MachineOptions } from '../support/machine.ts'
 import { Machines } from '../support/simulated-cluster.ts'
 import type { Link } from './faults.ts'
 import { settingsFor } from './features.ts'
@@ -15,6 +16,8 @@ import type { Recorder } from './recorder.ts'
 import type { StateChecker } from './state-checker.ts'
 import { Store } from './tiering/store.ts'
 import { deliveryTimeoutMs } from './workloads/producers.ts'
+
+export const cloneHostOf = (nodeId: number): string => `clone-${nodeId}`
 
 export class Cluster extends Machines<VirtualClock> {
   readonly stateChecker: StateChecker
@@ -51,10 +54,13 @@ export class Cluster extends Machines<VirtualClock> {
         ...plan.settings,
         ...settingsFor(plan),
         ...rackSettings(plan, nodeId),
-        'lograft.host': plan.balancer?.hosts[nodeId - 1] ?? '',
+        'lograft.host': plan.accident?.hasHosts
+          ? `host-${firstIdOf(nodeId)}`
+          : (plan.balancer?.hosts[nodeId - 1] ?? ''),
       },
       onEvent: (event) => {
         recorder.trace(`n${nodeId} ${event.level} ${event.event} ${event.message}`)
+        if (plan.accident !== undefined) this.events.push({ ...event, node: nodeId })
         // The broker has survived an exception, which is a bug all the same.
         if (typeof event.stack === 'string') recorder.violate(`uncaught: ${event.stack}`)
         // A repair would hide that the broker itself has left a log without its image.
@@ -65,11 +71,28 @@ export class Cluster extends Machines<VirtualClock> {
         if (event.code === 'INVALID_TIMESTAMP') recorder.refusedForGood.add(String(event.partition))
         // A broker that has forgotten a producer accepts its retries in any order.
         const isInOrder = clock.monotonic() < deliveryTimeoutMs && plan.expiry.producerMs === null
-        if (isInOrder && isWrongGap(event, recorder)) recorder.violate(event.message)
+        if (isInOrder && !stateChecker.isRolledBack && isWrongGap(event, recorder))
+          recorder.violate(event.message)
       },
       onStateChange: (what) => recorder.trace(what),
       onProcessEnd: () => stateChecker.processEnded(nodeId),
     }
+  }
+
+  /** Returns a further machine for this broker, whose replicas the state checker does not watch. */
+  cloneOf(nodeId: number): Machine {
+    const [host, recorder] = [cloneHostOf(nodeId), this.#recorder]
+    const clone = this.newMachine(nodeId, host, {
+      host,
+      onEvent: ({ level, event, message, stack }) => {
+        recorder.trace(`${host} ${level} ${event} ${message}`)
+        if (typeof stack === 'string') recorder.violate(`uncaught: ${stack}`)
+      },
+      onStateChange: (what) => recorder.trace(`the clone of ${what}`),
+      onProcessEnd() {},
+    })
+    this.stateChecker.ignoredDirectories.push(clone.dataDir)
+    return clone
   }
 
   cut(links: readonly Link[]): void {

@@ -17,7 +17,7 @@ export interface Hooks {
   turnEnded(member: QuorumMember, raft: Raft<LogEntries>): void
   machineOpened(replica: object, machine: AnyMachine): void
   /** A broker is about to delete the files of a member. Those of a deleted topic are not reported. */
-  deleting(quorum: string, member: number): void
+  deleting(quorum: string, member: number, dataDir: string): void
   topicDeleted(id: string): void
   violate(what: string): void
 }
@@ -67,7 +67,7 @@ export function attachHooks(hooks: Hooks): () => void {
       const directory = parseDirectory(name)
       if (directory === null || deletedTopics.has(directory.topicId) || !this.hasFiles(name)) continue
       const { topicId, index, incarnation } = directory
-      hooks.deleting(keyOf(topicId, index), memberOf(this.identity.nodeId, incarnation))
+      hooks.deleting(keyOf(topicId, index), memberOf(this.identity.nodeId, incarnation), this.path)
     }
     return deleteReplicas.call(this, names)
   }

@@ -46,6 +46,8 @@ export class Injector {
   readonly #inProgress = new Set<Promise<void>>()
   /** Set when all faults are over: from then on every broker must start. */
   isHealed = false
+  /** Set while an operator's mistake gives the cluster a reason to refuse a broker. */
+  expectsRefusals = false
 
   constructor(context: Context, cluster: Cluster) {
     this.#context = context
@@ -107,6 +109,7 @@ export class Injector {
       const isRefused =
         error instanceof DataFolderRefused || (error instanceof Faulted && error.source === 'bytes')
       if (isRefused && this.remover.putBack(machine)) continue
+      if (isRefused && this.expectsRefusals) return
       if (isRefused || this.isHealed)
         this.#context.recorder.violate(`n${nodeId} does not start: ${String(error)}`)
       if (isRefused) return

@@ -1,4 +1,5 @@
 /** The kinds of plans that a seed can stand for, by the flag of `npm run sim` that selects them. */
+import { accidentPlanFor } from './accidents/plan.ts'
 import { balancerPlanFor } from './balancer/plan.ts'
 import { lifeCyclePlanFor } from './life-cycle/plan.ts'
 import { planFor } from './simulation.ts'
@@ -9,6 +10,7 @@ export const modes = {
   'life-cycle': lifeCyclePlanFor,
   tiered: tieredPlanFor,
   balancer: balancerPlanFor,
+  accidents: accidentPlanFor,
 }
 
 export type Mode = keyof typeof modes

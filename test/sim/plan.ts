@@ -5,6 +5,7 @@
 import type { SeededRandom } from '../../src/testkit/world/seeded-random.ts'
 import type { PathShape } from '../../src/testkit/world/sim-path.ts'
 import type { SettingValues } from '../support/settings.ts'
+import type { AccidentPlan } from './accidents/plan.ts'
 import { type DisasterPlan, disasterOf } from './disaster/plan.ts'
 import { type Fault, faultsOf, shuffled } from './faults.ts'
 import { featureFaultsOf } from './feature-faults.ts'
@@ -36,6 +37,8 @@ export interface Plan extends Features {
   readonly tiering?: TieringPlan
   /** See balancer/plan.ts. */
   readonly balancer?: BalancerPlan
+  /** Follows the faults, instead of the usual phases. See accidents/plan.ts. */
+  readonly accident?: AccidentPlan
   readonly durationMs: number
   readonly brokers: readonly number[]
   /** The controllers. Other brokers are observers of the cluster's log. */

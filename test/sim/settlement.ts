@@ -59,8 +59,8 @@ export async function notSettled(plan: Plan, { machines, stateChecker }: Cluster
     const problem =
       partitions.map((partition) => notInForce(stateChecker, partition)).find((one) => one !== null) ??
       wrongDirectory(machine, partitions) ??
-      // A recovery sets aside every replica that it does not place.
-      (stateChecker.hasStartedOver ? null : orphanOn(machine, image, plan))
+      // A recovery or a rollback sets aside every replica that it does not place.
+      (stateChecker.hasStartedOver || stateChecker.isRolledBack ? null : orphanOn(machine, image, plan))
     if (problem !== null) return problem
   }
   return null

@@ -6,8 +6,8 @@
  *     3  convergence   everything is healed, and all replicas must come to hold the same
  *     4  final checks  everything is read, from every replica; the history is checked; the disks are compared
  *
- * In a run with a disaster, disaster/disaster.ts follows the first phase. In a life-cycle run, the operator of
- * life-cycle/on-call.ts acts before the second.
+ * In a run with a disaster, disaster/disaster.ts follows the first phase, and accidents/accident.ts in one with an
+ * accident. In a life-cycle run, the operator of life-cycle/on-call.ts acts before the second.
  *
  * The same plan gives the same trace, byte for byte, because the seed decides time, order and randomness.
  */
@@ -17,6 +17,7 @@ import { loadRemoteTier } from '../../src/broker/tiering.ts'
 import { ProcessClock } from '../../src/testkit/world/process-clock.ts'
 import { SeededRandom } from '../../src/testkit/world/seeded-random.ts'
 import { VirtualClock } from '../../src/testkit/world/virtual-clock.ts'
+import { Accident } from './accidents/accident.ts'
 import { drainBrokers, Healing } from './balancer/healing.ts'
 import { check } from './checker/check.ts'
 import type { Anomaly } from './checker/history.ts'
@@ -104,7 +105,9 @@ export async function simulate(seed: number, options: SimulationOptions = {}): P
     void running.finally(() => {
       isDone = true
     })
-    const isDecided = (): boolean => recorder.violations.some((one) => options.endsAt?.test(one))
+    // The clients of an accident run until the cluster serves, so a cluster that never does would be costly.
+    const endsAt = options.endsAt ?? (plan.accident && /./)
+    const isDecided = (): boolean => recorder.violations.some((one) => endsAt?.test(one))
     // An exception in a timer would have ended the process of a broker, so it ends the run.
     while (!isDone && !isDecided() && clock.monotonic() < simulatedMsMax) await clock.advance(50)
     if (!isDone && !isDecided()) recorder.violate(`hangs: ${simulation.phase}`)
@@ -116,7 +119,7 @@ export async function simulate(seed: number, options: SimulationOptions = {}): P
     simulation?.end()
   }
   const { violations, counts, lines, hash: traceHash } = recorder
-  const anomalies = check(recorder.history())
+  const anomalies = plan.accident === undefined ? check(recorder.history()) : []
   const operations = recorder.operations.length
   return {
     seed,
@@ -162,9 +165,9 @@ class Simulation {
     }
     this.#injector = new Injector(this.#context, cluster)
     this.#phases = new Phases(this.#context, cluster, this.#injector)
-    this.#ledger = plan.disaster?.hasLedger === true ? new Ledger(this.#context) : null
-    this.#workloads =
-      this.#ledger === null ? workloadsOf(this.#context) : new Map([['the ledger', this.#ledger]])
+    this.#ledger = (plan.disaster ?? plan.accident)?.hasLedger === true ? new Ledger(this.#context) : null
+    const workloads = workloadsOf(this.#context)
+    this.#workloads = this.#ledger === null ? workloads : workloads.set('the ledger', this.#ledger)
   }
 
   end(): void {
@@ -183,10 +186,18 @@ class Simulation {
     const workloads = this.#startWorkloads(topics)
     // After a slow start the overdue faults would come at once, and most would be skipped.
     const delayMs = Math.max(0, context.clock.monotonic() - setupMs)
+    const parts = { context, cluster: this.#cluster, injector: this.#injector, phases: this.#phases }
+    const accident =
+      this.#plan.accident && new Accident({ ...parts, ledger: this.#ledger }, this.#plan.accident)
+    const snapshots = accident?.takeSnapshots(delayMs)
     await this.#injector.run(this.#plan.faults, delayMs)
     const leftMs = this.#plan.durationMs + delayMs - context.clock.monotonic()
     if (leftMs > 0) await sleep(context, leftMs)
-    const parts = { context, cluster: this.#cluster, injector: this.#injector, phases: this.#phases }
+    if (accident !== undefined) {
+      await snapshots
+      this.#enter('accident')
+      return await accident.run(workloads)
+    }
     if (this.#plan.disaster != null) {
       this.#enter('disaster')
       return await new Disaster({ ...parts, ledger: this.#ledger }, this.#plan.disaster).run(workloads)

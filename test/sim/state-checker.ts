@@ -54,6 +54,10 @@ export class StateChecker {
   onEvent: (event: QuorumEvent) => void = () => {}
   /** The brokers whose members are not checked. */
   readonly ignored = new Set<number>()
+  /** The data directories whose members are not checked. */
+  readonly ignoredDirectories: string[] = []
+  /** Whether disks have gone back in time. From then on only what a single process promises is checked. */
+  isRolledBack = false
   /** Whether the cluster has been recovered. */
   hasStartedOver = false
   readonly manifests: ManifestChecker
@@ -72,8 +76,8 @@ export class StateChecker {
     this.#detach = attachHooks({
       turnEnded: (member, raft) => this.#check(member, raft),
       machineOpened: (replica, machine) => this.#machines.set(replica, machine),
-      deleting: (name, member) => {
-        if (this.ignored.has(brokerOf(member))) return
+      deleting: (name, member, dataDir) => {
+        if (this.#isIgnored(brokerOf(member), dataDir)) return
         this.#quorum(name).deleted.add(member)
         this.#checkDeletions(this.#quorum(name))
       },
@@ -151,6 +155,17 @@ export class StateChecker {
       )
     const own = best === undefined ? [] : [best.membership]
     return committed === null || committed.position <= (best?.configured ?? -2) ? own : [...own, committed]
+  }
+
+  /** Returns the brokers of the committed voters: two sets in a joint membership. */
+  committedVotersOf(name: string): number[][] {
+    const { voters = [], outgoing = [] } = this.#quorums.get(name)?.membership ?? {}
+    return [voters, outgoing].filter((set) => set.length > 0).map((set) => set.map(brokerOf))
+  }
+
+  /** Returns the last replica of each quorum on a broker, also after it was closed. */
+  replicasOn(node: number): Pick<MemberState, 'member' | 'highWatermark'>[] {
+    return [...this.#quorums.values()].flatMap(({ latest }) => latest.get(node) ?? [])
   }
 
   /** Returns the high watermark of a member, also after its process has ended. */
@@ -252,6 +267,10 @@ export class StateChecker {
     return null
   }
 
+  #isIgnored(node: number, path: string): boolean {
+    return this.ignored.has(node) || this.ignoredDirectories.some((directory) => path.startsWith(directory))
+  }
+
   #membersOn(node: number): MemberState[] {
     const all = [...this.#quorums.values()].flatMap(({ members }) => [...members.values()])
     return all.filter(({ raft }) => brokerOf(raft.id) === node)
@@ -287,7 +306,7 @@ export class StateChecker {
     }
     // While an image is installed the core still describes the old log.
     if (raft.isInstalling || raft.endPosition !== log.endPosition) return
-    if (this.ignored.has(node)) return
+    if (this.#isIgnored(node, log.directory)) return
     const quorum = this.#quorum(name)
     const violate: Violate = (what) => this.#recorder.violate(`${name} on n${formatMember(raft.id)}: ${what}`)
     const before = quorum.members.get(raft.id)
@@ -298,9 +317,17 @@ export class StateChecker {
     const hasRestarted = before !== undefined && before.member !== member
     quorum.members.set(raft.id, now)
     quorum.latest.set(node, now)
-    if (hasRestarted) for (const violation of lostAtRestart(quorum, before, now)) violate(violation)
     if (before?.member === member && !quorum.isUnsynced)
       for (const violation of regressions(now, before)) violate(violation)
+    if (this.isRolledBack) {
+      if (now.role !== 'leader') return
+      // Epochs are used again, so the highest one need not be the newest.
+      quorum.leaders.clear()
+      quorum.leaders.set(now.epoch, raft.id)
+      this.#noteMembership(quorum, raft)
+      return
+    }
+    if (hasRestarted) for (const violation of lostAtRestart(quorum, before, now)) violate(violation)
     quorum.highWatermark = Math.max(quorum.highWatermark, now.highWatermark)
     for (const violation of misorderedBounds(quorum, now)) violate(violation)
     if (!quorum.isUnsynced && raft.durablePosition > log.durablePosition)
@@ -325,6 +352,7 @@ export class StateChecker {
   }
 
   #checkDeletions(quorum: QuorumState): void {
+    if (this.isRolledBack) return
     for (const violation of deletedVoters(quorum)) this.#recorder.violate(`${quorum.name}: ${violation}`)
   }
 

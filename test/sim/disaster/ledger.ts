@@ -78,6 +78,24 @@ export class Ledger implements Workload {
     return writers.find((writer) => !committed.includes(writer)) ?? null
   }
 
+  /** How many transactions have begun. */
+  get size(): number {
+    return this.#entries.length
+  }
+
+  /** Returns a writer that has committed none of the transactions from this one on, or a group that has read none. */
+  stalledSince(first: number): string | null {
+    const committed = this.#entries.slice(first).filter(({ outcome }) => outcome === 'ok')
+    const writer = writers.find((name) => committed.every((one) => one.writer !== name))
+    if (writer !== undefined) return `${writer} commits nothing`
+    for (const group of groups) {
+      const read = [...this.#read[group]].filter((number) => number >= first)
+      const partition = [0, 1].find((index) => read.every((number) => number % 2 !== index))
+      if (partition !== undefined) return `the ${group} gets nothing of ${topic}-${partition}`
+    }
+    return null
+  }
+
   async check(): Promise<string | null> {
     const { clock, recorder } = this.#context
     const endMs = clock.monotonic() + drainMs

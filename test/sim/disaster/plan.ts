@@ -42,7 +42,7 @@ export function disasterOf(brokers: readonly number[], random: SeededRandom): Di
   }
 }
 
-const ledgerSettings = { ...groupSettings, 'log.cleaner.backoff.ms': 20 }
+export const ledgerSettings = { ...groupSettings, 'log.cleaner.backoff.ms': 20 }
 
 const losesData = ({ kind }: Fault): boolean => ['removeFiles', 'wipeDisk', 'loseReplica'].includes(kind)
 const needsFeatures = (fault: Fault): boolean =>
