@@ -151,12 +151,14 @@ export async function setOffsets(session: Session, options: OptionsOf<'setOffset
   checkName(options.groupId, 'groupId')
   checkName(options.topic, 'topic')
   checkArray(options.partitions, 'partitions', 1)
-  await partitionsOf(session, options.topic)
+  const existing = new Set(await partitionsOf(session, options.topic))
   const positions = options.partitions.map(({ partition, offset }) => ({
     partition: parsePartition(partition),
     at: toGroupPosition(offset),
   }))
-  await commitPositions(session, options.groupId, options.topic, positions)
+  // kafkajs ignores the partitions that the topic does not have.
+  const known = positions.filter(({ partition }) => existing.has(partition))
+  await commitPositions(session, options.groupId, options.topic, known)
 }
 
 export async function resetOffsets(

@@ -46,7 +46,7 @@ export function createConsumer(args: FactoryArguments<api.ConsumerConfig>): api.
   )
   const subscriptions = new Subscriptions(session, cluster)
   const everAssigned = new Set<string>()
-  const missedSeeks = new Map<string, GroupPosition>()
+  const rewinds = new Map<string, GroupPosition>()
   let intent: Intent | null = null
   /** Oldest first. There are several when `run` follows a `stop` that has not completed; each waits for the one before. */
   const runs: Membership[] = []
@@ -80,7 +80,7 @@ export function createConsumer(args: FactoryArguments<api.ConsumerConfig>): api.
       assigners,
       subscriptions,
       everAssigned,
-      missedSeeks,
+      rewinds,
       onCrash,
     })
     runs.push(started)
@@ -154,6 +154,10 @@ export function createConsumer(args: FactoryArguments<api.ConsumerConfig>): api.
       const { partitions = [] } = item
       check(Array.isArray(partitions), `Invalid partitions ${partitions}: expected a list of numbers`)
       partitions.forEach(parsePartition)
+      if (isPaused && partitions.some((partition) => typeof partition !== 'number'))
+        logger.warn('As in kafkajs, pause ignores partitions that are not given as numbers', {
+          topic: item.topic,
+        })
     }
     latestRun().setPaused(list, isPaused)
   }
@@ -189,7 +193,13 @@ export function createConsumer(args: FactoryArguments<api.ConsumerConfig>): api.
     seek({ topic, partition, offset }) {
       check(topic, `Invalid topic ${topic}`)
       const [index, position] = [parsePartition(partition), toGroupPosition(offset)]
-      latestRun().seek({ topic, partition: index }, position)
+      if (typeof partition === 'number') return latestRun().seek({ topic, partition }, position)
+      // kafkajs ignores this seek, so it must not skip messages here.
+      latestRun().rewind({ topic, partition: index }, position)
+      logger.warn('A seek moves only backwards unless its partition is given as a number', {
+        topic,
+        partition: index,
+      })
     },
     describeGroup: async () => (await describeGroups(session, [groupId])).groups[0] as api.GroupDescription,
     pause: (list = []) => setPaused(list, true),

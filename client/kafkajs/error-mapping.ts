@@ -7,6 +7,7 @@ import {
   ConnectionLost,
   KafkaError,
   NotKafka,
+  OutcomeUnknown,
   ProducerFenced,
   RecordTooLarge,
   refused,
@@ -103,6 +104,9 @@ export function toKafkaJSError(error: unknown): unknown {
   }
   if (error instanceof UnsupportedVersion) return new KafkaJSServerDoesNotSupportApiKey(message)
   if (error instanceof ClientClosed) return new KafkaJSNonRetriableError(message)
+  // On its own, the final error of a retry would suggest that the earlier attempt has failed too.
+  if (error instanceof OutcomeUnknown && fieldsOf(cause).retriable === false)
+    return new KafkaJSRequestTimeoutError(message)
   // These only wrap the error of the last attempt, of a record, or of the application's own code.
   const isWrapper =
     error instanceof TimedOut ||

@@ -3,7 +3,8 @@
  * package.
  *
  *     session.ts                          connections and retries, on the client's Cluster
- *     producer.ts, send.ts                producers and transactions, on the client's Producer
+ *     producer.ts, send.ts                producers, on the client's Producer
+ *     transaction.ts                      the states of a transaction
  *     consumer.ts                         the life cycle of a consumer: run, stop, crash, restart
  *     subscriptions.ts, call-order.ts     keep the order of calls that are not awaited
  *     membership.ts                       one run in the group, on the client's Consumer

@@ -40,10 +40,10 @@ export interface MembershipOptions {
   /** The names of the partitions that the consumer has had in any of its runs. */
   readonly everAssigned: Set<string>
   /**
-   * By partition name: the seeks that a run could not carry out, because it crashed or was stopped before it had joined.
-   * kafkajs may or may not have got that far, so the next run repeats those that skip nothing.
+   * The seeks to carry out only if they skip nothing, by partition name. Most were interrupted by a crash, a rebalance or
+   * a stop before the first join. kafkajs, whose timing differs, may or may not have completed them by then.
    */
-  readonly missedSeeks: Map<string, GroupPosition>
+  readonly rewinds: Map<string, GroupPosition>
   /**
    * By partition name: where earlier runs have started. Looking up the end again after a crash would skip the message
    * that has caused it.
@@ -119,6 +119,8 @@ export class Membership implements ConsumerExtension, RunnerOwner {
   readonly #paused = new PausedPartitions()
   /** By partition name, until the partition is assigned. */
   readonly #seeks = new Map<string, GroupPosition>()
+  /** The target of the last rewind that this run has carried out, by partition name. */
+  readonly #rewound = new Map<string, GroupPosition>()
   /** By node id: when its fetch began. */
   readonly #fetches = new Map<number, number>()
   #started: Started | null = null
@@ -171,10 +173,13 @@ export class Membership implements ConsumerExtension, RunnerOwner {
       this.#joinBeganAt = session.now()
       session.onOutage = (error) => {
         // kafkajs uses up no retries while a handler runs.
-        if ((this.#started?.runner.idleMs ?? Infinity) >= session.policy.totalMs)
+        if ((this.#started?.runner.idleMs ?? Infinity) >= session.outagePolicy.totalMs)
           this.crash(nonRetriable(session.finalError(error)))
       }
-      const rebalance = { assigned: (added: readonly TopicPartition[]) => this.#prepare(added) }
+      const rebalance = {
+        assigned: (added: readonly TopicPartition[]) => this.#prepare(added),
+        revoked: (removed: readonly TopicPartition[]) => this.#keepReplays(removed),
+      }
       const options = { ...toConsumerOptions(config), topics: [...this.#topics.keys()], rebalance }
       await this.#dispatch(
         new Consumer(cluster, (...args) => new Producer(...args), options, undefined, this),
@@ -236,21 +241,47 @@ export class Membership implements ConsumerExtension, RunnerOwner {
   }
 
   #keepSeeks(): void {
-    const { missedSeeks } = this.#options
+    const { rewinds } = this.#options
     for (const { name, soughtTo, committed } of this.#knownReaders)
       if (soughtTo === 'beginning' || (typeof soughtTo === 'number' && soughtTo !== committed))
-        missedSeeks.set(name, soughtTo)
-    for (const [name, position] of this.#seeks) missedSeeks.set(name, position)
+        rewinds.set(name, soughtTo)
+    for (const [name, position] of this.#seeks) rewinds.set(name, position)
   }
 
-  #repeatMissedSeek(reader: PartitionReader): void {
-    const missed = this.#options.missedSeeks.get(reader.name)
-    if (missed === undefined || reader.startedAt === null) return
-    this.#options.missedSeeks.delete(reader.name)
-    const position = this.#positionOf(reader, missed)
-    const movesBack =
-      position === 'beginning' || (typeof position === 'number' && position < reader.startedAt)
-    if (movesBack && reader.soughtTo === null) this.seek(reader, missed)
+  /** Runs when partitions are given up. Returning to the committed offset would skip the rest of a replay. */
+  #keepReplays(removed: readonly TopicPartition[]): void {
+    if (this.#started === null || this.#ending === 'stopped') return
+    const names = new Set(removed.map(partitionName))
+    for (const reader of this.#readers.filter(({ name }) => names.has(name))) {
+      const { isReplaying, position } = this.#started.runner.progressOf(reader)
+      // A message that crashes the consumer every time must not block the later ones, which kafkajs would reach.
+      const isStuck = this.#ending === 'crashed' && this.#rewound.get(reader.name) === position
+      if (isReplaying && !isStuck) this.#options.rewinds.set(reader.name, position)
+    }
+  }
+
+  #applyRewind(reader: PartitionReader): void {
+    const target = this.#options.rewinds.get(reader.name)
+    if (target === undefined || this.#started === null || reader.isRevoked || !reader.hasPosition) return
+    this.#options.rewinds.delete(reader.name)
+    const from = this.#started.runner.progressOf(reader).position
+    const to = this.#positionOf(reader, target)
+    const skipsNothing = to === 'beginning' || (typeof to === 'number' && to <= from)
+    if (!skipsNothing || reader.soughtTo !== null) return
+    this.#rewound.set(reader.name, target)
+    this.seek(reader, target)
+  }
+
+  /** A rewind of a partition that returns much later would undo the progress of its other owners. */
+  #dropMovedRewinds(): void {
+    const { rewinds } = this.#options
+    for (const name of rewinds.keys()) if (this.hasMoved(name)) rewinds.delete(name)
+  }
+
+  /** Like `seek`, but does nothing if it would skip messages. */
+  rewind(partition: TopicPartition, position: GroupPosition): void {
+    this.#options.rewinds.set(partitionName(partition), position)
+    this.readersChanged(this.#readers)
   }
 
   hasMoved(name: string): boolean {
@@ -277,7 +308,9 @@ export class Membership implements ConsumerExtension, RunnerOwner {
   markCommitted(offsets: readonly OffsetToCommit[]): void {
     for (const offset of offsets) {
       const reader = this.#findReader(offset)
-      if (reader !== undefined) reader.committed = offset.offset
+      if (reader === undefined) continue
+      reader.committed = offset.offset
+      this.#started?.runner.progressOf(reader).endReplay()
     }
   }
 
@@ -312,8 +345,8 @@ export class Membership implements ConsumerExtension, RunnerOwner {
   }
 
   readersChanged(readers: readonly PartitionReader[]): void {
-    if (this.#ending === null && this.#options.missedSeeks.size > 0)
-      for (const reader of readers) this.#repeatMissedSeek(reader)
+    if (this.#ending === null && this.#options.rewinds.size > 0)
+      for (const reader of readers) this.#applyRewind(reader)
     if (this.#resolveReady !== null && this.#hasJoined && readers.every(({ hasPosition }) => hasPosition))
       this.#becomeReady()
   }
@@ -367,6 +400,8 @@ export class Membership implements ConsumerExtension, RunnerOwner {
     }
     if (!this.#hasJoined) this.#started.scope.setTimer(positionsMs, () => this.#becomeReady())
     this.#hasJoined = true
+    // With the consumer protocol, an empty assignment often precedes the return of the partitions.
+    if (generation !== null || this.#readers.length > 0) this.#dropMovedRewinds()
     this.#renewSession(this.#started)
     runner.retryCount = 0
     this.session.events.emit('GROUP_JOIN', payload)

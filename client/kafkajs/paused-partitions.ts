@@ -15,7 +15,9 @@ export class PausedPartitions {
     this.#topics.set(topic, state)
     // As in kafkajs, pausing some partitions replaces a pause of the whole topic.
     if (isPaused) state.isPaused = false
-    for (const partition of partitions) state.partitions.set(Number(partition), isPaused)
+    // kafkajs does not recognize a partition that is given as a string, and keeps delivering its messages.
+    for (const partition of partitions)
+      if (!isPaused || typeof partition === 'number') state.partitions.set(Number(partition), isPaused)
   }
 
   has({ topic, partition }: TopicPartition): boolean {

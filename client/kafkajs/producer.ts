@@ -1,18 +1,16 @@
-/** `kafka.producer()` and its transactions. */
+/** `kafka.producer()`: connects, disconnects and begins transactions. */
 import { Metadata } from '../../src/protocol/apis/metadata.ts'
-import type { OffsetToCommit } from '../base/offsets.ts'
 import type { Cluster } from '../connection/cluster.ts'
 import { Producer } from '../producer/producer.ts'
 import type { ProducerOptions } from '../producer/producer-settings.ts'
-import type { Transaction } from '../transactions/transaction.ts'
 import { check } from './error-mapping.ts'
 import { KafkaJSError, KafkaJSNonRetriableError } from './errors.ts'
 import { producerEvents } from './events.ts'
 import type { FactoryArguments } from './kafka.ts'
-import { flattenOffsets } from './offsets.ts'
 import { int32Or } from './options.ts'
 import { Partitioners } from './partitioners.ts'
 import { MessageSender } from './send.ts'
+import { type AdaptedTransaction, adaptTransaction } from './transaction.ts'
 import type * as api from './types.ts'
 
 /** A producer with a transactional id may also send outside transactions, for which the client needs a second one. */
@@ -21,7 +19,7 @@ interface Connected {
   readonly cluster: Cluster
   readonly plain: Producer
   transactional: Producer | null
-  hasTransaction: boolean
+  lastTransaction: AdaptedTransaction | 'beginning' | null
 }
 
 /** As of the application's last call, which may still wait for earlier ones. */
@@ -43,7 +41,6 @@ export function createProducer(args: FactoryArguments<api.ProducerConfig>): api.
   check(!idempotent || policy.retries >= 1, 'An idempotent producer needs at least one retry')
   const logger = args.logger.namespace('Producer')
   const messages = new MessageSender(session, createPartitioner())
-  const fail = (error: unknown): Promise<never> => Promise.reject(session.finalError(error))
   let state: State = { name: 'disconnected' }
   /** What the next `disconnect` has to close. */
   let opened: Connected | null = null
@@ -55,7 +52,7 @@ export function createProducer(args: FactoryArguments<api.ProducerConfig>): api.
   }
 
   function openProducer(cluster: Cluster, options: ProducerOptions): Producer {
-    const retryTimeoutMs = policy.totalMs
+    const retryTimeoutMs = policy.retries === 0 ? 0 : session.outagePolicy.totalMs
     const deliveryTimeoutMs =
       retryTimeoutMs + (policy.retries + 1) * (cluster.settings.requestTimeoutMs + 1_000)
     return new Producer(
@@ -80,7 +77,7 @@ export function createProducer(args: FactoryArguments<api.ProducerConfig>): api.
       cluster,
       plain: openProducer(cluster, { idempotent: Boolean(idempotent) }),
       transactional: null,
-      hasTransaction: false,
+      lastTransaction: null,
     }
     return opened
   }
@@ -125,53 +122,28 @@ export function createProducer(args: FactoryArguments<api.ProducerConfig>): api.
     if (state.name === 'disconnected') await connect()
     else if (state.name === 'connecting') await state.done
     const owner = connected()
-    check(!owner.hasTransaction, 'There is already an ongoing transaction: commit or abort it first')
-    owner.hasTransaction = true
+    const last = owner.lastTransaction
+    check(
+      last !== 'beginning' && last?.transaction.isActive() !== true,
+      'There is already an ongoing transaction: commit or abort it first',
+    )
+    owner.lastTransaction = 'beginning'
     try {
       const transactionTimeoutMs = int32Or(transactionTimeout, 60_000, 1)
       owner.transactional ??= openProducer(owner.cluster, { transactionalId, transactionTimeoutMs })
+      await last?.release()
       await owner.transactional.initTransactions()
-      return adapt(owner, owner.transactional.transaction())
+      owner.lastTransaction = adaptTransaction(owner.transactional.transaction(), {
+        session,
+        messages,
+        offsetsListeners,
+        hasDisconnected: () => state !== owner,
+        checkConnected: connected,
+      })
+      return owner.lastTransaction.transaction
     } catch (error) {
-      owner.hasTransaction = false
-      return fail(error)
-    }
-  }
-
-  function adapt(owner: Connected, inner: Transaction): api.Transaction {
-    const sent: [groupId: string, offsets: OffsetToCommit[]][] = []
-    let isActive = true
-    const active = (): Transaction => {
-      check(isActive, 'The transaction has ended: begin a new one')
-      connected()
-      return inner
-    }
-    /** After a failed commit the transaction stays active, because programs call `abort` next. */
-    const end = async (finish: () => Promise<void>): Promise<void> => {
-      active()
-      const wasOpen = !inner.hasEnded
-      try {
-        await calls.run(() => messages.drain().then(finish)).catch(fail)
-        isActive = false
-      } finally {
-        if (wasOpen && inner.hasEnded) owner.hasTransaction = false
-      }
-    }
-    return {
-      ...messages.senderFor(active, true),
-      async sendOffsets({ consumerGroupId: groupId, topics }) {
-        const offsets = flattenOffsets(topics)
-        active()
-        if (offsets.length > 0) await inner.commitOffsets({ groupId, offsets }).catch(fail)
-        sent.push([groupId, offsets])
-      },
-      async commit() {
-        await end(() => inner.commit())
-        for (const [groupId, offsets] of sent)
-          for (const listener of offsetsListeners) listener(groupId, offsets)
-      },
-      abort: () => end(() => inner.abort()),
-      isActive: () => isActive,
+      owner.lastTransaction = last
+      throw session.finalError(error)
     }
   }
 

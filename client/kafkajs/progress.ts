@@ -21,6 +21,8 @@ export class Progress {
   /** `reader.seeks` as of the fields above. */
   #seeks = -1
   #isSeekUncommitted = false
+  /** Identifies the application's last seek, until a commit that began after it has succeeded. */
+  #replay: symbol | null = null
 
   constructor(reader: PartitionReader) {
     this.reader = reader
@@ -38,6 +40,28 @@ export class Progress {
   /** Where the application continues. */
   get #next(): number {
     return this.#resolved >= 0 ? this.#resolved : (this.reader.startedAt ?? -1)
+  }
+
+  /** Where the application continues; -1 while the position is being looked up. */
+  get position(): number {
+    return this.#seeks === this.reader.seeks ? this.#next : (this.reader.startedAt ?? -1)
+  }
+
+  /** True while messages are delivered from a seek that the committed offset does not reflect yet. */
+  get isReplaying(): boolean {
+    return this.#replay !== null && this.#seeks === this.reader.seeks && this.reader.soughtTo === null
+  }
+
+  /** Returns a function to call when the commit has succeeded. */
+  beginCommit(): () => void {
+    const replay = this.#replay
+    return () => {
+      if (this.#replay === replay) this.endReplay()
+    }
+  }
+
+  endReplay(): void {
+    this.#replay = null
   }
 
   /** Markers and aborted records count, so that their offsets are committed. To be called between batches. */
@@ -61,6 +85,7 @@ export class Progress {
     const { seeks, soughtTo, startedAt, committed } = this.reader
     if (seeks === this.#seeks) return
     this.#seeks = seeks
+    this.#replay = soughtTo === null ? null : Symbol('seek')
     this.#batch = null
     this.topicId = null
     this.#takenUntil = startedAt ?? -1

@@ -38,7 +38,6 @@ export interface RunnerOwner {
 
 /** How long a partition that is given up waits for the offset of its last seek, in order to commit it. */
 const seekMs = 1_000
-const seekPollMs = 10
 
 type State =
   | { readonly name: 'running' | 'backing off' | 'ended' }
@@ -63,6 +62,8 @@ export class Runner implements Dispatch {
   readonly #progress = new WeakMap<PartitionReader, Progress>()
   /** The batches in progress, by the name of their partition: a handler may outlast a rebalance. */
   readonly #jobs = new Map<string, { readonly progress: Progress; readonly done: Promise<void> }>()
+  /** Called whenever a position may have been found. */
+  readonly #positionListeners = new Set<() => void>()
   #state: State = { name: 'running' }
   #nextReader = 0
   /** An automatic commit has failed, or a seek needs one. It must not wait for another batch. */
@@ -112,7 +113,7 @@ export class Runner implements Dispatch {
   }
 
   hasUnfinished(reader: PartitionReader): boolean {
-    return this.#jobs.has(reader.name) || this.#progressOf(reader).hasUnresolved
+    return this.#jobs.has(reader.name) || this.progressOf(reader).hasUnresolved
   }
 
   topicIdOf(reader: PartitionReader): string | null | undefined {
@@ -148,9 +149,20 @@ export class Runner implements Dispatch {
   async #takeSeeks(readers: readonly PartitionReader[]): Promise<void> {
     const isSeeking = ({ soughtTo, hasPosition }: PartitionReader): boolean =>
       soughtTo !== null && !hasPosition
-    for (let ms = 0; ms < seekMs && readers.some(isSeeking); ms += seekPollMs)
-      await this.#cluster.scope.sleep(seekPollMs)
-    for (const reader of readers) if (this.#progressOf(reader).takeSeek()) this.#isCommitOwed = true
+    if (readers.some(isSeeking)) {
+      await this.#cluster.scope.wait<void>((resolve) => {
+        const timer = this.#cluster.clock.setTimer(seekMs, resolve)
+        const listener = (): void => {
+          if (!readers.some(isSeeking)) resolve()
+        }
+        this.#positionListeners.add(listener)
+        return () => {
+          timer.cancel()
+          this.#positionListeners.delete(listener)
+        }
+      })
+    }
+    for (const reader of readers) if (this.progressOf(reader).takeSeek()) this.#isCommitOwed = true
   }
 
   /** Starts no further handler. */
@@ -160,6 +172,7 @@ export class Runner implements Dispatch {
 
   offer(readers: readonly PartitionReader[]): void {
     this.#owner.readersChanged(readers)
+    for (const listener of this.#positionListeners) listener()
     const first = this.#nextReader
     for (let i = 0; i < readers.length && this.#jobs.size < this.#concurrency; i++) {
       const reader = readers[(first + i) % readers.length] as PartitionReader
@@ -174,7 +187,12 @@ export class Runner implements Dispatch {
     const offsets = given?.filter((offset) => this.#mayCommit(partitionName(offset))) ?? this.#uncommitted()
     if (offsets.length > 0) {
       const { groupId, memberId, generationId: groupGenerationId } = this.#membership
+      const names = new Set(offsets.map(partitionName))
+      const onCommitted = this.#delivery.readers
+        .filter(({ name }) => names.has(name))
+        .map((reader) => this.progressOf(reader).beginCommit())
       await this.#delivery.committer.commit(offsets).catch(rethrow)
+      for (const callback of onCommitted) callback()
       this.#owner.session.events.emit('COMMIT_OFFSETS', {
         groupId,
         memberId,
@@ -211,14 +229,14 @@ export class Runner implements Dispatch {
     }
   }
 
-  #progressOf(reader: PartitionReader): Progress {
+  progressOf(reader: PartitionReader): Progress {
     const progress = this.#progress.get(reader) ?? new Progress(reader)
     this.#progress.set(reader, progress)
     return progress
   }
 
   #uncommitted(): OffsetToCommit[] {
-    return this.#delivery.readers.flatMap((reader) => this.#progressOf(reader).uncommitted() ?? [])
+    return this.#delivery.readers.flatMap((reader) => this.progressOf(reader).uncommitted() ?? [])
   }
 
   #isCommitDue(): boolean {
@@ -226,7 +244,7 @@ export class Runner implements Dispatch {
     if (interval != null && this.#cluster.clock.monotonic() - this.#committedAt >= interval) return true
     if (threshold == null) return false
     return (
-      this.#delivery.readers.reduce((sum, reader) => sum + this.#progressOf(reader).uncommittedCount, 0) >=
+      this.#delivery.readers.reduce((sum, reader) => sum + this.progressOf(reader).uncommittedCount, 0) >=
       threshold
     )
   }
@@ -236,7 +254,7 @@ export class Runner implements Dispatch {
     const state = this.#state
     const hasTurn = state.name === 'failing' ? state.turns.delete(reader) : state.name === 'running'
     if (!hasTurn || reader.isRevoked || this.#jobs.has(reader.name)) return false
-    const progress = this.#progressOf(reader)
+    const progress = this.progressOf(reader)
     if (progress.takeSeek() && this.#autoCommit) this.#isCommitOwed = true
     const commitsOnly = this.#isCommitOwed
     this.#isCommitOwed = false

@@ -1,6 +1,7 @@
 /** `send` and `sendBatch`: checks the messages, chooses their partitions, and passes them to a producer of the client. */
 import { codecOfId } from '../../src/records/codecs.ts'
 import type { RecordHeader } from '../../src/records/record.ts'
+import { BrokerRefused } from '../base/errors.ts'
 import { type ProducerRecord, toBuffer } from '../base/record.ts'
 import type { TopicMetadata } from '../connection/metadata.ts'
 import type {
@@ -30,6 +31,13 @@ import type {
 /** A producer or a transaction of the client. */
 export interface RecordSink {
   enqueueAs(format: SendFormat, record: ProducerRecord, callback: IndexedDeliveryCallback): unknown
+}
+
+/** The messages of one call, with their partitions. */
+interface Placed {
+  readonly records: readonly ProducerRecord[]
+  /** Set when a message was left out, because its partition is invalid or does not exist. */
+  readonly error: Error | undefined
 }
 
 export class MessageSender {
@@ -98,7 +106,10 @@ export class MessageSender {
       if (cached === undefined) return this.#sendAfterLookUp(sink, format, topics)
       known.push(cached)
     }
-    return this.#enqueue(sink, format, topics, known)
+    const placed = this.#place(topics, known)
+    // A partition that the cached metadata lack may have been added since.
+    if (placed.error instanceof BrokerRefused) return this.#sendAfterLookUp(sink, format, topics)
+    return this.#enqueue(sink, format, placed)
   }
 
   async #sendAfterLookUp(
@@ -116,7 +127,7 @@ export class MessageSender {
         const known = await loading.catch((error: unknown) => {
           throw fieldsOf(error).name === 'KafkaJSProtocolError' ? nonRetriable(error) : error
         })
-        return { outcome: this.#enqueue(await sink, format, topics, known) }
+        return { outcome: this.#enqueue(await sink, format, this.#place(topics, known)) }
       },
     )
     const turn = enqueued.catch(() => {})
@@ -128,33 +139,37 @@ export class MessageSender {
     }
   }
 
-  /** Nothing is sent unless all messages are valid. As in kafkajs, one without a partition does not hold the others back. */
-  #enqueue(
-    sink: RecordSink,
-    format: SendFormat,
-    topics: readonly TopicMessages[],
-    known: readonly TopicMetadata[],
-  ): Promise<RecordMetadata[]> {
+  /**
+   * Chooses the partitions. As in kafkajs, a message without a usable partition fails neither the other messages nor
+   * their transaction.
+   * @throws KafkaJSNonRetriableError for a message that is invalid in another way, in which case nothing is sent
+   */
+  #place(topics: readonly TopicMessages[], known: readonly TopicMetadata[]): Placed {
     const records: ProducerRecord[] = []
     let unplaced: Error | undefined
     try {
       for (const { topic, messages } of topics) {
-        const partitionMetadata = partitionMetadataOf(
-          known.find(({ name }) => name === topic) as TopicMetadata,
-        )
+        const metadata = known.find(({ name }) => name === topic) as TopicMetadata
+        const partitionMetadata = partitionMetadataOf(metadata)
         for (const message of messages) {
           const chosen = this.#partitioner({ topic, partitionMetadata, message })
           const partition = Number(chosen)
-          if (Number.isInteger(partition) && partition >= 0) records.push(toRecord(topic, partition, message))
-          else unplaced ??= new KafkaJSNonRetriableError(`Invalid partition ${chosen} for topic "${topic}"`)
+          if (!Number.isInteger(partition) || partition < 0)
+            unplaced ??= new KafkaJSNonRetriableError(`Invalid partition ${chosen} for topic "${topic}"`)
+          else if (partition < metadata.partitions.length) records.push(toRecord(topic, partition, message))
+          else unplaced = new BrokerRefused('UNKNOWN_TOPIC_OR_PARTITION', `partition ${topic}-${partition}`)
         }
       }
     } catch (error) {
       throw toKafkaJSError(error)
     }
+    return { records, error: unplaced }
+  }
+
+  #enqueue(sink: RecordSink, format: SendFormat, { records, error }: Placed): Promise<RecordMetadata[]> {
     const outcome = records.length === 0 ? Promise.resolve([]) : this.#deliver(sink, format, records)
     if (records[0] !== undefined) this.#session.countSend(outcome, records[0])
-    return unplaced === undefined ? outcome : outcome.then(() => Promise.reject(unplaced))
+    return error === undefined ? outcome : outcome.then(() => Promise.reject(this.#session.finalError(error)))
   }
 
   #deliver(
@@ -226,7 +241,8 @@ function toRecord(
   partition: number,
   { key, value, headers, timestamp: time }: Message,
 ): ProducerRecord {
-  const timestamp = time == null ? undefined : Math.trunc(Number(time))
+  // kafkajs replaces a falsy timestamp with the present time. Retention would delete a message of 1970 at once.
+  const timestamp = time ? Math.trunc(Number(time)) : undefined
   if (timestamp !== undefined && !Number.isSafeInteger(timestamp))
     throw new KafkaJSNonRetriableError(`Invalid timestamp ${time}: expected milliseconds since 1970`)
   return {

@@ -44,6 +44,8 @@ export class Session implements RequestObserver {
   readonly events: Events
   readonly retryOptions: RetryOptions
   readonly policy: RetryPolicy
+  /** The longer of `policy` and the `retry` option of the `Kafka` instance, with which kafkajs connects to brokers. */
+  readonly outagePolicy: RetryPolicy
   readonly createsTopics: boolean
   /** That of the last connection, because a simulation may have begun since the session was created. */
   transport: Transport = defaultTransport()
@@ -73,6 +75,8 @@ export class Session implements RequestObserver {
     this.events = new Events(eventNames, logger, () => this.now())
     this.retryOptions = { ...config.retry, ...options.retry }
     this.policy = new RetryPolicy(this.retryOptions)
+    const shared = new RetryPolicy(config.retry)
+    this.outagePolicy = shared.totalMs > this.policy.totalMs ? shared : this.policy
     this.createsTopics = Boolean(options.allowAutoTopicCreation ?? true)
   }
 
@@ -126,8 +130,9 @@ export class Session implements RequestObserver {
       } catch (thrown) {
         const error = toKafkaJSError(thrown)
         if (!(error instanceof KafkaJSError) || !error.retriable || isFinal?.(error) === true) throw error
-        if (retryCount >= this.policy.retries) throw this.policy.exhausted(error)
-        const retryTime = this.policy.delayMs(retryCount, this.transport.random.float())
+        const policy = error instanceof KafkaJSConnectionError ? this.outagePolicy : this.policy
+        if (retryCount >= policy.retries) throw policy.exhausted(error)
+        const retryTime = policy.delayMs(retryCount, this.transport.random.float())
         this.#logger.warn(`Retrying after an error: ${error.message}`, { retryCount, retryTime })
         cluster.forgetRoutes()
         await cluster.scope.sleep(retryTime).catch(() => Promise.reject(error))
@@ -200,7 +205,7 @@ export class Session implements RequestObserver {
     this.transport = base
     this.#failingSince = null
     const brokers = await this.#lookUpBrokers()
-    const { totalMs } = this.policy
+    const { totalMs } = this.outagePolicy
     const settings = settingsOf({
       bootstrap: brokers,
       clientId: this.#clientId,
@@ -262,7 +267,7 @@ export class Session implements RequestObserver {
     const now = this.transport.clock.monotonic()
     this.#failingSince ??= now
     if (typeof this.#config.brokers === 'function') void this.#updateBootstrap()
-    if (this.cluster?.brokers.isUnreachable === true && now - this.#failingSince >= this.policy.totalMs)
+    if (this.cluster?.brokers.isUnreachable === true && now - this.#failingSince >= this.outagePolicy.totalMs)
       this.onOutage?.(error)
   }
 

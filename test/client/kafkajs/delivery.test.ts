@@ -1,5 +1,5 @@
 /** What a program receives and stores, in virtual time. */
-import type { Consumer, ConsumerConfig, ConsumerRunConfig, PartitionAssigner } from 'kafkajs'
+import type { Consumer, ConsumerConfig, ConsumerRunConfig, PartitionAssigner, Producer } from 'kafkajs'
 import t, { type Test } from 'tap'
 import { adapter, original } from './libraries.ts'
 import { type KafkaStage, simulatedWith } from './simulated-kafka.ts'
@@ -320,3 +320,201 @@ testBoth('a Kafka and a batch work behind a Proxy', async (t, stage) => {
   await stage.until(() => offsets.length > 0)
   t.strictSame(offsets, ['0'])
 })
+
+for (const interruption of ['crash', 'rebalance'] as const) {
+  test(`a backward seek that is not committed yet outlasts a ${interruption}`, async (t, stage) => {
+    await stage.send(4)
+    await committed(stage, true)
+    const consumer = await subscribed(stage, { retry: { retries: 0 } })
+    const offsets: string[] = []
+    await consumer.run({
+      autoCommit: false,
+      async eachMessage({ message }) {
+        if (offsets.push(message.offset) !== 2) return
+        if (interruption === 'crash') throw new Error('busy')
+        stage.cluster.faults.forceRebalance({ group: groupId })
+        await stage.sleep(2_000)
+      },
+    })
+    consumer.seek({ topic, partition: 0, offset: '0' })
+    await stage.sleep(10_000)
+    t.equal(offsets.join(''), interruption === 'crash' ? '01123' : '0123')
+  })
+}
+
+testBoth(
+  'after a backward seek, a message that always fails does not block the partition',
+  async (t, stage) => {
+    await stage.send(2)
+    await committed(stage, true)
+    const consumer = await subscribed(stage, { retry: { retries: 0 } })
+    const offsets = new Set<string>()
+    await consumer.run({
+      autoCommit: false,
+      async eachMessage({ message }) {
+        offsets.add(message.offset)
+        if (message.offset === '0') throw new Error('unreadable')
+      },
+    })
+    consumer.seek({ topic, partition: 0, offset: '0' })
+    await stage.send(1)
+    await stage.until(() => offsets.has('2'))
+    t.strictSame([...offsets], ['0', '2'])
+  },
+)
+
+testBoth('a commit after a backward seek decides where a restart begins', async (t, stage) => {
+  await stage.send(3)
+  await committed(stage, true)
+  const consumer = await subscribed(stage, { retry: { retries: 0 } })
+  const offsets: string[] = []
+  await consumer.run({
+    autoCommit: false,
+    async eachMessage({ message }) {
+      if (offsets.push(message.offset) > 1) return
+      await consumer.commitOffsets([{ topic, partition: 0, offset: '2' }])
+      throw new Error('unreadable')
+    },
+  })
+  consumer.seek({ topic, partition: 0, offset: '0' })
+  await stage.until(() => offsets.includes('2'))
+  t.strictSame(offsets, ['0', '2'])
+})
+
+const asText = (partition: number) => `${partition}` as unknown as number
+
+testBoth('a partition that is given as a string is neither paused nor skipped', async (t, stage) => {
+  await stage.send(4, 2)
+  const consumer = await subscribed(stage)
+  const values = collect(consumer)
+  consumer.pause([{ topic, partitions: [asText(0)] }])
+  consumer.seek({ topic, partition: asText(1), offset: '1' })
+  await stage.sleep(5_000)
+  t.strictSame(values.sort(), ['0', '1', '2', '3'])
+})
+
+test('a partition that is given as a string can be resumed and rewound', async (t, stage) => {
+  await stage.send(3)
+  const consumer = await subscribed(stage)
+  const values = collect(consumer)
+  await stage.until(() => values.length === 3)
+  consumer.pause([{ topic }])
+  consumer.seek({ topic, partition: asText(0), offset: '1' })
+  consumer.resume([{ topic, partitions: [asText(0)] }])
+  await stage.sleep(2_000)
+  t.equal(values.join(''), '01212')
+})
+
+testBoth('setOffsets leaves out partitions that do not exist', async (t, stage) => {
+  const partitions = [0, 1, 2].map((partition) => ({ partition, offset: partition === 0 ? '0' : '-2' }))
+  await stage.kafka.admin().setOffsets({ groupId, topic, partitions })
+  t.strictSame(await committed(stage, true), ['0', '0'])
+})
+
+testBoth('the number 0 as a timestamp stands for the present time', async (t, stage) => {
+  const producer = stage.kafka.producer()
+  await producer.connect()
+  const before = Date.now()
+  for (const timestamp of [0, '0', '-1'] as string[])
+    await producer.send({ topic, messages: [{ partition: 0, value: 'v', timestamp }] })
+  t.strictSame(
+    (await stage.cluster.records(topic)).map(({ timestamp }) => (timestamp >= before ? 'now' : timestamp)),
+    ['now', 0, -1],
+  )
+})
+
+const recordOf = (value: string) => ({ topic, messages: [{ partition: 0, value }] })
+
+async function transactional({ kafka }: KafkaStage): Promise<Producer> {
+  const producer = kafka.producer({ transactionalId: 'id' })
+  await producer.connect()
+  return producer
+}
+
+testBoth('a transaction is inactive from the call of commit on', async (t, stage) => {
+  const transaction = await (await transactional(stage)).transaction()
+  await transaction.send(recordOf('a'))
+  const calls = Promise.allSettled([
+    transaction.commit(),
+    transaction.send(recordOf('b')),
+    transaction.abort(),
+  ])
+  t.equal(transaction.isActive(), false)
+  t.match(await calls, [{ status: 'fulfilled' }, { status: 'rejected' }, { status: 'rejected' }])
+  t.strictSame(await stored(stage), ['a'])
+})
+
+testBoth('a transaction can follow an empty one whose end is not awaited', async (t, stage) => {
+  const producer = await transactional(stage)
+  void (await producer.transaction()).abort()
+  const transaction = await producer.transaction()
+  await transaction.send(recordOf('a'))
+  await transaction.commit()
+  t.strictSame(await stored(stage), ['a'])
+})
+
+testBoth('a transaction is inactive after a rejected abort', async (t, stage) => {
+  const transaction = await (await transactional(stage)).transaction()
+  await transaction.send(recordOf('a'))
+  await (await transactional(stage)).transaction()
+  t.match(await Promise.allSettled([transaction.abort()]), [{ status: 'rejected' }])
+  t.equal(transaction.isActive(), false)
+})
+
+test('a refusal after a lost response is reported as a timeout, and the producer continues', async (t, stage) => {
+  const producer = await transactional(stage)
+  const { faults } = stage.cluster
+  const expectUnknown = async (api: 'Produce' | 'EndTxn', call: () => Promise<unknown>): Promise<void> => {
+    const lost = faults.dropResponses({ api, times: 1 })
+    const outcome = call().catch((error: unknown) => error)
+    await stage.until(() => lost.fired > 0)
+    faults.failRequests({ api, error: 'CLUSTER_AUTHORIZATION_FAILED', times: 1 })
+    t.match(await outcome, {
+      name: 'KafkaJSNumberOfRetriesExceeded',
+      message: /the outcome is unknown/,
+      cause: { name: 'KafkaJSRequestTimeoutError' },
+    })
+  }
+  await expectUnknown('Produce', () => producer.send(recordOf('a')))
+  const first = await producer.transaction()
+  await first.send(recordOf('b'))
+  await expectUnknown('EndTxn', () => first.commit())
+  t.equal(first.isActive(), false)
+  const second = await producer.transaction()
+  await second.send(recordOf('c'))
+  t.match(await Promise.allSettled([first.abort()]), [{ status: 'rejected' }])
+  await second.commit()
+  t.strictSame(await stored(stage), ['a', 'b', 'c'])
+})
+
+test('a transaction that disconnect has aborted cannot be committed', async (t, stage) => {
+  const producer = await transactional(stage)
+  const transaction = await producer.transaction()
+  await transaction.send(recordOf('a'))
+  await producer.disconnect()
+  await producer.connect()
+  t.equal(transaction.isActive(), false)
+  t.match(await Promise.allSettled([transaction.commit()]), [{ status: 'rejected' }])
+})
+
+testBoth('a message for a partition that does not exist leaves its transaction intact', async (t, stage) => {
+  const transaction = await (await transactional(stage)).transaction()
+  const messages = [7, 0].map((partition) => ({ partition, value: `${partition}` }))
+  await Promise.allSettled([transaction.send({ topic, messages })])
+  await transaction.commit()
+  t.strictSame(await stored(stage), ['0'])
+})
+
+testBoth(
+  'the retries of the Kafka instance apply to an outage, even if a client has fewer',
+  async (t, stage) => {
+    const kafka = stage.kafkaWith({ retry: { retries: 9 } })
+    const producer = kafka.producer({ retry: { retries: 2 } })
+    await producer.connect()
+    await producer.send(recordOf('a'))
+    const outage = stage.outage(20_000)
+    await stage.sleep(100)
+    await Promise.all([outage, producer.send(recordOf('b')), kafka.consumer({ groupId }).connect()])
+    t.strictSame(await stored(stage), ['a', 'b'])
+  },
+)

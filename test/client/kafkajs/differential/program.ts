@@ -1,6 +1,6 @@
 /**
- * Generates consumer programs. The libraries differ in timing, so a program never skips a message by chance: it does not
- * seek forward, or start at the end of a partition.
+ * Generates consumer programs. The libraries differ in timing, so a program never starts at the end of a partition, and
+ * the messages before the target of a forward seek are not compared.
  */
 
 import type { ConsumerConfig, KafkaConfig } from 'kafkajs'
@@ -95,6 +95,22 @@ const program: fc.Arbitrary<Program> = fc.record({
   steps: fc.array(fc.record({ afterMs: oneOf(0, 200, 1_500, 4_000), step }), { minLength: 2, maxLength: 6 }),
 })
 
+const programWithForwardSeek: fc.Arbitrary<Program> = fc
+  .tuple(program, fc.nat(2), fc.nat(partitions - 1), fc.integer({ min: backlog / 2, max: backlog }))
+  .map(([base, at, partition, offset]) => {
+    const seek = { afterMs: 200, step: { kind: 'seek', partition, offset: `${offset}` } } as const
+    return { ...base, steps: [...base.steps.slice(0, at), seek, ...base.steps.slice(at)] }
+  })
+
 export function programOf(seed: number): Program {
-  return fc.sample(program, { seed, numRuns: 1, unbiased: true })[0] as Program
+  const arbitrary = seed % 5 === 0 ? programWithForwardSeek : program
+  return fc.sample(arbitrary, { seed, numRuns: 1, unbiased: true })[0] as Program
+}
+
+/** Whether the program seeks past a message, whose description begins with PARTITION@OFFSET. */
+export function seeksPast({ steps }: Program, message: string): boolean {
+  const [partition, offset = 0] = message.split(/[@ ]/).map(Number)
+  return steps.some(
+    ({ step }) => step.kind === 'seek' && step.partition === partition && offset < Number(step.offset),
+  )
 }
