@@ -16,7 +16,7 @@ import { KafkaJSBrokerNotFound } from './errors.ts'
 import type { Session } from './session.ts'
 import type { DescribeConfigResponse } from './types.ts'
 
-/** The settings of a broker are with that broker. */
+/** A request for the settings of a broker must be sent to that broker. */
 async function byTarget<Resource extends { type: number; name: string }>(
   session: Session,
   resources: readonly Resource[],

@@ -13,7 +13,7 @@ import { type GroupPosition, parsePartition, toGroupPosition, toPosition } from 
 import type { Session } from './session.ts'
 import type { ConsumerGroupState, DeleteGroupsResult, GroupDescription, GroupDescriptions } from './types.ts'
 
-/** Later versions report a missing group as an error, and not as 'Dead'. */
+/** Later versions of DescribeGroups report a missing group as an error, whereas kafkajs reports the state 'Dead'. */
 const describeVersionMax = 5
 
 export function listGroups(session: Session): Promise<ResultOf<'listGroups'>> {

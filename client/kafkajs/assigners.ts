@@ -11,7 +11,7 @@ type WithOptionalUserData<T> = Omit<T, 'userData'> & { userData?: Buffer }
 
 const noUserData = Buffer.alloc(0)
 
-/** An assigner names any version that it likes, and the fields are always those of version 0. */
+/** An assigner may state any version number, but the fields are always encoded as in version 0. */
 function withVersion(bytes: Buffer, version: number): Buffer {
   const copy = Buffer.from(bytes)
   copy.writeInt16BE(version)

@@ -82,7 +82,10 @@ function contextOf({ bytes, at }: TakenBatch): object {
   }
 }
 
-/** Most records have the timestamp of their predecessor, and formatting a number that large is slow. */
+/**
+ * Caches the last formatted timestamp. Most records have that of their predecessor, and formatting a large number is
+ * slow.
+ */
 const lastTimestamp = { number: 0, text: '0' }
 
 /** Each delivery gets a new object, because handlers often change it. */
@@ -115,7 +118,7 @@ function toHeaders(list: readonly RecordHeader[]): api.IHeaders {
   return headers as api.IHeaders
 }
 
-/** Private fields would fail behind a Proxy. */
+/** These symbols replace private fields, which throw when a batch is accessed through a Proxy. */
 const first = Symbol('first')
 const last = Symbol('last')
 

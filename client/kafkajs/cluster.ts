@@ -28,7 +28,7 @@ export class ClusterView implements Cluster {
     this.#session = session
   }
 
-  /** Where dd-trace and OpenTelemetry look. */
+  /** dd-trace and OpenTelemetry read the cluster's metadata from this property. */
   get brokerPool(): { metadata: { clusterId: string } | null } {
     const clusterId = this.#session.cluster?.metadata.clusterId ?? null
     return { metadata: clusterId === null ? null : { clusterId } }
@@ -111,7 +111,7 @@ export class ClusterView implements Cluster {
     return { errorCode: 0, coordinator: await this.#address(nodeId) }
   }
 
-  /** The next Metadata response decides which brokers there are. */
+  /** Only drops the cached routes, because the client takes its list of brokers from each Metadata response. */
   removeBroker(): void {
     this.#session.cluster?.forgetRoutes()
   }

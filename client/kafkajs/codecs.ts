@@ -16,7 +16,7 @@ const builtIn = codecs.map(
   }),
 )
 
-/** By the number of `CompressionTypes`. */
+/** The codec factories, indexed by the values of `CompressionTypes`. */
 export const CompressionCodecs: { [type: number]: (() => CodecFunctions) | undefined } = Object.fromEntries(
   [...builtIn.entries()].slice(1),
 )

@@ -18,7 +18,7 @@ import type { Ending } from './runner.ts'
 import { Subscriptions } from './subscriptions.ts'
 import type * as api from './types.ts'
 
-/** What `run` has asked for. It outlasts crashes, until the application stops the consumer or runs it anew. */
+/** The application's request to run. It outlasts crashes, until the application calls `stop`, or `run` again. */
 interface Intent {
   readonly runConfig: api.ConsumerRunConfig
   readonly startOffsets: Map<string, number>
@@ -48,7 +48,10 @@ export function createConsumer(args: FactoryArguments<api.ConsumerConfig>): api.
   const everAssigned = new Set<string>()
   const rewinds = new Map<string, GroupPosition>()
   let intent: Intent | null = null
-  /** Oldest first. There are several when `run` follows a `stop` that has not completed; each waits for the one before. */
+  /**
+   * The runs that have not left the group, oldest first. There are several when `run` follows a `stop` that has not
+   * completed, and each waits for the one before.
+   */
   const runs: Membership[] = []
   /** Resolves when the runs that are ending have left the group. */
   let leaving: Promise<void> = Promise.resolve()
@@ -187,7 +190,8 @@ export function createConsumer(args: FactoryArguments<api.ConsumerConfig>): api.
     },
     async commitOffsets(offsets = []) {
       const parsed = offsets.map(toOffsetToCommit)
-      // The next run cannot begin before the handlers of the last one have returned.
+      // A handler that is still running belongs to an earlier run, because the next one waits for it. Its commit goes
+      // through that run.
       await (runs.find(({ isHandling }) => isHandling) ?? latestRun()).commit(parsed)
     },
     seek({ topic, partition, offset }) {

@@ -82,12 +82,12 @@ function toProtocolError({ code, message, retriable }: KafkaError): KafkaJSProto
     type: formerNames[name] ?? name,
     code: errorCode(name),
   })
-  // A fixed message names no topic or group.
+  // The fixed message names no topic or group, so the stack gets the detailed one.
   if (error.message !== message) error.stack += `\n  Caused by: ${message}`
   return error
 }
 
-/** Returns anything but an error of the client as it is. */
+/** Converts an error of the client. Any other value is returned unchanged. */
 export function toKafkaJSError(error: unknown): unknown {
   if (!(error instanceof KafkaError)) return error
   const { message, cause, retriable } = error
@@ -128,7 +128,7 @@ export function rethrow(error: unknown): never {
   throw toKafkaJSError(error)
 }
 
-/** What may be known of anything that was thrown. */
+/** Gives access to the fields of a thrown value, which need not be an object. */
 export function fieldsOf(
   thrown: unknown,
 ): Partial<KafkaJSProtocolError> & { retryCount?: number; retryTime?: number } {

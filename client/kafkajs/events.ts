@@ -47,7 +47,7 @@ export class Events {
   readonly #names: EventNames
   readonly #logger: Logger
   readonly #now: () => number
-  /** By name. The lists are replaced and never changed, so a listener may remove itself. */
+  /** The listeners, by event name. A list is replaced instead of modified, so a listener may remove itself. */
   readonly #listeners = new Map<string | undefined, readonly { listener: Listener }[]>()
 
   constructor(names: EventNames, logger: Logger, now: () => number) {

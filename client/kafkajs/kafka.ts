@@ -25,7 +25,7 @@ export type OffsetsListener = (groupId: string, offsets: readonly OffsetToCommit
 export interface FactoryArguments<Config> {
   readonly config: Config
   readonly session: Session
-  /** Tracers take it from this argument. */
+  /** Tracers wrap the factories, and read the cluster from this field. */
   readonly cluster: ClusterView
   readonly logger: api.Logger
   /** One for each running consumer of the same `Kafka`. */
@@ -109,7 +109,7 @@ export function defineKafka(factories: Factories): typeof api.Kafka {
     }
 
     consumer(config = {} as api.ConsumerConfig): api.Consumer {
-      // A consumer's default wins over the retries of the client.
+      // As in kafkajs, a consumer without `retry` has 5 retries, whatever the `Kafka` instance has.
       return factories.consumer(
         this[argumentsFor](
           { ...copyOf(config, consumerOptions), retry: config.retry ?? { retries: 5 } },

@@ -51,7 +51,7 @@ export function createLogger(
   return loggerOf()
 }
 
-/** The client's loggers take the details first. */
+/** Adapts a logger of kafkajs to the client, which passes the details before the message. */
 export function toClientLogger(logger: Logger): ClientLogger {
   return {
     debug: (details, message) => logger.debug(message, details),

@@ -45,8 +45,8 @@ export interface MembershipOptions {
    */
   readonly rewinds: Map<string, GroupPosition>
   /**
-   * By partition name: where earlier runs have started. Looking up the end again after a crash would skip the message
-   * that has caused it.
+   * The offsets at which earlier runs started, by partition name. Looking up the end again after a crash would skip the
+   * message that caused it.
    */
   readonly startOffsets: Map<string, number>
   readonly onCrash: (error: unknown) => void
@@ -55,10 +55,10 @@ export interface MembershipOptions {
 /** How long `run` waits for the start offsets after the member has joined. A partition may have no leader. */
 const positionsMs = 2_000
 
-/** A fetch that waits at the broker delays a partition that is resumed or sought meanwhile. */
+/** Limits `maxWaitTimeInMs`, because a resume or seek takes effect only when the pending fetch has returned. */
 const fetchWaitMsMax = 500
 
-/** With the consumer protocol the brokers do not tell their session timeout. This is Kafka's default. */
+/** Kafka's default session timeout for the consumer protocol, in which brokers do not report the real one. */
 const remoteSessionMs = 45_000
 
 function sessionMsOf({ groupProtocol, sessionTimeout }: ConsumerConfig): number {
@@ -117,11 +117,11 @@ export class Membership implements ConsumerExtension, RunnerOwner {
   readonly ready: Promise<void>
   readonly #options: MembershipOptions
   readonly #paused = new PausedPartitions()
-  /** By partition name, until the partition is assigned. */
+  /** The seeks that wait for their partition to be assigned, by partition name. */
   readonly #seeks = new Map<string, GroupPosition>()
   /** The target of the last rewind that this run has carried out, by partition name. */
   readonly #rewound = new Map<string, GroupPosition>()
-  /** By node id: when its fetch began. */
+  /** The start time of the last fetch, by node id. */
   readonly #fetches = new Map<number, number>()
   #started: Started | null = null
   #sessionEnd: Timer | null = null
@@ -145,7 +145,7 @@ export class Membership implements ConsumerExtension, RunnerOwner {
     return this.#started?.delivery.readers ?? []
   }
 
-  /** Includes those of partitions that the present rebalance may return. */
+  /** The readers of the assigned partitions, and of the revoked ones that the current rebalance may return. */
   get #knownReaders(): PartitionReader[] {
     return [...this.#readers, ...(this.#started?.delivery.revoked.undecided ?? [])]
   }
@@ -192,7 +192,10 @@ export class Membership implements ConsumerExtension, RunnerOwner {
     }
   }
 
-  /** The client has retried its own errors. Those of the application's codecs and assigners count like a handler's. */
+  /**
+   * Delivers messages until the run ends. Errors of the application's codecs and assigners are retried like those of a
+   * handler; the client has already retried its own.
+   */
   async #dispatch(consumer: Consumer): Promise<void> {
     const { policy, transport } = this.session
     while (this.#ending === null) {
@@ -218,7 +221,7 @@ export class Membership implements ConsumerExtension, RunnerOwner {
     }
   }
 
-  /** Starts no further handler. The application may stop a run that has crashed. */
+  /** Stops calling handlers. It is called a second time if the application stops a run that has crashed. */
   end(ending: Ending): void {
     this.#ending = ending
     this.session.onOutage = null
@@ -231,7 +234,7 @@ export class Membership implements ConsumerExtension, RunnerOwner {
     if (this.#started !== null) {
       const { runner, consumer } = this.#started
       await runner.drain(runner.busyReaders, rebalanceMsOf(this.#options.config))
-      // A committed offset wins over these.
+      // A restart uses these offsets only for partitions without a committed offset.
       for (const { name, startedAt } of this.#readers)
         if (startedAt !== null) this.#options.startOffsets.set(name, startedAt)
       await consumer.close({ timeoutMs: 5_000 })
@@ -434,8 +437,8 @@ export class Membership implements ConsumerExtension, RunnerOwner {
   }
 
   /**
-   * A member that is cut off does not hear that its partitions have a new owner, and would process the rest of its
-   * batches at the same time as that one. So they stall when the session may have ended, until the coordinator responds.
+   * Restarts the local session timer. When it expires, delivery stalls until the coordinator responds again: an isolated
+   * member cannot learn that its partitions have a new owner, and both would process the same messages.
    */
   #renewSession({ scope, delivery }: Started): void {
     this.#sessionEnd?.cancel()
@@ -457,7 +460,7 @@ export class Membership implements ConsumerExtension, RunnerOwner {
     return this.#readers.find((reader) => reader.topic === topic && reader.partition === partition)
   }
 
-  /** Runs before anything of the new partitions is looked up or fetched. */
+  /** Applies `fromBeginning`, pauses and pending seeks to newly assigned partitions, before their first request. */
   #prepare(added: readonly TopicPartition[]): void {
     const names = new Set(added.map(partitionName))
     for (const reader of this.#readers.filter(({ name }) => names.has(name))) {

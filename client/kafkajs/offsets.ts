@@ -5,7 +5,10 @@ import { specialOffsets } from './constants.ts'
 import { check } from './error-mapping.ts'
 import type { TopicOffsets, TopicPartitionOffsetAndMetadata } from './types.ts'
 
-/** Accepts numbers, their text, bigints and objects of the package long. Unlike `Number`, it has no 0 for blank values. */
+/**
+ * Accepts numbers, numeric strings, bigints and `Long` objects. Unlike `Number`, it returns NaN for null and blank
+ * strings.
+ */
 export function toNumber(value: unknown): number {
   return typeof value === 'number' ? value : Number(String(value).trim() || Number.NaN)
 }

@@ -22,7 +22,7 @@ interface Connected {
   lastTransaction: AdaptedTransaction | 'beginning' | null
 }
 
-/** As of the application's last call, which may still wait for earlier ones. */
+/** The state reflects the application's last call, even while that call waits for earlier ones. */
 type State =
   | Connected
   | { readonly name: 'disconnected' }

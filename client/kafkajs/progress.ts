@@ -12,13 +12,16 @@ export class Progress {
   readonly reader: PartitionReader
   /** The id of the topic from which the last batch came; null after a change of the position. */
   topicId: string | null = null
-  /** -1 until the application has resolved an offset, or a new position needs a commit. */
+  /**
+   * The offset after the last processed message. It is -1 until the application resolves one, or a new position needs a
+   * commit.
+   */
   #resolved = -1
   /** The last batch, while a part of it may be delivered again. */
   #batch: Fetched | null = null
-  /** Where the records that are not taken yet begin. */
+  /** The offset after the last batch that was taken from the reader. */
   #takenUntil = -1
-  /** `reader.seeks` as of the fields above. */
+  /** The value of `reader.seeks` to which the fields above belong. They are outdated when it differs. */
   #seeks = -1
   #isSeekUncommitted = false
   /** Identifies the application's last seek, until a commit that began after it has succeeded. */
@@ -64,7 +67,10 @@ export class Progress {
     this.#replay = null
   }
 
-  /** Markers and aborted records count, so that their offsets are committed. To be called between batches. */
+  /**
+   * Returns whether `take` has a batch. That may hold only markers and aborted records, whose offsets are committed too.
+   * Call it only between batches.
+   */
   hasBatch(): boolean {
     const { reader } = this
     this.#followSeek()
@@ -114,7 +120,10 @@ export class Progress {
     if (!this.isStale) this.#resolved = next
   }
 
-  /** @param wantsMore a handler that has resolved nothing may be waiting for a larger batch, which needs another fetch */
+  /**
+   * Ends a batch. With `wantsMore`, a batch of which nothing was resolved is fetched again, because its handler may be
+   * waiting for a larger one.
+   */
   finish(wantsMore: boolean): void {
     if (this.isStale) return
     if (wantsMore && this.#next === this.#batch?.start) this.#batch = null
@@ -133,7 +142,7 @@ export class Progress {
     this.#seeks = this.reader.seeks
   }
 
-  /** null when there is nothing to commit. */
+  /** Returns the resolved offset, or null if it needs no commit. */
   uncommitted(): OffsetToCommit | null {
     const { topic, partition, committed, delivered, deliveredEpoch, missingSince } = this.reader
     const offset = this.#resolved

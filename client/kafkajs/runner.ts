@@ -36,7 +36,7 @@ export interface RunnerOwner {
   crash(error: unknown): void
 }
 
-/** How long a partition that is given up waits for the offset of its last seek, in order to commit it. */
+/** How long a stop or rebalance waits for the offset of a pending seek, in order to commit it. */
 const seekMs = 1_000
 
 type State =
@@ -47,9 +47,9 @@ type State =
   | { readonly name: 'failing'; readonly error: unknown; readonly turns: Set<PartitionReader> }
 
 export class Runner implements Dispatch {
-  /** Errors count until the next rebalance, also when messages succeed in between. */
+  /** The retries used since the last rebalance. As in kafkajs, a successful message does not reset the count. */
   retryCount = 0
-  /** Handlers that have started or returned, and their heartbeats. */
+  /** Counts each start, return and heartbeat of a handler. `maxPollInterval` expires while it stays the same. */
   steps = 0
   readonly #config: ConsumerRunConfig
   readonly #owner: RunnerOwner
@@ -66,9 +66,9 @@ export class Runner implements Dispatch {
   readonly #positionListeners = new Set<() => void>()
   #state: State = { name: 'running' }
   #nextReader = 0
-  /** An automatic commit has failed, or a seek needs one. It must not wait for another batch. */
+  /** True when a commit is needed without waiting for another batch: after a failed automatic commit, or a seek. */
   #isCommitOwed = false
-  /** Monotonic milliseconds. */
+  /** The time of the last commit, in monotonic milliseconds. */
   #committedAt: number
   /** The number of batches that handlers are working on, and the monotonic time at which the last one ended. */
   readonly #handling = { count: 0, endedAt: -Infinity }
@@ -120,7 +120,7 @@ export class Runner implements Dispatch {
     return this.#jobs.get(reader.name)?.progress.topicId
   }
 
-  /** Handlers notice by themselves that their partition is lost. */
+  /** There is nothing to abort: handlers learn of a lost partition from `isStale()` and `heartbeat()`. */
   abortLost(): void {}
 
   fail(error: KafkaError): void {
@@ -145,7 +145,7 @@ export class Runner implements Dispatch {
     })
   }
 
-  /** The next owner of a partition learns of a seek only through its commit. */
+  /** Waits for the offsets of pending seeks and schedules their commit, which is how the next owner learns of them. */
   async #takeSeeks(readers: readonly PartitionReader[]): Promise<void> {
     const isSeeking = ({ soughtTo, hasPosition }: PartitionReader): boolean =>
       soughtTo !== null && !hasPosition
@@ -204,8 +204,9 @@ export class Runner implements Dispatch {
   }
 
   /**
-   * kafkajs does not rejoin under a running handler, so the coordinator refuses the commit of one that has outlasted a
-   * rebalance. Later commits succeed there even if they name a partition that has moved, so they must not fail here.
+   * Decides whether a commit includes a partition. It throws for a handler that has outlasted a rebalance, whose commit
+   * the coordinator refuses in kafkajs. Any other commit succeeds in kafkajs, so a partition that has moved is only left
+   * out.
    * @throws KafkaJSProtocolError
    */
   #mayCommit(name: string): boolean {
@@ -397,7 +398,10 @@ export class Runner implements Dispatch {
     if (eachBatchAutoResolve && !isInterrupted) progress.resolve(end)
   }
 
-  /** The member sends heartbeats by itself, as long as the event loop runs. */
+  /**
+   * Yields to the event loop so that the background heartbeats can run, and rejects if the handler should give up its
+   * partition.
+   */
   async #heartbeat(reader: PartitionReader): Promise<void> {
     this.steps++
     if (this.#slice.shouldYield()) await this.#slice.yieldToEventLoop()
@@ -446,7 +450,7 @@ export class Runner implements Dispatch {
   }
 }
 
-/** `consumer.commitOffsets` wraps the error of the coordinator. */
+/** Also checks the cause, because `consumer.commitOffsets` wraps the coordinator's error. */
 function isOfRebalance(error: unknown): boolean {
   return [error, fieldsOf(error).cause].some(
     (one) => isRebalancing(one) || fieldsOf(one).type === 'UNKNOWN_MEMBER_ID',

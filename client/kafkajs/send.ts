@@ -45,7 +45,7 @@ export class MessageSender {
   readonly #partitioner: ReturnType<ICustomPartitioner>
   /** By topic: settles when the last call that waits for metadata has passed its messages on. Later calls queue behind it. */
   readonly #turns = new Map<string, Promise<unknown>>()
-  /** Calls share batches while they have the same object. */
+  /** The format of the last send. It is reused, because only sends with the same object share a batch. */
   #format: (SendFormat & { readonly factory: unknown }) | null = null
 
   constructor(session: Session, partitioner: ReturnType<ICustomPartitioner>) {
@@ -255,7 +255,7 @@ function toRecord(
   }
 }
 
-/** The client encodes strings later, one at a time. */
+/** Validates a key or value. A string stays a string, because the client encodes it when it joins a batch. */
 function checked(bytes: Buffer | string | null, what: string): Buffer | string | null {
   return typeof bytes === 'string' ? bytes : toBuffer(bytes, what)
 }

@@ -36,7 +36,7 @@ export interface SessionOptions {
   readonly allowAutoTopicCreation?: boolean | undefined
 }
 
-/** The least time for the client's own retries, such as those while a coordinator loads its state. */
+/** The minimum duration of the client's own retries, such as those while a coordinator loads its state. */
 const callMsMin = 5_000
 
 export class Session implements RequestObserver {
@@ -47,7 +47,7 @@ export class Session implements RequestObserver {
   /** The longer of `policy` and the `retry` option of the `Kafka` instance, with which kafkajs connects to brokers. */
   readonly outagePolicy: RetryPolicy
   readonly createsTopics: boolean
-  /** That of the last connection, because a simulation may have begun since the session was created. */
+  /** The transport is chosen again for each connect, because a simulation may have begun since the session was created. */
   transport: Transport = defaultTransport()
   /** null until the session is open. */
   cluster: Cluster | null = null
@@ -61,7 +61,7 @@ export class Session implements RequestObserver {
   #opening: Promise<Cluster> | null = null
   #bootstrap: readonly Address[] = []
   #isLookingUp = false
-  /** By the address of a broker. */
+  /** The number of pending sends, by broker address. */
   readonly #sends = new Map<string, number>()
   /** Monotonic milliseconds of the first failure to connect since the last response. */
   #failingSince: number | null = null
@@ -84,7 +84,7 @@ export class Session implements RequestObserver {
     return this.transport.clock.now()
   }
 
-  /** Resolves when a broker has accepted a connection and told its metadata. */
+  /** Resolves when a broker has accepted a connection and returned its metadata. */
   async connect(): Promise<void> {
     await this.retry(({ metadata }) => metadata.refresh())
   }
@@ -97,7 +97,7 @@ export class Session implements RequestObserver {
     cluster?.close()
   }
 
-  /** Sends nothing. */
+  /** Returns the session's cluster, and creates it if necessary. It does not connect to a broker. */
   open(): Promise<Cluster> {
     if (this.#opening !== null) return this.#opening
     const opening = this.#createCluster().then(
@@ -140,7 +140,7 @@ export class Session implements RequestObserver {
     }
   }
 
-  /** For an error that the client has already retried for as long as the `retry` option says. */
+  /** Converts an error that the client has already retried. A retriable one becomes `KafkaJSNumberOfRetriesExceeded`. */
   finalError(thrown: unknown): unknown {
     const error = toKafkaJSError(thrown)
     return fieldsOf(error).retriable === true ? this.policy.exhausted(error) : error
@@ -271,7 +271,7 @@ export class Session implements RequestObserver {
       this.onOutage?.(error)
   }
 
-  /** The brokers may have moved. */
+  /** Calls the application's `brokers` function again, because the addresses may have changed. */
   async #updateBootstrap(): Promise<void> {
     if (this.#isLookingUp) return
     this.#isLookingUp = true

@@ -44,7 +44,7 @@ export class Subscriptions {
     await lookedUp
   }
 
-  /** Looks up the topics of a run. It goes without those of failed calls if the brokers still refuse them. */
+  /** Looks up the topics of a run. The topic of a failed `subscribe` is left out if the brokers still refuse it. */
   load(): Promise<Map<string, Start>> {
     const create = this.#session.createsTopics
     return this.#session.retry(async (cluster) => {
