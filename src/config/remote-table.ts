@@ -29,6 +29,18 @@ export const remoteTable = {
       },
     },
   ),
+  'lograft.remote.encryption': text(
+    '',
+    "The server-side encryption that uploads to S3 ask for: AES256, aws:kms or aws:kms:dsse. Set it if the bucket's policy demands it. Otherwise the bucket's default applies.",
+    {
+      format: { pattern: /^(AES256|aws:kms|aws:kms:dsse)?$/, description: 'AES256, aws:kms or aws:kms:dsse' },
+    },
+  ),
+  'lograft.remote.encryption.kms.id': text(
+    '',
+    'The id, alias or ARN of the KMS key for lograft.remote.encryption. By default the key that AWS manages for S3.',
+    { format: { pattern: /^[!-~]{0,2048}$/, description: 'the id, alias or ARN of a KMS key' } },
+  ),
   'remote.log.manager.task.interval.ms': long(
     30_000,
     'How often a leader looks for closed segments to upload, and for uploaded ones to remove, in ms.',

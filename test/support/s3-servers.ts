@@ -28,7 +28,7 @@ const host = '127.0.0.1'
 
 export const s3ServersSkip = existsSync(programOf('weed')) ? false : notInstalled('SeaweedFS and Garage')
 
-/** Keeps a process away from the user's AWS files and from the instance metadata service. */
+/** Keeps a process away from the user's AWS files and proxy, and from the instance metadata service. */
 export const isolatedAwsEnv = {
   AWS_EC2_METADATA_DISABLED: 'true',
   AWS_CONFIG_FILE: '/nonexistent/config',
@@ -36,6 +36,7 @@ export const isolatedAwsEnv = {
   AWS_CA_BUNDLE: '',
   AWS_PROFILE: '',
   AWS_SESSION_TOKEN: '',
+  no_proxy: '*',
 }
 
 export async function startSeaweedFs(owner: Owner): Promise<S3Server> {

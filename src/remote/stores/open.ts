@@ -10,6 +10,11 @@ import { DirectoryStore } from './directory-store.ts'
 import { StoreSession } from './store-session.ts'
 
 const loadS3 = lazyModule(() => import('./s3/open-s3.ts'))
+const s3Settings = [
+  'lograft.remote.endpoint',
+  'lograft.remote.encryption',
+  'lograft.remote.encryption.kms.id',
+] as const
 
 /**
  * Makes no request. The caller closes the store, which leaves a `world.objectStore` open for others.
@@ -18,15 +23,21 @@ const loadS3 = lazyModule(() => import('./s3/open-s3.ts'))
 export async function openObjectStore(world: World, settings: Settings): Promise<ObjectStore> {
   if (world.objectStore !== undefined) return new StoreSession(world.objectStore, world.clock)
   const url = settings.get('lograft.remote.url').replace(/(?<=[^/])\/+$/, '')
-  const endpoint = settings.get('lograft.remote.endpoint')
   if (url === '') {
     throw invalidSetting(
       'lograft.remote.url',
       'is needed with remote.log.storage.system.enable=true: set it to s3://BUCKET/PREFIX or file:///DIRECTORY',
     )
   }
-  if (/^s3:/i.test(url)) return (await loadS3()).openS3Store(world, url, endpoint)
-  if (endpoint !== '') throw invalidSetting('lograft.remote.endpoint', `is for S3, but the store is ${url}`)
+  if (/^s3:/i.test(url)) {
+    const encryption = {
+      algorithm: settings.get('lograft.remote.encryption'),
+      kmsKeyId: settings.get('lograft.remote.encryption.kms.id'),
+    }
+    return (await loadS3()).openS3Store(world, url, settings.get('lograft.remote.endpoint'), { encryption })
+  }
+  const misplaced = s3Settings.find((name) => settings.get(name) !== '')
+  if (misplaced !== undefined) throw invalidSetting(misplaced, `is for S3, but the store is ${url}`)
   return new StoreSession(new DirectoryStore(world, url, directoryOf(url)), world.clock)
 }
 

@@ -4,11 +4,12 @@ import { join } from 'node:path'
 import t, { type Test } from 'tap'
 import { nodeWorld } from '../../../src/io/node-world.ts'
 import { CredentialSource } from '../../../src/remote/stores/s3/credentials.ts'
+import { openS3Store } from '../../../src/remote/stores/s3/open-s3.ts'
 import { ManualClock } from '../../server/world.ts'
 import { newDirectory } from '../../support/directory.ts'
 import { isolatedAwsEnv } from '../../support/s3-servers.ts'
 import { fails } from './contract.ts'
-import { type Responder, respond, startMock } from './mock-server.ts'
+import { type Responder, respond, startMock, startProxy } from './mock-server.ts'
 
 for (const name of Object.keys(process.env)) if (name.startsWith('AWS_')) delete process.env[name]
 Object.assign(process.env, isolatedAwsEnv)
@@ -25,7 +26,10 @@ function sourceWith(t: Test, files: Record<string, string | Buffer>, env = {}) {
   mkdirSync(join(HOME, '.aws'))
   for (const [name, content] of Object.entries(files)) save(name, content)
   const clock = new ManualClock()
-  return Object.assign(new CredentialSource({ disk, clock }, { HOME, ...env }, () => null), { save, clock })
+  return Object.assign(new CredentialSource({ disk, clock }, { HOME, ...env }, { loadPackage: () => null }), {
+    save,
+    clock,
+  })
 }
 
 t.test('a credentials file is read however it was saved', async (t) => {
@@ -95,13 +99,17 @@ t.test('rotated keys are read within a minute, and at once after a refusal', asy
   t.equal((await source.get()).accessKeyId, 'THIRD')
 })
 
-/** A source with the SDK. It can reach only what `env` names, because the instance metadata service is disabled. */
-function roleSource(t: Test, env: Record<string, string>): CredentialSource {
+function setVariables(t: Test, env: Record<string, string>): void {
   Object.assign(process.env, env)
   t.teardown(() => {
     for (const name of Object.keys(env)) delete process.env[name]
     Object.assign(process.env, isolatedAwsEnv)
   })
+}
+
+/** A source with the SDK. It can reach only what `env` names, because the instance metadata service is disabled. */
+function roleSource(t: Test, env: Record<string, string>): CredentialSource {
+  setVariables(t, env)
   return new CredentialSource({ disk, clock: new ManualClock() }, process.env)
 }
 
@@ -113,6 +121,7 @@ t.test(
   'a web identity is exchanged for a role, and again with a rotated token after a refusal',
   async (t) => {
     const sts = await startMock(t)
+    const warnings = t.capture(process, 'emitWarning')
     const tokenFile = join(newDirectory(t), 'token')
     const assumed = (id: string) =>
       respond(
@@ -148,6 +157,7 @@ t.test(
     source.invalidate()
     t.has(await source.get(), { accessKeyId: 'SECOND' })
     t.match(String(sts.requests.at(-1)?.body), 'WebIdentityToken=jwt-2')
+    t.strictSame(warnings.args(), [])
   },
 )
 
@@ -163,4 +173,49 @@ t.test('with no source at all, the error names the places that were tried', asyn
     roleSource(t, {}).get(),
     fails('refused', /AWS_ACCESS_KEY_ID.*A role gave no credentials either/),
   )
+})
+
+t.test('an agent that is down is an outage, not a refusal', async (t) => {
+  const agent = await startMock(t)
+  const source = roleSource(t, {
+    AWS_EC2_METADATA_SERVICE_ENDPOINT: agent.endpoint,
+    AWS_EC2_METADATA_DISABLED: 'false',
+  })
+  const outages: Responder[] = [respond(503), (response) => response.destroy()]
+  for (const outage of outages) {
+    agent.script.splice(0, Infinity, ...Array(20).fill(outage))
+    await t.rejects(source.get(), fails('unavailable', /credential agent/))
+  }
+  agent.script.splice(
+    0,
+    Infinity,
+    respond(200, 'token'),
+    respond(200, 'role'),
+    respond(200, issued('INSTANCE')),
+  )
+  t.has(await source.get(), { accessKeyId: 'INSTANCE' })
+})
+
+t.test('requests to STS use the proxy', async (t) => {
+  const sts = await startMock(t)
+  const proxy = await startProxy(t, sts)
+  proxy.status = 503
+  const tokenFile = join(newDirectory(t), 'token')
+  writeFileSync(tokenFile, 'jwt')
+  setVariables(t, {
+    AWS_ENDPOINT_URL: sts.endpoint.replace('http', 'https'),
+    AWS_ENDPOINT_URL_STS: sts.endpoint.replace('http', 'https'),
+    AWS_MAX_ATTEMPTS: '1',
+    AWS_ROLE_ARN: 'arn:aws:iam::123456789012:role/lograft',
+    AWS_WEB_IDENTITY_TOKEN_FILE: tokenFile,
+    https_proxy: proxy.endpoint,
+    no_proxy: 'other.test',
+  })
+  const store = openS3Store(nodeWorld(), 's3://logs', sts.endpoint)
+  t.teardown(() => store.close())
+  await t.rejects(
+    store.list(''),
+    fails('unavailable', /A role gave no credentials.*the proxy .* did not connect/),
+  )
+  t.equal(sts.connections, 0)
 })

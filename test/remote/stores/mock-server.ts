@@ -2,7 +2,8 @@
 import { once } from 'node:events'
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
 import { createServer as createTlsServer } from 'node:https'
-import type { AddressInfo } from 'node:net'
+import { type AddressInfo, connect, type Socket } from 'node:net'
+import { pipeline } from 'node:stream'
 import { buffer } from 'node:stream/consumers'
 import type { Test } from 'tap'
 
@@ -43,6 +44,39 @@ export async function startMock(t: Test, tls?: { key: string; cert: string }): P
     server.close()
   })
   return mock
+}
+
+export interface MockProxy {
+  readonly endpoint: string
+  readonly tunnels: IncomingMessage[]
+  /** The response to CONNECT; null for none. */
+  status: number | null
+}
+
+/** A proxy whose tunnels all lead to `target`. */
+export async function startProxy(
+  t: Test,
+  target: MockServer,
+  tls?: { key: string; cert: string },
+): Promise<MockProxy> {
+  const server = tls === undefined ? createServer() : createTlsServer(tls)
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  const endpoint = `http${tls === undefined ? '' : 's'}://127.0.0.1:${(server.address() as AddressInfo).port}`
+  const proxy: MockProxy = { endpoint, tunnels: [], status: 200 }
+  server.on('connect', (request: IncomingMessage, socket: Socket) => {
+    proxy.tunnels.push(request)
+    socket.on('error', () => socket.destroy())
+    if (proxy.status !== null) socket.write(`HTTP/1.1 ${proxy.status} Status\r\n\r\n`)
+    if (proxy.status === 200)
+      pipeline(socket, connect(Number(new URL(target.endpoint).port), '127.0.0.1'), socket, () =>
+        socket.destroy(),
+      )
+  })
+  t.teardown(() => {
+    for (const { socket } of proxy.tunnels) socket.destroy()
+    server.close()
+  })
+  return proxy
 }
 
 export const respond =

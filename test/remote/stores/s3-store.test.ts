@@ -10,7 +10,7 @@ import { CertificateAuthority } from '../../support/certificates.ts'
 import { newDirectory } from '../../support/directory.ts'
 import { isolatedAwsEnv } from '../../support/s3-servers.ts'
 import { fails, read, text } from './contract.ts'
-import { errorXml, respond, startMock } from './mock-server.ts'
+import { errorXml, type Responder, respond, startMock, startProxy } from './mock-server.ts'
 
 const world = nodeWorld()
 const keys = { ...isolatedAwsEnv, AWS_ACCESS_KEY_ID: 'AKIDTEST', AWS_SECRET_ACCESS_KEY: 'secret/key' }
@@ -64,6 +64,19 @@ t.test('each kind of error response is told apart, and names its cause', async (
     [400, errorXml('RequestTimeout'), 'unavailable', /RequestTimeout/],
     [400, errorXml('BadDigest'), 'unavailable', /BadDigest/],
     [200, `  \n${errorXml('InternalError')}`, 'unavailable', /InternalError/],
+    [400, errorXml('ThrottlingException'), 'unavailable', /Throttling/],
+    [400, errorXml('KMS.ThrottlingException'), 'unavailable', /Throttling/],
+    [400, errorXml('RequestLimitExceeded'), 'unavailable', /Limit/],
+    [400, errorXml('XMinioAdminBucketQuotaExceeded'), 'unavailable', /store is full/],
+    [403, errorXml('QuotaExceeded'), 'unavailable', /store is full/],
+    [
+      403,
+      errorXml('AccessDenied', 'Forbidden: Bucket size quota is reached'),
+      'unavailable',
+      /store is full/,
+    ],
+    [403, errorXml('InvalidObjectState'), 'refused', /403\)\. The object is archived/],
+    [400, errorXml('KMS.DisabledException'), 'refused', /KMS key/],
     [400, errorXml('ExpiredToken'), 'refused', /ExpiredToken/],
     [403, errorXml('AccessDenied', 'a &amp; b&#33;'), 'refused', /a & b! .*credentials of the environment/],
     [403, errorXml('InvalidAccessKeyId', 'AKIDTEST, secret/key'), 'refused', /: \[hidden\], \[hidden\] \(/],
@@ -173,6 +186,7 @@ t.test('the address of a bucket follows the settings, the variables and the prof
   writeFileSync(
     AWS_CONFIG_FILE,
     `[profile far]\nregion = ap-south-1\n[profile own]\nservices = mine\ns3 =\n  addressing_style = virtual\n
+     [profile both]\nuse_fips_endpoint = True\ns3 =\n  use_dualstack_endpoint = true
      [services mine]\nsts =\n  endpoint_url = http://sts.test\ns3 =\n  endpoint_url = https://s3.test:9000\n`,
   )
   const urlOf = (bucket: string, env = {}, endpoint = '') => {
@@ -202,5 +216,109 @@ t.test('the address of a bucket follows the settings, the variables and the prof
   t.throws(() => urlOf('logs', { AWS_ENDPOINT_URL: 'http://me:pw@a.test' }), {
     message: /^(?!.*pw).*without credentials/,
   })
+  const ignored = { AWS_ENDPOINT_URL: 'http://a.test', AWS_IGNORE_CONFIGURED_ENDPOINT_URLS: 'true' }
+  t.equal(urlOf('logs', ignored), urlOf('logs'))
+  t.equal(urlOf('logs', { AWS_REGION: 'aws-global' }), urlOf('logs'))
+  t.equal(urlOf('logs', { AWS_PROFILE: 'both' }), 'https://logs.s3-fips.dualstack.us-east-1.amazonaws.com/')
+  t.equal(urlOf('logs', { AWS_PROFILE: 'both' }, 'http://a.test'), 'http://a.test/logs')
+  t.throws(() => urlOf('logs', { AWS_USE_FIPS_ENDPOINT: 'yes' }), { message: /must be true or false/ })
+  t.throws(() => urlOf('logs--use1-az4--x-s3'), { message: /directory bucket/ })
   t.throws(() => urlOf('logs', { AWS_REGION: 'a.test/' }), { message: /not the name of a region/ })
 })
+
+t.test('credentials are renewed only after an error that they may have caused', async (t) => {
+  const mock = await startMock(t)
+  const env = { ...keys }
+  const store = openS3Store(world, 's3://logs', mock.endpoint, { env })
+  t.teardown(() => store.close())
+  for (const code of ['InvalidObjectState', 'QuotaExceeded', 'ExpiredToken', 'AccessDenied']) {
+    mock.script.push(respond(403, errorXml(code)))
+    await t.rejects(read(store, 'a', 0, 1))
+    env.AWS_ACCESS_KEY_ID = 'ROTATED'
+  }
+  t.strictSame(
+    mock.requests.map(({ headers }) => headers.authorization?.includes('ROTATED')),
+    [false, false, false, true],
+  )
+})
+
+t.test("requests are signed with the server's time once it has refused this machine's", async (t) => {
+  const mock = await startMock(t)
+  const store = storeAt(t, mock.endpoint)
+  for (const minutes of [20, -600, 0]) {
+    const checkTime: Responder = (response, { headers }) => {
+      const now = new Date(Date.now() + minutes * 60_000)
+      const signed = String(headers['x-amz-date']).replace(/(....)(..)(..T..)(..)/, '$1-$2-$3:$4:')
+      if (Math.abs(Date.parse(signed) - now.getTime()) < 900_000) response.end()
+      else response.writeHead(403, { date: now.toUTCString() }).end(errorXml('RequestTimeTooSkewed'))
+    }
+    mock.script.push(checkTime, checkTime, checkTime)
+    for (const key of 'ab') await store.put(key, text(key))
+    t.strictSame(
+      mock.requests.splice(0).map(({ body }) => String(body)),
+      ['a', 'a', 'b'],
+    )
+  }
+})
+
+t.test('uploads, and no other requests, ask for the configured encryption', async (t) => {
+  const mock = await startMock(t)
+  const open = (algorithm: string) =>
+    openS3Store(world, 's3://logs', mock.endpoint, {
+      env: keys,
+      encryption: { algorithm, kmsKeyId: 'alias/logs' },
+    })
+  const store = open('aws:kms')
+  t.teardown(() => store.close())
+  await store.put('a', [])
+  await read(store, 'a', 0, 1)
+  t.match(mock.requests[0]?.headers, {
+    'x-amz-server-side-encryption': 'aws:kms',
+    'x-amz-server-side-encryption-aws-kms-key-id': 'alias/logs',
+    authorization: /x-amz-server-side-encryption/,
+  })
+  t.notMatch(JSON.stringify(mock.requests[1]?.headers), 'encryption')
+  t.throws(() => open('AES256'), { message: /needs lograft.remote.encryption=aws:kms/ })
+})
+
+t.test('http goes to HTTP_PROXY, which errors name without its password', async (t) => {
+  const [mock, proxy] = [await startMock(t), await startMock(t)]
+  const store = storeAt(t, mock.endpoint, {
+    no_proxy: '',
+    HTTP_PROXY: proxy.endpoint.replace('//', '//me:p%40ss@'),
+  })
+  await store.put('a', text('a'))
+  t.has(proxy.requests[0], {
+    line: `PUT ${mock.endpoint}/logs/tier/a`,
+    headers: { host: new URL(mock.endpoint).host, 'proxy-authorization': `Basic ${btoa('me:p@ss')}` },
+  })
+  proxy.script.push(respond(407))
+  await t.rejects(store.list(''), fails('refused', /through the proxy http:..127.*status 407/))
+  t.equal(mock.connections, 0)
+})
+
+for (const scheme of ['http', 'https']) {
+  t.test(`https is tunneled through an ${scheme} proxy`, async (t) => {
+    const identity = new CertificateAuthority().issue()
+    const mock = await startMock(t, identity)
+    const proxy = await startProxy(t, mock, scheme === 'https' ? identity : undefined)
+    const AWS_CA_BUNDLE = join(newDirectory(t), 'ca.pem')
+    writeFileSync(AWS_CA_BUNDLE, identity.ca)
+    const env = { AWS_CA_BUNDLE, no_proxy: '', HTTPS_PROXY: proxy.endpoint.replace('//', '//me:pw@') }
+    const store = storeAt(t, mock.endpoint, env)
+    for (const key of 'abc') await store.put(key, text(key))
+    t.strictSame(
+      proxy.tunnels.map(({ url, headers }) => [url, headers['proxy-authorization']]),
+      [[new URL(mock.endpoint).host, `Basic ${btoa('me:pw')}`]],
+    )
+    t.notMatch(JSON.stringify(mock.requests), 'proxy-authorization')
+    const misnamed = storeAt(t, mock.endpoint.replace('127.0.0.1', '127.0.0.2'), env)
+    await t.rejects(misnamed.list(''), fails('refused', /127.0.0.2 is not in the cert/))
+    mock.script.push(() => {})
+    await t.rejects(storeAt(t, mock.endpoint, env, 100).list(''), fails('unavailable', /silent|timed out/))
+    proxy.status = 407
+    await t.rejects(storeAt(t, mock.endpoint, env).list(''), fails('refused', /proxy.*status 407/))
+    proxy.status = null
+    await t.rejects(storeAt(t, mock.endpoint, env, 30).list(''), fails('unavailable', /proxy timed out/))
+  })
+}

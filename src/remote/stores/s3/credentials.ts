@@ -1,12 +1,15 @@
 /**
  * Finds credentials where the AWS command line does: in the variables, then in the profile, then in a role. Keys need
- * no library. Roles, single sign-on and programs are left to the SDK's provider, which users install if they need it.
+ * no library. Roles, single sign-on and programs are left to the SDK's provider, which the container image has,
+ * and others install if they need it.
  */
+import type { Agent } from 'node:https'
 import { messageOf, Refused } from '../../../base/errors.ts'
 import { loadNative } from '../../../base/native.ts'
 import { StoreFaulted } from '../../../io/object-store.ts'
 import type { World } from '../../../io/world.ts'
 import { type AwsProfile, awsVariable, readAwsProfile } from './aws-profile.ts'
+import { failureOfStatus } from './failures.ts'
 
 export interface AwsKeys {
   readonly accessKeyId: string
@@ -31,28 +34,44 @@ export interface ProviderPackage {
 const cacheMs = 60_000
 /** The names with which a profile asks for more than its own keys. */
 const roleNames = ['role_arn', 'sso_session', 'sso_start_url']
+/** Each of these says that an agent on this machine issues the credentials. */
+const agentVariables = [
+  'AWS_CONTAINER_CREDENTIALS_RELATIVE_URI',
+  'AWS_CONTAINER_CREDENTIALS_FULL_URI',
+  'AWS_EC2_METADATA_SERVICE_ENDPOINT',
+]
 
-const loadProviderPackage = (): ProviderPackage | null =>
-  loadNative<ProviderPackage>(
+function loadProviderPackage(): ProviderPackage | null {
+  // On Node 20 the SDK would print a notice about its future releases among the broker's JSON logs.
+  process.env.AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED ??= 'true'
+  return loadNative<ProviderPackage>(
     '@aws-sdk/credential-provider-node',
     ({ defaultProvider }) => defaultProvider !== undefined,
   )
+}
+
+export interface RoleOptions {
+  /** For requests to STS and single sign-on. Those to an agent on this machine never use it. */
+  readonly httpsAgent?: Agent
+  /** The region of STS, unless the role's profile has its own. */
+  readonly region?: string
+  readonly loadPackage?: () => ProviderPackage | null
+}
 
 export class CredentialSource {
   readonly #world: Pick<World, 'disk' | 'clock'>
   readonly #env: NodeJS.ProcessEnv
-  readonly #loadPackage: () => ProviderPackage | null
+  readonly #roleOptions: RoleOptions
+  /** Whether a variable names an agent, or a role has given credentials before. */
+  #expectsRole: boolean
   #provider: RoleProvider | undefined
   #cached: { readonly credentials: Promise<AwsCredentials>; readonly untilMs: number } | null = null
 
-  constructor(
-    world: Pick<World, 'disk' | 'clock'>,
-    env: NodeJS.ProcessEnv,
-    loadPackage = loadProviderPackage,
-  ) {
+  constructor(world: Pick<World, 'disk' | 'clock'>, env: NodeJS.ProcessEnv, roleOptions: RoleOptions = {}) {
     this.#world = world
     this.#env = env
-    this.#loadPackage = loadPackage
+    this.#roleOptions = roleOptions
+    this.#expectsRole = agentVariables.some((name) => awsVariable(env, name) !== undefined)
   }
 
   /** @throws StoreFaulted */
@@ -88,10 +107,14 @@ export class CredentialSource {
 
   async #fromRole({ name, files }: AwsProfile): Promise<AwsCredentials> {
     const noKeys = `AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY are not set, and the profile '${name}' in ${files} has no keys to use directly`
-    this.#provider ??= this.#loadPackage()?.defaultProvider({
+    const { httpsAgent, region, loadPackage = loadProviderPackage } = this.#roleOptions
+    this.#provider ??= loadPackage()?.defaultProvider({
       profile: name,
       ignoreCache: true,
-      clientConfig: { requestHandler: { connectionTimeout: 5000, socketTimeout: 10_000 } },
+      parentClientConfig: { region },
+      clientConfig: {
+        requestHandler: { connectionTimeout: 5000, socketTimeout: 10_000, httpsAgent },
+      },
     })
     if (this.#provider === undefined)
       throw new StoreFaulted(
@@ -100,10 +123,17 @@ export class CredentialSource {
       )
     try {
       const { accessKeyId, secretAccessKey, sessionToken } = await this.#provider()
+      this.#expectsRole = true
       return { accessKeyId, secretAccessKey, sessionToken, source: 'the AWS role' }
     } catch (error) {
       // A provider remembers a refusal, and would not notice that the operator has corrected the role.
       this.#provider = undefined
+      // The SDK hides why an agent has failed, and reports the same as on a machine that has none.
+      if (this.#expectsRole && messageOf(error).includes('from any providers'))
+        throw new StoreFaulted(
+          'unavailable',
+          'the credential agent of this container or instance gave no credentials. If that lasts, check that it runs, and that a role is assigned',
+        )
       throw new StoreFaulted(
         isTemporary(error) ? 'unavailable' : 'refused',
         `${noKeys}. A role gave no credentials either: ${messageOf(error)}`,
@@ -131,9 +161,10 @@ function keysOf(source: string, lookUp: (name: string) => string | undefined): A
 
 /** Whether the service that issues credentials is down. The SDK wraps most errors, and keeps only their message. */
 function isTemporary(error: unknown): boolean {
+  if (error instanceof StoreFaulted) return error.failure === 'unavailable'
   const { $metadata } = error as { $metadata?: { httpStatusCode?: number } }
-  if (($metadata?.httpStatusCode ?? 0) >= 500) return true
-  return /\b(ECONN[A-Z]+|ETIMEDOUT|EAI_AGAIN|ENOTFOUND|E[A-Z]+UNREACH|socket hang up|time(d )?out|throttl|rate exceeded|status: 5\d\d)/i.test(
+  if (failureOfStatus($metadata?.httpStatusCode ?? 0) === 'unavailable') return true
+  return /\b(ECONN[A-Z]+|ETIMEDOUT|EAI_AGAIN|ENOTFOUND|E[A-Z]+UNREACH|socket hang up|time(d )?out|throttl|IDPCommunicationError|rate exceeded|status: 5\d\d)/i.test(
     `${String(error)}`,
   )
 }

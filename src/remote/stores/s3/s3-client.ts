@@ -1,15 +1,17 @@
-/** Signed requests to one bucket, and what their failures mean. */
-import * as http from 'node:http'
-import * as https from 'node:https'
+/** Signed requests to one bucket. */
+import type * as http from 'node:http'
 import aws4 from 'aws4'
 import { sizeOf } from '../../../base/bytes.ts'
 import { isError } from '../../../base/errors.ts'
-import { type StoreFailure, StoreFaulted } from '../../../io/object-store.ts'
+import { StoreFaulted } from '../../../io/object-store.ts'
 import type { Clock } from '../../../io/world.ts'
+import { amazonHost, type EndpointVariant } from './amazon-host.ts'
+import type { ConnectionOptions, Connections } from './connections.ts'
 import type { AwsCredentials, CredentialSource } from './credentials.ts'
+import { type ErrorResponse, mayNeedNewCredentials } from './failures.ts'
 import { elementText } from './xml.ts'
 
-export interface BucketAddress {
+export interface BucketAddress extends EndpointVariant, ConnectionOptions {
   readonly bucket: string
   /** The region to begin with. The client follows a server that names a different one. */
   readonly region: string
@@ -17,10 +19,6 @@ export interface BucketAddress {
   readonly endpoint: URL | null
   /** Whether the bucket is the first name of the path. Otherwise it is that of the host. */
   readonly isPathStyle: boolean
-  /** Certificate authorities in PEM that replace Node's. */
-  readonly ca?: string | undefined
-  /** How long a connection may be silent during a request. */
-  readonly silenceMsMax: number
 }
 
 export interface S3Request {
@@ -34,37 +32,32 @@ export interface S3Request {
   readonly receiver?: (response: http.IncomingMessage) => (chunk: Buffer) => boolean
 }
 
-export interface S3Response {
-  readonly status: number
+export interface S3Response extends ErrorResponse {
   readonly headers: http.IncomingHttpHeaders
-  /** The body, with any credentials that an error echoes hidden. */
-  readonly text: string
-  readonly credentialSource: string
+}
+
+/** What a signature depends on, and a server can correct. */
+interface Signing {
+  readonly region: string
+  /** How far the server's clock is ahead of this machine's. */
+  readonly clockOffsetMs: number
 }
 
 /** Bounds a request that waits for credentials or for a connection, or whose bytes only trickle. */
 const requestMsMax = 600_000
 /** A page of a listing has at most 1,000 keys of 1 KiB. */
 const textBytesMax = 8 * 1024 * 1024
-const connectionsMax = 64
-
-const temporaryCodes = [
-  'RequestTimeout',
-  'BadDigest',
-  'IncompleteBody',
-  'InternalError',
-  'SlowDown',
-  'ServiceUnavailable',
-  'OperationAborted',
-]
+/** S3 tolerates 15 minutes, and other AWS services five. */
+const clockSkewMsMax = 240_000
+/** One for the region and one for the clock. */
+const correctionsMax = 2
 
 export const isRegionName = (text: string): boolean => /^[\w-]{1,64}$/.test(text)
 
 /** Returns the host, port and path of a bucket. */
-export function bucketUrlOf({ bucket, endpoint, isPathStyle }: BucketAddress, region: string): URL {
-  const url = new URL(
-    endpoint ?? `https://s3.${region}.amazonaws.com${region.startsWith('cn-') ? '.cn' : ''}`,
-  )
+export function bucketUrlOf(address: BucketAddress, region: string): URL {
+  const { bucket, endpoint, isPathStyle } = address
+  const url = new URL(endpoint ?? `https://${amazonHost(region, address)}`)
   if (isPathStyle) url.pathname = `${url.pathname.replace(/\/$/, '')}/${bucket}`
   else url.hostname = `${bucket}.${url.hostname}`
   return url
@@ -74,24 +67,17 @@ export class S3Client {
   readonly #address: BucketAddress
   readonly #credentials: CredentialSource
   readonly #clock: Clock
-  readonly #transport: typeof http | typeof https
-  readonly #agent: http.Agent
+  readonly #connections: Connections
   readonly #inProgress = new Set<AbortController>()
-  #region: string
+  #signing: Signing
   #isClosed = false
 
-  constructor(address: BucketAddress, credentials: CredentialSource, clock: Clock) {
+  constructor(address: BucketAddress, connections: Connections, credentials: CredentialSource, clock: Clock) {
     this.#address = address
     this.#credentials = credentials
     this.#clock = clock
-    this.#region = address.region
-    this.#transport = address.endpoint?.protocol === 'http:' ? http : https
-    const { ca } = address
-    this.#agent = new this.#transport.Agent({
-      keepAlive: true,
-      maxSockets: connectionsMax,
-      ...(ca && { ca }),
-    })
+    this.#connections = connections
+    this.#signing = { region: address.region, clockOffsetMs: 0 }
   }
 
   /** Resolves with a response of any status. @throws StoreFaulted when there is none */
@@ -107,14 +93,15 @@ export class S3Client {
       const aborted = new Promise<never>((_, reject) =>
         signal.addEventListener('abort', () => reject(signal.reason)),
       )
-      return await Promise.race([this.#sendInRegion(request, signal), aborted])
+      return await Promise.race([this.#sendCorrecting(request, signal), aborted])
     } catch (error) {
       if (error instanceof StoreFaulted) throw error
       const code = String((error as NodeJS.ErrnoException).code)
       // A certificate that is not trusted, or https to a port without TLS, does not pass by itself.
       const failure = /CERT|^UNABLE_TO_|^EPROTO$|^ERR_SSL_WRONG/.test(code) ? 'refused' : 'unavailable'
       // With several addresses for a name, Node's error has no message.
-      throw new StoreFaulted(failure, operation, {
+      const route = this.#connections.describeRoute(bucketUrlOf(this.#address, this.#signing.region))
+      throw new StoreFaulted(failure, operation + route, {
         cause: isError(error) && error.message === '' ? new Error(code) : error,
       })
     } finally {
@@ -126,40 +113,33 @@ export class S3Client {
   close(): void {
     this.#isClosed = true
     for (const controller of this.#inProgress) controller.abort(closed())
-    this.#agent.destroy()
+    this.#connections.close()
   }
 
-  async #sendInRegion(request: S3Request, signal: AbortSignal): Promise<S3Response> {
+  /** Repeats a request that was signed for the wrong region or with the wrong time. */
+  async #sendCorrecting(request: S3Request, signal: AbortSignal): Promise<S3Response> {
     const credentials = await this.#credentials.get()
-    const region = this.#region
-    let response = await this.#exchange(request, credentials, signal)
-    const named = String(
-      response.headers['x-amz-bucket-region'] ?? elementText(response.text, 'Region') ?? region,
-    )
-    if (response.status >= 300 && named !== region && isRegionName(named)) {
-      this.#region = named
-      response = await this.#exchange(request, credentials, signal)
+    for (let corrections = 0; ; corrections++) {
+      const signing = this.#signing
+      const response = await this.#exchange(request, credentials, signal)
+      const corrected = correctedSigning(signing, response, Date.now())
+      if (corrected === null || corrections === correctionsMax) {
+        if (mayNeedNewCredentials(response)) this.#credentials.invalidate()
+        return response
+      }
+      this.#signing = corrected
     }
-    if ([400, 401, 403].includes(response.status) && faultOf('', response).failure === 'refused')
-      this.#credentials.invalidate()
-    return response
   }
 
   #exchange(request: S3Request, credentials: AwsCredentials, signal: AbortSignal): Promise<S3Response> {
     const { method, body = [] } = request
     const { silenceMsMax } = this.#address
-    const url = bucketUrlOf(this.#address, this.#region)
+    const url = bucketUrlOf(this.#address, this.#signing.region)
     signal.throwIfAborted()
     return new Promise((resolve, reject) => {
-      const { path, headers } = this.#sign(request, url, credentials)
-      const sent = this.#transport.request(url, {
-        method,
-        path,
-        headers,
-        signal,
-        agent: this.#agent,
-        timeout: silenceMsMax,
-      })
+      const { path = '', headers = {} } = this.#sign(request, url, credentials)
+      const route = this.#connections.describeRoute(url)
+      const sent = this.#connections.request(url, { method, path, headers, signal })
       let hasResponse = false
       sent.on('timeout', () => {
         const error = new Error(`the server was silent for ${silenceMsMax / 1000} s`)
@@ -187,7 +167,13 @@ export class S3Client {
         const finish = (): void => {
           const text = Buffer.concat(chunks).toString()
           const shown = status < 300 ? text : withoutSecrets(text, credentials)
-          resolve({ status, headers: response.headers, text: shown, credentialSource: credentials.source })
+          resolve({
+            status,
+            headers: response.headers,
+            text: shown,
+            credentialSource: credentials.source,
+            route,
+          })
           // Keep the connection only if both directions are complete.
           if (!response.complete || !sent.writableFinished) sent.destroy()
         }
@@ -206,15 +192,19 @@ export class S3Client {
     const search = Object.entries(query).map(([name, value]) => `${name}=${encodeStrictly(value)}`)
     const path = [url.pathname.replace(/\/$/, ''), ...names].join('/') || '/'
     const { accessKeyId, secretAccessKey, sessionToken } = credentials
+    const { region, clockOffsetMs } = this.#signing
+    // The server lives in real time, also when a test advances the broker's clock.
+    const time = new Date(Date.now() + clockOffsetMs).toISOString()
     return aws4.sign(
       {
         service: 's3',
-        region: this.#region,
+        region,
         method,
         host: url.host,
         path: search.length === 0 ? path : `${path}?${search.join('&')}`,
         headers: {
           ...headers,
+          'X-Amz-Date': time.replace(/[-:]|\.\d+/g, ''),
           // The signature covers a body through its Content-MD5, which saves a second pass with SHA-256.
           ...(body && { 'Content-Length': sizeOf(body), 'X-Amz-Content-Sha256': 'UNSIGNED-PAYLOAD' }),
         },
@@ -224,24 +214,18 @@ export class S3Client {
   }
 }
 
-/** Explains a response that is not the expected one. S3 may also send an error with the status 200. */
-export function faultOf(operation: string, { status, text, credentialSource }: S3Response): StoreFaulted {
-  const error = text.slice(Math.max(0, text.indexOf('<Error')))
-  const code = elementText(error, 'Code')
-  const failure = failureOf(status, code)
-  const message = elementText(error, 'Message')?.replace(/\s+/g, ' ').slice(0, 300)
-  const cause =
-    code === null
-      ? `the server responded with status ${status}${failure === 'refused' ? ', and not as S3 would' : ''}`
-      : `${code.slice(0, 60)}${message === undefined ? '' : `: ${message}`} (status ${status})`
-  const hint = status === 401 || status === 403 ? `, with the credentials of ${credentialSource}` : ''
-  return new StoreFaulted(failure, `${operation}: ${cause}${hint}`)
-}
-
-function failureOf(status: number, code: string | null): StoreFailure {
-  if (code === 'NoSuchKey') return 'missing'
-  const isTemporary = (status >= 500 && status !== 501) || [307, 408, 429].includes(status)
-  return isTemporary || temporaryCodes.includes(code ?? '') ? 'unavailable' : 'refused'
+/** Returns null unless the response is an error that shows a different region or time. */
+function correctedSigning(
+  used: Signing,
+  { status, headers, text }: S3Response,
+  nowMs: number,
+): Signing | null {
+  if (status < 300) return null
+  const region = String(headers['x-amz-bucket-region'] ?? elementText(text, 'Region') ?? used.region)
+  if (region !== used.region && isRegionName(region)) return { ...used, region }
+  const clockOffsetMs = Date.parse(elementText(text, 'ServerTime') ?? headers.date ?? '') - nowMs
+  const isSkewed = Math.abs(clockOffsetMs - used.clockOffsetMs) > clockSkewMsMax
+  return isSkewed && [400, 401, 403].includes(status) ? { ...used, clockOffsetMs } : null
 }
 
 /** The key id is hidden too, because it is the secret if somebody has swapped the two. */

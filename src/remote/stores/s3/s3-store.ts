@@ -3,32 +3,44 @@ import { sizeOf } from '../../../base/bytes.ts'
 import { type ObjectPage, type ObjectStore, objectsPerPage, StoreFaulted } from '../../../io/object-store.ts'
 import { TaskFailed, type Workers } from '../../../io/workers.ts'
 import { checkKey, isKey } from '../keys.ts'
+import { faultOf } from './failures.ts'
 import { contentMd5 } from './md5.ts'
-import { faultOf, type S3Client, type S3Response } from './s3-client.ts'
+import type { S3Client, S3Response } from './s3-client.ts'
 import { elementText, escapeXml } from './xml.ts'
 
 const keysPerDelete = 1000
+
+/** The server-side encryption that uploads ask for. An empty value leaves the choice to the bucket. */
+export interface Encryption {
+  readonly algorithm: string
+  readonly kmsKeyId: string
+}
 
 export class S3Store implements ObjectStore {
   readonly url: string
   readonly #prefix: string
   readonly #client: S3Client
   readonly #workers: Workers
+  readonly #encryption: Encryption
 
   /** @param prefix empty, or ends with '/' */
-  constructor(url: string, prefix: string, client: S3Client, workers: Workers) {
+  constructor(url: string, prefix: string, client: S3Client, workers: Workers, encryption: Encryption) {
     this.url = url
     this.#prefix = prefix
     this.#client = client
     this.#workers = workers
+    this.#encryption = encryption
   }
 
   async put(key: string, body: readonly Buffer[]): Promise<void> {
     const operation = `put ${this.url}/${key}`
     const fullKey = this.#fullKey(key)
+    const { algorithm, kmsKeyId } = this.#encryption
     const headers = {
       'Content-Type': 'application/octet-stream',
       'Content-MD5': await this.#md5(operation, body),
+      ...(algorithm && { 'X-Amz-Server-Side-Encryption': algorithm }),
+      ...(kmsKeyId && { 'X-Amz-Server-Side-Encryption-Aws-Kms-Key-Id': kmsKeyId }),
     }
     checkSuccess(
       operation,
