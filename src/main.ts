@@ -350,7 +350,7 @@ async function start(options: StartOptions, events: EventCounter): Promise<Runni
     http?.serve(gateway, context)
     options.supervision?.serving({ broker, scrape: lazyScraper(gateway, context) })
     tls.reportUnused()
-    if (options.supervision === undefined) broker.membership.hostReadiness.start()
+    broker.membership.hostReadiness.start({ isSupervised: options.supervision !== undefined })
     if (options.checksClusterSize === true) broker.membership.checkSize()
     const stop = once(async () => {
       health.stop()

@@ -10,7 +10,6 @@ import type { Settings } from '../config/settings.ts'
 import type { LoopBudget } from '../io/loop-budget.ts'
 import { TaskScope } from '../io/task-scope.ts'
 import type { World } from '../io/world.ts'
-import { retireBroker } from '../machines/cluster/brokers.ts'
 import { namedControllers } from '../machines/cluster/controllers.ts'
 import { checkOthersSuffice } from '../machines/cluster/drains.ts'
 import { isEnabled } from '../machines/cluster/features.ts'
@@ -19,7 +18,6 @@ import type { PeerNetwork } from '../peers/peer-network.ts'
 import { Admission } from './admission/admission.ts'
 import { AdmissionDesk } from './admission/admission-desk.ts'
 import { Introductions } from './admission/introductions.ts'
-import { Promotion } from './admission/promotion.ts'
 import { Balancer } from './balancer/balancer.ts'
 import { type Address, ClusterPeers, type PeerPort } from './cluster/cluster-peers.ts'
 import type { Leaders } from './cluster/leaders.ts'
@@ -69,6 +67,11 @@ export interface ClusterMembershipOptions
   readonly onRetired: () => void
 }
 
+const handOverRetryMs = 20
+const handOverAttempts = 250
+const isNotController = (error: unknown): boolean =>
+  error instanceof Refused && error.code === 'NOT_CONTROLLER'
+
 export class ClusterMembership {
   readonly peers: ClusterPeers
   readonly commands: Commands
@@ -82,7 +85,6 @@ export class ClusterMembership {
   readonly reconciler: Reconciler
   readonly #options: ClusterMembershipOptions
   readonly #registration: Registration
-  readonly #promotion: Promotion
   readonly #quorum: ClusterQuorum
   readonly #broadcast: LeadershipBroadcast
   readonly #scrubber: Scrubber
@@ -112,18 +114,16 @@ export class ClusterMembership {
       world, settings, dataDirectory, features, clusterLog, commands, image, admission, peers, onEvent,
       onRetired,
     })
-    const promotion = new Promotion({ nodeId, clock, clusterLog, calls })
     const finalization = new Finalization({
       clock, settings, image, features, peers, calls, commands, registration, onEvent,
     })
 
     // Serving the other brokers while this one is the active controller.
-    const quorum = new ClusterQuorum({ nodeId, clock, replica, image, peers, dataDirectory, onEvent })
+    const quorum = new ClusterQuorum({ nodeId, clock, clusterLog, calls, image, peers, dataDirectory, onEvent })
     serveControllerCalls(calls, { image, clusterLog, quorum, membership: this })
     new AdmissionDesk({
       world, dataDirectory, image, clusterLog, quorum, finalization, peers, calls, onEvent,
     })
-    replica.onChange(() => quorum.reconcileObservers())
 
     // The replicas on this broker, and their leadership.
     this.#broadcast = new LeadershipBroadcast({ nodeId, clock, leaders, partitions, peers, calls, onEvent })
@@ -142,10 +142,10 @@ export class ClusterMembership {
       onEvent,
     })
     this.readiness = new ReadinessMonitor({
-      nodeId, clock, settings, image, clusterLog, partitions, leaders, peers, reconciler, promotion, onEvent,
+      nodeId, clock, settings, image, clusterLog, partitions, leaders, peers, reconciler, quorum, onEvent,
     })
     this.hostReadiness = new HostReadiness({
-      nodeId, clock, settings, image, own: this.readiness, peers, calls,
+      nodeId, clock, settings, image, own: this.readiness, peers, calls, onEvent,
     })
     this.balancer = new Balancer({
       world, loopBudget, settings, dataDirectory, image, clusterLog, quorum, partitions, leaders, peers, calls,
@@ -160,7 +160,6 @@ export class ClusterMembership {
     this.finalization = finalization
     this.reconciler = reconciler
     this.#registration = registration
-    this.#promotion = promotion
     this.#quorum = quorum
   }
 
@@ -180,7 +179,7 @@ export class ClusterMembership {
   /** To be called when all partitions that are placed here are open. */
   start(): void {
     this.leadership.start()
-    if (!this.peers.isAlone) this.#requestPromotion()
+    if (!this.peers.isAlone) this.#quorum.awaitVote()
     void this.#quorum.recordGrowth()
     this.readiness.start()
     this.balancer.start()
@@ -196,14 +195,10 @@ export class ClusterMembership {
     checkClusterSize(this.#scope, this.peers.address === null, read, onEvent)
   }
 
-  #requestPromotion(): void {
-    void this.#promotion.run()
-  }
-
-  /** Asks for promotion if the dynamic settings now name this broker as a controller, and wakes the balancer. */
   brokerConfigsChanged(): void {
     const { image, nodeId } = this.#options
-    if (namedControllers(image).includes(nodeId)) this.#requestPromotion()
+    if (namedControllers(image).includes(nodeId)) this.#quorum.awaitVote()
+    this.#quorum.wake()
     this.balancer.wake()
   }
 
@@ -231,7 +226,7 @@ export class ClusterMembership {
   /** Called when brokers were registered or removed, or have changed their address. */
   brokersChanged(): void {
     this.#broadcast.setPeers(this.peers.reconcile())
-    this.#quorum.reconcileObservers()
+    this.#quorum.wake()
     this.balancer.wake()
   }
 
@@ -243,16 +238,20 @@ export class ClusterMembership {
 
   /** See Controller.unregisterBroker. */
   async unregisterBroker(id: number): Promise<void> {
-    const { clusterLog, image } = this.#options
-    if (!this.peers.isAlone && !clusterLog.replica.isReady) {
-      await this.commands.unregisterBroker(id)
-      return
+    const { clusterLog, nodeId } = this.#options
+    const forward = (): Promise<void> => this.commands.unregisterBroker(id)
+    if (!this.peers.isAlone && !clusterLog.replica.isReady) return await forward()
+    try {
+      await this.#quorum.decommission(id)
+    } catch (error) {
+      if (id !== nodeId || !isNotController(error)) throw error
+      // This broker has given up its own vote, and its successor does the rest.
+      await this.#scope.retryOnError(
+        handOverRetryMs,
+        forward,
+        (cause, failures) => isNotController(cause) && failures < handOverAttempts,
+      )
     }
-    const command = { type: 'retireBroker', id } as const
-    // Validate the command first, because a broker that cannot be removed must not lose its vote.
-    retireBroker(image, command)
-    await this.#quorum.removeVoter(id)
-    await this.commands.execute(command)
   }
 
   /** See Controller.drainBroker. Like a reassignment, a drain finalizes the feature level that it needs. */
@@ -286,7 +285,7 @@ export class ClusterMembership {
     this.#registration.close()
     this.admission.close()
     this.introductions.close()
-    this.#promotion.close()
+    this.#quorum.close()
     this.leadership.close()
     this.reconciler.stop()
     this.#broadcast.close()

@@ -382,7 +382,7 @@ export const table = {
   ),
   'lograft.controllers': text(
     '',
-    'The ids of the brokers that become controllers, in place of those that the cluster began with. `lograft cluster add-controllers` sets it; only the dynamic default of all brokers counts.',
+    'The ids of the brokers that should be the controllers. A listed broker gets a vote when it is in sync, and the others then lose theirs. `lograft cluster add-controllers`, `decommission` and the balancer maintain it; only the dynamic default of all brokers counts.',
     {
       scope: 'dynamic',
       format: { pattern: /^(\d{1,10}(,\d{1,10})*)?$/, description: 'broker ids separated by commas' },

@@ -11,6 +11,7 @@ export const eventCatalog: Readonly<Record<string, Readonly<Record<string, Entry
     'replica.selector.unknown': ['warn', '`replica.selector.class` names a class that lograft does not have, so consumers read from leaders.', 'See [fetching from followers](operations.md#fetching-from-followers).'],
     'loop.stalled': ['warn', 'The event loop was blocked, so no request was served. The message says whether by work, the disk or a lack of CPU.', 'Check the disk and the CPU load.'],
     'host.broker.restarting': ['info, error', 'A broker under `--brokers` has crashed, hung, failed or was stopped, and its supervisor starts it again.', 'See the reason in the message, and the lines of that `node` before it.'],
+    'host.broker.missing': ['warn', 'A broker that is registered on this host holds replicas and has been down for 20 s. The host is not ready.', 'Start it, if necessary with the former `--brokers`, or decommission it.'],
     'host.broker.removed': ['info, warn', 'A broker under `--brokers` has left the cluster.', 'Delete the `.removed` directory that the message names, and no other.'],
     'log.lines.dropped': ['warn', 'More than 10,000 events were reported before the logger had loaded, and the rest were dropped.'],
   },

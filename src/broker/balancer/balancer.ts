@@ -8,7 +8,6 @@ import { Refused } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'
 import { TaskScope } from '../../io/task-scope.ts'
 import type { MoveReplicas } from '../../machines/cluster/commands.ts'
-import { namedControllers } from '../../machines/cluster/controllers.ts'
 import { featureLevels, isEnabled, levelTooLow } from '../../machines/cluster/features.ts'
 import { balancerMoves, type ClusterState, historyOf, type Topic } from '../../machines/cluster/state.ts'
 import type { Steps } from '../../machines/image-codec.ts'
@@ -16,9 +15,9 @@ import { balancerCalls } from '../../protocol/peer/balancer-calls.ts'
 import type { Leaders } from '../cluster/leaders.ts'
 import type { ClusterLog } from '../controller/cluster-log.ts'
 import type { ClusterQuorum } from '../controller/cluster-quorum.ts'
+import { chooseSuccessor } from '../controller/quorum-step.ts'
 import type { LeadershipTransfers } from '../leaders/leadership-transfers.ts'
 import { keyOf } from '../partitions/partition-table.ts'
-import { nextControllerStep } from './controller-seats.ts'
 import { addedBy } from './plan.ts'
 import {
   type BalancerDecision,
@@ -35,7 +34,7 @@ import { trafficBetween, type Usage, UsageReports, type UsageReportsOptions } fr
 export interface BalancerOptions extends UsageReportsOptions, Omit<PresenceTrackerOptions, 'clock'> {
   readonly image: Readonly<ClusterState>
   readonly clusterLog: ClusterLog
-  readonly quorum: Pick<ClusterQuorum, 'seats' | 'replaceVoter'>
+  readonly quorum: Pick<ClusterQuorum, 'target' | 'storeTarget'>
   readonly leaders: Pick<Leaders, 'of'>
   readonly leadership: Pick<LeadershipTransfers, 'transferLeadership'>
   readonly onEvent: (event: BrokerEvent) => void
@@ -350,22 +349,24 @@ export class Balancer {
     return true
   }
 
+  /** Replaces an absent broker in the controllers' target. The voters follow by themselves. */
   async #replaceController(): Promise<void> {
-    const { image, clusterLog, quorum, onEvent } = this.#options
-    const { replica, executor } = clusterLog
+    const { image, quorum, onEvent } = this.#options
     const review = this.#review
     const isCurrent = review?.conditions === this.#conditions() && this.#isController
-    if (!isCurrent || !this.#isOn || review.decision.isMassOutage || !replica.areVotersFinal) return
-    const seats = { seats: quorum.seats, voters: replica.voters, named: namedControllers(image) }
-    const step = nextControllerStep(this.#brokers(), seats)
-    if (step?.type === 'name') {
-      const set = new Map([['lograft.controllers', step.controllers.join(',')]])
-      const change = { broker: '', set, remove: [], replace: false, validateOnly: false }
-      await executor.execute({ type: 'alterBrokerConfigs', ...change })
-    } else if (step?.type === 'swap') {
-      await quorum.replaceVoter(step.leaving, step.successor)
-      const message = `the balancer has made broker ${step.successor} a controller in place of broker ${step.leaving}`
-      onEvent({ level: 'info', event: 'balancer.controller.replaced', message })
+    if (!isCurrent || !this.#isOn || review.decision.isMassOutage) return
+    const { target } = quorum
+    const brokers = this.#brokers()
+    const candidates = brokers
+      .filter(({ presence, isDraining }) => presence === 'up' && !isDraining)
+      .map(({ id }) => id)
+    for (const absent of brokers.filter(({ id, presence }) => presence === 'absent' && target.includes(id))) {
+      const others = target.filter((id) => id !== absent.id)
+      const successor = chooseSuccessor(image.brokers, others, candidates)
+      if (successor === undefined) continue
+      await quorum.storeTarget([...others, successor])
+      const message = `the balancer has made broker ${successor} a controller in place of broker ${absent.id}`
+      return onEvent({ level: 'info', event: 'balancer.controller.replaced', message })
     }
   }
 

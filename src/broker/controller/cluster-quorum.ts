@@ -1,20 +1,25 @@
 /**
- * Manages and describes the voters and observers of the metadata log. The active controller adjusts them as brokers
- * join and leave.
+ * Reconciles and describes the voters and observers of the metadata log. On the active controller, one loop performs
+ * the steps of quorum-step.ts, and nothing else changes the voters.
  */
 
 import { Faulted, Refused } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'
-import { memberOn } from '../../base/member.ts'
+import { brokerOf, incarnationOf, memberOn } from '../../base/member.ts'
+import { TaskScope } from '../../io/task-scope.ts'
 import type { Clock } from '../../io/world.ts'
-import { metadataMemberOf } from '../../machines/cluster/brokers.ts'
+import { metadataMemberOf, retireBroker } from '../../machines/cluster/brokers.ts'
 import { namedControllers } from '../../machines/cluster/controllers.ts'
-import { sharingHost } from '../../machines/cluster/hosts.ts'
+import { isEnabled } from '../../machines/cluster/features.ts'
 import type { ClusterState } from '../../machines/cluster/state.ts'
+import { UnsupportedCall } from '../../peers/unsupported-call.ts'
+import { peerCalls } from '../../protocol/peer/call-kinds.ts'
 import type { Replica } from '../../replica/replica.ts'
 import type { ClusterPeers } from '../cluster/cluster-peers.ts'
+import type { PeerCalls } from '../cluster/peer-calls.ts'
 import type { DataDirectory } from '../storage/data-directory.ts'
-import { isOnlyController } from './cluster-log.ts'
+import { type ClusterLog, isOnlyController } from './cluster-log.ts'
+import { controllerTarget, nextQuorumStep, type QuorumFacts } from './quorum-step.ts'
 
 /** One replica of a log as its leader knows it. Times are of the wall clock; -1 means never. */
 export interface QuorumReplicaState {
@@ -35,30 +40,161 @@ export interface ClusterQuorumDescription {
 export interface ClusterQuorumOptions {
   readonly nodeId: number
   readonly clock: Clock
-  readonly replica: Replica
+  readonly clusterLog: ClusterLog
+  readonly calls: Pick<PeerCalls, 'serve' | 'call'>
   readonly image: Readonly<ClusterState>
-  readonly peers: Pick<ClusterPeers, 'isAlive' | 'addresses'>
+  readonly peers: Pick<ClusterPeers, 'isAlive' | 'isAlone' | 'addresses'>
   readonly dataDirectory: DataDirectory
   readonly onEvent: (event: BrokerEvent) => void
 }
 
-/** The timeout of a promotion. It can be short, because a broker that asks for one already has the whole log. */
-const promotionMs = 5000
+/** A running command that needs a broker out of the voters. It is not stored, so it ends with the command. */
+interface Exclusion {
+  readonly id: number
+  readonly reason: 'leaving' | 'outdated'
+}
+
+/** How long a command waits for its change of voters. It can be short, because a new voter has the whole log already. */
+const changeMs = 5000
+const retryMs = 100
+const commandPollMs = 10
+/** An observer is in sync if it has responded, and has had the whole log, within this time. */
+const inSyncMs = 3000
+/** A new controller waits for this long, because its predecessor may be about to forward its own decommission. */
+const takeoverMs = 1000
 
 export class ClusterQuorum {
   readonly #options: ClusterQuorumOptions
+  readonly #scope: TaskScope
+  readonly #exclusions = new Set<Exclusion>()
   /** The epoch and the observers that were last passed to the replica. */
   #observed = ''
+  /** The last epoch in which this broker was the active controller, and since when. */
+  #led = { epoch: -1, sinceMs: 0 }
+  #isReconciling = false
+  #isSettled = false
   #isGrowthRecorded = false
 
   constructor(options: ClusterQuorumOptions) {
     this.#options = options
+    this.#scope = new TaskScope(options.clock)
+    options.clusterLog.replica.onChange(() => this.wake())
+    options.calls.serve(peerCalls.promote, (_request, from) => this.#checkVote(from))
   }
 
-  /** Lets all brokers that do not vote receive the log. May be called when nothing has changed. */
-  reconcileObservers(): void {
-    const { replica, image } = this.#options
-    if (!replica.isReady) return
+  /** The brokers that should be controllers, and a retired one for each vacancy. */
+  get target(): number[] {
+    return controllerTarget(this.#facts())
+  }
+
+  /** Whether this broker has had its vote since it started, or has learned that it gets none. */
+  get isSettled(): boolean {
+    return this.#isSettled
+  }
+
+  /** To be called when brokers or settings may have changed. */
+  wake(): void {
+    const { clock, clusterLog } = this.#options
+    const { isReady, epoch } = clusterLog.replica
+    if (!isReady) return
+    if (this.#led.epoch !== epoch) this.#led = { epoch, sinceMs: clock.monotonic() }
+    this.#reconcileObservers()
+    if (!this.#isReconciling && !this.#options.peers.isAlone) this.#scope.spawn(() => this.#reconcile())
+  }
+
+  /**
+   * Asks the active controller until `isSettled`. Call it after registration, and when this broker enters the target,
+   * because a controller below feature level 5 adds only the voters that ask.
+   */
+  awaitVote(): void {
+    this.#scope.spawn(async () => {
+      await this.#scope.retry(retryMs, () => this.#askForVote())
+      this.#isSettled = true
+    })
+  }
+
+  /** Replaces the target, unless another command has just done so. @throws Refused */
+  async storeTarget(target: readonly number[]): Promise<void> {
+    const { clusterLog, image } = this.#options
+    await clusterLog.executor.execute({ type: 'setControllers', from: namedControllers(image), to: target })
+  }
+
+  /**
+   * Takes a broker's vote, and then retires it. Only the retirement changes the target, so after a failure the voters
+   * return to what they were.
+   * @throws Refused as Controller.unregisterBroker; NOT_CONTROLLER, also when this broker has given up its own vote
+   */
+  async decommission(id: number): Promise<void> {
+    const { clusterLog, image } = this.#options
+    this.#checkActive()
+    const command = { type: 'retireBroker', id } as const
+    // Validate the command first. A founder that has never registered becomes valid when the target is stored.
+    if (image.brokers.has(id) || !this.target.includes(id)) retireBroker(image, command)
+    await this.#withoutVote({ id, reason: 'leaving' }, () => clusterLog.executor.execute(command))
+  }
+
+  /** Takes the vote of a broker whose copy of the log is about to be replaced. It keeps its place. @throws Refused */
+  async demote(id: number): Promise<void> {
+    await this.#withoutVote({ id, reason: 'outdated' }, async () => {})
+  }
+
+  close(): void {
+    this.#scope.cancel()
+  }
+
+  async #reconcile(): Promise<void> {
+    const { clock, clusterLog } = this.#options
+    const { replica, executor } = clusterLog
+    this.#isReconciling = true
+    while (replica.isReady && !this.#scope.isCancelled) {
+      const step = executor.isReady && replica.areVotersFinal ? nextQuorumStep(this.#facts()) : null
+      if (step?.type === 'done') break
+      const mayAct = this.#exclusions.size > 0 || clock.monotonic() - this.#led.sinceMs >= takeoverMs
+      try {
+        if (mayAct && step?.type === 'storeTarget') await this.storeTarget(step.target)
+        if (mayAct && step?.type === 'changeVoters') await this.#changeVoters(step.voters)
+      } catch (error) {
+        if (!(error instanceof Refused)) throw error
+      }
+      await this.#scope.sleep(retryMs)
+    }
+    this.#isReconciling = false
+  }
+
+  #facts(): QuorumFacts {
+    const { nodeId, clock, clusterLog, image, peers, dataDirectory } = this.#options
+    const { replica } = clusterLog
+    const founders = dataDirectory.identity.voters.map(({ id }) => id)
+    const excluded = (why: Exclusion['reason']): number[] =>
+      [...this.#exclusions].filter(({ reason }) => reason === why).map(({ id }) => id)
+    const isRecent = (ms: number): boolean => clock.monotonic() - ms < inSyncMs
+    const superseded = replica.membership.voters.filter(
+      (member) => incarnationOf(member) < (image.brokers.get(brokerOf(member))?.incarnation ?? 0),
+    )
+    return {
+      stored: namedControllers(image),
+      canStore: isEnabled(image, 'addedControllers'),
+      founders: founders.length > 0 ? founders : [nodeId],
+      voters: replica.voters,
+      brokers: image.brokers,
+      retired: image.retired,
+      connected: [...new Set([...replica.voters, ...image.brokers.keys()])].filter((id) => peers.isAlive(id)),
+      inSync: replica
+        .replicationStatus()
+        .filter(({ id, contactMs }) => peers.isAlive(id) && isRecent(contactMs))
+        .filter(
+          ({ durableOffset, caughtUpMs }) => durableOffset >= replica.highWatermark || isRecent(caughtUpMs),
+        )
+        .map(({ id }) => id),
+      leaving: excluded('leaving'),
+      outdated: [...excluded('outdated'), ...superseded.map(brokerOf)],
+    }
+  }
+
+  /** Lets all brokers that do not vote receive the log. */
+  #reconcileObservers(): void {
+    const { clusterLog, image } = this.#options
+    const { replica } = clusterLog
     const observers = [...image.brokers.values()]
       .map(metadataMemberOf)
       .filter((member) => !replica.membership.voters.includes(member))
@@ -68,83 +204,110 @@ export class ClusterQuorum {
     replica.observe(observers)
   }
 
-  /**
-   * Removes a broker from the voters, or gives up the place that was kept for it. Another broker that is alive takes
-   * that place, if there is one on a host without a voter.
-   * @throws Refused as Replica.changeVoters; INVALID_REQUEST when no voter would be left
-   */
-  async removeVoter(id: number): Promise<void> {
-    const { replica, image, peers } = this.#options
-    const { voters } = replica
-    if (!voters.includes(id) && !this.#keptPlaces().includes(id)) return
-    const others = voters.filter((voter) => voter !== id)
-    const successor = [...image.brokers.keys()].find(
-      (broker) =>
-        broker !== id &&
-        !voters.includes(broker) &&
-        peers.isAlive(broker) &&
-        this.#hasOwnHost(broker, others),
-    )
-    const wanted = successor === undefined ? others : [...others, successor]
-    if (wanted.length === 0)
-      throw new Refused('INVALID_REQUEST', `broker ${id} is the last one of its cluster`)
-    await this.#changeVoters(wanted)
-  }
-
-  /** Removes a broker from the voters until it asks to be promoted. @throws Refused as Replica.changeVoters */
-  async demote(id: number): Promise<void> {
-    const { replica } = this.#options
-    // Cancel a pending promotion first: one that waits for the old disk would never end.
-    replica.cancelVoterChange()
-    await this.#changeVoters(replica.voters.filter((voter) => voter !== id))
-  }
-
-  /**
-   * Adds a broker to the voters when it has caught up, if there are fewer than the cluster should have. Only a broker
-   * that an operator has named may share the host of a voter.
-   * @throws Refused as Replica.changeVoters
-   */
-  async promote(id: number): Promise<void> {
-    const { replica, image } = this.#options
-    await replica.confirmLeadership()
-    const voters = replica.voters.filter((voter) => voter !== id && !image.retired.has(voter))
-    const taken = voters.length + this.#keptPlaces().filter((kept) => kept !== id).length
-    if (!replica.voters.includes(id) && taken >= this.#intendedVoters().length) return
-    const isChosen = replica.voters.includes(id) || this.#intendedVoters().includes(id)
-    if (!isChosen && !this.#hasOwnHost(id, [...voters, ...this.#keptPlaces()])) return
-    await this.#changeVotersInTime([...voters, id])
+  /** Makes `brokers` the voters. A current voter keeps its incarnation, and a new one gets the registered one. */
+  async #changeVoters(brokers: readonly number[]): Promise<void> {
+    const { clusterLog, image } = this.#options
+    const { replica } = clusterLog
+    const memberFor = (id: number): number =>
+      memberOn(replica.membership.voters, id) ?? metadataMemberOf(image.brokers.get(id) ?? { id })
+    const watch = new TaskScope(this.#scope)
+    // A change that is not in the log yet is withdrawn as soon as it is no longer the next step.
+    watch.every(retryMs, () => {
+      const step = nextQuorumStep(this.#facts())
+      if (step.type !== 'changeVoters' || step.voters.join() !== brokers.join()) replica.cancelVoterChange()
+    })
+    await replica.changeVoters(brokers.map(memberFor), 0).finally(() => watch.cancel())
     await this.recordGrowth()
   }
 
-  /** The voters, and the brokers for which a place among them is kept. */
-  get seats(): number[] {
-    return [...this.#options.replica.voters, ...this.#keptPlaces()]
+  /** Runs `act` when a broker does not vote, and keeps it from voting meanwhile. @throws Refused */
+  async #withoutVote(exclusion: Exclusion, act: () => Promise<unknown>): Promise<void> {
+    const { clock } = this.#options
+    const endMs = clock.monotonic() + changeMs
+    this.#exclusions.add(exclusion)
+    try {
+      this.#decideAgain()
+      while (!this.#hasLeftVoters(exclusion.id)) {
+        if (clock.monotonic() >= endMs)
+          throw keepsVote(
+            exclusion.id,
+            'the other controllers are not in sync: see `lograft cluster status`, and try again',
+          )
+        await this.#scope.sleep(commandPollMs)
+      }
+      await act()
+    } finally {
+      this.#exclusions.delete(exclusion)
+      this.#decideAgain()
+    }
   }
 
-  /** @throws Refused as Replica.changeVoters */
-  async replaceVoter(leaving: number, successor: number): Promise<void> {
-    await this.#changeVotersInTime(
-      this.#options.replica.voters.map((id) => (id === leaving ? successor : id)),
+  #decideAgain(): void {
+    const { replica } = this.#options.clusterLog
+    if (replica.isReady) replica.cancelVoterChange()
+    this.wake()
+  }
+
+  /** @throws Refused when the broker cannot leave the voters now */
+  #hasLeftVoters(id: number): boolean {
+    const { clusterLog, peers } = this.#options
+    const { voters, areVotersFinal } = clusterLog.replica
+    this.#checkActive()
+    if (!areVotersFinal) return false
+    const step = nextQuorumStep(this.#facts())
+    if (!voters.includes(id)) return step.type !== 'storeTarget'
+    if (step.type !== 'blocked') return false
+    if (step.voters.length === 0)
+      throw new Refused(
+        'INVALID_REQUEST',
+        `broker ${id} is the last one of its cluster that can be a controller`,
+      )
+    const down = step.voters.filter((voter) => !peers.isAlive(voter)).join(', ')
+    throw keepsVote(
+      id,
+      `the others would have no majority: first start or decommission those that are down (${down})`,
     )
   }
 
-  /** Times out, so that a new voter that fails meanwhile does not block all later changes. */
-  async #changeVotersInTime(brokers: readonly number[]): Promise<void> {
-    const { replica, clock } = this.#options
-    const timer = clock.setTimer(promotionMs, () => replica.cancelVoterChange())
-    await this.#changeVoters(brokers).finally(() => timer.cancel())
+  #checkActive(): void {
+    if (this.#scope.isCancelled || !this.#options.clusterLog.executor.isReady)
+      throw new Refused('NOT_CONTROLLER', 'this broker is not the active controller')
+  }
+
+  /** Resolves with whether this broker has no vote to wait for. */
+  async #askForVote(): Promise<boolean> {
+    const { nodeId, clusterLog, calls } = this.#options
+    const { voters, areVotersFinal, leaderId } = clusterLog.replica
+    if (voters.includes(nodeId) && areVotersFinal) return true
+    if (leaderId < 0) return false
+    try {
+      await calls.call(leaderId, peerCalls.promote, {})
+      return true
+    } catch (error) {
+      if (!(error instanceof Refused)) throw error
+      return error instanceof UnsupportedCall
+    }
+  }
+
+  /** @throws Refused while a broker of the target waits for its vote */
+  async #checkVote(id: number): Promise<void> {
+    const { replica } = this.#options.clusterLog
+    await replica.confirmLeadership()
+    this.#checkActive()
+    if (this.target.includes(id) && !(replica.voters.includes(id) && replica.areVotersFinal))
+      throw new Refused('REASSIGNMENT_IN_PROGRESS', `broker ${id} becomes a controller when it is in sync`)
   }
 
   /**
-   * Records in the data directory that this broker, which began as the only controller, is now one of several. Its
+   * Records in the data directory that this broker, which began as the only controller, no longer is. Its
    * copy of the metadata log must then not be salvaged as the only one, and it may be started with `--join` or all
-   * `--voters`. Runs after a promotion, and at each start in case a crash came in between.
+   * `--voters`. Runs after a change of voters, and at each start in case a crash came in between.
    */
   async recordGrowth(): Promise<void> {
-    const { dataDirectory, replica, peers, onEvent } = this.#options
-    const { voters, areVotersFinal } = replica
-    if (this.#isGrowthRecorded || voters.length < 2 || !areVotersFinal || !isOnlyController(dataDirectory))
-      return
+    const { nodeId, dataDirectory, clusterLog, peers, onEvent } = this.#options
+    const { voters, areVotersFinal } = clusterLog.replica
+    const hasGrown = areVotersFinal && voters.some((id) => id !== nodeId)
+    if (this.#isGrowthRecorded || !hasGrown || !isOnlyController(dataDirectory)) return
     this.#isGrowthRecorded = true
     try {
       await dataDirectory.storeIdentity({
@@ -160,40 +323,18 @@ export class ClusterQuorum {
     }
   }
 
-  /** Makes `brokers` the voters. A current voter keeps its incarnation, and a new one gets the registered one. */
-  async #changeVoters(brokers: readonly number[]): Promise<void> {
-    const { replica, image } = this.#options
-    const memberFor = (id: number): number =>
-      memberOn(replica.membership.voters, id) ?? metadataMemberOf(image.brokers.get(id) ?? { id })
-    await replica.changeVoters(brokers.map(memberFor), 0)
-  }
-
-  #hasOwnHost(id: number, others: readonly number[]): boolean {
-    return !sharingHost(this.#options.image.brokers, [id, ...others]).includes(id)
-  }
-
-  /** The controllers that an operator has named, or else those that the cluster began with. */
-  #intendedVoters(): number[] {
-    const { image, dataDirectory } = this.#options
-    const named = namedControllers(image)
-    return named.length > 0 ? named : dataDirectory.identity.voters.map(({ id }) => id)
-  }
-
-  /** The intended controllers for which a vacancy is reserved: those that are registered but do not vote. */
-  #keptPlaces(): number[] {
-    const { replica, image } = this.#options
-    const intended = this.#intendedVoters()
-    const missing = intended.filter((id) => image.brokers.has(id) && !replica.voters.includes(id))
-    return missing.slice(0, Math.max(0, intended.length - replica.voters.length))
-  }
-
   /** @throws Refused NOT_LEADER_OR_FOLLOWER unless this broker leads the cluster */
   describe(): ClusterQuorumDescription {
-    const { replica, nodeId, clock } = this.#options
+    const { clusterLog, nodeId, clock } = this.#options
+    const { replica } = clusterLog
     if (!replica.isReady)
       throw new Refused('NOT_LEADER_OR_FOLLOWER', 'this broker is not the active controller')
     return describeMembers(replica, nodeId, clock)
   }
+}
+
+function keepsVote(id: number, reason: string): Refused {
+  return new Refused('INVALID_REQUEST', `broker ${id} stays a controller, because ${reason}`)
 }
 
 /** Describes the quorum that `replica` leads on broker `nodeId`. */

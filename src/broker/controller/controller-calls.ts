@@ -46,7 +46,7 @@ export const commandCall: PeerCall<ForwardedCommand, CommandResponse> = {
 export interface ControllerCallTargets {
   readonly image: Readonly<ClusterState>
   readonly clusterLog: ClusterLog
-  readonly quorum: Pick<ClusterQuorum, 'describe' | 'promote'>
+  readonly quorum: Pick<ClusterQuorum, 'describe'>
   readonly membership: Pick<Controller, 'unregisterBroker'>
 }
 
@@ -60,6 +60,11 @@ export function serveControllerCalls(calls: Pick<PeerCalls, 'serve'>, targets: C
     if (!isRegistration && !image.brokers.has(from)) {
       throw new Refused('CLUSTER_AUTHORIZATION_FAILED', `node ${from} is not a broker of this cluster`)
     }
+    // A controller below feature level 5 sends this after giving up its own vote, which it may have regained since.
+    if (command.type === 'retireBroker') {
+      await membership.unregisterBroker(command.id)
+      return { offset: replica.highWatermark, reply: null }
+    }
     const reply = await executor.execute<typeof command.type>(command as never)
     return { offset: replica.highWatermark, reply }
   })
@@ -69,8 +74,9 @@ export function serveControllerCalls(calls: Pick<PeerCalls, 'serve'>, targets: C
     await replica.confirmLeadership()
     return quorum.describe()
   })
-  calls.serve(peerCalls.promote, (_request, from) => quorum.promote(from))
   calls.serve(peerCalls.unregister, async ({ id }) => {
+    // Do not forward it again, or it could circle among the brokers until long after its caller has given up.
+    if (!executor.isReady) throw new Refused('NOT_CONTROLLER', 'this broker is not the active controller')
     await membership.unregisterBroker(id)
     return { offset: replica.highWatermark }
   })

@@ -8,8 +8,8 @@ import type { Settings } from '../../config/settings.ts'
 import { TaskScope } from '../../io/task-scope.ts'
 import type { Clock } from '../../io/world.ts'
 import type { ClusterState } from '../../machines/cluster/state.ts'
-import type { Promotion } from '../admission/promotion.ts'
 import type { ClusterLog } from '../controller/cluster-log.ts'
+import type { ClusterQuorum } from '../controller/cluster-quorum.ts'
 import { sweepMs as publicationMs } from '../leaders/leadership-broadcast.ts'
 import { keyOf } from '../partitions/partition-table.ts'
 import type { Readiness } from './readiness.ts'
@@ -20,7 +20,7 @@ export interface ReadinessMonitorOptions extends ReplicaFacts {
   readonly settings: Settings
   readonly image: Readonly<ClusterState>
   readonly clusterLog: Pick<ClusterLog, 'replica'>
-  readonly promotion: Pick<Promotion, 'isSettled'>
+  readonly quorum: Pick<ClusterQuorum, 'isSettled'>
   readonly onEvent: (event: BrokerEvent) => void
 }
 
@@ -41,7 +41,7 @@ const staleMs = publicationMs * 1.5
 /** In election timeouts: how long an election, a new topic or a burst of writes may keep a replica out of sync. */
 const graceTimeouts = 4
 /** The wait for an unknown leader, in election timeouts (45 s by default): DNS may lag a moved pod by 30 s. */
-export const leaderSearchTimeouts = 30
+const leaderSearchTimeouts = 30
 const namesMax = 3
 
 export class ReadinessMonitor {
@@ -88,12 +88,12 @@ export class ReadinessMonitor {
   }
 
   #sweep(nowMs: number): Map<string, Lapse> {
-    const { image, clusterLog, promotion } = this.#options
+    const { image, clusterLog, quorum } = this.#options
     const lapses = new Map<string, Lapse>()
     const add = (key: string, name: string, state: ReplicaState): void =>
       void lapses.set(key, { name, state, ...this.#history(key, state, nowMs) })
     // A registered broker has caught up on the metadata log, but after a disk replacement it has yet to vote again.
-    if (!promotion.isSettled && !clusterLog.replica.isReady) add('', 'the metadata log', 'behind')
+    if (!quorum.isSettled && !clusterLog.replica.isReady) add('', 'the metadata log', 'behind')
     const mayBeStale = nowMs - this.#startedMs < staleMs
     for (const topic of image.topics.all()) {
       for (const index of topic.placements.keys()) {

@@ -21,6 +21,7 @@ import type { RegisteredSchemas } from '../partitions/schema-validation.ts'
 import type { Traffic } from '../partitions/traffic.ts'
 import type { DataDirectory } from '../storage/data-directory.ts'
 import type { DiskSpace } from '../storage/disk-space.ts'
+import { CopyTurns } from './copy-turns.ts'
 import type { LocalReplicas } from './local-replicas.ts'
 import { PartitionOpener, type TopicMachines } from './partition-opener.ts'
 import { type PartitionListener, PartitionRunner, type RunnerContext } from './partition-runner.ts'
@@ -69,6 +70,12 @@ export class Reconciler {
     const { space, schemas, traffic, calls, controller, listener, isAlive, onEvent } = options
     const scope = new TaskScope(clock)
     const machines = this.#machines
+    const turns = new CopyTurns({
+      clock,
+      scope,
+      isAlive,
+      limit: () => settings.get('lograft.reassignments.max'),
+    })
     this.#options = options
     this.#context = {
       nodeId,
@@ -93,7 +100,7 @@ export class Reconciler {
         onEvent,
       }),
       directories: new ReplicaDirectories({ nodeId, clock, image, dataDirectory, scope, onEvent }),
-      remote: new RemoteSteps({ nodeId, settings, controller, calls, onEvent }),
+      remote: new RemoteSteps({ nodeId, turns, controller, calls, onEvent }),
       onGone: ({ topicId, index }) => this.#runners.delete(topicId, index),
     }
     calls.serve(peerCalls.memberLost, ({ topicId, index, member }, from) => {

@@ -2,13 +2,13 @@
 import { assert } from '../../base/assert.ts'
 import { Refused } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'
-import { formatMember } from '../../base/member.ts'
-import type { Settings } from '../../config/settings.ts'
+import { brokerOf, formatMember } from '../../base/member.ts'
 import type { ClusterCommand } from '../../machines/cluster/commands.ts'
 import { moveOf, type Topic } from '../../machines/cluster/state.ts'
 import { peerCalls } from '../../protocol/peer/call-kinds.ts'
 import type { Replica } from '../../replica/replica.ts'
 import type { PeerCalls } from '../cluster/peer-calls.ts'
+import type { CopyTurns } from './copy-turns.ts'
 import type { RemoteStep } from './next-step.ts'
 
 /** The requests that replica steps send to the controller. Each may throw `Refused`. */
@@ -21,7 +21,7 @@ export interface ControllerRequests {
 
 export interface RemoteStepsOptions {
   readonly nodeId: number
-  readonly settings: Settings
+  readonly turns: CopyTurns
   readonly controller: ControllerRequests
   readonly calls: Pick<PeerCalls, 'call'>
   readonly onEvent: (event: BrokerEvent) => void
@@ -37,10 +37,6 @@ export interface StepSubject {
 
 export class RemoteSteps {
   readonly #options: RemoteStepsOptions
-  /** The leaders that are copying their log for an operator's reassignment. */
-  readonly #copying = new Set<Replica>()
-  /** The leaders that wait for their turn to copy, in order, each with the function that ends its wait. */
-  readonly #queued = new Map<Replica, () => void>()
 
   constructor(options: RemoteStepsOptions) {
     this.#options = options
@@ -59,9 +55,7 @@ export class RemoteSteps {
 
   /** Ends a change of voters that is not in the log yet. */
   cancel(replica: Replica): void {
-    this.#queued.get(replica)?.()
-    this.#queued.delete(replica)
-    replica.cancelVoterChange()
+    this.#options.turns.cancel(replica)
   }
 
   /** Reports a lost member to all other replicas, because the leader may be unknown, or there may be none. */
@@ -98,30 +92,13 @@ export class RemoteSteps {
     replica: Replica,
     { topic, index, isDue }: StepSubject,
   ): Promise<void> {
-    const addsVoters = voters.some((voter) => !replica.membership.voters.includes(voter))
+    const added = voters.filter((voter) => !replica.membership.voters.includes(voter))
     // Only moves that add voters are queued. A repair restores redundancy, so it never waits behind them.
-    if (!addsVoters || moveOf(topic, index) === undefined) return await replica.changeVoters(voters, revision)
-    try {
-      if (this.#hasFreeTurn) this.#copying.add(replica)
-      else await new Promise<void>((resolve) => this.#queued.set(replica, resolve))
-      if (this.#copying.has(replica) && isDue()) await replica.changeVoters(voters, revision)
-    } finally {
-      this.#copying.delete(replica)
-      this.#startQueued()
-    }
-  }
-
-  get #hasFreeTurn(): boolean {
-    return this.#copying.size < this.#options.settings.get('lograft.reassignments.max')
-  }
-
-  #startQueued(): void {
-    for (const [replica, start] of this.#queued) {
-      if (!this.#hasFreeTurn) return
-      this.#queued.delete(replica)
-      this.#copying.add(replica)
-      start()
-    }
+    if (added.length === 0 || moveOf(topic, index) === undefined)
+      return await replica.changeVoters(voters, revision)
+    await this.#options.turns.run(replica, added.map(brokerOf), async () => {
+      if (isDue()) await replica.changeVoters(voters, revision)
+    })
   }
 
   async #finish(revision: number, { topic, index }: StepSubject): Promise<void> {

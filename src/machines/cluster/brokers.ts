@@ -8,7 +8,7 @@ import { incarnationOf, memberOf, memberOn } from '../../base/member.ts'
 import { isSettingName } from '../../config/settings.ts'
 import type { ClusterChange } from './changes.ts'
 import type { ClusterCommand } from './commands.ts'
-import { checkNamedControllers } from './controllers.ts'
+import { checkNamedControllers, namedControllers } from './controllers.ts'
 import { checkEnabled, featureLevels, isEnabled } from './features.ts'
 import { hostOf } from './hosts.ts'
 import { isLost } from './placement.ts'
@@ -139,7 +139,8 @@ function mayBeIncomplete(state: Readonly<ClusterState>, broker: RegisteredBroker
 /** Removes a broker forever: its id cannot come back. Its replicas must have been reassigned before. */
 export function retireBroker(state: Readonly<ClusterState>, command: Command<'retireBroker'>) {
   const { id } = command
-  if (!state.brokers.has(id)) {
+  // A founder is a controller even if it has never started.
+  if (state.retired.has(id) || !(state.brokers.has(id) || namedControllers(state).includes(id))) {
     const why = state.retired.has(id) ? 'was already removed from this cluster' : 'is not registered'
     throw new Refused('BROKER_ID_NOT_REGISTERED', `broker ${id} ${why}`)
   }

@@ -17,6 +17,7 @@ import {
 } from './brokers.ts'
 import { type ClusterChange, clusterChanges } from './changes.ts'
 import type { ClusterCommand, ClusterReplies } from './commands.ts'
+import { setControllers } from './controllers.ts'
 import { drainBroker } from './drains.ts'
 import { checkQuotasEnabled, finalizeLevel } from './features.ts'
 import { clusterFootprint } from './footprint.ts'
@@ -99,6 +100,8 @@ function outcome(state: Readonly<ClusterState>, command: ClusterCommand): Outcom
       return moveReplicas(state, command)
     case 'drainBroker':
       return drainBroker(state, command)
+    case 'setControllers':
+      return setControllers(state, command)
     case 'retireBroker':
       return retireBroker(state, command)
     case 'finalizeLevel':

@@ -184,7 +184,7 @@ const commands = changeCodec<ForwardedCommand>({
   deleteAcls: { kind: 15, ...aclFiltersCodec },
 })
 
-export type ForwardedCommand = Exclude<ClusterCommand, { type: 'idle' | 'moveReplicas' }>
+export type ForwardedCommand = Exclude<ClusterCommand, { type: 'idle' | 'moveReplicas' | 'setControllers' }>
 
 const keyBytes = 4
 

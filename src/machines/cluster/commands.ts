@@ -127,6 +127,8 @@ export type ClusterCommand =
       readonly reassignmentId: number
     }
   | MoveReplicas
+  /** Replaces the controllers' target, if it is still `from`. It is never forwarded. */
+  | { readonly type: 'setControllers'; readonly from: readonly number[]; readonly to: readonly number[] }
   | { readonly type: 'drainBroker'; readonly id: number; readonly isDraining: boolean }
   | { readonly type: 'retireBroker'; readonly id: number }
   | {
@@ -173,6 +175,7 @@ export type ClusterReplies = {
   moveReplicas: { readonly isApplied: boolean }
   drainBroker: null
   retireBroker: null
+  setControllers: null
   finalizeLevel: null
   idle: null
 }

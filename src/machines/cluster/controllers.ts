@@ -1,5 +1,6 @@
-/** The setting `lograft.controllers`, which adds voters to the controllers' quorum (docs/internals/cluster.md). */
+/** The setting `lograft.controllers`, the stored target for the voters of the metadata log (docs/internals/cluster.md). */
 import { Refused } from '../../base/errors.ts'
+import type { ClusterCommand } from './commands.ts'
 import { checkEnabled } from './features.ts'
 import type { ClusterState } from './state.ts'
 
@@ -27,6 +28,18 @@ export function checkNamedControllers(
   const unknown = idsIn(value).find((id) => !state.brokers.has(id) && !namedControllers(state).includes(id))
   if (unknown !== undefined)
     throw new Refused('INVALID_CONFIG', `setting '${setting}': there is no broker ${unknown}`)
+}
+
+/** @throws Refused */
+export function setControllers(
+  state: Readonly<ClusterState>,
+  { from, to }: Extract<ClusterCommand, { type: 'setControllers' }>,
+) {
+  checkEnabled(state, 'addedControllers', 'changing the controllers')
+  if (namedControllers(state).join() !== from.join())
+    throw new Refused('INVALID_REQUEST', `setting '${setting}' has changed meanwhile`)
+  const configs = new Map(state.brokerConfigs.get('')).set(setting, [...to].sort((a, b) => a - b).join())
+  return { changes: [{ type: 'brokerConfigsChanged' as const, broker: '', configs }], reply: null }
 }
 
 function idsIn(value: string): number[] {

@@ -1,4 +1,5 @@
 /** Hosts, the hard failure domain: the brokers with the same `lograft.host` fail together. */
+import { defaultHostName, idStride } from '../../base/host-ids.ts'
 
 export interface HostedBroker {
   readonly id: number
@@ -19,4 +20,16 @@ export function countHosts(brokers: Iterable<HostedBroker>): number {
 export function sharingHost(brokers: ReadonlyMap<number, HostedBroker>, ids: readonly number[]): number[] {
   const hosts = ids.map((id) => hostOf(brokers.get(id) ?? { id }))
   return ids.filter((_, at) => hosts.some((host, other) => other !== at && host === hosts[at]))
+}
+
+/**
+ * Returns the ids of the other brokers that are registered on the host of `own`. A broker without a host name keeps the
+ * further brokers that `--brokers` once started next to it.
+ */
+export function othersOnHost(brokers: Iterable<HostedBroker>, own: HostedBroker): number[] {
+  const isOnHost = ({ id, hostName }: HostedBroker): boolean =>
+    own.hostName
+      ? hostName === own.hostName
+      : hostName === defaultHostName(own.id) && id % idStride === own.id
+  return [...brokers].filter((broker) => broker.id !== own.id && isOnHost(broker)).map(({ id }) => id)
 }

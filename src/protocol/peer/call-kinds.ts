@@ -107,7 +107,7 @@ export const peerCalls = {
     }),
     allowUnknownPeers: true,
   },
-  /** To the controller: make the sender a controller again. Responds when it is one, or when none is missing. */
+  /** To the controller: succeeds if the sender is a controller, or is not meant to be one. */
   promote: peerCall({ kind: 81, timeoutMs: 30_000, request: {} }),
 
   /**

@@ -2,10 +2,9 @@
  * The ids, ports and budgets of the brokers of one host. A broker's *slot* is its position on the host, from 0. Ids and
  * ports depend on the slot and not on the number of brokers, so a host grows and shrinks without changing them.
  */
+import { idStride } from '../../base/host-ids.ts'
 
 export const brokersPerHostMax = 64
-/** The id of a host's first broker must be lower, so that no two hosts derive the same id. */
-export const idStride = 1000
 const generationStride = 100 * idStride
 
 export const firstIdOf = (nodeId: number): number => nodeId % idStride

@@ -85,7 +85,9 @@ export class Supervisor {
   /** The host is ready when all its brokers are, because a rolling restart takes the next host down as a whole. */
   get readiness(): Readiness {
     if (this.#phase === 'stopping') return { isReady: false, status: 'stopping' }
-    const unready = this.#inOrder().find(({ readiness }) => !readiness.isReady)
+    const brokers = this.#inOrder().filter(({ readiness }) => !readiness.isReady)
+    // Name one that does not run, if there is one, because the others may only be waiting for it.
+    const unready = brokers.find(({ state }) => state.name !== 'running') ?? brokers[0]
     if (unready !== undefined)
       return { isReady: false, status: `broker ${unready.nodeId}: ${unready.readiness.status}` }
     return this.#phase === 'running'

@@ -204,7 +204,7 @@ t.test('a broker whose replica of the metadata log has failed is unready, and st
   }),
 )
 
-t.test('a broker is ready only with the others of its host, unless they stay down', (t) =>
+t.test('a broker is ready only with the others of its host that hold replicas', (t) =>
   run(4, async (cluster) => {
     const start = (id: number) =>
       cluster.machine(id).serve({ set: { 'lograft.host': id > 2 ? 'shared' : '' } })
@@ -215,15 +215,34 @@ t.test('a broker is ready only with the others of its host, unless they stay dow
     await cluster.stop(4)
     await cluster.produce('orders', ['a'])
     await cluster.until(() => !cluster.machine(3).isReady)
-    t.equal(cluster.machine(3).broker?.readiness().status, 'broker 4 of this host is not ready')
-    await untilReady(cluster, [3])
+    t.equal(
+      cluster.machine(3).broker?.readiness().status,
+      'broker 4 of this host holds replicas and is not running',
+    )
+    t.strictSame(await seenWithin(cluster, 22_000, 3), [false])
+    t.match(cluster.eventsOf(3, 'host.broker.missing'), { length: 1, 0: { message: /decommission 4/ } })
     const resume = stallPartition(cluster, 4, directory)
     await start(4)
     await cluster.until(() => !cluster.machine(3).isReady)
-    t.strictSame(await seenWithin(cluster, 14_000, 3), [false])
+    t.strictSame(await seenWithin(cluster, 2000, 3), [false])
     t.ok(cluster.machine(1).isReady)
     resume()
     await untilReady(cluster)
     t.equal(await cluster.machine(3).stop(), 0, 'no timer is left')
+  }),
+)
+
+t.test('a host that returns as a single empty broker is not ready until its other replicas have moved', (t) =>
+  run(3, async (cluster) => {
+    const start = (id: number) => cluster.machine(id).serve({ set: { 'lograft.host': 'host-1' } })
+    await Promise.all([start(1), cluster.start(2, 3), start(1001)])
+    await cluster.createTopic('orders', 3)
+    await cluster.reassign('orders', [2, 3, 1001])
+    await cluster.stop(1, 1001)
+    cluster.machine(1).wipeDisk()
+    await cluster.start(1)
+    t.strictSame(await seenWithin(cluster, 4000, 1), [false])
+    await cluster.reassign('orders', [2, 3, 1])
+    await untilReady(cluster)
   }),
 )

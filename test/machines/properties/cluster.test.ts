@@ -232,8 +232,10 @@ function forwarded(command: ForwardedCommand) {
   return unlessRefused(() => decodeCommand(encodeCommand(command))) ?? ({ type: 'idle' } as const)
 }
 
+const setControllers = command('setControllers', { from: listOf(numberOf(1)), to: fc.subarray([1, 2, 3]) })
+
 for (const [title, maxLevel, sent] of [
-  ['its own broker', newestLevel, commands],
+  ['its own broker', newestLevel, fc.oneof({ arbitrary: commands, weight: 40 }, setControllers)],
   ['another broker, before a level is finalized', 0, commands.map(forwarded)],
 ] as const) {
   t.test(

@@ -8,6 +8,7 @@
  * Offsets are used again after a rollback, so the checker of the history does not apply.
  */
 import { partitionName } from '../../../client/base/partition.ts'
+import { idStride } from '../../../src/base/host-ids.ts'
 import { brokerOf } from '../../../src/base/member.ts'
 import { clusterLogName } from '../../../src/broker/partitions/internal-topics.ts'
 import {
@@ -15,7 +16,6 @@ import {
   type DirectoryCopy,
   replaceDirectory,
 } from '../../../src/testkit/embedded/directory-copy.ts'
-import { idStride } from '../../../src/tools/supervisor/layout.ts'
 import { hostOf, type Machine, peerPort } from '../../support/machine.ts'
 import { cloneHostOf } from '../cluster.ts'
 import { ClusterClient } from '../cluster-client.ts'

@@ -1,6 +1,8 @@
 /** The plans of `--accidents`: a cluster under load and ordinary faults, and then one mistake of its operator. */
+
+import { idStride } from '../../../src/base/host-ids.ts'
 import { SeededRandom } from '../../../src/testkit/world/seeded-random.ts'
-import { firstIdOf, idStride } from '../../../src/tools/supervisor/layout.ts'
+import { firstIdOf } from '../../../src/tools/supervisor/layout.ts'
 import { linksBetween } from '../attack.ts'
 import { pick } from '../context.ts'
 import { ledgerSettings } from '../disaster/plan.ts'

@@ -36,10 +36,10 @@ export const balancerBugs: readonly Bug[] = [
     ],
   },
   {
-    name: 'the balancer names the successor of an absent controller, but leaves the vote',
+    name: 'the balancer chooses the successor of an absent controller, but does not store it',
     caughtBy: /healing without .* the controllers are/,
     seed: 1,
     scenario: onHosts([1, 2, 3, 4]),
-    edits: [edit('broker/balancer/balancer', 'await quorum.replaceVoter(step.leaving, step.successor);', '')],
+    edits: [edit('broker/balancer/balancer', 'await quorum.storeTarget([...others, successor]);', '')],
   },
 ]

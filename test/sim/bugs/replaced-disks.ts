@@ -58,6 +58,12 @@ export const replacedDiskBugs: readonly Bug[] = [
     caughtBy: /the replaced disk: .* the controllers are/,
     seed: 0,
     scenario: threeBrokers(...replace('empty')),
-    edits: [edit('broker/cluster-membership', 'void this.#promotion.run()', 'void 0')],
+    edits: [
+      edit(
+        'broker/controller/quorum-step',
+        'voters.includes(id) || inSync.includes(id)',
+        'voters.includes(id)',
+      ),
+    ],
   },
 ]

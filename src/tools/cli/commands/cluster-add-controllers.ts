@@ -2,12 +2,15 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Admin } from '../../../../client/admin/admin.ts'
 import { findFeatureLevel } from '../../../../client/admin/admin-features.ts'
+import { messageOf } from '../../../base/errors.ts'
 import { CommandError } from '../errors.ts'
-import { print, printJson } from '../terminal.ts'
+import { interruptSignal, print, printJson } from '../terminal.ts'
 import { type ClientFlags, withClient } from '../with-client.ts'
 
 const pollMs = 100
 const timeoutMs = 60_000
+const allBrokers = { type: 'broker', name: '' } as const
+const setting = 'lograft.controllers'
 
 export function runClusterAddControllers(ids: readonly number[], flags: ClientFlags): Promise<void> {
   return withClient(flags, async (client) => {
@@ -16,7 +19,8 @@ export function runClusterAddControllers(ids: readonly number[], flags: ClientFl
       throw new CommandError(
         'this is no lograft cluster, or one of an older release: its controllers cannot be added this way',
       )
-    const controllers = [...new Set([...(await votersOf(admin)), ...ids])].sort((a, b) => a - b)
+    const voters = await votersOf(admin)
+    const controllers = [...new Set([...voters, ...ids])].sort((a, b) => a - b)
     const { brokers } = await admin.describeCluster()
     const down = controllers.find((id) => !brokers.some(({ nodeId }) => nodeId === id))
     if (down !== undefined)
@@ -27,8 +31,15 @@ export function runClusterAddControllers(ids: readonly number[], flags: ClientFl
           `${controllers.length - 1}: add brokers so that the number is odd`,
       )
     }
-    await admin.alterConfigs({ type: 'broker', name: '' }, { 'lograft.controllers': controllers.join(',') })
-    await awaitVoters(admin, controllers)
+    const before = await storedTarget(admin)
+    await admin.alterConfigs(allBrokers, { [setting]: controllers.join() })
+    const missing = await awaitVoters(admin, controllers)
+    if (missing !== undefined) {
+      await withdraw(admin, controllers, before.length > 0 ? before : voters).catch(stillRequested)
+      throw new CommandError(
+        `broker ${missing} has not become a controller, and the request is withdrawn: check that broker's log, and run the command again`,
+      )
+    }
     return flags.json === true
       ? printJson({ controllers })
       : print(`the controllers are ${controllers.join(', ')}\n`)
@@ -39,14 +50,31 @@ async function votersOf(admin: Admin): Promise<number[]> {
   return (await admin.describeQuorum()).voters.map(({ nodeId }) => nodeId)
 }
 
-async function awaitVoters(admin: Admin, wanted: readonly number[]): Promise<void> {
+async function storedTarget(admin: Admin): Promise<number[]> {
+  const [entry] = await admin.describeConfigs(allBrokers, [setting])
+  return entry?.value ? entry.value.split(',').map(Number) : []
+}
+
+/** Resolves with undefined when all `wanted` vote, or with one that does not after a timeout or an interruption. */
+async function awaitVoters(admin: Admin, wanted: readonly number[]): Promise<number | undefined> {
+  const interrupt = interruptSignal()
   for (const endMs = performance.now() + timeoutMs; ; await sleep(pollMs)) {
-    const voters = await votersOf(admin)
+    const voters = await votersOf(admin).catch(stillRequested)
     const missing = wanted.find((id) => !voters.includes(id))
-    if (missing === undefined) return
-    if (performance.now() > endMs)
-      throw new CommandError(
-        `broker ${missing} is no controller yet, and becomes one when it has caught up: check that it is running`,
-      )
+    if (missing === undefined || interrupt.aborted || performance.now() > endMs) return missing
   }
+}
+
+/** Restores the earlier target without the brokers that have left, unless a later command has replaced this one's. */
+async function withdraw(admin: Admin, own: readonly number[], earlier: readonly number[]): Promise<void> {
+  if ((await storedTarget(admin)).join() !== own.join()) return
+  const { voters, observers } = await admin.describeQuorum()
+  const present = earlier.filter((id) => [...voters, ...observers].some(({ nodeId }) => nodeId === id))
+  await admin.alterConfigs(allBrokers, { [setting]: present.join() })
+}
+
+function stillRequested(cause: unknown): never {
+  throw new CommandError(
+    `the new controllers are stored in ${setting}, and get their votes when the cluster responds again: ${messageOf(cause)}`,
+  )
 }

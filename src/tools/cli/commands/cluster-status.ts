@@ -1,5 +1,5 @@
 /** `lograft cluster status` */
-import type { ClusterDescription } from '../../../../client/admin/admin.ts'
+import { Admin, type ClusterDescription } from '../../../../client/admin/admin.ts'
 import type { BalancerDescription } from '../../../../client/admin/admin-balancer.ts'
 import { type FeatureDescription, findFeatureLevel } from '../../../../client/admin/admin-features.ts'
 import type { QuorumDescription, QuorumReplica } from '../../../../client/admin/admin-quorum.ts'
@@ -7,6 +7,8 @@ import type { OngoingReassignment } from '../../../../client/admin/admin-reassig
 import { formatAddress } from '../../../../client/base/address.ts'
 import { KafkaError } from '../../../../client/base/errors.ts'
 import { partitionName } from '../../../../client/base/partition.ts'
+import { settingsOf } from '../../../../client/base/settings.ts'
+import { Cluster } from '../../../../client/connection/cluster.ts'
 import { partitionsOf, type TopicMetadata } from '../../../../client/connection/metadata.ts'
 import { groupBy } from '../../../base/maps.ts'
 import { hasProblem, type PartitionProblem } from '../../../broker/health/partition-problems.ts'
@@ -21,41 +23,54 @@ import {
   throttledTopicsOf,
 } from '../replication-configs.ts'
 import { print, printJson, printTable } from '../terminal.ts'
-import { type ClientFlags, withClient } from '../with-client.ts'
+import { findUnconfirmedLeaders } from '../unconfirmed-leaders.ts'
+import { type ClientFlags, withClientOptions } from '../with-client.ts'
 
-export function runClusterStatus(flags: ClientFlags & { readonly check?: boolean }): Promise<void> {
-  return withClient(flags, async (client) => {
-    const admin = client.admin()
-    const controller = client.admin({ timeoutMs: controllerTimeoutMs })
-    const [cluster, topics, quorum, reassignments, features, balancer] = await Promise.all([
-      admin.describeCluster(),
-      admin.listTopics({ internal: true }),
-      nullIfUnavailable(controller.describeQuorum()),
-      nullIfUnavailable(controller.listPartitionReassignments()),
-      nullIfUnavailable(controller.describeFeatures()),
-      nullIfUnavailable(controller.describeBalancer()),
-    ])
-    const feature = findFeatureLevel(features ?? [])
-    const configs = await replicationConfigsOf(
-      controller,
-      topics.map(({ name }) => name),
-    )
-    const status = toStatus({
-      cluster,
-      topics,
-      quorum,
-      reassignments: reassignments ?? [],
-      feature,
-      configs,
-      balancer,
-    })
-    const problems = problemsOf(status)
-    await (flags.json === true
-      ? printJson({ ...status, isHealthy: problems.length === 0 })
-      : printStatus(status))
-    if (flags.check === true && problems.length > 0)
-      throw new CommandError(`the cluster is not healthy: ${problems.join(', ')}`)
+type StatusFlags = ClientFlags & { readonly check?: boolean }
+
+export function runClusterStatus(flags: StatusFlags): Promise<void> {
+  return withClientOptions(flags, async (options) => {
+    const connections = new Cluster(settingsOf(options))
+    await reportStatus(connections, flags).finally(() => connections.close())
   })
+}
+
+async function reportStatus(connections: Cluster, flags: StatusFlags): Promise<void> {
+  const admin = new Admin(connections, {})
+  const controller = new Admin(connections, { timeoutMs: controllerTimeoutMs })
+  const [cluster, topics, quorum, reassignments, features, balancer] = await Promise.all([
+    admin.describeCluster(),
+    admin.listTopics({ internal: true }),
+    nullIfUnavailable(controller.describeQuorum()),
+    nullIfUnavailable(controller.listPartitionReassignments()),
+    nullIfUnavailable(controller.describeFeatures()),
+    nullIfUnavailable(controller.describeBalancer()),
+  ])
+  const feature = findFeatureLevel(features ?? [])
+  const configs = await replicationConfigsOf(
+    controller,
+    topics.map(({ name }) => name),
+  )
+  const unconfirmed = await findUnconfirmedLeaders(
+    connections,
+    flags.check === true ? partitionsOf(topics) : [],
+  )
+  const status = toStatus({
+    unconfirmed,
+    cluster,
+    topics,
+    quorum,
+    reassignments: reassignments ?? [],
+    feature,
+    configs,
+    balancer,
+  })
+  const problems = problemsOf(status)
+  await (flags.json === true
+    ? printJson({ ...status, isHealthy: problems.length === 0 })
+    : printStatus(status))
+  if (flags.check === true && problems.length > 0)
+    throw new CommandError(`the cluster is not healthy: ${problems.join(', ')}`)
 }
 
 /** The wait for the controller: longer than an election, but short, so that a lost majority is reported quickly. */
@@ -74,6 +89,8 @@ async function nullIfUnavailable<T>(response: Promise<T>): Promise<T | null> {
 interface Observed {
   readonly cluster: ClusterDescription
   readonly topics: readonly TopicMetadata[]
+  /** The names of the partitions whose supposed leader has not confirmed that it leads. */
+  readonly unconfirmed: ReadonlySet<string>
   readonly quorum: QuorumDescription | null
   readonly reassignments: readonly OngoingReassignment[]
   /** undefined for Apache Kafka. */
@@ -85,11 +102,20 @@ interface Observed {
 
 type Status = ReturnType<typeof toStatus>
 
-function toStatus({ cluster, topics, quorum, reassignments, feature, configs, balancer }: Observed) {
+function toStatus({
+  cluster,
+  topics,
+  unconfirmed,
+  quorum,
+  reassignments,
+  feature,
+  configs,
+  balancer,
+}: Observed) {
   const partitions = partitionsOf(topics).map(({ topic, partition, leader, replicas, inSync }) => ({
     topic,
     partition,
-    leader: nullIfUnknown(leader),
+    leader: unconfirmed.has(partitionName({ topic, partition })) ? null : nullIfUnknown(leader),
     replicas,
     inSync,
   }))

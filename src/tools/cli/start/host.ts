@@ -1,5 +1,7 @@
 /** `lograft start --brokers N`: runs several brokers under a supervisor until it receives a signal. */
+
 import { type AddressInfo, createServer, type Server } from 'node:net'
+import { defaultHostName, idStride } from '../../../base/host-ids.ts'
 import { furtherBrokerIds, furtherBrokersDirectory } from '../../../broker/storage/host-directory.ts'
 import { readIdentity } from '../../../broker/storage/identity.ts'
 import { NodeClock } from '../../../io/node-clock.ts'
@@ -7,7 +9,7 @@ import { NodeDisk } from '../../../io/node-disk.ts'
 import { coreLimit, heapFlagBytes, heapLimit, memoryLimit } from '../../../io/node-limits.ts'
 import { threadFile } from '../../../io/package-files.ts'
 import { forkBroker } from '../../supervisor/child-broker.ts'
-import { automaticCount, brokerMemoryBytesMin, idStride, sortStored } from '../../supervisor/layout.ts'
+import { automaticCount, brokerMemoryBytesMin, sortStored } from '../../supervisor/layout.ts'
 import type { BrokerEnding } from '../../supervisor/messages.ts'
 import { Supervisor } from '../../supervisor/supervisor.ts'
 import { CommandError, exitCodes, UsageError } from '../errors.ts'
@@ -60,7 +62,7 @@ export async function runHost(options: BrokerOptions, context: StartContext): Pr
   const http = options.http && { ...options.http, port: httpPort }
   const { nodeId: firstId, settings } = options
   // The machine's name is no default, because that of a container changes.
-  if (settings.get('lograft.host') === '') settings.set('lograft.host', `host-${firstId}`, 'flag')
+  if (settings.get('lograft.host') === '') settings.set('lograft.host', defaultHostName(firstId), 'flag')
   const supervisor: Supervisor = new Supervisor({
     firstId,
     count,

@@ -1,0 +1,115 @@
+/**
+ * Decides how the voters of the metadata log follow the target, which is the list of the brokers that should be
+ * controllers. A retired broker in the target is a vacancy. Pure; cluster-quorum.ts performs the steps.
+ * @see docs/internals/cluster.md
+ */
+import { type HostedBroker, sharingHost } from '../../machines/cluster/hosts.ts'
+import { haveSameMembers } from '../../raft/membership.ts'
+import { majority } from '../../raft/quorum.ts'
+
+export interface ControllerCandidate extends HostedBroker {
+  readonly rack: string | null
+  readonly isDraining?: boolean | undefined
+}
+
+/** All ids are those of brokers. */
+export interface QuorumFacts {
+  /** The setting `lograft.controllers`; empty until the target is first stored. */
+  readonly stored: readonly number[]
+  /** Whether the feature level allows that setting. */
+  readonly canStore: boolean
+  readonly founders: readonly number[]
+  readonly voters: readonly number[]
+  readonly brokers: ReadonlyMap<number, ControllerCandidate>
+  readonly retired: ReadonlySet<number>
+  readonly connected: readonly number[]
+  /** The connected brokers that keep up with the log. */
+  readonly inSync: readonly number[]
+  /** They count as retired for as long as their decommission runs. */
+  readonly leaving: readonly number[]
+  /** Their copy of the log is being replaced. They must not vote with it, but keep their place in the target. */
+  readonly outdated: readonly number[]
+}
+
+export type QuorumStep =
+  | { readonly type: 'storeTarget'; readonly target: readonly number[] }
+  | { readonly type: 'changeVoters'; readonly voters: readonly number[] }
+  /** These voters are due, but no majority of them is connected. */
+  | { readonly type: 'blocked'; readonly voters: readonly number[] }
+  /** A broker of the target is not in sync, or no broker can fill a vacancy. */
+  | { readonly type: 'wait' }
+  | { readonly type: 'done' }
+
+export function nextQuorumStep(facts: QuorumFacts): QuorumStep {
+  const target = controllerTarget(facts)
+  const voters = dueVoters(facts, target)
+  const isChange = !haveSameMembers(voters, facts.voters)
+  const connected = voters.filter((id) => facts.connected.includes(id))
+  if (isChange && connected.length < majority(voters.length)) return { type: 'blocked', voters }
+  if (needsStoring(facts, target)) return { type: 'storeTarget', target }
+  if (isChange) return { type: 'changeVoters', voters }
+  return { type: haveSameMembers(voters, target) ? 'done' : 'wait' }
+}
+
+/**
+ * Returns the target, with each vacancy given to a voter outside it, if there is one. While none is stored, it consists
+ * of the voters and of the founders that are missing from their original number, so removing the setting removes no vote.
+ */
+export function controllerTarget({ stored, founders, voters, retired }: QuorumFacts): number[] {
+  if (stored.length > 0) {
+    const successors = voters.filter((id) => !stored.includes(id) && !retired.has(id))
+    return stored.map((id) => (retired.has(id) ? (successors.shift() ?? id) : id))
+  }
+  const missing = preferring(without(founders, voters), (id) => !retired.has(id))
+  return [...voters, ...missing].slice(0, Math.max(voters.length, founders.length))
+}
+
+/** Chooses a further controller: on its own host and, if possible, not draining and in its own rack. */
+export function chooseSuccessor(
+  brokers: ReadonlyMap<number, ControllerCandidate>,
+  controllers: readonly number[],
+  candidates: readonly number[],
+): number | undefined {
+  const hasOwnHost = (id: number): boolean => !sharingHost(brokers, [id, ...controllers]).includes(id)
+  const hasOwnRack = (id: number): boolean =>
+    controllers.every((other) => brokers.get(other)?.rack !== brokers.get(id)?.rack)
+  const eligible = without(candidates, controllers)
+    .filter(hasOwnHost)
+    .sort((a, b) => a - b)
+  return preferring(preferring(eligible, hasOwnRack), (id) => brokers.get(id)?.isDraining !== true)[0]
+}
+
+/** The voters that come closest to the target with the brokers that can vote now. */
+function dueVoters(facts: QuorumFacts, target: readonly number[]): number[] {
+  const { voters, brokers, retired, connected, inSync, leaving, outdated } = facts
+  const stays = (id: number): boolean => !retired.has(id) && !leaving.includes(id)
+  const canVote = (id: number): boolean =>
+    stays(id) && !outdated.includes(id) && (voters.includes(id) || inSync.includes(id))
+  const wanted = target.filter(stays)
+  const others = preferring(without(voters, target).filter(canVote), (id) => connected.includes(id))
+  while (wanted.length < target.length) {
+    const successor = others.shift() ?? chooseSuccessor(brokers, wanted, inSync.filter(canVote))
+    if (successor === undefined) break
+    wanted.push(successor)
+  }
+  // A voter outside the target stays until its place is taken.
+  return [...wanted.filter(canVote), ...others].slice(0, target.length)
+}
+
+function needsStoring(
+  { stored, canStore, founders, leaving }: QuorumFacts,
+  target: readonly number[],
+): boolean {
+  if (!canStore) return false
+  if (stored.length > 0) return !haveSameMembers(stored, target)
+  // Store it before a decommission changes the voters, so that they return to it if the decommission fails.
+  return !haveSameMembers(founders, target) || leaving.some((id) => target.includes(id))
+}
+
+function without(ids: readonly number[], unwanted: readonly number[]): number[] {
+  return ids.filter((id) => !unwanted.includes(id))
+}
+
+function preferring(ids: readonly number[], isPreferred: (id: number) => boolean): number[] {
+  return [...ids.filter(isPreferred), ...ids.filter((id) => !isPreferred(id))]
+}

@@ -1,0 +1,72 @@
+import assert from 'node:assert/strict'
+import t from 'tap'
+import {
+  chooseSuccessor,
+  controllerTarget,
+  nextQuorumStep,
+  type QuorumFacts,
+} from '../../../src/broker/controller/quorum-step.ts'
+import fc from '../../support/fast-check.ts'
+
+const ids = [1, 2, 3, 4, 5, 6]
+const few = fc.subarray(ids, { maxLength: 2 })
+const some = fc.subarray(ids, { minLength: 1 })
+const anyFacts = fc
+  .record({ stored: fc.subarray(ids), founders: some, voters: some, retired: few, down: few, leaving: few })
+  .map(({ retired, down, ...rest }): QuorumFacts => {
+    const connected = ids.filter((id) => !down.includes(id) && !retired.includes(id))
+    const brokers = new Map(ids.map((id) => [id, { id, rack: null }]))
+    return {
+      ...rest,
+      brokers,
+      retired: new Set(retired),
+      connected,
+      inSync: connected,
+      outdated: [],
+      canStore: true,
+    }
+  })
+
+function settle(facts: QuorumFacts, stepsLeft = 5): QuorumFacts {
+  assert(stepsLeft > 0, 'the steps end')
+  const step = nextQuorumStep(facts)
+  if (step.type === 'storeTarget') return settle({ ...facts, stored: step.target }, stepsLeft - 1)
+  if (step.type !== 'changeVoters') return facts
+  const down = step.voters.filter((id) => !facts.connected.includes(id))
+  assert(down.length < step.voters.length / 2, 'a majority is connected')
+  assert(
+    down.every((id) => facts.voters.includes(id)),
+    'no dead broker is added',
+  )
+  assert(!step.voters.some((id) => facts.retired.has(id) || facts.leaving.includes(id)))
+  return settle({ ...facts, voters: step.voters }, stepsLeft - 1)
+}
+
+t.test(
+  'the steps end, keep a majority, and leave the target intact after an abandoned decommission',
+  async (t) => {
+    const property = fc.property(anyFacts, (facts) => {
+      const present = ids.filter((id) => !facts.retired.has(id))
+      const after = settle({ ...settle(facts), leaving: [], connected: present, inSync: present })
+      const target = controllerTarget(facts)
+      assert.equal(after.voters.length, Math.min(target.length, present.length))
+      assert(target.every((id) => facts.retired.has(id) || after.voters.includes(id)))
+    })
+    t.doesNotThrow(() => fc.assert(property, { numRuns: 2000 }))
+  },
+)
+
+t.test('a successor needs its own host, and preferably is not draining and has its own rack', async (t) => {
+  const brokers = [
+    { id: 1, rack: 'a', hostName: 'one' },
+    { id: 2, rack: 'b', hostName: 'one' },
+    { id: 3, rack: 'b', isDraining: true },
+    { id: 4, rack: 'a' },
+    { id: 5, rack: 'b' },
+  ]
+  const byId = new Map(brokers.map((broker) => [broker.id, broker]))
+  t.strictSame(
+    [2, 3, 4, 5].map((count) => chooseSuccessor(byId, [1], ids.slice(0, count))),
+    [undefined, 3, 4, 5],
+  )
+})
