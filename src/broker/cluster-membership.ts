@@ -107,7 +107,7 @@ export class ClusterMembership {
 
     // Joining the cluster.
     const admission = new Admission({
-      nodeId, world, dataDirectory, network, peers, join, onEvent, onRetired,
+      nodeId, world, dataDirectory, network, image, replica, peers, calls, join, onEvent, onRetired,
     })
     this.introductions = new Introductions({ clock, dataDirectory, network, peers, join })
     const registration = new Registration({

@@ -23,6 +23,7 @@ import { ReplicaHost } from '../replica/replica-host.ts'
 import type { TlsContexts } from '../security/tls/tls-contexts.ts'
 import type { Broker } from './broker.ts'
 import type { Absence, Address, PeerPort } from './cluster/cluster-peers.ts'
+import { checkExpectedCluster } from './cluster/expected-cluster.ts'
 import { Leaders } from './cluster/leaders.ts'
 import { PeerCalls } from './cluster/peer-calls.ts'
 import { createPeerNetwork, peerOutbox } from './cluster/peer-wiring.ts'
@@ -161,6 +162,7 @@ export class LocalBroker implements Broker {
     const { world, nodeId, dataDir, settings, onEvent, openFilesMax, logMemory, voters, join, peer } = options
     const { clock, disk } = world
     checkStartable(disk, dataDir)
+    checkExpectedCluster(disk, options)
     const freshUuid = () => uuidOf(world.random.bytes(16))
     const dataDirectory = await DataDirectory.open(world, dataDir, nodeId, freshUuid, voters, join)
     let network: PeerNetwork | null = null

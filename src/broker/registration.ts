@@ -24,7 +24,7 @@ export interface RegistrationOptions {
   readonly clusterLog: Pick<ClusterLog, 'replica'>
   readonly commands: Pick<Commands, 'execute'>
   readonly image: Readonly<ClusterState>
-  readonly admission: Pick<Admission, 'guard'>
+  readonly admission: Pick<Admission, 'guard' | 'dialed'>
   readonly peers: Pick<ClusterPeers, 'address' | 'describeMissingController' | 'reconnect'>
   readonly onEvent: (event: BrokerEvent) => void
   /** Called when the cluster has removed this broker, which then has to stop. */
@@ -92,15 +92,17 @@ export class Registration {
 
   /**
    * Reconnects after STALE_BROKER_EPOCH, and returns whether to register again. A controller with a lagging image may
-   * have accepted this disk; it refuses the new handshake, which starts an admission.
+   * have accepted this disk; it refuses the new handshake. A disk that is newer than a restored metadata log passes
+   * that handshake, so the admission starts here.
    */
   #reconnectIfStale(error: unknown): boolean {
-    const { dataDirectory, clusterLog, peers } = this.#options
+    const { dataDirectory, clusterLog, peers, admission } = this.#options
     const isStale = error instanceof Refused && error.code === 'STALE_BROKER_EPOCH'
     // If this broker is the active controller, no other one could admit it.
     const isController = clusterLog.replica.leaderId === dataDirectory.identity.nodeId
     if (!isStale || isController || this.#scope.isCancelled) return false
     peers.reconnect()
+    admission.dialed('diskRefused')
     return true
   }
 
@@ -160,13 +162,14 @@ export class Registration {
   #command(endpoints: readonly Listener[]) {
     const { host, port } = primaryOf(endpoints)
     const { dataDirectory, features, settings, peers, world } = this.#options
-    const { nodeId, diskId, diskEpoch, incarnation } = dataDirectory.identity
+    const { nodeId, diskId, diskEpoch, incarnation, isRevocable = false } = dataDirectory.identity
     return {
       type: 'registerBroker',
       id: nodeId,
       diskId,
       diskEpoch,
       incarnation,
+      isRevocable: isRevocable && dataDirectory.acceptedLosses.isEmpty,
       host,
       port,
       endpoints,

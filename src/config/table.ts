@@ -320,6 +320,16 @@ export const table = {
 
   // -- the cluster ------------------------------------------------------------------------------------------
   'broker.rack': text('', 'The rack or zone of this broker. Replicas of a partition are spread over racks.'),
+  'lograft.cluster.id': text(
+    '',
+    'The id of the cluster that this broker belongs to, as `lograft cluster status` prints it. Set it once the cluster exists: the broker then never founds a cluster and never joins a different one, even with an empty data directory.',
+    {
+      format: {
+        pattern: /^([0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12})?$/,
+        description: 'the UUID that `lograft cluster status` prints',
+      },
+    },
+  ),
   'lograft.host': text(
     '',
     'The name of the machine on which this broker runs. Set it when several brokers share one: a partition gets at most one replica on each host. Without it the broker is a host of its own.',

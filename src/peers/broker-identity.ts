@@ -16,10 +16,17 @@ export class HandshakeRefused extends Faulted {
   ) {
     super('net', explanation)
   }
+
+  /** null for a contested run, which is part of an ordinary restart and needs no operator. */
+  get asFault(): this | null {
+    return this.reason === 'contested' ? null : this
+  }
 }
 
 export interface BrokerIdentity {
   readonly nodeId: number
+  /** Differs for each run of the broker (peer-runs.ts). Empty or absent for an earlier release. */
+  readonly runId?: string
   readonly clusterId: string
   readonly diskId: string
   /** Rises with each start of the broker and with each new disk, so an older copy of a disk has a lower one. */
@@ -37,3 +44,6 @@ export interface PeerAddress {
   readonly host: string
   readonly port: number
 }
+
+export const isSameAddress = (a: PeerAddress, b: PeerAddress): boolean =>
+  a.host === b.host && a.port === b.port

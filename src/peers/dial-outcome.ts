@@ -6,6 +6,8 @@ export type DialOutcome =
   | 'acceptedByMember'
   /** The peer knows this broker with a different disk. */
   | 'diskRefused'
+  /** The peer is connected to a different process with this broker's id, which is alive. */
+  | 'duplicate'
   /** The connection was established, and the handshake has timed out. */
   | 'silent'
   /** There was no connection, or it has ended for any other reason. */

@@ -177,7 +177,7 @@ export class Acceptor {
     const { frameBytesMax, host, port } = hello
     const address = host === null ? null : { host, port }
     this.caller = { identity: peer, address }
-    local.check(peer, kind)
+    local.checkCaller(peer, address, kind)
     const writer = beginFrame(frameKinds.welcome)
     wire.welcome.encode(
       writer,
@@ -206,9 +206,9 @@ export class Acceptor {
 
 /** Copies the identity. Older releases send no feature levels, so the protocol version stands in for them. */
 function identityOf(sent: BrokerIdentity, version: number): BrokerIdentity {
-  const { nodeId, clusterId, diskId, diskEpoch, recoveries, recoveryId } = sent
+  const { nodeId, clusterId, diskId, diskEpoch, recoveries, recoveryId, runId = '' } = sent
   const levels = { level: sent.level || version, maxLevel: sent.maxLevel || version }
-  return { nodeId, clusterId, diskId, diskEpoch, recoveries, recoveryId, ...levels }
+  return { nodeId, clusterId, diskId, diskEpoch, recoveries, recoveryId, runId, ...levels }
 }
 
 export function refusalFrame({ reason }: HandshakeRefused): Frame {
@@ -262,6 +262,9 @@ const refusalsByPeer: { readonly [R in RefusalReason]: string } = {
   disk: 'it knows this broker with a different disk, with newer data, or from before a recovery of the cluster',
   address: 'it is not the broker that should be at this address: check the addresses in --voters',
   secret: 'it has a different secret: lograft.peer.secret.file must hold the same secret on all brokers',
+  contested: 'it is checking whether the previous process of this broker has ended',
+  duplicate:
+    'it is connected to a different process with the node id of this broker: stop the one that is a copy',
 }
 
 function refusalByPeer(reader: Reader): HandshakeRefused {

@@ -51,6 +51,7 @@ export interface InboundConnectionOptions {
 
 /** Bounds the text that explains a refusal. */
 const detailCharactersMax = 1000
+const admissionCalls = [peerCalls.admit, peerCalls.replaceDisk, peerCalls.exchangeDisk, peerCalls.survey]
 const nothing = Buffer.alloc(0)
 
 /** A connection that a peer has opened: it sends messages and requests, and gets responses. */
@@ -128,7 +129,7 @@ export class InboundConnection implements ChannelOwner {
       if (result.kind !== 'admission') this.#options.owner.connectionOpened(this, result)
     } catch (error) {
       if (!(error instanceof HandshakeRefused)) throw error
-      this.#channel.end(error.explanation, error, error.isByPeer ? null : refusalFrame(error))
+      this.#channel.end(error.explanation, error.asFault, error.isByPeer ? null : refusalFrame(error))
     }
   }
 
@@ -194,10 +195,7 @@ export class InboundConnection implements ChannelOwner {
     const { id, kind, payload } = wire.request.decode(reader, version)
     reader.expectEnd('request')
     const { owner, settings } = this.#options
-    const isAllowed =
-      this.#result?.kind !== 'admission' ||
-      kind === peerCalls.admit.kind ||
-      kind === peerCalls.replaceDisk.kind
+    const isAllowed = this.#result?.kind !== 'admission' || admissionCalls.some((call) => call.kind === kind)
     const handler = isAllowed ? owner.handlerOf(from, kind) : undefined
     if (handler === undefined) {
       const { code, detail } = new UnsupportedCall(kind)

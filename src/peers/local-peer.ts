@@ -7,6 +7,7 @@ import {
   type PeerAddress,
 } from './broker-identity.ts'
 import type { KnownPeers } from './known-peers.ts'
+import type { RunStanding } from './peer-runs.ts'
 
 /** The feature levels of this broker (machines/cluster/features.ts). */
 export interface LocalLevels {
@@ -20,7 +21,8 @@ export interface LocalLevels {
 
 /** The data directory, whose identity changes when the broker joins a cluster and when it starts. */
 export interface LocalDirectory {
-  readonly identity: Omit<BrokerIdentity, 'level' | 'maxLevel'>
+  readonly identity: Omit<BrokerIdentity, 'level' | 'maxLevel' | 'runId'>
+  readonly runId?: string
 }
 
 export interface LocalPeerOptions {
@@ -31,6 +33,9 @@ export interface LocalPeerOptions {
   readonly frameBytesMax: number
   readonly random: Random
   readonly knownPeers: KnownPeers
+  /** The setting `lograft.cluster.id`; '' for none. */
+  readonly expectedClusterId: string
+  readonly judgeRun: (nodeId: number, runId: string, address: PeerAddress | null) => RunStanding
 }
 
 /** What this broker contributes to a handshake: its identity, its secret, and its check of the other side. */
@@ -49,12 +54,48 @@ export class LocalPeer {
     const { directory, levels } = this.#options
     const { nodeId, clusterId, diskId, diskEpoch, recoveries, recoveryId } = directory.identity
     const { level, maxLevel } = levels
-    return { nodeId, clusterId, diskId, diskEpoch, recoveries, recoveryId, level, maxLevel }
+    return {
+      nodeId,
+      clusterId,
+      diskId,
+      diskEpoch,
+      recoveries,
+      recoveryId,
+      level,
+      maxLevel,
+      runId: directory.runId ?? '',
+    }
+  }
+
+  /** Like `check`, for a broker that has dialed this one. @throws HandshakeRefused */
+  checkCaller(peer: BrokerIdentity, address: PeerAddress | null, kind: ConnectionKind): void {
+    const { nodeId, clusterId, recoveryId, runId = '' } = peer
+    const own = this.identity
+    // Check the run before the disk: a copy whose disk is refused would wait to replace the original.
+    const isMember = clusterId !== '' && clusterId === own.clusterId && recoveryId === own.recoveryId
+    if (isMember && runId !== '' && kind !== 'admission') {
+      const standing = this.#options.judgeRun(nodeId, runId, address)
+      if (standing !== 'accepted')
+        throw new HandshakeRefused(
+          standing,
+          `it is a second process with node id ${nodeId}: stop the one that is a copy`,
+        )
+    }
+    this.check(peer, kind)
   }
 
   /** @throws HandshakeRefused when a broker with this identity may not connect */
   check(peer: BrokerIdentity, kind: ConnectionKind): void {
-    const { knownPeers } = this.#options
+    const { knownPeers, expectedClusterId } = this.#options
+    // Refuse other empty brokers too, so that no vote of this one can found a cluster.
+    if (this.identity.clusterId === '' && expectedClusterId !== '' && peer.clusterId !== expectedClusterId) {
+      const actual = peer.clusterId === '' ? 'no cluster yet' : `cluster ${peer.clusterId}`
+      throw new HandshakeRefused(
+        'cluster',
+        `it belongs to ${actual}, and lograft.cluster.id lets this broker join only cluster ${expectedClusterId}: ` +
+          'check that the volumes are mounted, and start the brokers that have their data',
+      )
+    }
     knownPeers.checkCluster(peer, this.identity)
     if (kind !== 'admission') knownPeers.checkDisk(peer, this.identity)
     const { requiredLevel } = this.#options.levels

@@ -21,6 +21,7 @@ import { Dialer, type HandshakeResult, refusalFrame } from './handshake.ts'
 import type { LocalPeer } from './local-peer.ts'
 import { MessageEncoder } from './message-codec.ts'
 import { bulkBytes, needsVersion3 } from './message-sections.ts'
+import type { Incumbent } from './peer-runs.ts'
 import { PendingCalls } from './pending-calls.ts'
 import type { PeerSettings } from './settings.ts'
 
@@ -65,6 +66,8 @@ interface Open {
   readonly result: HandshakeResult
   readonly encoder: MessageEncoder
   readonly sinceMs: number
+  /** When the last answered ping was sent. The handshake counts as the first. */
+  aliveAtMs: number
 }
 
 export class OutboundConnection implements ChannelOwner {
@@ -83,6 +86,8 @@ export class OutboundConnection implements ChannelOwner {
   #address: PeerAddress = { host: '', port: 0 }
   /** When the unanswered ping was sent; null if there is none. */
   #pingSentMs: number | null = null
+  /** The end of the last stall of the event loop, before which no time counts against the peer. */
+  #resumedMs = 0
 
   constructor(options: OutboundConnectionOptions) {
     this.#options = options
@@ -97,6 +102,10 @@ export class OutboundConnection implements ChannelOwner {
   /** The address at which the peer was reached, and the result of the handshake; null while not open. */
   get reached(): { readonly address: PeerAddress; readonly handshake: HandshakeResult } | null {
     return this.#open === null ? null : { address: this.#address, handshake: this.#open.result }
+  }
+  /** The run of the peer that was reached; null while not open. */
+  get incumbent(): Incumbent | null {
+    return this.#open && { runId: this.#open.result.identity.runId ?? '', aliveAtMs: this.#open.aliveAtMs }
   }
   get hasChannel(): boolean {
     return this.#channel !== null
@@ -165,7 +174,7 @@ export class OutboundConnection implements ChannelOwner {
     if (channel === null) return false
     const { settings, kind } = this.#options
     if (this.#open === null) {
-      if (nowMs - this.#attemptSinceMs > settings.connectTimeoutMs) {
+      if (nowMs - Math.max(this.#attemptSinceMs, this.#resumedMs) > settings.connectTimeoutMs) {
         channel.destroy(handshakeTimedOut)
       }
       return false
@@ -178,15 +187,14 @@ export class OutboundConnection implements ChannelOwner {
     // On the data connection a ping may wait behind megabytes, so the socket accepting more bytes counts as a sign of
     // life. On the control connection it does not, because a socket also accepts some bytes after the cable was pulled.
     const aliveMs = kind === 'data' ? Math.max(this.#pingSentMs, channel.drainedMs) : this.#pingSentMs
-    if (nowMs - aliveMs <= settings.idleTimeoutMs) return false
+    if (nowMs - Math.max(aliveMs, this.#resumedMs) <= settings.idleTimeoutMs) return false
     this.disconnect(`no response for ${settings.idleTimeoutMs} ms`)
     return true
   }
 
   /** Restarts the handshake and ping timeouts, after a stall of the event loop. */
   restartTimeouts(nowMs: number): void {
-    this.#attemptSinceMs = nowMs
-    if (this.#pingSentMs !== null) this.#pingSentMs = nowMs
+    this.#resumedMs = nowMs
   }
 
   /** Closes the connection, which is then opened again. */
@@ -197,6 +205,11 @@ export class OutboundConnection implements ChannelOwner {
   /** Skips the rest of the back-off, if one is running. */
   connectNow(): void {
     if (this.#timer !== null) this.#connect()
+  }
+
+  /** Gives up an attempt that has no connection yet, and dials `address` at once. */
+  redirect(address: PeerAddress): void {
+    if (this.#channel === null && this.#attempt !== -1) this.#connect(address)
   }
 
   close(): void {
@@ -236,12 +249,12 @@ export class OutboundConnection implements ChannelOwner {
     return messages.filter(fits)
   }
 
-  #connect(): void {
+  #connect(address?: PeerAddress): void {
     const { world, settings, owner } = this.#options
     const attempt = ++this.#attempt
     this.#timer?.cancel()
     this.#timer = null
-    this.#address = owner.addressFor(attempt)
+    this.#address = address ?? owner.addressFor(attempt)
     const { host, port } = this.#address
     this.#attemptSinceMs = world.clock.monotonic()
     void world.net.connect({ host, port, timeoutMs: settings.connectTimeoutMs }).then(
@@ -284,20 +297,27 @@ export class OutboundConnection implements ChannelOwner {
       channel.frameBytesMax = this.#options.settings.frameBytesMax
       this.#pingSentMs = null
       const sinceMs = this.#options.world.clock.monotonic()
-      this.#open = { result, encoder: new MessageEncoder(result.version), sinceMs }
+      this.#open = {
+        result,
+        encoder: new MessageEncoder(result.version),
+        sinceMs,
+        aliveAtMs: this.#attemptSinceMs,
+      }
       this.#options.owner.connectionOpened(result)
     } catch (error) {
       if (!(error instanceof HandshakeRefused)) throw error
-      channel.end(error.explanation, error, error.isByPeer ? null : refusalFrame(error))
+      channel.end(error.explanation, error.asFault, error.isByPeer ? null : refusalFrame(error))
     }
   }
 
   /** @throws Malformed */
-  #received({ head }: ReceivedFrame, { result }: Open): void {
+  #received({ head }: ReceivedFrame, open: Open): void {
     const reader = new Reader(head)
     const kind = reader.int8('kind of frame')
-    if (kind === frameKinds.pong) this.#pingSentMs = null
-    else if (kind === frameKinds.response) this.#calls.onResponse(reader, result.version)
+    if (kind === frameKinds.pong) {
+      open.aliveAtMs = this.#pingSentMs ?? open.aliveAtMs
+      this.#pingSentMs = null
+    } else if (kind === frameKinds.response) this.#calls.onResponse(reader, open.result.version)
     else reader.fail('a response of unknown kind', String(kind))
   }
 

@@ -11,7 +11,7 @@
 import type { EventLimiter } from '../io/event-limiter.ts'
 import type { World } from '../io/world.ts'
 import type { BrokerHeartbeat, PeerMessage } from '../replica/outbox.ts'
-import { type ConnectionKind, HandshakeRefused, type PeerAddress } from './broker-identity.ts'
+import { type ConnectionKind, HandshakeRefused, isSameAddress, type PeerAddress } from './broker-identity.ts'
 import type { DialOutcome } from './dial-outcome.ts'
 import { ForwardedConnections } from './forwarded-connections.ts'
 import type { HandshakeResult } from './handshake.ts'
@@ -23,6 +23,7 @@ import {
   type OutboundConnectionOwner,
 } from './outbound-connection.ts'
 import type { PeerEvent } from './peer-event.ts'
+import { PeerRuns, type RunStanding } from './peer-runs.ts'
 import type { PeerSettings } from './settings.ts'
 
 /** Receives the events of the connections to a peer. `PeerNetwork` implements it. */
@@ -54,6 +55,9 @@ export class PeerConnections implements OutboundConnectionOwner {
   readonly #options: PeerConnectionsOptions
   readonly #control: OutboundConnection
   readonly #data: OutboundConnection
+  readonly #runs = new PeerRuns()
+  /** Whether the control connection has failed or closed before. Until then the peer may be at its known address. */
+  #wasMissed = false
   #peer: Peer
   /** The address from the peer's own handshake. The peer may have moved since the cluster learned its address. */
   #toldAddress: PeerAddress | null = null
@@ -93,7 +97,7 @@ export class PeerConnections implements OutboundConnectionOwner {
 
   /** Updates the peer's address and disk. Open connections stay open. */
   set peer(peer: Peer) {
-    if (peer.host !== this.#peer.host || peer.port !== this.#peer.port) this.#toldAddress = null
+    if (!isSameAddress(peer, this.#peer)) this.#toldAddress = null
     this.#peer = peer
   }
 
@@ -117,11 +121,24 @@ export class PeerConnections implements OutboundConnectionOwner {
     return connection.call(kind, payload, timeoutMs)
   }
 
+  /** Decides whether a run that has dialed this broker, and listens at `address`, counts as this peer. */
+  judgeRun(runId: string, address: PeerAddress | null): RunStanding {
+    const { incumbent } = this.#control
+    // Try the known address before believing in a move, or a copy could get in first after a start of this broker.
+    const hasMoved = address !== null && !isSameAddress(address, this.#peer)
+    if (hasMoved && incumbent === null && !this.#wasMissed) return 'contested'
+    return this.#runs.judge(runId, incumbent, this.#options.world.clock.monotonic())
+  }
+
   /** Reconnects without back-off when the peer has connected to this broker, and notes the address that it gave. */
   peerHeard(address: PeerAddress | null): void {
+    const isNew = address !== null && !isSameAddress(address, this.#toldAddress ?? this.#peer)
     if (address !== null) this.#toldAddress = address
-    this.#control.connectNow()
-    this.#data.connectNow()
+    for (const connection of [this.#control, this.#data]) {
+      // Do not wait for an attempt at the old address, which lasts until its timeout if that machine is gone.
+      if (isNew) connection.redirect(address)
+      else connection.connectNow()
+    }
   }
 
   restartTimeouts(nowMs: number): void {
@@ -166,6 +183,7 @@ export class PeerConnections implements OutboundConnectionOwner {
   connectionClosed(kind: ConnectionKind, closed: ClosedConnection): void {
     const { owner } = this.#options
     const { id } = this.#peer
+    if (kind === 'control') this.#wasMissed = true
     if (kind === 'control' && closed.wasOpen) this.forwarded.closeAll(closed.reason)
     if (closed.isRefused) owner.connectionRefused(id)
     const wasConnected = this.#isConnected
@@ -262,7 +280,9 @@ export class PeerConnections implements OutboundConnectionOwner {
 }
 
 function outcomeOf({ fault, isSilent }: ClosedConnection): DialOutcome {
-  if (fault instanceof HandshakeRefused && fault.isByPeer && fault.reason === 'disk') return 'diskRefused'
+  const refusal = fault instanceof HandshakeRefused && fault.isByPeer ? fault.reason : null
+  if (refusal === 'disk') return 'diskRefused'
+  if (refusal === 'duplicate') return 'duplicate'
   return isSilent ? 'silent' : 'unreachable'
 }
 

@@ -3,7 +3,7 @@ import { type Faulted, isError, messageOf } from '../base/errors.ts'
 import type { EventLimiter } from '../io/event-limiter.ts'
 import type { Connection, ListeningPort, World } from '../io/world.ts'
 import type { BrokerHeartbeat, PeerMessage } from '../replica/outbox.ts'
-import { HandshakeRefused, type PeerAddress } from './broker-identity.ts'
+import { type BrokerIdentity, HandshakeRefused, type PeerAddress } from './broker-identity.ts'
 import type { ForwardingTarget } from './forwarding.ts'
 import type { HandshakeResult } from './handshake.ts'
 import {
@@ -107,6 +107,13 @@ export class PeerListener implements InboundConnectionOwner {
     for (const connection of this.#connectionsOf(peer)) connection.destroy(reason)
   }
 
+  /** Closes the connections of all runs of a peer but one. */
+  keepOnlyRun({ nodeId, runId }: BrokerIdentity): void {
+    for (const connection of this.#connectionsOf(nodeId))
+      if (connection.handshake?.identity.runId !== runId)
+        connection.destroy('the peer is a different process now')
+  }
+
   restartTimeouts(nowMs: number): void {
     for (const connection of this.#connections) connection.restartTimeouts(nowMs)
   }
@@ -193,7 +200,7 @@ export class PeerListener implements InboundConnectionOwner {
       events.reportLimited(subject, { level: 'warn', event: 'peer.frame', message, ...details })
     } else if (!fault.isByPeer) {
       // Log only this broker's own refusals. A refusal by the peer is logged when this broker connects to the peer.
-      const isExpectedElsewhere = fault.reason === 'cluster'
+      const isExpectedElsewhere = fault.reason === 'cluster' && this.#options.local.identity.clusterId !== ''
       const message = `this broker refuses a broker at ${host}: ${reason}${isExpectedElsewhere ? lostDataAdvice : ''}`
       const level = isExpectedElsewhere ? 'error' : 'warn'
       events.reportLimited(subject, { level, event: 'peer.refused', message, remote })

@@ -7,6 +7,7 @@
  *   channel.ts           frames on a connection            frames.ts               frames as bytes
  *   message-codec.ts, message-sections.ts                  Raft messages as frames
  *   handshake.ts, proof.ts, local-peer.ts, known-peers.ts  who may connect
+ *   peer-runs.ts         which process counts as a peer, when two have its id
  *   forwarding.ts        further connections, which carry Kafka requests
  *   admission-call.ts    a connection for one request of a broker that is no peer yet
  *   forwarded-connections.ts  closes forwarded connections when the peer is lost
@@ -49,6 +50,7 @@ import { PeerConnections, type PeerConnectionsOwner } from './peer-connections.t
 import { eventIntervalMs, type PeerEvent } from './peer-event.ts'
 import type { PeerInbox } from './peer-inbox.ts'
 import { PeerListener, type PeerListenerOwner } from './peer-listener.ts'
+import { probeRun } from './run-probe.ts'
 import type { PeerSettings } from './settings.ts'
 
 export interface PeerNetworkOptions {
@@ -56,6 +58,8 @@ export interface PeerNetworkOptions {
   readonly directory: LocalDirectory
   readonly levels: LocalLevels
   readonly image?: Registrations
+  /** The setting `lograft.cluster.id`. */
+  readonly expectedClusterId?: string
   /** The secret that all brokers of the cluster share; null for none. */
   readonly secret: PeerSecret | null
   readonly settings: PeerSettings
@@ -109,6 +113,8 @@ export class PeerNetwork implements Outbox, Forwarding, PeerConnectionsOwner, Pe
       frameBytesMax: settings.frameBytesMax,
       random,
       knownPeers,
+      expectedClusterId: options.expectedClusterId ?? '',
+      judgeRun: (id, runId, address) => this.#connections.get(id)?.judgeRun(runId, address) ?? 'accepted',
     })
     this.#listener = new PeerListener({
       owner: this,
@@ -178,7 +184,7 @@ export class PeerNetwork implements Outbox, Forwarding, PeerConnectionsOwner, Pe
   }
 
   /**
-   * Sends `peerCalls.admit` or `peerCalls.replaceDisk` to whichever broker has this address.
+   * Sends one of the calls of an admission to whichever broker has this address.
    * @throws Refused with the error of that broker; Faulted('net')
    */
   async callForAdmission(address: PeerAddress, kind: number, payload: Buffer): Promise<Buffer> {
@@ -192,6 +198,23 @@ export class PeerNetwork implements Outbox, Forwarding, PeerConnectionsOwner, Pe
       payload,
       signal: this.#admissionCalls.signal,
     })
+  }
+
+  /** Returns the run id of broker `nodeId` of this cluster, if it is at this address; '' if it does not tell. */
+  async runAt({ host, port }: PeerAddress, nodeId: number, timeoutMs: number): Promise<string | null> {
+    const { world } = this.#options
+    try {
+      const connection = await world.net.connect({ host, port, timeoutMs })
+      return await probeRun(connection, { clock: world.clock, local: this.#local, nodeId, timeoutMs })
+    } catch (error) {
+      if (error instanceof Faulted) return null
+      throw error
+    }
+  }
+
+  /** The run of the peer that this broker is connected to. */
+  runOf(nodeId: number): string | undefined {
+    return this.#connections.get(nodeId)?.reached?.handshake.identity.runId
   }
 
   async forward(peer: number, origin: RequestOrigin): Promise<Connection> {
@@ -252,6 +275,8 @@ export class PeerNetwork implements Outbox, Forwarding, PeerConnectionsOwner, Pe
   }
 
   peerConnected(peer: number): void {
+    const reached = this.#connections.get(peer)?.reached
+    if (reached) this.#listener.keepOnlyRun(reached.handshake.identity)
     this.#options.onConnected?.(peer)
   }
 

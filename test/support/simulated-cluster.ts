@@ -141,6 +141,14 @@ export class SimulatedCluster extends Machines<VirtualClock> {
     return this.newMachine(id, `impostor ${id}`, { host: `other${id}`, onEvent })
   }
 
+  /** An impostor with a copy of the broker's data directory as it is now. */
+  cloneOf(id: number): Machine {
+    const clone = this.impostorOf(id)
+    addFiles(clone, this.files(id))
+    clone.syncDisk()
+    return clone
+  }
+
   /** Starts these brokers, or all. @throws the error of one that refuses to start */
   async start(...ids: number[]): Promise<void> {
     await Promise.all((ids.length > 0 ? ids : this.ids).map((id) => this.machine(id).serve()))
@@ -280,11 +288,7 @@ export class SimulatedCluster extends Machines<VirtualClock> {
   async setFiles(id: number, files: Files): Promise<void> {
     const { mount, dataDir } = this.machine(id)
     await mount.removeFolder(dataDir)
-    mount.mkdir(dataDir)
-    for (const [path, bytes] of files) {
-      if (bytes === null) mount.mkdir(`${dataDir}/${path}`)
-      else this.write(id, path, bytes)
-    }
+    addFiles(this.machine(id), files)
   }
 
   /** Removes files and directories of a broker that does not run. A partition's path means its present incarnation. */
@@ -296,15 +300,24 @@ export class SimulatedCluster extends Machines<VirtualClock> {
   }
 
   write(id: number, path: string, content: Buffer | string): void {
-    const { mount, dataDir } = this.machine(id)
-    const file = mount.open(`${dataDir}/${path}`, 'create')
-    file.write([Buffer.from(content)], 0)
-    file.close()
+    addFiles(this.machine(id), new Map([[path, Buffer.from(content)]]))
   }
 
   /** Does what the error of a lost replica suggests as the last resort. */
   acceptLoss(id: number, directory: string, content = ''): void {
     this.write(id, directory.replace('partitions/', 'accept-loss-').replace(/\.\d+$/, ''), content)
+  }
+}
+
+function addFiles({ mount, dataDir }: Machine, files: Files): void {
+  mount.mkdir(dataDir)
+  for (const [path, bytes] of files) {
+    if (bytes === null) mount.mkdir(`${dataDir}/${path}`)
+    else {
+      const file = mount.open(`${dataDir}/${path}`, 'create')
+      file.write([bytes], 0)
+      file.close()
+    }
   }
 }
 

@@ -6,7 +6,8 @@
  *     member       its disk is the registered one, or its id is new
  *     outdated     it has another disk or an older copy
  *
- * An outdated broker that is starting then asks for a new disk. It loses its replicas and its vote as a controller.
+ * An outdated broker that is starting then asks for a new disk. It loses its vote as a controller, and the replicas that
+ * machines/cluster/replaced-disks.ts names.
  * A decommissioned broker that returns with an empty disk is refused. That needs no controller, because the id of a
  * decommissioned broker is never used again.
  */
@@ -27,6 +28,8 @@ import type { DataDirectory } from '../storage/data-directory.ts'
 export type AdmissionRequest = ReturnType<typeof peerCalls.admit.decodeRequest>
 export type AdmissionResponse = ReturnType<typeof peerCalls.admit.decodeResponse>
 export type NewDisk = ReturnType<typeof peerCalls.replaceDisk.decodeResponse>
+type ExchangeRequest = ReturnType<typeof peerCalls.exchangeDisk.decodeRequest>
+export type ExchangedDisk = ReturnType<typeof peerCalls.exchangeDisk.decodeResponse>
 type Disk = Pick<AdmissionRequest, 'diskId' | 'diskEpoch'>
 
 export interface AdmissionDeskOptions {
@@ -36,7 +39,7 @@ export interface AdmissionDeskOptions {
   readonly clusterLog: ClusterLog
   readonly quorum: Pick<ClusterQuorum, 'demote'>
   readonly finalization: Pick<Finalization, 'finalizeForReplicas'>
-  readonly peers: Pick<ClusterPeers, 'isAlive' | 'addresses'>
+  readonly peers: Pick<ClusterPeers, 'isAlive' | 'runOf' | 'addresses'>
   readonly calls: Pick<PeerCalls, 'serve'>
   readonly onEvent: (event: BrokerEvent) => void
 }
@@ -48,6 +51,7 @@ export class AdmissionDesk {
     this.#options = options
     options.calls.serve(peerCalls.admit, (request, from) => this.#admit(request, from))
     options.calls.serve(peerCalls.replaceDisk, (disk, from) => this.#replace(disk, from))
+    options.calls.serve(peerCalls.exchangeDisk, (request, from) => this.#exchange(request, from))
   }
 
   /** @throws Refused */
@@ -78,11 +82,40 @@ export class AdmissionDesk {
 
   /** @throws Refused */
   async #replace(disk: Disk, id: number): Promise<NewDisk> {
-    const { world, clusterLog, quorum, finalization, peers, onEvent } = this.#options
+    const { world, clusterLog } = this.#options
+    await this.#releaseRegisteredDisk(disk, id, null)
+    const diskId = uuidOf(world.random.bytes(16))
+    const reply = await clusterLog.executor.execute<'replaceDisk'>({
+      type: 'replaceDisk',
+      id,
+      freshDiskId: diskId,
+    })
+    this.#report(id, 'an empty disk', reply)
+    return { diskId, ...reply }
+  }
+
+  /** @throws Refused */
+  async #exchange({ runId, ...disk }: ExchangeRequest, id: number): Promise<ExchangedDisk> {
+    const { world, clusterLog } = this.#options
+    await this.#releaseRegisteredDisk(disk, id, runId)
+    const freshDiskId = uuidOf(world.random.bytes(16))
+    const reply = await clusterLog.executor.execute<'exchangeDisk'>({
+      type: 'exchangeDisk',
+      id,
+      freshDiskId,
+      ...disk,
+    })
+    this.#report(id, reply.diskId === disk.diskId ? 'its former disk' : 'an older copy of its data', reply)
+    return reply
+  }
+
+  /** Checks that `disk` may take the place of the registered one, and ends the vote of that one. @throws Refused */
+  async #releaseRegisteredDisk(disk: Disk, id: number, runId: string | null): Promise<void> {
+    const { clusterLog, quorum, finalization, peers } = this.#options
     await clusterLog.replica.confirmLeadership()
     if (!clusterLog.executor.isReady || !this.#needsNewDisk(disk, id))
       throw new Refused('NOT_CONTROLLER', 'its registration has changed meanwhile')
-    if (peers.isAlive(id)) {
+    if (peers.isAlive(id) && peers.runOf(id) !== runId) {
       throw new Refused(
         'DUPLICATE_BROKER_REGISTRATION',
         `a broker with id ${id} is running: stop that one, or give this one a different id`,
@@ -90,19 +123,15 @@ export class AdmissionDesk {
     }
     await finalization.finalizeForReplicas()
     await quorum.demote(id)
-    const diskId = uuidOf(world.random.bytes(16))
-    const { diskEpoch, incarnation, lostReplicas } = await clusterLog.executor.execute<'replaceDisk'>({
-      type: 'replaceDisk',
-      id,
-      freshDiskId: diskId,
-    })
-    onEvent({
+  }
+
+  #report(id: number, disk: string, { lostReplicas }: Pick<NewDisk, 'lostReplicas'>): void {
+    this.#options.onEvent({
       level: 'warn',
       event: 'broker.disk.replaced',
-      message: `broker ${id} has returned with an empty disk or an older copy of its data; its replicas (${lostReplicas.length}) do not vote until they are restored`,
+      message: `broker ${id} has returned with ${disk}; the replicas that it lacks (${lostReplicas.length}) do not vote until they are restored`,
       peer: id,
     })
-    return { diskId, diskEpoch, incarnation, lostReplicas }
   }
 
   #response(outcome: (typeof admissionOutcomes)[number], { diskId, diskEpoch }: Disk): AdmissionResponse {

@@ -17,23 +17,26 @@ import { UnsupportedCall } from '../../peers/unsupported-call.ts'
 import { admissionOutcomes, peerCalls } from '../../protocol/peer/call-kinds.ts'
 import type { PeerCall } from '../../protocol/peer/peer-call.ts'
 import type { Address, ClusterPeers } from '../cluster/cluster-peers.ts'
-import { clusterLogName } from '../partitions/internal-topics.ts'
-import { directoryOf, keyOf } from '../partitions/partition-table.ts'
+import type { PeerCalls } from '../cluster/peer-calls.ts'
+import { alreadyRunning } from '../cluster/running-original.ts'
 import type { DataDirectory } from '../storage/data-directory.ts'
 import { DataFolderRefused } from '../storage/identity.ts'
-import type { AdmissionResponse, NewDisk } from './admission-desk.ts'
+import type { AdmissionResponse, ExchangedDisk } from './admission-desk.ts'
+import { adoptDisk, heldReplicas, rollBack, rollbackAccepted } from './assigned-disk.ts'
+import { type DiskSurvey, neededAs, type Surveyed, supersededBy, surveyOf } from './rollback.ts'
 
 /** Thrown when admission has given the data directory a new identity. The caller must open the broker again. */
 export class Admitted extends Error {
   override name = 'Admitted'
 }
 
-export interface AdmissionOptions {
+export interface AdmissionOptions extends Surveyed {
   readonly nodeId: number
   readonly world: Pick<World, 'clock'>
   readonly dataDirectory: DataDirectory
   readonly network: Pick<PeerNetwork, 'callForAdmission'> | null
-  readonly peers: Pick<ClusterPeers, 'addresses'>
+  readonly peers: Pick<ClusterPeers, 'addresses' | 'isAlive' | 'registrations'>
+  readonly calls: Pick<PeerCalls, 'serve'>
   /** The addresses of `--join`. */
   readonly join: readonly Address[]
   readonly onEvent: (event: BrokerEvent) => void
@@ -42,11 +45,13 @@ export interface AdmissionOptions {
 }
 
 /** The cluster's decision. `newDisk` is set if the controller has assigned this broker a new disk id. */
-type Verdict = AdmissionResponse & { readonly newDisk?: NewDisk }
+type Verdict = AdmissionResponse & { readonly newDisk?: ExchangedDisk }
 
 const retryMs = 500
 /** How long a new broker tries to register in the ordinary way before it asks for admission. */
 const registrationMs = 3000
+/** A disk may have stored the epoch after its registered one, so superseding it takes two. */
+const epochStep = 2
 const reportEveryMs = 30_000
 
 export class Admission {
@@ -68,12 +73,13 @@ export class Admission {
     this.#options = options
     this.#scope = new TaskScope(world.clock)
     this.#events = new EventLimiter({ clock: world.clock, onEvent, countMax: 1, intervalMs: reportEveryMs })
+    options.calls.serve(peerCalls.survey, (_request, from) => surveyOf(options, from))
   }
 
   /**
    * Resolves with `registration`, unless the cluster's response ends the start first.
-   * @throws Admitted; DataFolderRefused when the cluster was recovered without this broker; Refused when it has
-   *   removed this broker; Faulted
+   * @throws Admitted; DataFolderRefused when the cluster was recovered without this broker, or a different process has
+   *   its id; Refused when the cluster has removed this broker; Faulted
    */
   async guard(registration: Promise<void>): Promise<void> {
     const { clusterId, seeds } = this.#options.dataDirectory.identity
@@ -89,6 +95,8 @@ export class Admission {
     const { nodeId, clusterId, voters } = this.#options.dataDirectory.identity
     const isNewcomer = clusterId === '' && !voters.some(({ id }) => id === nodeId)
     if (outcome === 'diskRefused') this.#begin(this.#phase === 'starting' ? 0 : retryMs)
+    else if (outcome === 'duplicate' && this.#phase === 'starting')
+      this.#end(alreadyRunning(nodeId, 'in a different process'))
     else if (outcome === 'acceptedByMember' && isNewcomer) this.#begin(registrationMs, 'starting')
   }
 
@@ -125,14 +133,71 @@ export class Admission {
 
   /** Resolves with whether the cluster has decided. */
   async #askAndObey(round: number): Promise<boolean> {
-    const response = await this.#askAnyBroker(round)
-    if (response === null || this.#phase === 'ended') return false
     try {
-      await this.#obey(response)
+      const verdict = await this.#askAnyBroker(round)
+      if (this.#phase === 'ended') return false
+      if (verdict !== null) await this.#obey(verdict)
+      if (this.#phase === 'starting' && verdict === null) await this.#voteIfNeeded()
+      if (this.#phase === 'serving') await this.#supersedeAbandoned()
+      return verdict !== null
     } catch (error) {
       this.#end(error)
+      return true
     }
-    return true
+  }
+
+  /** Takes the place of this controller's newer disk, if there is no majority otherwise. @throws Admitted; Faulted */
+  async #voteIfNeeded(): Promise<void> {
+    const { nodeId, dataDirectory, onEvent } = this.#options
+    if (dataDirectory.identity.clusterId === '') return
+    const others = await this.#survey()
+    const needed = neededAs(surveyOf(this.#options, nodeId), others)
+    if (needed === null || this.#phase !== 'starting') return
+    const { diskId, diskEpoch, incarnation, placed } = needed
+    await rollBack(dataDirectory, placed)
+    await dataDirectory.storeIdentity({
+      diskId,
+      diskEpoch: diskEpoch + epochStep,
+      incarnation,
+      isRevocable: false,
+    })
+    onEvent(rollbackAccepted(dataDirectory.path, 'the controllers'))
+    throw new Admitted()
+  }
+
+  /** Raises the epoch of this disk, which the controller accepts, above what brokers without one know. @throws Faulted */
+  async #supersedeAbandoned(): Promise<void> {
+    const { nodeId, dataDirectory, onEvent } = this.#options
+    const others = await this.#survey()
+    const own = surveyOf(this.#options, nodeId)
+    const newer = supersededBy(own, others)
+    const isInForce =
+      supersededBy(
+        own,
+        others.filter(({ hasController }) => hasController),
+      ) !== undefined
+    if (newer === undefined || isInForce || !(await this.#isRegistered())) return
+    await dataDirectory.storeIdentity({ diskEpoch: newer.diskEpoch + epochStep })
+    onEvent(rollbackAccepted(dataDirectory.path, 'the controllers'))
+  }
+
+  /** Whether a controller with a majority accepts this disk now. A broker that was replaced must not outbid its successor. */
+  async #isRegistered(): Promise<boolean> {
+    const { replica, peers, nodeId } = this.#options
+    if (replica.isReady)
+      return (await Promise.allSettled([replica.confirmLeadership()]))[0].status === 'fulfilled'
+    const controller = peers.addresses().find(({ id }) => id === replica.leaderId && id !== nodeId)
+    const response = controller && (await this.#ask(controller))
+    return response != null && outcomeOf(response) === 'member'
+  }
+
+  async #survey(): Promise<DiskSurvey[]> {
+    const { nodeId, dataDirectory, peers } = this.#options
+    const others = peers.addresses().filter(({ id }) => id !== nodeId)
+    const surveys = await Promise.all(
+      others.map((address) => this.#call(address, peerCalls.survey, {}, async () => null)),
+    )
+    return surveys.filter((one): one is DiskSurvey => one?.recoveries === dataDirectory.identity.recoveries)
   }
 
   /** Asks all known brokers, then the controller. Any one of them may know of a recovery that the others missed. */
@@ -155,9 +220,21 @@ export class Admission {
     const response = await this.#ask(controller)
     if (response === null || outcomeOf(response) === 'redirected') return null
     if (outcomeOf(response) !== 'outdated' || this.#phase !== 'starting') return response
-    const { diskId, diskEpoch } = dataDirectory.identity
-    const newDisk = await this.#call(controller, peerCalls.replaceDisk, { diskId, diskEpoch })
+    const newDisk = await this.#askForDisk(controller)
     return newDisk && { ...response, newDisk }
+  }
+
+  /** @throws Faulted */
+  #askForDisk(controller: Address): Promise<ExchangedDisk | null> {
+    const { dataDirectory } = this.#options
+    const { clusterId, diskId, diskEpoch } = dataDirectory.identity
+    const asEmpty = async (): Promise<ExchangedDisk | null> => {
+      const disk = await this.#call(controller, peerCalls.replaceDisk, { diskId, diskEpoch })
+      return disk && { ...disk, rolledBack: [] }
+    }
+    if (clusterId === '') return asEmpty()
+    const request = { runId: dataDirectory.runId, diskId, diskEpoch, held: heldReplicas(dataDirectory) }
+    return this.#call(controller, peerCalls.exchangeDisk, request, asEmpty)
   }
 
   #ask(address: Address): Promise<AdmissionResponse | null> {
@@ -166,10 +243,12 @@ export class Admission {
     return this.#call(address, peerCalls.admit, request)
   }
 
+  /** @param fallback takes the place of a call that the release of the other broker lacks */
   async #call<Request, Response>(
     address: Address,
     call: PeerCall<Request, Response>,
     request: NoInfer<Request>,
+    fallback?: () => Promise<NoInfer<Response> | null>,
   ): Promise<Response | null> {
     const { network } = this.#options
     if (network === null || this.#phase === 'ended') return null
@@ -180,6 +259,8 @@ export class Admission {
       )
     } catch (error) {
       if (!(error instanceof Refused || error instanceof Faulted)) throw error
+      const isUnsupported = error instanceof Refused && error.detail === new UnsupportedCall(call.kind).detail
+      if (isUnsupported && fallback !== undefined) return await fallback()
       const isRemoved =
         call.kind === peerCalls.admit.kind &&
         error instanceof Refused &&
@@ -208,10 +289,7 @@ export class Admission {
     if (verdict.newDisk !== undefined || dataDirectory.identity.clusterId === '') await this.#adopt(verdict)
   }
 
-  /**
-   * Stores the identity that the cluster has assigned. The inventory is written first, so that a broker that crashes in
-   * between still has its old identity and is refused again.
-   */
+  /** Stores the identity that the cluster has assigned. */
   async #adopt({
     clusterId,
     recoveries,
@@ -223,22 +301,7 @@ export class Admission {
     const { dataDirectory, onEvent } = this.#options
     const cluster = { clusterId, recoveries, recoveryId, voters, seeds }
     if (newDisk === undefined) await dataDirectory.storeIdentity(cluster)
-    else {
-      const { lostReplicas, ...disk } = newDisk
-      const lost = lostReplicas.map(({ topicId, index, incarnation }) =>
-        directoryOf(keyOf(topicId, index), incarnation),
-      )
-      await dataDirectory.inventory.replaceDisk([clusterLogName, ...lost])
-      await dataDirectory.storeIdentity({ ...cluster, ...disk })
-      onEvent({
-        level: 'warn',
-        event: 'disk.replaced',
-        message:
-          `${dataDirectory.path} is empty or an older copy. Its replicas (${lost.length}) are copied from the other brokers, and ` +
-          'each votes again when it has caught up; any old files are moved to damaged/. A partition without another ' +
-          'replica stays offline (see "A lost disk" in docs/recovery.md)',
-      })
-    }
+    else for (const event of await adoptDisk(dataDirectory, cluster, newDisk)) onEvent(event)
     throw new Admitted()
   }
 

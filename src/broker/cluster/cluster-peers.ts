@@ -17,6 +17,7 @@ import type { Replica } from '../../replica/replica.ts'
 import type { DataDirectory } from '../storage/data-directory.ts'
 import type { Voter } from '../storage/identity.ts'
 import type { PeerCalls } from './peer-calls.ts'
+import { checkNoRunningOriginal } from './running-original.ts'
 
 export interface Address {
   readonly host: string
@@ -91,7 +92,7 @@ export class ClusterPeers {
     return network === null ? null : (port ?? voters.find(({ id }) => id === nodeId)?.port ?? defaultPort)
   }
 
-  /** @throws Faulted when the port is taken */
+  /** @throws Faulted when the port is taken; DataFolderRefused when this broker is a copy of a running one */
   async listen(peerPort: PeerPort): Promise<void> {
     const { host, advertised } = peerPort
     const port = this.portOf(peerPort)
@@ -99,6 +100,13 @@ export class ClusterPeers {
     if (network === null || port === null) return
     this.#loggedPeers = await readLoggedPeers(this.#options.replica.log)
     const own = voters.find(({ id }) => id === nodeId)
+    await checkNoRunningOriginal(network, {
+      own: own ?? { id: nodeId, host: advertised, port },
+      voters,
+      registered: this.registrations().flatMap(({ id, peerHost, peerPort }) =>
+        peerHost === null ? [] : [{ id, host: peerHost, port: peerPort }],
+      ),
+    })
     const bound = await network.listen({ host, port }, own ?? null)
     this.#address = { host: own?.host ?? advertised, port: own?.port ?? bound.port }
   }
@@ -128,6 +136,11 @@ export class ClusterPeers {
   isAlive(id: number): boolean {
     const { nodeId, network } = this.#options
     return id === nodeId || network?.isConnected(id) === true
+  }
+
+  /** The run id of a connected broker. */
+  runOf(id: number): string | undefined {
+    return this.#options.network?.runOf(id)
   }
 
   /** Whether this broker has never heard of broker `id`, not even of its removal. */
@@ -177,18 +190,22 @@ export class ClusterPeers {
     for (const { id, host, port, diskId = null } of [...dataDirectory.identity.seeds, ...voters]) {
       if (id >= 0 && !image.retired.has(id)) peers.set(id, { id, host, port, diskId })
     }
-    const unapplied = this.#loggedPeers.filter(
-      ({ id, diskEpoch = 0 }) =>
-        !image.retired.has(id) && diskEpoch > (image.brokers.get(id)?.diskEpoch ?? 0),
-    )
-    for (const { id, peerHost, peerPort, diskId, diskEpoch = 0 } of [
-      ...image.brokers.values(),
-      ...unapplied,
-    ]) {
+    for (const { id, peerHost, peerPort, diskId, diskEpoch = 0 } of this.registrations()) {
       const { host, port } = voters.find((voter) => voter.id === id) ?? { host: peerHost, port: peerPort }
       if (host !== null) peers.set(id, { id, host, port, diskId, diskEpoch })
     }
     return [...peers.values()]
+  }
+
+  /** The newest known registration of each broker, whether it is applied or only in the log. */
+  registrations(): RegisteredBroker[] {
+    const { brokers, retired } = this.#options.image
+    const newest = new Map(brokers)
+    for (const logged of this.#loggedPeers) {
+      const { id, diskEpoch = 0 } = logged
+      if (!retired.has(id) && diskEpoch > (brokers.get(id)?.diskEpoch ?? 0)) newest.set(id, logged)
+    }
+    return [...newest.values()]
   }
 
   /** Drops the registrations read at the start, because that tail of the log has been applied or truncated by now. */

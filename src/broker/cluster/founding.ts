@@ -11,17 +11,18 @@
  *
  * The other controllers may all have been replaced. Their successors keep dialing every registered broker, and a
  * refusal by one of them is an objection too. It lasts until a restart, because they cannot be asked to withdraw it.
+ *
+ * All of this is the best that can be done without `lograft.cluster.id`, which rules founding out (expected-cluster.ts).
  */
 import { Faulted } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'
-import type { Clock, Disk } from '../../io/world.ts'
+import type { Clock } from '../../io/world.ts'
 import type { DialOutcome } from '../../peers/dial-outcome.ts'
 import type { DataDirectory } from '../storage/data-directory.ts'
 
 export interface FoundingOptions {
   readonly clock: Pick<Clock, 'monotonic'>
-  readonly disk: Disk
-  readonly dataDirectory: Pick<DataDirectory, 'identity' | 'path'>
+  readonly dataDirectory: Pick<DataDirectory, 'identity' | 'path' | 'rememberRefusal'>
   readonly electionTimeoutMs: number
   readonly onEvent: (event: BrokerEvent) => void
 }
@@ -36,17 +37,15 @@ export class Founding {
   readonly #outcomes = new Map<number, DialOutcome | null>()
   #isRefusedByCaller = false
 
-  /** @throws Faulted */
   constructor(options: FoundingOptions) {
-    const { clock, disk, dataDirectory, electionTimeoutMs } = options
+    const { clock, dataDirectory, electionTimeoutMs } = options
     const { nodeId, clusterId, voters } = dataDirectory.identity
     this.#options = options
     this.#graceEndMs = clock.monotonic() + graceTimeouts * electionTimeoutMs
     if (clusterId !== '' || !voters.some(({ id }) => id === nodeId)) return
-    for (const { id } of voters.filter((voter) => voter.id !== nodeId)) {
-      const wasRefused = disk.stat(this.#refusalPath(id)) !== null
-      this.#outcomes.set(id, wasRefused ? 'diskRefused' : null)
-      if (wasRefused) this.#reportRefusal(id)
+    for (const { id, hasRefused } of voters.filter((voter) => voter.id !== nodeId)) {
+      this.#outcomes.set(id, hasRefused ? 'diskRefused' : null)
+      if (hasRefused) this.#reportRefusal(id)
     }
   }
 
@@ -91,12 +90,9 @@ export class Founding {
   }
 
   async #storeRefusal(peer: number, isRefused: boolean): Promise<void> {
-    const { disk, dataDirectory, onEvent } = this.#options
-    const path = this.#refusalPath(peer)
+    const { dataDirectory, onEvent } = this.#options
     try {
-      if (isRefused) disk.open(path, 'create').close()
-      else disk.remove(path)
-      await disk.syncFolder(dataDirectory.path)
+      await dataDirectory.rememberRefusal(peer, isRefused)
     } catch (error) {
       if (!(error instanceof Faulted)) throw error
       onEvent({
@@ -130,9 +126,5 @@ export class Founding {
         'broker will not create a new one without it: resume that controller, or stop it',
       peer,
     })
-  }
-
-  #refusalPath(peer: number): string {
-    return `${this.#options.dataDirectory.path}/refused-by-${peer}`
   }
 }

@@ -85,7 +85,6 @@ export function createPeerNetwork(wiring: PeerWiring): PeerNetwork | null {
   const electionTimeoutMs = settings.get('lograft.election.timeout.ms')
   const founding = new Founding({
     clock: world.clock,
-    disk: world.disk,
     dataDirectory,
     electionTimeoutMs,
     onEvent,
@@ -95,6 +94,7 @@ export function createPeerNetwork(wiring: PeerWiring): PeerNetwork | null {
     directory: dataDirectory,
     levels: features,
     image,
+    expectedClusterId: settings.get('lograft.cluster.id'),
     secret: peer.secret,
     settings: peerSettingsOf(settings),
     inbox: peerInbox(host, dataDirectory, founding, onEvent),

@@ -99,8 +99,11 @@ function fileStep({ broker, placement, stored, replica }: Facts): Step | null {
 
   // Keep the files of a member that is being replaced: although released, it may still be a voter.
   const isBeingReplaced = placement?.reassignment?.from.includes(broker) === true
+  // Keep them too while the placed member may be lost: after a start on a different disk, they may be the last copy.
+  const mayBeLost =
+    placed !== undefined && stored.includes(placed) && (replica === null || !('membership' in replica))
   const released = stored.find((member) => member !== placed)
-  if (released !== undefined && !isBeingReplaced) return { type: 'delete', member: released }
+  if (released !== undefined && !isBeingReplaced && !mayBeLost) return { type: 'delete', member: released }
   return replica === null && placed !== undefined ? { type: 'open', member: placed } : null
 }
 

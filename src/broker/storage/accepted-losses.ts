@@ -38,6 +38,10 @@ export class AcceptedLosses {
     }
   }
 
+  get isEmpty(): boolean {
+    return this.#contents.size === 0
+  }
+
   /** The lowest offset at which the replica is to continue; undefined unless an operator has accepted its loss. */
   endOffsetMin(name: string): number | undefined {
     const content = this.#contents.get(name)

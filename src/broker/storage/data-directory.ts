@@ -9,7 +9,6 @@
  *     deleted/                         directories of released replicas, until their files are removed
  *     orphans/                         directories that the cluster never knew, kept in case the image is wrong (R-33)
  *     damaged/                         directories of damaged replicas: moved aside for an operator to examine
- *     refused-by-<node id>             that controller knows this broker with a different disk (cluster/founding.ts)
  *     fenced                           the cluster was recovered without this broker (admission/admission.ts)
  *     recovery.json                    `lograft cluster recover` has not finished here (tools/recovery)
  *     restore.json                     `lograft backup restore` has not finished here (tools/backup)
@@ -51,6 +50,8 @@ export class DataDirectory {
     lock: { release(): void },
     identity: DirectoryIdentity,
     readonly inventory: Inventory,
+    /** Identifies this run of the broker. It is never stored, so a copy of the directory does not share it. */
+    readonly runId: string,
   ) {
     const { disk } = world
     this.#world = world
@@ -125,7 +126,7 @@ export class DataDirectory {
       if (found === null) await inventory.create()
       if (identity !== found) await writeIdentity(disk, path, identity)
       disk.mkdir(`${path}/deleted`)
-      const directory = new DataDirectory(world, path, lock, identity, inventory)
+      const directory = new DataDirectory(world, path, lock, identity, inventory, freshUuid())
       await directory.#migrateForgotten()
       return directory
     } catch (error) {
@@ -173,6 +174,15 @@ export class DataDirectory {
     if (!voters.some((voter) => voter.id === id && voter.diskId === undefined)) return
     await this.#applyAndStore({
       voters: voters.map((voter) => (voter.id === id ? { ...voter, diskId } : voter)),
+    })
+  }
+
+  /** Remembers whether a controller refuses this disk. @throws Faulted */
+  async rememberRefusal(id: number, isRefused: boolean): Promise<void> {
+    const changed = ({ hasRefused, ...voter }: Voter): Voter =>
+      isRefused ? { ...voter, hasRefused: true } : voter
+    await this.#applyAndStore({
+      voters: this.#identity.voters.map((voter) => (voter.id === id ? changed(voter) : voter)),
     })
   }
 
@@ -224,6 +234,12 @@ export class DataDirectory {
 
   hasFiles(name: string): boolean {
     return this.hasPartition(name) && this.#disk.list(this.partitionDirectory(name)).length > 0
+  }
+
+  /** Gives the files of a replica to a later incarnation, durably. @throws Faulted */
+  async handOver(from: string, to: string): Promise<void> {
+    await moveDirectory(this.#world, this.partitionDirectory(from), this.partitionDirectory(to))
+    await this.#disk.syncFolder(`${this.path}/partitions`)
   }
 
   /** Moves the directories of released replicas to `deleted/`; durable when it resolves. @throws Faulted */

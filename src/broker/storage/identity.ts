@@ -45,6 +45,8 @@ export interface DirectoryIdentity {
   readonly recoveryId: string
   /** The incarnation of this broker's replica of the metadata log (base/member.ts). It rises when that starts over. */
   readonly incarnation: number
+  /** This disk has replaced another, and `log repair` has continued none of its replicas here. */
+  readonly isRevocable?: boolean
   /** '' until this broker has joined a cluster for the first time. */
   readonly clusterId: string
   /** The controllers that the cluster began with, so that a restart need not name them; [] for a single broker. */
@@ -62,6 +64,8 @@ export interface Voter {
   readonly port: number
   /** Its disk, once known. A broker with the same id and another disk is not this voter (R-32). */
   readonly diskId?: string
+  /** It knows this broker with a different disk, so this one founds no cluster (cluster/founding.ts). */
+  readonly hasRefused?: true
 }
 
 /** Returns the configured voters, each with the disk id that the data directory has recorded for it. */
@@ -114,6 +118,7 @@ export function readIdentity(disk: Disk, directory: string): DirectoryIdentity |
     clusterId,
     featureLevel,
     ...addresses,
+    ...(fields.isRevocable === true && { isRevocable: true }),
   }
 }
 
@@ -130,12 +135,16 @@ function votersIn(field: unknown, path: string): Voter[] {
   if (field === undefined) return []
   if (!Array.isArray(field)) throw damaged(path, "its 'voters' are not a list")
   return field.map((voter: unknown) => {
-    const { id, host, port, diskId }: { [name: string]: unknown } =
+    const { id, host, port, diskId, hasRefused }: { [name: string]: unknown } =
       typeof voter === 'object' && voter !== null ? { ...voter } : {}
     if (!Number.isSafeInteger(id) || typeof host !== 'string' || !Number.isSafeInteger(port))
       throw damaged(path, "one of its 'voters' has no id, host or port")
     const address = { id: id as number, host, port: port as number }
-    return typeof diskId === 'string' ? { ...address, diskId } : address
+    return {
+      ...address,
+      ...(typeof diskId === 'string' && { diskId }),
+      ...(hasRefused === true && { hasRefused }),
+    }
   })
 }
 
@@ -146,7 +155,7 @@ export async function writeIdentity(
   identity: DirectoryIdentity,
 ): Promise<void> {
   const { featureLevel, nodeId, diskId, clusterId, voters } = identity
-  const { diskEpoch, incarnation, recoveries, recoveryId, seeds } = identity
+  const { diskEpoch, incarnation, recoveries, recoveryId, seeds, isRevocable } = identity
   const fields = {
     version: versionAt(featureLevel),
     featureLevel,
@@ -158,6 +167,7 @@ export async function writeIdentity(
     ...(incarnation > 0 && { incarnation }),
     ...(recoveries > 0 && { recoveries, recoveryId }),
     ...(seeds.length > 0 && { seeds }),
+    ...(isRevocable === true && { isRevocable }),
   }
   const text = `${JSON.stringify(fields, null, 2)}\n`
   await replaceWholeFile({ disk, files: disk }, pathIn(directory), [Buffer.from(text)])

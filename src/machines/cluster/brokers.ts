@@ -4,15 +4,15 @@
  */
 
 import { Refused } from '../../base/errors.ts'
-import { incarnationOf, memberOf, memberOn } from '../../base/member.ts'
+import { memberOf } from '../../base/member.ts'
 import { isSettingName } from '../../config/settings.ts'
 import type { ClusterChange } from './changes.ts'
 import type { ClusterCommand } from './commands.ts'
 import { checkNamedControllers, namedControllers } from './controllers.ts'
-import { checkEnabled, featureLevels, isEnabled } from './features.ts'
+import { featureLevels, isEnabled } from './features.ts'
 import { hostOf } from './hosts.ts'
-import { isLost } from './placement.ts'
-import { type ClusterState, historyOf, type RegisteredBroker } from './state.ts'
+import { diskHistoryOf, registerDisk, replicasOn } from './replaced-disks.ts'
+import type { ClusterState, RegisteredBroker } from './state.ts'
 import { checkDynamic, storedBrokerConfig } from './stored-configs.ts'
 import { checkNoTieredTopics } from './tiered-topics.ts'
 
@@ -28,7 +28,7 @@ export function checkNotRetired(state: Readonly<ClusterState>, id: number): void
 }
 
 export function registerBroker(state: Readonly<ClusterState>, command: Command<'registerBroker'>) {
-  const { type, freshClusterId, ...broker } = command
+  const { type, freshClusterId, isRevocable = false, ...broker } = command
   const { id, maxLevel } = broker
   if (id < 0) throw new Refused('INVALID_REQUEST', `the node id ${id} is negative`)
   const known = state.brokers.get(id)
@@ -53,8 +53,10 @@ export function registerBroker(state: Readonly<ClusterState>, command: Command<'
     changes.push({ type: 'clusterFormed', clusterId })
     if (maxLevel >= featureLevels.finalizedLevels) changes.push({ type: 'levelFinalized', level: maxLevel })
   }
+  const history = diskHistoryOf(state, isRevocable ? known : undefined)
   if (
     known === undefined ||
+    history.formerDisks.length < (known.formerDisks?.length ?? 0) ||
     known.isReturning === true ||
     !isSame(known, broker) ||
     mayBeIncomplete(state, broker)
@@ -64,6 +66,7 @@ export function registerBroker(state: Readonly<ClusterState>, command: Command<'
       ...broker,
       isReturning: false,
       isDraining: known?.isDraining ?? false,
+      ...history,
     })
   return { changes, reply: { clusterId } }
 }
@@ -83,24 +86,10 @@ export function isOutdated(known: BrokerDisk, { diskId, diskEpoch = 0 }: BrokerD
   return diskId !== known.diskId || diskEpoch < (known.diskEpoch ?? 0)
 }
 
-/**
- * Registers a new disk for a broker. The disk epoch rises by two, because the old disk may have stored the next epoch
- * without registering it. The reply lists the lost replicas: partitions created later were never on the old disk.
- */
+/** Registers an empty disk for a broker. The reply lists the lost replicas: later ones were never on the old disk. */
 export function replaceDisk(state: Readonly<ClusterState>, { id, freshDiskId }: Command<'replaceDisk'>) {
-  checkEnabled(state, 'incarnations', 'replacing a disk')
-  const known = state.brokers.get(id)
-  const diskEpoch = (known?.diskEpoch ?? 0) + 2
-  const incarnation = (known?.incarnation ?? 0) + 1
-  const replaced = { diskId: freshDiskId, diskEpoch, incarnation, isReturning: isLost(known) }
-  const changes: ClusterChange[] =
-    known === undefined ? [] : [{ type: 'brokerRegistered', ...known, ...replaced }]
-  const lostReplicas = [...state.topics.all()].flatMap((topic) =>
-    topic.placements.flatMap((_, index) => {
-      const member = memberOn(historyOf(topic, index).members, id)
-      return member === undefined ? [] : [{ topicId: topic.id, index, incarnation: incarnationOf(member) }]
-    }),
-  )
+  const { changes, diskEpoch, incarnation } = registerDisk(state, id, { diskId: freshDiskId, diskEpoch: 0 })
+  const lostReplicas = replicasOn(state, id)
   return { changes, reply: { diskEpoch, incarnation, lostReplicas } }
 }
 

@@ -8,31 +8,14 @@ import type { ScramChange } from '../security/scram-credentials.ts'
 import { aclsCodec } from './acl-layouts.ts'
 import type { ReplicaAssignment } from './placement.ts'
 import { scramCredentialSetLayout, scramDeletionLayout } from './scram-layouts.ts'
-import { type Endpoint, moveReasons, type Placement, type Reassignment } from './state.ts'
+import { moveReasons, type Placement, type Reassignment, type RegisteredBroker } from './state.ts'
 
 export type ClusterChange =
   | { readonly type: 'clusterFormed'; readonly clusterId: string }
   | { readonly type: 'aclsCreated'; readonly acls: readonly Acl[] }
   | { readonly type: 'aclsDeleted'; readonly acls: readonly Acl[] }
   | { readonly type: 'levelFinalized'; readonly level: number }
-  | {
-      readonly type: 'brokerRegistered'
-      readonly id: number
-      readonly diskId: string
-      readonly diskEpoch?: number
-      readonly incarnation?: number
-      readonly host: string
-      readonly port: number
-      readonly rack: string | null
-      readonly hostName?: string
-      readonly hasObjectStore?: boolean
-      readonly peerHost: string | null
-      readonly peerPort: number
-      readonly maxLevel: number
-      readonly endpoints?: readonly Endpoint[]
-      readonly isReturning?: boolean
-      readonly isDraining?: boolean
-    }
+  | ({ readonly type: 'brokerRegistered' } & RegisteredBroker)
   | { readonly type: 'brokerRetired'; readonly id: number }
   | {
       readonly type: 'topicCreated'
@@ -84,6 +67,7 @@ const v0 = { versions: [0, 0], flexible: 0 } as const
 
 export const placementShape = array({ replicas: array(int32) })
 export const configShape = array({ name: string, value: string })
+export const replicaIdsShape = array({ topicId: uuid, index: int32, incarnation: int32 })
 export const brokerShape = {
   id: int32,
   diskId: uuid,
@@ -105,6 +89,8 @@ export const registrationShape = {
   ...brokerShape,
   isReturning: bool.tag(3),
   isDraining: bool.tag(7),
+  formerDisks: array({ diskId: uuid, diskEpoch: int32 }).tag(10),
+  disowned: replicaIdsShape.tag(11),
 } as const
 export const topicShape = {
   name: string,

@@ -49,7 +49,7 @@ const configChange = {
 const commands = changeCodec<ForwardedCommand>({
   registerBroker: {
     kind: 1,
-    layout: layout({ ...brokerShape, freshClusterId: string }, v0),
+    layout: layout({ ...brokerShape, freshClusterId: string, isRevocable: bool.tag(12) }, v0),
     toWire: same,
     fromWire: same,
   },
@@ -184,7 +184,10 @@ const commands = changeCodec<ForwardedCommand>({
   deleteAcls: { kind: 15, ...aclFiltersCodec },
 })
 
-export type ForwardedCommand = Exclude<ClusterCommand, { type: 'idle' | 'moveReplicas' | 'setControllers' }>
+export type ForwardedCommand = Exclude<
+  ClusterCommand,
+  { type: 'idle' | 'moveReplicas' | 'setControllers' | 'exchangeDisk' }
+>
 
 const keyBytes = 4
 

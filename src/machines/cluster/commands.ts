@@ -6,7 +6,7 @@ import type { ScramMechanism } from '../../protocol/scram.ts'
 import type { AlterQuotas } from '../security/alter-quotas.ts'
 import type { ScramCredential } from '../security/scram-credentials.ts'
 import type { ReplicaAssignment } from './placement.ts'
-import type { Endpoint, MoveReason } from './state.ts'
+import type { DiskVersion, Endpoint, MoveReason, ReplicaId } from './state.ts'
 
 export type ClusterCommand =
   | {
@@ -20,6 +20,8 @@ export type ClusterCommand =
       readonly rack: string | null
       readonly hostName?: string
       readonly hasObjectStore?: boolean
+      /** No operator has accepted the loss of a replica on this disk, so those that it has replaced may return. */
+      readonly isRevocable?: boolean
       readonly peerHost: string | null
       readonly peerPort: number
       /** The highest feature level that the broker supports. A new cluster starts at that of its first broker. */
@@ -29,6 +31,14 @@ export type ClusterCommand =
       readonly freshClusterId: string
     }
   | { readonly type: 'replaceDisk'; readonly id: number; readonly freshDiskId: string }
+  /** Like `replaceDisk`, for a disk that has data of this cluster. */
+  | ({
+      readonly type: 'exchangeDisk'
+      readonly id: number
+      readonly freshDiskId: string
+      /** The replicas that it has not given up. */
+      readonly held: readonly ReplicaId[]
+    } & DiskVersion)
   | {
       readonly type: 'createTopic'
       readonly name: string
@@ -171,6 +181,12 @@ export type ClusterReplies = {
     readonly diskEpoch: number
     readonly incarnation: number
     readonly lostReplicas: { topicId: string; index: number; incarnation: number }[]
+  }
+  exchangeDisk: DiskVersion & {
+    readonly incarnation: number
+    readonly lostReplicas: ReplicaId[]
+    /** The replicas that continue from an older state, because their quorums need them. */
+    readonly rolledBack: ReplicaId[]
   }
   moveReplicas: { readonly isApplied: boolean }
   drainBroker: null

@@ -67,6 +67,22 @@ export interface RegisteredBroker {
   readonly isReturning?: boolean
   /** An operator has asked for its replicas to be moved away (drains.ts). */
   readonly isDraining?: boolean
+  /** Its replaced disks that may return with their replicas, each with its last epoch (replaced-disks.ts). */
+  readonly formerDisks?: readonly DiskVersion[]
+  /** Its replicas that were given up, because it returned with an older state of them. Some may be replaced by now. */
+  readonly disowned?: readonly ReplicaId[]
+}
+
+export interface DiskVersion {
+  readonly diskId: string
+  readonly diskEpoch: number
+}
+
+/** One replica of a broker. */
+export interface ReplicaId {
+  readonly topicId: string
+  readonly index: number
+  readonly incarnation: number
 }
 
 export interface Endpoint {

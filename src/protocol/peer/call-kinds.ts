@@ -17,6 +17,7 @@ const peerAddress = struct({ id: int32, host: string, port: int32 })
 
 /** The outcomes of `peerCalls.admit`; broker/admission/admission-desk.ts explains them. */
 export const admissionOutcomes = ['redirected', 'member', 'replaced', 'outdated', 'fenced'] as const
+const replicas = array({ ...partition, incarnation: int32 })
 
 /** Kinds 7, 8, 41, 43 and 82 belong to earlier releases, and are never used again. */
 export const peerCalls = {
@@ -102,7 +103,48 @@ export const peerCalls = {
         diskEpoch: int32,
         /** The incarnation of the sender's new replica of the metadata log. */
         incarnation: int32,
-        lostReplicas: array({ ...partition, incarnation: int32 }),
+        lostReplicas: replicas,
+      },
+    }),
+    allowUnknownPeers: true,
+  },
+
+  /** Takes the place of `replaceDisk` for a disk that has data (machines/cluster/replaced-disks.ts). */
+  exchangeDisk: {
+    ...peerCall({
+      kind: 85,
+      timeoutMs: 5000,
+      request: { runId: string, diskId: uuid, diskEpoch: int32, held: replicas },
+      response: {
+        diskId: uuid,
+        diskEpoch: int32,
+        incarnation: int32,
+        lostReplicas: replicas,
+        rolledBack: replicas,
+      },
+    }),
+    allowUnknownPeers: true,
+  },
+
+  /** To any broker, on an admission connection: what it knows of all disks (broker/admission/rollback.ts). */
+  survey: {
+    ...peerCall({
+      kind: 86,
+      timeoutMs: 5000,
+      request: {},
+      response: {
+        id: int32,
+        diskId: uuid,
+        diskEpoch: int32,
+        recoveries: int32,
+        hasController: bool,
+        /** The end of its metadata log, and the voters and registrations in that log. */
+        lastEpoch: int32,
+        endOffset: int64,
+        voters: array(int32),
+        registered: array({ id: int32, diskId: uuid, diskEpoch: int32, incarnation: int32 }),
+        /** The replicas that it has placed on the sender. */
+        placed: replicas,
       },
     }),
     allowUnknownPeers: true,

@@ -37,6 +37,9 @@ const levels = { level: int16.tag(0), maxLevel: int16.tag(1) } as const
 /** See `BrokerIdentity` in peers/handshake.ts. Releases below level 3 send none of them. */
 const standing = { diskEpoch: int32.tag(3), recoveries: int32.tag(4), recoveryId: string.tag(5) } as const
 
+/** Identifies the sender's process (peers/peer-runs.ts). Releases below level 5 send none. */
+const runId = string.tag(6)
+
 export const hello = layout(
   {
     minVersion: int16,
@@ -59,6 +62,7 @@ export const hello = layout(
     port: int32,
     ...levels,
     ...standing,
+    runId,
   },
   { ...allVersions, name: 'hello' },
 )
@@ -75,6 +79,7 @@ export const welcome = layout(
     /** Earlier releases treat a forwarded connection as invalid bytes. */
     acceptsForwarded: bool.tag(2),
     ...standing,
+    runId,
   },
   { ...allVersions, name: 'welcome' },
 )
@@ -84,4 +89,14 @@ export const proof = layout({ proof: bytes }, { ...allVersions, name: 'proof' })
 /** Has no details: an unknown broker must not learn what this one knows. */
 export const refusal = layout({ reason: int8 }, { ...allVersions, name: 'refusal' })
 
-export const refusalReasons = { version: 1, cluster: 2, node: 3, disk: 4, address: 5, secret: 6 } as const
+/** The last two are sent only to a broker that has a run id, because earlier releases do not know them. */
+export const refusalReasons = {
+  version: 1,
+  cluster: 2,
+  node: 3,
+  disk: 4,
+  address: 5,
+  secret: 6,
+  contested: 7,
+  duplicate: 8,
+} as const

@@ -82,10 +82,13 @@ export class LogRepair {
 
   /** @throws Faulted */
   async apply(): Promise<Loss> {
+    const { directory } = this.#broker
+    if (directory.inventory.wasOnReplacedDisk(this.#name))
+      await directory.storeIdentity({ isRevocable: false })
     const loss = this.#qualified(
       await salvageLog(this.#options, (planned) => this.#check(this.#qualified(planned))),
     )
-    await this.#broker.directory.inventory.forget([this.#name])
+    await directory.inventory.forget([this.#name])
     this.#options.disk.remove(`${this.directory}/vote`)
     return loss
   }

@@ -134,7 +134,7 @@ t.test('refused controllers found a new cluster once the third has an empty disk
     cluster.machine(3).wipeDisk()
     await Promise.all([started, cluster.start(3)])
     t.strictSame(await cluster.withClient((client) => client.admin().listTopics()), [])
-    t.notOk(cluster.files(1).has('refused-by-3'))
+    t.notMatch(String(cluster.files(1).get('identity.json')), /hasRefused/)
   }),
 )
 

@@ -101,6 +101,7 @@ const commands: fc.Arbitrary<ForwardedCommand> = fc.oneof(
     rack: fc.option(textOf('r1', 'r2')),
     hostName: textOf('', 'h1'),
     hasObjectStore: fc.boolean(),
+    isRevocable: fc.boolean(),
     peerHost: fc.option(textOf('peer')),
     peerPort: numberOf(9093),
     maxLevel: numberOf(0, newestLevel, newestLevel),
@@ -185,6 +186,7 @@ function registration(id: number, maxLevel: number): ForwardedCommand {
     ...address,
     hostName: '',
     hasObjectStore: true,
+    isRevocable: false,
     maxLevel,
     freshClusterId: 'cluster',
   }
@@ -227,6 +229,15 @@ const subject = {
   check: checkUsable,
 }
 
+/** The controller decides this one itself, so it is never forwarded. */
+const exchangeDisk = command('exchangeDisk', {
+  id: fc.constantFrom(1, 2, 3),
+  freshDiskId: fc.constant(uuidOf(8)),
+  diskId: fc.constant(uuidOf(9)),
+  diskEpoch: fc.constantFrom(0, 2),
+  held: fc.constant([]),
+})
+
 /** A command reaches the controller as the codec delivers it, unless the sender rejects it. */
 function forwarded(command: ForwardedCommand) {
   return unlessRefused(() => decodeCommand(encodeCommand(command))) ?? ({ type: 'idle' } as const)
@@ -235,7 +246,11 @@ function forwarded(command: ForwardedCommand) {
 const setControllers = command('setControllers', { from: listOf(numberOf(1)), to: fc.subarray([1, 2, 3]) })
 
 for (const [title, maxLevel, sent] of [
-  ['its own broker', newestLevel, fc.oneof({ arbitrary: commands, weight: 40 }, setControllers)],
+  [
+    'its own broker',
+    newestLevel,
+    fc.oneof({ arbitrary: commands, weight: 40 }, setControllers, exchangeDisk),
+  ],
   ['another broker, before a level is finalized', 0, commands.map(forwarded)],
 ] as const) {
   t.test(

@@ -47,7 +47,7 @@ export const replacedDiskBugs: readonly Bug[] = [
     scenario: threeBrokers(...replace('olderCopy', [6, 8, 10, 12, 14, 16, 18, 20])),
     edits: [
       edit(
-        'broker/admission/admission',
+        'broker/admission/assigned-disk',
         'const lost = lostReplicas',
         'await dataDirectory.storeIdentity(disk); const lost = lostReplicas',
       ),

@@ -1,0 +1,73 @@
+/**
+ * Only a controller can admit an older copy of a disk, so a cluster would never start if most of its controllers were
+ * older copies, as after snapshots between which brokers have restarted. A refused broker therefore surveys the others,
+ * and takes a disk epoch that they accept in two cases:
+ *
+ *     it is starting   older copies alone leave the controllers without a majority, and it is among the fewest that make one
+ *     it is serving    older copies have elected a controller already, and a broker with newer data is left out
+ *
+ * A controller that is down or empty does not count as an older copy: it may return with everything.
+ */
+import { Refused } from '../../base/errors.ts'
+import { replicasOn } from '../../machines/cluster/replaced-disks.ts'
+import type { ClusterState } from '../../machines/cluster/state.ts'
+import type { peerCalls } from '../../protocol/peer/call-kinds.ts'
+import { majority } from '../../raft/quorum.ts'
+import type { Replica } from '../../replica/replica.ts'
+import type { ClusterPeers } from '../cluster/cluster-peers.ts'
+import type { DataDirectory } from '../storage/data-directory.ts'
+
+export type DiskSurvey = ReturnType<typeof peerCalls.survey.decodeResponse>
+type Registered = DiskSurvey['registered'][number]
+
+export interface Surveyed {
+  readonly dataDirectory: Pick<DataDirectory, 'identity'>
+  readonly image: Readonly<ClusterState>
+  /** The replica of the metadata log. */
+  readonly replica: Replica
+  readonly peers: Pick<ClusterPeers, 'isAlive' | 'registrations'>
+}
+
+/** This broker's response to the survey of broker `from`. @throws Refused */
+export function surveyOf({ dataDirectory, image, replica, peers }: Surveyed, from: number): DiskSurvey {
+  const { nodeId: id, clusterId, diskId, diskEpoch, recoveries } = dataDirectory.identity
+  if (clusterId === '')
+    throw new Refused('NOT_CONTROLLER', 'that broker has not joined the cluster itself yet')
+  return {
+    ...{ id, diskId, diskEpoch, recoveries },
+    hasController: peers.isAlive(replica.leaderId),
+    lastEpoch: replica.log.lastEpoch,
+    endOffset: replica.log.end,
+    voters: replica.voters,
+    registered: peers
+      .registrations()
+      .map(({ id, diskId, diskEpoch = 0, incarnation = 0 }) => ({ id, diskId, diskEpoch, incarnation })),
+    placed: replicasOn(image, from),
+  }
+}
+
+/** The newest registration by which any of `surveys` refuses `broker` as an older copy. */
+export function supersededBy(broker: DiskSurvey, surveys: readonly DiskSurvey[]): Registered | undefined {
+  return surveys
+    .flatMap(({ registered }) => registered)
+    .filter(({ id, diskEpoch }) => id === broker.id && diskEpoch > broker.diskEpoch)
+    .sort((a, b) => b.diskEpoch - a.diskEpoch)[0]
+}
+
+/** Returns the registration and the replicas that `own` has to take over for an election; null if it is not needed. */
+export function neededAs(
+  own: DiskSurvey,
+  others: readonly DiskSurvey[],
+): (Registered & Pick<DiskSurvey, 'placed'>) | null {
+  const all = [own, ...others].sort(
+    (a, b) => b.lastEpoch - a.lastEpoch || b.endOffset - a.endOffset || a.id - b.id,
+  )
+  const registered = supersededBy(own, others)
+  if (registered === undefined || all.some(({ hasController }) => hasController)) return null
+  const { voters, placed } = all[0] ?? own
+  const older = new Set(
+    all.filter((one) => voters.includes(one.id) && supersededBy(one, all)).map(({ id }) => id),
+  )
+  const missing = majority(voters.length) - (voters.length - older.size)
+  return [...older].slice(0, Math.max(0, missing)).includes(own.id) ? { ...registered, placed } : null
+}
