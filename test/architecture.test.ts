@@ -89,6 +89,7 @@ const mayImport: { readonly [directory: string]: readonly string[] } = {
     'src/log',
     'src/machines',
     'src/replica',
+    'src/remote',
     'src/broker',
     'src/tools/recovery',
     'client',

@@ -5,7 +5,9 @@
 import { Faulted, Refused } from '../base/errors.ts'
 import { StoreFaulted } from '../io/object-store.ts'
 import { uploadedEnd } from '../log/state/manifest.ts'
-import type { ListedPartition, RemoteTopics, RemoteTopicsPage } from '../remote/remote-topics.ts'
+import { buildEndTransactionMarker } from '../records/end-transaction-marker.ts'
+import type { ListedPartition, RemoteTopicsPage } from '../remote/remote-topics.ts'
+import { whenCommitted } from '../replica/replica.ts'
 import { restoreManifest } from '../replica/restore-manifest.ts'
 import type { Broker } from './broker.ts'
 import type { Partition } from './partitions/partition.ts'
@@ -17,7 +19,7 @@ export function listRemoteTopics(
   name: string | null,
   cursor: string | null,
 ): Promise<RemoteTopicsPage> {
-  return fromStore(broker, (topics) => topics.list(broker.clusterId, name, cursor))
+  return fromStore(broker, ({ topics }) => topics.list(broker.clusterId, name, cursor))
 }
 
 /**
@@ -42,7 +44,7 @@ export async function restorePartition(
     )
   const copy = isRestored()
     ? null
-    : await fromStore(broker, (topics) => topics.newestCopy({ clusterId, topicId, index }))
+    : await fromStore(broker, ({ topics }) => topics.newestCopy({ clusterId, topicId, index }))
   if (copy !== null && !mayRead(copy.topicName))
     throw new Refused(
       'TOPIC_AUTHORIZATION_FAILED',
@@ -56,11 +58,24 @@ export async function restorePartition(
   checkRestoring(partition, source)
   if (copy !== null && !isRestored() && uploadedEnd(copy.manifest) > 0)
     await restoreManifest(replica, copy.manifest)
+  await endTransactions(broker, partition, source)
   return {
     startOffset: partition.start,
     endOffset: replica.highWatermark,
     sizeBytes: remoteBytesOf(partition),
   }
+}
+
+/** Appends the markers that were not uploaded, unless an earlier attempt has. @throws Refused */
+async function endTransactions(broker: Broker, partition: Partition, source: string): Promise<void> {
+  const { replica, topic } = partition
+  const { log } = replica
+  const markers = await fromStore(broker, (tier) => tier.unendedTransactions(log.manifest, topic.id))
+  checkRestoring(partition, source)
+  for (const marker of markers.filter(({ producerId }) => log.producers.lastOffset(producerId) < 0))
+    replica.propose(buildEndTransactionMarker(marker, Math.round(broker.world.clock.now())))
+  if (replica.highWatermark < log.end)
+    await whenCommitted(replica, { endOffset: log.end, epoch: replica.epoch })
 }
 
 function checkRestoring({ replica, settings, topic, isClosed }: Partition, source: string): void {
@@ -72,7 +87,7 @@ function checkRestoring({ replica, settings, topic, isClosed }: Partition, sourc
 /** Converts faults to refusals, of which only that for an unavailable store is retriable. */
 async function fromStore<Result>(
   { remoteTier, nodeId }: Broker,
-  read: (topics: RemoteTopics) => Promise<Result>,
+  read: (tier: NonNullable<Broker['remoteTier']>) => Promise<Result>,
 ): Promise<Result> {
   if (remoteTier === null) {
     throw new Refused(
@@ -81,7 +96,7 @@ async function fromStore<Result>(
     )
   }
   try {
-    return await read(remoteTier.topics)
+    return await read(remoteTier)
   } catch (error) {
     if (!(error instanceof Faulted)) throw error
     const failure = error instanceof StoreFaulted ? error.failure : 'damaged'

@@ -8,6 +8,7 @@ export interface RemoteLogs {
 export interface RemoteLogOptions {
   /** '<topic name>-<index>', for messages. */
   readonly name: string
+  readonly topicId: string
   readonly log: Pick<Log, 'manifest' | 'start' | 'epochOf'>
   readonly expandedBytesMax: () => number
   /** Called when a download that `prepare` has asked for has ended, with or without success. */
@@ -33,10 +34,7 @@ export interface RemoteLog {
   offsetOfMaxTimestamp(floor: number, from: number, to: number): Promise<RecordPlace | null>
 }
 
-/**
- * Send no other batches together with these. After a restore, the next ones may come from a different cluster, where
- * the producer ids in `aborted` mean different producers.
- */
+/** Send no other batches together with these, because a transaction in `aborted` may have lost its marker. */
 export interface RemoteBatches extends ReadBatches {
   readonly aborted: readonly AbortedTransaction[]
 }

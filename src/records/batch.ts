@@ -164,6 +164,11 @@ export function setLogAppendTime(buffer: Buffer, at: number, nowMs: number): voi
   writeCrc(buffer, at)
 }
 
+export function setProducerId(buffer: Buffer, at: number, id: number): void {
+  putInt64(buffer, at + 43, id)
+  writeCrc(buffer, at)
+}
+
 /** Whether the checksum is right. The whole batch must lie in `buffer`. */
 export function verifyCrc(buffer: Buffer, at: number): boolean {
   return computeCrc(buffer, at) === crc(buffer, at)

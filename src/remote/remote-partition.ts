@@ -12,6 +12,7 @@ import * as batch from '../records/batch.ts'
 import type { ObjectCache, Pending, PlacedBlock, RecordsObject } from './object-cache.ts'
 import { firstIndexWhere, type RangeSummary } from './object-format.ts'
 import { downloadBytesMax, type ReadAhead, type ReadWindow } from './read-ahead.ts'
+import { restoredIdsOf } from './restored-transactions.ts'
 import { TimeSearch, type TimeTarget } from './time-search.ts'
 
 export interface RemoteReadContext {
@@ -64,7 +65,7 @@ export class RemotePartition implements RemoteLog {
     const byFirstOffset = new Map<number, AbortedTransaction>()
     for (let offset = from; offset < to; ) {
       const object = await until(() => this.#refusing(() => this.#objectOf(offset)))
-      for (const aborted of abortedIn(object, from, to)) byFirstOffset.set(aborted.firstOffset, aborted)
+      for (const aborted of this.#abortedIn(object, from, to)) byFirstOffset.set(aborted.firstOffset, aborted)
       offset = object.range.endOffset
     }
     return [...byFirstOffset.values()]
@@ -129,11 +130,35 @@ export class RemotePartition implements RemoteLog {
     const { runs, nextOffset } = selection
     if (runs.length === 0) return noBatches(offset)
     const copy = this.#copy(runs, nextOffset)
+    this.#stampProducerIds(object, copy)
     for (const block of object.blocks.slice(first.number, first.number + runs.length))
       cache.markRead(object, block)
     readAhead.advance(name, offset, nextOffset, copy.length)
     this.#prefetch(nextOffset, readAhead.windowAt(name, nextOffset))
-    return { batches: [copy], bytes: copy.length, nextOffset, aborted: abortedIn(object, offset, nextOffset) }
+    return {
+      batches: [copy],
+      bytes: copy.length,
+      nextOffset,
+      aborted: this.#abortedIn(object, offset, nextOffset),
+    }
+  }
+
+  /** Leaves out transactions that ended before `from`. A consumer would discard their producer's next one in their place. */
+  #abortedIn({ range, aborted }: RecordsObject, from: number, to: number): AbortedTransaction[] {
+    const idOf = restoredIdsOf(range, this.#options.topicId)
+    return aborted
+      .filter(({ firstOffset, markerOffset }) => markerOffset >= from && firstOffset < to)
+      .map(({ producerId, firstOffset }) => ({ producerId: idOf?.(producerId) ?? producerId, firstOffset }))
+  }
+
+  /** Replaces the producer ids in a restored object, which this cluster may have issued too. */
+  #stampProducerIds({ range }: RecordsObject, batches: Buffer): void {
+    const idOf = restoredIdsOf(range, this.#options.topicId)
+    if (idOf === null) return
+    for (let at = 0; at < batches.length; at += batch.batchSize(batches, at)) {
+      const id = batch.producerId(batches, at)
+      if (idOf(id) !== id) batch.setProducerId(batches, at, idOf(id))
+    }
   }
 
   /** Copies the batches out of the cache, so that a slow client does not keep whole chunks in memory. */
@@ -268,14 +293,6 @@ class BatchSelection {
 
 function demandedBytes(window: ReadWindow, maxBytes: number): number {
   return Math.min(Math.max(maxBytes, window.chunkBytes), window.chunkBytesMax)
-}
-
-/** Leaves out transactions that ended before `from`. A consumer would discard their producer's next one in their place. */
-function abortedIn({ aborted }: RecordsObject, from: number, to: number): AbortedTransaction[] {
-  const found: AbortedTransaction[] = []
-  for (const { producerId, firstOffset, markerOffset } of aborted)
-    if (markerOffset >= from && firstOffset < to) found.push({ producerId, firstOffset })
-  return found
 }
 
 function noBatches(offset: number): RemoteBatches {

@@ -5,11 +5,13 @@ import type { LoopBudget } from '../io/loop-budget.ts'
 import type { ObjectStore } from '../io/object-store.ts'
 import { TaskScope } from '../io/task-scope.ts'
 import type { World } from '../io/world.ts'
-import type { RemoteRange } from '../log/state/manifest.ts'
+import type { Manifest, RemoteRange } from '../log/state/manifest.ts'
+import type { EndTransactionMarker } from '../records/end-transaction-marker.ts'
 import { readIndex } from './object-format.ts'
 import type { RemoteMetrics, RemoteTopicMetrics } from './remote-metrics.ts'
 import { RemoteReader } from './remote-reader.ts'
 import { RemoteTopics } from './remote-topics.ts'
+import { unendedTransactions } from './restored-transactions.ts'
 import { openObjectStore } from './stores/open.ts'
 import { checkStoreAccess, SharedStore, type StoreUsers } from './stores/store-checks.ts'
 import { backlogBytes } from './upload/decisions.ts'
@@ -117,6 +119,11 @@ export class RemoteTier {
         await scope.sleep(intervalMs)
       })
     }
+  }
+
+  /** The markers that a restored manifest lacks at its end. Rejects with Faulted. */
+  unendedTransactions(manifest: Manifest, topicId: string): Promise<EndTransactionMarker[]> {
+    return unendedTransactions(this.store, manifest, topicId)
   }
 
   /** The objects that an index object lists. Rejects with Faulted. */

@@ -81,6 +81,7 @@ export class UploadedLog {
     this.#index = index
     this.remote = reader.open({
       name: `orders-${index}`,
+      topicId,
       log: this,
       expandedBytesMax: () => MiB,
       onDownloaded: () => this.downloads++,

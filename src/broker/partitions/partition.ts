@@ -328,6 +328,7 @@ export class Partition {
   get remote(): RemoteLog {
     this.#remote ??= this.#remoteReader?.open({
       name: this.name,
+      topicId: this.topic.id,
       log: this.replica.log,
       expandedBytesMax: () => expandedBytesMaxOf(this.#settings),
       onDownloaded: () => this.#notifyWatchers(),

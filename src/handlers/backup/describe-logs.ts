@@ -62,5 +62,11 @@ function referenceTo({ settings }: Broker, { replica }: Partition) {
     ...range,
     depth: range.kind === 'records' ? 0 : (range.depth ?? 1),
   }))
-  return { url: settings.get('lograft.remote.url'), start, entries: ranges, epochs }
+  return {
+    url: settings.get('lograft.remote.url'),
+    endpoint: settings.get('lograft.remote.endpoint'),
+    start,
+    entries: ranges,
+    epochs,
+  }
 }

@@ -2,11 +2,13 @@
 import { Faulted, UpgradeRequired } from '../../base/errors.ts'
 import { newestLevel } from '../../machines/cluster/features.ts'
 import { clusterImage } from '../../machines/cluster/image.ts'
+import type { ClusterState } from '../../machines/cluster/state.ts'
 import { groupsImage } from '../../machines/groups/image.ts'
 import type { BackupDirectory } from './format/backup-directory.ts'
 import { type BackupManifest, bytesOf, objectsOf } from './format/documents.ts'
 import { BackupDamaged, BackupFailed } from './format/errors.ts'
 import type { BackupProgress } from './progress.ts'
+import { type StoreAccess, type StoreVerification, verifyStore } from './verify-store.ts'
 
 export interface Verification {
   readonly backup: number
@@ -14,6 +16,8 @@ export interface Verification {
   readonly manifest: BackupManifest | null
   /** A message for each damaged file. */
   readonly problems: readonly string[]
+  /** Absent when files are damaged, or without access to the store. */
+  readonly store?: StoreVerification | undefined
 }
 
 /**
@@ -43,6 +47,7 @@ export async function verifyBackups(
   directory: BackupDirectory,
   numbers: readonly number[],
   progress: BackupProgress,
+  access?: StoreAccess,
 ): Promise<Verification[]> {
   const manifests = await Promise.all(numbers.map((number) => orProblem(() => directory.manifest(number))))
   const intact = manifests.filter((manifest) => typeof manifest !== 'string')
@@ -62,17 +67,29 @@ export async function verifyBackups(
       continue
     }
     const problems = [...new Set(objectsOf(manifest).flatMap(({ sha256 }) => damaged.get(sha256) ?? []))]
-    if (problems.length === 0) await checkReadable(directory, manifest)
-    verifications.push({ backup, manifest, problems })
+    const cluster = problems.length === 0 ? await checkReadable(directory, manifest) : undefined
+    const store = cluster && access && (await verifyStore(access, manifest.partitions, cluster))
+    if (store?.failure) {
+      progress.warn(
+        `backup ${backup} may lack records, because ${store.failure}. The check needs credentials in AWS's ` +
+          'variables or files, and takes the address from --remote-url and --remote-endpoint',
+      )
+    }
+    verifications.push({ backup, manifest, problems, store })
   }
   return verifications
 }
 
-/** @throws UpgradeRequired when newer brokers wrote the images */
-async function checkReadable(directory: BackupDirectory, { cluster, groups }: BackupManifest): Promise<void> {
-  const { finalizedLevel } = clusterImage.decode(await directory.readObject(cluster))
+/** Resolves with the state of the cluster. @throws UpgradeRequired when newer brokers wrote the images */
+async function checkReadable(
+  directory: BackupDirectory,
+  { cluster, groups }: BackupManifest,
+): Promise<ClusterState> {
+  const state = clusterImage.decode(await directory.readObject(cluster))
+  const { finalizedLevel } = state
   if (finalizedLevel > newestLevel) throw new UpgradeRequired(`a backup of feature level ${finalizedLevel}`)
   for (const image of groups) groupsImage.decode(await directory.readObject(image))
+  return state
 }
 
 async function orProblem<T>(read: () => T | Promise<T>): Promise<T | string> {

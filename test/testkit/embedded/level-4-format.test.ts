@@ -94,6 +94,11 @@ for (const [name, title] of [
     const [backup, dataDir] = [join(fixtures, name), newDirectory(t)]
     const storeUrl = name === 'backup' ? copyOfStore(t) : undefined
     t.match(await lograft(['backup', 'verify', backup]), { code: 0 })
+    if (storeUrl !== undefined) {
+      const verify = (url: string) => lograft(['backup', 'verify', backup, '--remote-url', url])
+      t.match(await verify(storeUrl), { code: 0, stdout: /The store has them/ })
+      t.match(await verify(`${storeUrl}/other`), { code: 1, stdout: /\.log is missing, with offsets/ })
+    }
     t.match(await lograft(['backup', 'restore', backup, '--data-dir', join(dataDir, 'node-1')]), { code: 0 })
     await using running = await start(dataDir, 1, storeUrl)
     await checkWhole(t, running.client)

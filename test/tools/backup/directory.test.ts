@@ -80,8 +80,8 @@ t.test(
     await t.rejects(site.backup(), BackupDamaged)
     await t.rejects(site.restoreInto('/one'), /catalog.json is damaged.*--backup N/)
     t.match(await site.restoreInto('/one', { backup: 1 }), { backup: 1 })
-    site.disk.damage(`${backupPath}/manifests/1.json`, () => Buffer.from('{"version":3}'))
-    await t.rejects(site.restoreInto('/two', { backup: 1 }), /format version 3.*upgrade lograft/)
+    site.disk.damage(`${backupPath}/manifests/1.json`, () => Buffer.from('{"version":4}'))
+    await t.rejects(site.restoreInto('/two', { backup: 1 }), /format version 4.*upgrade lograft/)
   },
 )
 

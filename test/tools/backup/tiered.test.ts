@@ -1,6 +1,8 @@
 /** Backups of topics with tiered storage. */
 import t, { type Test } from 'tap'
 import { restoreSourceConfig } from '../../../src/protocol/apis/restore-partitions.ts'
+import { StoreSession } from '../../../src/remote/stores/store-session.ts'
+import { verifyBackups } from '../../../src/tools/backup/verify.ts'
 import { until } from '../../support/until.ts'
 import { newStore, objectsOf, retentionOf, tiered, untilUploaded, withStore } from '../tiered-site.ts'
 import { backupPath, boundsOf, consume, Site, send, values } from './site.ts'
@@ -141,4 +143,39 @@ t.test('a topic whose restore from the store is incomplete does not fail a backu
   t.match(await client.admin().describeConfigs({ type: 'topic', name: 'half' }, [restoreSourceConfig]), [
     { value: source },
   ])
+})
+
+t.test('verify and restore name the objects that the store lacks', async (t) => {
+  const { store, site } = await start(t)
+  await send(site, 'orders', values('a', 10))
+  await untilUploaded(site, store, 'orders')
+  await site.backup()
+  await site.cluster.stop()
+  const { clock } = site.world
+  const access = { clock, isRequired: false, open: async () => new StoreSession(store, clock) }
+  const verify = async (isRequired = false) =>
+    (await verifyBackups(site.directory, [1], site.progress, { ...access, isRequired }))[0]?.store
+  t.strictSame(await verify(), { missing: [], failure: null })
+
+  store.faults.state = 'refusing'
+  t.match(await verify(), { failure: /access denied/ })
+  t.match(site.warnings, [/backup 1 may lack records/])
+  await t.rejects(verify(true), /could not be checked/)
+  store.faults.state = 'up'
+
+  const [first = '', second = ''] = [...store.objects.keys()].filter((key) => key.endsWith('.log')).sort()
+  store.objects.delete(first)
+  store.objects.set(second, Buffer.alloc(10))
+  t.strictSame((await verify())?.missing, [
+    `memory://store/${first} is missing, with offsets 0 to 2 of orders-0`,
+    `memory://store/${second} is damaged, with offsets 3 to 5 of orders-0`,
+  ])
+  await t.rejects(
+    site.restoreInto('/refused', { store: access }),
+    /offsets 0 to 2 of orders-0.*--allow-missing/,
+  )
+  t.equal(site.world.disk.stat('/refused'), null)
+  const restored = await site.restored({ store: access, allowMissing: true }, withStore(store))
+  await restored.client.admin().deleteRecords([{ topic: 'orders', partition: 0, before: 6 }])
+  t.equal((await consume(restored, 'orders')).length, 4)
 })

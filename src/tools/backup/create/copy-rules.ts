@@ -11,19 +11,37 @@ const wasteBytesMin = 1024 * 1024
 export function emptyCopy({ topicId, index }: SourcePartition, log: LogDescription): PartitionCopy {
   const { startOffset, leaderEpoch, cleanOffset } = log
   const compaction = { leaderEpoch, cleanOffset }
-  return { topicId, index, startOffset, endOffset: startOffset, chunks: [], lastBatch: null, compaction }
+  return {
+    topicId,
+    index,
+    startOffset,
+    endOffset: startOffset,
+    chunks: [],
+    lastBatch: null,
+    compaction,
+    unmarked: [],
+  }
 }
 
 /** Drops the chunks below `startOffset`. */
 export function trimmed(copy: PartitionCopy, startOffset: number): PartitionCopy {
   const chunks = copy.chunks.filter(({ endOffset }) => endOffset > startOffset)
-  return { ...copy, startOffset, chunks, lastBatch: chunks.length > 0 ? copy.lastBatch : null }
+  const unmarked = copy.unmarked?.filter(({ endOffset }) => endOffset > startOffset) ?? []
+  return { ...copy, startOffset, chunks, unmarked, lastBatch: chunks.length > 0 ? copy.lastBatch : null }
 }
 
 /** The copy as a part of the cut that `log` describes. */
 export function completed({ remote: _earlier, ...copy }: PartitionCopy, log: LogDescription): PartitionCopy {
   const { startOffset, leaderEpoch, remote } = log
-  return { ...trimmed(copy, startOffset), leaderEpoch, ...(remote !== null && { remote }) }
+  const local = { ...trimmed(copy, startOffset), leaderEpoch }
+  if (remote === null) return local
+  const { endpoint, ...reference } = remote
+  return { ...local, remote: endpoint === null ? reference : { ...reference, endpoint } }
+}
+
+/** Whether the copy has restored records without the outcomes of their transactions. */
+export function lacksOutcomes(copy: PartitionCopy, log: LogDescription): boolean {
+  return log.isRestored && copy.unmarked === undefined
 }
 
 /** Whether the copy consists mostly of records that the log has removed since. */

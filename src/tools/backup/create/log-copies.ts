@@ -94,7 +94,7 @@ export class LogCopies {
         copier.update(log)
         for (;;) {
           if (errors.length > 0) return
-          const bytes = await copier.copyChunk(log.endOffset, connection)
+          const bytes = await copier.copyChunk(log, connection)
           if (bytes === null) break
           this.copiedBytes += bytes
           if (--this.#chunksUntilCheckpoint <= 0) await this.#saveCheckpoint()

@@ -6,8 +6,16 @@ import type { BackupDirectory } from '../format/backup-directory.ts'
 import type { PartitionCopy } from '../format/documents.ts'
 import { BackupFailed } from '../format/errors.ts'
 import type { BackupProgress } from '../progress.ts'
-import { batchIdentity, emptyCopy, isEquallyCompacted, isWasteful, selectBatches } from './copy-rules.ts'
+import {
+  batchIdentity,
+  emptyCopy,
+  isEquallyCompacted,
+  isWasteful,
+  lacksOutcomes,
+  selectBatches,
+} from './copy-rules.ts'
 import { type LogDescription, nameOf, type Source, type SourcePartition } from './source.ts'
+import { unmarkedAfter } from './unmarked-transactions.ts'
 
 export interface CopierOptions {
   readonly source: Source
@@ -45,7 +53,7 @@ export class PartitionCopier {
     this.#partition = partition
     this.#log = log
     this.copy = earlier ?? emptyCopy(partition, log)
-    if (earlier === undefined || isWasteful(earlier, log)) this.#startOver()
+    if (earlier === undefined || isWasteful(earlier, log) || lacksOutcomes(earlier, log)) this.#startOver()
   }
 
   /** Takes a newer description of the log. */
@@ -56,10 +64,11 @@ export class PartitionCopier {
   }
 
   /**
-   * Copies up to one chunk below `until`. Resolves with its size, or with null when nothing is left to copy.
+   * Copies up to one chunk of the log as `target` describes it. Resolves with its size, or with null when nothing is
+   * left to copy.
    * @throws KafkaError, BackupFailed, Faulted
    */
-  async copyChunk(until: number, connection: number): Promise<number | null> {
+  async copyChunk(target: LogDescription, connection: number): Promise<number | null> {
     const { source } = this.#options
     let attempts = 0
     return await source.retry(`partition ${nameOf(this.#partition)}`, async () => {
@@ -69,8 +78,8 @@ export class PartitionCopier {
         this.#log = await source.describeOne(this.#partition)
       }
       if (!this.#isMatched) await this.#match(connection)
-      const end = Math.min(until, this.#log.endOffset)
-      return this.copy.endOffset < end ? await this.#copyBelow(end, connection) : null
+      const end = Math.min(target.endOffset, this.#log.endOffset)
+      return this.copy.endOffset < end ? await this.#copyBelow(end, target.uploadedEnd, connection) : null
     })
   }
 
@@ -107,7 +116,7 @@ export class PartitionCopier {
       bytesMax: 1,
       connection,
     }
-    const found = batchIdentity(await this.#options.source.fetch(this.#partition, range))
+    const found = batchIdentity((await this.#options.source.fetch(this.#partition, range)).records)
     return (
       found.baseOffset === lastBatch.baseOffset &&
       found.leaderEpoch === lastBatch.leaderEpoch &&
@@ -115,18 +124,28 @@ export class PartitionCopier {
     )
   }
 
-  async #copyBelow(until: number, connection: number): Promise<number> {
+  /** Takes outcomes only below `uploadedEnd`, because a later transaction may have been committed after the cut. */
+  async #copyBelow(until: number, uploadedEnd: number, connection: number): Promise<number> {
     const { source, directory, chunkBytes, progress } = this.#options
     const { leaderEpoch } = this.#log
     const bytesMax = Math.min(chunkBytes, fetchBytesMax)
     const parts: Buffer[] = []
     let offset = this.copy.endOffset
+    let { unmarked = [] } = this.copy
     let hasGap = false
     let first: Buffer | undefined
     let last: Buffer | undefined
     while (offset < until && sizeOf(parts) < chunkBytes) {
-      const records = await source.fetch(this.#partition, { leaderEpoch, offset, bytesMax, connection })
-      const selected = selectBatches(this.#partition, records, offset, until)
+      const withOutcomes = offset < uploadedEnd
+      const range = { leaderEpoch, offset, bytesMax, connection, withOutcomes }
+      const { records, aborted } = await source.fetch(this.#partition, range)
+      const selected = selectBatches(
+        this.#partition,
+        records,
+        offset,
+        withOutcomes ? Math.min(until, uploadedEnd) : until,
+      )
+      unmarked = unmarkedAfter(unmarked, selected.batches, aborted)
       // Copy the batches, so that a few of them do not keep a large response in memory.
       parts.push(Buffer.concat(selected.batches))
       first ??= selected.batches[0]
@@ -142,7 +161,7 @@ export class PartitionCopier {
     const stored = await directory.writeObject(parts)
     const chunk = { ...stored, baseOffset: baseOffset(first, 0), endOffset: nextOffset(last, 0) }
     const chunks = [...this.copy.chunks, chunk]
-    this.copy = { ...this.copy, endOffset: offset, chunks, lastBatch: batchIdentity(last) }
+    this.copy = { ...this.copy, endOffset: offset, chunks, unmarked, lastBatch: batchIdentity(last) }
     progress.advance(stored.bytes)
     return stored.bytes
   }

@@ -2,6 +2,7 @@
 import { BrokerRefused, refused, TimedOut, UnsupportedVersion } from '../../../../client/base/errors.ts'
 import type { Cluster, RequestTarget } from '../../../../client/connection/cluster.ts'
 import type { RequestForVersion } from '../../../../client/connection/connection.ts'
+import type { AbortedTransaction } from '../../../../client/consumer/aborted-transactions.ts'
 import { errorCode } from '../../../base/error-codes.ts'
 import { groupBy } from '../../../base/maps.ts'
 import { hasMachine } from '../../../broker/partitions/internal-topics.ts'
@@ -14,6 +15,7 @@ import { Fetch } from '../../../protocol/apis/fetch.ts'
 import { HoldCommits } from '../../../protocol/apis/hold-commits.ts'
 import { restoreSourceConfig } from '../../../protocol/apis/restore-partitions.ts'
 import type { AnyApi, RequestOf, ResponseOf } from '../../../protocol/notation.ts'
+import { bytesOf } from '../format/documents.ts'
 import { BackupFailed } from '../format/errors.ts'
 
 export interface SourcePartition {
@@ -22,7 +24,21 @@ export interface SourcePartition {
   readonly index: number
 }
 
-export type LogDescription = ResponseOf<typeof DescribeLogs>['partitions'][number]
+type DescribedLog = ResponseOf<typeof DescribeLogs>['partitions'][number]
+
+export interface LogDescription extends DescribedLog {
+  /** The records to copy below this offset are in the object store, which knows the outcomes of their transactions. */
+  readonly uploadedEnd: number
+  /** Whether the records to copy begin with those of a different topic, from which this one was restored. */
+  readonly isRestored: boolean
+}
+
+export interface Fetched {
+  /** Whole batches, aborted ones and markers included: at least one. */
+  readonly records: Buffer
+  /** null unless `withOutcomes` was set. */
+  readonly aborted: readonly AbortedTransaction[] | null
+}
 
 export interface ExportedCluster {
   readonly image: Buffer
@@ -39,6 +55,8 @@ export interface FetchRange {
   readonly bytesMax: number
   /** Fetches with different numbers use different connections. */
   readonly connection: number
+  /** Only for offsets below the last stable offset. */
+  readonly withOutcomes?: boolean
 }
 
 const downloadWaitMs = 5000
@@ -134,13 +152,19 @@ export class Source {
           index: one.index,
           fromOffset: fromOffset(one),
         })),
-        refersToRemote: this.#options.includeRemote !== true,
+        refersToRemote: true,
       })
       check(response, `the logs of broker ${leader}`)
       for (const [at, partition] of led.entries()) {
-        const row = response.partitions[at] as LogDescription
+        const row = response.partitions[at] as DescribedLog
         check(row, `partition ${nameOf(partition)}`)
-        described.set(partition, row)
+        const log = { ...row, uploadedEnd: row.startOffset, isRestored: false }
+        described.set(
+          partition,
+          this.#options.includeRemote === true
+            ? withRemoteRecords(partition, log, fromOffset(partition))
+            : log,
+        )
       }
     })
     await Promise.all(requests)
@@ -162,9 +186,8 @@ export class Source {
     check(await this.#request(nodeId, HoldCommits, request), `the transactions of broker ${nodeId}`)
   }
 
-  /** Resolves with whole batches, aborted ones and markers included: at least one. */
-  async fetch(partition: SourcePartition, range: FetchRange): Promise<Buffer> {
-    const { leaderEpoch: currentLeaderEpoch, offset: fetchOffset, bytesMax } = range
+  async fetch(partition: SourcePartition, range: FetchRange): Promise<Fetched> {
+    const { leaderEpoch: currentLeaderEpoch, offset: fetchOffset, bytesMax, withOutcomes = false } = range
     const what = `partition ${nameOf(partition)}`
     const requested = {
       partition: partition.index,
@@ -177,7 +200,14 @@ export class Source {
       this.#leaderOf(partition),
       Fetch,
       // Records in the object store are returned once the broker has downloaded them.
-      { maxWaitMs: downloadWaitMs, minBytes: 1, maxBytes: bytesMax, topics, forgottenTopicsData: [] },
+      {
+        maxWaitMs: downloadWaitMs,
+        minBytes: 1,
+        maxBytes: bytesMax,
+        isolationLevel: withOutcomes ? 1 : 0,
+        topics,
+        forgottenTopicsData: [],
+      },
       { purpose: `fetch-${range.connection}` },
     )
     check(response, what)
@@ -191,7 +221,7 @@ export class Source {
     const [records] = row?.records ?? []
     if (records === undefined || records.length === 0)
       throw new NothingFetched('OFFSET_NOT_AVAILABLE', what, `offset ${fetchOffset} is not readable`)
-    return records
+    return { records, aborted: withOutcomes ? (row?.abortedTransactions ?? []) : null }
   }
 
   #leaderOf(partition: SourcePartition): number {
@@ -211,6 +241,24 @@ export class Source {
       if (!(error instanceof UnsupportedVersion)) throw error
       throw new BackupFailed(`every broker must run a release of lograft with backups: ${error.message}`)
     }
+  }
+}
+
+/** Describes the uploaded records as a part of the log, instead of referring to them. */
+function withRemoteRecords(
+  { topicId }: SourcePartition,
+  log: LogDescription,
+  fromOffset: number,
+): LogDescription {
+  if (log.remote === null) return log
+  const { start, entries } = log.remote
+  return {
+    ...log,
+    startOffset: start,
+    sizeBytes: log.sizeBytes + bytesOf(entries),
+    remainingBytes: log.remainingBytes + bytesOf(entries.filter(({ endOffset }) => endOffset > fromOffset)),
+    remote: null,
+    isRestored: entries.some(({ key }) => !key.includes(topicId)),
   }
 }
 

@@ -5,10 +5,14 @@ import { createHash } from 'node:crypto'
 import { type Static, type TSchema, Type } from '@sinclair/typebox'
 import { Value } from '@sinclair/typebox/value'
 import { decodeText } from '../../../io/text-encoding.ts'
+import type { RemoteRange } from '../../../log/state/manifest.ts'
 import { BackupDamaged, BackupFailed } from './errors.ts'
 
-/** Version 2 adds `remote` to a manifest. Only such a manifest has it, so that earlier releases read all other files. */
-const newestVersion = 2
+/**
+ * Version 2 adds `remote` to a manifest, and version 3 `unmarked` transactions. A file has the lowest version that it
+ * needs, so that earlier releases read as many as they can.
+ */
+const newestVersion = 3
 
 const count = Type.Integer({ minimum: 0, maximum: Number.MAX_SAFE_INTEGER })
 const objectFields = { sha256: Type.String({ pattern: '^[0-9a-f]{64}$' }), bytes: count }
@@ -21,6 +25,10 @@ const chunk = Type.Object({ ...objectFields, baseOffset: count, endOffset: count
 const remoteReference = Type.Object({
   /** The `lograft.remote.url` to which the keys are relative. */
   url: Type.String(),
+  /** The `lograft.remote.endpoint`; absent if the broker has not reported it. */
+  endpoint: Type.Optional(Type.String()),
+  /** How long the broker keeps an object that has expired. */
+  deleteDelayMs: Type.Optional(count),
   start: count,
   entries: Type.Array(
     Type.Object({
@@ -39,6 +47,16 @@ const remoteReference = Type.Object({
   epochs: Type.Array(Type.Object({ epoch: count, offset: count })),
 })
 
+/** The transactional batches of a producer in [baseOffset, endOffset), whose outcome no marker in the copy gives. */
+const unmarkedTransaction = Type.Object({
+  producerId: Type.Number(),
+  baseOffset: count,
+  endOffset: count,
+  isCommit: Type.Boolean(),
+  /** Whether no marker with this producer id has followed yet. */
+  isOpen: Type.Boolean(),
+})
+
 const partitionCopy = Type.Object({
   topicId: Type.String(),
   index: count,
@@ -54,6 +72,8 @@ const partitionCopy = Type.Object({
   compaction: Type.Object({ leaderEpoch: count, cleanOffset: count }),
   /** The records below `startOffset`, which are not copied. */
   remote: Type.Optional(remoteReference),
+  /** Absent in the copies of releases that did not look for them. */
+  unmarked: Type.Optional(Type.Array(unmarkedTransaction)),
 })
 
 export const catalogSchema = Type.Object({
@@ -80,12 +100,19 @@ export const checkpointSchema = Type.Object({ isFull: Type.Boolean(), partitions
 export type BackupObject = Static<typeof storedObject>
 export type RemoteReference = Static<typeof remoteReference>
 export type PartitionCopy = Static<typeof partitionCopy>
+export type UnmarkedTransaction = Static<typeof unmarkedTransaction>
 export type Catalog = Static<typeof catalogSchema>
 export type BackupCheckpoint = Static<typeof checkpointSchema>
 export type BackupManifest = Static<typeof manifestSchema>
 
 export function objectsOf({ cluster, groups, partitions }: BackupManifest): BackupObject[] {
   return [cluster, ...groups, ...partitions.flatMap(({ chunks }) => chunks)]
+}
+
+export function rangesOf({ entries }: RemoteReference): RemoteRange[] {
+  return entries.map(({ depth, ...range }) =>
+    depth === 0 ? { kind: 'records', ...range } : { kind: 'index', depth, ...range },
+  )
 }
 
 export function bytesOf(objects: readonly { readonly bytes: number }[]): number {
@@ -99,7 +126,9 @@ export function encodeDocument(content: object, version = 1): Buffer {
 }
 
 export function encodeManifest(manifest: BackupManifest): Buffer {
-  return encodeDocument(manifest, manifest.partitions.some(({ remote }) => remote !== undefined) ? 2 : 1)
+  const { partitions } = manifest
+  if (partitions.some(({ unmarked = [] }) => unmarked.length > 0)) return encodeDocument(manifest, 3)
+  return encodeDocument(manifest, partitions.some(({ remote }) => remote !== undefined) ? 2 : 1)
 }
 
 const envelope = Type.Object({
@@ -140,7 +169,13 @@ export interface BackupSummary {
   readonly sizeBytes: number
   readonly omittedCredentials: number
   /** The records that the backup refers to instead of holding them; absent if there are none. */
-  readonly remote?: { readonly urls: readonly string[]; readonly partitions: number; readonly bytes: number }
+  readonly remote?: {
+    readonly urls: readonly string[]
+    readonly partitions: number
+    readonly bytes: number
+    /** How long after `createdMs` retention leaves them there, at least. */
+    readonly validForMs: number
+  }
 }
 
 export function summaryOf(manifest: BackupManifest): BackupSummary {
@@ -158,7 +193,11 @@ export function summaryOf(manifest: BackupManifest): BackupSummary {
   if (references.length === 0) return summary
   const urls = [...new Set(references.map(({ url }) => url))]
   const bytes = bytesOf(references.flatMap(({ entries }) => entries))
-  return { ...summary, remote: { urls, partitions: references.length, bytes } }
+  const validForMs = references.reduce(
+    (least, { deleteDelayMs = 0 }) => Math.min(least, deleteDelayMs),
+    Infinity,
+  )
+  return { ...summary, remote: { urls, partitions: references.length, bytes, validForMs } }
 }
 
 /**

@@ -4,23 +4,40 @@ import { type ManifestState, restoredManifest } from '../../../log/state/manifes
 import * as batch from '../../../records/batch.ts'
 import { emptyBatch, emptyBatchOffsetsMax } from '../../../records/empty-batch.ts'
 import { buildEndTransactionMarker } from '../../../records/end-transaction-marker.ts'
+import { retiredIdsOf } from '../../../records/retired-producer-ids.ts'
 import { batchPositions } from '../../../records/scan.ts'
 import { flush } from '../../../replica/force-voters.ts'
 import { forceLog } from '../../recovery/apply.ts'
 import type { StoppedBroker } from '../../recovery/stopped-broker.ts'
 import type { BackupDirectory } from '../format/backup-directory.ts'
-import type { PartitionCopy, RemoteReference } from '../format/documents.ts'
+import {
+  type PartitionCopy,
+  type RemoteReference,
+  rangesOf,
+  type UnmarkedTransaction,
+} from '../format/documents.ts'
 import type { BackupProgress } from '../progress.ts'
 
 /** The lowest epoch that a record can have. */
 const firstEpoch = 1
 
 /** The objects keep their keys, which begin with the old cluster's id, so the new cluster never deletes them. */
-function manifestOf({ start, entries, epochs }: RemoteReference): ManifestState {
-  const ranges = entries.map(({ depth, ...range }) =>
-    depth === 0 ? ({ kind: 'records', ...range } as const) : ({ kind: 'index', depth, ...range } as const),
+function manifestOf(remote: RemoteReference): ManifestState {
+  return restoredManifest({ ...remote, entries: rangesOf(remote) })
+}
+
+/** An unmarked transaction gets a producer id of its own, so that only the marker at the end of the log decides it. */
+function ownIdOf({ topicId }: PartitionCopy, { baseOffset }: UnmarkedTransaction): number {
+  return retiredIdsOf(`${topicId}@${baseOffset}`)(0)
+}
+
+function separateIfUnmarked(chunk: Buffer, at: number, copy: PartitionCopy): void {
+  if (!batch.isTransactional(chunk, at)) return
+  const [id, offset] = [batch.producerId(chunk, at), batch.baseOffset(chunk, at)]
+  const unmarked = copy.unmarked?.find(
+    (one) => one.producerId === id && one.baseOffset <= offset && offset < one.endOffset,
   )
-  return restoredManifest({ start, entries: ranges, epochs })
+  if (unmarked !== undefined) batch.setProducerId(chunk, at, ownIdOf(copy, unmarked))
 }
 
 export class LogRestorer {
@@ -49,8 +66,7 @@ export class LogRestorer {
       if (remote !== undefined && log.endPosition === 0)
         await this.#reset(log, startOffset, startOffset, { manifest: manifestOf(remote) })
       for (const chunk of copy.chunks) {
-        if (chunk.endOffset > log.end)
-          await this.#append(log, await this.directory.readObject(chunk), startOffset)
+        if (chunk.endOffset > log.end) await this.#append(log, await this.directory.readObject(chunk), copy)
         this.progress.advance(chunk.bytes)
       }
       await this.#begin(log, startOffset, startOffset)
@@ -59,20 +75,22 @@ export class LogRestorer {
       // or consumers cannot tell which records are new.
       this.#enterEpoch(log, copy.leaderEpoch ?? 0)
       await forceLog(this.broker, log, { member: this.broker.nodeId, revision: 0 })
-      this.#abortOpenTransactions(log)
+      this.#endOpenTransactions(log, copy)
       await flush(log)
     }
     await this.broker.withLog(name, write, configs)
   }
 
   /** Appends a chunk. Batches keep their leader epochs, which consumers have committed with their offsets. */
-  async #append(log: Log, chunk: Buffer, startOffset: number): Promise<void> {
+  async #append(log: Log, chunk: Buffer, copy: PartitionCopy): Promise<void> {
+    const { startOffset } = copy
     for (const at of batchPositions(chunk)) {
       if (batch.nextOffset(chunk, at) <= Math.max(startOffset, log.end)) continue
       const baseOffset = batch.baseOffset(chunk, at)
       if (log.endPosition === 0) await this.#begin(log, Math.min(baseOffset, startOffset), startOffset)
       this.#fillGap(log, baseOffset)
       this.#enterEpoch(log, batch.leaderEpoch(chunk, at))
+      separateIfUnmarked(chunk, at, copy)
       log.append(chunk.subarray(at, at + batch.batchSize(chunk, at)))
     }
     await flush(log)
@@ -118,13 +136,17 @@ export class LogRestorer {
   }
 
   /**
-   * Aborts open transactions: no coordinator knows them any more, so they would block read_committed consumers forever.
+   * Ends open transactions: no coordinator knows them any more, so they would block read_committed consumers forever.
+   * They are aborted unless the object store had them as committed.
    */
-  #abortOpenTransactions(log: Log): void {
+  #endOpenTransactions(log: Log, copy: PartitionCopy): void {
+    const committed = new Set(
+      copy.unmarked?.filter(({ isCommit }) => isCommit).map((one) => ownIdOf(copy, one)),
+    )
     for (const { producerId, producerEpoch, currentTransactionStart } of log.producers.list()) {
       if (currentTransactionStart < 0) continue
-      const abort = { producerId, producerEpoch, coordinatorEpoch: 0, isCommit: false }
-      const marker = buildEndTransactionMarker(abort, Math.round(this.broker.world.clock.now()))
+      const outcome = { producerId, producerEpoch, coordinatorEpoch: 0, isCommit: committed.has(producerId) }
+      const marker = buildEndTransactionMarker(outcome, Math.round(this.broker.world.clock.now()))
       batch.stamp(marker, 0, { baseOffset: log.end, leaderEpoch: log.lastEpoch })
       log.append(marker)
     }

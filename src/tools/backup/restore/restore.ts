@@ -31,6 +31,7 @@ import {
 import { BackupDamaged, BackupFailed } from '../format/errors.ts'
 import type { BackupProgress } from '../progress.ts'
 import { chooseBackup, verifyBackups } from '../verify.ts'
+import type { StoreAccess } from '../verify-store.ts'
 import { LogRestorer } from './restore-logs.ts'
 import { originalPlacements, restoredCluster, restoredGroups, tieredTopics } from './restored-state.ts'
 
@@ -44,6 +45,10 @@ export interface RestoreOptions {
   readonly nodeId: number
   /** The controllers of the new cluster, `nodeId` among them; none for a single broker. */
   readonly voters: readonly Voter[]
+  /** Without it, the objects that the backup refers to are not checked. */
+  readonly store?: StoreAccess | undefined
+  /** Restores the backup even if the store lacks some of them. */
+  readonly allowMissing?: boolean | undefined
 }
 
 export interface RestoredBackup extends BackupSummary {
@@ -72,7 +77,7 @@ export async function restoreBackup(options: RestoreOptions): Promise<RestoredBa
   const { world, dataDir, progress } = options
   const directory = new BackupDirectory(world.disk, options.path)
   const backup = chooseBackup(directory, options.backup ?? interruptedPlan(options)?.source.backup)
-  const [verified] = await verifyBackups(directory, [backup], progress)
+  const [verified] = await verifyBackups(directory, [backup], progress, options.store)
   const { manifest = null, problems = [] } = verified ?? {}
   if (manifest === null || problems.length > 0) {
     throw new BackupDamaged(
@@ -80,6 +85,7 @@ export async function restoreBackup(options: RestoreOptions): Promise<RestoredBa
         '`lograft backup verify --all` shows whether another one is intact',
     )
   }
+  checkMissing(options, backup, verified?.store?.missing ?? [])
   const plan = await storePlan(options, manifest)
   await storeIdentity(options, plan)
   const broker = await StoppedBroker.open(world, dataDir)
@@ -93,6 +99,24 @@ export async function restoreBackup(options: RestoreOptions): Promise<RestoredBa
   } finally {
     broker.close()
   }
+}
+
+/** @throws BackupDamaged */
+function checkMissing(
+  { allowMissing, progress }: RestoreOptions,
+  backup: number,
+  missing: readonly string[],
+): void {
+  if (missing.length === 0) return
+  const others = missing.length > 1 ? `, and \`lograft backup verify\` finds ${missing.length - 1} more` : ''
+  const lack = `the object store lacks records of backup ${backup}: ${missing[0]}${others}`
+  if (allowMissing !== true) {
+    throw new BackupDamaged(
+      `${lack}. Nothing was restored. If the store has moved, pass --remote-url. Otherwise choose a newer backup, ` +
+        'or restore the other records with --allow-missing',
+    )
+  }
+  progress.warn(`${lack}. Consumers get an error at those offsets until you remove them with DeleteRecords`)
 }
 
 const filesOf = ({ disk }: RestoreOptions['world']) => ({ disk, files: new FilePool({ disk, openMax: 4 }) })

@@ -9,7 +9,8 @@ import { type BackupSummary, summaryOf } from '../../backup/format/documents.ts'
 import { BackupFailed } from '../../backup/format/errors.ts'
 import type { BackupProgress } from '../../backup/progress.ts'
 import { restoreBackup } from '../../backup/restore/restore.ts'
-import { chooseBackup, verifyBackups } from '../../backup/verify.ts'
+import { type StoreFlags, storeAccess } from '../../backup/store-access.ts'
+import { chooseBackup, type Verification, verifyBackups } from '../../backup/verify.ts'
 import { DataFolderRefused } from '../../recovery/stopped-broker.ts'
 import { checkApart, checkOutsideDataDirs } from '../backup-paths.ts'
 import { CommandError, UsageError } from '../errors.ts'
@@ -32,13 +33,14 @@ interface CreateFlags extends ClientFlags {
   readonly includeRemote?: boolean
 }
 
-interface VerifyFlags {
+interface VerifyFlags extends StoreFlags {
   readonly backup?: number
   readonly all?: boolean
   readonly json?: boolean
 }
 
-interface RestoreFlags {
+interface RestoreFlags extends StoreFlags {
+  readonly allowMissing?: boolean
   readonly dataDir: string
   readonly backup?: number
   readonly nodeId?: number
@@ -47,6 +49,8 @@ interface RestoreFlags {
 }
 
 const listedProblemsMax = 20
+/** The latest time that a Date holds. */
+const dateMsMax = 8.64e15
 
 export async function runBackupCreate(dir: string, flags: CreateFlags): Promise<void> {
   const { keep, full: isFull, includeCredentials, includeRemote } = flags
@@ -76,6 +80,7 @@ export async function runBackupCreate(dir: string, flags: CreateFlags): Promise<
       created,
       'The cluster deletes them by retention and with their topic, and the backup then lacks them; --include-remote copies them',
     )
+    await printValidity(created)
     if (created.omittedCredentials > 0)
       printMessage('The SCRAM credentials of users were left out; --include-credentials includes them.')
   })
@@ -85,38 +90,58 @@ export async function runBackupVerify(dir: string, flags: VerifyFlags): Promise<
   const directory = new BackupDirectory(nodeWorld().disk, pathOf(dir))
   const verifications = await withProgress((progress) => {
     const numbers = flags.all === true ? directory.completeBackups() : [chooseBackup(directory, flags.backup)]
-    return verifyBackups(directory, numbers, progress)
+    return verifyBackups(directory, numbers, progress, storeAccess(nodeWorld(), process.env, flags))
   })
-  for (const { backup, manifest, problems } of verifications) {
-    const summary = manifest && summaryOf(manifest)
-    const intact = problems.length === 0
-    if (flags.json === true) {
-      await printJson({ backup, ...(summary && toJson(summary)), intact, problems })
-      continue
-    }
-    await print(
-      `${summary === null ? `backup ${backup}` : describe(summary)}: ${intact ? 'intact' : 'DAMAGED'}\n`,
-    )
-    if (summary !== null) await printRemote(summary, 'They are not verified')
-    for (const problem of problems.slice(0, listedProblemsMax)) await print(`  ${problem}\n`)
-    if (problems.length > listedProblemsMax)
-      await print(`  and ${problems.length - listedProblemsMax} more files\n`)
-  }
+  for (const verification of verifications) await printVerification(verification, flags)
   if (verifications.some(({ problems }) => problems.length > 0))
     throw new CommandError(
       'a damaged backup cannot be restored: replace it with `lograft backup create --full`',
     )
+  if (verifications.some(({ store }) => store !== undefined && store.missing.length > 0))
+    throw new CommandError(
+      'the object store lacks records that a backup refers to: create a new backup, or pass --remote-url if the store has moved',
+    )
+}
+
+async function printVerification(verification: Verification, { json }: VerifyFlags): Promise<void> {
+  const { backup, manifest, store } = verification
+  const summary = manifest && summaryOf(manifest)
+  const problems = [...verification.problems, ...(store?.missing ?? [])]
+  const intact = problems.length === 0
+  const storeChecked = store?.failure === null
+  if (json === true) {
+    const checked = summary?.remote && { storeChecked }
+    return await printJson({ backup, ...(summary && toJson(summary)), intact, problems, ...checked })
+  }
+  await print(
+    `${summary === null ? `backup ${backup}` : describe(summary)}: ${intact ? 'intact' : 'DAMAGED'}\n`,
+  )
+  const finding = intact ? 'The store has them' : 'The store lacks some'
+  if (summary !== null) await printRemote(summary, storeChecked ? finding : 'They are not verified')
+  for (const problem of problems.slice(0, listedProblemsMax)) await print(`  ${visible(problem)}\n`)
+  if (problems.length > listedProblemsMax)
+    await print(`  and ${problems.length - listedProblemsMax} more files\n`)
 }
 
 export async function runBackupRestore(dir: string, flags: RestoreFlags): Promise<void> {
-  const { backup, nodeId = 1 } = flags
+  const { backup, nodeId = 1, allowMissing } = flags
   const voters = (flags.voters ?? []).map(({ nodeId: id, host, port }) => ({ id, host, port }))
   if (voters.length > 0 && !voters.some(({ id }) => id === nodeId))
     throw new UsageError(`--voters must name the restored broker, whose --node-id is ${nodeId}`)
   const [path, dataDir] = [pathOf(dir), pathOf(flags.dataDir)]
   checkApart(path, dataDir)
   const restored = await withProgress((progress) =>
-    restoreBackup({ world: nodeWorld(), path, dataDir, progress, backup, nodeId, voters }),
+    restoreBackup({
+      world: nodeWorld(),
+      path,
+      dataDir,
+      progress,
+      backup,
+      nodeId,
+      voters,
+      store: storeAccess(nodeWorld(), process.env, flags),
+      allowMissing,
+    }),
   )
   if (flags.json === true) return await printJson(toJson(restored))
   await print(
@@ -149,6 +174,16 @@ async function printRemote({ remote }: BackupSummary, consequence: string): Prom
   await print(
     `  It refers to records of ${count(remote.partitions, 'partition')}, ${byteSize(remote.bytes)}, that stay in ` +
       `${visible(remote.urls.join(', '))}. ${consequence}.\n`,
+  )
+}
+
+async function printValidity({ remote, createdMs }: BackupSummary): Promise<void> {
+  if (remote === undefined) return
+  const until = new Date(Math.min(createdMs + remote.validForMs, dateMsMax)).toISOString()
+  await print(
+    remote.validForMs === 0
+      ? '  It is valid only until the first of them expires. Set lograft.remote.delete.delay.ms to keep expired objects for longer.\n'
+      : `  It is valid at least until ${until}, unless you delete a tiered topic, turn its tiering off, or lower lograft.remote.delete.delay.ms.\n`,
   )
 }
 

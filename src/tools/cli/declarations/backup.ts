@@ -10,6 +10,10 @@ export function addBackup(root: Command): void {
     new Option('--backup <N>', 'the number of the backup (default: the newest)').argParser(
       values.integer('A backup number', 1),
     )
+  const remoteUrl = () =>
+    new Option('--remote-url <URL>', 'the object store (default: the one that the backup names)')
+  const remoteEndpoint = () =>
+    new Option('--remote-endpoint <URL>', 'its S3 server (default: the one that the backup names)')
   addClientFlags(backup.command('create <DIR>'))
     .description('Add a backup of a running cluster to a directory, copying only what is new.')
     .option(
@@ -36,9 +40,11 @@ has grown to twice the size of the log, and, with a warning, when it has lost it
     .action(async (path, options) => (await commands()).runBackupCreate(path, options))
   backup
     .command('verify <DIR>')
-    .description('Read a backup and compare all of its checksums.')
+    .description('Compare all checksums of a backup, and check the objects that it refers to.')
     .addOption(number().conflicts('all'))
     .option('--all', 'verify all backups in the directory')
+    .addOption(remoteUrl())
+    .addOption(remoteEndpoint())
     .option('--json', 'print JSON, one value per line')
     .action(async (path, options) => (await commands()).runBackupVerify(path, options))
   backup
@@ -52,6 +58,9 @@ has grown to twice the size of the log, and, with a warning, when it has lost it
       'the controllers of the new cluster (default: this broker alone)',
       values.parseVoters,
     )
+    .addOption(remoteUrl())
+    .addOption(remoteEndpoint())
+    .option('--allow-missing', 'restore even if the object store lacks records of the backup')
     .option('--json', 'print JSON, one value per line')
     .addHelpText(
       'after',
