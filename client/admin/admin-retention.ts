@@ -71,6 +71,8 @@ export interface PartitionRetention extends TopicPartition {
   readonly tiers?: PartitionTiers
   /** Present while the leader cannot write to the object store. Its log has the cause. */
   readonly isUploadFailing?: true
+  /** For how long that has lasted on the present leader. Absent from brokers of older releases. */
+  readonly uploadFailingMs?: number
 }
 
 export interface RetentionOptions {
@@ -132,5 +134,6 @@ function toRetention({ topic, partition }: TopicPartition, row: Row, timeMs: num
       : { tombstones: { removalOffset: row.removalOffset, heldBy: row.removalHeldBy } }),
     ...(row.tiers !== null && { tiers: row.tiers }),
     ...(row.isUploadFailing && { isUploadFailing: true }),
+    ...(row.uploadFailingMs >= 0 && { uploadFailingMs: row.uploadFailingMs }),
   }
 }

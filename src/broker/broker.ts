@@ -65,7 +65,7 @@ export interface Broker {
   readonly leaders: Leaders
   readonly calls: Pick<PeerCalls, 'call' | 'callLeader' | 'serve'>
   /** null unless remote.log.storage.system.enable is set. */
-  readonly remoteTier: Pick<RemoteTier, 'topics' | 'readIndex' | 'unendedTransactions' | 'isFailing'> | null
+  readonly remoteTier: Pick<RemoteTier, 'topics' | 'readIndex' | 'unendedTransactions' | 'failingMs'> | null
   /** null for a single broker. */
   readonly forwarding: Forwarding | null
   readonly snapshots: Pick<Snapshots, 'publish'>

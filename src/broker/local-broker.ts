@@ -12,6 +12,7 @@ import { uuidOf } from '../base/uuid.ts'
 import type { Listener } from '../config/listeners.ts'
 import type { Settings } from '../config/settings.ts'
 import type { LoopBudget } from '../io/loop-budget.ts'
+import { TaskScope } from '../io/task-scope.ts'
 import type { World } from '../io/world.ts'
 import { FilePool } from '../log/files/file-pool.ts'
 import type { LogMemory } from '../log/segmented-log.ts'
@@ -65,7 +66,7 @@ import { DataDirectory } from './storage/data-directory.ts'
 import { DiskSpace } from './storage/disk-space.ts'
 import { checkStartable } from './storage/fence.ts'
 import { DataFolderRefused, type Voter, withDisks } from './storage/identity.ts'
-import { openRemoteTier, tieredCluster } from './tiering.ts'
+import { openRemoteTier, startWithoutStore, tieredCluster } from './tiering.ts'
 import { Completions } from './transactions/completions.ts'
 import { InterruptedTransactions } from './transactions/interrupted-transactions.ts'
 import { Markers } from './transactions/markers.ts'
@@ -148,6 +149,7 @@ export class LocalBroker implements Broker {
   readonly removalOffsets: RemovalOffsets
   readonly #transactionsTopic: TransactionsTopic
   readonly #completions: Completions
+  readonly #withoutStore: TaskScope
   readonly #interrupted: InterruptedTransactions
   readonly retention: Retention
   readonly space: DiskSpace
@@ -195,7 +197,7 @@ export class LocalBroker implements Broker {
     })
     const files = new FilePool({ disk, openMax: openFilesMax })
     try {
-      remoteTier = await openRemoteTier(options)
+      remoteTier = await openRemoteTier({ ...options, files, clusterId: dataDirectory.identity.clusterId })
       const freeBytesMin = settings.get('lograft.disk.free.bytes.min')
       const space = new DiskSpace({
         clock,
@@ -326,6 +328,7 @@ export class LocalBroker implements Broker {
     this.transactions = new TransactionCoordinators({
       clock, image, topic, completions, controller, producerIds, calls,
     })
+    this.#withoutStore = new TaskScope(options.world.clock)
     this.#interrupted = new InterruptedTransactions({
       clock, image, partitions, topic, markers, calls, onEvent,
     })
@@ -413,16 +416,10 @@ export class LocalBroker implements Broker {
     })
     this.retention.start()
     const isController = () => this.controllerId === nodeId
-    this.remoteTier?.start(
-      tieredCluster({
-        image,
-        partitions,
-        commands: membership.commands,
-        isController,
-        nodeId,
-        isAlive: (id) => membership.peers.isAlive(id),
-      }),
-    )
+    const isAlive = (id: number) => membership.peers.isAlive(id)
+    const tiering = { image, partitions, commands: membership.commands, isController, nodeId, isAlive }
+    if (this.remoteTier === null) startWithoutStore(this.#withoutStore, tiering, onEvent)
+    else this.remoteTier.start(tieredCluster(tiering))
     this.logCleaner.start()
     this.removalOffsets.start()
     this.snapshots.start()
@@ -512,7 +509,7 @@ export class LocalBroker implements Broker {
       space.stop()
       await Promise.all([this.retention.stop(), this.snapshots.stop()])
       const interrupted = this.#interrupted.stop()
-      const tiering = this.remoteTier?.close()
+      const tiering = (this.remoteTier ?? this.#withoutStore).close()
       await this.releaseWaiting()
       clusterLog.executor.close()
       // Close the logs while waiting for the cleaner, because a compaction ends only when its log is closed.

@@ -1,5 +1,7 @@
 /** Connects a broker to its remote tier, whose code is loaded only if the broker has an object store. */
+import type { BrokerEvent } from '../base/event.ts'
 import { lazyModule } from '../io/lazy-module.ts'
+import type { TaskScope } from '../io/task-scope.ts'
 import { isEnabled } from '../machines/cluster/features.ts'
 import type { ClusterState } from '../machines/cluster/state.ts'
 import type { RemoteTier, RemoteTierOptions, TieredCluster } from '../remote/remote-tier.ts'
@@ -16,11 +18,26 @@ export interface TieringOptions {
 }
 
 export const loadRemoteTier = lazyModule(() => import('../remote/remote-tier.ts'))
+const loadEndTiering = lazyModule(() => import('../remote/upload/end-tiering.ts'))
 
 /** Resolves with null for a broker without tiered storage. @throws Refused INVALID_CONFIG */
 export async function openRemoteTier(options: RemoteTierOptions): Promise<RemoteTier | null> {
   if (!options.settings.get('remote.log.storage.system.enable')) return null
   return await (await loadRemoteTier()).RemoteTier.open(options)
+}
+
+/**
+ * Lets a broker without a store complete the end of tiering, for partitions whose leaders had not got to it.
+ * No topic becomes tiered while such a broker is registered, so the image at its start knows all that are affected.
+ */
+export function startWithoutStore(
+  scope: TaskScope,
+  options: TieringOptions,
+  onEvent: (event: BrokerEvent) => void,
+): void {
+  if (options.image.formerlyTiered.size === 0) return
+  const context = { ...tieredCluster(options), onEvent }
+  scope.spawn(async () => (await loadEndTiering()).endTieringWithoutStore(scope, context))
 }
 
 export function tieredCluster(options: TieringOptions): TieredCluster {
@@ -30,6 +47,7 @@ export function tieredCluster(options: TieringOptions): TieredCluster {
     partitions: () =>
       isEnabled(image, 'tieredStorage') ? [...partitions.all()].filter((one) => !one.isBeingRestored) : [],
     catchUp: () => commands.catchUp(),
+    hasTopic: (topicId) => image.topics.byId(topicId) !== undefined,
     wasTiered: (topicId) => image.formerlyTiered.has(topicId),
     members: {
       nodeId,

@@ -41,6 +41,11 @@ export const remoteTable = {
     'The id, alias or ARN of the KMS key for lograft.remote.encryption. By default the key that AWS manages for S3.',
     { format: { pattern: /^[!-~]{0,2048}$/, description: 'the id, alias or ARN of a KMS key' } },
   ),
+  'lograft.remote.delete.delay.ms': long(
+    0,
+    'How long objects stay in the store after retention, a snapshot or DeleteRecords has removed their records, in ms. A backup that refers to the store is valid for this long. Deleting a topic and turning its tiering off do not wait.',
+    { min: 0, scope: 'dynamic' },
+  ),
   'remote.log.manager.task.interval.ms': long(
     30_000,
     'How often a leader looks for closed segments to upload, and for uploaded ones to remove, in ms.',

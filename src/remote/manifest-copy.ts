@@ -4,8 +4,7 @@
  *
  *     <cluster id>/manifests/<topic id>/<partition>/<epoch>-<revision>-<start>-<sequence>-<CRC-32C>.json
  *
- * The numbers are padded, so the newest copy has the highest key, whichever write arrives last. The checksum lets a
- * leader tell from a listing whether that copy is current.
+ * The numbers are padded, so the newest copy of a history has its highest key, whichever write arrives last.
  */
 import { crc32c } from '../base/crc32c.ts'
 import { UpgradeRequired } from '../base/errors.ts'
@@ -26,11 +25,30 @@ export interface ManifestCopy extends PartitionName {
   /** The topic's own configs, without those that it inherits. */
   readonly configs: Readonly<Record<string, string>>
   readonly manifest: Manifest
+  /** Release 0.4 neither writes nor reads this. */
+  readonly writer?: CopyWriter
+}
+
+export interface CopyWriter {
+  /** The id of the history. */
+  readonly history: number
+  /** Random for each leadership. */
+  readonly id: string
+  /** When the copy was written. */
+  readonly atMs: number
+  /** Ascending. */
+  readonly expiries: readonly Expiry[]
+}
+
+/** By `atMs`, the objects that begin below `offset` had expired. */
+export interface Expiry {
+  readonly offset: number
+  readonly atMs: number
 }
 
 /** What orders the copies of a partition. */
 export interface CopyVersion {
-  /** The epoch of the leader that writes the copy. */
+  /** The epoch of the leader that writes the copy, or the id of its history if that is higher. */
   readonly epoch: number
   readonly revision: number
   readonly start: number
@@ -83,7 +101,7 @@ export function parseCopy({ key, size }: StoredObject): StoredCopy | null {
 
 /** Equal copies have equal bytes, on whichever broker they are encoded. */
 export function encodeCopy(copy: ManifestCopy): Buffer {
-  const { clusterId, topicId, index, topicName, partitions } = copy
+  const { clusterId, topicId, index, topicName, partitions, writer } = copy
   const configs = Object.fromEntries(Object.entries(copy.configs).toSorted(([a], [b]) => (a < b ? -1 : 1)))
   const manifest = {
     start: copy.manifest.start,
@@ -94,7 +112,7 @@ export function encodeCopy(copy: ManifestCopy): Buffer {
     }),
     epochs: copy.manifest.epochs.map(({ epoch, offset }) => ({ epoch, offset })),
   }
-  const fields = { format, clusterId, topicId, index, topicName, partitions, configs, manifest }
+  const fields = { format, clusterId, topicId, index, topicName, partitions, configs, manifest, writer }
   return Buffer.from(`${JSON.stringify(fields)}\n`)
 }
 
@@ -118,7 +136,7 @@ export async function readCopy(store: Pick<ObjectStore, 'get'>, stored: StoredCo
 }
 
 /** A copy may have been edited, and a restore replicates its manifest. @throws TypeError when a part is missing */
-function isWellFormed({ topicName, partitions, configs, manifest }: ManifestCopy): boolean {
+function isWellFormed({ topicName, partitions, configs, manifest, writer }: ManifestCopy): boolean {
   const { start, entries, epochs } = manifest
   const [first] = entries
   const continues = (range: RemoteRange, at: number): boolean =>
@@ -129,7 +147,17 @@ function isWellFormed({ topicName, partitions, configs, manifest }: ManifestCopy
     isCount(start) &&
     (first === undefined || (first.baseOffset <= start && start < first.endOffset)) &&
     entries.every((range, at) => isRange(range) && continues(range, at)) &&
-    epochs.every(({ epoch, offset }) => isCount(epoch, epochMax) && isCount(offset))
+    epochs.every(({ epoch, offset }) => isCount(epoch, epochMax) && isCount(offset)) &&
+    (writer === undefined || isWriter(writer))
+  )
+}
+
+function isWriter({ history, id, atMs, expiries }: CopyWriter): boolean {
+  return (
+    isCount(history, epochMax) &&
+    typeof id === 'string' &&
+    Number.isFinite(atMs) &&
+    expiries.every((expiry) => isCount(expiry.offset) && Number.isFinite(expiry.atMs))
   )
 }
 

@@ -17,7 +17,7 @@ import { Malformed, Reader } from '../base/bytes.ts'
 import { crc32c } from '../base/crc32c.ts'
 import { Faulted, UpgradeRequired } from '../base/errors.ts'
 import { Writer } from '../base/writer.ts'
-import { type ObjectStore, StoreFaulted } from '../io/object-store.ts'
+import { type ObjectStore, type StoredObject, StoreFaulted } from '../io/object-store.ts'
 import type { AbortedTransaction } from '../log/log.ts'
 import type { RemoteRange } from '../log/state/manifest.ts'
 import type { Shape } from '../protocol/field.ts'
@@ -234,6 +234,19 @@ export async function readIndex(store: Pick<ObjectStore, 'get'>, range: RemoteRa
   return ranges.map(({ isIndex, ...listed }) => ({ kind: isIndex ? 'index' : 'records', ...listed }))
 }
 
+/** Where the objects end that an index object lists. Rejects with StoreFaulted or UpgradeRequired. */
+export async function readIndexEnd(
+  store: Pick<ObjectStore, 'get'>,
+  { key, size }: StoredObject,
+): Promise<number> {
+  const { ranges } = await downloadFooter(
+    store,
+    { kind: 'index', key, bytes: 0, objectBytes: size },
+    indexFooter,
+  )
+  return ranges.at(-1)?.endOffset ?? 0
+}
+
 /** The footer of an object of records. Rejects with StoreFaulted or UpgradeRequired. */
 export async function readFooter(
   store: Pick<ObjectStore, 'get'>,
@@ -250,7 +263,7 @@ export async function readFooter(
   return footer
 }
 
-export function damagedObject({ key }: RemoteRange, detail: string): StoreFaulted {
+export function damagedObject({ key }: Pick<RemoteRange, 'key'>, detail: string): StoreFaulted {
   return new StoreFaulted('damaged', `the object ${key} is damaged: ${detail}`)
 }
 
@@ -268,7 +281,7 @@ function encodeFooter<S extends Shape>(kind: ObjectKind, footer: Layout<S>, valu
 
 async function downloadFooter<S extends Shape>(
   store: Pick<ObjectStore, 'get'>,
-  range: RemoteRange,
+  range: Pick<RemoteRange, 'kind' | 'key' | 'bytes' | 'objectBytes'>,
   footer: Layout<S>,
 ): Promise<Decoded<S>> {
   const position = range.kind === 'records' ? range.bytes : 0

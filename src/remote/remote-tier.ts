@@ -5,6 +5,7 @@ import type { LoopBudget } from '../io/loop-budget.ts'
 import type { ObjectStore } from '../io/object-store.ts'
 import { TaskScope } from '../io/task-scope.ts'
 import type { World } from '../io/world.ts'
+import type { FilePool } from '../log/files/file-pool.ts'
 import type { Manifest, RemoteRange } from '../log/state/manifest.ts'
 import type { EndTransactionMarker } from '../records/end-transaction-marker.ts'
 import { readIndex } from './object-format.ts'
@@ -12,8 +13,9 @@ import type { RemoteMetrics, RemoteTopicMetrics } from './remote-metrics.ts'
 import { RemoteReader } from './remote-reader.ts'
 import { RemoteTopics } from './remote-topics.ts'
 import { unendedTransactions } from './restored-transactions.ts'
+import { KnownStore } from './stores/known-store.ts'
 import { openObjectStore } from './stores/open.ts'
-import { checkStoreAccess, SharedStore, type StoreUsers } from './stores/store-checks.ts'
+import { brokersUsing, checkStoreAccess, SharedStore, type StoreUsers } from './stores/store-checks.ts'
 import { backlogBytes } from './upload/decisions.ts'
 import type { TieredPartition, UploadContext } from './upload/tiered-partition.ts'
 import { type DeletedTopics, TopicDeletions } from './upload/topic-deletions.ts'
@@ -24,13 +26,19 @@ export interface RemoteTierOptions {
   readonly world: World
   readonly loopBudget: LoopBudget
   readonly settings: Settings
+  readonly files: FilePool
+  readonly dataDir: string
+  readonly nodeId: number
+  /** The cluster of the data directory; '' for a new one. */
+  readonly clusterId: string
   /** The memory that this process may use. */
   readonly memoryBytes: number
   readonly onEvent: (event: BrokerEvent) => void
 }
 
 /** The cluster, once the broker has joined it. */
-export interface TieredCluster extends Pick<UploadContext, 'clusterId' | 'catchUp' | 'wasTiered'> {
+export interface TieredCluster
+  extends Pick<UploadContext, 'clusterId' | 'catchUp' | 'hasTopic' | 'wasTiered'> {
   /** The open partitions; none while the feature level does not allow tiering. */
   partitions(): Iterable<TieredPartition>
   readonly deletedTopics: DeletedTopics
@@ -39,12 +47,16 @@ export interface TieredCluster extends Pick<UploadContext, 'clusterId' | 'catchU
 
 /** The largest share of the process's memory that the objects of large uploads take. */
 const memoryShare = 1 / 8
+const sampleKeysMax = 8
+/** The rounds after a start come sooner than the interval, so that an old or copied data directory is noticed early. */
+const firstRoundMs = 1000
 
 export class RemoteTier {
   readonly store: ObjectStore
   readonly reader: RemoteReader
   readonly topics: RemoteTopics
   readonly #options: RemoteTierOptions
+  readonly #known: KnownStore
   readonly #scope: TaskScope
   readonly #totals = { uploadedBytes: 0, uploadedObjects: 0, removedObjects: 0 }
   #cluster: TieredCluster | null = null
@@ -52,24 +64,30 @@ export class RemoteTier {
 
   /** @throws Refused INVALID_CONFIG */
   static async open(options: RemoteTierOptions): Promise<RemoteTier> {
-    const { world, settings, onEvent } = options
+    const { world, files, dataDir, nodeId, clusterId, settings, onEvent } = options
+    const known = new KnownStore({ disk: world.disk, files }, dataDir, settings)
     const store = await openObjectStore(world, settings)
+    // The marker also covers a data directory of release 0.4, and a new address of the same store.
+    const hasWorked = async (): Promise<boolean> =>
+      known.isConfigured || (clusterId !== '' && (await brokersUsing(store, clusterId)).has(nodeId))
     try {
       // A store that the world provides has no settings that could be wrong.
-      if (world.objectStore === undefined) await checkStoreAccess(store, world, onEvent)
+      if (world.objectStore === undefined && (await checkStoreAccess(store, world, onEvent, hasWorked)))
+        await known.remember()
     } catch (error) {
       store.close()
       throw error
     }
-    return new RemoteTier(options, store)
+    return new RemoteTier(options, store, known)
   }
 
-  private constructor(options: RemoteTierOptions, store: ObjectStore) {
+  private constructor(options: RemoteTierOptions, store: ObjectStore, known: KnownStore) {
     const { world, settings, memoryBytes, onEvent } = options
     this.store = store
     this.reader = new RemoteReader({ store, world, settings, memoryBytes, onEvent })
     this.topics = new RemoteTopics(store)
     this.#options = options
+    this.#known = known
     this.#scope = new TaskScope(options.world.clock)
   }
 
@@ -93,7 +111,16 @@ export class RemoteTier {
     }
     // A store that the world provides is the same for all brokers.
     const shared =
-      world.objectStore === undefined ? new SharedStore({ store, clusterId, members, onEvent: report }) : null
+      world.objectStore === undefined
+        ? new SharedStore({
+            store,
+            clusterId,
+            members,
+            onEvent: report,
+            sampleKeys: () => sampleKeys(cluster),
+            onUsed: () => this.#known.remember(),
+          })
+        : null
     const context: UploadContext = {
       store,
       world,
@@ -103,6 +130,8 @@ export class RemoteTier {
       indexEntries: settings.knobs.remoteIndexEntries,
       budget,
       totals: this.#totals,
+      deleteDelayMs: () => settings.get('lograft.remote.delete.delay.ms'),
+      hasTopic: (topicId) => cluster.hasTopic(topicId),
       catchUp: () => cluster.catchUp(),
       wasTiered: (topicId) => cluster.wasTiered(topicId),
       checkStoreIsUsedBy: async (replicas) => await shared?.checkUsedBy(replicas),
@@ -113,10 +142,12 @@ export class RemoteTier {
     shared?.start(scope)
     this.#cluster = cluster
     this.#uploads = uploads
-    for (const round of [() => uploads.queueAll(), () => deletions.run()]) {
+    for (const round of [() => uploads.queueAll(), () => uploads.watchCopies(), () => deletions.run()]) {
+      let pauseMs = Math.min(firstRoundMs, intervalMs)
       scope.repeat(async () => {
         await round()
-        await scope.sleep(intervalMs)
+        await scope.sleep(pauseMs)
+        pauseMs = Math.min(2 * pauseMs, intervalMs)
       })
     }
   }
@@ -131,9 +162,9 @@ export class RemoteTier {
     return readIndex(this.store, range)
   }
 
-  /** Whether the last attempt to upload the partition, or to maintain its objects, has failed. */
-  isFailing(partition: TieredPartition): boolean {
-    return this.#uploads?.isFailing(partition) ?? false
+  /** For how long the attempts to upload the partition, or to maintain its objects, have failed; null if they succeed. */
+  failingMs(partition: TieredPartition): number | null {
+    return this.#uploads?.failingMs(partition) ?? null
   }
 
   get metrics(): RemoteMetrics {
@@ -154,6 +185,13 @@ export class RemoteTier {
     this.store.close()
     await this.#scope.close()
   }
+}
+
+function sampleKeys(cluster: TieredCluster): string[] {
+  return [...cluster.partitions()]
+    .flatMap(({ replica }) => replica.log.manifest.entries.at(-1)?.key ?? [])
+    .filter((key) => key.startsWith(`${cluster.clusterId}/`))
+    .slice(0, sampleKeysMax)
 }
 
 function topicMetrics(partitions: Iterable<TieredPartition>): Map<string, RemoteTopicMetrics> {

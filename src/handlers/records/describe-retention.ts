@@ -63,13 +63,15 @@ async function describe(broker: Broker, topic: string, index: number, assumed: A
   const tiers = tierExtentsOf(partition, settings)
   const isEnabled = broker.settings.get('log.cleaner.enable')
   const compactionOf = orRefused(() => compactionStatus(partition, settings, { nowMs, isEnabled }))
+  const failingMs = remoteTier?.failingMs(partition) ?? null
   const { offset, heldBy } = broker.removalOffsets.of(partition)
   return {
     ...(settings.isCompacted ? { removalOffset: offset, removalHeldBy: heldBy } : {}),
     logStartOffset: partition.start,
     highWatermark: partition.highWatermark,
     tiers,
-    isUploadFailing: remoteTier?.isFailing(partition) ?? false,
+    isUploadFailing: failingMs !== null,
+    uploadFailingMs: Math.round(failingMs ?? -1),
     segments:
       tiers === null
         ? decideFor(partition, settings, nowMs).map((one) => ({

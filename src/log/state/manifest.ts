@@ -27,7 +27,7 @@ export interface ManifestState extends Manifest {
   readonly revision: number
   /** Replicas delete their own copies of the records below this offset. */
   readonly localStart: number
-  /** Objects from earlier epochs may belong to a history that this log has lost, and are never deleted. */
+  /** The id of the log's history in the store. It is at least the epoch in which that history began. */
   readonly ownedEpoch: number
 }
 
@@ -60,7 +60,7 @@ export type ManifestChange =
   | { readonly type: 'indexed'; readonly ranges: readonly RemoteRange[] }
   /** Advances the local start, at most to the end of the manifest. */
   | { readonly type: 'localStart'; readonly offset: number }
-  /** Begins tiering, ends it, or installs a restored manifest. Neither start goes back. */
+  /** Begins a history, ends tiering, or installs a restored manifest. Neither start goes back. */
   | { readonly type: 'replaced'; readonly manifest: Omit<ManifestState, 'revision'> }
 
 /** A change counts only if it was decided on the revision before its own. */
@@ -86,6 +86,11 @@ export function uploadedEnd({ start, entries }: Manifest): number {
   return entries.at(-1)?.endOffset ?? start
 }
 
+/** The offset at which the first object begins. Those that begin below it have expired. */
+export function headOf({ start, entries }: Manifest): number {
+  return entries[0]?.baseOffset ?? start
+}
+
 /** The log start offset of both tiers. */
 export function logStartOf({ manifest, start }: { manifest: ManifestState; start: number }): number {
   return manifest.revision > 0 ? manifest.start : start
@@ -102,9 +107,10 @@ export function restoredManifest(manifest: Manifest): ManifestState {
   return { start, entries, epochs, revision: 1, localStart: uploadedEnd(manifest), ownedEpoch: 0 }
 }
 
-/** The mark after which no object from an epoch below `epoch` is deleted. */
+/** The mark that begins a new history in `epoch`, and so leaves the objects in the store to the one before it. */
 export function disowningMark({ revision, ...manifest }: ManifestState, epoch: number): ManifestMark {
-  const change = { type: 'replaced', manifest: { ...manifest, ownedEpoch: epoch } } as const
+  const ownedEpoch = Math.max(epoch, manifest.ownedEpoch + 1)
+  const change = { type: 'replaced', manifest: { ...manifest, ownedEpoch } } as const
   return { kind: 'manifest', revision: revision + 1, change }
 }
 

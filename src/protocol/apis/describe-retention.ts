@@ -71,6 +71,8 @@ export const DescribeRetention = api({
           .tag(2),
         /** With tiered storage: the leader's last attempt to write to the store has failed. */
         isUploadFailing: bool.or(false).tag(3),
+        /** For how long this leader's attempts have failed. */
+        uploadFailingMs: int64.or(-1).tag(4),
       }),
     }),
   },

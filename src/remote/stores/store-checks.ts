@@ -12,33 +12,54 @@ const retryMs = 1000
 const missesMax = 3
 
 /**
- * Writes, reads, lists and removes a small object. A store that is down only gets a warning, because the broker's
- * partitions do not need it to serve their newest records.
- * @throws Refused INVALID_CONFIG when the bucket, the credentials or their rights are wrong
+ * Writes, reads, lists and removes a small object, and returns whether that has worked. A store that is down, or has
+ * worked before, only gets a warning, because the broker's partitions do not need it to serve their newest records.
+ * @throws Refused INVALID_CONFIG when a new store's bucket, credentials or their rights are wrong
  */
 export async function checkStoreAccess(
   store: ObjectStore,
   { clock, random }: Pick<World, 'clock' | 'random'>,
   onEvent: (event: BrokerEvent) => void,
-): Promise<void> {
+  hasWorked = async (): Promise<boolean> => false,
+): Promise<boolean> {
   const scope = new TaskScope(clock)
   const timeout = new StoreFaulted('unavailable', `no response within ${startWaitMs / 1000} s`)
   const fault = await Promise.race([
     probe(store, random.bytes(16)),
     scope.sleep(startWaitMs).then(() => timeout),
   ]).finally(() => scope.cancel())
-  if (fault === null) return
-  const cause = fault.description
-  if (fault.failure !== 'unavailable')
-    throw new Refused('INVALID_CONFIG', `the object store ${store.url} cannot be used: ${cause}`)
+  if (fault === null) return true
+  const problem = `the object store ${store.url} cannot be ${fault.failure === 'unavailable' ? 'reached' : 'used'}: ${fault.description}`
+  if (fault.failure !== 'unavailable' && !(await hasWorked().catch(falseIfFaulted)))
+    throw new Refused('INVALID_CONFIG', problem)
   onEvent({
     level: 'warn',
     event: 'remote.store.unreachable',
     message:
-      `the object store ${store.url} cannot be reached: ${cause}. The broker starts, and keeps all records on its disk ` +
-      'until the store is back. If it is not down, correct lograft.remote.url or lograft.remote.endpoint',
+      `${problem}. The broker starts, and keeps all records on its disk until the store is back. ` +
+      'If it is not down or full, correct lograft.remote.url, lograft.remote.endpoint or the credentials',
   })
+  return false
 }
+
+function falseIfFaulted(error: unknown): false {
+  if (error instanceof StoreFaulted) return false
+  throw error
+}
+
+/** The brokers of a cluster that have left their marker in the store. @throws StoreFaulted */
+export async function brokersUsing(store: ObjectStore, clusterId: string): Promise<Set<number>> {
+  const prefix = markersPrefix(clusterId)
+  const ids = new Set<number>()
+  for (let after: string | undefined; ; ) {
+    const { objects, isTruncated } = await store.list(prefix, after)
+    for (const { key } of objects) ids.add(Number(key.slice(prefix.length)))
+    if (!isTruncated) return ids
+    after = objects.at(-1)?.key
+  }
+}
+
+const markersPrefix = (clusterId: string): string => `${clusterId}/brokers/`
 
 async function probe(store: ObjectStore, content: Buffer): Promise<StoreFaulted | null> {
   const key = `probe-${content.toString('hex')}`
@@ -67,6 +88,10 @@ export interface SharedStoreOptions {
   readonly store: ObjectStore
   readonly clusterId: string
   readonly members: StoreUsers
+  /** The keys of a few objects that this broker's partitions have in the cluster's store. */
+  readonly sampleKeys: () => readonly string[]
+  /** Called whenever this broker's marker was found or written. */
+  readonly onUsed: () => Promise<void>
   readonly onEvent: (event: BrokerEvent) => void
 }
 
@@ -77,8 +102,6 @@ export interface SharedStoreOptions {
  */
 export class SharedStore {
   readonly #options: SharedStoreOptions
-  /** The brokers whose markers were seen. */
-  readonly #found = new Set<number>()
   /** How often in a row each marker was missing. At first, its broker may just have started. */
   readonly #misses = new Map<number, number>()
 
@@ -105,24 +128,23 @@ export class SharedStore {
    * that only the leader has would hold the only copy. @throws StoreFaulted
    */
   async checkUsedBy(replicas: readonly number[]): Promise<void> {
-    const { nodeId } = this.#options.members
-    const others = (): number[] => replicas.filter((id) => id !== nodeId && !this.#found.has(id))
-    const isMajority = (): boolean => others().length < replicas.length / 2
-    for (const id of others()) if (!isMajority()) await this.#lookFor(id)
-    if (isMajority()) return
+    const users = await this.#join()
+    const count = replicas.filter((id) => users.has(id)).length
+    if (count > replicas.length / 2) return
     throw new StoreFaulted(
       'refused',
-      `this store is used by only ${replicas.length - others().length} of its ${replicas.length} replicas. ` +
+      `this store is used by only ${count} of its ${replicas.length} replicas. ` +
         'Give all brokers the same lograft.remote.url; a directory must be on a shared file system',
     )
   }
 
   async #compare(): Promise<void> {
-    const { store, members, onEvent } = this.#options
-    const { nodeId } = members
-    if (!(await this.#lookFor(nodeId))) await store.put(this.#keyOf(nodeId), [Buffer.from(`${nodeId}\n`)])
+    const { store, members, onEvent, onUsed } = this.#options
+    const users = await this.#join()
+    await onUsed()
+    for (const id of users) this.#misses.delete(id)
     for (const id of members.running()) {
-      if (id === nodeId || this.#found.has(id) || (await this.#lookFor(id))) continue
+      if (users.has(id)) continue
       this.#misses.set(id, (this.#misses.get(id) ?? 0) + 1)
       if (this.#misses.get(id) !== missesMax) continue
       onEvent({
@@ -136,14 +158,27 @@ export class SharedStore {
     }
   }
 
-  async #lookFor(id: number): Promise<boolean> {
-    const key = this.#keyOf(id)
-    const isThere = (await this.#options.store.list(key)).objects[0]?.key === key
-    if (isThere) this.#found.add(id)
-    return isThere
+  /** Leaves this broker's marker, and returns the brokers that have one. @throws StoreFaulted */
+  async #join(): Promise<Set<number>> {
+    const { store, clusterId, members } = this.#options
+    const { nodeId } = members
+    const users = await brokersUsing(store, clusterId)
+    if (users.size === 0) await this.#checkHasObjects()
+    if (!users.has(nodeId))
+      await store.put(`${markersPrefix(clusterId)}${nodeId}`, [Buffer.from(`${nodeId}\n`)])
+    return users.add(nodeId)
   }
 
-  #keyOf(id: number): string {
-    return `${this.#options.clusterId}/brokers/${id}`
+  /** Keeps partitions without earlier uploads out of a store that is mistaken, emptied or not mounted. */
+  async #checkHasObjects(): Promise<void> {
+    const { store, sampleKeys } = this.#options
+    const keys = sampleKeys()
+    if (keys.length === 0) return
+    for (const key of keys) if ((await store.list(key)).objects.length > 0) return
+    throw new StoreFaulted(
+      'missing',
+      `the store lacks what this cluster has uploaded before, such as ${keys[0]}. Correct lograft.remote.url, or copy the objects there. ` +
+        'If they are lost, turn remote.storage.enable off for every topic, wait for the events remote.disabled, and turn it on again',
+    )
   }
 }

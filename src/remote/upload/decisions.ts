@@ -25,10 +25,10 @@ export function segmentToUpload(
   return isExpired ? segment : undefined
 }
 
-/** The local start that local retention asks for; null if the manifest has it already. */
-export function nextLocalStart(partition: TieredPartition, nowMs: number): number | null {
+/** The local start that local retention asks for, at most `bound`; null if the manifest has it already. */
+export function nextLocalStart(partition: TieredPartition, nowMs: number, bound = Infinity): number | null {
   const { manifest } = partition.replica.log
-  const start = localRetentionStart(partition, nowMs, uploadedEnd(manifest))
+  const start = localRetentionStart(partition, nowMs, Math.min(bound, uploadedEnd(manifest)))
   return start > localStartOf(manifest) ? start : null
 }
 

@@ -3,12 +3,22 @@
  * that failed or came from a deposed leader. It compares a listing with the manifest, so nothing has to be remembered
  * about them, and an upload that arrives long after its timeout is found too.
  */
-import { StoreFaulted } from '../../io/object-store.ts'
-import type { ManifestState, RemoteRange } from '../../log/state/manifest.ts'
-import { parseObjectKey, readIndex } from '../object-format.ts'
+import type { StoredObject } from '../../io/object-store.ts'
+import { headOf, type ManifestState, type RemoteRange } from '../../log/state/manifest.ts'
+import { type ParsedObjectKey, parseObjectKey, readIndex, readIndexEnd } from '../object-format.ts'
+import type { OwnHistory } from './own-history.ts'
+import { nullIfLost } from './stored-ranges.ts'
 import type { UploadContext } from './tiered-partition.ts'
 
 type SweepContext = Pick<UploadContext, 'store' | 'world' | 'intervalMs' | 'totals'>
+type Owner = Pick<OwnHistory, 'deletable' | 'keptFrom' | 'owns' | 'verify'>
+type ListedObject = StoredObject & ParsedObjectKey
+
+/** What one step keeps: the objects of the manifest, and the expired ones from an offset on. */
+interface Kept {
+  readonly manifest: ManifestState
+  readonly from: number
+}
 
 /** The delays between sweeps of the whole prefix grow by this factor, up to a day. */
 const delayFactor = 4
@@ -18,52 +28,49 @@ const delayMsMax = 86_400_000
 export class ObjectSweep {
   readonly #context: SweepContext
   readonly #prefix: string
-  readonly #epoch: number
-  /** The manifest's first entry, or its start, when the objects below that were last removed. */
-  #head: string | number | null = null
+  readonly #owner: Owner
+  /** The offset below which the expired objects were last removed. */
+  #sweptTo = 0
   /** The sweep of the whole prefix that is under way, and the last key that it has seen. */
   #cursor: { after: string | undefined } | null = null
   #dueMs = -Infinity
   #delayMs: number
 
-  constructor(context: SweepContext, prefix: string, epoch: number) {
+  constructor(context: SweepContext, prefix: string, owner: Owner) {
     this.#context = context
     this.#prefix = prefix
-    this.#epoch = epoch
+    this.#owner = owner
     this.#delayMs = Math.max(delayMsMin, context.intervalMs)
   }
 
-  /** An upload has failed, and may have left an object now or later. Sweeps follow soon, and then ever more rarely. */
-  uploadFailed(): void {
+  /** There may be garbage, now or later, as after a failed upload. Sweeps follow soon, and then ever more rarely. */
+  expectGarbage(): void {
     const { world, intervalMs } = this.#context
     this.#delayMs = Math.max(delayMsMin, intervalMs)
     this.#dueMs = Math.min(this.#dueMs, world.clock.monotonic() + this.#delayMs)
   }
 
-  /** Begins a sweep of the whole prefix if one is due. Returns whether it did. */
-  maybeBegin(): boolean {
-    if (this.#cursor !== null || this.#context.world.clock.monotonic() < this.#dueMs) return false
-    this.#cursor = { after: undefined }
-    this.#dueMs = Infinity
-    return true
-  }
-
   /**
    * Removes what has expired, and sweeps one more page of the whole prefix. Returns whether there are more pages.
-   * @param manifest committed and copied to the store. No upload of this leader is in progress or has followed it
-   * @throws StoreFaulted
+   * @param manifest committed. No upload of this leader is in progress or has followed it
+   * @throws Faulted, Refused
    */
   async step(manifest: ManifestState): Promise<boolean> {
-    const [first] = manifest.entries
-    const head = first?.key ?? manifest.start
-    if (head !== this.#head) {
+    const { deletable, keptFrom } = this.#owner
+    if (deletable === 'nothing') return false
+    const kept = { manifest, from: keptFrom }
+    if (kept.from !== this.#sweptTo) {
       let after: string | undefined
-      do after = await this.#sweepPage(manifest, after, first?.baseOffset ?? Infinity)
+      do after = await this.#sweepPage(kept, after, kept.from)
       while (after !== undefined)
-      this.#head = head
+      this.#sweptTo = kept.from
     }
-    if (this.#cursor === null) return false
-    this.#cursor.after = await this.#sweepPage(manifest, this.#cursor.after, Infinity)
+    if (this.#cursor === null && this.#context.world.clock.monotonic() >= this.#dueMs) {
+      this.#cursor = { after: undefined }
+      this.#dueMs = Infinity
+    }
+    if (this.#cursor === null || deletable === 'expired') return false
+    this.#cursor.after = await this.#sweepPage(kept, this.#cursor.after, Infinity)
     if (this.#cursor.after !== undefined) return true
     this.#cursor = null
     this.#dueMs = Math.min(this.#dueMs, this.#context.world.clock.monotonic() + this.#delayMs)
@@ -71,31 +78,44 @@ export class ObjectSweep {
     return false
   }
 
-  /** Sweeps the objects after a key that begin at or below `lastOffset`. Returns the key to continue after, if any. */
-  async #sweepPage(
-    manifest: ManifestState,
-    after: string | undefined,
-    lastOffset: number,
-  ): Promise<string | undefined> {
-    const { store, totals } = this.#context
-    const { objects, isTruncated } = await store.list(this.#prefix, after)
-    const named = new NamedObjects(this.#context, manifest)
-    const garbage: string[] = []
+  /** Sweeps the objects after a key that begin below `bound`. Returns the key to continue after, if any. */
+  async #sweepPage(kept: Kept, after: string | undefined, bound: number): Promise<string | undefined> {
+    const { objects, isTruncated } = await this.#context.store.list(this.#prefix, after)
+    const named = new NamedObjects(this.#context, kept.manifest)
+    const garbage: ListedObject[] = []
     let hasMore = isTruncated
-    for (const { key } of objects) {
-      const object = parseObjectKey(key)
-      if (object === null) continue
-      if (object.baseOffset > lastOffset) {
+    for (const stored of objects) {
+      const name = parseObjectKey(stored.key)
+      if (name === null) continue
+      if (name.baseOffset >= bound) {
         hasMore = false
         break
       }
-      // A later leader may still commit its own uploads, but none from this epoch or an earlier one.
-      if (object.epoch > this.#epoch || object.epoch < manifest.ownedEpoch) continue
-      if (!(await named.has(key, object.baseOffset))) garbage.push(key)
+      const object = { ...stored, ...name }
+      if (!this.#owner.owns(object) || (await named.has(object.key, object.baseOffset))) continue
+      if (!(await this.#isStillKept(object, kept))) garbage.push(object)
     }
-    if (garbage.length > 0) await store.remove(garbage)
-    totals.removedObjects += garbage.length
+    if (garbage.length > 0) await this.#remove(garbage)
     return hasMore ? objects.at(-1)?.key : undefined
+  }
+
+  /** Whether a backup may need an object that the manifest does not name. An index lives as long as what it lists. */
+  async #isStillKept(object: ListedObject, { manifest, from }: Kept): Promise<boolean> {
+    const { kind, baseOffset } = object
+    if (kind === 'records') return from <= baseOffset && baseOffset < headOf(manifest)
+    if (baseOffset > headOf(manifest)) return false
+    return baseOffset >= from || ((await nullIfLost(readIndexEnd(this.#context.store, object))) ?? 0) > from
+  }
+
+  /** Any history that had uploaded one of the listed objects has a copy by now, so the owner looks again first. */
+  async #remove(garbage: readonly ListedObject[]): Promise<void> {
+    const { store, totals } = this.#context
+    const owner = this.#owner
+    await owner.verify()
+    if (owner.deletable === 'nothing' || !garbage.every((object) => owner.owns(object)))
+      return this.expectGarbage()
+    await store.remove(garbage.map(({ key }) => key))
+    totals.removedObjects += garbage.length
   }
 }
 
@@ -119,20 +139,11 @@ class NamedObjects {
       if (range?.key === key) return true
       if (range?.kind !== 'index' || range.endOffset <= baseOffset) return false
       let index = this.#path[depth]
-      if (index?.key !== range.key) index = { key: range.key, ranges: await this.#read(range) }
+      if (index?.key !== range.key)
+        index = { key: range.key, ranges: await nullIfLost(readIndex(this.#context.store, range)) }
       this.#path[depth] = index
       ranges = index.ranges
     }
     return true
-  }
-
-  async #read(range: RemoteRange): Promise<RemoteRange[] | null> {
-    try {
-      return await readIndex(this.#context.store, range)
-    } catch (error) {
-      if (error instanceof StoreFaulted && (error.failure === 'missing' || error.failure === 'damaged'))
-        return null
-      throw error
-    }
   }
 }

@@ -2,9 +2,9 @@
  * The work of a partition's leader on the remote tier, during one epoch. It does one thing at a time, and decides each
  * from the committed manifest, so a failure at any point leaves nothing to undo:
  *
- *     put the object ──► commit its mark ──► commit a local start ──► copy the manifest ──► remove what it does not name
+ *     put the object ──► commit its mark ──► copy the manifest ──► commit a local start ──► remove the garbage
  */
-import { Faulted, Refused } from '../../base/errors.ts'
+import { Faulted } from '../../base/errors.ts'
 import { StoreFaulted } from '../../io/object-store.ts'
 import type { SegmentSummary } from '../../log/log.ts'
 import {
@@ -14,17 +14,15 @@ import {
   type RemoteRange,
   uploadedEnd,
 } from '../../log/state/manifest.ts'
-import {
-  type BuiltObject,
-  buildIndexObject,
-  objectKey,
-  partitionPrefix,
-  readIndex,
-} from '../object-format.ts'
-import { CopyWriter } from './copy-writer.ts'
+import { objectId } from '../histories.ts'
+import { type BuiltObject, buildIndexObject, objectKey, partitionPrefix } from '../object-format.ts'
 import { depthOf, epochsBetween, nextLocalStart, runToIndex, segmentToUpload } from './decisions.ts'
+import { maybeEndTiering } from './end-tiering.ts'
+import { Leadership } from './leadership.ts'
 import { ObjectSweep } from './object-sweep.ts'
+import { OwnHistory } from './own-history.ts'
 import { readObject } from './read-object.ts'
+import { entriesOf, findGap } from './stored-ranges.ts'
 import type { TieredPartition, UploadContext } from './tiered-partition.ts'
 
 /** A partition uploads this many objects before it copies its manifest and lets the others take their turn. */
@@ -32,164 +30,126 @@ const uploadsPerTurn = 8
 
 export class PartitionUploader {
   readonly partition: TieredPartition
+  readonly history: OwnHistory
   readonly #context: UploadContext
-  readonly #epoch: number
+  readonly #leadership: Leadership
   readonly #prefix: string
-  readonly #copy: CopyWriter
   readonly #sweep: ObjectSweep
   /** The active segment is uploaded at most once in an interval, or a busy partition would make tiny objects. */
   #activeDueMs = -Infinity
-  #hasTakenOver = false
 
   /** The partition's replica is the ready leader. */
   constructor(context: UploadContext, partition: TieredPartition) {
     this.partition = partition
     this.#context = context
-    this.#epoch = partition.replica.epoch
+    this.#leadership = new Leadership(partition)
     this.#prefix = partitionPrefix(context.clusterId, partition.topic.id, partition.index)
-    this.#copy = new CopyWriter(context, partition, this.#epoch)
-    this.#sweep = new ObjectSweep(context, this.#prefix, this.#epoch)
+    this.history = new OwnHistory(context, this.#leadership, () => this.#sweep.expectGarbage())
+    this.#sweep = new ObjectSweep(context, this.#prefix, this.history)
   }
 
   /** Whether the leadership that this uploader belongs to still lasts. */
   get isCurrent(): boolean {
-    const { isClosed, replica } = this.partition
-    return !isClosed && replica.isReady && replica.epoch === this.#epoch
+    return this.#leadership.isCurrent
+  }
+
+  /** Responds to a change of the copies in the store, without the rest of a turn. @throws Refused, Faulted */
+  async claim(): Promise<void> {
+    if (await this.#maybeVerify()) await this.history.writeCopy()
   }
 
   /** Does a bounded share of the work. Returns whether there may be more. @throws Refused, Faulted */
   async turn(): Promise<boolean> {
-    try {
-      await this.#maybeDisable()
-      if (this.#manifest.revision > 0) await this.#maybeTakeOver()
-      await this.#maybeEvict()
-      const hasBacklog = await this.#uploadSome()
-      if (this.#manifest.revision === 0) return false
-      const hasMorePages = await this.#copyAndSweep()
-      return (await this.#maybeExpandFirst()) || hasBacklog || hasMorePages
-    } catch (error) {
-      this.#copy.forget()
-      throw error
+    await maybeEndTiering(this.#leadership, this.#context)
+    if (!(await this.#maybeVerify())) return false
+    // A step that the store fails does not hold up the others: a full store still accepts deletions.
+    const faults: StoreFaulted[] = []
+    const note = (error: unknown): false => {
+      if (!(error instanceof StoreFaulted)) throw error
+      faults.push(error)
+      return false
     }
+    await this.#expandFirst().catch(note)
+    // The copy comes first as well: it claims the history, and in a full store it needs the free space most.
+    await this.history.writeCopy().catch(note)
+    const hasBacklog = this.history.isClaimed && (await this.#uploadSome().catch(note))
+    if (this.history.isClaimed) await this.history.writeCopy().catch(note)
+    await this.#maybeEvict().catch(note)
+    const hasMorePages = await this.#sweep.step(this.#manifest).catch(note)
+    if (faults[0] !== undefined) throw faults[0]
+    return hasBacklog || hasMorePages
   }
 
-  /** The committed manifest. @throws Refused once another leader may have changed it */
   get #manifest(): ManifestState {
-    this.#checkLeads()
-    return this.partition.replica.log.manifest
+    return this.#leadership.manifest
   }
 
-  /** @throws Refused */
-  #checkLeads(): void {
-    if (!this.isCurrent) throw new Refused('NOT_LEADER_OR_FOLLOWER')
+  /**
+   * Compares the log with the store if they may differ, which after a failure shows cheaply whether the store is back.
+   * Returns whether the partition has a history. It needs none before it has uploaded or deleted records.
+   */
+  async #maybeVerify(): Promise<boolean> {
+    const { revision, start } = this.#manifest
+    const { needsListing } = this.history
+    if (revision === 0) {
+      const isDue = needsListing || start > 0 || this.#nextSegment() !== undefined
+      if (!isDue || this.partition.settings.remoteStorage !== 'on') return false
+      await this.#context.checkStoreIsUsedBy(this.partition.replica.voters)
+    }
+    if (revision === 0 || needsListing) await this.history.verify()
+    return true
   }
 
-  /** Only the epoch that has put an object may commit it, because any later leader removes it as garbage. */
-  async #commit(change: ManifestChange): Promise<void> {
-    this.#checkLeads()
-    await this.partition.replica.changeManifest(change)
-  }
-
-  /** Gives up the remote tier of a topic whose tiering was turned off. The sweep then removes the objects. */
-  async #maybeDisable(): Promise<void> {
-    const { name, topic } = this.partition
-    // Turning it off was confirmed, unless the cluster's state has lost that it was ever on, as a recovery may.
-    const isDue = (): boolean =>
-      this.partition.settings.remoteStorage === 'off' &&
-      this.#context.wasTiered(topic.id) &&
-      this.#manifest.entries.length > 0
-    if (!isDue()) return
-    // This broker may have missed that tiering was turned on again, and would delete what was uploaded since.
-    await this.#context.catchUp()
-    if (!isDue()) return
-    const manifest = this.#manifest
-    const start = localStartOf(manifest)
-    await this.#commit({ type: 'replaced', manifest: { ...manifest, start, entries: [], epochs: [] } })
-    const message = `tiering of ${name} was turned off: its objects are deleted, and it now starts at offset ${start}`
-    this.#context.onEvent({ level: 'info', event: 'remote.disabled', message, partition: name, start })
-  }
-
+  /** Evicts only records that a copy of the manifest names, and whose objects it has just found in the store. */
   async #maybeEvict(): Promise<void> {
-    if (this.#manifest.entries.length === 0) return
-    const offset = nextLocalStart(this.partition, this.#context.world.clock.now())
-    if (offset !== null) await this.#commit({ type: 'localStart', offset })
+    const { store, world } = this.#context
+    const manifest = this.#manifest
+    if (manifest.entries.length === 0) return
+    const offset = nextLocalStart(this.partition, world.clock.now(), this.history.copiedEnd)
+    if (offset === null) return
+    const localStart = localStartOf(manifest)
+    const gap = await findGap(store, manifest.entries, localStart, offset)
+    if (gap === null) return await this.#leadership.commit({ type: 'localStart', offset })
+    const { key, baseOffset } = gap.lost
+    const isLocal = Math.max(baseOffset, manifest.start) >= localStart
+    if (isLocal) {
+      await this.history.verify()
+      const epochs = manifest.epochs.filter((one) => one.offset < baseOffset)
+      const shortened = { ...this.#manifest, entries: gap.before, epochs }
+      await this.#leadership.commit({ type: 'replaced', manifest: shortened })
+      this.#sweep.expectGarbage()
+    }
+    const remedy = isLocal
+      ? 'Its records are still on the disk, and are uploaded again'
+      : `Put it back, or delete the records below offset ${localStart}`
+    throw new StoreFaulted('missing', `the object ${key} is missing or damaged. ${remedy}`)
+  }
+
+  #nextSegment(): SegmentSummary | undefined {
+    const { clock } = this.#context.world
+    this.#leadership.check()
+    if (this.partition.settings.remoteStorage !== 'on') return undefined
+    this.partition.replica.log.maybeRoll()
+    return segmentToUpload(this.partition, clock.now(), clock.monotonic() >= this.#activeDueMs)
   }
 
   /** Returns whether the turn has ended before the backlog. */
   async #uploadSome(): Promise<boolean> {
     const { world, intervalMs } = this.#context
     for (let uploads = 0; uploads < uploadsPerTurn; uploads++) {
-      this.#checkLeads()
-      if (this.partition.settings.remoteStorage !== 'on') return false
-      const { log } = this.partition.replica
-      log.maybeRoll()
-      const segment = segmentToUpload(
-        this.partition,
-        world.clock.now(),
-        world.clock.monotonic() >= this.#activeDueMs,
-      )
+      const { log, voters } = this.partition.replica
+      const segment = this.#nextSegment()
       if (segment === undefined) return false
       const { endOffset } = segment
-      await this.#prepareUpload()
+      if (uploads === 0) await this.#context.checkStoreIsUsedBy(voters)
+      await this.history.refresh()
+      if (!this.history.isClaimed) return true
       if (!(await this.#upload(segment, endOffset))) return false
       if (!log.closedSegments.includes(segment) && uploadedEnd(log.manifest) >= endOffset)
         this.#activeDueMs = world.clock.monotonic() + intervalMs
-      await this.#maybeEvict()
       while (await this.#maybeIndex());
     }
     return true
-  }
-
-  /** Also lists the copies of the manifest, which after a failure shows cheaply whether the store is back. */
-  async #prepareUpload(): Promise<void> {
-    await this.#copy.load()
-    await this.#context.checkStoreIsUsedBy(this.partition.replica.voters)
-    await this.#maybeTakeOver()
-  }
-
-  /** Compares the store with the manifest, before this leader uploads, evicts or removes anything. */
-  async #maybeTakeOver(): Promise<void> {
-    if (this.#hasTakenOver) return
-    const copies = await this.#copy.load()
-    if (copies.length === 0) await this.#checkHasObjects()
-    const manifest = this.#manifest
-    // Only committed manifests are copied. So unless this leader is deposed, and the commit below fails, a higher
-    // revision belongs to a history that this log has lost. Its objects may hold the only copy of their records.
-    const isBehind = copies.some(
-      ({ epoch, revision }) => epoch >= manifest.ownedEpoch && revision > manifest.revision,
-    )
-    if (isBehind || manifest.revision === 0) {
-      const ownedEpoch = Math.max(this.#epoch, (copies.at(-1)?.epoch ?? -1) + 1)
-      await this.#commit({ type: 'replaced', manifest: { ...manifest, ownedEpoch } })
-    }
-    if (isBehind) this.#reportLostHistory()
-    // In an earlier epoch, this leader could not remove its own objects, and a restore would prefer the lost history.
-    const { ownedEpoch } = this.#manifest
-    if (ownedEpoch > this.#epoch) this.partition.replica.raiseEpoch(ownedEpoch - 1)
-    this.#checkLeads()
-    this.#hasTakenOver = true
-  }
-
-  /** Keeps the log from being spread over two stores, and from evicting what this one lacks. @throws StoreFaulted */
-  async #checkHasObjects(): Promise<void> {
-    const last = this.#manifest.entries.at(-1)
-    if (last === undefined || !last.key.startsWith(this.#prefix)) return
-    if ((await this.#context.store.list(this.#prefix)).objects.length > 0) return
-    throw new StoreFaulted(
-      'missing',
-      'the store has none of the objects that were uploaded before. Correct lograft.remote.url, or copy them there. ' +
-        'If they are lost, turn remote.storage.enable off, wait for the event remote.disabled, and turn it on again',
-    )
-  }
-
-  #reportLostHistory(): void {
-    const { name } = this.partition
-    const { store, onEvent } = this.#context
-    const message =
-      `${store.url} has a newer state of ${name} than its replicas, as after a return to old data directories. ` +
-      `The objects that are under ${this.#prefix} now are kept, also when they expire. ` +
-      'If this cluster is a copy of one that still runs, stop it: the two would delete objects of each other'
-    onEvent({ level: 'warn', event: 'remote.history.lost', message, partition: name })
   }
 
   /** Uploads the next object of a segment, up to `to`. Returns whether there was anything to upload. */
@@ -200,7 +160,7 @@ export class PartitionUploader {
     const from = uploadedEnd(this.#manifest)
     if (from >= to) return false
     const bytesMax = budget.objectBytesMax
-    const checkLeads = (): void => this.#checkLeads()
+    const checkLeads = (): void => this.#leadership.check()
     const change = await budget.run(Math.min(bytesMax, log.bytesBetween(from, to)), async () => {
       const source = { partition, from, to, bytesMax, lastAppendMs, loopBudget, checkLeads }
       const object = await readObject(source).catch((error: unknown) => {
@@ -234,16 +194,11 @@ export class PartitionUploader {
 
   /**
    * Replaces a first entry that is an index object by what it lists, so that retention can decide about single objects,
-   * and a log start inside it frees those below. Returns whether there was one.
+   * and a log start inside it frees those below.
    */
-  async #maybeExpandFirst(): Promise<boolean> {
-    const [first] = this.#manifest.entries
-    if (first?.kind !== 'index') return false
-    const listed = await readIndex(this.#context.store, first)
-    const depth = Math.max(1, depthOf(first) - 1)
-    const ranges = listed.map((range) => (range.kind === 'index' ? { ...range, depth } : range))
-    await this.#commit({ type: 'indexed', ranges })
-    return true
+  async #expandFirst(): Promise<void> {
+    for (let [first] = this.#manifest.entries; first?.kind === 'index'; [first] = this.#manifest.entries)
+      await this.#leadership.commit({ type: 'indexed', ranges: await entriesOf(this.#context.store, first) })
   }
 
   /** Every attempt has a new key, so that removing what one attempt has left never hits the object of another. */
@@ -251,13 +206,13 @@ export class PartitionUploader {
     const { store, world } = this.#context
     const key = objectKey(this.#prefix, {
       ...range,
-      epoch: this.#epoch,
-      id: world.random.bytes(8).toString('hex'),
+      epoch: this.#leadership.epoch,
+      id: objectId(this.#manifest.ownedEpoch, world.random.bytes(8).toString('hex')),
     })
     try {
       await store.put(key, content)
     } catch (error) {
-      this.#sweep.uploadFailed()
+      this.#sweep.expectGarbage()
       throw error
     }
     return { ...range, key }
@@ -266,22 +221,10 @@ export class PartitionUploader {
   /** The mark has no effect if the log start has passed the object meanwhile. The object is then garbage. */
   async #commitObject(change: ManifestChange, { key }: RemoteRange): Promise<void> {
     try {
-      await this.#commit(change)
+      await this.#leadership.commit(change)
     } finally {
       if (!this.partition.replica.log.manifest.entries.some((entry) => entry.key === key))
-        this.#sweep.uploadFailed()
+        this.#sweep.expectGarbage()
     }
-  }
-
-  /** Returns whether the sweep has more pages. */
-  async #copyAndSweep(): Promise<boolean> {
-    const manifest = this.#manifest
-    if (this.#sweep.maybeBegin()) this.#copy.forget()
-    const isWanted = manifest.entries.length > 0 || this.partition.settings.remoteStorage !== 'off'
-    await this.#copy.write(manifest, isWanted).catch((error: unknown) => {
-      this.#sweep.uploadFailed()
-      throw error
-    })
-    return await this.#sweep.step(manifest)
   }
 }

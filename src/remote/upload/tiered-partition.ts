@@ -18,7 +18,7 @@ export interface TieredPartition {
     readonly configs: ReadonlyMap<string, string>
   }
   readonly index: number
-  readonly replica: Pick<Replica, 'log' | 'epoch' | 'isReady' | 'voters' | 'changeManifest' | 'raiseEpoch'>
+  readonly replica: Pick<Replica, 'log' | 'epoch' | 'isReady' | 'voters' | 'changeManifest'>
   readonly settings: Pick<TopicSettings, 'remoteStorage' | 'localRetentionMs' | 'localRetentionBytes'>
   readonly lastStableOffset: number
   readonly isClosed: boolean
@@ -37,6 +37,9 @@ export interface UploadContext {
   readonly indexEntries: number
   readonly budget: UploadBudget
   readonly totals: { uploadedBytes: number; uploadedObjects: number; removedObjects: number }
+  /** How long expired objects are kept. */
+  readonly deleteDelayMs: () => number
+  hasTopic(topicId: string): boolean
   /** Resolves when the topics' configs include every change that was decided before. @throws Refused */
   catchUp(): Promise<void>
   /** Whether the cluster's state knows of a time when the topic was tiered, before its present configs. */

@@ -1,21 +1,37 @@
 /**
  * Removes the objects of deleted topics, on the active controller. The cluster's state lists such a topic until that is
  * done, so neither an outage of the store nor a restart leaves objects behind.
+ *
+ * The copies of the manifests go first. If this cluster is a copy of one that still has the topic, the leaders there
+ * respond with new histories, and a topic with several histories keeps its objects.
  */
 import { Refused } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'
+import { groupBy } from '../../base/maps.ts'
 import { EventLimiter } from '../../io/event-limiter.ts'
 import { StoreFaulted } from '../../io/object-store.ts'
+import { isOfHistory, noticeMs, readCopies, type StoredHistory } from '../histories.ts'
 import { copiesPrefix } from '../manifest-copy.ts'
 import type { UploadContext } from './tiered-partition.ts'
 
-type DeletionContext = Pick<UploadContext, 'store' | 'world' | 'clusterId' | 'totals' | 'onEvent'>
+type DeletionContext = Pick<
+  UploadContext,
+  'store' | 'world' | 'clusterId' | 'intervalMs' | 'totals' | 'onEvent'
+>
 
 export interface DeletedTopics {
   /** The ids of the deleted topics that may have objects; none unless this broker is the active controller. */
   pending(): readonly string[]
-  /** Records that a topic has no objects left. @throws Refused */
+  /** Records that a topic has no objects left to remove. @throws Refused */
   forget(topicId: string): Promise<void>
+}
+
+interface Deletion {
+  /** The first copies that were found, with which any later ones are compared. */
+  readonly copies: readonly StoredHistory[]
+  /** When something was last removed. */
+  readonly removedMs: number
+  readonly dueMs: number
 }
 
 /** A prefix has to stay empty for this long, because the last uploads of its leaders may still arrive. */
@@ -26,8 +42,7 @@ export class TopicDeletions {
   readonly #context: DeletionContext
   readonly #topics: DeletedTopics
   readonly #events: EventLimiter<BrokerEvent>
-  /** When each prefix was last emptied, and last listed. */
-  #checks = new Map<string, { readonly emptiedMs: number; readonly listedMs: number }>()
+  #deletions = new Map<string, Deletion>()
 
   constructor(context: DeletionContext, topics: DeletedTopics) {
     const { world, onEvent } = context
@@ -39,7 +54,7 @@ export class TopicDeletions {
   /** One attempt for each topic. The next call retries what has failed. */
   async run(): Promise<void> {
     const pending = new Set(this.#topics.pending())
-    this.#checks = new Map([...this.#checks].filter(([topicId]) => pending.has(topicId)))
+    this.#deletions = new Map([...this.#deletions].filter(([topicId]) => pending.has(topicId)))
     for (const topicId of pending) {
       try {
         await this.#delete(topicId)
@@ -53,21 +68,41 @@ export class TopicDeletions {
   }
 
   async #delete(topicId: string): Promise<void> {
-    const { world, clusterId, store, onEvent } = this.#context
-    const last = this.#checks.get(topicId)
-    if (last !== undefined && world.clock.monotonic() < last.listedMs + recheckMs) return
-    // The copies go first, so that none names an object that is gone.
-    const copies = await this.#empty(copiesPrefix(clusterId, topicId))
+    const { world, clusterId, intervalMs, store } = this.#context
+    const last = this.#deletions.get(topicId)
+    if (last !== undefined && world.clock.monotonic() < last.dueMs) return
+    const found = await readCopies(store, copiesPrefix(clusterId, topicId))
+    const copies = last?.copies.length ? last.copies : found
+    if (hasSeveralHistories([...copies, ...found])) return await this.#keep(topicId)
+    const wait = (ms: number, removedMs = world.clock.monotonic()): void =>
+      void this.#deletions.set(topicId, { copies, removedMs, dueMs: world.clock.monotonic() + ms })
+    if (last === undefined || found.length > 0) {
+      // A removal that fails may have taken effect too.
+      await store.remove(found.map(({ stored }) => stored.key)).finally(() => wait(noticeMs(intervalMs)))
+    } else if (await this.#removeObjects(topicId)) wait(recheckMs)
+    else if (world.clock.monotonic() - last.removedMs < emptyMsMin) wait(recheckMs, last.removedMs)
+    else await this.#topics.forget(topicId)
+  }
+
+  /** Returns whether there were any. */
+  async #removeObjects(topicId: string): Promise<boolean> {
+    const { clusterId, store, totals, onEvent } = this.#context
     const objects = await this.#empty(`${clusterId}/${topicId}/`)
-    this.#context.totals.removedObjects += objects
-    const listedMs = world.clock.monotonic()
-    const emptiedMs = last === undefined || copies + objects > 0 ? listedMs : last.emptiedMs
-    this.#checks.set(topicId, { emptiedMs, listedMs })
-    if (objects > 0) {
-      const message = `${objects} objects of the deleted topic with id ${topicId} were removed from ${store.url}`
-      onEvent({ level: 'info', event: 'remote.topic.deleted', message, topicId, objects })
-    }
-    if (listedMs - emptiedMs >= emptyMsMin) await this.#topics.forget(topicId)
+    if (objects === 0) return false
+    totals.removedObjects += objects
+    const message = `${objects} objects of the deleted topic with id ${topicId} were removed from ${store.url}`
+    onEvent({ level: 'info', event: 'remote.topic.deleted', message, topicId, objects })
+    return true
+  }
+
+  async #keep(topicId: string): Promise<void> {
+    const { clusterId, store, onEvent } = this.#context
+    const message =
+      `the objects of the deleted topic with id ${topicId} stay in ${store.url}, because it has a different history there, ` +
+      'from before a recovery or from a cluster with the same id. When no cluster, restored topic or backup needs them, ' +
+      `delete everything under ${copiesPrefix(clusterId, topicId)} and ${clusterId}/${topicId}/`
+    onEvent({ level: 'warn', event: 'remote.topic.kept', message, topicId })
+    await this.#topics.forget(topicId)
   }
 
   /** Returns the number of objects that there were. */
@@ -86,4 +121,11 @@ export class TopicDeletions {
     const message = `objects of the deleted topic with id ${topicId} remain in ${this.#context.store.url}: ${fault.description}. The controller retries. Check the store`
     this.#events.reportLimited('', { level: 'warn', event: 'remote.deletion.failed', message, topicId })
   }
+}
+
+function hasSeveralHistories(copies: readonly StoredHistory[]): boolean {
+  return [...groupBy(copies, ({ stored }) => stored.index).values()].some((ofPartition) => {
+    const id = ofPartition.find(({ copy }) => copy?.writer !== undefined)?.id ?? 0
+    return !ofPartition.every((one) => isOfHistory(one, id))
+  })
 }

@@ -7,14 +7,23 @@ import type { BrokerEvent } from '../../base/event.ts'
 import { EventLimiter } from '../../io/event-limiter.ts'
 import { StoreFaulted } from '../../io/object-store.ts'
 import { exponentialBackoff, type TaskScope } from '../../io/task-scope.ts'
+import { uploadedEnd } from '../../log/state/manifest.ts'
+import { copiesPrefix, listCopies } from '../manifest-copy.ts'
 import { PartitionUploader } from './partition-uploader.ts'
 import type { TieredPartition, UploadContext } from './tiered-partition.ts'
 
 interface Task {
   readonly uploader: PartitionUploader
   state: 'idle' | 'queued' | 'running' | 'backing off'
-  /** The failed turns since the last one that succeeded. */
+  /** The failed turns since the last one that succeeded or uploaded something. */
   failures: number
+}
+
+/** Tasks that wait for the same kind of work. */
+interface Queue {
+  readonly tasks: Set<Task>
+  readonly run: (task: Task) => Promise<void>
+  running: number
 }
 
 const runningMax = 8
@@ -28,11 +37,13 @@ export class Uploads {
   readonly #scope: TaskScope
   readonly #partitions: () => Iterable<TieredPartition>
   readonly #tasks = new Map<TieredPartition, Task>()
-  readonly #queue = new Set<Task>()
-  readonly #failing = new Set<Task>()
+  readonly #turns: Queue = { tasks: new Set(), run: (task) => this.#turn(task), running: 0 }
+  /** Claims do not wait for uploads, because a different log waits only a limited time for them. */
+  readonly #claims: Queue = { tasks: new Set(), run: (task) => this.#claim(task), running: 0 }
+  /** Since when the turns of each task have failed. */
+  readonly #failing = new Map<Task, number>()
   readonly #events: EventLimiter<BrokerEvent>
   readonly #retryMs: (failures: number) => number
-  #running = 0
 
   constructor(context: UploadContext, scope: TaskScope, partitions: () => Iterable<TieredPartition>) {
     const { world, intervalMs, onEvent } = context
@@ -48,9 +59,33 @@ export class Uploads {
     return this.#failing.size
   }
 
-  isFailing(partition: TieredPartition): boolean {
+  /** For how long the partition's turns have failed; null if the last one has succeeded. */
+  failingMs(partition: TieredPartition): number | null {
     const task = this.#tasks.get(partition)
-    return task !== undefined && this.#failing.has(task)
+    const sinceMs = task && this.#failing.get(task)
+    return sinceMs === undefined ? null : this.#context.world.clock.monotonic() - sinceMs
+  }
+
+  /** Finds the partitions whose copies someone else has changed, with one request for 1,000 partitions. */
+  async watchCopies(): Promise<void> {
+    const { store, clusterId } = this.#context
+    const tasks = [...this.#tasks.values()].filter(({ state }) => state !== 'backing off')
+    if (tasks.length === 0) return
+    const keys = new Map(tasks.map(({ uploader }) => [uploader.history.prefix, new Set<string>()]))
+    try {
+      for await (const { topicId, index, key } of listCopies(store, copiesPrefix(clusterId)))
+        keys.get(copiesPrefix(clusterId, topicId, index))?.add(key)
+    } catch (error) {
+      // The partitions that have work report a store that fails.
+      if (error instanceof StoreFaulted) return
+      throw error
+    }
+    for (const task of tasks) {
+      const { history } = task.uploader
+      history.observe(keys.get(history.prefix) ?? new Set())
+      if (history.needsListing && (task.state === 'idle' || this.#turns.tasks.delete(task)))
+        this.#enqueue(task, this.#claims)
+    }
   }
 
   /** Queues a turn for each tiered partition that this broker leads, unless it has one coming. */
@@ -72,38 +107,49 @@ export class Uploads {
     }
   }
 
-  #enqueue(task: Task): void {
+  #enqueue(task: Task, queue = this.#turns): void {
     task.state = 'queued'
-    this.#queue.add(task)
-    if (this.#running < runningMax) this.#scope.spawn(() => this.#work())
+    queue.tasks.add(task)
+    if (queue.running < runningMax) this.#scope.spawn(() => this.#work(queue))
   }
 
-  async #work(): Promise<void> {
-    this.#running++
-    for (const task of this.#queue) {
-      this.#queue.delete(task)
+  async #work(queue: Queue): Promise<void> {
+    queue.running++
+    for (const task of queue.tasks) {
+      queue.tasks.delete(task)
       task.state = 'running'
       await this.#context.loopBudget.yieldIfSpent()
       if (this.#scope.isCancelled) break
-      await this.#turn(task)
+      await queue.run(task).catch((error: unknown) => this.#backOff(task, error))
     }
-    this.#running--
+    queue.running--
+  }
+
+  async #claim(task: Task): Promise<void> {
+    await task.uploader.claim()
+    this.#enqueue(task)
   }
 
   async #turn(task: Task): Promise<void> {
-    try {
-      const hasMore = await task.uploader.turn()
-      this.#succeeded(task)
-      if (hasMore) this.#enqueue(task)
-      else task.state = 'idle'
-    } catch (error) {
-      if (!(error instanceof Refused || error instanceof Faulted)) throw error
-      if (this.#scope.isCancelled || !task.uploader.isCurrent) return
-      // A refusal comes from the quorum or the controller, which report their own problems.
-      if (error instanceof Faulted) this.#failed(task, error)
-      task.state = 'backing off'
-      this.#scope.setTimer(this.#retryMs(++task.failures), () => this.#enqueue(task))
-    }
+    const { log } = task.uploader.partition.replica
+    const before = uploadedEnd(log.manifest)
+    const hasMore = await task.uploader.turn().finally(() => {
+      // A store that fails only some requests must not slow the uploads down to one turn in each interval.
+      if (uploadedEnd(log.manifest) > before) task.failures = 0
+    })
+    this.#succeeded(task)
+    if (hasMore) this.#enqueue(task)
+    else task.state = 'idle'
+  }
+
+  #backOff(task: Task, error: unknown): void {
+    if (!(error instanceof Refused || error instanceof Faulted)) throw error
+    if (this.#scope.isCancelled || !task.uploader.isCurrent) return
+    task.uploader.history.invalidate()
+    // A refusal comes from the quorum or the controller, which report their own problems.
+    if (error instanceof Faulted) this.#failed(task, error)
+    task.state = 'backing off'
+    this.#scope.setTimer(this.#retryMs(++task.failures), () => this.#enqueue(task))
   }
 
   #succeeded(task: Task): void {
@@ -117,7 +163,7 @@ export class Uploads {
     const { name } = task.uploader.partition
     const isOutage = fault instanceof StoreFaulted && fault.failure === 'unavailable'
     this.failures++
-    this.#failing.add(task)
+    if (!this.#failing.has(task)) this.#failing.set(task, this.#context.world.clock.monotonic())
     this.#events.reportLimited(fault instanceof StoreFaulted ? fault.failure : '', {
       level: isOutage ? 'warn' : 'error',
       event: 'remote.upload.failed',

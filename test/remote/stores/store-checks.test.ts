@@ -44,6 +44,40 @@ t.test('a broker does not start with a store that refuses it, and does with one 
   t.strictSame(node.eventNames('warn'), ['remote.store.unreachable'])
 })
 
+t.test('a store that has worked does not stop a restart, but a new one that refuses does', async (t) => {
+  const node = new Node({ settings })
+  t.teardown(() => node.stop())
+  await node.start()
+  await node.stop()
+  node.onDisk = ({ path }) => (path.startsWith('/srv/tier') ? { code: 'EACCES' } : undefined)
+  await node.start()
+  t.strictSame(node.eventNames('warn'), ['remote.store.unreachable'])
+  await node.stop()
+  Object.assign(node.settings, { 'lograft.remote.url': 'file:///srv/tier2' })
+  await t.rejects(node.start(), { code: 'INVALID_CONFIG' })
+})
+
+t.test("a store without the cluster's markers is accepted only if it has its objects", async (t) => {
+  const clock = new VirtualClock()
+  const store = new SimObjectStore({ clock, random: new SeededRandom(1) })
+  const members = { nodeId: 1, running: () => [] }
+  const sampleKeys = () => ['ours/a/0/1.log', 'ours/b/0/1.log']
+  const shared = new SharedStore({
+    store,
+    members,
+    clusterId: 'ours',
+    onEvent() {},
+    sampleKeys,
+    async onUsed() {},
+  })
+  const check = () => Promise.all([shared.checkUsedBy([1]), clock.advance(1000)])
+  store.objects.set('ours/b/0/1.log', Buffer.alloc(1))
+  await t.resolves(check())
+  store.objects.clear()
+  await t.rejects(check(), { failure: 'missing', message: /Correct lograft.remote.url/ })
+  t.equal(store.objects.size, 0)
+})
+
 t.test('the same directory on the disks of different machines is reported', async (t) => {
   await SimulatedCluster.run({ brokers: 2, settings }, async (cluster) => {
     await cluster.start()
@@ -57,7 +91,14 @@ t.test('a store is refused unless more than half of the replicas use it', async 
   const clock = new VirtualClock()
   const store = new SimObjectStore({ clock, random: new SeededRandom(1) })
   const members = { nodeId: 1, running: () => [] }
-  const shared = new SharedStore({ store, members, clusterId: 'ours', onEvent() {} })
+  const shared = new SharedStore({
+    store,
+    members,
+    clusterId: 'ours',
+    onEvent() {},
+    sampleKeys: () => [],
+    async onUsed() {},
+  })
   const check = (...replicas: number[]) => Promise.all([shared.checkUsedBy(replicas), clock.advance(1000)])
   for (const key of ['ours/brokers/20', 'theirs/brokers/2']) store.objects.set(key, Buffer.alloc(1))
   await t.rejects(check(1, 2, 3), { failure: 'refused', message: /only 1 of its 3 replicas/ })

@@ -11,6 +11,7 @@ import { copiesPrefix, type ManifestCopy, newestCopies, readCopy } from '../../.
 import { parseObjectKey, readIndex } from '../../../src/remote/object-format.ts'
 // Loading it on demand would take real time, during which the simulated clock runs on.
 import '../../../src/remote/remote-tier.ts'
+import { nextLocalStart } from '../../../src/remote/upload/decisions.ts'
 import { SeededRandom } from '../../../src/testkit/world/seeded-random.ts'
 import { SimObjectStore } from '../../../src/testkit/world/sim-object-store.ts'
 import type { SettingValues } from '../../support/settings.ts'
@@ -154,11 +155,16 @@ export class TieredCluster {
       const { log } = this.leader.replica
       const { start, entries } = log.manifest
       const isUploaded = (entries.at(-1)?.endOffset ?? start) >= (log.closedSegments.at(-1)?.endOffset ?? 0)
-      if (!isUploaded || entries[0]?.kind === 'index') return false
+      const isEvicted = entries.length === 0 || nextLocalStart(this.leader, this.cluster.clock.now()) === null
+      if (!isUploaded || !isEvicted || entries[0]?.kind === 'index') return false
       const copy = await this.copy().catch(() => null)
       const named = await this.objectsOf(log.manifest).catch(() => null)
       const keys = (manifest?: Manifest) => `${manifest?.start} ${manifest?.entries.map(({ key }) => key)}`
-      const owned = this.keys.filter((key) => (parseObjectKey(key)?.epoch ?? 0) >= log.manifest.ownedEpoch)
+      // An index object stays as long as the objects in it.
+      const owned = this.keys.filter(
+        (key) =>
+          key.includes(`-h${log.manifest.ownedEpoch}-`) && (key.endsWith('.log') || entries.length === 0),
+      )
       return (
         keys(copy?.manifest) === keys(log.manifest) &&
         owned.every((key) => named?.some((one) => one.key === key))

@@ -27,9 +27,9 @@ function indexed() {
   store.onWrite = (written) => removed.push(written)
   const sweep = async (): Promise<void> => {
     const totals = { uploadedBytes: 0, uploadedObjects: 0, removedObjects: 0 }
-    const objects = new ObjectSweep({ store, world, totals, intervalMs: 1000 }, prefix, 1)
+    const owner = { deletable: 'all', keptFrom: 0, owns: () => true, async verify() {} } as const
+    const objects = new ObjectSweep({ store, world, totals, intervalMs: 1000 }, prefix, owner)
     const manifest = restoredManifest({ start: 0, entries: [{ ...range, key, depth: 1 }], epochs: [] })
-    objects.maybeBegin()
     await Promise.all([objects.step(manifest), world.clock.advance(1000)])
   }
   return { store, key, sweep, removed, within: put(1, 'stray').key, after: put(2, 'stray').key }

@@ -36,7 +36,7 @@ t.test('KAFKA-17062: failed uploads do not count towards retention.bytes', (t) =
       await tier.settle()
       tier.setFaults({ lateWriteRate: 1, timeoutMs: 50, lateMs: 0 })
       await tier.produce(3 * perSegment)
-      await cluster.until(() => tier.keys.length > 10)
+      await cluster.until(() => tier.storeOf(1).calls.put > 20)
       t.equal(tier.leader.start, 0)
       tier.setFaults(noStoreFaults)
       await tier.settle()

@@ -33,7 +33,7 @@ t.test('a topic is forgotten when its prefix has stayed empty for ten minutes', 
   const totals = { uploadedBytes: 0, uploadedObjects: 0, removedObjects: 0 }
   const pending = new Set([id])
   const deletions = new TopicDeletions(
-    { store, world, totals, clusterId: 'ours', onEvent() {} },
+    { store, world, totals, clusterId: 'ours', intervalMs: 1000, onEvent() {} },
     { pending: () => [...pending], forget: async (topicId) => void pending.delete(topicId) },
   )
   const pass = async (minutes: number): Promise<void> => {
@@ -42,7 +42,8 @@ t.test('a topic is forgotten when its prefix has stayed empty for ten minutes', 
   }
   const others = [`theirs/${id}/0/a`, 'ours/another/0/a']
   const own = Array.from({ length: 2500 }, (_, n) => `ours/${id}/${n % 3}/${n}`)
-  for (const key of [...others, ...own, `ours/manifests/${id}/0/a`]) store.objects.set(key, Buffer.alloc(1))
+  for (const key of [...others, ...own, `ours/manifests/${id}/0/1-1-0-1-00000000.json`])
+    store.objects.set(key, Buffer.alloc(1))
   await pass(8)
   store.objects.set(`ours/${id}/0/late`, Buffer.alloc(1))
   await pass(8)

@@ -181,8 +181,6 @@ t.test(
       t.equal((await tier.copy())?.manifest.entries.length, 2)
 
       const { copyKeys } = tier
-      await cluster.stop()
-      await tier.start()
       await cluster.pass(3 * intervalMs)
       t.strictSame(tier.copyKeys, copyKeys, 'a current copy is not written again')
       await tier.alter({ 'retention.ms': '123456789' })
@@ -209,7 +207,7 @@ t.test('many partitions upload a few at a time', (t) =>
         producer.send({ topic: 'orders', partition, value: 'x'.repeat(600) })
       for (let round = 0; round < 2; round++) await Promise.all(Array.from({ length: 40 }, send))
     })
-    await cluster.until(() => tier.copyKeys.length === 40)
+    await cluster.until(() => tier.keys.length >= 40)
     t.strictSame([tier.keys.length, puts.most], [40, 3], 'so many large objects are in memory at a time')
   }),
 )

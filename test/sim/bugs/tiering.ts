@@ -127,7 +127,7 @@ export const tieringBugs: readonly Bug[] = [
     seed: 0,
     scenario: tiered(oneBroker(outage)),
     edits: [
-      edit('remote/upload/decisions', 'nowMs, uploadedEnd(manifest))', 'nowMs, partition.lastStableOffset)'),
+      edit('remote/upload/decisions', 'Math.min(bound, uploadedEnd(manifest))', 'partition.lastStableOffset'),
       edit(manifest, ' && change.offset <= uploadedEnd(manifest)', ''),
     ],
   },
@@ -155,9 +155,9 @@ export const tieringBugs: readonly Bug[] = [
     }),
     edits: [
       edit(
-        'remote/upload/copy-writer',
-        'newest?.crc === crc && newest.size === content.length',
-        'newest?.revision === manifest.revision',
+        'remote/upload/own-history',
+        'const isCurrent = this.#isCopyCurrent;',
+        'const isCurrent = this.isClaimed && this.copiedEnd >= (this.#leadership.manifest.entries.at(-1)?.endOffset ?? 0);',
       ),
     ],
   },

@@ -3,10 +3,11 @@ import { isDeepStrictEqual } from 'node:util'
 import { partitionName } from '../../../client/base/partition.ts'
 import { errorName } from '../../../src/base/error-codes.ts'
 import { StoreFaulted } from '../../../src/io/object-store.ts'
-import { type Manifest, type ManifestState, uploadedEnd } from '../../../src/log/state/manifest.ts'
+import { headOf, type Manifest, type ManifestState, uploadedEnd } from '../../../src/log/state/manifest.ts'
 import { ListOffsets } from '../../../src/protocol/apis/list-offsets.ts'
+import { historyOfObject } from '../../../src/remote/histories.ts'
 import { parseCopy, readCopy } from '../../../src/remote/manifest-copy.ts'
-import { parseObjectKey } from '../../../src/remote/object-format.ts'
+import { parseObjectKey, readIndexEnd } from '../../../src/remote/object-format.ts'
 import type { QuorumMember } from '../../../src/replica/quorum-member.ts'
 import { ClusterClient } from '../cluster-client.ts'
 import { type Context, pick } from '../context.ts'
@@ -52,7 +53,8 @@ export class FinalChecks {
       const closedEnd = closedSegments.at(-1)?.endOffset ?? 0
       if (this.#isUploading(placement) && uploadedEnd(manifest) < closedEnd)
         return `tier-stalled: ${partitionName(placement)} is uploaded up to ${uploadedEnd(manifest)} of ${closedEnd}`
-      for (const key of unexplained) if (this.#isOfLostLog(key, placement, manifest)) unexplained.delete(key)
+      for (const key of unexplained)
+        if (await this.#mayStay(key, placement, manifest)) unexplained.delete(key)
       const copy = await this.#newestCopy(placement, unexplained)
       if (!isDeepStrictEqual(outline(copy?.manifest), outline(manifest)))
         return `tier-copy: the store's copy of the manifest of ${partitionName(placement)} is stale`
@@ -65,12 +67,21 @@ export class FinalChecks {
     return `tier-garbage: nothing refers to ${key}`
   }
 
-  /** When an operator gives up a log, what it has uploaded stays in the store, from where it can be restored. */
-  #isOfLostLog(key: string, { topicId, partition }: Placement, manifest: ManifestState): boolean {
-    const name = parseObjectKey(key) ?? parseCopy({ key, size: 0 })
+  /**
+   * An index object stays as long as an object in it. And when an operator gives up a log, what it has uploaded stays in
+   * the store, from where it can be restored.
+   */
+  async #mayStay(key: string, { topicId, partition }: Placement, manifest: ManifestState): Promise<boolean> {
+    const { objects } = this.#checker.manifests
+    const stored = { key, size: objects.get(key)?.length ?? 0 }
+    const object = parseObjectKey(key)
+    const name = object ?? parseCopy(stored)
+    if (name?.topicId !== topicId || name.index !== partition) return false
+    const isExpanded = object?.kind === 'index' && object.baseOffset <= headOf(manifest)
+    if (isExpanded && (await readIndexEnd(readerOf(objects), stored)) > headOf(manifest)) return true
     const mayBeLost = this.#context.plan.isLifeCycle === true || this.#checker.hasStartedOver
-    if (!mayBeLost || name?.topicId !== topicId || name.index !== partition) return false
-    return manifest.revision === 0 || name.epoch < manifest.ownedEpoch
+    const history = (object && historyOfObject(object)) ?? name.epoch
+    return mayBeLost && (manifest.revision === 0 || history < manifest.ownedEpoch)
   }
 
   async #newestCopy(

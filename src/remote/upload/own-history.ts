@@ -1,0 +1,292 @@
+/**
+ * A leader's history in the store. It keeps the copy of the manifest current, begins a new history when a different log
+ * uses the same one, and decides which objects the leader may delete.
+ *
+ * A log and a copy of it cannot tell which is the original, so both follow the same rules. Each leadership claims its
+ * history with a copy of a new revision, and waits before it deletes anything. Whoever finds a copy that its own log
+ * cannot have written, or misses its own, continues in a new history. Neither deletes what both may name.
+ */
+import { crc32c } from '../../base/crc32c.ts'
+import { Refused } from '../../base/errors.ts'
+import { StoreFaulted } from '../../io/object-store.ts'
+import { headOf, type ManifestState, uploadedEnd } from '../../log/state/manifest.ts'
+import { historyOfObject, isOfHistory, noticeMs, readCopies, type StoredHistory } from '../histories.ts'
+import { copiesPrefix, copyKey, type Expiry, encodeCopy, type PartitionName } from '../manifest-copy.ts'
+import { type ParsedObjectKey, partitionPrefix } from '../object-format.ts'
+import { keptFrom, withExpiry } from './expiries.ts'
+import { otherHistoryEvent } from './history-events.ts'
+import type { Leadership } from './leadership.ts'
+import { isStored } from './stored-ranges.ts'
+import type { UploadContext } from './tiered-partition.ts'
+
+/** What this leadership has last brought about in the store. */
+interface Claim {
+  /** Of its copy; null when tiering is off, and the history has none. */
+  readonly key: string | null
+  /** What the copy was made from. All parts are immutable, so they are compared by identity. */
+  readonly source: readonly unknown[]
+}
+
+/** A listing is recent enough for a write for this long. A deletion always needs a new one. */
+const listingFreshMs = 100
+
+export class OwnHistory {
+  /** The beginning of the keys of the partition's copies. */
+  readonly prefix: string
+  readonly #context: UploadContext
+  readonly #leadership: Leadership
+  readonly #name: PartitionName
+  readonly #onDiscarded: () => void
+  /** Tells this leadership's copies from those of a copied log in the same epoch. */
+  readonly #writerId: string
+  /** The manifest at the beginning of the leadership. */
+  readonly #inherited: ManifestState
+  /** The copies in the store that this log has written, and all others. */
+  #own: readonly StoredHistory[] = []
+  #others: readonly StoredHistory[] = []
+  #needsListing: boolean
+  #listedMs = -Infinity
+  #claim: Claim | null = null
+  /** The sequence number of the last attempt, which may still arrive if it has failed. */
+  #sequence = 0
+  /** By this time, any other running log that shares the objects has shown itself. */
+  #noticeEndMs = -Infinity
+  /** Since when the store has rejected the copy; Infinity if it has accepted the last one. */
+  #rejectedSinceMs = Infinity
+  #expiries: readonly Expiry[] | null = null
+
+  /** @param onDiscarded called when a different history has gone, so that its objects may be garbage now */
+  constructor(context: UploadContext, leadership: Leadership, onDiscarded: () => void) {
+    const { clusterId, world } = context
+    const { topic, index } = leadership.partition
+    this.prefix = copiesPrefix(clusterId, topic.id, index)
+    this.#context = context
+    this.#leadership = leadership
+    this.#name = { clusterId, topicId: topic.id, index }
+    this.#onDiscarded = onDiscarded
+    this.#writerId = world.random.bytes(8).toString('hex')
+    this.#inherited = leadership.partition.replica.log.manifest
+    this.#needsListing = this.#inherited.revision > 0
+  }
+
+  /** Whether the copies in the store may differ from those that `verify` has found. */
+  get needsListing(): boolean {
+    return this.#needsListing
+  }
+
+  /** Call it after a failure of the store, which leaves its content uncertain. */
+  invalidate(): void {
+    this.#needsListing = true
+  }
+
+  /** Compares the known copies with the keys that a listing has found. */
+  observe(keys: ReadonlySet<string>): void {
+    const known = [...this.#own, ...this.#others]
+    if (known.length !== keys.size || known.some(({ stored }) => !keys.has(stored.key))) this.invalidate()
+  }
+
+  /** The offset up to which this history could be restored from the store alone. */
+  get copiedEnd(): number {
+    const copy = this.#own.at(-1)?.copy
+    return copy ? uploadedEnd(copy.manifest) : 0
+  }
+
+  /**
+   * Lists the copies, and begins a new history unless the log has one to itself.
+   * @throws StoreFaulted, also for a store that lacks the log's objects; Refused
+   */
+  async verify(): Promise<void> {
+    const before = new Set(this.#others.map(({ id }) => id))
+    const found = await readCopies(this.#context.store, this.prefix, [...this.#own, ...this.#others])
+    const { revision, ownedEpoch } = this.#leadership.manifest
+    const key = this.#claim?.key ?? null
+    const isDisplaced = key !== null && !found.some(({ stored }) => stored.key === key)
+    const foreign = found.filter((one) => !this.#hasWritten(one))
+    if (foreign.length === 0 && isDisplaced) await this.#checkTopicExists()
+    if (foreign.length === 0 && (isDisplaced || key === null)) await this.#checkHasObjects(found.at(-1))
+    if (revision === 0 || isDisplaced || foreign.some((one) => isOfHistory(one, ownedEpoch)))
+      await this.#begin(found)
+    this.#own = found.filter((one) => this.#hasWritten(one))
+    this.#others = found.filter((one) => !this.#own.includes(one))
+    this.#needsListing = false
+    this.#listedMs = this.#context.world.clock.monotonic()
+    this.#compareOthers(before)
+  }
+
+  /** Calls `verify`, unless that has only just happened. @throws Faulted, Refused */
+  async refresh(): Promise<void> {
+    const ageMs = this.#context.world.clock.monotonic() - this.#listedMs
+    if (this.#needsListing || ageMs >= listingFreshMs) await this.verify()
+  }
+
+  /** Whether a copy is from this leadership, or from an earlier state of its log. */
+  #hasWritten(found: StoredHistory): boolean {
+    if (found.copy?.writer?.id === this.#writerId) return true
+    const { ownedEpoch, start } = this.#leadership.manifest
+    const { stored } = found
+    const isEarlier =
+      stored.revision <= this.#inherited.revision && stored.start <= start && stored.epoch <= this.#keyEpoch
+    return isEarlier && ownedEpoch === this.#inherited.ownedEpoch && isOfHistory(found, ownedEpoch)
+  }
+
+  /** Makes the copies of a new history sort after those that it has found. */
+  get #keyEpoch(): number {
+    return Math.max(this.#leadership.epoch, this.#leadership.manifest.ownedEpoch)
+  }
+
+  /** The controller may have removed the copy for a deletion that this broker has not seen yet. @throws Refused */
+  async #checkTopicExists(): Promise<void> {
+    await this.#context.catchUp()
+    if (!this.#context.hasTopic(this.#name.topicId)) throw new Refused('UNKNOWN_TOPIC_ID')
+  }
+
+  /** Keeps the log from being spread over two stores. A copy vouches for the objects that it names. @throws Faulted */
+  async #checkHasObjects(newest: StoredHistory | undefined): Promise<void> {
+    const { clusterId, topicId, index } = this.#name
+    const { entries, localStart } = this.#leadership.manifest
+    if (newest?.copy && uploadedEnd(newest.copy.manifest) >= localStart) return
+    const uploaded = entries.filter(({ key }) => key.startsWith(partitionPrefix(clusterId, topicId, index)))
+    for (const range of new Set([uploaded[0], uploaded.findLast((one) => one.baseOffset < localStart)])) {
+      if (range === undefined || (await isStored(this.#context.store, range))) continue
+      throw new StoreFaulted(
+        'missing',
+        `the store lacks objects that were uploaded before, such as ${range.key}. Correct lograft.remote.url, or copy them there. ` +
+          'If they are lost, turn remote.storage.enable off, wait for the event remote.disabled, and turn it on again',
+      )
+    }
+  }
+
+  /** A deposed leader takes its successor's copy for a foreign one, but cannot commit this. */
+  async #begin(found: readonly StoredHistory[]): Promise<void> {
+    const { manifest, epoch } = this.#leadership
+    const highest = found.reduce((id, one) => Math.max(id, one.id, one.stored.epoch), manifest.ownedEpoch)
+    // Two logs that find each other at the same moment must not choose the same id again and again.
+    const spread = found.length === 0 ? 0 : Math.floor(this.#context.world.random.float() * 8)
+    const ownedEpoch = Math.max(epoch, highest + 1) + spread
+    await this.#leadership.commit({ type: 'replaced', manifest: { ...manifest, ownedEpoch } })
+    this.#claim = null
+  }
+
+  /** Reports the histories that have appeared, and prepares to reclaim those that have gone. */
+  #compareOthers(before: ReadonlySet<number>): void {
+    const { manifest, partition } = this.#leadership
+    const { store, onEvent } = this.#context
+    const others = new Map(this.#others.map((one) => [one.id, one]))
+    // The leader that has begun this history has reported the earlier ones.
+    const isEstablished = this.#own.some((one) => isOfHistory(one, manifest.ownedEpoch))
+    for (const [id, other] of others) {
+      if (before.has(id) || (isEstablished && id < manifest.ownedEpoch)) continue
+      onEvent(otherHistoryEvent(store.url, partition.name, manifest, other))
+    }
+    if ([...before].every((id) => others.has(id))) return
+    this.#giveNotice()
+    this.#onDiscarded()
+  }
+
+  #giveNotice(): void {
+    const { world, intervalMs } = this.#context
+    this.#noticeEndMs = world.clock.monotonic() + noticeMs(intervalMs)
+  }
+
+  /** Whether tiering was turned off, so that the history needs neither a copy nor its expired objects. */
+  get #hasEnded(): boolean {
+    const { manifest, partition } = this.#leadership
+    return manifest.entries.length === 0 && partition.settings.remoteStorage === 'off'
+  }
+
+  get #source(): unknown[] {
+    const { entries, start } = this.#leadership.manifest
+    const { configs, placements } = this.#leadership.partition.topic
+    return [entries, start, configs, placements.length, this.#hasEnded]
+  }
+
+  /** Whether the store has a copy of this history from this leadership. Objects are uploaded only then. */
+  get isClaimed(): boolean {
+    return typeof this.#claim?.key === 'string'
+  }
+
+  get #isCopyCurrent(): boolean {
+    return this.#source.every((part, at) => part === this.#claim?.source[at])
+  }
+
+  /** Resolves when this history's only copy is current, or when an ended one has none. @throws Faulted, Refused */
+  async writeCopy(): Promise<void> {
+    const isCurrent = this.#isCopyCurrent
+    if (!isCurrent) await this.refresh()
+    const hadClaim = this.#claim !== null
+    if (!isCurrent) this.#claim = this.#hasEnded ? { key: null, source: this.#source } : await this.#put()
+    this.#rejectedSinceMs = Infinity
+    const superseded = this.#own.filter(({ stored }) => stored.key !== this.#claim?.key)
+    try {
+      if (superseded.length > 0) await this.#context.store.remove(superseded.map(({ stored }) => stored.key))
+      this.#own = this.#own.filter((one) => !superseded.includes(one))
+    } finally {
+      // A log that has only just begun tiering shares no object. Without a copy, the removal is the claim.
+      const isNewClaim = !hadClaim && this.#leadership.manifest.revision > 1
+      const isOfOthers = superseded.some(({ copy }) => copy?.writer?.id !== this.#writerId)
+      if (isNewClaim || isOfOthers) this.#giveNotice()
+    }
+  }
+
+  async #put(): Promise<Claim> {
+    const { store, world } = this.#context
+    const leadership = this.#leadership
+    // This mark changes only the revision, by which any other copy of this log sees that it has not written the claim.
+    if (leadership.manifest.revision === this.#inherited.revision)
+      await leadership.commit({ type: 'localStart', offset: 0 })
+    const { manifest } = leadership
+    const { revision, start, ownedEpoch: history } = manifest
+    const { name: topicName, placements, configs } = leadership.partition.topic
+    const source = this.#source
+    const writer = { history, id: this.#writerId, atMs: world.clock.now(), expiries: this.#updateExpiries() }
+    const topic = { topicName, partitions: placements.length, configs: Object.fromEntries(configs) }
+    const copy = { ...this.#name, ...topic, manifest, writer }
+    const content = encodeCopy(copy)
+    const version = { epoch: this.#keyEpoch, revision, start, sequence: ++this.#sequence }
+    const key = copyKey(this.#name, version, content)
+    this.#rejectedSinceMs = Math.min(this.#rejectedSinceMs, world.clock.monotonic())
+    await store.put(key, [content])
+    const stored = { ...this.#name, ...version, key, size: content.length, crc: crc32c(content) }
+    this.#own = [...this.#own, { id: history, stored, copy, damage: null }]
+    return { key, source }
+  }
+
+  #updateExpiries(): readonly Expiry[] {
+    const { world, deleteDelayMs } = this.#context
+    const known = this.#expiries ?? this.#own.at(-1)?.copy?.writer?.expiries ?? []
+    this.#expiries = withExpiry(known, headOf(this.#leadership.manifest), world.clock.now(), deleteDelayMs())
+    return this.#expiries
+  }
+
+  /** The offset from which expired objects are still kept. */
+  get keptFrom(): number {
+    const { world, deleteDelayMs } = this.#context
+    return this.#hasEnded ? Infinity : keptFrom(this.#expiries ?? [], world.clock.now(), deleteDelayMs())
+  }
+
+  /**
+   * What may be deleted now, of the objects that `owns` accepts and the manifest does not name. A full store accepts no
+   * copy until something is deleted, so expired objects do not wait for it indefinitely.
+   */
+  get deletable(): 'nothing' | 'expired' | 'all' {
+    const { world, intervalMs } = this.#context
+    const nowMs = world.clock.monotonic()
+    if (nowMs < this.#noticeEndMs) return 'nothing'
+    if (this.#claim !== null && this.#rejectedSinceMs === Infinity) return 'all'
+    return nowMs >= this.#rejectedSinceMs + noticeMs(intervalMs) ? 'expired' : 'nothing'
+  }
+
+  /** Whether only this log can name an object, now and later. Call `verify` after the listing that has found it. */
+  owns(object: ParsedObjectKey): boolean {
+    const { epoch, manifest } = this.#leadership
+    const history = historyOfObject(object) ?? Math.min(object.epoch, manifest.ownedEpoch)
+    // A history writes its copy before its objects, so the last one that remains inherits all of them.
+    if (history !== manifest.ownedEpoch) return this.#others.length === 0
+    // A later leader may still commit its own uploads, but none from this epoch or an earlier one.
+    if (object.epoch > epoch) return false
+    // A later history may have branched from this one, anywhere up to its end.
+    return this.#others.every(
+      ({ id, copy }) => id < history || (copy !== null && object.baseOffset >= uploadedEnd(copy.manifest)),
+    )
+  }
+}

@@ -1,0 +1,185 @@
+// @integration starts a cluster for each case
+/** A copy of a cluster, an old disk and a recovery each get a history of their own, and leave the other one whole. */
+import t from 'tap'
+import type { Client } from '../../../client/client.ts'
+import { uploadedEnd } from '../../../src/log/state/manifest.ts'
+import { listHistories } from '../../../src/remote/histories.ts'
+import { values } from '../../support/simulated-cluster.ts'
+import { recover } from '../../tools/recovery/offline.ts'
+import { perSegment, TieredCluster } from './fixture.ts'
+
+/** The machine on which the copy of broker 1 runs. */
+const copy = 2
+const orders = { type: 'topic', name: 'orders' } as const
+
+async function startCopy(tier: TieredCluster): Promise<void> {
+  await tier.cluster.machine(copy).serve({ nodeId: 1, world: { objectStore: tier.storeOf(copy) } })
+}
+
+function historiesOf(tier: TieredCluster) {
+  return listHistories(tier.store, { clusterId: tier.broker(1).clusterId, topicId: tier.topicId, index: 0 })
+}
+
+/** The end of each history whose objects are all in the store, oldest history first. */
+async function restorableEnds(tier: TieredCluster): Promise<number[]> {
+  const ends: number[] = []
+  for (const manifest of (await historiesOf(tier)).flatMap((one) => one.copy?.manifest ?? [])) {
+    const objects = await tier.objectsOf(manifest)
+    if (objects.every(({ key }) => tier.store.objects.has(key))) ends.push(uploadedEnd(manifest))
+  }
+  return ends
+}
+
+const beginnings: Record<string, (tier: TieredCluster) => Promise<unknown>> = {
+  async 'of a running broker'(tier) {
+    await tier.cluster.setFiles(copy, tier.cluster.files(1))
+    await startCopy(tier)
+  },
+  async 'that is behind'(tier) {
+    await tier.cluster.setFiles(copy, tier.cluster.files(1))
+    await tier.produce(2 * perSegment)
+    await tier.settle()
+    await startCopy(tier)
+  },
+  async 'that starts at the same moment'(tier) {
+    await tier.cluster.stop(1)
+    await tier.cluster.setFiles(copy, tier.cluster.files(1))
+    await Promise.all([tier.start(), startCopy(tier)])
+  },
+  async 'that starts first'(tier) {
+    await tier.cluster.stop(1)
+    await tier.cluster.setFiles(copy, tier.cluster.files(1))
+    await startCopy(tier)
+    await tier.cluster.pass(5000)
+    await tier.start()
+    await tier.cluster.pass(1000)
+  },
+}
+
+const actions: Record<string, (client: Client) => Promise<unknown>> = {
+  async idles() {},
+  async writes(client) {
+    const producer = client.producer()
+    for (const value of values('copy', 8 * perSegment))
+      await producer.send({ topic: 'orders', key: value, value })
+  },
+  'has a shorter retention': (client) => client.admin().alterConfigs(orders, { 'retention.ms': '1' }),
+  'turns tiering off': (client) =>
+    client
+      .admin()
+      .alterConfigs(orders, { 'remote.storage.enable': 'false', 'remote.log.delete.on.disable': 'true' }),
+  'deletes the topic': (client) => client.admin().deleteTopics(['orders']),
+}
+
+for (const [kind, begin] of Object.entries(beginnings)) {
+  for (const [does, act] of Object.entries(actions)) {
+    t.test(`a copy ${kind} ${does}, and the original keeps every record`, (t) =>
+      TieredCluster.run({ brokers: 1 }, async (tier, cluster) => {
+        await tier.produce(5 * perSegment + 1)
+        await tier.settle()
+        for (const id of [1, copy]) Object.assign(tier.storeOf(id).faults, { latencyMs: 5, jitterMs: 20 })
+        await begin(tier)
+        await cluster.withClient(act, [copy])
+        await cluster.pass(8000)
+        await tier.produce(3 * perSegment)
+        await cluster.pass(25_000)
+        t.strictSame(await tier.recordsOn(), tier.sent)
+        t.equal(tier.leader.localStart, tier.sent.length - 1, 'it continues to upload')
+        t.ok((await restorableEnds(tier)).includes(tier.sent.length - 1))
+        t.ok(cluster.events.some(({ event }) => /^remote\.(history\.|topic\.kept)/.test(event)))
+      }),
+    )
+  }
+}
+
+t.test('shared objects outlive their retention until the history of a stopped copy is discarded', (t) =>
+  TieredCluster.run({ brokers: 1 }, async (tier, cluster) => {
+    await tier.produce(5 * perSegment + 1)
+    await tier.settle()
+    await beginnings['that is behind']?.(tier)
+    await cluster.pass(2000)
+    await cluster.stop(copy)
+    await tier.deleteRecords(6 * perSegment)
+    await cluster.pass(8000)
+    t.strictSame(await restorableEnds(tier), [7 * perSegment, 5 * perSegment])
+    const [event] = cluster.eventsOf(1, 'remote.history.foreign')
+    t.ok(tier.store.objects.delete(String(event?.key)))
+    await cluster.until(() => tier.keys.filter((key) => key.endsWith('.log')).length === 1)
+    t.strictSame(await tier.recordsOn(), tier.sent.slice(6 * perSegment))
+  }),
+)
+
+t.test('deleting all copies of the manifests discards only the histories that do not run', (t) =>
+  TieredCluster.run({ brokers: 1 }, async (tier, cluster) => {
+    await tier.produce(5 * perSegment + 1)
+    await tier.settle()
+    await beginnings['that is behind']?.(tier)
+    const discardAll = async (): Promise<number[]> => {
+      await cluster.pass(5000)
+      for (const key of tier.copyKeys) tier.store.objects.delete(key)
+      await cluster.pass(15_000)
+      return (await restorableEnds(tier)).sort((a, b) => a - b)
+    }
+    t.strictSame(await discardAll(), [5 * perSegment, 7 * perSegment])
+    await cluster.stop(copy)
+    t.strictSame(await discardAll(), [7 * perSegment])
+  }),
+)
+
+t.test('a recovery reports the longer history, which outlives retention and the topic', (t) =>
+  TieredCluster.run({}, async (tier, cluster) => {
+    await tier.produce(2 * perSegment + 1)
+    await tier.settle()
+    const survivor = (tier.leaderId % 3) + 1
+    await cluster.stop(survivor)
+    await tier.produce(5 * perSegment)
+    await tier.settle()
+    for (const machine of cluster.machines) machine.kill()
+    await recover(cluster.clock, [cluster.machine(survivor)])
+    await tier.start(survivor)
+    await tier.settle()
+    t.match(cluster.eventsOf(survivor, 'remote.history.lost'), [{ message: /offsets \[0, 21\)/ }])
+    await tier.deleteRecords(-1)
+    await cluster.pass(8000)
+    await cluster.withClient((client) => client.admin().deleteTopics(['orders']))
+    await cluster.pass(8000)
+    t.equal(cluster.eventsOf(survivor, 'remote.topic.kept').length, 1)
+    t.equal((await restorableEnds(tier))[0], 7 * perSegment)
+  }),
+)
+
+t.test('the loss of an only replica is reported before the partition has a new record', (t) =>
+  TieredCluster.run({ brokers: 1 }, async (tier, cluster) => {
+    await tier.produce(5 * perSegment + 1)
+    await tier.settle()
+    await cluster.stop()
+    await cluster.remove(1, tier.directory)
+    cluster.acceptLoss(1, tier.directory)
+    await tier.start()
+    await cluster.until(() => cluster.eventsOf(1, 'remote.history.lost').length === 1)
+    await tier.produce(perSegment + 1)
+    await cluster.pass(10_000)
+    t.strictSame(await restorableEnds(tier), [5 * perSegment, perSegment])
+  }),
+)
+
+t.test('snapshots of three brokers from different times leave what was uploaded after them', (t) =>
+  TieredCluster.run({}, async (tier, cluster) => {
+    const snapshots = []
+    for (const id of cluster.ids) {
+      await tier.produce(2 * perSegment)
+      await tier.settle()
+      snapshots.push({ id, files: cluster.files(id) })
+    }
+    await tier.produce(2 * perSegment + 1)
+    await tier.settle()
+    await cluster.stop()
+    for (const { id, files } of snapshots) await cluster.setFiles(id, files)
+    await tier.start()
+    await tier.produce(4 * perSegment)
+    await tier.deleteRecords(-1)
+    await cluster.pass(10_000)
+    t.equal((await restorableEnds(tier))[0], 8 * perSegment)
+    t.ok(cluster.events.some(({ event }) => event === 'remote.history.lost'))
+  }),
+)
