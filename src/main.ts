@@ -1,6 +1,7 @@
 /** The composition root: the only place that joins the real clock, disk and network with a broker and its listener. */
 
 import { availableParallelism, hostname } from 'node:os'
+import { messageOf } from './base/errors.ts'
 import type { BrokerEvent } from './base/event.ts'
 import { Admitted } from './broker/admission/admission.ts'
 import { type Figures, stallEvent } from './broker/figures.ts'
@@ -38,6 +39,7 @@ import { Workers } from './io/workers.ts'
 import type { Net, World } from './io/world.ts'
 import { HotMemory } from './log/read/hot-tail.ts'
 import { PageCache } from './log/read/page-cache.ts'
+import { Diverged } from './replica/diverged.ts'
 import { BrokerAuthentication } from './security/authentication/broker-authentication.ts'
 import { ConfiguredUsers } from './security/authentication/configured-users.ts'
 import { TlsContexts } from './security/tls/tls-contexts.ts'
@@ -191,17 +193,80 @@ const handOverShare = 0.5
  */
 export async function startBroker(given: StartOptions): Promise<RunningBroker> {
   const events = new EventCounter(given.onEvent)
+  const options = { ...given, onEvent: events.report }
+  const first = await startRun(options, events)
+  return acrossRuns(
+    first,
+    (ports, signal) => startRun({ ...options, ...ports, signal }, events),
+    options.onEvent,
+  )
+}
+
+/** A broker from opening its data directory to closing it. */
+interface Run extends RunningBroker {
+  /** Resolves when the metadata that this run was built on has turned out to be of a lost history. */
+  readonly diverged: Promise<void>
+  /** The options with which the next run gets the ports that this one has picked. */
+  readonly ports: Partial<StartOptions>
+}
+
+/** Starts a run, and starts over when the cluster has changed what the data directory holds. */
+async function startRun(options: StartOptions, events: EventCounter): Promise<Run> {
   for (;;) {
     try {
-      return await start({ ...given, onEvent: events.report }, events)
+      return await start(options, events)
     } catch (error) {
-      if (!(error instanceof Admitted)) throw error
-      given.signal?.throwIfAborted()
+      if (!(error instanceof Admitted || error instanceof Diverged)) throw error
+      options.signal?.throwIfAborted()
     }
   }
 }
 
-async function start(options: StartOptions, events: EventCounter): Promise<RunningBroker> {
+/** Presents successive runs as one broker: a run that has diverged is stopped, and the next takes its place. */
+function acrossRuns(
+  first: Run,
+  startNext: (ports: Run['ports'], signal: AbortSignal) => Promise<Run>,
+  onEvent: StartOptions['onEvent'],
+): RunningBroker {
+  const stopping = new AbortController()
+  let current = first
+  let reopening: Promise<unknown> = Promise.resolve()
+  let retire: (retired: Promise<void>) => void = () => {}
+  let fail: (reason: string) => void = () => {}
+  const reopen = async (): Promise<void> => {
+    try {
+      await current.stop()
+      stopping.signal.throwIfAborted()
+      adopt(await startNext(current.ports, stopping.signal))
+    } catch (error) {
+      if (stopping.signal.aborted) return
+      const reason = `it could not start again after its metadata log had diverged: ${messageOf(error)}`
+      onEvent({ level: 'error', event: 'broker.failed', message: `this broker stops, because ${reason}` })
+      fail(reason)
+    }
+  }
+  const adopt = (run: Run): void => {
+    current = run
+    void Promise.allSettled([run.retired]).then(() => retire(run.retired))
+    void run.failed.then((reason) => fail(reason))
+    void run.diverged.then(() => (reopening = reopen()))
+  }
+  adopt(first)
+  const { diverged, ports, ...unchanging } = first
+  return {
+    ...unchanging,
+    figures: () => current.figures(),
+    readiness: () => current.readiness(),
+    retired: new Promise((resolve) => (retire = resolve)),
+    failed: new Promise((resolve) => (fail = resolve)),
+    stop: once(async () => {
+      stopping.abort()
+      await Promise.all([current.stop(), reopening.then(() => current.stop())])
+    }),
+  }
+}
+
+async function start(options: StartOptions, events: EventCounter): Promise<Run> {
   const { nodeId, dataDir, host, settings, onEvent } = options
   const configured = listenersOf(options)
   const { knobs } = settings
@@ -281,6 +346,7 @@ async function start(options: StartOptions, events: EventCounter): Promise<Runni
     onEvent,
   })
   try {
+    options.signal?.throwIfAborted()
     const addressOverrides = await addressOverridesOf(settings, nodeResolve)
     const peerPort = broker.membership.peers.portOf(peer)
     if (peerPort !== null) await peer.secure(broker, peerPort, configured, addressOverrides)
@@ -381,6 +447,12 @@ async function start(options: StartOptions, events: EventCounter): Promise<Runni
       retired: retired.then(stop),
       failed,
       stop,
+      diverged: broker.diverged,
+      ports: {
+        listeners,
+        ...(options.peerPort === 0 && { peerPort: broker.peerAddress?.port ?? 0 }),
+        ...(address !== null && { http: { ...options.http, port: address.port } }),
+      },
     }
   } catch (error) {
     workers.close()

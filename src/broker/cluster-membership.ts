@@ -173,6 +173,7 @@ export class ClusterMembership {
     await this.peers.listen(peerPort)
     this.brokersChanged()
     await this.#registration.register(endpoints)
+    await this.#options.clusterLog.replica.whenVerified()
     this.peers.imageCaughtUp()
   }
 

@@ -30,7 +30,7 @@ import { PeerCalls } from './cluster/peer-calls.ts'
 import { createPeerNetwork, peerOutbox } from './cluster/peer-wiring.ts'
 import { ClusterMembership } from './cluster-membership.ts'
 import { ClusterController } from './controller/cluster-controller.ts'
-import { type ClusterLog, openClusterLog } from './controller/cluster-log.ts'
+import { type ClusterLog, closeClusterLog, openClusterLog, whenDiverged } from './controller/cluster-log.ts'
 import type { ClusterQuorumDescription } from './controller/cluster-quorum.ts'
 import { ImageFollower } from './controller/image-follower.ts'
 import { ProducerIds } from './controller/producer-ids.ts'
@@ -157,6 +157,8 @@ export class LocalBroker implements Broker {
   advertised: readonly Listener[] = []
   readonly listeners: Listener[] = []
   readonly tls: Broker['tls']
+  /** See `whenDiverged`. */
+  readonly diverged: Promise<void>
   #closing: Promise<void> | null = null
 
   /** @throws DataFolderRefused, Faulted */
@@ -178,6 +180,7 @@ export class LocalBroker implements Broker {
       nodeId,
       throttle: new ReplicationThrottle({ nodeId, clock, settings, image, leaders }),
       outbox: peerOutbox(() => network),
+      isConnected: (id) => broker?.isAlive(id) === true,
       settings: hostSettings(settings),
       onEvent,
     })
@@ -276,6 +279,7 @@ export class LocalBroker implements Broker {
     this.leaders = leaders
     this.replicas = replicas
     this.tls = options.tls
+    this.diverged = whenDiverged(clusterLog)
 
     // The cluster: other brokers, the life cycle of replicas, and the controller.
     const calls = new PeerCalls({ nodeId, network, leaders })
@@ -514,7 +518,7 @@ export class LocalBroker implements Broker {
       clusterLog.executor.close()
       // Close the logs while waiting for the cleaner, because a compaction ends only when its log is closed.
       await Promise.all([this.membership.reconciler.close(), this.logCleaner.stop()])
-      await replicas.close('the metadata log', clusterLog.replica)
+      await closeClusterLog(clusterLog, replicas)
       await host.close()
       await replicas.closeWal()
       // Close the network while waiting for these tasks, because only that ends a call to an unresponsive broker.

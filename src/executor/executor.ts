@@ -23,6 +23,7 @@ import { WaitList } from '../io/waiting.ts'
 import type { Clock } from '../io/world.ts'
 import { type EncodedChange, encodeDecision } from '../machines/encoded-decision.ts'
 import type { Machine, Now, Token } from '../machines/machine.ts'
+import { Diverged } from '../replica/diverged.ts'
 import type { Replica } from '../replica/replica.ts'
 import type { ReplicaEvent } from '../replica/replica-event.ts'
 import { Callers } from './callers.ts'
@@ -458,7 +459,8 @@ export class Executor<
     if (this.#isOver) return
     this.#failure = error
     this.#stopServing('failed')
-    this.#event('error', 'machine.failed', `stopped serving: ${messageOf(error)}`)
+    if (!(error instanceof Diverged))
+      this.#event('error', 'machine.failed', `stopped serving: ${messageOf(error)}`)
     this.#settleWaiting()
     this.#options.onFailed?.(error)
   }

@@ -281,6 +281,12 @@ export class LogWriter {
     assert(position >= marks.base.position && position <= this.#endPosition, 'a truncation lies in the log')
     if (position === this.#endPosition) return
     const offset = marks.offsetAt(position)
+    // The position comes from a leader, whose batches may end elsewhere than those of this log.
+    if ((this.queue.baseOf(offset) ?? this.segments.baseOf(offset)) !== offset)
+      throw new Faulted(
+        'bytes',
+        `truncate ${this.#context.directory} at offset ${offset}, which lies inside a batch`,
+      )
     const removesNonEpochMark = marks
       .between(position, this.#endPosition)
       .some(({ mark }) => mark.kind !== 'epochStart')

@@ -445,6 +445,8 @@ export interface ProducerSummary {
 export interface Images {
   /** Writes the state after all records below `offset`. Resolves when it is durable, and deletes older images. */
   write(offset: number, epoch: number, image: Buffer): Promise<void>
+  /** Where the newest image ends, without reading it; null if there is none. */
+  newestId(): { offset: number; epoch: number } | null
   /** The newest image, or null. A damaged one is renamed, reported and skipped. */
   newest(): { offset: number; epoch: number; image: Buffer } | null
 }

@@ -76,7 +76,6 @@ export class SegmentWriter {
     const active = truncatesActive || last === this.#active ? last : null
     if (truncatesActive) {
       const place = last.locate(offset)
-      assert(place.offset === offset, 'a truncation falls between batches')
       last.truncate(place)
     }
     this.#active = active

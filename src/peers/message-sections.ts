@@ -5,10 +5,11 @@
 
 import { Malformed, Reader } from '../base/bytes.ts'
 import { brokerOf, incarnationMax, incarnationOf, memberOf } from '../base/member.ts'
+import { putUuid } from '../base/uuid.ts'
 import type { Writer } from '../base/writer.ts'
 import type { Mark, PlacedMark } from '../log/log.ts'
 import { needsLevel4 } from '../log/state/journal-format.ts'
-import { decodeManifestMark, encodeManifestMark } from '../log/state/manifest-format.ts'
+import { decodeManifestMark, decodeManifestState, encodeManifestMark } from '../log/state/manifest-format.ts'
 import type { ValueInput, ValueOf } from '../protocol/notation.ts'
 import * as wire from '../protocol/peer/messages.ts'
 import type { Membership } from '../raft/membership.ts'
@@ -168,7 +169,7 @@ export const sections: { readonly [T in QuorumMessage['type']]: Section<MessageO
     ({ membership, manifest, ...fields }): InstallRequest => ({
       type: 'installRequest',
       ...fields,
-      ...(manifest.length > 0 && { manifest }),
+      ...(manifest.length > 0 && { manifest: checkManifest(manifest) }),
       membership: { position: membership.position, ...membershipOf(membership) },
     }),
   ),
@@ -269,6 +270,15 @@ function markOfKind(
   }
 }
 
+/** @throws Malformed */
+function checkManifest(manifest: Buffer): Buffer {
+  decodeManifestState(new Reader(manifest))
+  return manifest
+}
+
+/** The journal counts the voters of a mark in 16 bits. */
+const votersMax = 0xffff
+
 type MembershipFields = Pick<MarkOut, 'voters' | 'outgoing' | 'disks' | 'incarnations' | 'revision'>
 
 function membershipFields({ voters, outgoing, revision, disks = [] }: Membership): MembershipFields {
@@ -284,6 +294,10 @@ function membershipFields({ voters, outgoing, revision, disks = [] }: Membership
 
 /** @throws Malformed */
 function membershipOf({ voters, outgoing, disks, incarnations, revision }: MembershipFields): Membership {
+  if (Math.max(voters.length, outgoing.length, disks.length) > votersMax)
+    throw new Malformed('too many voters')
+  if (disks.some((disk) => disk !== '' && !putUuid(Buffer.alloc(16), 0, disk)))
+    throw new Malformed('a disk id that is not a uuid')
   const members = [...voters, ...outgoing].map((id, at) =>
     memberOf(id, checkIncarnation(incarnations[at] ?? 0)),
   )

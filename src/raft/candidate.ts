@@ -78,9 +78,16 @@ export class Candidate<Entries> implements Role<Entries> {
 
   #countVote(from: number, granted: boolean, nowMs: number): void {
     this.#votes.set(from, granted)
+    if (granted) this.#state.restores.voteGranted(from)
     const result = voteResult(this.#state.membership, this.#votes)
     if (result === 'lost') this.#transitions.follow(this.#state.epoch, -1, nowMs)
-    else if (result === 'won' && this.#preVote) this.#transitions.campaign('vote', nowMs)
+    else if (result === 'won' && this.#preVote) this.#maybeBeginVote(nowMs)
     else if (result === 'won') this.#transitions.lead(nowMs)
+  }
+
+  #maybeBeginVote(nowMs: number): void {
+    const { membership, restores } = this.#state
+    const missing = members(membership).filter((voter) => this.#votes.get(voter) !== true)
+    if (!restores.waitsFor(missing, nowMs)) this.#transitions.campaign('vote', nowMs)
   }
 }

@@ -1,6 +1,7 @@
 import { assert } from '../base/assert.ts'
 import { FollowerLag, type FollowerSync } from './follower-lag.ts'
 import type { AppendRequest, HeartbeatRequest, InstallRequest, Message } from './message.ts'
+import { missedEpochsMax } from './restores.ts'
 import type { Role, Transitions } from './role.ts'
 import type { State } from './state.ts'
 
@@ -12,15 +13,13 @@ export class Follower<Entries> implements Role<Entries> {
   #leaderId: number
   #heardMs: number
   #deadlineMs: number
-  /**
-   * Below this position the log is known to equal the leader's. It starts at the committed entries, which every later
-   * leader has.
-   * @source Raft 5.4
-   */
+  /** Below this position the log is known to equal the leader's. */
   #matched: number
   /** The durable position that the leader was last told, outside of heartbeat replies. */
   #acknowledged: number
   #isReplyDue = false
+  /** This leader has sent a piece of an image, so an image that is installed now is its own. */
+  #hasPiece = false
   #leaderHighWatermark = 0
   /** The first high watermark that the leader has sent. A stand-in has caught up when its own reaches it. */
   #firstHighWatermark = Infinity
@@ -43,8 +42,11 @@ export class Follower<Entries> implements Role<Entries> {
     this.#leaderId = options.leaderId
     this.#heardMs = options.heardMs
     this.#deadlineMs = options.deadlineMs
-    this.#matched = state.matchedAtLeast
-    this.#acknowledged = state.matchedAtLeast
+    // Entries of this epoch came from its leader. Older ones have to be compared even if they are committed, because
+    // a restored majority may have elected a leader without them.
+    const { log, truncationFloor, epoch } = state
+    this.#matched = log.epochBefore(truncationFloor) === epoch ? truncationFloor : 0
+    this.#acknowledged = this.#matched
     this.#lag = new FollowerLag(state.settings.electionTimeoutMs)
   }
 
@@ -53,6 +55,9 @@ export class Follower<Entries> implements Role<Entries> {
   }
   get deadlineMs(): number {
     return this.#state.mayCampaign && !this.#isQuiescent ? this.#deadlineMs : Infinity
+  }
+  get isQuiescent(): boolean {
+    return this.#isQuiescent
   }
   /** This member has given the leader its own quiesce promise. */
   get hasQuiescePromise(): boolean {
@@ -121,6 +126,9 @@ export class Follower<Entries> implements Role<Entries> {
       case 'timeoutNow':
         if (from === this.#leaderId && this.#state.mayCampaign) this.#transitions.campaign('transfer', nowMs)
         break
+      case 'conflict':
+        if (from === this.#leaderId && message.from <= this.#matched) this.#diverge(this.#state.log.start)
+        break
       default:
       // Other messages are late replies to an earlier role of this member, and are ignored.
     }
@@ -173,8 +181,8 @@ export class Follower<Entries> implements Role<Entries> {
   }
 
   #leaderHeard(from: number, nowMs: number): void {
-    if (this.#leaderId === -1) this.#leaderId = from
-    assert(this.#leaderId === from, 'an epoch has one leader')
+    this.#leaderId = from
+    this.#state.restores.leaderKnown()
     this.#heardMs = nowMs
     this.#deadlineMs = nowMs + this.#state.electionDelayMs()
   }
@@ -201,36 +209,58 @@ export class Follower<Entries> implements Role<Entries> {
 
   #append(from: number, request: AppendRequest<Entries>): void {
     const state = this.#state
-    const { log, matchedAtLeast } = state
+    const { log } = state
     // Ignore the request: it was sent for the log that is being replaced.
     if (state.isInstalling) return
-    // Below `matchedAtLeast` the logs agree, even where this log has been trimmed and no longer knows the
-    // epochs.
-    if (request.from > matchedAtLeast && !this.#agrees(request.from, request.fromEpoch)) {
+    if (!this.#agreesAtStart(request)) {
+      this.#diverge(log.start)
+      return
+    }
+    if (request.from > log.start && !this.#agrees(request.from, request.fromEpoch)) {
       this.#refuse(from, request)
       return
     }
     const until = request.epochRanges.at(-1)?.until ?? request.from
-    if (until > matchedAtLeast) {
-      const position = log.firstDifference(Math.max(request.from, matchedAtLeast), request.epochRanges)
-      if (position < until) {
-        assert(request.entries !== null, 'an append with epoch ranges has entries')
-        // Truncate only where the entries differ. A late request that ends before the log does says nothing about later
-        // entries (R-19, R-23).
-        if (position < log.end) state.truncate(position)
-        state.append(position, request.epochRanges, request.entries)
+    const position = log.firstDifference(Math.max(request.from, log.start), request.epochRanges)
+    if (position < until) {
+      assert(request.entries !== null, 'an append with epoch ranges has entries')
+      if (position < this.#settled) {
+        this.#diverge(position)
+        return
       }
-      this.#matched = Math.max(this.#matched, until)
+      // Truncate only where the entries differ. A late request that ends before the log does says nothing about later
+      // entries (R-19, R-23).
+      if (position < log.end) state.truncate(position)
+      state.append(position, request.epochRanges, request.entries)
     }
+    this.#matched = Math.max(this.#matched, until)
     this.#advanceHighWatermark(request.highWatermark)
     // Reply at once to a probe, or when everything is durable already. Otherwise `logDurable` replies.
     if (request.epochRanges.length === 0 || log.durable >= until) this.#isReplyDue = true
   }
 
+  /** Whether the leader's log can lead up to the start of this one, as far as the request shows. */
+  #agreesAtStart({ from, fromEpoch, epochRanges }: AppendRequest<Entries>): boolean {
+    const { log } = this.#state
+    if (from > log.start) return fromEpoch >= log.startEpoch
+    const range = epochRanges.find(({ until }) => until >= log.start) ?? epochRanges.at(-1)
+    if (from === log.start || range === undefined) return this.#agrees(from, fromEpoch)
+    return this.#agrees(Math.min(range.until, log.start), range.epoch)
+  }
+
+  /** The end of the entries that this leader may not replace. */
+  get #settled(): number {
+    return Math.max(this.#state.truncationFloor, this.#matched)
+  }
+
+  #diverge(position: number, isCertain = true): void {
+    this.#state.divergence = { leaderId: this.#leaderId, position, isCertain }
+  }
+
   #refuse(from: number, request: AppendRequest<Entries>): void {
-    const { log, matchedAtLeast } = this.#state
+    const { log } = this.#state
     const bound = Math.min(request.from, log.end)
-    const position = Math.max(matchedAtLeast, log.lastAtMost(request.fromEpoch, bound))
+    const position = log.lastAtMost(request.fromEpoch, bound)
     this.#state.sendAfterBallot(from, {
       type: 'conflict',
       epoch: request.epoch,
@@ -243,29 +273,38 @@ export class Follower<Entries> implements Role<Entries> {
 
   /**
    * Accepts a piece of an image only if the log does not match up to the image's position yet, so that late and
-   * repeated pieces change nothing (R-27).
+   * repeated pieces change nothing (R-27). An installation deletes the log, so one that may hold a lost history has
+   * to be set aside first.
    */
   #install(request: InstallRequest): void {
     const state = this.#state
+    const { log } = state
     const { position, positionEpoch } = request
     if (state.isInstalling) return
-    if (position <= state.matchedAtLeast || this.#agrees(position, positionEpoch)) {
+    if (this.#agrees(position, positionEpoch)) {
       this.#matched = Math.max(this.#matched, position)
       this.#isReplyDue = true
       this.#advanceHighWatermark(position)
+    } else if (position <= this.#settled || positionEpoch < log.epochBefore(this.#settled)) {
+      this.#diverge(log.start)
+    } else if (log.end > log.start && positionEpoch > log.lastEpoch + missedEpochsMax) {
+      this.#diverge(log.start, false)
     } else {
+      this.#hasPiece = true
       state.receivePiece(request)
     }
   }
 
   /** Acknowledges the new log after an image has replaced the old one. Everything below its start is committed. */
   reset(): void {
-    this.#matched = this.#state.highWatermark
+    this.#matched = this.#hasPiece ? this.#state.highWatermark : 0
     this.#isReplyDue = true
   }
 
+  /** Whether the entry before `position` is of `epoch`. Of trimmed entries, only the last one's epoch is known. */
   #agrees(position: number, epoch: number): boolean {
     const { log } = this.#state
+    if (position < log.start) return epoch <= log.startEpoch
     return position <= log.end && log.epochBefore(position) === epoch
   }
 

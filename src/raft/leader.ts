@@ -132,6 +132,10 @@ export class Leader<Entries> implements Role<Entries> {
     return this.#state.membership.voters.filter((voter) => this.#isInSync(voter, nowMs))
   }
 
+  isAhead(follower: number): boolean {
+    return this.#replication.followers.get(follower)?.isAhead === true
+  }
+
   #isInSync(member: number, nowMs: number): boolean {
     const { id, settings, highWatermark } = this.#state
     const progress = this.#replication.followers.get(member)
@@ -209,24 +213,20 @@ export class Leader<Entries> implements Role<Entries> {
     if (progress === undefined) return
     switch (message.type) {
       case 'appendReply':
+        if (!this.#replication.checkClaim(from, progress, message.matched)) break
         this.#onAppendReply(from, message, nowMs)
         break
       case 'conflict':
         this.#conflict(from, message, nowMs)
         break
       case 'heartbeatReply':
+        if (!this.#replication.checkClaim(from, progress, message.matched)) break
         this.#onAppendReply(from, message, nowMs)
         this.#heartbeats.onReply(from, message)
         this.#replication.resendLost(from, message.matched, nowMs)
         break
       case 'installReply':
         progress.pieceReceived(message.position, message.received, nowMs)
-        break
-      case 'appendRequest':
-      case 'heartbeatRequest':
-      case 'advance':
-      case 'installRequest':
-        assert(false, 'an epoch has one leader')
         break
       default:
       // Other messages are late replies to this member's candidacy, and are ignored.

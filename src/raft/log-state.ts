@@ -46,6 +46,9 @@ export class LogState {
   get start(): number {
     return this.#start
   }
+  get startEpoch(): number {
+    return this.#startEpoch
+  }
   get end(): number {
     return this.#end
   }

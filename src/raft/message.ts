@@ -79,7 +79,10 @@ export interface AppendReply {
   readonly durable: number
 }
 
-/** The sender's log differs from the leader's before `from`, or is shorter. */
+/**
+ * The sender's log differs from the leader's before `from`, or is shorter. A leader sends it to a follower that has
+ * claimed to match up to `from`, beyond the leader's log.
+ */
 export interface Conflict {
   readonly type: 'conflict'
   readonly epoch: number

@@ -24,10 +24,15 @@ export interface RaftOptions<Entries> {
    */
   readonly mayLoseCommitted?: () => boolean
   /**
-   * An operator lets this member vote under the id of one whose log is lost. The memberships that it copies may be
+   * This member votes under the id of one whose log is lost or has diverged. The memberships that it copies may be
    * outdated, so it does not campaign until it has caught up with a leader.
    */
   readonly isStandIn?: boolean
+  /**
+   * For a stand-in that has given up a diverged log: the epoch of the leader that contradicted it. The stand-in votes
+   * only for logs that have reached this epoch, because they hold all that it had in common with that leader.
+   */
+  readonly divergedEpoch?: number
   /** Lets a stand-in campaign while its log is empty, because the operator has also given up the quorum's log. */
   readonly mayStartOver?: boolean
   /** Whether ballots now wait long for the disk, as when many quorums elect leaders at once. Default: never. */
@@ -36,7 +41,24 @@ export interface RaftOptions<Entries> {
   readonly random: () => number
   /** The state of the broker heartbeats. Without it the quorum never quiesces. */
   readonly liveness?: PeerLiveness
+  /** Without it, elections take no account of restored disks. */
+  readonly restores?: RestoreOptions
   readonly nowMs: number
+}
+
+/** See restores.ts. */
+export interface RestoreOptions {
+  /** This member is opened by a broker that is starting, so its disk may be an older copy. */
+  readonly isRestarted: boolean
+  /** Returns an epoch above `epoch`, and above any that a lost history has reached. */
+  readonly skipEpochs: (epoch: number) => number
+  readonly isConnected: (peer: number) => boolean
+}
+
+export const noRestores: RestoreOptions = {
+  isRestarted: false,
+  skipEpochs: (epoch) => epoch + 1,
+  isConnected: () => false,
 }
 
 export interface RaftSettings {

@@ -37,6 +37,8 @@ export class Progress {
   #durableBefore = 0
   /** How much the follower has of the image that it is sent. `position` -1: it has not replied yet. */
   #install = { position: -1, received: 0, isDue: false, sentMs: -Infinity }
+  /** See `Raft.isAhead`. */
+  isAhead = false
   /** The driver is reading the log for this follower. */
   isReading = false
   /** The newest high watermark that the follower was sent. */

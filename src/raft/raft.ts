@@ -15,6 +15,7 @@
  *   heartbeats.ts          heartbeats, check-quorum, read barrier, quiescence
  *   membership.ts          who votes                   catch-up.ts    new voters before they count
  *   quorum.ts              majorities                  leadership-transfer.ts
+ *   restores.ts            disks that have gone back   well-formed.ts the messages that are accepted
  *
  * Additions to the algorithm of the paper: pre-vote, check-quorum and leader stickiness, which need each
  * other (R-01 to R-06); pipelined appends; leadership transfer; acknowledgement of durable entries only;
@@ -28,6 +29,7 @@
  * know a newer membership (R-12).
  *
  * The core relies on one precondition: no id is used again by a member that has lost its state (base/member.ts).
+ * Its assertions are about itself and its driver: no message and no stored state reaches one.
  *
  * @source "In Search of an Understandable Consensus Algorithm (Extended Version)", cited as Raft; Diego
  * Ongaro's dissertation "Consensus: Bridging Theory and Practice", cited as thesis; docs/internals/reliability.md for
@@ -40,11 +42,13 @@ import { Follower } from './follower.ts'
 import type { FollowerSync } from './follower-lag.ts'
 import { type FollowerStatus, Leader } from './leader.ts'
 import type { PlacedMembership } from './membership.ts'
-import type { Message, VoteRequest } from './message.ts'
+import type { AppendRequest, Message, VoteRequest } from './message.ts'
 import type { RaftOptions } from './options.ts'
 import type { Ready } from './ready.ts'
+import type { Divergence } from './restores.ts'
 import type { Campaign, Role, Transitions } from './role.ts'
 import { State } from './state.ts'
+import { isWellFormed } from './well-formed.ts'
 
 export class Raft<Entries> implements Transitions {
   readonly #state: State<Entries>
@@ -111,6 +115,14 @@ export class Raft<Entries> implements Transitions {
   isCatchingUp(peer: number): boolean {
     return this.#state.catchingUp.has(peer)
   }
+  /** On the leader: the follower claims entries that this log lacks, and does not count until it has been emptied. */
+  isAhead(peer: number): boolean {
+    return this.#role instanceof Leader && this.#role.isAhead(peer)
+  }
+  /** Set once the leader has contradicted committed entries. The member then ignores all events, and must be rebuilt. */
+  get divergence(): Divergence | null {
+    return this.#state.divergence
+  }
   /** On the leader: the position below which `count` voters hold the log durably; else the high watermark. */
   durableOn(count: number): number {
     return this.#role instanceof Leader ? this.#role.durableOn(count) : this.highWatermark
@@ -136,6 +148,12 @@ export class Raft<Entries> implements Transitions {
   /** Whether this member leads and may serve; see `Leader` in leader.ts. */
   get isReady(): boolean {
     return this.#role instanceof Leader && this.#role.isReady
+  }
+  /** Whether the committed entries are known to be those of a leader that this member follows or is. */
+  get isVerified(): boolean {
+    return (
+      this.isReady || (this.leaderId !== -1 && this.#state.log.epochBefore(this.highWatermark) === this.epoch)
+    )
   }
   /** Leads an epoch whose mark is not in the log yet: the driver has to propose the mark before anything else. */
   get needsEpochStart(): boolean {
@@ -172,7 +190,22 @@ export class Raft<Entries> implements Transitions {
     return this.#role.deadlineMs
   }
 
+  /**
+   * The position from which `request` would truncate entries that a restored majority may have committed; else -1. A
+   * follower learns of commits late, so only a gap in the epochs tells them from the tail of an ordinary failover.
+   */
+  doubtfulTail({ epoch, from, fromEpoch, epochRanges }: AppendRequest<Entries>): number {
+    const { log, truncationFloor, isInstalling } = this.#state
+    if (from >= log.end || epoch < this.epoch || isInstalling) return -1
+    if (from >= log.start && log.epochBefore(from) !== fromEpoch) return -1
+    const position = log.firstDifference(Math.max(from, log.start), epochRanges)
+    const replacing = epochRanges.find(({ until }) => until > position)
+    if (replacing === undefined || position === log.end || position < truncationFloor) return -1
+    return replacing.epoch === log.lastEpoch + 1 ? -1 : position
+  }
+
   step(event: Event<Entries>): void {
+    if (this.divergence !== null) return
     const role = this.#role
     switch (event.type) {
       case 'tick':
@@ -243,6 +276,8 @@ export class Raft<Entries> implements Transitions {
         break
       case 'connectionLost':
         if (role instanceof Leader) role.connectionLost(event.peer)
+        // A quiescent follower has the whole log, so no restore of a peer can hide anything from it.
+        if (!(role instanceof Follower && role.isQuiescent)) this.#state.restores.connectionLost(event.peer)
         break
       case 'trimmed':
         assert(event.position <= this.highWatermark, 'only committed entries are trimmed')
@@ -253,7 +288,7 @@ export class Raft<Entries> implements Transitions {
 
   /** The outputs of all events since the last call. */
   ready(): Ready<Entries> {
-    this.#role.flush()
+    if (this.divergence === null) this.#role.flush()
     return this.#state.takeReady()
   }
 
@@ -266,6 +301,7 @@ export class Raft<Entries> implements Transitions {
   }
 
   #receive(from: number, message: Message<Entries>, nowMs: number): void {
+    if (!isWellFormed(message, this.#state.membershipsIn)) return
     if (message.type === 'voteRequest') {
       this.#replyToVote(from, message, nowMs)
       return
@@ -287,7 +323,22 @@ export class Raft<Entries> implements Transitions {
     }
     if (message.epoch > this.epoch) this.follow(message.epoch, isFromLeader ? from : -1, nowMs)
     else if (isFromLeader && this.#role.name === 'candidate') this.follow(message.epoch, from, nowMs)
-    this.#role.receive(from, message, nowMs)
+    if (!isFromLeader || this.#acceptLeader(from, nowMs)) this.#role.receive(from, message, nowMs)
+  }
+
+  /**
+   * Returns whether `from` is the leader of this epoch. There is a second one only if voters have forgotten their votes,
+   * and then the entries of the epoch cannot be told apart. It is ignored while the first is in contact.
+   */
+  #acceptLeader(from: number, nowMs: number): boolean {
+    const state = this.#state
+    if (state.epochLeaderId === -1) state.epochLeaderId = from
+    if (state.epochLeaderId === from) return true
+    if (this.leaderId !== state.epochLeaderId || !this.#role.hasLeader(nowMs)) {
+      const position = Math.max(state.log.start, state.log.lastAtMost(state.epoch - 1, state.log.end))
+      state.divergence = { leaderId: from, position, isCertain: true }
+    }
+    return false
   }
 
   /** @source Raft 5.2, 5.4.1; thesis 4.2.3, 9.6 */
@@ -307,7 +358,7 @@ export class Raft<Entries> implements Transitions {
       ? request.epoch > this.epoch
       : request.epoch === this.epoch &&
         (state.votedFor === from || (state.votedFor === -1 && this.leaderId === -1))
-    const granted = mayReplaceLeader && isLogNewEnough && hasVote
+    const granted = mayReplaceLeader && isLogNewEnough && request.lastEpoch >= state.divergedEpoch && hasVote
     if (granted && !preVote) {
       state.vote(from)
       if (this.#role instanceof Follower) this.#role.postponeElection(nowMs)
@@ -343,7 +394,7 @@ export class Raft<Entries> implements Transitions {
       return
     }
     if (kind !== 'preVote') {
-      state.enterEpoch(state.epoch + 1)
+      state.enterEpoch(state.restores.epochAfter(state.epoch))
       state.vote(state.id)
     }
     this.#become(new Candidate(state, this, kind, nowMs))
@@ -351,6 +402,8 @@ export class Raft<Entries> implements Transitions {
 
   lead(nowMs: number): void {
     this.#state.isStandIn = false
+    this.#state.epochLeaderId = this.id
+    this.#state.restores.leaderKnown()
     this.#become(new Leader(this.#state, this, nowMs))
   }
 
@@ -364,6 +417,7 @@ export class Raft<Entries> implements Transitions {
     // A quiesce promise holds for one role in one epoch, so a change of either ends the session.
     if (this.hasQuiescePromise) this.#state.endSession()
     this.#state.catchingUp.clear()
+    this.#state.dropPieces()
     this.#role = role
   }
 }

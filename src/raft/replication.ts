@@ -49,14 +49,32 @@ export class Replication<Entries> {
     return this.#state.catchingUp.has(voter) ? 0 : (this.#followers.get(voter)?.durable ?? 0)
   }
 
+  /**
+   * Returns whether a reply with `matched` may be believed. A follower that has claimed more than this log holds has a
+   * different history, which the growth of this log does not change. It is believed again once it claims nothing.
+   */
+  checkClaim(from: number, progress: Progress, matched: number): boolean {
+    const { log, epoch } = this.#state
+    if (matched <= log.end && !progress.isAhead) return true
+    // The follower may have trimmed entries that this member has lost in a power failure.
+    if (this.#state.mayLoseCommitted() && !progress.isAhead) return false
+    progress.isAhead = matched > 0
+    if (!progress.isAhead) return true
+    this.#state.send(from, {
+      type: 'conflict',
+      epoch,
+      from: matched,
+      position: 0,
+      positionEpoch: 0,
+      attempt: 0,
+    })
+    return false
+  }
+
   /** Records the follower's positions. Returns whether its durable position has risen. */
   onAppendReply(from: number, reply: AppendReply | HeartbeatReply, nowMs: number): boolean {
     const progress = this.#followers.get(from)
     const { log } = this.#state
-    if (reply.matched > log.end) {
-      assert(this.#state.mayLoseCommitted(), 'a follower holds no more than its leader')
-      return false
-    }
     if (progress === undefined) return false
     if (progress.phase === 'install' && reply.matched >= log.start) progress.probe(reply.matched)
     const hasAdvanced = progress.maybeAdvance(reply.matched, reply.durable, nowMs)
@@ -77,7 +95,8 @@ export class Replication<Entries> {
     if (reply.from <= progress.durable) return false
     const { log } = this.#state
     const next = log.lastAtMost(reply.positionEpoch, Math.min(reply.position, reply.from))
-    assert(next < reply.from, 'a conflict leads downwards')
+    // Ignore a conflict that does not lead downwards within this log: it answers no request of this leader.
+    if (next >= reply.from || reply.from > log.end) return false
     progress.probe(next)
     this.#probe(from, progress, nowMs)
     return false

@@ -2,8 +2,9 @@ import { assert } from '../base/assert.ts'
 import { LogState } from './log-state.ts'
 import { isSingleVoter, isVoter, MembershipHistory, type PlacedMembership } from './membership.ts'
 import type { Envelope, EpochRange, InstallRequest, Message } from './message.ts'
-import { noLiveness, type PeerLiveness, type RaftOptions, type RaftSettings } from './options.ts'
+import { noLiveness, noRestores, type PeerLiveness, type RaftOptions, type RaftSettings } from './options.ts'
 import type { ImagePieceRequest, LogRead, Operation, Ready } from './ready.ts'
+import { type Divergence, RestoreGuard } from './restores.ts'
 
 const nothing: readonly never[] = []
 const nothingReady: Ready<never> = {
@@ -29,6 +30,12 @@ export class State<Entries> {
   readonly random: () => number
   readonly liveness: PeerLiveness
   readonly mayLoseCommitted: () => boolean
+  readonly membershipsIn: (entries: Entries) => readonly PlacedMembership[]
+  readonly restores: RestoreGuard
+  /** See `Raft.divergence`. */
+  divergence: Divergence | null = null
+  /** The leader of this epoch, even if contact with it was lost; -1: none was heard. */
+  epochLeaderId = -1
   /**
    * The log is being replaced by an image: until that has ended, nothing is appended, and this member does
    * not campaign.
@@ -38,9 +45,10 @@ export class State<Entries> {
   readonly catchingUp = new Map<number, number>()
   /** See `RaftOptions.isStandIn`. */
   isStandIn: boolean
+  /** See `RaftOptions.divergedEpoch`; 0 for none. */
+  readonly divergedEpoch: number
   readonly #mayStartOver: boolean
   readonly #areBallotsDelayed: () => boolean
-  readonly #membershipsIn: (entries: Entries) => readonly PlacedMembership[]
   #epoch: number
   #votedFor: number
   #highWatermark: number
@@ -61,20 +69,23 @@ export class State<Entries> {
     const log = new LogState(options.log)
     this.id = options.id
     this.memberships = new MembershipHistory(options.memberships)
-    this.#membershipsIn = options.membershipsIn
+    this.membershipsIn = options.membershipsIn
+    this.restores = new RestoreGuard(options.restores ?? noRestores, options.settings.electionTimeoutMs)
     this.settings = options.settings
     this.log = log
     this.random = options.random
     this.liveness = options.liveness ?? noLiveness
     this.mayLoseCommitted = options.mayLoseCommitted ?? (() => false)
     this.isStandIn = options.isStandIn ?? false
+    this.divergedEpoch = options.divergedEpoch ?? 0
     this.#mayStartOver = options.mayStartOver ?? false
     this.#areBallotsDelayed = options.areBallotsDelayed ?? (() => false)
     // The log has a newer epoch than the ballot when this member was a single voter, which writes no ballot
     // (see raft.ts), or received entries of a new leader just before a crash. That epoch has its leader, so
-    // this member has no vote left in it.
-    const isBallotOld = log.lastEpoch > ballot.epoch
-    this.#epoch = isBallotOld ? log.lastEpoch : ballot.epoch
+    // this member has no vote left in it. The same holds for the epoch in which it has diverged.
+    const ledEpoch = Math.max(log.lastEpoch, this.divergedEpoch)
+    const isBallotOld = ledEpoch > ballot.epoch
+    this.#epoch = isBallotOld ? ledEpoch : ballot.epoch
     this.#votedFor = isBallotOld ? this.id : ballot.votedFor
     this.#highWatermark = Math.max(log.start, Math.min(options.highWatermark ?? 0, log.durable))
   }
@@ -86,11 +97,11 @@ export class State<Entries> {
     return this.#votedFor
   }
   /**
-   * Below this position the log equals that of every later leader, and is neither compared nor truncated.
-   * That is the high watermark, unless committed entries may be lost.
+   * Below this position the log is never truncated: a leader that disagrees there has a different history. That is the
+   * high watermark, unless committed entries may be lost.
    * @source Raft 5.4
    */
-  get matchedAtLeast(): number {
+  get truncationFloor(): number {
     return this.mayLoseCommitted() ? this.log.start : this.#highWatermark
   }
   /**
@@ -148,7 +159,7 @@ export class State<Entries> {
   /** Enters the next epoch without a ballot to write; see raft.ts. */
   enterEpochAsSingleVoter(): void {
     assert(this.isSingleVoter, 'only a single voter leads without a ballot')
-    this.#epoch++
+    this.#epoch = this.restores.epochAfter(this.#epoch)
     this.#votedFor = this.id
   }
 
@@ -157,6 +168,7 @@ export class State<Entries> {
     assert(epoch > this.#epoch, 'epochs rise')
     this.#epoch = epoch
     this.#votedFor = -1
+    this.epochLeaderId = -1
     this.#isBallotDue = true
   }
 
@@ -177,6 +189,7 @@ export class State<Entries> {
 
   truncate(position: number): void {
     // A leader may truncate committed entries only where the configuration lets a majority lose them (R-19).
+    assert(position >= this.truncationFloor, 'nothing committed is ever truncated')
     if (position < this.#highWatermark) this.#truncateCommitted(position)
     this.log.truncate(position)
     this.memberships.truncate(position)
@@ -185,10 +198,11 @@ export class State<Entries> {
 
   append(from: number, epochRanges: readonly EpochRange[], entries: Entries): void {
     assert(from === this.log.end, 'an append continues the log')
+    this.dropPieces()
     for (const { epoch, until } of epochRanges) {
       if (until > this.log.end) this.log.append(epoch, until - this.log.end)
     }
-    for (const membership of this.#membershipsIn(entries)) {
+    for (const membership of this.membershipsIn(entries)) {
       if (membership.position >= from) this.memberships.append(membership)
     }
     this.#operations.push({ type: 'append', from, epochRanges, entries })
@@ -219,7 +233,6 @@ export class State<Entries> {
   }
 
   #truncateCommitted(position: number): void {
-    assert(this.mayLoseCommitted(), 'nothing committed is ever truncated')
     this.#highWatermark = position
     this.#committedTruncations++
   }
@@ -247,6 +260,11 @@ export class State<Entries> {
 
   receivePiece(piece: InstallRequest): void {
     this.#receivedPieces.push(piece)
+  }
+
+  /** Drops the pieces of this turn, because the role or the log for which they were accepted has changed. */
+  dropPieces(): void {
+    if (this.#receivedPieces.length > 0) this.#receivedPieces = []
   }
 
   confirmLeadership(question: number): void {

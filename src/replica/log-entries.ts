@@ -2,7 +2,6 @@
  * The entries between two positions of a log: read on the leader, sent as the payload of an
  * append, appended on a follower.
  */
-import { assert } from '../base/assert.ts'
 import type { AppendTime, Log, PlacedMark } from '../log/log.ts'
 import { baseOffset, batchSize, leaderEpoch, nextOffset, producerId, recordCount } from '../records/batch.ts'
 import { emptyBatch } from '../records/empty-batch.ts'
@@ -57,34 +56,45 @@ export async function readLogEntries(
   return { entries, until, bytes }
 }
 
-/** Appends those of `entries` that the log does not hold yet. */
-export function appendLogEntries(log: Log, entries: LogEntries): void {
+/**
+ * Appends those of `entries` that the log does not hold yet. Returns false at the first that does not continue it: the
+ * logs then differ although their epochs agree.
+ */
+export function appendLogEntries(log: Log, entries: LogEntries): boolean {
   const batches = batchesOf(entries)
   let batch = batches.next()
-  const appendBatchesBelow = (position: number): void => {
+  const appendBatchesBelow = (position: number): boolean => {
     for (; batch.done !== true && log.endPosition < position; batch = batches.next()) {
       if (nextOffset(batch.value, 0) <= log.end) continue
+      const rest = restOf(batch.value, log.end)
+      if (rest === null || leaderEpoch(rest, 0) !== log.lastEpoch) return false
       const time = entries.appendTimes?.find(({ endOffset }) => log.end < endOffset)
-      log.append(restOf(batch.value, log.end), time?.appendedMs)
+      log.append(rest, time?.appendedMs)
     }
+    return true
   }
-  for (const { mark, epoch, position } of entries.marks) {
-    if (position < log.endPosition) continue
-    appendBatchesBelow(position)
-    const placed = log.appendMark(mark, epoch)
-    assert(placed === position, 'a mark gets the position that it has on the leader')
+  for (const placed of entries.marks) {
+    if (placed.position < log.endPosition) continue
+    if (!appendBatchesBelow(placed.position) || !continues(log, placed)) return false
+    log.appendMark(placed.mark, placed.epoch)
   }
-  appendBatchesBelow(Infinity)
+  return appendBatchesBelow(Infinity)
+}
+
+function continues(log: Log, { mark, position, offset, epoch }: PlacedMark): boolean {
+  if (position !== log.endPosition || offset !== log.end) return false
+  if (mark.kind === 'logStart' && mark.offset > offset) return false
+  return mark.kind === 'epochStart' ? epoch > log.lastEpoch : epoch === log.lastEpoch
 }
 
 /**
  * The part of a batch from `offset` on. Only an empty batch is ever split: compaction on the leader may have merged
- * removed batches into one that spans the end of this log.
+ * removed batches into one that spans the end of this log. Returns null for any other that begins elsewhere.
  */
-function restOf(bytes: Buffer, offset: number): Buffer {
+function restOf(bytes: Buffer, offset: number): Buffer | null {
   if (baseOffset(bytes, 0) === offset) return bytes
   const isEmpty = recordCount(bytes, 0) === 0 && producerId(bytes, 0) < 0
-  assert(isEmpty && baseOffset(bytes, 0) < offset, 'a batch continues the log')
+  if (!isEmpty || baseOffset(bytes, 0) > offset) return null
   return emptyBatch(offset, nextOffset(bytes, 0), leaderEpoch(bytes, 0))
 }
 

@@ -24,6 +24,19 @@ export function membershipsOf(log: Log, initial: Membership): PlacedMembership[]
   return [{ position: -1, ...initial }, ...membershipsIn(log.marksBetween(0, log.endPosition))]
 }
 
+/**
+ * The position below which the files themselves show that the log is committed. The stored high watermark may be lower,
+ * but a truncation would not undo a compaction or an image.
+ * @throws Faulted
+ */
+export function committedPositionOf(log: Log, hasMachine: boolean): number {
+  const image = hasMachine ? log.images.newestId() : null
+  // An image whose installation was interrupted says nothing about this log.
+  const isOwn = image !== null && image.offset <= log.end && log.epochOf(image.offset - 1) === image.epoch
+  const offset = Math.min(log.end, Math.max(log.cleanOffset, isOwn ? image.offset : 0))
+  return offset > log.start ? log.positionOf(offset - 1) + 1 : 0
+}
+
 /** The state of a log that was just opened. */
 export function logStateOf(log: Log): LogStateAtOpen {
   const { position: start } = log.base

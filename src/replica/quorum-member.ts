@@ -21,10 +21,11 @@ import { logStartOf, type ManifestChange } from '../log/state/manifest.ts'
 import { decodeManifestState } from '../log/state/manifest-format.ts'
 import type { Event } from '../raft/event.ts'
 import { isJoint, members, type PlacedMembership } from '../raft/membership.ts'
-import type { Envelope, InstallRequest, Message } from '../raft/message.ts'
+import type { AppendRequest, Envelope, InstallRequest, Message } from '../raft/message.ts'
 import { majority } from '../raft/quorum.ts'
 import type { Raft } from '../raft/raft.ts'
 import type { ImagePieceRequest, LogRead, Operation, Ready } from '../raft/ready.ts'
+import type { Divergence } from '../raft/restores.ts'
 import { batchSize, stamp } from '../records/batch.ts'
 import { type AckLevel, Acknowledgements } from './acknowledgements.ts'
 import { BackgroundWork } from './background-work.ts'
@@ -32,6 +33,7 @@ import type { BallotFile } from './ballot-file.ts'
 import { BallotWriter } from './ballot-writer.ts'
 import type { LivenessEvent } from './broker-heartbeats.ts'
 import { Confirmations } from './confirmations.ts'
+import { Diverged } from './diverged.ts'
 import { HighWatermark } from './high-watermark.ts'
 import { ImageReceiver, ImageSender } from './image-transfer.ts'
 import { appendLogEntries, areBatchesIntact, type LogEntries, readLogEntries } from './log-entries.ts'
@@ -53,6 +55,8 @@ const noBytes = Buffer.alloc(0)
 /** The delay before a read for a follower is repeated when no file descriptor was free. */
 const shortageRetryMs = 100
 
+export type KeepTail = (offset: number, endOffset: number) => Promise<void>
+
 export interface QuorumMemberOptions {
   readonly name: string
   readonly host: MemberHost
@@ -63,6 +67,7 @@ export interface QuorumMemberOptions {
   readonly requiredFiles: RequiredFiles
   /** See `OpenOptions`. */
   readonly diskOf: ((broker: number) => string) | undefined
+  readonly keepTail: KeepTail | undefined
   /** Sizes in bytes: of one message with a part of an image, and of the largest image. */
   readonly images: { readonly pieceBytes: number; readonly bytesMax: number }
   /** The state of a machine is built from the log, so a follower without its beginning needs an image. */
@@ -107,10 +112,14 @@ export class QuorumMember implements Replica, HostedMember {
   readonly #slowLeader: SlowLeader | null
   readonly #listeners = new Set<(replica: Replica) => void>()
   readonly #untilReady = new WaitList()
+  /** null while no caller waits, so that a turn need not ask the core. */
+  #untilVerified: WaitList | null = null
   /** Reads for followers that wait for the log to be written, for their throttle, or for a file descriptor. */
   #readsDue: LogRead[] = []
   /** The log is being replaced, so its positions do not match those of the core. */
   #isInstalling = false
+  /** The end of the log is being copied, so no message may change it. */
+  #isKeepingTail = false
   #notified: Notified
   /** The last epoch in which this member led with all voters in sync. */
   #inSyncEpoch = -1
@@ -370,6 +379,13 @@ export class QuorumMember implements Replica, HostedMember {
     await this.#untilReady.wait()
   }
 
+  async whenVerified(): Promise<void> {
+    if (this.#isStopping) throw this.#fault ?? isClosed(this.name)
+    if (this.#raft.isVerified) return
+    this.#untilVerified ??= new WaitList()
+    await this.#untilVerified.wait().finally(() => (this.#untilVerified = null))
+  }
+
   onChange(listener: (replica: Replica) => void): () => void {
     this.#listeners.add(listener)
     return () => this.#listeners.delete(listener)
@@ -411,9 +427,43 @@ export class QuorumMember implements Replica, HostedMember {
       this.#report('warn', 'replica.append.damaged', problem)
       return
     }
+    if (this.#isKeepingTail && (message.type === 'appendRequest' || message.type === 'installRequest')) return
+    if (message.type === 'appendRequest' && this.#maybeKeepTail(from, message)) return
     const wasCatchingUp = this.#raft.isCatchingUp(from)
+    const wasAhead = this.#raft.isAhead(from)
     this.step({ type: 'receive', from, message, nowMs: this.#host.nowMs() })
     if (!wasCatchingUp && this.#raft.isCatchingUp(from)) this.#onDurableLost(from)
+    if (!wasAhead && this.#raft.isAhead(from)) this.#reportAhead(from)
+  }
+
+  /** Delays an append until the records that it truncates are saved, if they may be committed. Returns whether it did. */
+  #maybeKeepTail(from: number, message: AppendRequest<LogEntries>): boolean {
+    const position = this.#raft.doubtfulTail(message)
+    const { log, keepTail } = this.#options
+    // What is not written yet has not been acknowledged by this member.
+    if (position < 0 || position >= log.writtenPosition || keepTail === undefined) return false
+    const [offset, endOffset] = [
+      Math.max(log.offsetAt(position), log.start),
+      log.offsetAt(log.writtenPosition),
+    ]
+    if (offset >= endOffset) return false
+    this.#isKeepingTail = true
+    const kept = keepTail(offset, endOffset).then(
+      () => this.step({ type: 'receive', from, message, nowMs: this.#host.nowMs() }),
+      (error: unknown) => {
+        // After a shortage, or a change of the log, the leader repeats its append.
+        if (!(error instanceof OutOfResources || error instanceof Refused)) this.#fail(error)
+      },
+    )
+    this.#background.run(kept.finally(() => (this.#isKeepingTail = false)))
+    return true
+  }
+
+  #reportAhead(peer: number): void {
+    const message =
+      `replica ${formatMember(peer)} has committed entries that this leader lacks, as after a restore from older ` +
+      'copies, and does not count until it is rebuilt. If its broker runs an earlier release, upgrade it'
+    this.#report('error', 'replica.follower.ahead', message)
   }
 
   /** Reports a voter that has lost durable entries. If `flush.messages` allows that, the voter counts again at once. */
@@ -432,7 +482,9 @@ export class QuorumMember implements Replica, HostedMember {
   }
 
   connectionLost(broker: number): void {
-    for (const peer of this.#peersOn(broker)) this.step({ type: 'connectionLost', peer })
+    for (const peer of new Set([...this.#raft.peers, ...members(this.membership)])) {
+      if (brokerOf(peer) === broker) this.step({ type: 'connectionLost', peer })
+    }
   }
 
   /**
@@ -490,6 +542,7 @@ export class QuorumMember implements Replica, HostedMember {
   #apply(ready: Ready<LogEntries>): void {
     const { log } = this
     for (const operation of ready.operations) this.#applyOperation(operation)
+    if (this.#raft.divergence !== null) throw this.#diverged(this.#raft.divergence)
     if (!this.#isInstalling) {
       assert(log.endPosition === this.#raft.endPosition, 'core and log end at the same position')
       if (log.writtenPosition < log.endPosition) log.write()
@@ -515,8 +568,11 @@ export class QuorumMember implements Replica, HostedMember {
         break
       case 'append': {
         const from = log.endPosition
-        appendLogEntries(log, operation.entries)
+        const last = operation.epochRanges.at(-1)
+        const isAppended = appendLogEntries(log, operation.entries)
         releaseAll(operation.entries.batches)
+        if (!isAppended || log.endPosition !== last?.until || log.lastEpoch !== last.epoch)
+          throw this.#diverged({ leaderId: this.#raft.leaderId, position: 0, isCertain: true })
         for (const { position } of operation.entries.marks) {
           if (position >= from) this.#sync.markAppended(position + 1)
         }
@@ -532,6 +588,19 @@ export class QuorumMember implements Replica, HostedMember {
         this.#appendMark({ kind: 'voters', voters, outgoing, revision, ...disks }, this.#raft.epoch)
       }
     }
+  }
+
+  #diverged({ leaderId, position, isCertain }: Divergence): Diverged {
+    const { log, epoch } = this
+    const offset = Math.max(log.start, log.offsetAt(position))
+    return new Diverged({
+      leaderId: brokerOf(leaderId),
+      epoch,
+      offset,
+      endOffset: log.end,
+      sizeBytes: log.sizeBytes,
+      isCertain,
+    })
   }
 
   /** Tells the core at once what counts as durable without a sync; returns whether there was any. */
@@ -572,6 +641,7 @@ export class QuorumMember implements Replica, HostedMember {
 
     const { isReady, epoch, membership } = this.#notified
     if (isReady) this.#untilReady.resolveAll()
+    if (this.#untilVerified !== null && this.#raft.isVerified) this.#untilVerified.resolveAll()
     // Notify listeners of a new log start now: readers see it at once, long before its files are removed and the next
     // turn begins.
     const hasAdvanced = logStartOf(this.log) !== this.#notified.start
@@ -632,6 +702,8 @@ export class QuorumMember implements Replica, HostedMember {
   /** Carries out an advance of the log start whose mark is committed. */
   async #trim(offset: number): Promise<void> {
     try {
+      // The trimmed journal keeps the effect of all committed marks, which must not be truncated after a restart.
+      if (this.#storesWatermark) this.#options.watermarkFile.store(this.#raft.highWatermark)
       await this.log.advanceLogStart(offset)
     } catch (error) {
       this.#fail(error)
@@ -812,9 +884,12 @@ export class QuorumMember implements Replica, HostedMember {
     this.#sync.stop()
     this.#ballots.stop()
     const until = error instanceof OutOfResources ? 'there is disk space again' : 'the broker restarts'
-    this.#report('error', 'replica.faulted', `offline until ${until}: ${error.message}`)
+    // The broker reports a divergence, when it knows where the files are kept.
+    if (!(error instanceof Diverged))
+      this.#report('error', 'replica.faulted', `offline until ${until}: ${error.message}`)
     this.#rejectAll(refused, refused)
     this.#untilReady.rejectAll(refused)
+    this.#untilVerified?.rejectAll(error)
     this.#notify()
     return refused
   }
@@ -848,6 +923,7 @@ export class QuorumMember implements Replica, HostedMember {
     this.#host.remove(this)
     this.#rejectAll(leadershipLost(), notLeader())
     this.#untilReady.rejectAll(isClosed(this.name))
+    this.#untilVerified?.rejectAll(isClosed(this.name))
     this.#notify()
     await this.#background.idle()
     this.#options.ballotFile.close()

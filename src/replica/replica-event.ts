@@ -32,6 +32,8 @@ export type ReplicaEventName =
   | 'replica.installed'
   /** A voter has lost entries that it had reported as durable. It does not count until it has caught up. */
   | 'replica.voter.estranged'
+  /** A follower claims entries that its leader lacks. It does not count until it has been rebuilt. */
+  | 'replica.follower.ahead'
   /** The voters have changed. */
   | 'replica.voters'
   /** A machine has loaded its state, and serves. */

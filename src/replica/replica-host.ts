@@ -14,6 +14,7 @@ import { brokerOf, incarnationOf, memberOf } from '../base/member.ts'
 import type { Clock, Disk, Random } from '../io/world.ts'
 import { FilePool } from '../log/files/file-pool.ts'
 import type { Log } from '../log/log.ts'
+import { epochAfterRestart } from '../log/recovery/forced-epochs.ts'
 import type { Message } from '../raft/message.ts'
 import type { PeerLiveness, RaftSettings } from '../raft/options.ts'
 import { Raft } from '../raft/raft.ts'
@@ -22,10 +23,10 @@ import { BrokerHeartbeats, type LivenessEvent } from './broker-heartbeats.ts'
 import { Deadlines } from './deadlines.ts'
 import { EarlyVotes } from './early-votes.ts'
 import type { LogEntries } from './log-entries.ts'
-import { logStateOf, membershipsIn, membershipsOf } from './log-summary.ts'
+import { committedPositionOf, logStateOf, membershipsIn, membershipsOf } from './log-summary.ts'
 import type { FollowerThrottle, HostedMember, MemberHost } from './member-host.ts'
 import type { BrokerHeartbeat, Outbox, PeerMessage } from './outbox.ts'
-import { QuorumMember } from './quorum-member.ts'
+import { type KeepTail, QuorumMember } from './quorum-member.ts'
 import type { ReplicaSettings } from './replica.ts'
 import type { ReplicaEvent } from './replica-event.ts'
 import { type RequiredFiles, untracked } from './required-files.ts'
@@ -63,6 +64,8 @@ export interface HostOptions {
   readonly settings: HostSettings
   /** The throttle for followers that are not in sync. Without it replication is never slowed down. */
   readonly throttle?: FollowerThrottle
+  /** Whether this broker can reach another. Without it no election waits for more than a majority. */
+  readonly isConnected?: (broker: number) => boolean
   readonly onEvent: (event: ReplicaEvent) => void
 }
 
@@ -91,9 +94,14 @@ export interface OpenOptions {
    * The record of files that must exist. Without it a replica that has lost its directory is mistaken for a new one.
    */
   readonly requiredFiles?: RequiredFiles
-  /** See `RaftOptions` for these two. */
+  /** See `RaftOptions` for these three. */
+  readonly divergedEpoch?: number
   readonly isStandIn?: boolean
   readonly mayStartOver?: boolean
+  /** See `RestoreOptions`. */
+  readonly isRestarted?: boolean
+  /** Saves records before they are truncated; see `Raft.doubtfulTail`. It may throw Faulted or Refused. */
+  readonly keepTail?: KeepTail
   readonly settings: ReplicaSettings
 }
 
@@ -191,14 +199,21 @@ export class ReplicaHost implements MemberHost {
       ballot: ballotFile.read(),
       log: logStateOf(log),
       // Ignore the stored high watermark with flush.messages above 1: a power failure may have lost committed entries.
-      highWatermark: settings.flushMessages > 1 ? 0 : watermarkFile.read(),
+      highWatermark:
+        settings.flushMessages > 1 ? 0 : Math.max(watermarkFile.read(), committedPositionOf(log, hasMachine)),
       settings: this.#raftSettings,
       random: () => world.random.float(),
       mayLoseCommitted: () => opened?.isWrittenDurable ?? settings.flushMessages > 1,
       isStandIn: options.isStandIn ?? false,
+      divergedEpoch: options.divergedEpoch ?? 0,
       mayStartOver: options.mayStartOver ?? false,
       areBallotsDelayed: () => this.syncs.delayMs >= this.#raftSettings.electionTimeoutMs / 4,
       liveness: this.#liveness,
+      restores: {
+        isRestarted: options.isRestarted ?? false,
+        skipEpochs: (epoch) => epochAfterRestart(epoch, world.clock.now(), () => world.random.float()),
+        isConnected: (peer) => this.#options.isConnected?.(brokerOf(peer)) === true,
+      },
       nowMs: this.nowMs(),
     })
     const member = new QuorumMember({
@@ -210,6 +225,7 @@ export class ReplicaHost implements MemberHost {
       watermarkFile,
       requiredFiles: options.requiredFiles ?? untracked,
       diskOf: options.diskOf,
+      keepTail: options.keepTail,
       images: {
         pieceBytes: this.#raftSettings.appendBytesMax,
         bytesMax: this.#options.settings.imageBytesMax ?? 1_073_741_824,

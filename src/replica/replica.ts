@@ -126,6 +126,11 @@ export interface Replica {
   /** Resolves when `isReady`. @throws Refused when the replica is closed or has failed */
   whenReady(): Promise<void>
   /**
+   * Resolves when the committed entries have been compared with a leader's. Until then they may be of a lost history.
+   * Rejects with the replica's fault, and with Refused when it is closed.
+   */
+  whenVerified(): Promise<void>
+  /**
    * The listener is called at most once per turn, when the high watermark, the log start, the role, the epoch,
    * the leader, the membership or `followerSync` has changed, when all voters of a new leader
    * are in sync, when a transfer of leadership begins or is abandoned, and when the replica closes or fails. Returns

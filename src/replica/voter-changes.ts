@@ -45,6 +45,11 @@ export class VoterChanges {
     if (this.#pending !== null || raft.voterChange !== 'none') {
       throw new Refused('REASSIGNMENT_IN_PROGRESS', `the voters of '${replica}' are being changed`)
     }
+    if (revision < raft.membership.revision)
+      throw new Refused(
+        'INVALID_REQUEST',
+        `the voters of '${replica}' have a newer revision than ${revision}`,
+      )
     if (isInForce(raft.membership, voters, revision)) return null
     return new Promise<void>((resolve, reject) => {
       this.#pending = { voters, revision, resolve, reject }

@@ -116,6 +116,7 @@ export class FakeReplica implements Replica {
     return Promise.resolve()
   }
   raiseEpoch(): void {}
+  async whenVerified(): Promise<void> {}
   whenReady(): Promise<void> {
     return Promise.resolve()
   }

@@ -14,6 +14,7 @@ import type { ClusterChange } from '../../machines/cluster/changes.ts'
 import { cluster } from '../../machines/cluster/cluster.ts'
 import type { ClusterCommand, ClusterReplies } from '../../machines/cluster/commands.ts'
 import type { ClusterState } from '../../machines/cluster/state.ts'
+import { Diverged } from '../../replica/diverged.ts'
 import type { Replica } from '../../replica/replica.ts'
 import { executorSettings } from '../partitions/component-settings.ts'
 import { clusterLogName } from '../partitions/internal-topics.ts'
@@ -48,6 +49,8 @@ const configs = new Map([
   ['min.insync.replicas', '1'],
 ])
 
+const title = 'the metadata log'
+
 /** Preallocated disk space for hundreds of changes, so that topics can still be deleted on a full disk (R-46). */
 const reservedBytes = 65_536
 
@@ -69,6 +72,18 @@ export async function openClusterLog(options: ClusterLogOptions): Promise<Cluste
         `Nothing was removed; ${remedyFor(options.dataDirectory)}`,
     )
   }
+}
+
+/** Resolves when the log has diverged. The image was built from it, so the broker has to be opened again. */
+export function whenDiverged({ replica }: ClusterLog): Promise<void> {
+  return new Promise((resolve) => replica.onChange(({ fault }) => fault instanceof Diverged && resolve()))
+}
+
+/** Closes the log. One that has diverged is set aside, and the next start copies the leader's. @throws Faulted */
+export async function closeClusterLog({ replica }: ClusterLog, replicas: LocalReplicas): Promise<void> {
+  await replicas.close(title, replica)
+  const { name, member, fault } = replica
+  if (fault instanceof Diverged) await replicas.setAsideDiverged({ name, title, member }, fault)
 }
 
 function remedyFor(dataDirectory: DataDirectory): string {
@@ -98,7 +113,9 @@ async function open(options: ClusterLogOptions): Promise<ClusterLog> {
   const founders = voters.length + seeds.length === 0 ? [nodeId] : voters.map(({ id }) => id)
   const replica = await replicas.open({
     name: clusterLogName,
+    title,
     member: memberOf(nodeId, incarnation),
+    isRestarted: dataDirectory.identity.clusterId !== '' && voters.length + seeds.length > 0,
     founders,
     members: founders,
     isFounder: true,
@@ -172,7 +189,7 @@ function reportLeader({ nodeId, onEvent }: ClusterLogOptions): (replica: Replica
 function reportFault({ dataDirectory, onEvent }: ClusterLogOptions): (replica: Replica) => void {
   let isReported = false
   return ({ fault }) => {
-    if (fault === null || isReported) return
+    if (fault === null || fault instanceof Diverged || isReported) return
     isReported = true
     onEvent({
       level: 'error',

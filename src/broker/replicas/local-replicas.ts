@@ -3,7 +3,7 @@
  * top.
  */
 
-import { Faulted } from '../../base/errors.ts'
+import { Faulted, OutOfResources } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'
 import { incarnationOf } from '../../base/member.ts'
 import type { Settings } from '../../config/settings.ts'
@@ -22,6 +22,7 @@ import { WriteAheadLog } from '../../log/wal/write-ahead-log.ts'
 import { WriteOffload } from '../../log/write-offload.ts'
 import { featureLevels } from '../../machines/cluster/features.ts'
 import { BallotFile } from '../../replica/ballot-file.ts'
+import type { Diverged } from '../../replica/diverged.ts'
 import { type ForcedVoters, forceVoters } from '../../replica/force-voters.ts'
 import type { Replica } from '../../replica/replica.ts'
 import type { ReplicaHost } from '../../replica/replica-host.ts'
@@ -30,6 +31,7 @@ import { clusterLogName } from '../partitions/internal-topics.ts'
 import { directoryOf } from '../partitions/partition-table.ts'
 import type { DataDirectory } from '../storage/data-directory.ts'
 import { isUnfinishedCopy, UnfinishedCopy } from './earlier-copies.ts'
+import { LostHistories, type StoredReplica } from './lost-histories.ts'
 import { checkAcceptable, describeLoss } from './only-replica-loss.ts'
 
 export interface LocalReplicasOptions {
@@ -49,7 +51,11 @@ export interface LocalReplicasOptions {
 export interface ReplicaOptions {
   /** The name of the partition and its quorum (`keyOf`). */
   readonly name: string
+  /** Its name in messages. */
+  readonly title: string
   readonly member: number
+  /** See `RestoreOptions`. */
+  readonly isRestarted: boolean
   /** The first voters of the quorum, for a log that does not say who votes. */
   readonly founders: readonly number[]
   /** The voters with which the quorum starts over when an operator discards its log. */
@@ -71,15 +77,24 @@ export interface ReplicaOptions {
   readonly forced?: ForcedVoters | undefined
 }
 
+export type ReplicaName = Pick<ReplicaOptions, 'name' | 'title' | 'member'>
+
 export class LocalReplicas {
   readonly #options: LocalReplicasOptions
   readonly #writeOffload: WriteOffload
   readonly #wal: WriteAheadLog
+  readonly #lostHistories: LostHistories
 
   constructor(options: LocalReplicasOptions) {
     const { world, settings, dataDirectory } = options
     const { threadPoolWriteBytesMin, walFileBytes, walRecordBytesMax } = settings.knobs
     this.#options = options
+    this.#lostHistories = new LostHistories({
+      world,
+      files: options.files,
+      dataDirectory,
+      onEvent: options.onEvent,
+    })
     this.#writeOffload = new WriteOffload({
       clock: world.clock,
       disk: world.disk,
@@ -108,6 +123,7 @@ export class LocalReplicas {
     const endOffsetMin = acceptedLosses.endOffsetMin(options.name)
     if (endOffsetMin === undefined) return await this.#open(options)
     acceptedLosses.check(options.name, options)
+    this.#lostHistories.forget(directoryFor(options))
     const intact = acceptedLosses.isDiscarded(options.name)
       ? null
       : await this.#openIfIntact(options, endOffsetMin)
@@ -238,7 +254,12 @@ export class LocalReplicas {
         hasMachine,
         requiredFiles: inventory.requiredFiles(directoryName),
         isStandIn: inventory.isStandIn(directoryName),
+        divergedEpoch: inventory.isStandIn(directoryName)
+          ? this.#lostHistories.divergedEpoch(directoryName)
+          : 0,
         mayStartOver,
+        isRestarted: options.isRestarted,
+        keepTail: (offset, endOffset) => this.#keepTail(options, log, offset, endOffset),
         settings: replicaSettings(settings, this.#options.settings),
       })
       if (replica.isStandIn) this.#endStandInLater(replica, directoryName)
@@ -247,6 +268,20 @@ export class LocalReplicas {
       await log.discard()
       throw error
     }
+  }
+
+  async #keepTail(options: ReplicaOptions, log: Log, offset: number, endOffset: number): Promise<void> {
+    try {
+      await this.#lostHistories.keepTail(storedAs(options), log, offset, endOffset)
+    } catch (error) {
+      // The metadata log continues on a full disk, because only it can delete a topic (R-46).
+      if (!(error instanceof OutOfResources) || options.name !== clusterLogName) throw error
+    }
+  }
+
+  /** See `LostHistories.setAside`. */
+  setAsideDiverged(replica: ReplicaName, fault: Diverged): Promise<void> {
+    return this.#lostHistories.setAside(storedAs(replica), fault)
   }
 
   /** @throws UnfinishedCopy; Faulted */
@@ -280,10 +315,13 @@ export class LocalReplicas {
     const unsubscribe = replica.onChange(({ isStandIn }) => {
       if (isStandIn) return
       unsubscribe()
-      this.#options.dataDirectory.inventory.endStandIn(directoryName).catch((error: unknown) => {
-        // Ignore a failed write: after a restart, the replica merely waits for a leader again.
-        if (!(error instanceof Faulted)) throw error
-      })
+      this.#options.dataDirectory.inventory
+        .endStandIn(directoryName)
+        .then(() => this.#lostHistories.forget(directoryName))
+        .catch((error: unknown) => {
+          // Ignore a failed write: after a restart, the replica merely waits for a leader again.
+          if (!(error instanceof Faulted)) throw error
+        })
     })
   }
 
@@ -323,6 +361,7 @@ export class LocalReplicas {
   async close(name: string, replica: Replica, how: 'close' | 'discard' = 'close'): Promise<void> {
     try {
       await replica[how]()
+      if (how === 'discard' && replica.isStandIn) this.#lostHistories.forget(directoryFor(replica))
     } catch (error) {
       if (!(error instanceof Faulted)) throw error
       this.#options.onEvent({
@@ -335,6 +374,11 @@ export class LocalReplicas {
   }
 }
 
-function directoryFor({ name, member }: ReplicaOptions): string {
+function storedAs(replica: ReplicaName): StoredReplica {
+  const { name, title } = replica
+  return { name, title, directoryName: directoryFor(replica) }
+}
+
+function directoryFor({ name, member }: Pick<ReplicaOptions, 'name' | 'member'>): string {
   return name === clusterLogName ? name : directoryOf(name, incarnationOf(member))
 }

@@ -44,9 +44,9 @@ export interface OpenReplica {
 export interface UnusableReplica {
   /**
    * 'damaged': files are corrupt or missing. 'lost': it has no files that could be used. 'failed': the disk has
-   * refused an operation, and the files may be intact.
+   * refused an operation, and the files may be intact. 'diverged': its files hold a history that its leader lacks.
    */
-  readonly state: 'damaged' | 'lost' | 'failed'
+  readonly state: 'damaged' | 'lost' | 'failed' | 'diverged'
   readonly member: number
 }
 
@@ -56,6 +56,7 @@ export type LocalStep =
   | { readonly type: 'close' }
   | { readonly type: 'delete'; readonly member: number }
   | { readonly type: 'setAside'; readonly member: number }
+  | { readonly type: 'standIn'; readonly member: number }
   | {
       readonly type: 'dropLostVoter'
       readonly member: number
@@ -76,7 +77,7 @@ export type Step = LocalStep | RemoteStep | { readonly type: 'wait' }
 const wait: Step = { type: 'wait' }
 
 export function isLocalStep(step: Step): step is LocalStep {
-  return ['open', 'close', 'delete', 'setAside', 'dropLostVoter'].includes(step.type)
+  return ['open', 'close', 'delete', 'setAside', 'standIn', 'dropLostVoter'].includes(step.type)
 }
 
 export function nextStep(facts: Facts): Step {
@@ -90,6 +91,7 @@ export function nextStep(facts: Facts): Step {
 function fileStep({ broker, placement, stored, replica }: Facts): Step | null {
   const placed = placement === null ? undefined : memberOn(placement.members, broker)
   const previous = placement?.reassignment?.from ?? placement?.members.map(brokerOf) ?? []
+  if (replica?.state === 'diverged' && placement !== null) return { type: 'standIn', member: replica.member }
   if (replica?.state === 'damaged' && placed !== undefined) {
     // The only copy stays in place, where `lograft log repair` finds it.
     const isOnlyCopy = replica.member === placed && previous.every((other) => other === broker)
@@ -113,6 +115,7 @@ function quorumStep(facts: Facts): Step {
   if (placement === null || replica === null) return wait
   switch (replica.state) {
     case 'failed':
+    case 'diverged':
     case 'standingIn':
       return wait
     case 'damaged':

@@ -41,6 +41,8 @@ export interface PartitionOpenerOptions {
   /** The state machines of the internal topics, by topic name. */
   readonly machines: ReadonlyMap<string, TopicMachines>
   readonly scope: TaskScope
+  /** Whether the broker is still opening the partitions that it found at its start. */
+  readonly isStarting: () => boolean
   readonly onEvent: (event: BrokerEvent) => void
 }
 
@@ -91,7 +93,9 @@ export class PartitionOpener {
     const { founders, kept, members, revision } = historyOf(topic, index)
     const replica = await replicas.open({
       name: keyOf(topic.id, index),
+      title: `${topic.name}-${index}`,
       member,
+      isRestarted: members.length > 1 && this.#options.isStarting(),
       founders,
       members,
       isFounder: kept.includes(brokerOf(member)),

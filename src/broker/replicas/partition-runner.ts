@@ -12,12 +12,14 @@ import type { Clock } from '../../io/world.ts'
 import { isEnabled } from '../../machines/cluster/features.ts'
 import { type ClusterState, type Placement, placementOf, type Topic } from '../../machines/cluster/state.ts'
 import { isVoter } from '../../raft/membership.ts'
+import { Diverged } from '../../replica/diverged.ts'
 import type { ForcedVoters } from '../../replica/force-voters.ts'
 import type { HostedPartitions } from '../partitions/hosted-partitions.ts'
 import type { Partition } from '../partitions/partition.ts'
 import { directoryOf, keyOf } from '../partitions/partition-table.ts'
 import type { DataDirectory } from '../storage/data-directory.ts'
 import { UnfinishedCopy } from './earlier-copies.ts'
+import type { LocalReplicas } from './local-replicas.ts'
 import {
   isLocalStep,
   type LocalReplica,
@@ -38,6 +40,7 @@ export interface RunnerContext {
   readonly image: Readonly<ClusterState>
   readonly dataDirectory: DataDirectory
   readonly partitions: HostedPartitions
+  readonly replicas: Pick<LocalReplicas, 'setAsideDiverged'>
   readonly opener: PartitionOpener
   readonly directories: ReplicaDirectories
   readonly remote: RemoteSteps
@@ -102,7 +105,7 @@ export class PartitionRunner {
 
   /** Whether the replica is unusable and will be replaced without an operator's help. */
   get isRepairing(): boolean {
-    return this.#unusable !== null && ['setAside', 'reportLost'].includes(this.#next().type)
+    return this.#unusable !== null && ['setAside', 'standIn', 'reportLost'].includes(this.#next().type)
   }
 
   /** Starts the next step after a possible change. Resolves when no local step is left; undefined without one. */
@@ -207,6 +210,7 @@ export class PartitionRunner {
       else if (step.type === 'close') await this.#closeReleased()
       else if (step.type === 'delete') await this.#delete(step.member)
       else if (step.type === 'setAside') await this.#setAside(step.member)
+      else if (step.type === 'standIn') await this.#standIn(step.member)
       else await this.#dropLostVoter(step)
       this.#obstacle = null
       return true
@@ -267,14 +271,13 @@ export class PartitionRunner {
     const { dataDirectory, partitions, listener, onEvent } = this.#context
     if (this.#unusable !== null) return
     const isDamaged = fault.source === 'bytes'
-    this.#unusable = {
-      state: fault instanceof UnfinishedCopy ? 'lost' : isDamaged ? 'damaged' : 'failed',
-      member,
-    }
+    this.#unusable = { state: stateAfter(fault), member }
     partitions.setFault(this.topicId, this.index, fault)
     listener.partitionOffline(this.topicId, this.index)
     const isReplaced =
-      this.#next().type === 'setAside' || (fault instanceof UnfinishedCopy && this.#next().type !== 'wait')
+      fault instanceof Diverged ||
+      this.#next().type === 'setAside' ||
+      (fault instanceof UnfinishedCopy && this.#next().type !== 'wait')
     if (!isReplaced) {
       const path = dataDirectory.partitionDirectory(this.#directoryOf(member))
       const isMoving = (this.#placement?.members.length ?? 1) > 1
@@ -359,6 +362,16 @@ export class PartitionRunner {
     })
   }
 
+  /** Exchanges the files of a diverged replica for those of a stand-in, which the next step opens. @throws Faulted */
+  async #standIn(member: number): Promise<void> {
+    const { partitions, replicas } = this.#context
+    const fault = partitions.fault(this.topicId, this.index)
+    assert(fault instanceof Diverged, 'a diverged replica keeps its fault')
+    await this.#closeReplica('close')
+    await replicas.setAsideDiverged({ name: this.#key, title: this.#name, member }, fault)
+    await this.#close('close')
+  }
+
   async #transferLeadership(): Promise<void> {
     const { nodeId, clock, scope } = this.#context
     const replica = this.#partition?.replica
@@ -431,6 +444,12 @@ export class PartitionRunner {
 }
 
 const isSame = (a: Step, b: Step): boolean => JSON.stringify(a) === JSON.stringify(b)
+
+function stateAfter(fault: Faulted): UnusableReplica['state'] {
+  if (fault instanceof Diverged) return 'diverged'
+  if (fault instanceof UnfinishedCopy) return 'lost'
+  return fault.source === 'bytes' ? 'damaged' : 'failed'
+}
 
 function remedyFor(fault: Faulted, directory: string): string {
   if (fault instanceof OutOfResources) return ', and is reopened automatically when there is disk space'

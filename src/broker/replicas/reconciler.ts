@@ -62,8 +62,8 @@ export class Reconciler {
   readonly #beginning = new Map<string, Promise<void>>()
   /** The state machines of the internal topics, by topic name. */
   readonly #machines = new Map<string, TopicMachines>()
-  /** Whether the directories on disk have been compared with the image. No runner starts before that. */
-  #isSurveyed = false
+  /** No runner starts before the directories on disk have been compared with the image. */
+  #phase: 'surveying' | 'opening' | 'running' = 'surveying'
 
   constructor(options: ReconcilerOptions) {
     const { nodeId, clock, loopBudget, settings, image, dataDirectory, replicas, partitions } = options
@@ -83,6 +83,7 @@ export class Reconciler {
       image,
       dataDirectory,
       partitions,
+      replicas,
       scope,
       listener,
       isAlive,
@@ -96,6 +97,7 @@ export class Reconciler {
         traffic,
         remoteReader: options.remoteReader,
         machines,
+        isStarting: () => this.#phase !== 'running',
         scope,
         onEvent,
       }),
@@ -119,13 +121,14 @@ export class Reconciler {
     const { known, done } = this.#context.directories.survey()
     await done
     if (this.#context.scope.isCancelled) return
-    this.#isSurveyed = true
+    this.#phase = 'opening'
     for (const { topicId, index, incarnation } of known) {
       const runner = this.#runnerOf(topicId, index)
       runner.stored = [...runner.stored, memberOf(nodeId, incarnation)]
     }
     for (const topic of image.topics.all()) void this.#enqueue(topic.name, () => this.#open(topic))
     await Promise.all([this.#runAll(), ...this.#underWay.values()])
+    this.#phase = 'running'
   }
 
   /** Opens a new topic, or new partitions of one. It counts as new until all partitions have leaders. */
@@ -220,7 +223,7 @@ export class Reconciler {
   }
 
   async #run(topic: Topic, indexes: Iterable<number>): Promise<void> {
-    if (!this.#isSurveyed || this.#context.scope.isCancelled) return
+    if (this.#phase === 'surveying' || this.#context.scope.isCancelled) return
     const runners = [...indexes].flatMap((index) => {
       const isPlacedHere = topic.placements[index]?.includes(this.#options.nodeId) === true
       return (isPlacedHere ? this.#runnerOf(topic.id, index) : this.#runners.get(topic.id, index)) ?? []

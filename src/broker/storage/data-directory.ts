@@ -9,6 +9,7 @@
  *     deleted/                         directories of released replicas, until their files are removed
  *     orphans/                         directories that the cluster never knew, kept in case the image is wrong (R-33)
  *     damaged/                         directories of damaged replicas: moved aside for an operator to examine
+ *     diverged-<directory>             that replica is being rebuilt (replicas/lost-histories.ts)
  *     fenced                           the cluster was recovered without this broker (admission/admission.ts)
  *     recovery.json                    `lograft cluster recover` has not finished here (tools/recovery)
  *     restore.json                     `lograft backup restore` has not finished here (tools/backup)

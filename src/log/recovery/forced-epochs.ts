@@ -12,6 +12,8 @@ const recoveryMargin = 60
 const clockLagMax = 3600
 /** Added instead if the clock is wrong: more elections than a partition can have had unknown to all survivors. */
 const marginWithoutClock = 1_000_000
+/** The range of the random step. Above `clockEpochMax` there is room for over 100,000 such steps. */
+const restartSpread = 1000
 
 export function epochAfterRepair(knownEpoch: number, nowMs: number): number {
   return Math.max(knownEpoch + 1, clockEpoch(nowMs))
@@ -20,8 +22,23 @@ export function epochAfterRepair(knownEpoch: number, nowMs: number): number {
 /** The epoch with which a log continues after `cluster recover` or `backup restore`. */
 export function epochAfterRecovery(knownEpoch: number, nowMs: number): number {
   const byClock = clockEpoch(nowMs)
-  const isClockWrong = byClock === 0 || knownEpoch > byClock + clockLagMax
-  return Math.max(knownEpoch, byClock) + (isClockWrong ? marginWithoutClock : recoveryMargin)
+  return (
+    Math.max(knownEpoch, byClock) + (isClockWrong(knownEpoch, byClock) ? marginWithoutClock : recoveryMargin)
+  )
+}
+
+/**
+ * The epoch of an election among members whose disks may be older copies (raft/restores.ts). Without a usable clock, a
+ * random step makes it unlikely to be that of a lost history.
+ * @param random returns a number in [0, 1)
+ */
+export function epochAfterRestart(knownEpoch: number, nowMs: number, random: () => number): number {
+  if (!isClockWrong(knownEpoch, clockEpoch(nowMs))) return epochAfterRepair(knownEpoch, nowMs)
+  return knownEpoch + recoveryMargin + Math.floor(random() * restartSpread)
+}
+
+function isClockWrong(knownEpoch: number, byClock: number): boolean {
+  return byClock === 0 || knownEpoch > byClock + clockLagMax
 }
 
 /** The seconds since 2020; 0 for a time that cannot be right. */

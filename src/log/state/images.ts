@@ -65,6 +65,10 @@ export class ImageFiles implements Images {
     for (const other of this.#list()) if (compare(other, id) < 0) disk.remove(this.#path(other))
   }
 
+  newestId(): ImageId | null {
+    return this.#list().at(-1) ?? null
+  }
+
   newest(): { offset: number; epoch: number; image: Buffer } | null {
     const { disk, directory, onEvent } = this.#options
     for (const id of this.#list().toReversed()) {

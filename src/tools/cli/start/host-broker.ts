@@ -28,7 +28,8 @@ function deferred<T>(): { readonly promise: Promise<T>; resolve(value: T): void 
 
 const stopRequest = deferred<void>()
 const opened = deferred<OpenBroker>()
-const serving = deferred<SupervisedParts>()
+/** The parts of the broker's current run: it is opened again when its metadata log has diverged. */
+let serving = deferred<SupervisedParts>()
 let ownReadiness = (): Readiness => ({ isReady: false, status: 'starting' })
 let hostReadiness: Readiness = { isReady: false, status: 'starting' }
 
@@ -63,7 +64,10 @@ async function run({ options, brokers, logLevel }: BrokerLaunch): Promise<Broker
     brokers,
     readiness: () => hostReadiness,
     scrape: () => supervisor.call('scrapeHost'),
-    serving: serving.resolve,
+    serving: (parts) => {
+      serving.resolve(parts)
+      serving = { ...serving, promise: Promise.resolve(parts) }
+    },
   })
   const open = await Promise.race([opening, stopRequest.promise])
   await log.open()

@@ -1,0 +1,24 @@
+import { Faulted } from '../base/errors.ts'
+
+export interface DivergedLog {
+  /** The broker that leads, and its epoch. */
+  readonly leaderId: number
+  readonly epoch: number
+  /** The records of this replica that the leader may lack. */
+  readonly offset: number
+  readonly endOffset: number
+  /** The size of the whole log. */
+  readonly sizeBytes: number
+  /** See `Divergence` in raft/restores.ts. */
+  readonly isCertain: boolean
+}
+
+/** The fault of a replica whose files are intact, but hold a different history than its leader's. */
+export class Diverged extends Faulted {
+  override name = 'Diverged'
+
+  constructor(readonly log: DivergedLog) {
+    const relation = log.isCertain ? 'disagrees with' : 'is too far behind to be compared with'
+    super('bytes', `its log ${relation} that of its leader, broker ${log.leaderId}`)
+  }
+}

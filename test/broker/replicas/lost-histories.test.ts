@@ -1,0 +1,210 @@
+import t, { type Test } from 'tap'
+import { type Files, SimulatedCluster, values } from '../../support/simulated-cluster.ts'
+
+/** Longer than the interval at which a replica stores its high watermark. */
+const storedMs = 6000
+const metadataLog = '00000000-0000-0000-0000-000000000001-0'
+
+type Snapshots = ReadonlyMap<number, Files>
+
+const snapshot = (cluster: SimulatedCluster, ...ids: number[]): Snapshots =>
+  new Map(ids.map((id) => [id, cluster.files(id)]))
+
+/** Kills the brokers of the snapshots and `others`, and puts the snapshots in place. */
+async function restore(cluster: SimulatedCluster, snapshots: Snapshots, ...others: number[]): Promise<void> {
+  for (const id of [...snapshots.keys(), ...others]) cluster.machine(id).kill()
+  for (const [id, files] of snapshots) await cluster.setFiles(id, files)
+  await cluster.pass(2000)
+}
+
+async function begin(cluster: SimulatedCluster, configs: Record<string, string> = {}): Promise<void> {
+  await cluster.start()
+  await cluster.createTopic('orders', 3, configs)
+  await cluster.produce('orders', ['early'])
+  await cluster.untilInSync()
+}
+
+/** The events of a broker whose directory holds `text`, with their offsets. */
+function keeping(cluster: SimulatedCluster, id: number, text: string): string[] {
+  const { dataDir } = cluster.machine(id)
+  const holders = [...cluster.files(id)].filter(([, bytes]) => bytes?.includes(text))
+  return cluster.events
+    .filter(({ path }) => holders.some(([name]) => `${dataDir}/${name}`.startsWith(`${String(path)}/`)))
+    .map(({ event, offset, endOffset }) => `${event} ${String(offset)} ${String(endOffset)}`)
+}
+
+/** Asserts that broker 3 has been rebuilt, by reading from it as the only replica. */
+async function assertRebuilt(t: Test, cluster: SimulatedCluster, records: readonly string[]): Promise<void> {
+  await cluster.untilInSync()
+  await cluster.reassign('orders', [3])
+  t.strictSame(await cluster.consume('orders'), records)
+}
+
+const trim = (cluster: SimulatedCluster, offset: number) =>
+  cluster.withClient((client) =>
+    client.admin().deleteRecords([{ topic: 'orders', partition: 0, before: offset }]),
+  )
+
+async function topicsOf(cluster: SimulatedCluster, id: number): Promise<string[]> {
+  const topics = await cluster.withClient((client) => client.admin().listTopics(), [id])
+  return topics.map(({ name }) => name).sort()
+}
+
+void t.test('brokers that start together continue the longest history', async (t) => {
+  for (const newest of [1, 2, 3]) {
+    await SimulatedCluster.run({ brokers: 3, seed: newest }, async (cluster) => {
+      await begin(cluster)
+      const older = snapshot(cluster, ...cluster.ids.filter((id) => id !== newest))
+      await cluster.produce('orders', ['late'])
+      await cluster.createTopic('new', 3)
+      await cluster.produce('new', ['first'])
+      await cluster.pass(500)
+      await restore(cluster, older, newest)
+      await cluster.start()
+      t.strictSame(await cluster.consume('orders'), ['0 early', '1 late'])
+      t.strictSame(await cluster.consume('new'), ['0 first'])
+    })
+  }
+})
+
+void t.test('a replica that has committed more than its leader is set aside and rebuilt', (t) =>
+  SimulatedCluster.run({ brokers: 3 }, async (cluster) => {
+    await begin(cluster)
+    const older = snapshot(cluster, 1, 2)
+    await cluster.produce('orders', ['lost-1', 'lost-2', 'lost-3'])
+    await cluster.pass(storedMs)
+    await cluster.produce('orders', ['lost-4'])
+    await cluster.pass(500)
+    await restore(cluster, older, 3)
+    await cluster.start(1, 2)
+    await cluster.produce('orders', ['since'])
+    await cluster.start(3)
+    await assertRebuilt(t, cluster, ['0 early', '1 since'])
+    t.strictSame(keeping(cluster, 3, 'lost-4'), ['partition.diverged 1 5'])
+  }),
+)
+
+void t.test('acknowledged records above the stored watermark are kept before they are truncated', (t) =>
+  SimulatedCluster.run({ brokers: 3 }, async (cluster) => {
+    await begin(cluster)
+    const older = snapshot(cluster, 1, 2)
+    await cluster.produce('orders', ['lost-1', 'lost-2'])
+    await cluster.pass(100)
+    await restore(cluster, older, 3)
+    await cluster.start(1, 2)
+    await cluster.produce('orders', ['since'])
+    await cluster.start(3)
+    await assertRebuilt(t, cluster, ['0 early', '1 since'])
+    t.strictSame(keeping(cluster, 3, 'lost-2'), ['partition.tail.kept 1 3'])
+  }),
+)
+
+for (const elections of [1, 3]) {
+  void t.test(
+    `a lost history with ${elections} more epochs neither matches nor wins, and leaves a quorum`,
+    (t) =>
+      SimulatedCluster.run({ brokers: 3 }, async (cluster) => {
+        await begin(cluster)
+        const older = snapshot(cluster, 1, 2)
+        for (let round = 0; round < elections; round++) {
+          const next = (await cluster.leaderNamedBy(1, 'orders')) === 1 ? 2 : 1
+          await cluster.reassign('orders', [next, 3 - next, 3])
+          await cluster.withClient((client) =>
+            client.admin().electLeaders([{ topic: 'orders', partition: 0 }]),
+          )
+          await cluster.until(async () => (await cluster.leaderNamedBy(1, 'orders')) === next)
+        }
+        await cluster.produce('orders', ['lost-1'])
+        await cluster.pass(500)
+        await cluster.stop(3)
+        await restore(cluster, older)
+        await cluster.start(1, 2)
+        await cluster.produce('orders', ['since'])
+        cluster.machine(2).kill()
+        await cluster.pass(2000)
+        await cluster.start(3)
+        await cluster.produce('orders', ['without 2'])
+        await cluster.start(2)
+        await assertRebuilt(t, cluster, ['0 early', '1 since', '2 without 2'])
+        t.strictSame(keeping(cluster, 3, 'lost-1'), ['partition.diverged 1 2'])
+      }),
+  )
+}
+
+for (const years of [-60, 45, 500]) {
+  void t.test(`a start with clocks that are ${years} years off does not hide a later restore`, (t) =>
+    SimulatedCluster.run({ brokers: 3 }, async (cluster) => {
+      await begin(cluster, { 'retention.ms': '-1' })
+      for (const jump of [years, -years]) {
+        await cluster.stop()
+        for (const machine of cluster.machines) machine.jumpClock(jump * 365 * 86_400_000)
+        await cluster.start()
+        await cluster.untilInSync()
+      }
+      const older = snapshot(cluster, 1, 2)
+      await cluster.produce('orders', ['lost-1'])
+      await cluster.pass(5000)
+      await restore(cluster, older, 3)
+      await cluster.start(1, 2)
+      await cluster.produce('orders', ['since'])
+      await cluster.start(3)
+      await assertRebuilt(t, cluster, ['0 early', '1 since'])
+      t.match(keeping(cluster, 3, 'lost-1'), [/ 1 2$/])
+    }),
+  )
+}
+
+void t.test('a replica that has trimmed its log beyond the end of its leader is rebuilt', (t) =>
+  SimulatedCluster.run({ brokers: 3 }, async (cluster) => {
+    await begin(cluster)
+    const older = snapshot(cluster, 1, 2)
+    await cluster.produce('orders', values('lost', 8))
+    await trim(cluster, 8)
+    await cluster.pass(500)
+    await restore(cluster, older, 3)
+    await cluster.start(1, 2)
+    await cluster.produce('orders', ['since'])
+    await cluster.start(3)
+    await assertRebuilt(t, cluster, ['0 early', '1 since'])
+    t.strictSame(keeping(cluster, 3, 'lost-7'), ['partition.diverged 8 9'])
+  }),
+)
+
+void t.test('an installation does not delete a lost history', (t) =>
+  SimulatedCluster.run({ brokers: 3 }, async (cluster) => {
+    await begin(cluster)
+    const older = snapshot(cluster, 1, 2)
+    await cluster.produce('orders', ['lost-1'])
+    await cluster.pass(100)
+    await restore(cluster, older, 3)
+    await cluster.start(1, 2)
+    await cluster.produce('orders', [...values('trimmed', 5), 'since'])
+    await trim(cluster, 6)
+    await cluster.start(3)
+    await assertRebuilt(t, cluster, ['6 since'])
+    t.strictSame(keeping(cluster, 3, 'lost-1'), ['partition.diverged 0 2'])
+  }),
+)
+
+for (const isRunning of [false, true]) {
+  void t.test(`a ${isRunning ? 'running' : 'starting'} broker drops the metadata of a lost history`, (t) =>
+    SimulatedCluster.run({ brokers: 4 }, async (cluster) => {
+      await begin(cluster)
+      const older = snapshot(cluster, 1, 2, 3)
+      await cluster.createTopic('forgotten', 4)
+      await cluster.produce('forgotten', ['lost-1'])
+      await cluster.pass(500)
+      if (!isRunning) await cluster.stop(4)
+      await restore(cluster, older)
+      await cluster.start(1, 2, 3)
+      if (!isRunning) await cluster.start(4)
+      await cluster.until(() => cluster.eventsOf(4, 'folder.orphan').length > 0 && cluster.machine(4).isReady)
+      t.match(cluster.eventsOf(4, 'partition.diverged'), [{ partition: metadataLog }])
+      t.match(keeping(cluster, 4, 'lost-1'), [/^folder.orphan/])
+      await cluster.createTopic('since', 4)
+      await cluster.untilInSync()
+      t.strictSame(await topicsOf(cluster, 4), ['orders', 'since'])
+      t.equal(await cluster.machine(4).stop(), 0, 'no run has left a timer')
+    }),
+  )
+}

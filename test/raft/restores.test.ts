@@ -1,0 +1,124 @@
+import t from 'tap'
+import type { Message } from '../../src/raft/message.ts'
+import type { RaftOptions } from '../../src/raft/options.ts'
+import { Raft } from '../../src/raft/raft.ts'
+import { emptyMember } from './empty-member.ts'
+
+const skipped = 1000
+const memberships = [{ voters: [1, 2, 3], outgoing: [], revision: 0, position: -1 }]
+/** Ten committed entries of epoch 1. */
+const stored = {
+  log: { start: 0, startEpoch: 0, end: 10, durable: 10, epochs: [{ epoch: 1, from: 0 }] },
+  highWatermark: 10,
+}
+
+function member(options: Partial<RaftOptions<string>> = {}): Raft<string> {
+  return new Raft<string>({ ...emptyMember, ...stored, id: 1, memberships, ...options })
+}
+
+const restores = (isRestarted: boolean, isConnected = true) => ({
+  restores: { isRestarted, skipEpochs: () => skipped, isConnected: () => isConnected },
+})
+
+function receive(raft: Raft<string>, from: number, message: Message<string>, nowMs = 200): Message<string>[] {
+  raft.step({ type: 'receive', from, message, nowMs })
+  const { messages, messagesAfterBallot } = raft.ready()
+  return [...messages, ...messagesAfterBallot].filter(({ to }) => to === from).map((sent) => sent.message)
+}
+
+/** Returns the member's epoch after a pre-vote that `voters` grant. */
+function preVote(raft: Raft<string>, voters: number[], nowMs = 200): number {
+  raft.step({ type: 'campaign', nowMs })
+  for (const from of voters)
+    receive(raft, from, { type: 'voteReply', epoch: 2, preVote: true, granted: true }, nowMs)
+  return raft.epoch
+}
+
+const heartbeat = (epoch: number) =>
+  ({ type: 'heartbeatRequest', epoch, sentMs: 0, highWatermark: 20, session: 0 }) as const
+
+void t.test('a restarted candidate waits for the voters that it reaches, but not for ever', async (t) => {
+  t.equal(preVote(member(restores(true)), [2, 3]), skipped)
+  t.equal(preVote(member(restores(true, false)), [2]), skipped)
+  const raft = member(restores(true))
+  t.equal(preVote(raft, [2]), 1)
+  t.equal(preVote(raft, [2], 600), skipped)
+})
+
+void t.test('a failover skips epochs only if an elector may have restarted', async (t) => {
+  for (const [peer, epoch] of [
+    [3, 2],
+    [2, skipped],
+  ] as const) {
+    const raft = member(restores(false))
+    raft.step({ type: 'connectionLost', peer })
+    t.equal(preVote(raft, [2]), epoch)
+  }
+})
+
+void t.test('a stored watermark is no proof that the logs agree', async (t) => {
+  const raft = member()
+  t.match(receive(raft, 2, heartbeat(5)), [{ matched: 0 }])
+  t.equal(raft.isVerified, false)
+  const append = {
+    type: 'appendRequest',
+    epoch: 5,
+    from: 4,
+    fromEpoch: 1,
+    highWatermark: 5,
+    attempt: 0,
+  } as const
+  t.strictSame(receive(raft, 2, { ...append, epochRanges: [{ epoch: 5, until: 5 }], entries: 'mark' }), [])
+  t.strictSame(raft.divergence, { leaderId: 2, position: 4, isCertain: true })
+  t.equal(raft.endPosition, 10)
+  t.strictSame(receive(raft, 2, heartbeat(5)), [], 'it takes no further part')
+})
+
+void t.test('a second leader of an epoch is ignored while the first is heard', async (t) => {
+  const raft = member()
+  receive(raft, 2, heartbeat(1))
+  t.strictSame(receive(raft, 3, heartbeat(1)), [])
+  t.equal(raft.divergence, null)
+  receive(raft, 3, heartbeat(1), 400)
+  t.match(raft.divergence, { leaderId: 3 })
+})
+
+void t.test(
+  'a follower that has claimed more than its leader holds counts again once it was emptied',
+  async (t) => {
+    const raft = member()
+    preVote(raft, [2])
+    raft.step({ type: 'ballotDurable', epoch: 2, nowMs: 200 })
+    receive(raft, 2, { type: 'voteReply', epoch: 2, preVote: false, granted: true })
+    const claim = (matched: number) =>
+      receive(raft, 3, { type: 'appendReply', epoch: 2, matched, durable: matched })
+    t.match(claim(15), [{ type: 'conflict', from: 15 }])
+    raft.step({ type: 'proposed', count: 9 })
+    raft.step({ type: 'logDurable', position: 20, truncations: 0 })
+    claim(15)
+    t.equal(raft.highWatermark, 10, 'although the log has grown beyond the claim')
+    claim(0)
+    claim(20)
+    t.equal(raft.highWatermark, 20)
+  },
+)
+
+void t.test(
+  'a diverged stand-in votes only for a log that has reached the epoch of its divergence',
+  async (t) => {
+    const vote = (epoch: number, lastEpoch: number) => {
+      const raft = member({ log: emptyMember.log, isStandIn: true, divergedEpoch: 5 })
+      return receive(raft, 2, {
+        type: 'voteRequest',
+        epoch,
+        preVote: false,
+        transfer: false,
+        lastEpoch,
+        endPosition: 9,
+      })
+    }
+    t.match(vote(6, 4), [{ granted: false }])
+    t.match(vote(5, 5), [{ granted: false }])
+    t.match(vote(6, 5), [{ granted: true }])
+  },
+)
