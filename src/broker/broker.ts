@@ -30,6 +30,7 @@ import type { Purgatory } from './partitions/purgatory.ts'
 import type { RemovalOffsets } from './partitions/removal-offsets.ts'
 import type { ShareGroups } from './share/share-groups.ts'
 import type { Snapshots } from './snapshots/snapshots.ts'
+import type { TieredSnapshots } from './snapshots/tiered-snapshots.ts'
 import type { Markers } from './transactions/markers.ts'
 import type { TransactionCoordinators } from './transactions/transaction-coordinators.ts'
 
@@ -68,6 +69,7 @@ export interface Broker {
   readonly remoteTier: Pick<RemoteTier, 'topics' | 'readIndex' | 'unendedTransactions' | 'failingMs'> | null
   /** null for a single broker. */
   readonly forwarding: Forwarding | null
+  readonly tieredSnapshots: Pick<TieredSnapshots, 'restore'>
   readonly snapshots: Pick<Snapshots, 'publish'>
   readonly directWrites: DirectWrites
   readonly logCleaner: Pick<LogCleaner, 'totals'>

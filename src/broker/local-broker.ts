@@ -62,6 +62,7 @@ import { ClusterAuthorizer } from './security/cluster-authorizer.ts'
 import { ShareGroups } from './share/share-groups.ts'
 import { PeerOffsets } from './snapshots/peer-offsets.ts'
 import { Snapshots } from './snapshots/snapshots.ts'
+import { TieredSnapshots } from './snapshots/tiered-snapshots.ts'
 import { DataDirectory } from './storage/data-directory.ts'
 import { DiskSpace } from './storage/disk-space.ts'
 import { checkStartable } from './storage/fence.ts'
@@ -140,6 +141,7 @@ export class LocalBroker implements Broker {
   readonly calls: PeerCalls
   readonly membership: ClusterMembership
   readonly snapshots: Snapshots
+  readonly tieredSnapshots: TieredSnapshots
   readonly directWrites: DirectWrites
   readonly #options: LocalBrokerOptions
   readonly #opened: Opened
@@ -339,7 +341,11 @@ export class LocalBroker implements Broker {
 
     // Removing records: retention, compaction, and snapshots of applications.
     const removalOffsets = new RemovalOffsets({ nodeId, clock, loopBudget, settings, partitions, calls })
-    const offsets = new PeerOffsets({ image, partitions, calls, coordinators })
+    const tieredSnapshots = new TieredSnapshots({
+      clock, loopBudget, image, partitions, calls, space, remoteTier: opened.remoteTier, onEvent,
+    })
+    const offsets = new PeerOffsets({ image, partitions, calls, coordinators, tieredSnapshots })
+    this.tieredSnapshots = tieredSnapshots
     this.removalOffsets = removalOffsets
     this.retention = new Retention({ clock, loopBudget, settings, partitions, onEvent })
     this.logCleaner = new LogCleaner({
@@ -421,7 +427,15 @@ export class LocalBroker implements Broker {
     this.retention.start()
     const isController = () => this.controllerId === nodeId
     const isAlive = (id: number) => membership.peers.isAlive(id)
-    const tiering = { image, partitions, commands: membership.commands, isController, nodeId, isAlive }
+    const tiering = {
+      image,
+      partitions,
+      snapshots: this.tieredSnapshots,
+      commands: membership.commands,
+      isController,
+      nodeId,
+      isAlive,
+    }
     if (this.remoteTier === null) startWithoutStore(this.#withoutStore, tiering, onEvent)
     else this.remoteTier.start(tieredCluster(tiering))
     this.logCleaner.start()

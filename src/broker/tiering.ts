@@ -12,6 +12,7 @@ export interface TieringOptions {
   readonly image: Readonly<ClusterState>
   readonly partitions: Pick<HostedPartitions, 'all'>
   readonly commands: Pick<Commands, 'execute' | 'catchUp'>
+  readonly snapshots: TieredCluster['snapshots']
   readonly isController: () => boolean
   readonly nodeId: number
   readonly isAlive: (nodeId: number) => boolean
@@ -46,6 +47,7 @@ export function tieredCluster(options: TieringOptions): TieredCluster {
     clusterId: image.clusterId,
     partitions: () =>
       isEnabled(image, 'tieredStorage') ? [...partitions.all()].filter((one) => !one.isBeingRestored) : [],
+    snapshots: options.snapshots,
     catchUp: () => commands.catchUp(),
     hasTopic: (topicId) => image.topics.byId(topicId) !== undefined,
     wasTiered: (topicId) => image.formerlyTiered.has(topicId),

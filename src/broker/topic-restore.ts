@@ -8,7 +8,7 @@ import { uploadedEnd } from '../log/state/manifest.ts'
 import { buildEndTransactionMarker } from '../records/end-transaction-marker.ts'
 import type { ListedPartition, RemoteTopicsPage } from '../remote/remote-topics.ts'
 import { whenCommitted } from '../replica/replica.ts'
-import { restoreManifest } from '../replica/restore-manifest.ts'
+import { restoreManifest, skipOffsets } from '../replica/restore-manifest.ts'
 import type { Broker } from './broker.ts'
 import type { Partition } from './partitions/partition.ts'
 import { remoteBytesOf } from './partitions/tiers.ts'
@@ -55,10 +55,15 @@ export async function restorePartition(
       'INVALID_REQUEST',
       'the source refers to objects of this cluster, which deletes them with their own topic. Delete the new topic, and restore into a different cluster',
     )
+  // The snapshots come first, because a repeated call no longer reads the copy once the manifest is installed.
+  const snapshotOffset = await broker.tieredSnapshots.restore(
+    partition,
+    copy?.manifest ?? replica.log.manifest,
+  )
   checkRestoring(partition, source)
   if (copy !== null && !isRestored() && uploadedEnd(copy.manifest) > 0)
     await restoreManifest(replica, copy.manifest)
-  await endTransactions(broker, partition, source)
+  await completeLog(broker, partition, source, snapshotOffset)
   return {
     startOffset: partition.start,
     endOffset: replica.highWatermark,
@@ -66,12 +71,21 @@ export async function restorePartition(
   }
 }
 
-/** Appends the markers that were not uploaded, unless an earlier attempt has. @throws Refused */
-async function endTransactions(broker: Broker, partition: Partition, source: string): Promise<void> {
+/**
+ * Skips the offsets that only a snapshot contains, so that no new record lies below it, and appends the markers that
+ * were not uploaded. An earlier attempt may have done a part of it. @throws Refused
+ */
+async function completeLog(
+  broker: Broker,
+  partition: Partition,
+  source: string,
+  snapshotOffset: number,
+): Promise<void> {
   const { replica, topic } = partition
   const { log } = replica
   const markers = await fromStore(broker, (tier) => tier.unendedTransactions(log.manifest, topic.id))
   checkRestoring(partition, source)
+  skipOffsets(replica, snapshotOffset)
   for (const marker of markers.filter(({ producerId }) => log.producers.lastOffset(producerId) < 0))
     replica.propose(buildEndTransactionMarker(marker, Math.round(broker.world.clock.now())))
   if (replica.highWatermark < log.end)

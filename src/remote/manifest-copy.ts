@@ -9,7 +9,7 @@
 import { crc32c } from '../base/crc32c.ts'
 import { UpgradeRequired } from '../base/errors.ts'
 import { type ObjectStore, type StoredObject, StoreFaulted } from '../io/object-store.ts'
-import type { Manifest, RemoteRange } from '../log/state/manifest.ts'
+import type { Manifest, RemoteRange, RemoteSnapshot } from '../log/state/manifest.ts'
 import { isKey } from './stores/keys.ts'
 
 export interface PartitionName {
@@ -111,6 +111,7 @@ export function encodeCopy(copy: ManifestCopy): Buffer {
       return { kind, depth, key, baseOffset, endOffset, bytes, objectBytes, lastAppendMs, maxTimestamp }
     }),
     epochs: copy.manifest.epochs.map(({ epoch, offset }) => ({ epoch, offset })),
+    snapshots: copy.manifest.snapshots,
   }
   const fields = { format, clusterId, topicId, index, topicName, partitions, configs, manifest, writer }
   return Buffer.from(`${JSON.stringify(fields)}\n`)
@@ -137,7 +138,7 @@ export async function readCopy(store: Pick<ObjectStore, 'get'>, stored: StoredCo
 
 /** A copy may have been edited, and a restore replicates its manifest. @throws TypeError when a part is missing */
 function isWellFormed({ topicName, partitions, configs, manifest, writer }: ManifestCopy): boolean {
-  const { start, entries, epochs } = manifest
+  const { start, entries, epochs, snapshots = [] } = manifest
   const [first] = entries
   const continues = (range: RemoteRange, at: number): boolean =>
     at === 0 || range.baseOffset === entries[at - 1]?.endOffset
@@ -148,6 +149,7 @@ function isWellFormed({ topicName, partitions, configs, manifest, writer }: Mani
     (first === undefined || (first.baseOffset <= start && start < first.endOffset)) &&
     entries.every((range, at) => isRange(range) && continues(range, at)) &&
     epochs.every(({ epoch, offset }) => isCount(epoch, epochMax) && isCount(offset)) &&
+    snapshots.every(isSnapshot) &&
     (writer === undefined || isWriter(writer))
   )
 }
@@ -158,6 +160,14 @@ function isWriter({ history, id, atMs, expiries }: CopyWriter): boolean {
     typeof id === 'string' &&
     Number.isFinite(atMs) &&
     expiries.every((expiry) => isCount(expiry.offset) && Number.isFinite(expiry.atMs))
+  )
+}
+
+function isSnapshot({ key, offset, sizeBytes, checksum, savedAtMs }: RemoteSnapshot): boolean {
+  return (
+    isKey(key) &&
+    [offset, sizeBytes, savedAtMs].every((value) => isCount(value)) &&
+    isCount(checksum, 0xffffffff)
   )
 }
 

@@ -6,13 +6,14 @@ import type { ObjectStore } from '../io/object-store.ts'
 import { TaskScope } from '../io/task-scope.ts'
 import type { World } from '../io/world.ts'
 import type { FilePool } from '../log/files/file-pool.ts'
-import type { Manifest, RemoteRange } from '../log/state/manifest.ts'
+import type { Manifest, RemoteRange, RemoteSnapshot } from '../log/state/manifest.ts'
 import type { EndTransactionMarker } from '../records/end-transaction-marker.ts'
 import { readIndex } from './object-format.ts'
 import type { RemoteMetrics, RemoteTopicMetrics } from './remote-metrics.ts'
 import { RemoteReader } from './remote-reader.ts'
 import { RemoteTopics } from './remote-topics.ts'
 import { unendedTransactions } from './restored-transactions.ts'
+import { downloadSnapshot } from './snapshot-objects.ts'
 import { KnownStore } from './stores/known-store.ts'
 import { openObjectStore } from './stores/open.ts'
 import { brokersUsing, checkStoreAccess, SharedStore, type StoreUsers } from './stores/store-checks.ts'
@@ -38,7 +39,7 @@ export interface RemoteTierOptions {
 
 /** The cluster, once the broker has joined it. */
 export interface TieredCluster
-  extends Pick<UploadContext, 'clusterId' | 'catchUp' | 'hasTopic' | 'wasTiered'> {
+  extends Pick<UploadContext, 'clusterId' | 'catchUp' | 'hasTopic' | 'snapshots' | 'wasTiered'> {
   /** The open partitions; none while the feature level does not allow tiering. */
   partitions(): Iterable<TieredPartition>
   readonly deletedTopics: DeletedTopics
@@ -129,6 +130,7 @@ export class RemoteTier {
       intervalMs,
       indexEntries: settings.knobs.remoteIndexEntries,
       budget,
+      snapshots: cluster.snapshots,
       totals: this.#totals,
       deleteDelayMs: () => settings.get('lograft.remote.delete.delay.ms'),
       hasTopic: (topicId) => cluster.hasTopic(topicId),
@@ -155,6 +157,16 @@ export class RemoteTier {
   /** The markers that a restored manifest lacks at its end. Rejects with Faulted. */
   unendedTransactions(manifest: Manifest, topicId: string): Promise<EndTransactionMarker[]> {
     return unendedTransactions(this.store, manifest, topicId)
+  }
+
+  /** Yields the content of a snapshot. @throws StoreFaulted */
+  downloadSnapshot(snapshot: RemoteSnapshot): AsyncIterable<Buffer> {
+    return downloadSnapshot(this.store, snapshot)
+  }
+
+  /** See `Uploads.awaitSnapshot`. */
+  async awaitSnapshot(partition: TieredPartition, offset: number): Promise<number> {
+    return (await this.#uploads?.awaitSnapshot(partition, offset)) ?? 0
   }
 
   /** The objects that an index object lists. Rejects with Faulted. */

@@ -24,9 +24,15 @@ export async function restoreManifest(replica: Replica, manifest: Manifest): Pro
     replica.raiseEpoch(lastEpoch)
     throw new Refused('NOT_LEADER_OR_FOLLOWER', 'a leader is being elected in a higher epoch')
   }
+  skipOffsets(replica, end)
+  await replica.changeManifest({ type: 'replaced', manifest: restoredManifest(manifest) })
+}
+
+/** Proposes empty batches until the log reaches `end`. @throws Refused */
+export function skipOffsets(replica: Replica, end: number): void {
+  const { log } = replica
   while (log.end < end)
     replica.propose(emptyBatch(log.end, Math.min(end, log.end + emptyBatchOffsetsMax), replica.epoch))
-  await replica.changeManifest({ type: 'replaced', manifest: restoredManifest(manifest) })
 }
 
 /** Whether the local log begins where `manifest` ends, and has the same objects below that. */

@@ -14,12 +14,16 @@ import type { Settings } from '../../config/settings.ts'
 import type { LoopBudget } from '../../io/loop-budget.ts'
 import type { TaskScope } from '../../io/task-scope.ts'
 import type { Clock } from '../../io/world.ts'
-import { chunkBytesMax, encodeDescription } from '../../protocol/snapshot-format.ts'
-import { BatchBuilder } from '../../records/records.ts'
 import type { Partition } from '../partitions/partition.ts'
 import type { DiskSpace } from '../storage/disk-space.ts'
 import { SettledLog } from './settled-log.ts'
-import { checkedChunks, committedRecords, type StoredSnapshot, storedSnapshots } from './stored-snapshots.ts'
+import {
+  appendSnapshot,
+  checkedChunks,
+  committedRecords,
+  type StoredSnapshot,
+  storedSnapshots,
+} from './stored-snapshots.ts'
 
 export interface AbandonedUploadsOptions {
   readonly clock: Clock
@@ -114,25 +118,9 @@ export class AbandonedUploads {
   }
 
   async #copy(log: SettledLog, snapshot: StoredSnapshot): Promise<void> {
-    const { partition } = log
-    const { uploadId, at, ...description } = snapshot
-    const firstChunk = partition.replica.log.end
-    for await (const chunk of checkedChunks(partition, snapshot, at, this.#options.loopBudget)) {
-      // Split the chunk if needed: another client may have stored a larger one in compressed form.
-      for (let from = 0; from < chunk.length; from += chunkBytesMax) {
-        await this.#append(log, uploadId, chunk.subarray(from, from + chunkBytesMax), -1)
-      }
-    }
-    await this.#append(log, uploadId, encodeDescription({ ...description, firstChunk }), description.offset)
-  }
-
-  /** Appends one record. It bypasses `Partition.append`, which refuses to use the disk's reserved space. */
-  async #append(log: SettledLog, uploadId: string, value: Buffer, timestamp: number): Promise<void> {
-    await this.#yieldOrStop()
-    const builder = new BatchBuilder({ codec: 'none' })
-    builder.append({ key: Buffer.from(uploadId), value, timestamp })
-    log.checkLeads()
-    await log.whenCommitted(log.partition.replica.propose(builder.build()))
+    const { at, ...upload } = snapshot
+    const chunks = checkedChunks(log.partition, snapshot, at, this.#options.loopBudget)
+    await appendSnapshot(log, upload, chunks, () => this.#yieldOrStop())
   }
 
   /** @throws Refused NOT_LEADER_OR_FOLLOWER when the broker is stopping */

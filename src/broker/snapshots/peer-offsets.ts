@@ -10,12 +10,14 @@ import type { Coordinators } from '../groups/coordinators.ts'
 import type { HostedPartitions } from '../partitions/hosted-partitions.ts'
 import { groupsTopicName } from '../partitions/internal-topics.ts'
 import type { Partition } from '../partitions/partition.ts'
+import type { TieredSnapshots } from './tiered-snapshots.ts'
 
 export interface PeerOffsetsOptions {
   readonly image: Readonly<ClusterState>
   readonly partitions: Pick<HostedPartitions, 'get'>
   readonly coordinators: Pick<Coordinators, 'fetchOffsets' | 'partitionOf'>
   readonly calls: Pick<PeerCalls, 'serve' | 'callLeader'>
+  readonly tieredSnapshots: Pick<TieredSnapshots, 'limitLogStart'>
 }
 
 export interface PartitionOffsets {
@@ -64,8 +66,10 @@ export class PeerOffsets {
     return partition
   }
 
-  async #advanceHere(id: PartitionId, offset: number): Promise<PartitionOffsets> {
+  async #advanceHere(id: PartitionId, wanted: number): Promise<PartitionOffsets> {
     const partition = await this.#confirmed(id)
+    const offset = await this.#options.tieredSnapshots.limitLogStart(partition, wanted)
+    if (partition.isClosed) throw new Refused('NOT_LEADER_OR_FOLLOWER')
     const { cleanupPolicy } = partition.settings
     // Check the policy again, because the caller's image may not show a recent change yet.
     if (offset > partition.start && cleanupPolicy !== 'snapshot') {

@@ -1,6 +1,7 @@
 import { Refused } from '../../base/errors.ts'
 import { withTimeout } from '../../io/waiting.ts'
 import type { Clock } from '../../io/world.ts'
+import { BatchBuilder } from '../../records/records.ts'
 import { type Proposed, whenCommitted } from '../../replica/replica.ts'
 import type { Partition } from '../partitions/partition.ts'
 
@@ -51,6 +52,14 @@ export class SettledLog {
     await withTimeout(this.#clock, whenCommitted(this.partition.replica, proposed), commitTimeoutMs, () => {
       throw new Refused('REQUEST_TIMED_OUT', `records of ${this.partition.name} are not committed yet`)
     })
+  }
+
+  /** Commits one record. It bypasses `Partition.append`, which refuses to use the disk's reserved space. @throws Refused */
+  async append(key: string, value: Buffer, timestamp: number): Promise<void> {
+    const builder = new BatchBuilder({ codec: 'none' })
+    builder.append({ key: Buffer.from(key), value, timestamp })
+    this.checkLeads()
+    await this.whenCommitted(this.partition.replica.propose(builder.build()))
   }
 
   /** Removes the records below `offset`. @throws Refused */

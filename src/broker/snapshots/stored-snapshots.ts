@@ -1,9 +1,14 @@
-/** Reads the snapshots of an application from the partition that holds them (protocol/snapshot-format.ts). */
+/** Reads and appends the snapshots of an application in the partition that holds them (protocol/snapshot-format.ts). */
 import { releaseAll } from '../../base/buffer-pool.ts'
 import { crc32c } from '../../base/crc32c.ts'
 import { Refused } from '../../base/errors.ts'
 import type { LoopBudget } from '../../io/loop-budget.ts'
-import { decodeDescription, type SnapshotDescription } from '../../protocol/snapshot-format.ts'
+import {
+  chunkBytesMax,
+  decodeDescription,
+  encodeDescription,
+  type SnapshotDescription,
+} from '../../protocol/snapshot-format.ts'
 import type { RecordView } from '../../records/record.ts'
 import { readRecords } from '../../records/records.ts'
 import { batchPositions } from '../../records/scan.ts'
@@ -53,7 +58,7 @@ async function snapshotAt(partition: Partition, at: number): Promise<StoredSnaps
  * @throws Refused INVALID_RECORD after the last, unless they are what the description says; Faulted
  */
 export async function* checkedChunks(
-  partition: Partition,
+  partition: Pick<Partition, 'read'>,
   upload: Upload | StoredSnapshot,
   boundOffset: number,
   loopBudget: Pick<LoopBudget, 'yieldIfSpent'>,
@@ -84,7 +89,7 @@ export async function* checkedChunks(
 
 /** Yields committed records from `from` to `boundOffset`. Each is valid until the next is asked for. */
 export async function* committedRecords(
-  partition: Partition,
+  partition: Pick<Partition, 'read'>,
   from: number,
   boundOffset: number,
 ): AsyncGenerator<RecordView> {
@@ -102,4 +107,24 @@ export async function* committedRecords(
     }
     next = Math.max(nextOffset, next + 1)
   }
+}
+
+/**
+ * Appends a snapshot that needs no validation. If `content` throws, what was appended is an abandoned upload.
+ * @param beforeChunk may throw to stop it
+ */
+export async function appendSnapshot(
+  log: SettledLog,
+  { uploadId, ...description }: Omit<Upload, 'firstChunk'>,
+  content: AsyncIterable<Buffer>,
+  beforeChunk: () => void | Promise<void>,
+): Promise<void> {
+  const firstChunk = log.partition.replica.log.end
+  for await (const piece of content) {
+    for (let from = 0; from < piece.length; from += chunkBytesMax) {
+      await beforeChunk()
+      await log.append(uploadId, piece.subarray(from, from + chunkBytesMax), -1)
+    }
+  }
+  await log.append(uploadId, encodeDescription({ ...description, firstChunk }), description.offset)
 }

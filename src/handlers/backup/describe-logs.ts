@@ -65,6 +65,7 @@ function referenceTo({ settings }: Broker, { replica }: Partition) {
   return {
     url: settings.get('lograft.remote.url'),
     endpoint: settings.get('lograft.remote.endpoint'),
+    deleteDelayMs: Math.min(settings.get('lograft.remote.delete.delay.ms'), Number.MAX_SAFE_INTEGER),
     start,
     entries: ranges,
     epochs,

@@ -2,18 +2,26 @@
  * The bytes of a manifest and of its marks, in the journal and between brokers.
  *
  *     state    int64 revision, manifest
- *     manifest int64 start, int64 local start, int32 owned epoch, ranges, epochs
+ *     manifest int64 start, int64 local start, int32 owned epoch, ranges, epochs, and snapshots if there are any
  *     mark     int64 revision, int8 type, then for `uploaded` a range and epochs, for `indexed` ranges, for
  *              `localStart` an int64, and for `replaced` a manifest
  *     range    int8 depth (0: records), string key, int64 base offset, end offset, bytes and size of the object,
  *              float64 time of the last append and largest timestamp
  *     epoch    int32 epoch, int64 offset
+ *     snapshot string key, int64 offset and size, uint32 checksum, int64 time
  *
  * A list begins with its length, an int32.
  */
 import type { Reader } from '../../base/bytes.ts'
 import { Writer } from '../../base/writer.ts'
-import type { EpochOffset, ManifestChange, ManifestMark, ManifestState, RemoteRange } from './manifest.ts'
+import type {
+  EpochOffset,
+  ManifestChange,
+  ManifestMark,
+  ManifestState,
+  RemoteRange,
+  RemoteSnapshot,
+} from './manifest.ts'
 
 const changeTypes = { uploaded: 0, indexed: 1, localStart: 2, replaced: 3 } as const
 
@@ -76,6 +84,7 @@ function writeManifest(writer: Writer, manifest: Omit<ManifestState, 'revision'>
   writer.int32(manifest.ownedEpoch)
   writeList(writer, manifest.entries, writeRange)
   writeList(writer, manifest.epochs, writeEpoch)
+  if (manifest.snapshots?.length) writeList(writer, manifest.snapshots, writeSnapshot)
 }
 
 function readManifest(reader: Reader): Omit<ManifestState, 'revision'> {
@@ -85,6 +94,7 @@ function readManifest(reader: Reader): Omit<ManifestState, 'revision'> {
     ownedEpoch: reader.int32('owned epoch'),
     entries: readList(reader, readRange),
     epochs: readList(reader, readEpoch),
+    ...(reader.remaining > 0 && { snapshots: readList(reader, readSnapshot) }),
   }
 }
 
@@ -120,6 +130,24 @@ function writeEpoch(writer: Writer, { epoch, offset }: EpochOffset): void {
 
 function readEpoch(reader: Reader): EpochOffset {
   return { epoch: reader.int32('epoch'), offset: reader.int64('offset of an epoch') }
+}
+
+function writeSnapshot(writer: Writer, snapshot: RemoteSnapshot): void {
+  writer.string(snapshot.key)
+  writer.int64(snapshot.offset)
+  writer.int64(snapshot.sizeBytes)
+  writer.uint32(snapshot.checksum)
+  writer.int64(snapshot.savedAtMs)
+}
+
+function readSnapshot(reader: Reader): RemoteSnapshot {
+  return {
+    key: reader.string('key'),
+    offset: reader.int64('offset of a snapshot'),
+    sizeBytes: reader.int64('size of a snapshot'),
+    checksum: reader.uint32('checksum'),
+    savedAtMs: reader.int64('time of a snapshot'),
+  }
 }
 
 function writeList<T>(writer: Writer, list: readonly T[], write: (writer: Writer, one: T) => void): void {

@@ -19,6 +19,18 @@ export interface Manifest {
   readonly entries: readonly RemoteRange[]
   /** The leader epochs of the uploaded records, ascending. Only the newest `epochsMax` are kept. */
   readonly epochs: readonly EpochOffset[]
+  /** The application's newest snapshots, up to `snapshotsMax`, oldest first. Only from feature level 5 on. */
+  readonly snapshots?: readonly RemoteSnapshot[]
+}
+
+/** A snapshot in the store. The other fields are those of its `SnapshotDescription`. */
+export interface RemoteSnapshot {
+  /** The beginning of the keys of its parts. */
+  readonly key: string
+  readonly offset: number
+  readonly sizeBytes: number
+  readonly checksum: number
+  readonly savedAtMs: number
 }
 
 /** A manifest as a log holds it. */
@@ -60,7 +72,7 @@ export type ManifestChange =
   | { readonly type: 'indexed'; readonly ranges: readonly RemoteRange[] }
   /** Advances the local start, at most to the end of the manifest. */
   | { readonly type: 'localStart'; readonly offset: number }
-  /** Begins a history, ends tiering, or installs a restored manifest. Neither start goes back. */
+  /** Begins a history, ends tiering, adds a snapshot, or installs a restored manifest. Neither start goes back. */
   | { readonly type: 'replaced'; readonly manifest: Omit<ManifestState, 'revision'> }
 
 /** A change counts only if it was decided on the revision before its own. */
@@ -80,6 +92,7 @@ export const emptyManifest: ManifestState = {
 }
 
 export const epochsMax = 1000
+export const snapshotsMax = 16
 
 /** The offset at which the next upload begins. */
 export function uploadedEnd({ start, entries }: Manifest): number {

@@ -50,6 +50,8 @@ export const featureLevels = {
   deliveryReports: 4,
   /** Brokers can be drained, and a reassignment says whether the balancer has started it. */
   balancer: 4,
+  /** The snapshots of a tiered topic are uploaded, and its manifest names them. */
+  tieredSnapshots: 5,
 } as const
 
 export type Feature = keyof typeof featureLevels

@@ -1,5 +1,5 @@
 /** The requests that brokers send each other. `PeerCalls` in src/broker/cluster sends and serves them. */
-import { array, bool, int8, int16, int32, int64, string, struct, uuid } from '../notation.ts'
+import { array, bool, bytes, int8, int16, int32, int64, string, struct, uint32, uuid } from '../notation.ts'
 import { peerCall } from './peer-call.ts'
 
 /**
@@ -12,6 +12,8 @@ const partition = { topicId: uuid, index: int32 }
 
 /** Times are milliseconds since 1970; -1: never. */
 const quorumReplica = struct({ id: int32, logEndOffset: int64, lastFetchMs: int64, lastCaughtUpMs: int64 })
+
+const snapshot = { offset: int64, sizeBytes: int64, checksum: uint32, savedAtMs: int64 }
 
 const peerAddress = struct({ id: int32, host: string, port: int32 })
 
@@ -209,6 +211,30 @@ export const peerCalls = {
     timeoutMs: 10_000,
     request: { ...partition, offset: int64 },
     response: { logStart: int64, highWatermark: int64 },
+  }),
+
+  /** To the leader of a partition that holds snapshots: the newest ones, oldest first. */
+  savedSnapshots: peerCall({
+    kind: 22,
+    timeoutMs: 10_000,
+    request: partition,
+    response: { snapshots: array(struct({ ...snapshot, uploadId: string, firstChunk: int64, at: int64 })) },
+  }),
+
+  /** To the same leader: about one chunk of batches from `offset` on. */
+  snapshotRecords: peerCall({
+    kind: 23,
+    timeoutMs: 10_000,
+    request: { ...partition, offset: int64, boundOffset: int64 },
+    response: { records: bytes, nextOffset: int64 },
+  }),
+
+  /** To the same leader: download these snapshots for records from `logStart` on. Responds with the newest that it has. */
+  restoreSnapshots: peerCall({
+    kind: 24,
+    timeoutMs: 10_000,
+    request: { ...partition, logStart: int64, snapshots: array(struct({ ...snapshot, key: string })) },
+    response: { offset: int64 },
   }),
 
   /** To the coordinator of a group: the offset that it has committed for a partition; -1 for none. */

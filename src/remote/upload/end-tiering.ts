@@ -37,14 +37,17 @@ export async function maybeEndTiering(leadership: Leadership, context: EndContex
   const isDue = (): boolean =>
     partition.settings.remoteStorage === 'off' &&
     context.wasTiered(topic.id) &&
-    leadership.manifest.entries.length > 0
+    (leadership.manifest.entries.length > 0 || Boolean(leadership.manifest.snapshots?.length))
   if (!isDue()) return
   // This broker may have missed that tiering was turned on again, and would delete what was uploaded since.
   await context.catchUp()
   if (!isDue()) return
   const { manifest } = leadership
   const start = localStartOf(manifest)
-  await leadership.commit({ type: 'replaced', manifest: { ...manifest, start, entries: [], epochs: [] } })
+  await leadership.commit({
+    type: 'replaced',
+    manifest: { ...manifest, start, entries: [], epochs: [], snapshots: [] },
+  })
   const fate = context.store
     ? 'are deleted'
     : 'remain in the object store, to which this broker has no access'

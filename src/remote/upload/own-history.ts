@@ -91,6 +91,19 @@ export class OwnHistory {
     return copy ? uploadedEnd(copy.manifest) : 0
   }
 
+  /** The offset of the newest snapshot that could be restored from the store alone; 0 for none. */
+  get copiedSnapshotOffset(): number {
+    return this.#own.at(-1)?.copy?.manifest.snapshots?.at(-1)?.offset ?? 0
+  }
+
+  /** The keys of the snapshots in the manifest, and in the copies of all histories. */
+  get namedSnapshots(): string[] {
+    const copied = [...this.#own, ...this.#others].flatMap(({ copy }) => copy?.manifest ?? [])
+    return [this.#leadership.manifest, ...copied].flatMap(({ snapshots = [] }) =>
+      snapshots.map(({ key }) => key),
+    )
+  }
+
   /**
    * Lists the copies, and begins a new history unless the log has one to itself.
    * @throws StoreFaulted, also for a store that lacks the log's objects; Refused
@@ -195,9 +208,9 @@ export class OwnHistory {
   }
 
   get #source(): unknown[] {
-    const { entries, start } = this.#leadership.manifest
+    const { entries, start, snapshots } = this.#leadership.manifest
     const { configs, placements } = this.#leadership.partition.topic
-    return [entries, start, configs, placements.length, this.#hasEnded]
+    return [entries, start, snapshots, configs, placements.length, this.#hasEnded]
   }
 
   /** Whether the store has a copy of this history from this leadership. Objects are uploaded only then. */
@@ -277,7 +290,7 @@ export class OwnHistory {
   }
 
   /** Whether only this log can name an object, now and later. Call `verify` after the listing that has found it. */
-  owns(object: ParsedObjectKey): boolean {
+  owns(object: Pick<ParsedObjectKey, 'id' | 'epoch' | 'baseOffset'>): boolean {
     const { epoch, manifest } = this.#leadership
     const history = historyOfObject(object) ?? Math.min(object.epoch, manifest.ownedEpoch)
     // A history writes its copy before its objects, so the last one that remains inherits all of them.

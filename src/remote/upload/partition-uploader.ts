@@ -22,6 +22,7 @@ import { Leadership } from './leadership.ts'
 import { ObjectSweep } from './object-sweep.ts'
 import { OwnHistory } from './own-history.ts'
 import { readObject } from './read-object.ts'
+import { SnapshotUploader } from './snapshot-uploader.ts'
 import { entriesOf, findGap } from './stored-ranges.ts'
 import type { TieredPartition, UploadContext } from './tiered-partition.ts'
 
@@ -35,6 +36,7 @@ export class PartitionUploader {
   readonly #leadership: Leadership
   readonly #prefix: string
   readonly #sweep: ObjectSweep
+  readonly #snapshots: SnapshotUploader
   /** The active segment is uploaded at most once in an interval, or a busy partition would make tiny objects. */
   #activeDueMs = -Infinity
 
@@ -46,6 +48,7 @@ export class PartitionUploader {
     this.#prefix = partitionPrefix(context.clusterId, partition.topic.id, partition.index)
     this.history = new OwnHistory(context, this.#leadership, () => this.#sweep.expectGarbage())
     this.#sweep = new ObjectSweep(context, this.#prefix, this.history)
+    this.#snapshots = new SnapshotUploader(context, this.#leadership, this.history, this.#prefix)
   }
 
   /** Whether the leadership that this uploader belongs to still lasts. */
@@ -75,6 +78,8 @@ export class PartitionUploader {
     const hasBacklog = this.history.isClaimed && (await this.#uploadSome().catch(note))
     if (this.history.isClaimed) await this.history.writeCopy().catch(note)
     await this.#maybeEvict().catch(note)
+    await this.#snapshots.upload().catch(note)
+    await this.#snapshots.sweep().catch(note)
     const hasMorePages = await this.#sweep.step(this.#manifest).catch(note)
     if (faults[0] !== undefined) throw faults[0]
     return hasBacklog || hasMorePages
@@ -86,13 +91,17 @@ export class PartitionUploader {
 
   /**
    * Compares the log with the store if they may differ, which after a failure shows cheaply whether the store is back.
-   * Returns whether the partition has a history. It needs none before it has uploaded or deleted records.
+   * Returns whether the partition has a history. Without snapshots, it needs none until it uploads or deletes records.
    */
   async #maybeVerify(): Promise<boolean> {
     const { revision, start } = this.#manifest
     const { needsListing } = this.history
     if (revision === 0) {
-      const isDue = needsListing || start > 0 || this.#nextSegment() !== undefined
+      const isDue =
+        needsListing ||
+        start > 0 ||
+        this.#context.snapshots.areUploaded(this.partition) ||
+        this.#nextSegment() !== undefined
       if (!isDue || this.partition.settings.remoteStorage !== 'on') return false
       await this.#context.checkStoreIsUsedBy(this.partition.replica.voters)
     }

@@ -5,6 +5,7 @@ import type { TopicSettings } from '../../config/topic-settings.ts'
 import type { LoopBudget } from '../../io/loop-budget.ts'
 import type { ObjectStore } from '../../io/object-store.ts'
 import type { World } from '../../io/world.ts'
+import type { RemoteSnapshot } from '../../log/state/manifest.ts'
 import type { Replica } from '../../replica/replica.ts'
 import type { UploadBudget } from './upload-budget.ts'
 
@@ -19,11 +20,29 @@ export interface TieredPartition {
   }
   readonly index: number
   readonly replica: Pick<Replica, 'log' | 'epoch' | 'isReady' | 'voters' | 'changeManifest'>
-  readonly settings: Pick<TopicSettings, 'remoteStorage' | 'localRetentionMs' | 'localRetentionBytes'>
+  readonly settings: Pick<
+    TopicSettings,
+    'remoteStorage' | 'localRetentionMs' | 'localRetentionBytes' | 'cleanupPolicy' | 'snapshotsKept'
+  >
   readonly lastStableOffset: number
   readonly isClosed: boolean
   /** Starts the repair of a damaged log. */
   damaged(fault: Faulted): void
+}
+
+export interface SavedSnapshot extends Omit<RemoteSnapshot, 'key'> {
+  /** Yields buffers that stay valid. @throws Refused */
+  readonly content: () => AsyncIterable<Buffer>
+}
+
+/** The snapshots that applications have saved in the cluster. */
+export interface SavedSnapshots {
+  /** Whether the topic has ever had cleanup.policy=snapshot. */
+  mayExist(partition: TieredPartition): boolean
+  /** Whether the topic's configs and the feature level ask for its snapshots in the store. */
+  areUploaded(partition: TieredPartition): boolean
+  /** The newest ones, oldest first. @throws Refused */
+  of(partition: TieredPartition): Promise<SavedSnapshot[]>
 }
 
 /** What the uploaders of all partitions share. */
@@ -36,6 +55,7 @@ export interface UploadContext {
   /** How many entries of a manifest one index object replaces. */
   readonly indexEntries: number
   readonly budget: UploadBudget
+  readonly snapshots: SavedSnapshots
   readonly totals: { uploadedBytes: number; uploadedObjects: number; removedObjects: number }
   /** How long expired objects are kept. */
   readonly deleteDelayMs: () => number

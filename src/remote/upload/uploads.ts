@@ -17,6 +17,8 @@ interface Task {
   state: 'idle' | 'queued' | 'running' | 'backing off'
   /** The failed turns since the last one that succeeded or uploaded something. */
   failures: number
+  /** Called when the next turn has ended. */
+  readonly onTurnEnd: (() => void)[]
 }
 
 /** Tasks that wait for the same kind of work. */
@@ -27,6 +29,8 @@ interface Queue {
 }
 
 const runningMax = 8
+/** A save waits for this, so it stays well below the timeouts of clients and of calls between brokers. */
+const snapshotWaitMs = 2000
 const firstRetryMs = 250
 const eventIntervalMs = 60_000
 
@@ -99,12 +103,41 @@ export class Uploads {
       const { replica, settings } = partition
       if (!replica.isReady || (settings.remoteStorage !== 'on' && replica.log.manifest.revision === 0))
         continue
-      let task = this.#tasks.get(partition)
-      task ??= { uploader: new PartitionUploader(this.#context, partition), state: 'idle', failures: 0 }
-      this.#tasks.set(partition, task)
+      const task = this.#taskOf(partition)
       if (task.state === 'idle') this.#enqueue(task)
       await this.#context.loopBudget.yieldIfSpent()
     }
+  }
+
+  /**
+   * Resolves with the offset of the newest snapshot in the store. If that is below `offset`, the partition gets a turn
+   * first, unless that takes long.
+   */
+  async awaitSnapshot(partition: TieredPartition, offset: number): Promise<number> {
+    if (!partition.replica.isReady) return 0
+    const task = this.#taskOf(partition)
+    const { history } = task.uploader
+    const timeout = this.#scope.sleep(snapshotWaitMs)
+    // A turn that is running may have looked for snapshots before this one was saved.
+    for (let turns = 0; turns < 2 && history.copiedSnapshotOffset < offset && task.failures === 0; turns++) {
+      if (task.state === 'idle') this.#enqueue(task)
+      await Promise.race([timeout, new Promise<void>((resolve) => task.onTurnEnd.push(resolve))])
+    }
+    return history.copiedSnapshotOffset
+  }
+
+  #taskOf(partition: TieredPartition): Task {
+    const known = this.#tasks.get(partition)
+    if (known?.uploader.isCurrent) return known
+    if (known !== undefined) this.#failing.delete(known)
+    const task: Task = {
+      uploader: new PartitionUploader(this.#context, partition),
+      state: 'idle',
+      failures: 0,
+      onTurnEnd: [],
+    }
+    this.#tasks.set(partition, task)
+    return task
   }
 
   #enqueue(task: Task, queue = this.#turns): void {
@@ -121,6 +154,7 @@ export class Uploads {
       await this.#context.loopBudget.yieldIfSpent()
       if (this.#scope.isCancelled) break
       await queue.run(task).catch((error: unknown) => this.#backOff(task, error))
+      if (queue === this.#turns) for (const resolve of task.onTurnEnd.splice(0)) resolve()
     }
     queue.running--
   }

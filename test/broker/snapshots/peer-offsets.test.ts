@@ -15,7 +15,8 @@ t.test('a leader trims no open transaction, and no topic that has left the snaps
     deleteRecords: async (offset: number) => Object.assign(partition, { start: offset }),
   }
   const options = { calls: linkedCalls()(1), partitions: { get: () => partition } }
-  const offsets = new PeerOffsets(options as unknown as PeerOffsetsOptions)
+  const tieredSnapshots = { limitLogStart: async (_: unknown, offset: number) => offset }
+  const offsets = new PeerOffsets({ ...options, tieredSnapshots } as unknown as PeerOffsetsOptions)
   await offsets.advanceLogStart(id, 7)
   t.equal(partition.start, 4)
   Object.assign(partition, { lastStableOffset: 9, settings: { cleanupPolicy: 'compact' } })

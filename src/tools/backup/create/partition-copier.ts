@@ -114,6 +114,7 @@ export class PartitionCopier {
       leaderEpoch,
       offset: Math.max(startOffset, lastBatch.baseOffset),
       bytesMax: 1,
+      isUploaded: Math.max(startOffset, lastBatch.baseOffset) < this.#log.uploadedEnd,
       connection,
     }
     const found = batchIdentity((await this.#options.source.fetch(this.#partition, range)).records)
@@ -136,14 +137,14 @@ export class PartitionCopier {
     let first: Buffer | undefined
     let last: Buffer | undefined
     while (offset < until && sizeOf(parts) < chunkBytes) {
-      const withOutcomes = offset < uploadedEnd
-      const range = { leaderEpoch, offset, bytesMax, connection, withOutcomes }
+      const isUploaded = offset < uploadedEnd
+      const range = { leaderEpoch, offset, bytesMax, connection, isUploaded }
       const { records, aborted } = await source.fetch(this.#partition, range)
       const selected = selectBatches(
         this.#partition,
         records,
         offset,
-        withOutcomes ? Math.min(until, uploadedEnd) : until,
+        isUploaded ? Math.min(until, uploadedEnd) : until,
       )
       unmarked = unmarkedAfter(unmarked, selected.batches, aborted)
       // Copy the batches, so that a few of them do not keep a large response in memory.

@@ -36,7 +36,7 @@ export interface LogDescription extends DescribedLog {
 export interface Fetched {
   /** Whole batches, aborted ones and markers included: at least one. */
   readonly records: Buffer
-  /** null unless `withOutcomes` was set. */
+  /** null unless `isUploaded` was set. */
   readonly aborted: readonly AbortedTransaction[] | null
 }
 
@@ -55,8 +55,8 @@ export interface FetchRange {
   readonly bytesMax: number
   /** Fetches with different numbers use different connections. */
   readonly connection: number
-  /** Only for offsets below the last stable offset. */
-  readonly withOutcomes?: boolean
+  /** Whether the offset is in the object store. The response then lists the aborted transactions. */
+  readonly isUploaded?: boolean
 }
 
 const downloadWaitMs = 5000
@@ -187,7 +187,7 @@ export class Source {
   }
 
   async fetch(partition: SourcePartition, range: FetchRange): Promise<Fetched> {
-    const { leaderEpoch: currentLeaderEpoch, offset: fetchOffset, bytesMax, withOutcomes = false } = range
+    const { leaderEpoch: currentLeaderEpoch, offset: fetchOffset, bytesMax, isUploaded = false } = range
     const what = `partition ${nameOf(partition)}`
     const requested = {
       partition: partition.index,
@@ -204,7 +204,7 @@ export class Source {
         maxWaitMs: downloadWaitMs,
         minBytes: 1,
         maxBytes: bytesMax,
-        isolationLevel: withOutcomes ? 1 : 0,
+        isolationLevel: isUploaded ? 1 : 0,
         topics,
         forgottenTopicsData: [],
       },
@@ -217,11 +217,17 @@ export class Source {
     // Retention has overtaken the copy. The next attempt starts with a new description of the log.
     if (row?.errorCode === errorCode('OFFSET_OUT_OF_RANGE'))
       throw changed(what, 'its log start offset has moved')
+    if (row?.errorCode === errorCode('CORRUPT_MESSAGE') && isUploaded) {
+      throw new BackupFailed(
+        `offset ${fetchOffset} of ${nameOf(partition)} is missing or damaged in the object store. The broker's event ` +
+          'remote.object.damaged names the object, and says what to do. Earlier backups are intact',
+      )
+    }
     if (row !== undefined) check(row, what)
     const [records] = row?.records ?? []
     if (records === undefined || records.length === 0)
       throw new NothingFetched('OFFSET_NOT_AVAILABLE', what, `offset ${fetchOffset} is not readable`)
-    return { records, aborted: withOutcomes ? (row?.abortedTransactions ?? []) : null }
+    return { records, aborted: isUploaded ? (row?.abortedTransactions ?? []) : null }
   }
 
   #leaderOf(partition: SourcePartition): number {

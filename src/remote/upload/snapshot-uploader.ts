@@ -1,0 +1,108 @@
+/**
+ * Uploads the snapshots of a partition with cleanup.policy=snapshot, and removes those that they replace. The manifest
+ * names them, so each belongs to the history from whose records it was built.
+ */
+import type { ErrorName } from '../../base/error-codes.ts'
+import { Refused } from '../../base/errors.ts'
+import { StoreFaulted } from '../../io/object-store.ts'
+import { type RemoteSnapshot, snapshotsMax } from '../../log/state/manifest.ts'
+import { historyOfObject, objectId } from '../histories.ts'
+import { parseSnapshotKey, snapshotKey, snapshotParts, snapshotsPrefix } from '../snapshot-objects.ts'
+import type { Leadership } from './leadership.ts'
+import type { OwnHistory } from './own-history.ts'
+import type { SavedSnapshot, UploadContext } from './tiered-partition.ts'
+
+/** Other refusals mean that a leader is changing, or that a newer snapshot has replaced the one being read. */
+const damageCodes: readonly ErrorName[] = ['INVALID_RECORD', 'CORRUPT_MESSAGE', 'KAFKA_STORAGE_ERROR']
+
+export class SnapshotUploader {
+  readonly #context: UploadContext
+  readonly #leadership: Leadership
+  readonly #history: OwnHistory
+  readonly #prefix: string
+  /** The snapshots that were in use at the last complete sweep; null if an upload has begun since. */
+  #sweptFor: string | null = null
+
+  /** @param prefix from `partitionPrefix` */
+  constructor(context: UploadContext, leadership: Leadership, history: OwnHistory, prefix: string) {
+    this.#context = context
+    this.#leadership = leadership
+    this.#history = history
+    this.#prefix = snapshotsPrefix(prefix)
+  }
+
+  /** Uploads the kept snapshots that are newer than those in the store. @throws Faulted, Refused */
+  async upload(): Promise<void> {
+    const { snapshots } = this.#context
+    const { partition } = this.#leadership
+    if (!snapshots.areUploaded(partition)) return
+    const kept = Math.min(partition.settings.snapshotsKept, snapshotsMax)
+    try {
+      for (const saved of (await snapshots.of(partition)).slice(-kept))
+        if (saved.offset > (this.#uploaded.at(-1)?.offset ?? -1)) await this.#upload(saved, kept)
+    } catch (error) {
+      if (!(error instanceof Refused)) throw error
+      if (damageCodes.includes(error.code))
+        throw new StoreFaulted('damaged', `its snapshot cannot be read from the brokers: ${error.message}`)
+    }
+  }
+
+  /** Those that this history has uploaded. It uploads inherited ones again, because their owner may delete them. */
+  get #uploaded(): RemoteSnapshot[] {
+    const { snapshots = [], ownedEpoch } = this.#leadership.manifest
+    return snapshots.filter(({ key }) => {
+      const name = parseSnapshotKey(key)
+      return name !== null && key.startsWith(this.#prefix) && historyOfObject(name) === ownedEpoch
+    })
+  }
+
+  async #upload({ content, ...described }: SavedSnapshot, kept: number): Promise<void> {
+    const { store, world, budget, totals } = this.#context
+    const leadership = this.#leadership
+    await this.#context.checkStoreIsUsedBy(leadership.partition.replica.voters)
+    await this.#history.verify()
+    if (!this.#history.isClaimed) return
+    const id = objectId(leadership.manifest.ownedEpoch, world.random.bytes(8).toString('hex'))
+    const key = snapshotKey(this.#prefix, described.offset, { epoch: leadership.epoch, id })
+    this.#sweptFor = null
+    for await (const part of snapshotParts(key, content())) {
+      leadership.check()
+      await budget.run(part.content.length, () => store.put(part.key, [part.content]))
+      totals.uploadedBytes += part.content.length
+      totals.uploadedObjects++
+      // A large snapshot takes longer than a different log waits for this one to defend its history.
+      if (this.#history.needsListing) await this.#history.verify()
+      await this.#history.writeCopy()
+    }
+    const snapshots = [...this.#uploaded, { ...described, key }].slice(-kept)
+    await leadership.commit({ type: 'replaced', manifest: { ...leadership.manifest, snapshots } })
+    await this.#history.writeCopy()
+  }
+
+  /** Removes the parts that no manifest names, if that may have changed. @throws Faulted, Refused */
+  async sweep(): Promise<void> {
+    const { store, snapshots, totals } = this.#context
+    const history = this.#history
+    const inUse = history.namedSnapshots.join()
+    const mayDelete = (): boolean => history.deletable !== 'nothing'
+    if (inUse === this.#sweptFor || !mayDelete() || !snapshots.mayExist(this.#leadership.partition)) return
+    for (let after: string | undefined, hasMore = true; hasMore; ) {
+      const { objects, isTruncated } = await store.list(this.#prefix, after)
+      await history.verify()
+      if (!mayDelete()) return
+      const garbage = objects.map(({ key }) => key).filter((key) => this.#isGarbage(key))
+      if (garbage.length > 0) await store.remove(garbage)
+      totals.removedObjects += garbage.length
+      after = objects.at(-1)?.key
+      hasMore = isTruncated
+    }
+    this.#sweptFor = inUse
+  }
+
+  #isGarbage(key: string): boolean {
+    const name = parseSnapshotKey(key)
+    if (name === null || this.#history.namedSnapshots.includes(name.key)) return false
+    // Other histories share a snapshot by naming it, not by its offset.
+    return this.#history.owns({ ...name, baseOffset: Infinity })
+  }
+}
