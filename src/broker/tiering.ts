@@ -1,5 +1,6 @@
 /** Connects a broker to its remote tier, whose code is loaded only if the broker has an object store. */
 import type { BrokerEvent } from '../base/event.ts'
+import { isTiered } from '../config/tiered-configs.ts'
 import { lazyModule } from '../io/lazy-module.ts'
 import type { TaskScope } from '../io/task-scope.ts'
 import { isEnabled } from '../machines/cluster/features.ts'
@@ -51,6 +52,13 @@ export function tieredCluster(options: TieringOptions): TieredCluster {
     catchUp: () => commands.catchUp(),
     hasTopic: (topicId) => image.topics.byId(topicId) !== undefined,
     wasTiered: (topicId) => image.formerlyTiered.has(topicId),
+    isController,
+    expectsObjects: (topicId, index) => {
+      const topic = image.topics.byId(topicId)
+      const wasTiered = image.formerlyTiered.has(topicId)
+      if (topic === undefined) return wasTiered
+      return index < topic.placements.length && (wasTiered || isTiered(topic.configs))
+    },
     members: {
       nodeId,
       running: () =>

@@ -57,6 +57,8 @@ export const defaultKnobs = {
   remoteObjectBytesMax: 67_108_864,
   /** How many entries of a manifest one index object replaces. At least 2. */
   remoteIndexEntries: 64,
+  /** A new leader deletes no object for two intervals of the uploads and this margin. */
+  remoteNoticeMarginMs: 2000,
 
   /** How often a replica looks at its timers: elections, heartbeats, housekeeping. */
   tickMs: 50,

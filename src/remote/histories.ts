@@ -93,11 +93,3 @@ export function historyOfObject({ id }: { readonly id: string }): number | null 
   const digits = /^h(\d+)-/.exec(id)?.[1]
   return digits === undefined ? null : Number(digits)
 }
-
-/**
- * The time within which a running leader notices that the copy of its manifest was replaced or removed, and writes one
- * of a new history. Whoever replaces or removes a copy waits this long before deleting objects.
- */
-export function noticeMs(intervalMs: number): number {
-  return 2 * intervalMs + 2000
-}

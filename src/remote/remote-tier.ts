@@ -18,6 +18,7 @@ import { KnownStore } from './stores/known-store.ts'
 import { openObjectStore } from './stores/open.ts'
 import { brokersUsing, checkStoreAccess, SharedStore, type StoreUsers } from './stores/store-checks.ts'
 import { backlogBytes } from './upload/decisions.ts'
+import { reportForgottenPartitions } from './upload/forgotten-partitions.ts'
 import type { TieredPartition, UploadContext } from './upload/tiered-partition.ts'
 import { type DeletedTopics, TopicDeletions } from './upload/topic-deletions.ts'
 import { largeUploadsMax, UploadBudget } from './upload/upload-budget.ts'
@@ -42,6 +43,9 @@ export interface TieredCluster
   extends Pick<UploadContext, 'clusterId' | 'catchUp' | 'hasTopic' | 'snapshots' | 'wasTiered'> {
   /** The open partitions; none while the feature level does not allow tiering. */
   partitions(): Iterable<TieredPartition>
+  readonly isController: () => boolean
+  /** Whether the cluster's state knows that the partition is or was tiered. */
+  readonly expectsObjects: (topicId: string, index: number) => boolean
   readonly deletedTopics: DeletedTopics
   readonly members: StoreUsers
 }
@@ -128,6 +132,7 @@ export class RemoteTier {
       loopBudget,
       clusterId,
       intervalMs,
+      noticeMs: 2 * intervalMs + settings.knobs.remoteNoticeMarginMs,
       indexEntries: settings.knobs.remoteIndexEntries,
       budget,
       snapshots: cluster.snapshots,
@@ -144,7 +149,17 @@ export class RemoteTier {
     shared?.start(scope)
     this.#cluster = cluster
     this.#uploads = uploads
-    for (const round of [() => uploads.queueAll(), () => uploads.watchCopies(), () => deletions.run()]) {
+    let hasReported = false
+    const reportOnce = async (): Promise<void> => {
+      if (!hasReported && cluster.isController())
+        hasReported = await reportForgottenPartitions(context, cluster.expectsObjects)
+    }
+    for (const round of [
+      () => uploads.queueAll(),
+      () => uploads.watchCopies(),
+      () => deletions.run(),
+      reportOnce,
+    ]) {
       let pauseMs = Math.min(firstRoundMs, intervalMs)
       scope.repeat(async () => {
         await round()

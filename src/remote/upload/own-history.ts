@@ -10,7 +10,7 @@ import { crc32c } from '../../base/crc32c.ts'
 import { Refused } from '../../base/errors.ts'
 import { StoreFaulted } from '../../io/object-store.ts'
 import { headOf, type ManifestState, uploadedEnd } from '../../log/state/manifest.ts'
-import { historyOfObject, isOfHistory, noticeMs, readCopies, type StoredHistory } from '../histories.ts'
+import { historyOfObject, isOfHistory, readCopies, type StoredHistory } from '../histories.ts'
 import { copiesPrefix, copyKey, type Expiry, encodeCopy, type PartitionName } from '../manifest-copy.ts'
 import { type ParsedObjectKey, partitionPrefix } from '../object-format.ts'
 import { keptFrom, withExpiry } from './expiries.ts'
@@ -197,8 +197,8 @@ export class OwnHistory {
   }
 
   #giveNotice(): void {
-    const { world, intervalMs } = this.#context
-    this.#noticeEndMs = world.clock.monotonic() + noticeMs(intervalMs)
+    const { world, noticeMs } = this.#context
+    this.#noticeEndMs = world.clock.monotonic() + noticeMs
   }
 
   /** Whether tiering was turned off, so that the history needs neither a copy nor its expired objects. */
@@ -282,11 +282,11 @@ export class OwnHistory {
    * copy until something is deleted, so expired objects do not wait for it indefinitely.
    */
   get deletable(): 'nothing' | 'expired' | 'all' {
-    const { world, intervalMs } = this.#context
+    const { world, noticeMs } = this.#context
     const nowMs = world.clock.monotonic()
     if (nowMs < this.#noticeEndMs) return 'nothing'
     if (this.#claim !== null && this.#rejectedSinceMs === Infinity) return 'all'
-    return nowMs >= this.#rejectedSinceMs + noticeMs(intervalMs) ? 'expired' : 'nothing'
+    return nowMs >= this.#rejectedSinceMs + noticeMs ? 'expired' : 'nothing'
   }
 
   /** Whether only this log can name an object, now and later. Call `verify` after the listing that has found it. */

@@ -52,6 +52,11 @@ export interface UploadContext {
   readonly loopBudget: LoopBudget
   readonly clusterId: string
   readonly intervalMs: number
+  /**
+   * The time within which a running leader notices that the copy of its manifest was replaced or removed, and writes one
+   * of a new history. Whoever replaces or removes a copy waits this long before deleting objects.
+   */
+  readonly noticeMs: number
   /** How many entries of a manifest one index object replaces. */
   readonly indexEntries: number
   readonly budget: UploadBudget

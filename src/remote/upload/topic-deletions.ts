@@ -10,13 +10,13 @@ import type { BrokerEvent } from '../../base/event.ts'
 import { groupBy } from '../../base/maps.ts'
 import { EventLimiter } from '../../io/event-limiter.ts'
 import { StoreFaulted } from '../../io/object-store.ts'
-import { isOfHistory, noticeMs, readCopies, type StoredHistory } from '../histories.ts'
+import { isOfHistory, readCopies, type StoredHistory } from '../histories.ts'
 import { copiesPrefix } from '../manifest-copy.ts'
 import type { UploadContext } from './tiered-partition.ts'
 
 type DeletionContext = Pick<
   UploadContext,
-  'store' | 'world' | 'clusterId' | 'intervalMs' | 'totals' | 'onEvent'
+  'store' | 'world' | 'clusterId' | 'noticeMs' | 'totals' | 'onEvent'
 >
 
 export interface DeletedTopics {
@@ -68,7 +68,7 @@ export class TopicDeletions {
   }
 
   async #delete(topicId: string): Promise<void> {
-    const { world, clusterId, intervalMs, store } = this.#context
+    const { world, clusterId, noticeMs, store } = this.#context
     const last = this.#deletions.get(topicId)
     if (last !== undefined && world.clock.monotonic() < last.dueMs) return
     const found = await readCopies(store, copiesPrefix(clusterId, topicId))
@@ -78,7 +78,7 @@ export class TopicDeletions {
       void this.#deletions.set(topicId, { copies, removedMs, dueMs: world.clock.monotonic() + ms })
     if (last === undefined || found.length > 0) {
       // A removal that fails may have taken effect too.
-      await store.remove(found.map(({ stored }) => stored.key)).finally(() => wait(noticeMs(intervalMs)))
+      await store.remove(found.map(({ stored }) => stored.key)).finally(() => wait(noticeMs))
     } else if (await this.#removeObjects(topicId)) wait(recheckMs)
     else if (world.clock.monotonic() - last.removedMs < emptyMsMin) wait(recheckMs, last.removedMs)
     else await this.#topics.forget(topicId)

@@ -1,5 +1,5 @@
 /**
- * Reads `min.insync.replicas` and the replication throttles of topics, with which commands explain a partition's state.
+ * Reads `min.insync.replicas`, the throttles and the tiering of topics, with which commands explain a partition's state.
  */
 import type { Admin } from '../../../client/admin/admin.ts'
 import { KafkaError } from '../../../client/base/errors.ts'
@@ -8,14 +8,13 @@ import { print } from './terminal.ts'
 export interface ReplicationConfigs {
   readonly minInSync: number
   readonly isThrottled: boolean
+  readonly isTiered: boolean
 }
 
 const minInSyncName = 'min.insync.replicas'
-const names = [
-  minInSyncName,
-  'leader.replication.throttled.replicas',
-  'follower.replication.throttled.replicas',
-]
+const tieredName = 'remote.storage.enable'
+const throttleNames = ['leader.replication.throttled.replicas', 'follower.replication.throttled.replicas']
+const names = [minInSyncName, tieredName, ...throttleNames]
 const requestsInFlight = 32
 const topicsNamedMax = 20
 
@@ -32,7 +31,8 @@ export async function replicationConfigsOf(
         const entries = await admin.describeConfigs({ type: 'topic', name }, names)
         found.set(name, {
           minInSync: Number(entries.find((entry) => entry.name === minInSyncName)?.value ?? 1),
-          isThrottled: entries.some((entry) => entry.name !== minInSyncName && Boolean(entry.value)),
+          isThrottled: entries.some((entry) => throttleNames.includes(entry.name) && Boolean(entry.value)),
+          isTiered: entries.some((entry) => entry.name === tieredName && entry.value === 'true'),
         })
       } catch (error) {
         if (!(error instanceof KafkaError)) throw error

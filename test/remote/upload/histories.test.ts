@@ -183,3 +183,21 @@ t.test('snapshots of three brokers from different times leave what was uploaded 
     t.ok(cluster.events.some(({ event }) => event === 'remote.history.lost'))
   }),
 )
+
+t.test('a data directory from before the topic was tiered reports what the store has', (t) =>
+  TieredCluster.run({ brokers: 1, configs: { 'remote.storage.enable': 'false' } }, async (tier, cluster) => {
+    const files = cluster.files(1)
+    await tier.alter({ 'remote.storage.enable': 'true' })
+    await tier.produce(2 * perSegment + 1)
+    await tier.settle()
+    await cluster.stop()
+    await cluster.setFiles(1, files)
+    await tier.start()
+    await cluster.pass(5000)
+    t.strictSame(
+      cluster.eventsOf(1, 'remote.history.lost').map(({ topicId }) => topicId),
+      [tier.topicId],
+    )
+    t.strictSame(await restorableEnds(tier), [2 * perSegment])
+  }),
+)

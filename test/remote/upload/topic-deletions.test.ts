@@ -33,7 +33,7 @@ t.test('a topic is forgotten when its prefix has stayed empty for ten minutes', 
   const totals = { uploadedBytes: 0, uploadedObjects: 0, removedObjects: 0 }
   const pending = new Set([id])
   const deletions = new TopicDeletions(
-    { store, world, totals, clusterId: 'ours', intervalMs: 1000, onEvent() {} },
+    { store, world, totals, clusterId: 'ours', noticeMs: 1000, onEvent() {} },
     { pending: () => [...pending], forget: async (topicId) => void pending.delete(topicId) },
   )
   const pass = async (minutes: number): Promise<void> => {

@@ -99,6 +99,7 @@ t.test('local.retention.ms also uploads and removes the active segment', (t) =>
 t.test('while the store is down the records stay, retries back off, and an event and a metric say so', (t) =>
   TieredCluster.run({ brokers: 1 }, async (tier, cluster) => {
     const metrics = () => cluster.machine(1).broker?.figures().remote
+    await cluster.pass(2 * intervalMs)
     tier.setFaults({ state: 'down' })
     await tier.produce(5 * perSegment + 1)
     const { calls } = tier.storeOf(1)

@@ -9,6 +9,8 @@ export function withTiering(plan: Plan, tiering: TieringPlan): Plan {
     'lograft.remote.url': 's3://bucket',
     'remote.log.manager.task.interval.ms': 50,
     'log.retention.check.interval.ms': 50,
+    // Leaders rarely last for the usual margin, and would delete nothing until the faults have ended.
+    remoteNoticeMarginMs: 100,
   }
   return {
     ...tiered,

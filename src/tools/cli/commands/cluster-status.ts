@@ -14,6 +14,7 @@ import { groupBy } from '../../../base/maps.ts'
 import { hasProblem, type PartitionProblem } from '../../../broker/health/partition-problems.ts'
 import { sharingHost } from '../../../machines/cluster/hosts.ts'
 import { CommandError } from '../errors.ts'
+import { findFailingUploads, printFailingUploads } from '../failing-uploads.ts'
 import { brokerNames, count, nullIfUnknown, visible } from '../format.ts'
 import { explainReassignments, printReassignments } from '../reassignment-waits.ts'
 import {
@@ -66,9 +67,11 @@ async function reportStatus(connections: Cluster, flags: StatusFlags): Promise<v
     balancer,
   })
   const problems = problemsOf(status)
+  const tiered = topics.filter(({ name }) => configs.get(name)?.isTiered)
+  const failingUploads = await findFailingUploads(controller, partitionsOf(tiered))
   await (flags.json === true
-    ? printJson({ ...status, isHealthy: problems.length === 0 })
-    : printStatus(status))
+    ? printJson({ ...status, failingUploads, isHealthy: problems.length === 0 })
+    : printStatus(status).then(() => printFailingUploads(failingUploads)))
   if (flags.check === true && problems.length > 0)
     throw new CommandError(`the cluster is not healthy: ${problems.join(', ')}`)
 }
