@@ -3,6 +3,8 @@
 #     kubectl create secret generic lograft \
 #       --from-literal=peer-secret="$(openssl rand -hex 32)" --from-literal=http-token="$(openssl rand -hex 32)"
 #     kubectl apply -f lograft.yaml
+#     kubectl exec lograft-0 -- lograft cluster status   # prints the cluster's id
+#     kubectl create configmap lograft-cluster --from-literal=LOGRAFT_LOGRAFT_CLUSTER_ID=ID
 apiVersion: v1
 kind: Service
 metadata:
@@ -85,6 +87,9 @@ spec:
         - name: lograft
           # Replace this with the name under which you have pushed the image of docker/Dockerfile.
           image: registry.example.com/lograft:0.5.0
+          # After the first start, this holds LOGRAFT_LOGRAFT_CLUSTER_ID, so that empty volumes found no new cluster.
+          envFrom:
+            - configMapRef: { name: lograft-cluster, optional: true }
           env:
             - name: POD
               valueFrom: { fieldRef: { fieldPath: metadata.name } }

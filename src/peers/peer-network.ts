@@ -201,10 +201,11 @@ export class PeerNetwork implements Outbox, Forwarding, PeerConnectionsOwner, Pe
   }
 
   /** Returns the run id of broker `nodeId` of this cluster, if it is at this address; '' if it does not tell. */
-  async runAt({ host, port }: PeerAddress, nodeId: number, timeoutMs: number): Promise<string | null> {
-    const { world } = this.#options
+  async runAt({ host, port }: PeerAddress, nodeId: number, connectMs: number): Promise<string | null> {
+    const { world, settings } = this.#options
+    const timeoutMs = settings.connectTimeoutMs
     try {
-      const connection = await world.net.connect({ host, port, timeoutMs })
+      const connection = await world.net.connect({ host, port, timeoutMs: connectMs })
       return await probeRun(connection, { clock: world.clock, local: this.#local, nodeId, timeoutMs })
     } catch (error) {
       if (error instanceof Faulted) return null

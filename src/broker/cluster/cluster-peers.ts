@@ -199,11 +199,13 @@ export class ClusterPeers {
 
   /** The newest known registration of each broker, whether it is applied or only in the log. */
   registrations(): RegisteredBroker[] {
-    const { brokers, retired } = this.#options.image
-    const newest = new Map(brokers)
+    const { brokers, retired, clusterId } = this.#options.image
+    // The log of a fork begins with the registrations of its original.
+    const isOwn = ['', clusterId].includes(this.#options.dataDirectory.identity.clusterId)
+    const newest = new Map(isOwn ? brokers : [])
     for (const logged of this.#loggedPeers) {
       const { id, diskEpoch = 0 } = logged
-      if (!retired.has(id) && diskEpoch > (brokers.get(id)?.diskEpoch ?? 0)) newest.set(id, logged)
+      if (!retired.has(id) && diskEpoch > (newest.get(id)?.diskEpoch ?? 0)) newest.set(id, logged)
     }
     return [...newest.values()]
   }

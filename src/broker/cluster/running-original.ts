@@ -17,7 +17,7 @@ export interface Relocation {
 }
 
 /** Short, because a broker that has really moved waits this long for a machine that is gone. */
-const probeMs = 1000
+const connectMs = 1000
 
 /** @param evidence for example 'at broker1:9093' */
 export function alreadyRunning(nodeId: number, evidence: string): DataFolderRefused {
@@ -46,7 +46,7 @@ export async function checkNoRunningOriginal(
   const isAnchored = others.some((to) =>
     registered.some((from) => from.id === to.id && isSameAddress(from, to)),
   )
-  const runAt = (broker: Voter) => network.runAt(broker, broker.id, probeMs)
+  const runAt = (broker: Voter) => network.runAt(broker, broker.id, connectMs)
   const [twin, ...controllers] = await Promise.all([
     runAt(ownMove.from),
     ...movesOf(isAnchored ? [] : others).map(async ({ from, to }) => {

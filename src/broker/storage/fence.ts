@@ -10,7 +10,7 @@ export const restorePlanName = 'restore.json'
 export function checkStartable(disk: Disk, directory: string): void {
   if (disk.stat(`${directory}/${recoveryPlanName}`) !== null) {
     throw new DataFolderRefused(
-      `the recovery of ${directory} was interrupted: run \`lograft cluster recover\` for this directory again`,
+      `the recovery of ${directory} was interrupted: run \`lograft cluster recover\` for this directory again, or \`lograft cluster fork\` if it was a fork`,
     )
   }
   if (disk.stat(`${directory}/${restorePlanName}`) !== null) {

@@ -227,3 +227,8 @@ export function parseVoters(text: string): VoterAddress[] {
   }
   return voters
 }
+
+export function parseUuid(text: string): string {
+  if (/^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/i.test(text)) return text.toLowerCase()
+  throw new InvalidArgumentError('It must be a UUID, as uuidgen prints it.')
+}

@@ -14,6 +14,7 @@ import { type ClusterState, placementOf } from '../../machines/cluster/state.ts'
 import { stamp } from '../../records/batch.ts'
 import { emptyBatch } from '../../records/empty-batch.ts'
 import { disownObjects, type ForcedVoters, flush, forceVoters } from '../../replica/force-voters.ts'
+import { forkChanges, forkIdentity, withoutAddresses } from './fork.ts'
 import type { ForcedPartition, RecoveryPlan } from './recovery-plan.ts'
 import type { StoppedBroker } from './stopped-broker.ts'
 
@@ -54,6 +55,7 @@ export async function applyRecovery(broker: StoppedBroker, plan: RecoveryPlan): 
     recoveryId,
     seeds,
     incarnation: incarnationAfter(plan, nodeId),
+    ...(plan.fork && forkIdentity(plan.fork, nodeId, plan.controller)),
   })
 }
 
@@ -127,14 +129,18 @@ export async function forceLog(
 }
 
 function changesOf(state: ClusterState, plan: RecoveryPlan): ClusterChange[] {
-  const { survivors, lostBrokers, partitions } = plan
+  const { survivors, lostBrokers, partitions, fork } = plan
+  const registrationOf = (id: number) => {
+    const known = state.brokers.get(id)
+    return known && { ...(fork ? withoutAddresses(known) : known), formerDisks: [], disowned: [] }
+  }
   const changes: ClusterChange[] = [
     { type: 'levelFinalized', level: Math.max(state.finalizedLevel, featureLevels.incarnations) },
     { type: 'producerIdsAllocated', next: nextProducerIdRange(state) },
   ]
   // Register each survivor's current disk again, because the lost part of the metadata log may have recorded it.
   for (const { nodeId, diskId, diskEpoch } of survivors) {
-    const known = state.brokers.get(nodeId)
+    const known = registrationOf(nodeId)
     if (known !== undefined)
       changes.push({
         type: 'brokerRegistered',
@@ -145,7 +151,7 @@ function changesOf(state: ClusterState, plan: RecoveryPlan): ClusterChange[] {
       })
   }
   for (const nodeId of lostBrokers) {
-    const known = state.brokers.get(nodeId)
+    const known = registrationOf(nodeId)
     if (known !== undefined) changes.push({ type: 'brokerRegistered', ...known, diskId: lostDiskId })
   }
   const moved = new Map(
@@ -164,5 +170,5 @@ function changesOf(state: ClusterState, plan: RecoveryPlan): ClusterChange[] {
       })
     }
   }
-  return changes
+  return fork ? [...changes, ...forkChanges(state, fork)] : changes
 }

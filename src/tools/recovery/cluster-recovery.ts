@@ -7,6 +7,7 @@ import { fencedName, recoveryPlanName } from '../../broker/storage/fence.ts'
 import { DataFolderRefused } from '../../broker/storage/identity.ts'
 import { readWholeFile, replaceWholeFile } from '../../log/files/whole-file.ts'
 import { applyRecovery } from './apply.ts'
+import type { Fork } from './fork.ts'
 import { checkInspection, type Inspection, inspect } from './inspection.ts'
 import { planRecovery, type RecoveryInput, type RecoveryPlan } from './recovery-plan.ts'
 import type { StoppedBroker } from './stopped-broker.ts'
@@ -18,11 +19,24 @@ export class ClusterRecovery {
    */
   static async prepare(local: readonly StoppedBroker[], given: RecoveryInput): Promise<ClusterRecovery> {
     const interrupted = local.map(readInput).find((input) => input !== null)
+    if (interrupted !== undefined && (interrupted.fork === undefined) !== (given.fork === undefined)) {
+      const command = interrupted.fork === undefined ? 'recover' : 'fork'
+      throw new DataFolderRefused(
+        `\`lograft cluster ${command}\` was interrupted here: run that command again first`,
+      )
+    }
     const input = interrupted ?? { ...given, survivors: await allSurvivors(local, given.survivors) }
     const plan = planRecovery(input)
     const pending = local.filter((broker) => isPending(broker, plan))
     for (const broker of pending) if (readInput(broker) === null) await checkUnchanged(broker, plan)
     return new ClusterRecovery(plan, input, pending, interrupted !== undefined)
+  }
+
+  /** Whether `fork` is complete in all these directories. Its cluster id is also the id of its recovery. @throws Faulted */
+  static isForked(local: readonly StoppedBroker[], fork: Fork): boolean {
+    return local.every(
+      (broker) => broker.directory.identity.recoveryId === fork.clusterId && readInput(broker) === null,
+    )
   }
 
   private constructor(
@@ -86,6 +100,6 @@ function readInput({ world, files, directory }: StoppedBroker): RecoveryInput | 
   const path = `${directory.path}/${recoveryPlanName}`
   const bytes = readWholeFile({ disk: world.disk, files }, path)
   if (bytes.length === 0) return null
-  const { survivors, skipOffsets } = JSON.parse(bytes.toString()) as RecoveryInput
-  return { survivors: survivors.map((survivor) => checkInspection(survivor, path)), skipOffsets }
+  const input = JSON.parse(bytes.toString()) as RecoveryInput
+  return { ...input, survivors: input.survivors.map((survivor) => checkInspection(survivor, path)) }
 }

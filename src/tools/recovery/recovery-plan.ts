@@ -10,12 +10,14 @@ import { directoryOf, keyOf, parseDirectory } from '../../broker/partitions/part
 import { DataFolderRefused } from '../../broker/storage/identity.ts'
 import { recoveryGapOffsets, snapshotsTopicOf } from '../../protocol/snapshot-format.ts'
 import { majority } from '../../raft/quorum.ts'
+import { type Fork, forkControllers } from './fork.ts'
 import type { InspectedMetadata, InspectedReplica, Inspection } from './inspection.ts'
 
 export interface RecoveryInput {
   readonly survivors: readonly Inspection[]
   /** Offsets that a partition skips where records may be lost, so that consumers see none of them twice. */
   readonly skipOffsets: number
+  readonly fork?: Fork
 }
 
 /** A quorum that continues with one voter. All of its other replicas copy the log from that one. */
@@ -40,6 +42,7 @@ export interface ForcedPartition extends ForcedQuorum {
 
 export interface RecoveryPlan {
   readonly clusterId: string
+  readonly fork?: Fork
   readonly recoveries: number
   readonly recoveryId: string
   readonly survivors: readonly Inspection[]
@@ -80,7 +83,9 @@ const untouched: InspectedReplica = {
 export function planRecovery(input: RecoveryInput): RecoveryPlan {
   const survivors = input.survivors.toSorted((a, b) => a.nodeId - b.nodeId)
   checkOneCluster(survivors)
-  const withMetadata = survivors.filter(({ metadata }) => metadata !== null)
+  const { fork } = input
+  const candidates = fork === undefined ? survivors : forkControllers(fork, survivors)
+  const withMetadata = candidates.filter(({ metadata }) => metadata !== null)
   const newest = newestOf(withMetadata.flatMap((one) => copyOf(one, clusterLogName, one.nodeId)))
   const source = survivors.find(({ nodeId }) => nodeId === newest?.member)
   if (source?.metadata == null) {
@@ -97,8 +102,9 @@ export function planRecovery(input: RecoveryInput): RecoveryPlan {
   const disks = survivors.map(({ diskId, diskEpoch }) => `${diskId} ${diskEpoch}`).join()
   return {
     clusterId,
+    ...(fork && { fork }),
     recoveries: recoveries + 1,
-    recoveryId: crc32c(Buffer.from(disks)).toString(16),
+    recoveryId: fork?.clusterId ?? crc32c(Buffer.from(disks)).toString(16),
     survivors,
     lostBrokers: metadata.brokers
       .map(({ id }) => id)

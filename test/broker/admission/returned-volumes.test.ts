@@ -2,6 +2,7 @@
 /** Brokers that have started without their volumes, and snapshots between which brokers have restarted. */
 import t, { type Test } from 'tap'
 import { SimulatedCluster } from '../../support/simulated-cluster.ts'
+import { recover } from '../../tools/recovery/offline.ts'
 
 type Topics = Record<string, number[]>
 
@@ -76,7 +77,7 @@ for (const controllers of [1, 3]) {
     }),
   )
 
-  for (const restarted of [[2], [2, 3], [2, 3, 4]]) {
+  for (const restarted of [[2], [2, 3], [1, 2, 3], [2, 3, 4]]) {
     t.test(
       `snapshots start although ${restarted} restarted between them, with ${controllers} controllers`,
       (t) =>
@@ -190,5 +191,65 @@ t.test('two older copies wait for the intact replica, and lose nothing that it h
     await assertWhole(t, cluster, { three: [2, 3, 4] }, ['a', 'b'])
     await assertWhole(t, cluster, { later: [2, 3, 4] })
     t.equal(cluster.events.filter(({ event }) => event === 'disk.rollback.accepted').length, 1)
+  }),
+)
+
+t.test('all volumes return together after each was repaired, and a recovery finds their records', (t) =>
+  SimulatedCluster.run({ brokers: 4, controllers: 1 }, async (cluster) => {
+    const topics = { two: [2, 3], three: [2, 3, 4] }
+    await cluster.start()
+    await create(cluster, topics)
+    const mounts = []
+    for (const id of [2, 3, 4]) mounts.push(await bootEmpty(cluster, [id], 4000))
+    for (const mount of mounts) mount()
+    await cluster.start(2, 3, 4)
+    await cluster.pass(3000)
+    await cluster.stop()
+    await recover(cluster.clock, cluster.machines)
+    await cluster.start()
+    await assertWhole(t, cluster, topics)
+  }),
+)
+
+t.test('a disk that was replaced after the snapshots of the others is admitted again', (t) =>
+  SimulatedCluster.run({ brokers: 3 }, async (cluster) => {
+    await cluster.start()
+    await create(cluster, { orders: [1, 2, 3] })
+    const snapshots = [1, 2].map((id) => ({ id, files: cluster.files(id) }))
+    await bootEmpty(cluster, [3], 4000)
+    await cluster.stop()
+    for (const { id, files } of snapshots) await cluster.setFiles(id, files)
+    await cluster.start()
+    await assertWhole(t, cluster, { orders: [1, 2, 3] })
+    await cluster.untilControllers(1, 2, 3)
+  }),
+)
+
+t.test('partitions that were created on the mount points work when all volumes are back', (t) =>
+  SimulatedCluster.run({ brokers: 4, controllers: 1 }, async (cluster) => {
+    await cluster.start()
+    const mount = await bootEmpty(cluster, [2, 3, 4], 0)
+    const topics = [2, 3].map((replicationFactor) => ({
+      name: `of-${replicationFactor}`,
+      partitions: 4,
+      replicationFactor,
+    }))
+    const writeToAll = () =>
+      cluster.withClient((client) => {
+        const producer = client.producer()
+        return Promise.all(
+          topics.flatMap(({ name }) =>
+            [0, 1, 2, 3].map((partition) => producer.send({ topic: name, partition, value: 'a' })),
+          ),
+        )
+      })
+    await cluster.withClient((client) => client.admin().createTopics(topics))
+    await writeToAll()
+    await cluster.stop(2, 3, 4)
+    await cluster.pass(10_000)
+    mount()
+    await cluster.start(2, 3, 4)
+    await settle(cluster)
+    await t.resolves(writeToAll())
   }),
 )

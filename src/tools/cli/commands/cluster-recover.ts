@@ -32,7 +32,7 @@ export async function runClusterRecover(paths: readonly string[], flags: Recover
     const { plan, pending, isResumed } = recovery
     if (pending.length === 0) return printMessage('This recovery is complete here: start the brokers.')
     if (isResumed) printMessage('An interrupted recovery continues with its original plan.')
-    await (flags.json === true ? printJson(summaryOf(plan)) : printPlan(plan))
+    await (flags.json === true ? printJson(planSummary(plan)) : printRecoveryPlan(plan))
     if (flags.dryRun === true) return
     await confirm('This cannot be undone.', flags)
     await recovery.apply()
@@ -40,7 +40,7 @@ export async function runClusterRecover(paths: readonly string[], flags: Recover
   })
 }
 
-async function exportTo(path: string, brokers: readonly StoppedBroker[]): Promise<void> {
+export async function exportTo(path: string, brokers: readonly StoppedBroker[]): Promise<void> {
   const inspections: Inspection[] = []
   for (const broker of brokers) inspections.push(await inspect(broker))
   try {
@@ -53,7 +53,7 @@ async function exportTo(path: string, brokers: readonly StoppedBroker[]): Promis
   )
 }
 
-function readExport(path: string): Inspection[] {
+export function readExport(path: string): Inspection[] {
   let content: unknown
   try {
     content = JSON.parse(decodeText(readFileSync(path)))
@@ -63,7 +63,7 @@ function readExport(path: string): Inspection[] {
   return (Array.isArray(content) ? content : [content]).map((one) => checkInspection(one, path))
 }
 
-function summaryOf({
+export function planSummary({
   clusterId,
   survivors,
   lostBrokers,
@@ -87,12 +87,12 @@ function summaryOf({
   }
 }
 
-async function printPlan(plan: RecoveryPlan): Promise<void> {
+export async function printRecoveryPlan(plan: RecoveryPlan): Promise<void> {
   const { clusterId, survivors, lostBrokers, controller, partitions, unaffected, orphans } = plan
   await print(
     `Cluster ${clusterId}\n` +
-      `Survivors: ${survivors.map(({ nodeId }) => nodeId).join(', ')}\n` +
-      `Lost, to be fenced: ${lostBrokers.join(', ') || 'none'}\n` +
+      `${plan.fork ? 'Copies' : 'Survivors'}: ${survivors.map(({ nodeId }) => nodeId).join(', ')}\n` +
+      `${plan.fork ? 'Not copied' : 'Lost, to be fenced'}: ${lostBrokers.join(', ') || 'none'}\n` +
       `Metadata: as broker ${controller} has it. Later changes of topics, settings, users and ACLs are lost.\n` +
       `${count(unaffected, 'partition')} can continue unchanged.\n`,
   )
@@ -115,6 +115,7 @@ async function printPlan(plan: RecoveryPlan): Promise<void> {
       `partitions/${name} of broker ${nodeId} has records, but is not in that metadata, and is moved to orphans/.\n`,
     )
   if (
+    plan.fork === undefined &&
     partitions.some(
       ({ topic, loss, endOffset, nextOffset }) =>
         loss !== 'none' && nextOffset === endOffset && !topic.startsWith('__'),

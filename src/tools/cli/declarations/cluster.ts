@@ -108,6 +108,7 @@ previous release. Afterwards, older releases refuse the data directories; this c
     )
     .action(async (options) => (await import('../commands/cluster-upgrade.ts')).runClusterUpgrade(options))
   addClusterRecover(cluster)
+  addClusterFork(cluster)
 }
 
 /** The commands that leave the moves to the controller. */
@@ -245,5 +246,40 @@ with --export on each, and then on each with the files of all.`,
     )
     .action(async (paths, options) =>
       (await import('../commands/cluster-recover.ts')).runClusterRecover(paths, options),
+    )
+}
+
+function addClusterFork(cluster: Command): void {
+  const exported = new Option(
+    '--export <FILE>',
+    'only describe these directories, for copies on other machines',
+  )
+  cluster
+    .command('fork <DATA_DIR...>')
+    .description('Make stopped copies of data directories a cluster of their own.')
+    .option(
+      '--voters <ID@HOST:PORT,...>',
+      'its controllers at their new addresses, unless it is one host',
+      values.once(values.parseVoters),
+    )
+    .option(
+      '--cluster-id <UUID>',
+      'its id, never used before (default: a random one)',
+      values.once(values.parseUuid),
+    )
+    .addOption(exported.conflicts(['voters', 'clusterId', 'with', 'dryRun', 'yes', 'json']))
+    .option('--with <FILE>', 'the export of a copy; may be repeated', values.collect)
+    .option('--dry-run', 'only show the plan')
+    .option('--yes', 'do not ask for confirmation')
+    .option('--json', 'print the plan as JSON')
+    .addHelpText(
+      'after',
+      `
+The copies get a new cluster id and forget the addresses of the original, so both can run side by side.
+If they are on several machines, run the command with --export on each, and then on each with the files
+of all and the same --voters and --cluster-id. If it is interrupted, run it again.`,
+    )
+    .action(async (paths, options) =>
+      (await import('../commands/cluster-fork.ts')).runClusterFork(paths, options),
     )
 }
