@@ -343,6 +343,7 @@ export class LocalBroker implements Broker {
     const removalOffsets = new RemovalOffsets({ nodeId, clock, loopBudget, settings, partitions, calls })
     const tieredSnapshots = new TieredSnapshots({
       clock, loopBudget, image, partitions, calls, space, remoteTier: opened.remoteTier, onEvent,
+      inTurn: (partition, act) => this.snapshots.inTurn(partition, act),
     })
     const offsets = new PeerOffsets({ image, partitions, calls, coordinators, tieredSnapshots })
     this.tieredSnapshots = tieredSnapshots

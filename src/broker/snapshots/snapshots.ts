@@ -66,7 +66,7 @@ export class Snapshots {
    */
   async publish(partition: Partition, records: Buffer, options: AppendOptions): Promise<number> {
     try {
-      return await this.#inTurn(partition, async () => {
+      return await this.inTurn(partition, async () => {
         const offset = await this.#publish(partition, records, options)
         await this.#maybeTrim(partition)
         return offset
@@ -147,13 +147,14 @@ export class Snapshots {
     for (const partition of this.#options.partitions.all()) {
       if (this.#scope.isCancelled) return
       if (!isSnapshotsTopic(partition.topic.name) || !partition.isReady) continue
-      await this.#inTurn(partition, () => this.#maybeTrim(partition))
-      await this.#inTurn(partition, () => this.#maybeRemoveAbandoned(partition))
+      await this.inTurn(partition, () => this.#maybeTrim(partition))
+      await this.inTurn(partition, () => this.#maybeRemoveAbandoned(partition))
       await this.#options.loopBudget.yieldIfSpent()
     }
   }
 
-  #inTurn<T>(partition: Partition, act: () => Promise<T>): Promise<T> {
+  /** Runs `act` when no other change of the partition's snapshots is in progress. */
+  inTurn<T>(partition: Partition, act: () => Promise<T>): Promise<T> {
     const turn = this.#turns.get(partition) ?? new Semaphore(1)
     this.#turns.set(partition, turn)
     return turn.run(act)

@@ -31,6 +31,8 @@ export interface TieredSnapshotsOptions {
   readonly calls: Pick<PeerCalls, 'serve' | 'callLeader'>
   readonly space: Pick<DiskSpace, 'refusal'>
   readonly remoteTier: Pick<RemoteTier, 'downloadSnapshot' | 'awaitSnapshot'> | null
+  /** Runs `act` while no snapshot of the partition is published or trimmed. */
+  readonly inTurn: <Result>(partition: Partition, act: () => Promise<Result>) => Promise<Result>
   readonly onEvent: (event: BrokerEvent) => void
 }
 
@@ -43,7 +45,10 @@ export class TieredSnapshots implements SavedSnapshots {
     this.#options = options
     const { calls } = options
     calls.serve(peerCalls.savedSnapshots, (id) =>
-      this.#asLeader(id, async (log) => ({ snapshots: (await storedSnapshots(log)).slice(-snapshotsMax) })),
+      this.#asLeader(id, async (log) => ({
+        snapshots: (await storedSnapshots(log)).slice(-snapshotsMax),
+        logStart: log.start,
+      })),
     )
     calls.serve(peerCalls.snapshotRecords, ({ offset, boundOffset, ...id }) =>
       this.#asLeader(id, async ({ partition }) => {
@@ -67,7 +72,7 @@ export class TieredSnapshots implements SavedSnapshots {
     return isTiered && isEnabled(this.#options.image, 'tieredSnapshots')
   }
 
-  async of(partition: TieredPartition): Promise<SavedSnapshot[]> {
+  async of(partition: TieredPartition): Promise<SavedSnapshot[] | null> {
     const { calls, loopBudget } = this.#options
     const id = this.#companionOf(partition)
     const read: Partition['read'] = async (offset, { boundOffset }) => {
@@ -78,7 +83,8 @@ export class TieredSnapshots implements SavedSnapshots {
       })
       return { batches: [Buffer.from(records)], bytes: records.length, nextOffset }
     }
-    const { snapshots } = await calls.callLeader(id, peerCalls.savedSnapshots, id)
+    const { snapshots, logStart } = await calls.callLeader(id, peerCalls.savedSnapshots, id)
+    if (snapshots.length === 0 && logStart === 0) return null
     return snapshots.map((stored) => {
       const { offset, sizeBytes, checksum, savedAtMs, at } = stored
       return {
@@ -98,11 +104,7 @@ export class TieredSnapshots implements SavedSnapshots {
     return Math.min(offset, (await this.#options.remoteTier?.awaitSnapshot(partition, offset)) ?? 0)
   }
 
-  /**
-   * Gives a partition the snapshots of a manifest, unless it has them. Resolves with the offset of its newest; 0 for none.
-   * @throws Refused
-   */
-  async restore(partition: Partition, manifest: Manifest): Promise<number> {
+  async restore(partition: TieredPartition, manifest: Manifest): Promise<number> {
     if (!this.mayExist(partition)) return 0
     const id = this.#companionOf(partition)
     const { snapshots: all = [], start: logStart } = manifest
@@ -151,16 +153,16 @@ export class TieredSnapshots implements SavedSnapshots {
     if (this.#restoring.has(partition))
       throw new Refused('REQUEST_TIMED_OUT', `the snapshots of ${partition.name} are still being downloaded`)
     this.#restoring.add(partition)
-    try {
+    const restore = async (): Promise<number> => {
       await partition.replica.confirmLeadership()
       let newest = (await storedSnapshots(log)).at(-1)?.offset ?? -1
       for (const snapshot of snapshots)
         if (snapshot.offset > newest && (await this.#download(log, snapshot))) newest = snapshot.offset
-      if (newest < 0 && logStart > 0 && log.start === 0) await this.#markLost(log, logStart)
+      const isLost = newest < 0 && (logStart > 0 || snapshots.length > 0)
+      if (isLost && log.start === 0) await this.#markLost(log, logStart)
       return Math.max(newest, 0)
-    } finally {
-      this.#restoring.delete(partition)
     }
+    return await this.#options.inTurn(partition, restore).finally(() => this.#restoring.delete(partition))
   }
 
   /** Returns false if the snapshot is missing or damaged, which must not keep the records from being restored. */
@@ -185,10 +187,10 @@ export class TieredSnapshots implements SavedSnapshots {
   /** Clients take a log start above 0 without a snapshot as a loss, and refuse to build a state from the rest. */
   async #markLost(log: SettledLog, logStart: number): Promise<void> {
     await log.append('lost', Buffer.alloc(0), -1)
-    await log.trim(log.partition.highWatermark)
+    await log.trim(1)
     this.#reportMissing(
       log,
-      `none replaces the records below offset ${logStart}, so snapshot consumers get an error`,
+      `none replaces the records below offset ${logStart}, and snapshot consumers get an error if any is gone`,
     )
   }
 

@@ -213,12 +213,15 @@ export const peerCalls = {
     response: { logStart: int64, highWatermark: int64 },
   }),
 
-  /** To the leader of a partition that holds snapshots: the newest ones, oldest first. */
+  /** To the leader of a partition that holds snapshots: the newest ones, oldest first, and its log start offset. */
   savedSnapshots: peerCall({
     kind: 22,
     timeoutMs: 10_000,
     request: partition,
-    response: { snapshots: array(struct({ ...snapshot, uploadId: string, firstChunk: int64, at: int64 })) },
+    response: {
+      snapshots: array(struct({ ...snapshot, uploadId: string, firstChunk: int64, at: int64 })),
+      logStart: int64,
+    },
   }),
 
   /** To the same leader: about one chunk of batches from `offset` on. */

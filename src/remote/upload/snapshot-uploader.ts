@@ -31,20 +31,40 @@ export class SnapshotUploader {
     this.#prefix = snapshotsPrefix(prefix)
   }
 
-  /** Uploads the kept snapshots that are newer than those in the store. @throws Faulted, Refused */
+  /** Uploads the kept snapshots that the store lacks, or brings them back if the brokers have lost all. @throws Faulted, Refused */
   async upload(): Promise<void> {
     const { snapshots } = this.#context
     const { partition } = this.#leadership
     if (!snapshots.areUploaded(partition)) return
     const kept = Math.min(partition.settings.snapshotsKept, snapshotsMax)
     try {
-      for (const saved of (await snapshots.of(partition)).slice(-kept))
-        if (saved.offset > (this.#uploaded.at(-1)?.offset ?? -1)) await this.#upload(saved, kept)
+      const saved = await snapshots.of(partition)
+      if (saved === null && this.#hasHadSnapshots)
+        await snapshots.restore(partition, this.#leadership.manifest)
+      for (const one of saved?.slice(-kept) ?? []) if (this.#isDue(one)) await this.#upload(one, kept)
     } catch (error) {
       if (!(error instanceof Refused)) throw error
       if (damageCodes.includes(error.code))
-        throw new StoreFaulted('damaged', `its snapshot cannot be read from the brokers: ${error.message}`)
+        throw new StoreFaulted('damaged', `its snapshot cannot be copied: ${error.message}`)
     }
+  }
+
+  /** A restored log that lacks its first records may come from a store without snapshots. */
+  get #hasHadSnapshots(): boolean {
+    const {
+      snapshots = [],
+      entries: [first],
+      start,
+    } = this.#leadership.manifest
+    const isRestored = first !== undefined && !first.key.includes(this.#leadership.partition.topic.id)
+    return snapshots.length > 0 || (isRestored && start > 0)
+  }
+
+  /** An operator may have deleted a snapshot and saved an earlier one. It counts unless records after it are gone. */
+  #isDue({ offset, checksum }: SavedSnapshot): boolean {
+    const { snapshots = [], start } = this.#leadership.manifest
+    const isUploaded = this.#uploaded.some((one) => one.offset === offset && one.checksum === checksum)
+    return !isUploaded && offset >= Math.min(start, snapshots.at(-1)?.offset ?? 0)
   }
 
   /** Those that this history has uploaded. It uploads inherited ones again, because their owner may delete them. */
@@ -74,7 +94,8 @@ export class SnapshotUploader {
       if (this.#history.needsListing) await this.#history.verify()
       await this.#history.writeCopy()
     }
-    const snapshots = [...this.#uploaded, { ...described, key }].slice(-kept)
+    const earlier = this.#uploaded.filter(({ offset }) => offset < described.offset)
+    const snapshots = [...earlier, { ...described, key }].slice(-kept)
     await leadership.commit({ type: 'replaced', manifest: { ...leadership.manifest, snapshots } })
     await this.#history.writeCopy()
   }

@@ -5,7 +5,7 @@ import type { TopicSettings } from '../../config/topic-settings.ts'
 import type { LoopBudget } from '../../io/loop-budget.ts'
 import type { ObjectStore } from '../../io/object-store.ts'
 import type { World } from '../../io/world.ts'
-import type { RemoteSnapshot } from '../../log/state/manifest.ts'
+import type { Manifest, RemoteSnapshot } from '../../log/state/manifest.ts'
 import type { Replica } from '../../replica/replica.ts'
 import type { UploadBudget } from './upload-budget.ts'
 
@@ -41,8 +41,13 @@ export interface SavedSnapshots {
   mayExist(partition: TieredPartition): boolean
   /** Whether the topic's configs and the feature level ask for its snapshots in the store. */
   areUploaded(partition: TieredPartition): boolean
-  /** The newest ones, oldest first. @throws Refused */
-  of(partition: TieredPartition): Promise<SavedSnapshot[]>
+  /** The newest ones, oldest first; null if the brokers know of none, not even a deleted one. @throws Refused */
+  of(partition: TieredPartition): Promise<SavedSnapshot[] | null>
+  /**
+   * Gives a partition the snapshots of a manifest, unless it has them. Without any, it records their loss if records are
+   * gone. Resolves with the offset of the newest; 0 for none. @throws Refused
+   */
+  restore(partition: TieredPartition, manifest: Manifest): Promise<number>
 }
 
 /** What the uploaders of all partitions share. */

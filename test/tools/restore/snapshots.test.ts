@@ -4,6 +4,7 @@ import t, { type Test } from 'tap'
 import { TieredSnapshots } from '../../../src/broker/snapshots/tiered-snapshots.ts'
 import { SeededRandom } from '../../../src/testkit/world/seeded-random.ts'
 import type { SimObjectStore } from '../../../src/testkit/world/sim-object-store.ts'
+import { TieredCluster } from '../../remote/upload/fixture.ts'
 import { until } from '../../support/until.ts'
 import { boundsOf, type Running, run, send, values } from '../backup/site.ts'
 import { newStore, tiered, untilUploaded, withStore } from '../tiered-site.ts'
@@ -133,3 +134,59 @@ for (const fate of ['never uploaded', 'missing', 'damaged']) {
     t.equal((await stateOf(restored)).join(), 's7,r7,r8')
   })
 }
+
+t.test('a snapshot that replaces a deleted one at the same offset replaces it in the store', async (t) => {
+  const { store, site } = await start(t)
+  await untilUploaded(site, store, 'state')
+  await save(site, 7, Buffer.from('wrong'))
+  await untilNamed(store, site, 7)
+  const [wrong = ''] = partsIn(store)
+  await site.client.admin().deleteRecords([{ topic: '__snapshots.state', partition: 0, before: 2 }])
+  await save(site, 7)
+  await until('the first one is removed', () => !store.objects.has(wrong))
+  t.equal((await stateOf(await restoreAfterLoss(t, store, site))).join(), 's7,r7,r8')
+})
+
+t.test('a topic that an earlier release has restored without its snapshot gives an error', async (t) => {
+  const uploads = t.capture(TieredSnapshots.prototype, 'areUploaded', () => false)
+  const restores = t.capture(TieredSnapshots.prototype, 'restore', async () => 0)
+  const { store, site } = await start(t)
+  await save(site, 2)
+  await untilUploaded(site, store, 'state')
+  await until('the copy has the log start', () =>
+    [...store.objects.values()].some((copy) => copy.includes('"start":2')),
+  )
+  const restored = await restoreAfterLoss(t, store, site)
+  uploads.restore()
+  restores.restore()
+  await until('the loss is recorded', async () => (await boundsOf(restored, '__snapshots.state'))[0] === 1)
+  await t.rejects(stateOf(restored), { name: 'NoOffset' })
+})
+
+const single = { brokers: 1, configs: { 'cleanup.policy': 'snapshot' } }
+const saved = { topic: 'orders', partition: 0, offset: 7, content: Buffer.from('s7') }
+
+t.test('snapshots return from the store when the partition that holds them is lost', (t) =>
+  TieredCluster.run(single, async (tier, cluster) => {
+    await tier.produce(10)
+    await cluster.withClient((client) => client.snapshots.save(saved))
+    t.equal(tier.leader.start, 7, 'a save waits for a quick upload')
+    const directory = `partitions/${tier.broker(1).image.topics.byName('__snapshots.orders')?.id}-0`
+    await cluster.stop()
+    await cluster.remove(1, directory)
+    cluster.acceptLoss(1, directory)
+    await tier.start()
+    const list = () => cluster.withClient((client) => client.snapshots.list('orders'))
+    await cluster.until(async () => (await list()).length > 0)
+    t.match(await list(), [{ offset: 7 }])
+  }),
+)
+
+t.test('at feature level 4 no snapshot is uploaded, and none holds up the log start', (t) =>
+  TieredCluster.run({ ...single, settings: { featureLevelMax: 4 } }, async (tier, cluster) => {
+    await tier.produce(10)
+    await cluster.withClient((client) => client.snapshots.save(saved))
+    await tier.settle()
+    t.strictSame([tier.leader.start, tier.manifest.snapshots, partsIn(tier.store)], [7, undefined, []])
+  }),
+)
