@@ -137,6 +137,7 @@ export class ClusterMembership {
         execute: (command) => commands.execute(command),
         finalizeLevel: (isNeeded) => finalization.finalizeForReplicas(isNeeded),
       },
+      catchUp: () => commands.catchUp(),
       listener: this.#broadcast,
       isAlive: (id) => peers.isAlive(id),
       onEvent,

@@ -42,12 +42,12 @@ export interface RaftOptions<Entries> {
   /** The state of the broker heartbeats. Without it the quorum never quiesces. */
   readonly liveness?: PeerLiveness
   /** Without it, elections take no account of restored disks. */
-  readonly restores?: RestoreOptions
+  readonly restores?: RestoreGuardOptions
   readonly nowMs: number
 }
 
 /** See restores.ts. */
-export interface RestoreOptions {
+export interface RestoreGuardOptions {
   /** This member is opened by a broker that is starting, so its disk may be an older copy. */
   readonly isRestarted: boolean
   /** Returns an epoch above `epoch`, and above any that a lost history has reached. */
@@ -55,7 +55,7 @@ export interface RestoreOptions {
   readonly isConnected: (peer: number) => boolean
 }
 
-export const noRestores: RestoreOptions = {
+export const noRestores: RestoreGuardOptions = {
   isRestarted: false,
   skipEpochs: (epoch) => epoch + 1,
   isConnected: () => false,

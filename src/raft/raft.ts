@@ -48,7 +48,7 @@ import type { Ready } from './ready.ts'
 import type { Divergence } from './restores.ts'
 import type { Campaign, Role, Transitions } from './role.ts'
 import { State } from './state.ts'
-import { isWellFormed } from './well-formed.ts'
+import { isWellFormedMessage } from './well-formed.ts'
 
 export class Raft<Entries> implements Transitions {
   readonly #state: State<Entries>
@@ -301,7 +301,7 @@ export class Raft<Entries> implements Transitions {
   }
 
   #receive(from: number, message: Message<Entries>, nowMs: number): void {
-    if (!isWellFormed(message, this.#state.membershipsIn)) return
+    if (!isWellFormedMessage(message, this.#state.membershipsIn)) return
     if (message.type === 'voteRequest') {
       this.#replyToVote(from, message, nowMs)
       return

@@ -11,7 +11,7 @@
  *
  * A follower that finds its committed entries contradicted stops with a `Divergence`.
  */
-import type { RestoreOptions } from './options.ts'
+import type { RestoreGuardOptions } from './options.ts'
 
 export interface Divergence {
   readonly leaderId: number
@@ -28,7 +28,7 @@ const patience = 4
 export const missedEpochsMax = 10
 
 export class RestoreGuard {
-  readonly #options: RestoreOptions
+  readonly #options: RestoreGuardOptions
   readonly #patienceMs: number
   /** This member has not known a leader since its broker started. */
   #isRestarted: boolean
@@ -37,7 +37,7 @@ export class RestoreGuard {
   #hasRestartedElector = false
   #waitEndMs = Infinity
 
-  constructor(options: RestoreOptions, electionTimeoutMs: number) {
+  constructor(options: RestoreGuardOptions, electionTimeoutMs: number) {
     this.#options = options
     this.#patienceMs = patience * electionTimeoutMs
     this.#isRestarted = options.isRestarted

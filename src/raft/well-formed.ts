@@ -7,7 +7,7 @@ type MembershipsIn<Entries> = (entries: Entries) => readonly PlacedMembership[]
 /** Epochs are stored as int32. The margin leaves room for the elections that follow. */
 const epochMax = 2 ** 31 - 2 ** 20
 
-export function isWellFormed<Entries>(
+export function isWellFormedMessage<Entries>(
   message: Message<Entries>,
   membershipsIn: MembershipsIn<Entries>,
 ): boolean {

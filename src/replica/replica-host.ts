@@ -98,7 +98,7 @@ export interface OpenOptions {
   readonly divergedEpoch?: number
   readonly isStandIn?: boolean
   readonly mayStartOver?: boolean
-  /** See `RestoreOptions`. */
+  /** See `RestoreGuardOptions`. */
   readonly isRestarted?: boolean
   /** Saves records before they are truncated; see `Raft.doubtfulTail`. It may throw Faulted or Refused. */
   readonly keepTail?: KeepTail

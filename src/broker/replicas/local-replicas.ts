@@ -54,7 +54,7 @@ export interface ReplicaOptions {
   /** Its name in messages. */
   readonly title: string
   readonly member: number
-  /** See `RestoreOptions`. */
+  /** See `RestoreGuardOptions`. */
   readonly isRestarted: boolean
   /** The first voters of the quorum, for a log that does not say who votes. */
   readonly founders: readonly number[]

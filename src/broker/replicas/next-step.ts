@@ -8,6 +8,8 @@
  *   2. A leader applies only a placement whose revision is above that of its log.
  *   3. Files are deleted only after the revision that leaves them out is committed, and finished by the controller.
  *
+ * After a restore from snapshots, the metadata may be behind the partition's log or ahead of it; see `Awaited`.
+ *
  * @see docs/internals/replicas.md
  * @source Redpanda, controller_backend.cc (reconcile_ntp_step)
  */
@@ -29,6 +31,10 @@ export interface Facts {
   readonly isAlive: (broker: number) => boolean
   /** Whether feature level 4 is in force. */
   readonly hasIncarnations: boolean
+  /** Whether this broker knows no leader of the partition. */
+  readonly isLeaderless?: boolean
+  /** A revision of the log that the controller was found not to know. */
+  readonly lostRevision?: number
 }
 
 export type LocalReplica = OpenReplica | UnusableReplica
@@ -87,8 +93,31 @@ export function nextStep(facts: Facts): Step {
   return step.type === 'wait' || facts.hasIncarnations ? step : { type: 'finalizeLevel' }
 }
 
+/**
+ * What a waiting partition needs that may never come by itself:
+ *
+ *     'placement'   the log has a newer revision. Either the image lags, or the metadata has lost that revision
+ *     'leader'      released files are kept, because their successors may have lost the move that released them
+ */
+export type Awaited = 'placement' | 'leader'
+
+export function awaited(facts: Facts): Awaited | null {
+  const { placement, stored, isLeaderless } = facts
+  if (placement === null) return null
+  if (isAheadOfImage(facts, placement)) return 'placement'
+  return isLeaderless === true && stored.some((member) => !placement.members.includes(member))
+    ? 'leader'
+    : null
+}
+
+function isAheadOfImage({ replica, lostRevision }: Facts, placement: Placement): boolean {
+  if (replica === null || !('membership' in replica)) return false
+  const { revision } = replica.membership
+  return revision > placement.revision && revision !== lostRevision
+}
+
 /** Returns the next step towards holding exactly the replica that the placement names; null when that is so. */
-function fileStep({ broker, placement, stored, replica }: Facts): Step | null {
+function fileStep({ broker, placement, stored, replica, isLeaderless }: Facts): Step | null {
   const placed = placement === null ? undefined : memberOn(placement.members, broker)
   const previous = placement?.reassignment?.from ?? placement?.members.map(brokerOf) ?? []
   if (replica?.state === 'diverged' && placement !== null) return { type: 'standIn', member: replica.member }
@@ -105,7 +134,8 @@ function fileStep({ broker, placement, stored, replica }: Facts): Step | null {
   const mayBeLost =
     placed !== undefined && stored.includes(placed) && (replica === null || !('membership' in replica))
   const released = stored.find((member) => member !== placed)
-  if (released !== undefined && !isBeingReplaced && !mayBeLost) return { type: 'delete', member: released }
+  const mayBeNeeded = isBeingReplaced || mayBeLost || (placement !== null && isLeaderless === true)
+  if (released !== undefined && !mayBeNeeded) return { type: 'delete', member: released }
   return replica === null && placed !== undefined ? { type: 'open', member: placed } : null
 }
 
@@ -123,7 +153,7 @@ function quorumStep(facts: Facts): Step {
       return placement.members.length > 1 ? { type: 'reportLost', member: replica.member } : wait
     default: {
       const { member, membership } = replica
-      if (membership.revision > placement.revision) return wait
+      if (isAheadOfImage(facts, placement)) return wait
       const isGone = (other: number): boolean =>
         reportedLost.includes(other) || !placement.members.includes(other)
       const others = othersOfTwo(member, membership)
@@ -172,5 +202,8 @@ function leaderStep(
     const wanted = target.filter((member) => !deferred.includes(member))
     return { type: 'changeVoters', voters: wanted, revision: placement.revision }
   }
-  return placement.reassignment === null ? wait : { type: 'finish', revision }
+  // Restored metadata may issue a revision again, for a different target than the log has applied.
+  const kept = voters.filter((voter) => target.includes(voter))
+  if (kept.length < voters.length) return { type: 'changeVoters', voters: kept, revision }
+  return placement.reassignment === null ? wait : { type: 'finish', revision: placement.revision }
 }

@@ -14,6 +14,7 @@ import { type ClusterState, type Placement, placementOf, type Topic } from '../.
 import { isVoter } from '../../raft/membership.ts'
 import { Diverged } from '../../replica/diverged.ts'
 import type { ForcedVoters } from '../../replica/force-voters.ts'
+import type { Leaders } from '../cluster/leaders.ts'
 import type { HostedPartitions } from '../partitions/hosted-partitions.ts'
 import type { Partition } from '../partitions/partition.ts'
 import { directoryOf, keyOf } from '../partitions/partition-table.ts'
@@ -21,6 +22,9 @@ import type { DataDirectory } from '../storage/data-directory.ts'
 import { UnfinishedCopy } from './earlier-copies.ts'
 import type { LocalReplicas } from './local-replicas.ts'
 import {
+  type Awaited,
+  awaited,
+  type Facts,
   isLocalStep,
   type LocalReplica,
   type LocalStep,
@@ -48,6 +52,9 @@ export interface RunnerContext {
   readonly scope: TaskScope
   readonly listener: PartitionListener
   readonly isAlive: (broker: number) => boolean
+  readonly leaders: Pick<Leaders, 'leaderOf'>
+  /** See `Commands.catchUp`. */
+  readonly catchUp: () => Promise<void>
   /** Called when nothing of the partition is left on this broker. */
   readonly onGone: (runner: PartitionRunner) => void
   readonly onEvent: (event: BrokerEvent) => void
@@ -71,6 +78,8 @@ const refusalRetryMs = 100
 /** How long a damaged leader waits for its successor. After that, clients wait for an election. */
 const transferMs = 1000
 const transferPollMs = 10
+/** After so many pauses of `retryMs`, released files that wait for a leader are reported. */
+const leftoverRounds = 30
 
 const adviceDuringMove =
   'Its reassignment can neither continue nor be cancelled without this replica ' +
@@ -80,6 +89,9 @@ export class PartitionRunner {
   /** See `Facts`. */
   stored: readonly number[] = []
   #reportedLost: readonly number[] = []
+  #lostRevision = -1
+  /** Whether `#watch` is running. */
+  #isWatching = false
   readonly #context: RunnerContext
   /** The partition while its replica is open, even if that has failed since. */
   #partition: Partition | null = null
@@ -125,6 +137,7 @@ export class PartitionRunner {
       this.#isGone = true
       this.#context.onGone(this)
     }
+    if (!this.#isWatching && this.#awaited !== null) void this.#watch()
     return this.#working
   }
 
@@ -184,8 +197,16 @@ export class PartitionRunner {
   }
 
   #next(): Step {
-    const { nodeId, image, isAlive } = this.#context
-    return nextStep({
+    return nextStep(this.#facts())
+  }
+
+  get #awaited(): Awaited | null {
+    return awaited(this.#facts())
+  }
+
+  #facts(): Facts {
+    const { nodeId, image, isAlive, leaders } = this.#context
+    return {
       broker: nodeId,
       placement: this.#placement,
       stored: this.stored,
@@ -193,7 +214,45 @@ export class PartitionRunner {
       reportedLost: this.#reportedLost,
       isAlive,
       hasIncarnations: isEnabled(image, 'incarnations'),
+      isLeaderless: leaders.leaderOf(this.topicId, this.index) === undefined,
+      lostRevision: this.#lostRevision,
+    }
+  }
+
+  /** Polls for what is `Awaited`, which no event announces. It usually comes within the first pause. */
+  async #watch(): Promise<void> {
+    const { scope } = this.#context
+    this.#isWatching = true
+    await scope.retry(retryMs, async (round) => {
+      if (round > 0 && this.#awaited === 'placement') await this.#checkRevision()
+      if (round === leftoverRounds && this.#awaited === 'leader') this.#reportLeftovers()
+      return this.#awaited === null
     })
+    this.#isWatching = false
+    await this.run()
+  }
+
+  /** Finds out whether the log's revision is lost: one that the controller knows is in the image after `catchUp`. */
+  async #checkRevision(): Promise<void> {
+    const revision = this.#partition?.replica.membership.revision ?? -1
+    try {
+      await this.#context.catchUp()
+      if (revision > (this.#placement?.revision ?? Infinity)) this.#lostRevision = revision
+    } catch (error) {
+      if (!(error instanceof Refused)) throw error
+    }
+  }
+
+  #reportLeftovers(): void {
+    const { dataDirectory, onEvent } = this.#context
+    for (const member of this.stored.filter((one) => this.#placement?.members.includes(one) === false)) {
+      if (!dataDirectory.hasPartition(this.#directoryOf(member))) continue
+      const path = dataDirectory.partitionDirectory(this.#directoryOf(member))
+      const message =
+        `${this.#name} has no leader, so its released replica in ${path} is not deleted yet. If brokers were ` +
+        'restored from snapshots, it may be the only copy (see "An older copy" in docs/recovery.md)'
+      onEvent({ level: 'warn', event: 'partition.leftover.kept', message, partition: this.#name, path })
+    }
   }
 
   #openReplica(): LocalReplica | null {
@@ -312,19 +371,8 @@ export class PartitionRunner {
   }
 
   async #closeReleased(): Promise<void> {
-    const [replica, placement] = [this.#partition?.replica, this.#placement]
-    // Assert that the released member is not needed. Revision 0 is exempt: all changes below feature level 4 have it.
-    if (replica !== undefined && placement !== null && placement.revision > 0) {
-      const { membership, member, areVotersFinal } = replica
-      const isNeeded =
-        areVotersFinal && membership.revision >= placement.revision && isVoter(membership, member)
-      assert(
-        !isNeeded,
-        `${this.#name}: the released member ${formatMember(member)} is no voter of its placement`,
-      )
-    }
     // Close cleanly if the member is being replaced, because its files are then kept for a while.
-    const isKept = placement?.reassignment?.from.includes(this.#context.nodeId) === true
+    const isKept = this.#placement?.reassignment?.from.includes(this.#context.nodeId) === true
     await this.#close(isKept ? 'close' : 'discard')
     this.#context.listener.partitionClosed(this.topicId, this.index)
   }

@@ -44,6 +44,8 @@ export interface ReconcilerOptions {
   readonly leaders: Leaders
   readonly calls: Pick<PeerCalls, 'serve' | 'call'>
   readonly controller: ControllerRequests
+  /** See `Commands.catchUp`. */
+  readonly catchUp: () => Promise<void>
   readonly listener: PartitionListener
   readonly isAlive: (broker: number) => boolean
   readonly onEvent: (event: BrokerEvent) => void
@@ -86,6 +88,8 @@ export class Reconciler {
       replicas,
       scope,
       listener,
+      leaders: options.leaders,
+      catchUp: options.catchUp,
       isAlive,
       onEvent,
       opener: new PartitionOpener({

@@ -79,7 +79,7 @@ export class ReplicaDirectories {
     if (topic === undefined || historyOf(topic, index).members.includes(memberOf(nodeId, incarnation))) return
     if (!dataDirectory.hasPartition(directoryOf(keyOf(topicId, index), incarnation))) return
     const partition = `${topic.name}-${index}`
-    const message = `the files that ${partition} had here are removed, because a reassignment has released that replica`
+    const message = `the files that ${partition} had here are removed once it has a leader, because a reassignment has released that replica`
     onEvent({ level: 'info', event: 'partition.leftover.removed', message, partition })
   }
 

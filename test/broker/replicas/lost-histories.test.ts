@@ -1,3 +1,4 @@
+// @integration restores some twenty simulated clusters
 import t, { type Test } from 'tap'
 import { type Files, SimulatedCluster, values } from '../../support/simulated-cluster.ts'
 
@@ -208,3 +209,93 @@ for (const isRunning of [false, true]) {
     }),
   )
 }
+
+void t.test(
+  'a partition returns to its placement when the metadata has lost a move, and can move again',
+  (t) =>
+    SimulatedCluster.run({ brokers: 5, controllers: 1 }, async (cluster) => {
+      await begin(cluster)
+      await cluster.reassign('orders', [2, 3, 4])
+      const older = snapshot(cluster, 1)
+      for (const last of [5, 4, 5]) await cluster.reassign('orders', [2, 3, last])
+      await cluster.produce('orders', ['late'])
+      await restore(cluster, older, 2, 3, 4, 5)
+      await cluster.start()
+      await assertRebuilt(t, cluster, ['0 early', '1 late'])
+    }),
+)
+
+void t.test('a revision that is issued twice does not release a voter', (t) =>
+  SimulatedCluster.run({ brokers: 4, controllers: 1 }, async (cluster) => {
+    await begin(cluster)
+    await cluster.reassign('orders', [2, 3, 4])
+    const older = snapshot(cluster, 1)
+    await cluster.startReassignment('orders', [2, 3, 4, 1])
+    await cluster.reassign('orders', [2, 3, 4])
+    await restore(cluster, older, 2, 3, 4)
+    await cluster.start()
+    await assertRebuilt(t, cluster, ['0 early'])
+  }),
+)
+
+void t.test('the only copy is kept when the logs have lost a move that the metadata has finished', (t) =>
+  SimulatedCluster.run({ brokers: 3, controllers: 1 }, async (cluster) => {
+    await begin(cluster)
+    await cluster.reassign('orders', [2])
+    await cluster.pass(1000)
+    const older = snapshot(cluster, 2, 3)
+    await cluster.reassign('orders', [3])
+    await restore(cluster, older, 1)
+    await cluster.start()
+    await cluster.pass(16_000)
+    t.match(keeping(cluster, 2, 'early'), [/^partition.leftover.kept/])
+  }),
+)
+
+void t.test('a coordinator forgets the commits of a lost history', (t) =>
+  SimulatedCluster.run({ brokers: 3, settings: { 'offsets.topic.num.partitions': 1 } }, async (cluster) => {
+    const commit = (offset: number) =>
+      cluster.withClient((client) =>
+        client.admin().resetOffsets('billing', { topics: ['orders'], to: offset }),
+      )
+    await begin(cluster)
+    await commit(0)
+    const older = snapshot(cluster, 1, 2)
+    await commit(1)
+    await cluster.pass(500)
+    await cluster.stop(3)
+    await restore(cluster, older)
+    await cluster.start(1, 2)
+    await cluster.pass(2000)
+    await cluster.start(3)
+    await cluster.untilInSync()
+    await cluster.reassign('__consumer_offsets', [3])
+    t.match(await cluster.withClient((client) => client.admin().committedOffsets('billing')), [{ offset: 0 }])
+    t.ok(
+      cluster
+        .eventsOf(3, 'partition.diverged')
+        .some(({ message }) => message.startsWith('__consumer_offsets')),
+    )
+  }),
+)
+
+void t.test('a record that a lost one has compacted away returns, whatever the stored watermark', (t) =>
+  SimulatedCluster.run({ brokers: 3, settings: { 'log.cleaner.backoff.ms': 100 } }, async (cluster) => {
+    await begin(cluster, {
+      'cleanup.policy': 'compact',
+      'segment.ms': '100',
+      'min.cleanable.dirty.ratio': '0',
+    })
+    const older = snapshot(cluster, 1, 2)
+    for (const key of ['early', 'lost-1', 'lost-2']) {
+      await cluster.produce('orders', [key])
+      await cluster.pass(500)
+    }
+    await restore(cluster, older, 3)
+    await cluster.start(1, 2)
+    await cluster.produce('orders', ['since'])
+    await cluster.start(3)
+    await assertRebuilt(t, cluster, ['0 early', '1 since'])
+    t.strictSame(keeping(cluster, 3, 'lost-2'), ['partition.diverged 1 4'])
+  }),
+)
