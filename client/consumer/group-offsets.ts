@@ -4,7 +4,7 @@ import { OffsetCommit } from '../../src/protocol/apis/offset-commit.ts'
 import { OffsetFetch } from '../../src/protocol/apis/offset-fetch.ts'
 import type { TxnOffsetCommit } from '../../src/protocol/apis/txn-offset-commit.ts'
 import { type ResponseOf, zeroUuid } from '../../src/protocol/notation.ts'
-import { asKafkaError, BrokerRefused, expectNoError } from '../base/errors.ts'
+import { asKafkaError, BrokerRefused, expectNoError, type KafkaError } from '../base/errors.ts'
 import type { CommittedOffset, OffsetToCommit } from '../base/offsets.ts'
 import { distinctPartitions, groupByTopic, type TopicPartition } from '../base/partition.ts'
 import type { Cluster } from '../connection/cluster.ts'
@@ -150,7 +150,7 @@ export async function commitOffsets(
 }
 
 /** @throws KafkaError UNKNOWN_TOPIC_OR_PARTITION when a topic has a different id now */
-export async function checkTopicIds(cluster: Cluster, topicIds: TopicIds): Promise<void> {
+async function checkTopicIds(cluster: Cluster, topicIds: TopicIds): Promise<void> {
   if (topicIds.size === 0) return
   const { topics } = await cluster.metadata.refresh(topicIds.keys())
   for (const [name, topicId] of topicIds) {
@@ -158,6 +158,15 @@ export async function checkTopicIds(cluster: Cluster, topicIds: TopicIds): Promi
     const why = 'it was deleted and created again, and the offsets belong to the deleted topic'
     throw new BrokerRefused('UNKNOWN_TOPIC_OR_PARTITION', `commit of topic ${name}`, why)
   }
+}
+
+export const isOfMissingTopic = ({ code }: KafkaError): boolean => code === 'UNKNOWN_TOPIC_OR_PARTITION'
+
+/** Like `checkTopicIds`, with retries. */
+export function confirmTopicIds(cluster: Cluster, topicIds: TopicIds): Promise<void> {
+  return cluster.retry('topics of the offsets', () => checkTopicIds(cluster, topicIds), {
+    isFinal: isOfMissingTopic,
+  })
 }
 
 /** The offsets as OffsetCommit and TxnOffsetCommit have them. */

@@ -17,11 +17,12 @@ import { type Checkpoint, type Commit, CommitHistory, markProcessed, type Verdic
 import { type ConsumerSettings, isSubscribed } from './consumer-settings.ts'
 import {
   type CommitClaim,
-  checkTopicIds,
   commitOffsets,
   committedOffsets,
   commitWithClaim,
+  confirmTopicIds,
   type GroupMembership,
+  isOfMissingTopic,
   type TopicIds,
 } from './group-offsets.ts'
 import { isOfDeletedTopic, type PartitionReader } from './partition-reader.ts'
@@ -52,7 +53,6 @@ export interface Progress {
 }
 
 /** Such an error is not retried, because a deleted topic will not return. */
-const isOfMissingTopic = ({ code }: KafkaError): boolean => code === 'UNKNOWN_TOPIC_OR_PARTITION'
 const noGroup = () => new InvalidArgument('groupId is needed to commit offsets')
 
 function revokedEarly(name: string): KafkaError {
@@ -218,10 +218,7 @@ export class OffsetCommitter {
     return {
       claim: this.#claim(this.#membership, checkpoints),
       offsets: offsetsOf(checkpoints),
-      checkTopics: () =>
-        this.#cluster.retry('topics of the offsets', () => checkTopicIds(this.#cluster, topicIds), {
-          isFinal: isOfMissingTopic,
-        }),
+      checkTopics: () => confirmTopicIds(this.#cluster, topicIds),
       committed: () => {
         for (const checkpoint of checkpoints) this.#history.stored(this.#history.begin(checkpoint))
         for (const checkpoint of delivered) markProcessed(checkpoint)

@@ -54,7 +54,7 @@ export class PartitionReader {
   start: Position | 'committed' | null
   /** Where `start` is 'committed' and the group has committed nothing; null: at the consumer's `from`. */
   uncommittedStart: Position | null = null
-  /** Replaces the consumer's `offsetReset` for this partition. */
+  /** Replaces the consumer's `offsetReset` when the position is out of range. */
   offsetReset: 'earliest' | 'latest' | null = null
   /** The offset that `start` stood for; null until it is known. */
   startedAt: number | null = null
@@ -456,7 +456,10 @@ export class PartitionReader {
 }
 
 /** True when the position belongs to an earlier topic of the same name. */
-export function isOfDeletedTopic(reader: PartitionReader, metadata: Metadata): boolean {
+export function isOfDeletedTopic(
+  reader: Pick<PartitionReader, 'topic' | 'topicId'>,
+  metadata: Metadata,
+): boolean {
   const topicId = metadata.cachedTopic(reader.topic)?.topicId
   return reader.topicId !== null && topicId !== undefined && topicId !== reader.topicId
 }

@@ -20,7 +20,6 @@ function describePosition(position: Position): string {
 /** Where to continue in a topic that was deleted and created again; null when that is an error. */
 export function startInNewTopic(reader: PartitionReader, settings: ConsumerSettings): Position | null {
   const { offsetReset, hasOffsetReset, from } = settings
-  if (reader.offsetReset !== null) return toPosition(reader.offsetReset)
   if (hasOffsetReset) return offsetReset === 'none' ? null : toPosition(offsetReset)
   const first = reader.firstStart === 'committed' ? from : reader.firstStart
   // An offset of the deleted log means nothing in the new one.
@@ -91,6 +90,8 @@ export class PositionResets {
         `consumer: ${what}, so it reads ${reader.name} from ${describePosition(position)}`,
       )
       reader.seek(position)
+      // A rebalance may come before the position is known.
+      reader.uncommittedStart = position
       reader.committed = -1
     }
     return true

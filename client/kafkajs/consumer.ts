@@ -11,8 +11,8 @@ import { describeGroups } from './admin-groups.ts'
 import { PartitionAssigners } from './assigners.ts'
 import { check, fieldsOf } from './error-mapping.ts'
 import { consumerEvents } from './events.ts'
-import type { FactoryArguments, OffsetsListener } from './kafka.ts'
-import { Membership, toConsumerOptions } from './membership.ts'
+import type { FactoryArguments, MembershipLookup } from './kafka.ts'
+import { Membership, type StartOffset, toConsumerOptions } from './membership.ts'
 import { type GroupPosition, parsePartition, toGroupPosition, toOffsetToCommit } from './offsets.ts'
 import type { Ending } from './runner.ts'
 import { Subscriptions } from './subscriptions.ts'
@@ -21,12 +21,12 @@ import type * as api from './types.ts'
 /** The application's request to run. It outlasts crashes, until the application calls `stop`, or `run` again. */
 interface Intent {
   readonly runConfig: api.ConsumerRunConfig
-  readonly startOffsets: Map<string, number>
+  readonly startOffsets: Map<string, StartOffset>
   restart?: Timer
 }
 
 export function createConsumer(args: FactoryArguments<api.ConsumerConfig>): api.Consumer {
-  const { config, session, cluster, offsetsListeners } = args
+  const { config, session, cluster, memberships } = args
   const { groupId, heartbeatInterval = 3_000, sessionTimeout = 30_000 } = config
   const { events, calls } = session
   check(groupId, 'Invalid groupId: a consumer needs a non-empty string')
@@ -56,9 +56,7 @@ export function createConsumer(args: FactoryArguments<api.ConsumerConfig>): api.
   /** Resolves when the runs that are ending have left the group. */
   let leaving: Promise<void> = Promise.resolve()
 
-  const onOffsets: OffsetsListener = (group, offsets) => {
-    if (group === groupId) runs[0]?.markCommitted(offsets)
-  }
+  const membershipIn: MembershipLookup = (group) => (group === groupId ? runs[0] : undefined)
 
   const isRunning = (): boolean => runs.some(({ ending }) => ending !== 'stopped')
 
@@ -87,7 +85,7 @@ export function createConsumer(args: FactoryArguments<api.ConsumerConfig>): api.
       onCrash,
     })
     runs.push(started)
-    offsetsListeners.add(onOffsets)
+    memberships.add(membershipIn)
     void Promise.all([leaving, calls.disconnecting]).then(() => started.run())
     await started.ready
     await crashing
@@ -134,7 +132,7 @@ export function createConsumer(args: FactoryArguments<api.ConsumerConfig>): api.
     if (wasActive) {
       leaving = Promise.all([leaving, run.leave()]).then(() => {
         runs.shift()
-        if (runs.length === 0) offsetsListeners.delete(onOffsets)
+        if (runs.length === 0) memberships.delete(membershipIn)
         events.emit('STOP')
       })
     }

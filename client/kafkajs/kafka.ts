@@ -12,15 +12,15 @@
  *     admin*.ts                           the admin client
  *     types.ts                            the public declarations
  */
-import type { OffsetToCommit } from '../base/offsets.ts'
 import { ClusterView } from './cluster.ts'
 import { adminEvents, consumerEvents, type EventNames, producerEvents } from './events.ts'
 import { createLogger } from './logger.ts'
+import type { Membership } from './membership.ts'
 import { Session, type SessionOptions } from './session.ts'
 import type * as api from './types.ts'
 
-/** Called with the offsets that a transaction has committed. */
-export type OffsetsListener = (groupId: string, offsets: readonly OffsetToCommit[]) => void
+/** Returns a consumer's current run if it belongs to this group. */
+export type MembershipLookup = (groupId: string) => Membership | undefined
 
 export interface FactoryArguments<Config> {
   readonly config: Config
@@ -29,7 +29,7 @@ export interface FactoryArguments<Config> {
   readonly cluster: ClusterView
   readonly logger: api.Logger
   /** One for each running consumer of the same `Kafka`. */
-  readonly offsetsListeners: Set<OffsetsListener>
+  readonly memberships: Set<MembershipLookup>
 }
 
 export interface Factories {
@@ -96,11 +96,11 @@ export function defineKafka(factories: Factories): typeof api.Kafka {
     constructor(given: api.KafkaConfig) {
       const kafkaConfig = copyOf(given, kafkaOptions)
       const logger = createLogger({ level: given.logLevel, logCreator: given.logCreator })
-      const offsetsListeners = new Set<OffsetsListener>()
+      const memberships = new Set<MembershipLookup>()
       this[rootLogger] = logger
       this[argumentsFor] = (config, events) => {
         const session = new Session(kafkaConfig, config, logger, events)
-        return { config, session, cluster: new ClusterView(session), logger, offsetsListeners }
+        return { config, session, cluster: new ClusterView(session), logger, memberships }
       }
     }
 

@@ -3,6 +3,7 @@
  * client, applies what the application has paused and sought, and reports the group's events.
  */
 
+import { zeroUuid } from '../../src/protocol/notation.ts'
 import { type Codec, codecId } from '../../src/records/codecs.ts'
 import type { CancellationScope } from '../base/cancellation-scope.ts'
 import type { OffsetToCommit, Position } from '../base/offsets.ts'
@@ -12,8 +13,8 @@ import type { Timer } from '../base/transport.ts'
 import { Consumer } from '../consumer/consumer.ts'
 import { type ConsumerOptions, consumerSettingsOf } from '../consumer/consumer-settings.ts'
 import type { ConsumerExtension, CustomAssignor, Generation } from '../consumer/extension.ts'
-import type { GroupMembership } from '../consumer/group-offsets.ts'
-import type { PartitionReader } from '../consumer/partition-reader.ts'
+import type { GroupMembership, TopicIds } from '../consumer/group-offsets.ts'
+import { isOfDeletedTopic, type PartitionReader } from '../consumer/partition-reader.ts'
 import type { RecordDelivery } from '../consumer/record-delivery.ts'
 import { partitionsByTopic } from '../consumer/subscription.ts'
 import { Producer } from '../producer/producer.ts'
@@ -28,6 +29,12 @@ import { type Ending, Runner, type RunnerOwner } from './runner.ts'
 import type { Session } from './session.ts'
 import type { Start, Subscriptions } from './subscriptions.ts'
 import type { Assigner, ConsumerConfig, ConsumerRunConfig, Logger, TopicPartitions } from './types.ts'
+
+export interface StartOffset {
+  readonly topic: string
+  readonly topicId: string | null
+  readonly position: Position
+}
 
 export interface MembershipOptions {
   readonly config: ConsumerConfig
@@ -48,7 +55,7 @@ export interface MembershipOptions {
    * The offsets at which earlier runs started, by partition name. Looking up the end again after a crash would skip the
    * message that caused it.
    */
-  readonly startOffsets: Map<string, number>
+  readonly startOffsets: Map<string, StartOffset>
   readonly onCrash: (error: unknown) => void
 }
 
@@ -85,6 +92,8 @@ export function toConsumerOptions(config: ConsumerConfig): ConsumerOptions {
     rebalanceTimeoutMs: rebalanceMsOf(config),
     maxPollIntervalMs: Number(config.maxPollInterval ?? Math.max(300_000, sessionMsOf(config))),
     autoCommit: false,
+    // For re-created topics, whose messages are all newer than the subscription. `fromBeginning` decides other resets.
+    offsetReset: 'earliest',
     isolation: config.readUncommitted ? 'read_uncommitted' : 'read_committed',
     rack: String(config.rackId ?? ''),
     fetchBytesMin: minBytes,
@@ -235,8 +244,10 @@ export class Membership implements ConsumerExtension, RunnerOwner {
       const { runner, consumer } = this.#started
       await runner.drain(runner.busyReaders, rebalanceMsOf(this.#options.config))
       // A restart uses these offsets only for partitions without a committed offset.
-      for (const { name, startedAt } of this.#readers)
-        if (startedAt !== null) this.#options.startOffsets.set(name, startedAt)
+      for (const { name, topic, topicId, startedAt, uncommittedStart } of this.#readers) {
+        const position = uncommittedStart === 'beginning' ? (startedAt ?? 'beginning') : startedAt
+        if (position !== null) this.#options.startOffsets.set(name, { topic, topicId, position })
+      }
       await consumer.close({ timeoutMs: 5_000 })
     }
     if (keepsSeeks) this.#keepSeeks()
@@ -305,6 +316,17 @@ export class Membership implements ConsumerExtension, RunnerOwner {
       if (this.#ending !== 'stopped')
         throw fieldsOf(error).retriable === true ? this.session.finalError(error) : nonRetriable(error)
     }
+  }
+
+  /** The ids of the topics from which the application has received these partitions' messages. */
+  topicIdsOf(partitions: readonly TopicPartition[]): TopicIds {
+    const topicIds = new Map<string, string>()
+    for (const partition of partitions) {
+      const reader = this.#findReader(partition)
+      const topicId = reader && this.#started?.delivery.topicIdOf(reader)
+      if (topicId && topicId !== zeroUuid) topicIds.set(partition.topic, topicId)
+    }
+    return topicIds
   }
 
   /** A transaction has committed these offsets. */
@@ -468,12 +490,19 @@ export class Membership implements ConsumerExtension, RunnerOwner {
       const from = this.#topics.get(reader.topic) ?? 'end'
       reader.offsetReset = from === 'beginning' ? 'earliest' : 'latest'
       if (from === 'beginning') reader.uncommittedStart = from
-      else reader.uncommittedStart ??= this.#options.startOffsets.get(reader.name) ?? null
+      else reader.uncommittedStart ??= this.#earlierStart(reader)
       reader.isPaused = this.#paused.has(reader)
       const position = this.#seeks.get(reader.name)
       this.#seeks.delete(reader.name)
       if (position !== undefined) reader.seekForApplication(this.#positionOf(reader, position))
     }
+  }
+
+  #earlierStart({ name }: PartitionReader): Position | null {
+    const start = this.#options.startOffsets.get(name)
+    const { cluster } = this.session
+    if (start === undefined || cluster === null) return null
+    return isOfDeletedTopic(start, cluster.metadata) ? 'beginning' : start.position
   }
 
   #toAssignor(assigner: Assigner): CustomAssignor {

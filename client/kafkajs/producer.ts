@@ -30,7 +30,7 @@ type State =
   | { readonly name: 'disconnecting' }
 
 export function createProducer(args: FactoryArguments<api.ProducerConfig>): api.Producer {
-  const { config, session, offsetsListeners } = args
+  const { config, session, memberships } = args
   const {
     idempotent = false,
     transactionalId,
@@ -136,7 +136,7 @@ export function createProducer(args: FactoryArguments<api.ProducerConfig>): api.
       owner.lastTransaction = adaptTransaction(owner.transactional.transaction(), {
         session,
         messages,
-        offsetsListeners,
+        memberships,
         hasDisconnected: () => state !== owner,
         checkConnected: connected,
       })

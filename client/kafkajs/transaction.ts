@@ -8,7 +8,7 @@
 import type { OffsetToCommit } from '../base/offsets.ts'
 import type { Transaction } from '../transactions/transaction.ts'
 import { check } from './error-mapping.ts'
-import type { OffsetsListener } from './kafka.ts'
+import type { MembershipLookup } from './kafka.ts'
 import { flattenOffsets } from './offsets.ts'
 import type { MessageSender } from './send.ts'
 import type { Session } from './session.ts'
@@ -17,7 +17,7 @@ import type * as api from './types.ts'
 export interface TransactionOwner {
   readonly session: Session
   readonly messages: MessageSender
-  readonly offsetsListeners: ReadonlySet<OffsetsListener>
+  readonly memberships: ReadonlySet<MembershipLookup>
   /** Returns true once `disconnect` has been called, which aborts the transaction. */
   hasDisconnected(): boolean
   /** @throws KafkaJSError while the producer is not connected */
@@ -33,7 +33,7 @@ export interface AdaptedTransaction {
 type State = 'open' | 'ending' | 'commit failed' | 'ended'
 
 export function adaptTransaction(inner: Transaction, owner: TransactionOwner): AdaptedTransaction {
-  const { session, messages, offsetsListeners } = owner
+  const { session, messages, memberships } = owner
   const fail = (error: unknown): Promise<never> => Promise.reject(session.finalError(error))
   const sent: [groupId: string, offsets: OffsetToCommit[]][] = []
   let state: State = 'open'
@@ -64,13 +64,16 @@ export function adaptTransaction(inner: Transaction, owner: TransactionOwner): A
       async sendOffsets({ consumerGroupId: groupId, topics }) {
         const offsets = flattenOffsets(topics)
         innerIn('open')
-        if (offsets.length > 0) await inner.commitOffsets({ groupId, offsets }).catch(fail)
+        const topicIds = new Map(
+          [...memberships].flatMap((membershipIn) => [...(membershipIn(groupId)?.topicIdsOf(offsets) ?? [])]),
+        )
+        if (offsets.length > 0) await inner.commitOffsetsOfTopics({ groupId, offsets }, topicIds).catch(fail)
         sent.push([groupId, offsets])
       },
       async commit() {
         await end('commit')
         for (const [groupId, offsets] of sent)
-          for (const listener of offsetsListeners) listener(groupId, offsets)
+          for (const membershipIn of memberships) membershipIn(groupId)?.markCommitted(offsets)
       },
       abort: () => end('abort'),
       isActive: () => state === 'open' && !owner.hasDisconnected(),

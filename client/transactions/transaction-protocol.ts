@@ -31,7 +31,13 @@ import type { OffsetToCommit } from '../base/offsets.ts'
 import { groupByTopic, partitionName, type TopicPartition } from '../base/partition.ts'
 import type { Clock } from '../base/transport.ts'
 import type { Cluster } from '../connection/cluster.ts'
-import { expectCommitted, type GroupMembership, offsetsByTopic } from '../consumer/group-offsets.ts'
+import {
+  confirmTopicIds,
+  expectCommitted,
+  type GroupMembership,
+  offsetsByTopic,
+  type TopicIds,
+} from '../consumer/group-offsets.ts'
 import type { ProducerIdAndEpoch } from '../producer/sequencer.ts'
 import { tracedCommit } from '../telemetry/traced-calls.ts'
 
@@ -218,6 +224,11 @@ export class TransactionProtocol {
       const error = failed.find(({ code }) => code !== 'OPERATION_NOT_ATTEMPTED') ?? failed[0]
       if (error !== undefined) throw error
     })
+  }
+
+  /** @internal TxnOffsetCommit knows topics only by name. @throws KafkaError */
+  confirmTopicIds(topicIds: TopicIds): Promise<void> {
+    return confirmTopicIds(this.#cluster, topicIds)
   }
 
   /** Commits offsets of a group with the transaction. @throws KafkaError */

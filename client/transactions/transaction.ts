@@ -17,7 +17,12 @@ import {
 import type { OffsetToCommit } from '../base/offsets.ts'
 import type { ProducerRecord, RecordMetadata } from '../base/record.ts'
 import type { Consumer } from '../consumer/consumer.ts'
-import { commitWithClaim, type GroupMembership, outsideGroup } from '../consumer/group-offsets.ts'
+import {
+  commitWithClaim,
+  type GroupMembership,
+  outsideGroup,
+  type TopicIds,
+} from '../consumer/group-offsets.ts'
 import type { DeliveryCallback, IndexedDeliveryCallback, SendFormat } from '../producer/partition-queue.ts'
 import type { RecordAccumulator } from '../producer/record-accumulator.ts'
 import type { TransactionProtocol } from './transaction-protocol.ts'
@@ -117,14 +122,19 @@ export class Transaction {
    * @throws KafkaError, after which the transaction can only be aborted
    */
   commitOffsets(of: OffsetSource): Promise<void> {
+    return this.commitOffsetsOfTopics(of, new Map())
+  }
+
+  /** @internal Like `commitOffsets`, but given offsets fail the transaction unless their topics still have these ids. */
+  commitOffsetsOfTopics(of: OffsetSource, topicIds: TopicIds): Promise<void> {
     const earlier = this.#offsetCommits
-    const committed = this.#commitOffsets(of, earlier)
+    const committed = this.#commitOffsets(of, topicIds, earlier)
     // `commit` reports the error.
     this.#offsetCommits = committed.catch(() => {}).then(() => earlier)
     return committed
   }
 
-  async #commitOffsets(of: OffsetSource, earlier: Promise<void>): Promise<void> {
+  async #commitOffsets(of: OffsetSource, topicIds: TopicIds, earlier: Promise<void>): Promise<void> {
     if (this.#phase !== 'open') throw ended()
     if (this.#failure !== null) throw this.#failure
     // One commit at a time, or the retry of an older offset would overwrite a newer one.
@@ -136,6 +146,7 @@ export class Transaction {
     try {
       if ('groupId' in of) {
         await commit(outsideGroup(of.groupId), of.offsets)
+        if (topicIds.size > 0) await this.#protocol.confirmTopicIds(topicIds)
         return
       }
       const { claim, offsets, checkTopics, committed } = of.uncommitted(this.#begunAt)
