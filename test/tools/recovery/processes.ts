@@ -2,7 +2,7 @@
 
 import { rmSync } from 'node:fs'
 import { Client } from '../../../client/client.ts'
-import type { BrokerProcess } from '../../support/broker-process.ts'
+import type { BrokerProcess, Settings } from '../../support/broker-process.ts'
 import { ProcessCluster } from '../../support/process-cluster.ts'
 import { until } from '../../support/until.ts'
 
@@ -26,8 +26,14 @@ export const filled = {
 }
 
 export class Processes extends ProcessCluster {
-  constructor(count: number) {
-    super({ count, settings, http: true, readyWithinMs: 60_000, env: { LOGRAFT_LOG_LEVEL: 'debug' } })
+  constructor(count: number, added: Settings = {}) {
+    super({
+      count,
+      settings: { ...settings, ...added },
+      http: true,
+      readyWithinMs: 60_000,
+      env: { LOGRAFT_LOG_LEVEL: 'debug' },
+    })
   }
 
   async loseDisk(id: number): Promise<void> {
