@@ -24,6 +24,7 @@ import { featureLevels } from '../../machines/cluster/features.ts'
 import { BallotFile } from '../../replica/ballot-file.ts'
 import type { Diverged } from '../../replica/diverged.ts'
 import { type ForcedVoters, forceVoters } from '../../replica/force-voters.ts'
+import { membershipsIn } from '../../replica/log-summary.ts'
 import type { Replica } from '../../replica/replica.ts'
 import type { ReplicaHost } from '../../replica/replica-host.ts'
 import { logSettings, replicaSettings } from '../partitions/component-settings.ts'
@@ -33,6 +34,7 @@ import type { DataDirectory } from '../storage/data-directory.ts'
 import { isUnfinishedCopy, UnfinishedCopy } from './earlier-copies.ts'
 import { LostHistories, type StoredReplica } from './lost-histories.ts'
 import { checkAcceptable, describeLoss } from './only-replica-loss.ts'
+import type { LogCopy } from './stranded-quorum.ts'
 
 export interface LocalReplicasOptions {
   readonly world: World
@@ -78,6 +80,8 @@ export interface ReplicaOptions {
 }
 
 export type ReplicaName = Pick<ReplicaOptions, 'name' | 'title' | 'member'>
+
+type LogOptions = Pick<ReplicaOptions, 'name' | 'member' | 'settings' | 'reservedBytes'>
 
 export class LocalReplicas {
   readonly #options: LocalReplicasOptions
@@ -279,6 +283,22 @@ export class LocalReplicas {
     }
   }
 
+  /** Reads the end of a released replica's log. Closing it also brings in what the write-ahead log holds. @throws Faulted */
+  async inspect(options: LogOptions): Promise<LogCopy> {
+    const log = await this.#openLog(
+      options,
+      this.#options.dataDirectory.partitionDirectory(directoryFor(options)),
+    )
+    const { lastEpoch, endPosition } = log
+    const {
+      voters = [],
+      outgoing = [],
+      revision = 0,
+    } = membershipsIn(log.marksBetween(0, endPosition)).at(-1) ?? {}
+    await log.close()
+    return { member: options.member, lastEpoch, endPosition, mayCampaign: false, voters, outgoing, revision }
+  }
+
   /** See `LostHistories.setAside`. */
   setAsideDiverged(replica: ReplicaName, fault: Diverged): Promise<void> {
     return this.#lostHistories.setAside(storedAs(replica), fault)
@@ -325,7 +345,7 @@ export class LocalReplicas {
     })
   }
 
-  #openLog(options: ReplicaOptions, directory: string): Promise<Log> {
+  #openLog(options: LogOptions, directory: string): Promise<Log> {
     const { name, settings, reservedBytes = 0 } = options
     const { world, files, logMemory, space, onEvent } = this.#options
     return openLog({

@@ -16,7 +16,7 @@
 import { brokerOf, incarnationOf, memberOn } from '../../base/member.ts'
 import { targetOf } from '../../machines/cluster/reassignments.ts'
 import type { Placement } from '../../machines/cluster/state.ts'
-import { isJoint, type Membership } from '../../raft/membership.ts'
+import { isJoint, type Membership, members as votersOf } from '../../raft/membership.ts'
 
 export interface Facts {
   readonly broker: number
@@ -97,17 +97,18 @@ export function nextStep(facts: Facts): Step {
  * What a waiting partition needs that may never come by itself:
  *
  *     'placement'   the log has a newer revision. Either the image lags, or the metadata has lost that revision
- *     'leader'      released files are kept, because their successors may have lost the move that released them
+ *     'leader'      files or voters here are not in the placement. They are kept, because the quorum may be stranded
+ *                   (stranded-quorum.ts)
  */
 export type Awaited = 'placement' | 'leader'
 
 export function awaited(facts: Facts): Awaited | null {
-  const { placement, stored, isLeaderless } = facts
+  const { placement, stored, replica, isLeaderless } = facts
   if (placement === null) return null
   if (isAheadOfImage(facts, placement)) return 'placement'
-  return isLeaderless === true && stored.some((member) => !placement.members.includes(member))
-    ? 'leader'
-    : null
+  if (isLeaderless !== true) return null
+  const voters = replica !== null && 'membership' in replica ? votersOf(replica.membership) : []
+  return [...stored, ...voters].every((member) => placement.members.includes(member)) ? null : 'leader'
 }
 
 function isAheadOfImage({ replica, lostRevision }: Facts, placement: Placement): boolean {

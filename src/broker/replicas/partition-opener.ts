@@ -1,6 +1,6 @@
 /** Opens and closes partitions, each with its replica and any state machine, a bounded number at a time. */
 
-import type { Faulted } from '../../base/errors.ts'
+import { Faulted, Refused } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'
 import { brokerOf } from '../../base/member.ts'
 import type { Settings } from '../../config/settings.ts'
@@ -19,6 +19,7 @@ import type { RegisteredSchemas } from '../partitions/schema-validation.ts'
 import type { Traffic } from '../partitions/traffic.ts'
 import type { DiskSpace } from '../storage/disk-space.ts'
 import type { LocalReplicas } from './local-replicas.ts'
+import type { LogCopy } from './stranded-quorum.ts'
 
 /** The machines on the partitions of an internal topic; see MachineTopic. */
 export interface TopicMachines {
@@ -71,6 +72,19 @@ export class PartitionOpener {
       await this.#options.loopBudget.yieldIfSpent()
       return this.#options.scope.isCancelled ? null : await this.#open(request)
     })
+  }
+
+  /** See `LocalReplicas.inspect`. Resolves with null for a damaged log. @throws Refused when the disk fails */
+  async inspect(topic: Topic, index: number, member: number): Promise<LogCopy | null> {
+    const { replicas, settings } = this.#options
+    const log = { name: keyOf(topic.id, index), member, settings: topicSettings(settings, topic.configs) }
+    try {
+      return await this.#permits.run(() => replicas.inspect(log))
+    } catch (error) {
+      if (!(error instanceof Faulted)) throw error
+      if (error.source === 'bytes') return null
+      throw new Refused('KAFKA_STORAGE_ERROR', error.message)
+    }
   }
 
   async startMachine(partition: Partition): Promise<void> {

@@ -9,6 +9,7 @@ import type { BrokerEvent } from '../../base/event.ts'
 import { brokerOf, formatMember, incarnationOf } from '../../base/member.ts'
 import type { TaskScope } from '../../io/task-scope.ts'
 import type { Clock } from '../../io/world.ts'
+import { epochAfterRepair } from '../../log/recovery/forced-epochs.ts'
 import { isEnabled } from '../../machines/cluster/features.ts'
 import { type ClusterState, type Placement, placementOf, type Topic } from '../../machines/cluster/state.ts'
 import { isVoter } from '../../raft/membership.ts'
@@ -36,6 +37,7 @@ import {
 import type { PartitionOpener } from './partition-opener.ts'
 import type { RemoteSteps } from './remote-steps.ts'
 import type { ReplicaDirectories } from './replica-directories.ts'
+import type { LogCopy, StrandedQuorums } from './stranded-quorum.ts'
 
 /** What all runners of a broker share. */
 export interface RunnerContext {
@@ -48,6 +50,7 @@ export interface RunnerContext {
   readonly opener: PartitionOpener
   readonly directories: ReplicaDirectories
   readonly remote: RemoteSteps
+  readonly stranded: StrandedQuorums
   /** Cancelled when the broker stops. */
   readonly scope: TaskScope
   readonly listener: PartitionListener
@@ -80,6 +83,8 @@ const transferMs = 1000
 const transferPollMs = 10
 /** After so many pauses of `retryMs`, released files that wait for a leader are reported. */
 const leftoverRounds = 30
+/** The pauses between two checks for a stranded quorum. */
+const strandedRounds = 6
 
 const adviceDuringMove =
   'Its reassignment can neither continue nor be cancelled without this replica ' +
@@ -164,11 +169,43 @@ export class PartitionRunner {
       !(partitions.fault(this.topicId, this.index) instanceof OutOfResources)
     )
       return undefined
-    this.#working = this.#close('close').then(() => {
+    return this.#betweenSteps(() => this.#close('close')).then(() => this.#working)
+  }
+
+  /** The logs here. The placed one is left out unless it is intact and knows no leader. @throws Refused */
+  copies(): Promise<LogCopy[]> {
+    return this.#betweenSteps(async () => {
+      const topic = this.#topic
+      if (this.#context.scope.isCancelled) throw new Refused('BROKER_NOT_AVAILABLE', 'it is stopping')
+      if (topic === undefined) return []
+      const copies: (LogCopy | null)[] = []
+      for (const member of this.#leftovers)
+        copies.push(await this.#context.opener.inspect(topic, this.index, member))
+      const replica = this.#unusable === null ? this.#partition?.replica : undefined
+      if (replica?.leaderId === -1 && !replica.isStandIn) {
+        const { member, membership, isMembershipCommitted, log } = replica
+        const mayCampaign = isVoter(membership, member) || !isMembershipCommitted
+        copies.push({
+          ...membership,
+          member,
+          mayCampaign,
+          lastEpoch: log.lastEpoch,
+          endPosition: log.endPosition,
+        })
+      }
+      return copies.filter((copy) => copy !== null)
+    })
+  }
+
+  /** Runs `work` in place of a local step. */
+  async #betweenSteps<T>(work: () => Promise<T>): Promise<T> {
+    while (this.#working !== undefined) await this.#working
+    const done = work()
+    this.#working = Promise.allSettled([done]).then(() => {
       this.#working = undefined
       return this.run()
     })
-    return this.#working
+    return await done
   }
 
   /** Flushes and closes the replica. To be called when the reconciler has stopped. */
@@ -224,7 +261,14 @@ export class PartitionRunner {
     const { scope } = this.#context
     this.#isWatching = true
     await scope.retry(retryMs, async (round) => {
-      if (round > 0 && this.#awaited === 'placement') await this.#checkRevision()
+      try {
+        if (round > 0 && this.#awaited === 'placement') await this.#checkRevision()
+        if (round > 0 && round % strandedRounds === 0 && this.#awaited === 'leader')
+          await this.#checkStranded()
+      } catch (error) {
+        if (error instanceof Faulted) this.#repairFailed(error)
+        else if (!(error instanceof Refused)) throw error
+      }
       if (round === leftoverRounds && this.#awaited === 'leader') this.#reportLeftovers()
       return this.#awaited === null
     })
@@ -235,22 +279,48 @@ export class PartitionRunner {
   /** Finds out whether the log's revision is lost: one that the controller knows is in the image after `catchUp`. */
   async #checkRevision(): Promise<void> {
     const revision = this.#partition?.replica.membership.revision ?? -1
-    try {
-      await this.#context.catchUp()
-      if (revision > (this.#placement?.revision ?? Infinity)) this.#lostRevision = revision
-    } catch (error) {
-      if (!(error instanceof Refused)) throw error
-    }
+    await this.#context.catchUp()
+    if (revision > (this.#placement?.revision ?? Infinity)) this.#lostRevision = revision
+    await this.run()
+  }
+
+  /** Continues a stranded quorum, if its newest copy is here. @throws Refused, Faulted */
+  async #checkStranded(): Promise<void> {
+    const { stranded, dataDirectory, clock, scope, onEvent } = this.#context
+    const [replica, revision] = [this.#partition?.replica, this.#placement?.revision ?? 0]
+    const copy = await stranded.ownSuccessor(
+      { topicId: this.topicId, index: this.index },
+      () => this.#placement,
+    )
+    if (copy === null || replica === undefined) return
+    await this.#betweenSteps(async () => {
+      if (scope.isCancelled || this.#partition?.replica !== replica || replica.leaderId !== -1) return
+      const { member } = replica
+      await this.#close('close')
+      if (copy.member !== member)
+        await dataDirectory.replaceFiles(this.#directoryOf(copy.member), this.#directoryOf(member))
+      const message =
+        `${this.#name} continues from its newest copy, which is here, and its other replicas are rebuilt. They could ` +
+        'elect no leader, because the brokers were restored from snapshots between which the partition had moved'
+      onEvent({ level: 'warn', event: 'partition.stranded', message, partition: this.#name })
+      const epoch = epochAfterRepair(replica.epoch, clock.now())
+      await this.#open(member, { member, revision: Math.max(revision, copy.revision), epoch })
+    })
+  }
+
+  /** The released members that have files here. */
+  get #leftovers(): number[] {
+    const released = this.stored.filter((member) => this.#placement?.members.includes(member) === false)
+    return released.filter((member) => this.#context.dataDirectory.hasFiles(this.#directoryOf(member)))
   }
 
   #reportLeftovers(): void {
     const { dataDirectory, onEvent } = this.#context
-    for (const member of this.stored.filter((one) => this.#placement?.members.includes(one) === false)) {
-      if (!dataDirectory.hasPartition(this.#directoryOf(member))) continue
+    for (const member of this.#leftovers) {
       const path = dataDirectory.partitionDirectory(this.#directoryOf(member))
       const message =
         `${this.#name} has no leader, so its released replica in ${path} is not deleted yet. If brokers were ` +
-        'restored from snapshots, it may be the only copy (see "An older copy" in docs/recovery.md)'
+        'restored from snapshots, it may be the only copy: start all brokers (see "An older copy" in docs/recovery.md)'
       onEvent({ level: 'warn', event: 'partition.leftover.kept', message, partition: this.#name, path })
     }
   }

@@ -3,7 +3,7 @@
  * placed here or has files here, and wakes that runner when something may have changed. Reading order: next-step.ts
  * decides, partition-runner.ts acts, and docs/internals/replicas.md explains the design.
  */
-import type { Faulted } from '../../base/errors.ts'
+import { type Faulted, Refused } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'
 import { brokerOf, memberOf } from '../../base/member.ts'
 import type { Settings } from '../../config/settings.ts'
@@ -27,6 +27,7 @@ import { PartitionOpener, type TopicMachines } from './partition-opener.ts'
 import { type PartitionListener, PartitionRunner, type RunnerContext } from './partition-runner.ts'
 import { type ControllerRequests, RemoteSteps } from './remote-steps.ts'
 import { ReplicaDirectories } from './replica-directories.ts'
+import { StrandedQuorums } from './stranded-quorum.ts'
 
 export interface ReconcilerOptions {
   readonly nodeId: number
@@ -107,8 +108,20 @@ export class Reconciler {
       }),
       directories: new ReplicaDirectories({ nodeId, clock, image, dataDirectory, scope, onEvent }),
       remote: new RemoteSteps({ nodeId, turns, controller, calls, onEvent }),
+      stranded: new StrandedQuorums({
+        nodeId,
+        brokers: () => [...image.brokers.keys()],
+        isAlive,
+        calls,
+        controller,
+        catchUp: options.catchUp,
+      }),
       onGone: ({ topicId, index }) => this.#runners.delete(topicId, index),
     }
+    calls.serve(peerCalls.logCopies, async ({ topicId, index }) => {
+      if (this.#phase !== 'running') throw new Refused('BROKER_NOT_AVAILABLE', 'it is still starting')
+      return { copies: (await this.#runners.get(topicId, index)?.copies()) ?? [] }
+    })
     calls.serve(peerCalls.memberLost, ({ topicId, index, member }, from) => {
       if (brokerOf(member) === from) this.#runners.get(topicId, index)?.memberLost(member)
     })

@@ -14,7 +14,9 @@ import type { RemoteStep } from './next-step.ts'
 /** The requests that replica steps send to the controller. Each may throw `Refused`. */
 export interface ControllerRequests {
   /** Resolves when the decision is in this broker's image. */
-  execute(command: Extract<ClusterCommand, { type: 'replaceMembers' | 'finishPlacement' }>): Promise<unknown>
+  execute(
+    command: Extract<ClusterCommand, { type: 'replaceMembers' | 'finishPlacement' | 'reassignPartition' }>,
+  ): Promise<unknown>
   /** Finalizes feature level 4, if `isNeeded` still holds with a current image. */
   finalizeLevel(isNeeded: () => boolean): Promise<void>
 }

@@ -69,6 +69,23 @@ export const peerCalls = {
 
   /** To the other replicas of a partition: the sender's member is lost, and responds to nothing any more. */
   memberLost: peerCall({ kind: 84, timeoutMs: 5000, request: { ...partition, member: int64 } }),
+  /** To all brokers: their usable logs of a partition that has no leader (broker/replicas/stranded-quorum.ts). */
+  logCopies: peerCall({
+    kind: 88,
+    timeoutMs: 30_000,
+    request: partition,
+    response: {
+      copies: array({
+        member: int64,
+        lastEpoch: int32,
+        endPosition: int64,
+        mayCampaign: bool,
+        voters: array(int64),
+        outgoing: array(int64),
+        revision: int32,
+      }),
+    },
+  }),
   /** To any broker, on an admission connection: whether and how the sender may take part in the cluster. */
   admit: {
     ...peerCall({

@@ -238,17 +238,37 @@ void t.test('a revision that is issued twice does not release a voter', (t) =>
   }),
 )
 
-void t.test('the only copy is kept when the logs have lost a move that the metadata has finished', (t) =>
-  SimulatedCluster.run({ brokers: 3, controllers: 1 }, async (cluster) => {
+void t.test(
+  'the only copy is kept, and moved again, when the logs have lost a move that the metadata has finished',
+  (t) =>
+    SimulatedCluster.run({ brokers: 3, controllers: 1 }, async (cluster) => {
+      await begin(cluster)
+      await cluster.reassign('orders', [2])
+      await cluster.pass(1000)
+      const older = snapshot(cluster, 2, 3)
+      await cluster.reassign('orders', [3])
+      await restore(cluster, older, 1)
+      await cluster.start(1, 2)
+      await cluster.pass(16_000)
+      t.match(keeping(cluster, 2, 'early'), [/^partition.leftover.kept/])
+      await cluster.start(3)
+      await cluster.until(async () => (await cluster.leaderNamedBy(1, 'orders')) === 3)
+      t.strictSame(await cluster.consume('orders'), ['0 early'])
+    }),
+)
+
+void t.test('a replica continues alone when the other voters of its log have been released', (t) =>
+  SimulatedCluster.run({ brokers: 4, controllers: 1 }, async (cluster) => {
     await begin(cluster)
+    await cluster.reassign('orders', [2, 3, 4])
+    await cluster.pass(1000)
+    const older = snapshot(cluster, 2)
     await cluster.reassign('orders', [2])
     await cluster.pass(1000)
-    const older = snapshot(cluster, 2, 3)
-    await cluster.reassign('orders', [3])
-    await restore(cluster, older, 1)
+    await restore(cluster, older, 1, 3, 4)
     await cluster.start()
-    await cluster.pass(16_000)
-    t.match(keeping(cluster, 2, 'early'), [/^partition.leftover.kept/])
+    await assertRebuilt(t, cluster, ['0 early'])
+    t.equal(cluster.eventsOf(2, 'partition.stranded').length, 1)
   }),
 )
 

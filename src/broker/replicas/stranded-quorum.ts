@@ -1,0 +1,81 @@
+/**
+ * A quorum is stranded when all its placed members are intact and running, and still none can be elected: their logs
+ * name voters that the placement lacks. Only a restore leads there, in which the metadata and the logs are from
+ * different sides of a move. The newest copy then continues alone, and the life cycle restores the placement.
+ */
+import { brokerOf, memberOn } from '../../base/member.ts'
+import { targetOf } from '../../machines/cluster/reassignments.ts'
+import type { Placement } from '../../machines/cluster/state.ts'
+import { peerCalls } from '../../protocol/peer/call-kinds.ts'
+import type { Membership } from '../../raft/membership.ts'
+import { voteResult } from '../../raft/quorum.ts'
+import type { PartitionId, PeerCalls } from '../cluster/peer-calls.ts'
+import type { ControllerRequests } from './remote-steps.ts'
+
+/** The log of a placed or a released member, and its newest membership. */
+export interface LogCopy extends Membership {
+  readonly member: number
+  readonly lastEpoch: number
+  readonly endPosition: number
+  readonly mayCampaign: boolean
+}
+
+export interface StrandedQuorumsOptions {
+  readonly nodeId: number
+  readonly brokers: () => readonly number[]
+  readonly isAlive: (broker: number) => boolean
+  readonly calls: Pick<PeerCalls, 'call'>
+  readonly controller: ControllerRequests
+  readonly catchUp: () => Promise<void>
+}
+
+export class StrandedQuorums {
+  readonly #options: StrandedQuorumsOptions
+
+  constructor(options: StrandedQuorumsOptions) {
+    this.#options = options
+  }
+
+  /**
+   * Asks every broker for its copies. Resolves with the one that has to continue, if it is here and this broker is in
+   * the placement. A broker that has that copy and is not in the placement joins it, for the next attempt.
+   * @throws Refused
+   */
+  async ownSuccessor(partition: PartitionId, placementNow: () => Placement | null): Promise<LogCopy | null> {
+    const { nodeId, brokers, isAlive, calls, controller, catchUp } = this.#options
+    const placement = placementNow()
+    if (placement === null || !brokers().every(isAlive)) return null
+    const responses = await Promise.all(brokers().map((id) => calls.call(id, peerCalls.logCopies, partition)))
+    const successor = successorAmong(
+      responses.flatMap(({ copies }) => copies),
+      placement.members,
+    )
+    if (successor === null || brokerOf(successor.member) !== nodeId) return null
+    await catchUp()
+    if (JSON.stringify(placementNow()) !== JSON.stringify(placement)) return null
+    if (memberOn(placement.members, nodeId) !== undefined) return successor
+    // A move that is redirected keeps its members until it is finished, so the target stays what it was.
+    const target = targetOf(placement).map(brokerOf)
+    for (const replicas of [[...target, nodeId], target])
+      await controller.execute({ type: 'reassignPartition', ...partition, replicas })
+    return null
+  }
+}
+
+/** Returns the copy from which a stranded quorum continues; null if it is not stranded, or no copy has an entry. */
+export function successorAmong(copies: readonly LogCopy[], members: readonly number[]): LogCopy | null {
+  const placed = copies.filter(({ member }) => members.includes(member))
+  if (placed.length < members.length || placed.some((copy) => isElectable(copy, placed))) return null
+  const rank = (copy: LogCopy): number => Number(placed.includes(copy))
+  const [newest] = copies.toSorted((a, b) => compareLogs(b, a) || rank(b) - rank(a) || a.member - b.member)
+  return newest !== undefined && newest.endPosition > 0 ? newest : null
+}
+
+function isElectable(candidate: LogCopy, placed: readonly LogCopy[]): boolean {
+  const votes = new Map(placed.map((voter) => [voter.member, compareLogs(candidate, voter) >= 0]))
+  return candidate.mayCampaign && voteResult(candidate, votes) === 'won'
+}
+
+/** @source Raft 5.4.1 */
+const compareLogs = (a: LogCopy, b: LogCopy): number =>
+  a.lastEpoch - b.lastEpoch || a.endPosition - b.endPosition
