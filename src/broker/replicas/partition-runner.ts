@@ -286,7 +286,7 @@ export class PartitionRunner {
 
   /** Continues a stranded quorum, if its newest copy is here. @throws Refused, Faulted */
   async #checkStranded(): Promise<void> {
-    const { stranded, dataDirectory, clock, scope, onEvent } = this.#context
+    const { stranded, directories, dataDirectory, clock, scope, onEvent } = this.#context
     const [replica, revision] = [this.#partition?.replica, this.#placement?.revision ?? 0]
     const copy = await stranded.ownSuccessor(
       { topicId: this.topicId, index: this.index },
@@ -297,8 +297,10 @@ export class PartitionRunner {
       if (scope.isCancelled || this.#partition?.replica !== replica || replica.leaderId !== -1) return
       const { member } = replica
       await this.#close('close')
-      if (copy.member !== member)
-        await dataDirectory.replaceFiles(this.#directoryOf(copy.member), this.#directoryOf(member))
+      if (copy.member !== member) {
+        await directories.delete(this.#directoryOf(member))
+        await dataDirectory.handOver(this.#directoryOf(copy.member), this.#directoryOf(member))
+      }
       const message =
         `${this.#name} continues from its newest copy, which is here, and its other replicas are rebuilt. They could ` +
         'elect no leader, because the brokers were restored from snapshots between which the partition had moved'

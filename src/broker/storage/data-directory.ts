@@ -297,13 +297,6 @@ export class DataDirectory {
     return to
   }
 
-  /** Gives the files of the closed replica `from` to the closed replica `to`, whose own are deleted. @throws Faulted */
-  async replaceFiles(from: string, to: string): Promise<void> {
-    await this.delete([to])
-    await moveDirectory(this.#world, this.partitionDirectory(from), this.partitionDirectory(to))
-    await this.#disk.syncFolder(`${this.path}/partitions`)
-  }
-
   /** Moves every partition directory that is not known to `orphans/`. Returns the new paths. @throws Faulted */
   async moveOrphansAside(isKnown: (name: string) => boolean, nowMs: number): Promise<string[]> {
     const orphans = this.#disk.list(`${this.path}/partitions`).filter((name) => !isKnown(name))

@@ -14,6 +14,8 @@ const clockLagMax = 3600
 const marginWithoutClock = 1_000_000
 /** The range of the random step. Above `clockEpochMax` there is room for over 100,000 such steps. */
 const restartSpread = 1000
+/** A burst of elections may put an epoch this far ahead of the clock, which then catches up. */
+const burstMax = 5
 
 export function epochAfterRepair(knownEpoch: number, nowMs: number): number {
   return Math.max(knownEpoch + 1, clockEpoch(nowMs))
@@ -22,23 +24,19 @@ export function epochAfterRepair(knownEpoch: number, nowMs: number): number {
 /** The epoch with which a log continues after `cluster recover` or `backup restore`. */
 export function epochAfterRecovery(knownEpoch: number, nowMs: number): number {
   const byClock = clockEpoch(nowMs)
-  return (
-    Math.max(knownEpoch, byClock) + (isClockWrong(knownEpoch, byClock) ? marginWithoutClock : recoveryMargin)
-  )
+  const isClockWrong = byClock === 0 || knownEpoch > byClock + clockLagMax
+  return Math.max(knownEpoch, byClock) + (isClockWrong ? marginWithoutClock : recoveryMargin)
 }
 
 /**
- * The epoch of an election among members whose disks may be older copies (raft/restores.ts). Without a usable clock, a
+ * The epoch of an election among members whose disks may be older copies (raft/restores.ts). If the clock is behind, a
  * random step makes it unlikely to be that of a lost history.
  * @param random returns a number in [0, 1)
  */
 export function epochAfterRestart(knownEpoch: number, nowMs: number, random: () => number): number {
-  if (!isClockWrong(knownEpoch, clockEpoch(nowMs))) return epochAfterRepair(knownEpoch, nowMs)
+  const byClock = clockEpoch(nowMs)
+  if (byClock > 0 && knownEpoch <= byClock + burstMax) return epochAfterRepair(knownEpoch, nowMs)
   return knownEpoch + recoveryMargin + Math.floor(random() * restartSpread)
-}
-
-function isClockWrong(knownEpoch: number, byClock: number): boolean {
-  return byClock === 0 || knownEpoch > byClock + clockLagMax
 }
 
 /** The seconds since 2020; 0 for a time that cannot be right. */
