@@ -82,6 +82,8 @@ export function accidentPlanFor(seed: number): Plan {
     durationMs,
     topics: [layout.topic],
     net: { ...plan.net, splitChance: 0, chunkBytesMax: 65_536, bytesPerMs: 1_000_000 },
+    // The clients never pause, so replicas on slower disks would not catch up.
+    syncMaxMs: Math.min(plan.syncMaxMs, 4),
     settings: { ...plan.settings, ...(hasLedger && ledgerSettings) },
     clients: { ...noClients, producers: 1 },
     faults: faultsBetween(firstFaultMs, durationMs, layout, random.fork('faults')),
