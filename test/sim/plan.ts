@@ -60,6 +60,8 @@ export interface Plan extends Features {
     readonly offsetListers: number
     /** Clients that ask random brokers for leaders. */
     readonly metadataReaders: number
+    /** Lengthens the pauses of idempotent producers and transactional writers by this factor. */
+    readonly slowdown?: number
     readonly deletesRecords: boolean
     readonly managesTopics: boolean
     readonly codecs: readonly ('none' | 'gzip' | 'snappy' | 'lz4')[]

@@ -68,6 +68,8 @@ export class Machine {
   processDisk: Disk | null = null
   /** The next process starts with `--join` and these brokers, instead of `--voters`. */
   join: readonly number[] = []
+  /** Further settings of the next process. */
+  settings: SettingValues = {}
   /** When the process went on after its last pause, whose time does not count for elections. */
   resumedMs = -Infinity
   /** Replaces operations of the disk by faults while it is set. */
@@ -140,7 +142,12 @@ export class Machine {
       host: this.host,
       port,
       advertised: null,
-      settings: settingsOf({ ...this.#options.settings, featureLevelMax: this.featureLevelMax, ...set }),
+      settings: settingsOf({
+        ...this.#options.settings,
+        ...this.settings,
+        featureLevelMax: this.featureLevelMax,
+        ...set,
+      }),
       onEvent: (event: BrokerEvent) => {
         if (isAlive()) this.#options.onEvent(event)
       },

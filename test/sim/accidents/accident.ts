@@ -23,6 +23,7 @@ import { sleep } from '../context.ts'
 import type { DisasterOptions } from '../disaster/disaster.ts'
 import { PromisedRecords } from '../disaster/promised-records.ts'
 import type { Fault } from '../faults.ts'
+import { formatMembers } from '../invariants.ts'
 import { imageOn } from '../replica-views.ts'
 import { partitionsIn } from '../settlement.ts'
 import { boundsOf, placements, probe } from '../workloads/probes.ts'
@@ -42,6 +43,7 @@ const readinessTimeouts = 32
 export class Accident {
   readonly #options: DisasterOptions
   readonly #plan: AccidentPlan
+  readonly #clusterId: string
   readonly #snapshots = new Map<number, Volume>()
   #oldest: readonly Holding[] | null = null
   #audit: Audit | null = null
@@ -51,6 +53,7 @@ export class Accident {
   constructor(options: DisasterOptions, plan: AccidentPlan) {
     this.#options = options
     this.#plan = plan
+    this.#clusterId = options.cluster.machine(1).broker?.clusterId ?? ''
   }
 
   /** @param delayMs by how much every snapshot is later than planned */
@@ -64,8 +67,10 @@ export class Accident {
 
   /** @param clients those that are running */
   async run(clients: readonly Promise<void>[]): Promise<void> {
-    const { context, phases } = this.#options
-    const { mistake } = this.#plan
+    const { context, cluster, phases } = this.#options
+    const { mistake, namesCluster } = this.#plan
+    if (namesCluster)
+      for (const machine of cluster.machines) machine.settings = { 'lograft.cluster.id': this.#clusterId }
     context.recorder.count(`accident ${mistake.kind}`)
     await this.#make(mistake)
     await this.#serve(clients)
@@ -127,6 +132,11 @@ export class Accident {
     cluster.stateChecker.isRolledBack = true
     injector.expectsRefusals = true
     await run()
+    const founder = cluster.machines.find(
+      ({ broker }) => broker !== null && broker.clusterId !== this.#clusterId,
+    )
+    if (founder !== undefined && this.#plan.namesCluster)
+      this.#options.context.recorder.violate(`accident-founded: ${founder.host} serves a second cluster`)
     await this.#restore(outages)
   }
 
@@ -199,6 +209,7 @@ export class Accident {
     // It may get a producer id that the cluster has issued before.
     const late = produce(context, 'late-producer')
     await phases.allServe()
+    await phases.eventually('leaders', () => this.#leaderless())
     for (const tp of context.partitions)
       await phases.eventually(`a write to ${partitionName(tp)}`, () =>
         this.#ask((client) => probe(context, client, tp)),
@@ -228,6 +239,25 @@ export class Accident {
       this.#audit?.check(image)
       return null
     })
+  }
+
+  /** Resolves with a description of a partition that has no leader, or null. */
+  async #leaderless(): Promise<string | null> {
+    const { context, cluster } = this.#options
+    await sleep(context, 400)
+    const image = await imageOn(cluster.stateChecker, 1)
+    if (typeof image === 'string') return image
+    for (const { key, quorum, members, revision } of partitionsIn(image)) {
+      const replicas = members.map((member) => cluster.stateChecker.running(quorum, member))
+      if (replicas.some((replica) => replica?.isReady)) continue
+      const states = replicas.map((one) =>
+        one === undefined
+          ? 'closed'
+          : `${formatMembers(one.membership.voters)}${formatMembers(one.membership.outgoing)}r${one.membership.revision}@${one.log.end}${one.isStandIn ? 'S' : ''}`,
+      )
+      return `${key} on ${formatMembers(members)} r${revision}: ${states.join(', ')}`
+    }
+    return null
   }
 
   /** Resolves with a partition whose end a read_committed consumer does not reach, or null. */

@@ -49,6 +49,8 @@ export interface AccidentPlan {
   readonly hasLedger: boolean
   /** Brokers 1001 and 1002 share the hosts of brokers 1 and 2, as under `--brokers 2`. */
   readonly hasHosts: boolean
+  /** From the mistake on, the brokers start with `lograft.cluster.id`. */
+  readonly namesCluster: boolean
 }
 
 interface Layout {
@@ -72,7 +74,7 @@ export function accidentPlanFor(seed: number): Plan {
   const layout = { brokers, voters, durationMs, topic: topicOf(hasHosts ? 3 : brokers.length, random) }
   const { mistake, snapshots } = mistakeOf(layout, random.fork('mistake'))
   const startMs = 'outages' in mistake ? Math.min(...mistake.outages.map(({ downMs }) => downMs)) : 0
-  const hasLedger = random.chance(0.5)
+  const hasLedger = random.chance(0.35)
   return {
     ...plan,
     ...noFeatures,
@@ -85,7 +87,7 @@ export function accidentPlanFor(seed: number): Plan {
     // The clients never pause, so replicas on slower disks would not catch up.
     syncMaxMs: Math.min(plan.syncMaxMs, 4),
     settings: { ...plan.settings, ...(hasLedger && ledgerSettings) },
-    clients: { ...noClients, producers: 1 },
+    clients: { ...noClients, producers: 1, slowdown: 5 },
     faults: faultsBetween(firstFaultMs, durationMs, layout, random.fork('faults')),
     disaster: null,
     accident: {
@@ -96,6 +98,7 @@ export function accidentPlanFor(seed: number): Plan {
         : [],
       hasLedger,
       hasHosts,
+      namesCluster: random.chance(0.5),
     },
   }
 }

@@ -37,7 +37,7 @@ export async function produce(context: Context, name: string): Promise<void> {
   const waiting: Promise<void>[] = []
   while (!context.isStopping) {
     for (let left = 1 + random.below(6); left > 0; left--) waiting.push(send(context, name, producer, random))
-    await sleep(context, random.below(100))
+    await sleep(context, random.below(100) * (context.plan.clients.slowdown ?? 1))
   }
   await Promise.all(waiting)
   await client.close({ timeoutMs: 1000 }).catch(() => {})

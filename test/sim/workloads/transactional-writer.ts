@@ -29,7 +29,7 @@ export async function writeTransactions(
         const transaction = producer.transaction()
         const end = await fill(transaction)
         // An outage that begins while the transaction is open separates its records from its marker.
-        await sleep(context, random.below(80))
+        await sleep(context, random.below(80) * (context.plan.clients.slowdown ?? 1))
         const decision = random.below(20)
         const outcome = decision < 11 ? await commit(transaction) : 'fail'
         end(outcome)
