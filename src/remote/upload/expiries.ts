@@ -1,11 +1,66 @@
 /**
  * Records when a partition's objects have expired, for `lograft.remote.delete.delay.ms`. The record travels from leader
  * to leader in the copy of the manifest. Losing any part of it only keeps objects for longer.
+ *
+ * The delay runs on the monotonic clock: a jump of the wall clock may make records expire, and must not also end the
+ * delay that lets a backup bring them back.
  */
-import type { Expiry } from '../manifest-copy.ts'
+import type { Clock } from '../../io/world.ts'
+import type { CopyWriter, Expiry } from '../manifest-copy.ts'
+
+/** The times of the expiries count only relative to `atMs`. */
+type SavedExpiries = Pick<CopyWriter, 'atMs' | 'expiries'>
 
 /** The delay is divided into this many steps, so an object stays up to one step longer than it has to. */
 const steps = 32
+
+export class Expiries {
+  readonly #clock: Clock
+  readonly #delayMs: () => number
+  /** With monotonic times; null until the first call of `advance`. */
+  #expiries: readonly Expiry[] | null = null
+
+  constructor(clock: Clock, delayMs: () => number) {
+    this.#clock = clock
+    this.#delayMs = delayMs
+  }
+
+  /** The offset from which expired objects are still kept. */
+  get keptFrom(): number {
+    return keptFrom(this.#expiries ?? [], this.#clock.monotonic(), this.#delayMs())
+  }
+
+  /** Changes whenever the record should be saved again, so that the next leader knows how long objects have waited. */
+  get step(): number | null {
+    const isWaiting = this.keptFrom < (this.#expiries?.at(-1)?.offset ?? 0)
+    return isWaiting ? stepOf(this.#clock.monotonic(), this.#delayMs()) : null
+  }
+
+  /**
+   * Notes that the objects below `offset` have expired, and returns the record to save.
+   * @param inherited the previous leader's record, which the first call continues
+   */
+  advance(offset: number, inherited: SavedExpiries | undefined): SavedExpiries {
+    const [atMs, nowMs] = [this.#clock.now(), this.#clock.monotonic()]
+    const known = this.#expiries ?? (inherited === undefined ? [] : this.#resume(inherited))
+    this.#expiries = withExpiry(known, offset, nowMs, this.#delayMs())
+    return { atMs, expiries: shifted(this.#expiries, atMs - nowMs) }
+  }
+
+  /** Only the wall clocks can tell the time since the record was saved, and they are trusted for one step. */
+  #resume({ atMs, expiries }: SavedExpiries): Expiry[] {
+    const elapsedMs = Math.min(Math.max(0, this.#clock.now() - atMs), this.#delayMs() / steps)
+    return shifted(expiries, this.#clock.monotonic() - elapsedMs - atMs)
+  }
+}
+
+function shifted(expiries: readonly Expiry[], byMs: number): Expiry[] {
+  return expiries.map(({ offset, atMs }) => ({ offset, atMs: Math.ceil(atMs + byMs) }))
+}
+
+function stepOf(ms: number, delayMs: number): number {
+  return Math.floor(ms / Math.max(1, delayMs / steps))
+}
 
 /** Adds that the manifest names no object that begins below `offset`, and drops what the delay does not need. */
 export function withExpiry(
@@ -18,8 +73,8 @@ export function withExpiry(
   // The offset goes back when the first object of an empty manifest begins below the log start.
   const reached = expiries[earlier.length]
   if (reached !== undefined) return [...earlier, { offset, atMs: reached.atMs }]
-  const stepOf = (ms: number): number => Math.floor(ms / Math.max(1, delayMs / steps))
-  const all = [...earlier.filter(({ atMs }) => stepOf(atMs) !== stepOf(nowMs)), { offset, atMs: nowMs }]
+  const step = stepOf(nowMs, delayMs)
+  const all = [...earlier.filter(({ atMs }) => stepOf(atMs, delayMs) !== step), { offset, atMs: nowMs }]
   const due = keptFrom(all, nowMs, delayMs)
   return all.filter((one) => one.offset >= due).slice(-2 * steps)
 }

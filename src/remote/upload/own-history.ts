@@ -2,26 +2,26 @@
  * A leader's history in the store. It keeps the copy of the manifest current, begins a new history when a different log
  * uses the same one, and decides which objects the leader may delete.
  *
- * A log and a copy of it cannot tell which is the original, so both follow the same rules. Each leadership claims its
+ * A log and a clone of it cannot tell which is the original, so both follow the same rules. Each leadership claims its
  * history with a copy of a new revision, and waits before it deletes anything. Whoever finds a copy that its own log
  * cannot have written, or misses its own, continues in a new history. Neither deletes what both may name.
  */
 import { crc32c } from '../../base/crc32c.ts'
-import { Refused } from '../../base/errors.ts'
+import { Faulted, Refused } from '../../base/errors.ts'
 import { StoreFaulted } from '../../io/object-store.ts'
 import { headOf, type ManifestState, uploadedEnd } from '../../log/state/manifest.ts'
 import { historyOfObject, isOfHistory, readCopies, type StoredHistory } from '../histories.ts'
-import { copiesPrefix, copyKey, type Expiry, encodeCopy, type PartitionName } from '../manifest-copy.ts'
+import { copiesPrefix, copyKey, encodeCopy, type PartitionName } from '../manifest-copy.ts'
 import { type ParsedObjectKey, partitionPrefix } from '../object-format.ts'
-import { keptFrom, withExpiry } from './expiries.ts'
+import { Expiries } from './expiries.ts'
 import { otherHistoryEvent } from './history-events.ts'
 import type { Leadership } from './leadership.ts'
 import { isStored } from './stored-ranges.ts'
 import type { UploadContext } from './tiered-partition.ts'
 
-/** What this leadership has last brought about in the store. */
+/** The copy of the manifest that this leadership has last written. */
 interface Claim {
-  /** Of its copy; null when tiering is off, and the history has none. */
+  /** null if it has removed the copy instead, because tiering is off. */
   readonly key: string | null
   /** What the copy was made from. All parts are immutable, so they are compared by identity. */
   readonly source: readonly unknown[]
@@ -37,7 +37,8 @@ export class OwnHistory {
   readonly #leadership: Leadership
   readonly #name: PartitionName
   readonly #onDiscarded: () => void
-  /** Tells this leadership's copies from those of a copied log in the same epoch. */
+  readonly #expiries: Expiries
+  /** Tells this leadership's copies from those of a cloned log in the same epoch. */
   readonly #writerId: string
   /** The manifest at the beginning of the leadership. */
   readonly #inherited: ManifestState
@@ -53,7 +54,8 @@ export class OwnHistory {
   #noticeEndMs = -Infinity
   /** Since when the store has rejected the copy; Infinity if it has accepted the last one. */
   #rejectedSinceMs = Infinity
-  #expiries: readonly Expiry[] | null = null
+  /** Wakes `defendDuring`. */
+  #wake = (): void => {}
 
   /** @param onDiscarded called when a different history has gone, so that its objects may be garbage now */
   constructor(context: UploadContext, leadership: Leadership, onDiscarded: () => void) {
@@ -64,6 +66,7 @@ export class OwnHistory {
     this.#leadership = leadership
     this.#name = { clusterId, topicId: topic.id, index }
     this.#onDiscarded = onDiscarded
+    this.#expiries = new Expiries(world.clock, context.deleteDelayMs)
     this.#writerId = world.random.bytes(8).toString('hex')
     this.#inherited = leadership.partition.replica.log.manifest
     this.#needsListing = this.#inherited.revision > 0
@@ -83,6 +86,35 @@ export class OwnHistory {
   observe(keys: ReadonlySet<string>): void {
     const known = [...this.#own, ...this.#others]
     if (known.length !== keys.size || known.some(({ stored }) => !keys.has(stored.key))) this.invalidate()
+    this.#wake()
+  }
+
+  /**
+   * Awaits an upload, and meanwhile responds to changes of the copies. A slow or throttled upload may take longer than
+   * a clone waits before it deletes objects.
+   * @returns null if a new history has begun, which does not own the uploaded object
+   */
+  async defendDuring<Result>(upload: () => Promise<Result>): Promise<Result | null> {
+    const { ownedEpoch } = this.#leadership.manifest
+    const result = upload()
+    const ended = Promise.allSettled([result]).then(() => 'ended')
+    const observed = () => new Promise<void>((resolve) => (this.#wake = resolve))
+    do {
+      if (this.#needsListing) await this.#tryToClaim()
+    } while ((await Promise.race([ended, observed()])) !== 'ended')
+    const uploaded = await result
+    return this.#leadership.manifest.ownedEpoch === ownedEpoch ? uploaded : null
+  }
+
+  /** After a failure, the next listing or the rest of the turn tries again. */
+  async #tryToClaim(): Promise<void> {
+    try {
+      await this.verify()
+      await this.writeCopy()
+    } catch (error) {
+      if (!(error instanceof Faulted || error instanceof Refused)) throw error
+      this.invalidate()
+    }
   }
 
   /** The offset up to which this history could be restored from the store alone. */
@@ -169,7 +201,7 @@ export class OwnHistory {
     }
   }
 
-  /** A deposed leader takes its successor's copy for a foreign one, but cannot commit this. */
+  /** Begins a new history. A deposed leader takes its successor's copy for a foreign one, but cannot commit this. */
   async #begin(found: readonly StoredHistory[]): Promise<void> {
     const { manifest, epoch } = this.#leadership
     const highest = found.reduce((id, one) => Math.max(id, one.id, one.stored.epoch), manifest.ownedEpoch)
@@ -196,21 +228,27 @@ export class OwnHistory {
     this.#onDiscarded()
   }
 
+  /** Suspends deletions for the notice period, in which a running clone writes its own copy. */
   #giveNotice(): void {
     const { world, noticeMs } = this.#context
     this.#noticeEndMs = world.clock.monotonic() + noticeMs
   }
 
-  /** Whether tiering was turned off, so that the history needs neither a copy nor its expired objects. */
+  /** Whether tiering was turned off, so that the history no longer needs its expired objects. */
   get #hasEnded(): boolean {
     const { manifest, partition } = this.#leadership
     return manifest.entries.length === 0 && partition.settings.remoteStorage === 'off'
   }
 
+  /** Beside other histories, an ended one keeps an empty copy. Deleting the topic would otherwise delete one of them. */
+  get #needsCopy(): boolean {
+    return !this.#hasEnded || this.#others.length > 0
+  }
+
   get #source(): unknown[] {
     const { entries, start, snapshots } = this.#leadership.manifest
     const { configs, placements } = this.#leadership.partition.topic
-    return [entries, start, snapshots, configs, placements.length, this.#hasEnded]
+    return [entries, start, snapshots, configs, placements.length, this.#needsCopy, this.#expiries.step]
   }
 
   /** Whether the store has a copy of this history from this leadership. Objects are uploaded only then. */
@@ -222,19 +260,20 @@ export class OwnHistory {
     return this.#source.every((part, at) => part === this.#claim?.source[at])
   }
 
-  /** Resolves when this history's only copy is current, or when an ended one has none. @throws Faulted, Refused */
+  /** Resolves when this history's only copy is current, or is removed if it needs none. @throws Faulted, Refused */
   async writeCopy(): Promise<void> {
     const isCurrent = this.#isCopyCurrent
     if (!isCurrent) await this.refresh()
     const hadClaim = this.#claim !== null
-    if (!isCurrent) this.#claim = this.#hasEnded ? { key: null, source: this.#source } : await this.#put()
+    if (!isCurrent) this.#claim = this.#needsCopy ? await this.#put() : { key: null, source: this.#source }
     this.#rejectedSinceMs = Infinity
     const superseded = this.#own.filter(({ stored }) => stored.key !== this.#claim?.key)
     try {
       if (superseded.length > 0) await this.#context.store.remove(superseded.map(({ stored }) => stored.key))
       this.#own = this.#own.filter((one) => !superseded.includes(one))
     } finally {
-      // A log that has only just begun tiering shares no object. Without a copy, the removal is the claim.
+      // A clone needs time to respond to the first claim, and to the removal of a copy that it may have written.
+      // At revision 1 nothing has been uploaded that a clone could share.
       const isNewClaim = !hadClaim && this.#leadership.manifest.revision > 1
       const isOfOthers = superseded.some(({ copy }) => copy?.writer?.id !== this.#writerId)
       if (isNewClaim || isOfOthers) this.#giveNotice()
@@ -244,14 +283,15 @@ export class OwnHistory {
   async #put(): Promise<Claim> {
     const { store, world } = this.#context
     const leadership = this.#leadership
-    // This mark changes only the revision, by which any other copy of this log sees that it has not written the claim.
+    // This mark changes only the revision, which shows any clone of this log that the claim is not its own.
     if (leadership.manifest.revision === this.#inherited.revision)
       await leadership.commit({ type: 'localStart', offset: 0 })
     const { manifest } = leadership
     const { revision, start, ownedEpoch: history } = manifest
     const { name: topicName, placements, configs } = leadership.partition.topic
+    const expiries = this.#expiries.advance(headOf(manifest), this.#own.at(-1)?.copy?.writer)
     const source = this.#source
-    const writer = { history, id: this.#writerId, atMs: world.clock.now(), expiries: this.#updateExpiries() }
+    const writer = { history, id: this.#writerId, ...expiries }
     const topic = { topicName, partitions: placements.length, configs: Object.fromEntries(configs) }
     const copy = { ...this.#name, ...topic, manifest, writer }
     const content = encodeCopy(copy)
@@ -264,17 +304,9 @@ export class OwnHistory {
     return { key, source }
   }
 
-  #updateExpiries(): readonly Expiry[] {
-    const { world, deleteDelayMs } = this.#context
-    const known = this.#expiries ?? this.#own.at(-1)?.copy?.writer?.expiries ?? []
-    this.#expiries = withExpiry(known, headOf(this.#leadership.manifest), world.clock.now(), deleteDelayMs())
-    return this.#expiries
-  }
-
   /** The offset from which expired objects are still kept. */
   get keptFrom(): number {
-    const { world, deleteDelayMs } = this.#context
-    return this.#hasEnded ? Infinity : keptFrom(this.#expiries ?? [], world.clock.now(), deleteDelayMs())
+    return this.#hasEnded ? Infinity : this.#expiries.keptFrom
   }
 
   /**

@@ -161,7 +161,7 @@ export class PartitionUploader {
     return true
   }
 
-  /** Uploads the next object of a segment, up to `to`. Returns whether there was anything to upload. */
+  /** Uploads the next object of a segment, up to `to`. Returns whether it has committed one. */
   async #upload({ lastAppendMs }: SegmentSummary, to: number): Promise<boolean> {
     const { budget, loopBudget, totals, onEvent } = this.#context
     const { partition } = this
@@ -170,7 +170,8 @@ export class PartitionUploader {
     if (from >= to) return false
     const bytesMax = budget.objectBytesMax
     const checkLeads = (): void => this.#leadership.check()
-    const change = await budget.run(Math.min(bytesMax, log.bytesBetween(from, to)), async () => {
+    const bytes = Math.min(bytesMax, log.bytesBetween(from, to))
+    const transfer = async () => {
       const source = { partition, from, to, bytesMax, lastAppendMs, loopBudget, checkLeads }
       const object = await readObject(source).catch((error: unknown) => {
         if (error instanceof Faulted && error.source === 'bytes') partition.damaged(error)
@@ -181,7 +182,8 @@ export class PartitionUploader {
       const range = await this.#put(object)
       object.release()
       return { type: 'uploaded', range, epochs } as const
-    })
+    }
+    const change = await this.history.defendDuring(() => budget.run(bytes, transfer))
     if (change === null) return false
     const { range } = change
     await this.#commitObject(change, range)

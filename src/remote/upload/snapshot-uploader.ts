@@ -87,12 +87,10 @@ export class SnapshotUploader {
     this.#sweptFor = null
     for await (const part of snapshotParts(key, content())) {
       leadership.check()
-      await budget.run(part.content.length, () => store.put(part.key, [part.content]))
+      const put = () => budget.run(part.content.length, () => store.put(part.key, [part.content]))
+      if ((await this.#history.defendDuring(put)) === null) return
       totals.uploadedBytes += part.content.length
       totals.uploadedObjects++
-      // A large snapshot takes longer than a different log waits for this one to defend its history.
-      if (this.#history.needsListing) await this.#history.verify()
-      await this.#history.writeCopy()
     }
     const earlier = this.#uploaded.filter(({ offset }) => offset < described.offset)
     const snapshots = [...earlier, { ...described, key }].slice(-kept)

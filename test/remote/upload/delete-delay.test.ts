@@ -35,7 +35,7 @@ t.test('a failover and a restart neither shorten the delay nor begin it again', 
     await tier.start()
     await cluster.pass(endMs - cluster.clock.monotonic())
     t.strictSame(tier.keys, keys)
-    await cluster.pass(2000)
+    await cluster.pass(5000)
     t.strictSame(tier.keys, [])
   }),
 )
@@ -65,4 +65,26 @@ for (const [way, free] of Object.entries(waysToFreeSpace)) {
       t.strictSame(tier.keys, [])
     }),
   )
+}
+
+for (const jumpMs of [86_400_000, -86_400_000]) {
+  for (const restarts of [false, true]) {
+    t.test(
+      `a clock that jumps by ${jumpMs} ms${restarts ? ' before a restart' : ''} does not change the delay`,
+      (t) =>
+        TieredCluster.run({ brokers: 1, settings: { [delay]: 30_000 } }, async (tier, cluster) => {
+          await tier.produce(3 * perSegment + 1)
+          await tier.settle()
+          const { keys } = tier
+          await tier.deleteRecords(-1)
+          await cluster.pass(15_000)
+          cluster.machine(1).jumpClock(jumpMs)
+          if (restarts) await cluster.stop().then(() => tier.start())
+          await cluster.pass(12_000)
+          t.strictSame(tier.keys, keys)
+          await cluster.pass(8000)
+          t.strictSame(tier.keys, [])
+        }),
+    )
+  }
 }

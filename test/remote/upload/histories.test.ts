@@ -201,3 +201,49 @@ t.test('a data directory from before the topic was tiered reports what the store
     t.strictSame(await restorableEnds(tier), [2 * perSegment])
   }),
 )
+
+for (const does of ['has a shorter retention', 'deletes the topic']) {
+  t.test(`a copy ${does} while the original waits for a slow upload`, (t) =>
+    TieredCluster.run({ brokers: 1 }, async (tier, cluster) => {
+      const limitRate = (rate: string) =>
+        cluster.withClient((client) =>
+          client
+            .admin()
+            .alterConfigs(
+              { type: 'broker', name: '1' },
+              { 'remote.log.manager.copy.max.bytes.per.second': rate },
+            ),
+        )
+      await tier.produce(5 * perSegment + 1)
+      await tier.settle()
+      await limitRate('1')
+      await tier.produce(2 * perSegment)
+      await cluster.pass(2000)
+      await beginnings['of a running broker']?.(tier)
+      await cluster.withClient(async (client) => await actions[does]?.(client), [copy])
+      await cluster.pass(10_000)
+      await limitRate('-1')
+      await cluster.pass(10_000)
+      t.strictSame(await tier.recordsOn(), tier.sent)
+      t.ok((await restorableEnds(tier)).includes(7 * perSegment))
+    }),
+  )
+}
+
+t.test('a lost history outlives a topic that is deleted after its tiering was turned off', (t) =>
+  TieredCluster.run({ brokers: 1 }, async (tier, cluster) => {
+    await tier.produce(2 * perSegment + 1)
+    await tier.settle()
+    const files = cluster.files(1)
+    await tier.produce(3 * perSegment)
+    await tier.settle()
+    await cluster.stop()
+    await cluster.setFiles(1, files)
+    await tier.start()
+    for (const does of ['idles', 'turns tiering off', 'deletes the topic']) {
+      await cluster.withClient(async (client) => await actions[does]?.(client))
+      await cluster.pass(8000)
+    }
+    t.equal((await restorableEnds(tier))[0], 5 * perSegment)
+  }),
+)
