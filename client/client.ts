@@ -80,6 +80,7 @@ export type {
   ListGroupsOptions,
   MemberDescription,
 } from './admin/group-descriptions.ts'
+export type { HistoryChoice, RemoteHistory } from './admin/history-choice.ts'
 export type { WaitOptions } from './admin/polling.ts'
 export type { LeaderTransfer } from './admin/transfer-plan.ts'
 export * from './avro/schema-registry.ts'

@@ -1,4 +1,4 @@
-/** Topics that other clusters have uploaded to the object store. Brokers of lograft support this, others do not. */
+/** Topics that can be restored from the object store. Brokers of lograft support this, others do not. */
 import { ListRemoteTopics } from '../../src/protocol/apis/list-remote-topics.ts'
 import { RestorePartitions, restoreSourceConfig } from '../../src/protocol/apis/restore-partitions.ts'
 import { BrokerRefused, expectNoError, InvalidArgument, KafkaError } from '../base/errors.ts'
@@ -7,17 +7,27 @@ import { checkTopic, partitionName } from '../base/partition.ts'
 import type { Cluster } from '../connection/cluster.ts'
 import { alterConfigs, checkConfigs, describeConfigs } from './admin-configs.ts'
 import { createTopics, describeTopics } from './admin-topics.ts'
+import {
+  checkHistoryChoice,
+  chooseHistory,
+  type HistoryChoice,
+  type RemoteHistory,
+} from './history-choice.ts'
 import { requestFromLeaders } from './leader-requests.ts'
 
 /** What the object store holds of a partition. */
 export interface RemotePartition {
   readonly partition: number
   readonly logStart: number
-  /** The offset after the last uploaded record; 0 if nothing was uploaded. */
+  /** The offset after the last uploaded record, or that of a later snapshot; 0 if nothing was uploaded. */
   readonly endOffset: number
   readonly bytes: number
   /** Why the partition cannot be restored; null if it can. */
   readonly damage: string | null
+  /** Oldest first. Present if there are several; the other members then describe the longest, or the restored one. */
+  readonly histories?: readonly RemoteHistory[]
+  /** The id of the history that the other members describe. Present with `histories`. */
+  readonly history?: number
 }
 
 export interface RemoteTopic {
@@ -34,6 +44,11 @@ export interface RestoreTopicOptions {
   /** This and `topicId` choose among several topics with the same name. */
   readonly clusterId?: string | undefined
   readonly topicId?: string | undefined
+  /**
+   * Chooses among the histories of a partition. Defaults to the longest, but the call is refused if a different one
+   * has more bytes.
+   */
+  readonly history?: HistoryChoice | undefined
   /** The name of the new topic. Defaults to the old one. */
   readonly as?: string | undefined
   /** Defaults to the cluster's default.replication.factor. */
@@ -77,7 +92,7 @@ export async function listRemoteTopics(
 }
 
 type Page = ReturnType<typeof ListRemoteTopics.decodeResponse>
-type Extent = Pick<Page['topics'][number]['partitions'][number], 'startOffset' | 'endOffset' | 'sizeBytes'>
+type ListedRow = Page['topics'][number]['partitions'][number]
 
 function toRemoteTopic({
   name,
@@ -89,12 +104,28 @@ function toRemoteTopic({
   return {
     ...{ name, topicId, clusterId },
     configs: Object.fromEntries(configs.map((config) => [config.name, config.value])),
-    partitions: partitions.map((row, partition) => toRemotePartition(partition, row, row.damage)),
+    partitions: partitions.map(toRemotePartition),
   }
 }
 
-function toRemotePartition(partition: number, row: Extent, damage: string | null): RemotePartition {
-  return { partition, logStart: row.startOffset, endOffset: row.endOffset, bytes: row.sizeBytes, damage }
+function toRemotePartition(row: ListedRow, partition: number): RemotePartition {
+  const listed = { partition, ...extentOf(row), damage: row.damage }
+  if (row.histories.length < 2) return listed
+  const histories = row.histories.map(({ id, writtenAtMs, damage, ...extent }) => {
+    return { id, ...extentOf(extent), writtenAt: writtenAtMs < 0 ? null : writtenAtMs, damage }
+  })
+  return withHistory({ ...listed, histories }, 'longest')
+}
+
+function extentOf(row: Pick<ListedRow, 'startOffset' | 'endOffset' | 'sizeBytes'>) {
+  return { logStart: row.startOffset, endOffset: row.endOffset, bytes: row.sizeBytes }
+}
+
+function withHistory(listed: RemotePartition, choice: HistoryChoice | undefined): RemotePartition {
+  const chosen = chooseHistory(listed.partition, listed.histories ?? [], choice)
+  if (chosen === undefined) return listed
+  const { id: history, logStart, endOffset, bytes, damage } = chosen
+  return { ...listed, logStart, endOffset, bytes, damage, history }
 }
 
 /**
@@ -106,7 +137,7 @@ export async function restoreTopic(
   name: string,
   options: RestoreTopicOptions,
 ): Promise<RestoredTopic> {
-  const known = ['clusterId', 'topicId', 'as', 'replicationFactor', 'configs', 'skipDamaged']
+  const known = ['clusterId', 'topicId', 'history', 'as', 'replicationFactor', 'configs', 'skipDamaged']
   checkOptions('restoreTopic', options, known)
   const { as: topic = name, configs = {} } = options
   checkTopic(name)
@@ -115,7 +146,9 @@ export async function restoreTopic(
   for (const config of [restoreSourceConfig, 'remote.storage.enable'])
     if (config in configs) throw new InvalidArgument(`config ${config} is set by the restore itself`)
   const source = choose(await listRemoteTopics(cluster, { name }), name, options)
-  const damaged = source.partitions.find(({ damage }) => damage !== null)
+  checkHistoryChoice(options.history, source.partitions.length)
+  const chosen = source.partitions.map((listed) => withHistory(listed, options.history))
+  const damaged = chosen.find(({ damage }) => damage !== null)
   if (damaged !== undefined && options.skipDamaged !== true) {
     const remedy = 'Put an intact copy in its place, or skip the damaged partitions, which then start empty'
     throw new BrokerRefused(
@@ -127,7 +160,7 @@ export async function restoreTopic(
   const { topicId, partitions: count } = await createTarget(cluster, topic, source, options)
   const partitions: RemotePartition[] = []
   for (let from = 0; from < count; from += partitionsPerRound) {
-    const round = source.partitions.slice(from, Math.min(count, from + partitionsPerRound))
+    const round = chosen.slice(from, Math.min(count, from + partitionsPerRound))
     partitions.push(...(await restorePartitions(cluster, topic, sourceOf(source), round)))
   }
   await alterConfigs(cluster, { type: 'topic', name: topic }, { ...configs, [restoreSourceConfig]: null }, {})
@@ -154,7 +187,7 @@ function choose(named: readonly RemoteTopic[], name: string, wanted: RestoreTopi
     'UNKNOWN_TOPIC_OR_PARTITION',
     `topic ${name}`,
     named.length === 0
-      ? 'no other cluster has uploaded a topic with this name to the object store, or you may not read it'
+      ? 'no other cluster has uploaded a topic with this name to the object store and this one has lost no history of it, or you may not read it'
       : `the object store holds it only with ${list(named)}`,
     'list the topics in the store, and check the name and the ids',
   )
@@ -174,8 +207,8 @@ async function createTarget(
   } catch (error) {
     if (!(error instanceof KafkaError && error.code === 'TOPIC_ALREADY_EXISTS')) throw error
     const [present] = await describeConfigs(cluster, { type: 'topic', name }, [restoreSourceConfig])
-    if (present?.value !== sourceOf(source)) {
-      const detail = present?.value ? `it is being restored from ${present.value}` : 'it exists'
+    const detail = obstacleToResuming(present?.value ?? '', source)
+    if (detail !== null) {
       throw new BrokerRefused(
         error.code,
         `topic ${name}`,
@@ -194,6 +227,18 @@ async function createTarget(
   return { topicId, partitions: Math.min(partitions.length, source.partitions.length) }
 }
 
+/** @param restoringFrom the `lograft.restore.source` of the topic that exists */
+function obstacleToResuming(restoringFrom: string, source: RemoteTopic): string | null {
+  if (restoringFrom === '') return 'it exists'
+  if (restoringFrom !== sourceOf(source)) return `it is being restored from ${restoringFrom}`
+  // The config does not record the choice, and a partition must not get one history's snapshot and another's records.
+  return hasHistories(source) ? 'its interrupted restore may have chosen different histories' : null
+}
+
+export function hasHistories({ partitions }: RemoteTopic): boolean {
+  return partitions.some(({ histories }) => histories !== undefined)
+}
+
 async function restorePartitions(
   cluster: Cluster,
   topic: string,
@@ -204,12 +249,20 @@ async function restorePartitions(
   const intact = round.filter(({ damage }) => damage === null).map(({ partition }) => ({ topic, partition }))
   const rows = await requestFromLeaders(cluster, what, intact, async (leader, items) => {
     const partitions = items.map(({ partition }) => partition)
-    const response = await cluster.request(leader, RestorePartitions, { topic, source, partitions })
+    const histories = round.flatMap(({ partition, history: id }) =>
+      id !== undefined && partitions.includes(partition) ? { partition, id } : [],
+    )
+    const response = await cluster.request(leader, RestorePartitions, {
+      topic,
+      source,
+      partitions,
+      histories,
+    })
     expectNoError(response.errorCode, what, response.errorMessage)
     return response.partitions
   })
   return round.map((listed) => {
     const row = rows.get(partitionName({ topic, partition: listed.partition }))
-    return row === undefined ? listed : toRemotePartition(listed.partition, row, null)
+    return row === undefined ? listed : { ...listed, ...extentOf(row) }
   })
 }

@@ -138,7 +138,8 @@ export class Admin {
   }
 
   /**
-   * Lists the topics that other clusters have uploaded to this cluster's object store, sorted by name.
+   * Lists the topics that other clusters have uploaded to this cluster's object store, and the histories that this
+   * cluster has lost, sorted by name.
    * @throws UnsupportedVersion at brokers other than lograft's
    */
   listRemoteTopics(options: { name?: string | undefined } = {}): Promise<remote.RemoteTopic[]> {
@@ -147,7 +148,7 @@ export class Admin {
 
   /**
    * Creates a topic from one of `listRemoteTopics`, with its partitions, offsets and configs. No records are copied.
-   * A call after an interruption continues the work.
+   * A call after an interruption continues the work, unless the source has several histories.
    */
   restoreTopic(name: string, options: remote.RestoreTopicOptions = {}): Promise<remote.RestoredTopic> {
     return this.#run('restoreTopic', (cluster) => remote.restoreTopic(cluster, name, options))

@@ -5,8 +5,10 @@
 import { Faulted, Refused } from '../base/errors.ts'
 import { StoreFaulted } from '../io/object-store.ts'
 import { uploadedEnd } from '../log/state/manifest.ts'
+import { longestHistory } from '../protocol/remote-history.ts'
 import { buildEndTransactionMarker } from '../records/end-transaction-marker.ts'
-import type { ListedPartition, RemoteTopicsPage } from '../remote/remote-topics.ts'
+import type { ManifestCopy, PartitionName } from '../remote/manifest-copy.ts'
+import type { RemoteTopicsPage, RestoringCluster, UploadedExtent } from '../remote/remote-topics.ts'
 import { whenCommitted } from '../replica/replica.ts'
 import { restoreManifest, skipOffsets } from '../replica/restore-manifest.ts'
 import type { Broker } from './broker.ts'
@@ -19,11 +21,12 @@ export function listRemoteTopics(
   name: string | null,
   cursor: string | null,
 ): Promise<RemoteTopicsPage> {
-  return fromStore(broker, ({ topics }) => topics.list(broker.clusterId, name, cursor))
+  return fromStore(broker, ({ topics }) => topics.list(restoringCluster(broker), name, cursor))
 }
 
 /**
  * Makes a partition continue the one with its index in `source`, unless it does already.
+ * @param historyId undefined for the longest history
  * @param mayRead whether the caller may read a topic with this name
  * @throws Refused
  */
@@ -31,26 +34,23 @@ export async function restorePartition(
   broker: Broker,
   partition: Partition,
   source: string,
+  historyId: number | undefined,
   mayRead: (topic: string) => boolean,
-): Promise<Omit<ListedPartition, 'damage'>> {
+): Promise<Omit<UploadedExtent, 'damage'>> {
   const { replica, index } = partition
   const isRestored = (): boolean => uploadedEnd(replica.log.manifest) > 0
   checkRestoring(partition, source)
   const [clusterId = '', topicId = ''] = source.split('/')
-  if (clusterId === broker.clusterId)
-    throw new Refused(
-      'INVALID_REQUEST',
-      "the source is a topic of this cluster, which deletes that topic's objects",
-    )
-  const copy = isRestored()
-    ? null
-    : await fromStore(broker, ({ topics }) => topics.newestCopy({ clusterId, topicId, index }))
+  const copy = isRestored() ? null : await chosenCopy(broker, { clusterId, topicId, index }, historyId)
   if (copy !== null && !mayRead(copy.topicName))
     throw new Refused(
       'TOPIC_AUTHORIZATION_FAILED',
       'authorization failed: a restore needs Read on the old name of the topic',
     )
-  if (copy?.manifest.entries.some(({ key }) => key.startsWith(`${broker.clusterId}/`)))
+  if (
+    clusterId !== broker.clusterId &&
+    copy?.manifest.entries.some(({ key }) => key.startsWith(`${broker.clusterId}/`))
+  )
     throw new Refused(
       'INVALID_REQUEST',
       'the source refers to objects of this cluster, which deletes them with their own topic. Delete the new topic, and restore into a different cluster',
@@ -90,6 +90,36 @@ async function completeLog(
     replica.propose(buildEndTransactionMarker(marker, Math.round(broker.world.clock.now())))
   if (replica.highWatermark < log.end)
     await whenCommitted(replica, { endOffset: log.end, epoch: replica.epoch })
+}
+
+/** Returns null for a partition that offers no history, and so starts empty. @throws Refused */
+async function chosenCopy(
+  broker: Broker,
+  source: PartitionName,
+  historyId: number | undefined,
+): Promise<ManifestCopy | null> {
+  const offered = await fromStore(broker, ({ topics }) =>
+    topics.historiesOf(restoringCluster(broker), source),
+  )
+  const chosen =
+    historyId === undefined ? longestHistory(offered) : offered.find(({ id }) => id === historyId)
+  if (chosen === undefined && historyId !== undefined)
+    throw new Refused(
+      'INVALID_REQUEST',
+      `the object store does not offer history ${historyId}: delete the new topic, and list the histories again`,
+    )
+  if (chosen?.damage) throw new Refused('INVALID_RECORD', chosen.damage)
+  return chosen?.copy ?? null
+}
+
+function restoringCluster({ clusterId, image }: Broker): RestoringCluster {
+  return {
+    clusterId,
+    stateOf(topicId) {
+      if (image.topics.byId(topicId) !== undefined) return 'present'
+      return image.formerlyTiered.has(topicId) ? 'beingDeleted' : 'absent'
+    },
+  }
 }
 
 function checkRestoring({ replica, settings, topic, isClosed }: Partition, source: string): void {

@@ -1,26 +1,48 @@
-/** Finds the topics that other clusters have uploaded, by the copies of their manifests, for `lograft topic restore`. */
-import { Refused, UpgradeRequired } from '../base/errors.ts'
-import { type ObjectStore, StoreFaulted } from '../io/object-store.ts'
+/** Finds the topics and histories that can be restored, by the copies of their manifests, for `lograft topic restore`. */
+import { Refused } from '../base/errors.ts'
+import type { ObjectStore } from '../io/object-store.ts'
 import { uploadedEnd } from '../log/state/manifest.ts'
 import { restoreSourceConfig } from '../protocol/apis/restore-partitions.ts'
+import { longestHistory } from '../protocol/remote-history.ts'
+import { listHistories, type StoredHistory } from './histories.ts'
 import {
   clusterIdsIn,
   copiesPrefix,
   listCopies,
   type ManifestCopy,
-  newestCopies,
   type PartitionName,
   partitionsMax,
-  readCopy,
-  type StoredCopy,
 } from './manifest-copy.ts'
 
-export interface ListedPartition {
+/** The cluster that lists or restores. */
+export interface RestoringCluster {
+  readonly clusterId: string
+  /** 'absent': a recovery has lost the topic, or its deletion has kept the objects. */
+  stateOf(topicId: string): 'present' | 'beingDeleted' | 'absent'
+}
+
+export interface UploadedExtent {
   readonly startOffset: number
   readonly endOffset: number
   readonly sizeBytes: number
   /** Why its manifest cannot be used. */
   readonly damage: string | null
+}
+
+export interface ListedHistory extends UploadedExtent {
+  readonly id: number
+  /** -1 if it is unknown. */
+  readonly writtenAtMs: number
+}
+
+export interface OfferedHistory extends ListedHistory {
+  /** null if it is damaged. */
+  readonly copy: ManifestCopy | null
+}
+
+/** Its extent is that of the longest history. */
+export interface ListedPartition extends UploadedExtent {
+  readonly histories: readonly ListedHistory[]
 }
 
 export interface RemoteTopic {
@@ -42,11 +64,15 @@ export interface RemoteTopicsPage {
 /** A page ends with the topic that reaches this many partitions. */
 const pagePartitions = 500
 const concurrentReads = 16
-/** A running cluster may replace a copy between its listing and its download. */
-const readAttempts = 3
 const uuidPattern = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/
 
-const nothingUploaded: ListedPartition = { startOffset: 0, endOffset: 0, sizeBytes: 0, damage: null }
+const nothingUploaded: ListedPartition = {
+  startOffset: 0,
+  endOffset: 0,
+  sizeBytes: 0,
+  damage: null,
+  histories: [],
+}
 
 export class RemoteTopics {
   readonly #store: Pick<ObjectStore, 'get' | 'list'>
@@ -59,51 +85,41 @@ export class RemoteTopics {
    * Lists one page of topics, in the order of their cluster and topic ids.
    * @throws StoreFaulted unless the failure is that of a single copy
    */
-  async list(ownClusterId: string, name: string | null, cursor: string | null): Promise<RemoteTopicsPage> {
-    const { page, next } = await this.#copiesAfter(ownClusterId, cursor)
-    const names = name === null ? [] : await inRounds(page, (copies) => this.#nameOf(copies))
-    const topics: RemoteTopic[] = []
+  async list(own: RestoringCluster, name: string | null, cursor: string | null): Promise<RemoteTopicsPage> {
+    const { page, next } = await this.#partitionsAfter(own, cursor)
+    const names = name === null ? [] : await inRounds(page, (partitions) => this.#nameOf(own, partitions))
     const wanted = page.filter((_, at) => name === null || names[at] === name)
-    const described = await inRounds(wanted.flat(), (stored) => this.#describe(stored))
-    for (const copies of wanted) topics.push(topicOf(described.splice(0, copies.length)))
+    const described = await inRounds(wanted.flat(), (stored) => this.#describe(own, stored))
+    const topics = wanted
+      .map((partitions) => topicOf(described.splice(0, partitions.length)))
+      .filter(({ partitions }) => partitions.some(({ histories }) => histories.length > 0))
     return { topics, next }
   }
 
-  /**
-   * Downloads the newest copy of a partition's manifest; null if it has uploaded nothing.
-   * @throws StoreFaulted, UpgradeRequired
-   */
-  async newestCopy({ clusterId, topicId, index }: PartitionName): Promise<ManifestCopy | null> {
-    for (let attempt = 1; ; attempt++) {
-      const [stored] = await newestCopies(this.#store, copiesPrefix(clusterId, topicId, index))
-      try {
-        return stored === undefined ? null : await this.#readChecked(stored)
-      } catch (error) {
-        if (!isMissing(error) || attempt === readAttempts) throw error
-      }
-    }
+  /** The histories from which `own` may restore a partition, oldest first. @throws StoreFaulted */
+  async historiesOf(own: RestoringCluster, partition: PartitionName): Promise<OfferedHistory[]> {
+    const all = await listHistories(this.#store, partition)
+    return all.slice(0, Math.max(0, all.length - withheldCount(own, partition))).map(toOffered)
   }
 
-  /** Returns the newest copies of the partitions, by topic. A cursor is 'CLUSTER ID/TOPIC ID'. */
-  async #copiesAfter(ownClusterId: string, cursor: string | null) {
+  /** Returns the partitions that may offer a history, by topic. A cursor is 'CLUSTER ID/TOPIC ID'. */
+  async #partitionsAfter(own: RestoringCluster, cursor: string | null) {
     if (cursor !== null && !/^[\w.-]+\/[0-9a-f-]{36}$/.test(cursor))
       throw new Refused('INVALID_REQUEST', 'the cursor is not that of an earlier page')
     const [fromCluster = '', fromTopic] = cursor?.split('/') ?? []
-    const page: StoredCopy[][] = []
+    const page: PartitionName[][] = []
     let partitions = 0
     for (const clusterId of (await clusterIdsIn(this.#store)).sort()) {
-      if (clusterId === ownClusterId || clusterId < fromCluster) continue
+      if (clusterId < fromCluster) continue
       // '~' sorts after every character of a key, so this skips the copies of the cursor's topic.
       const after = clusterId === fromCluster ? `${copiesPrefix(clusterId, fromTopic)}~` : undefined
-      for await (const stored of listCopies(this.#store, copiesPrefix(clusterId), after)) {
-        if (!uuidPattern.test(stored.topicId) || stored.index >= partitionsMax) continue
-        const copies = page.at(-1) ?? []
-        const last = copies.at(-1)
+      for await (const stored of this.#partitionsOf(own, clusterId, after)) {
+        const ofTopic = page.at(-1) ?? []
+        const last = ofTopic.at(-1)
         if (last?.clusterId === clusterId && last.topicId === stored.topicId) {
-          if (last.index === stored.index) copies.pop()
-          copies.push(stored)
+          ofTopic.push(stored)
         } else {
-          partitions += copies.length
+          partitions += ofTopic.length
           if (last !== undefined && partitions >= pagePartitions)
             return { page, next: `${last.clusterId}/${last.topicId}` }
           page.push([stored])
@@ -113,59 +129,85 @@ export class RemoteTopics {
     return { page, next: null }
   }
 
-  async #nameOf(copies: readonly StoredCopy[]): Promise<string | null> {
-    for (const stored of copies) {
-      const { topic } = await this.#describe(stored)
+  /** Yields each partition once, unless the listing alone shows that it has nothing to offer. */
+  async *#partitionsOf(
+    own: RestoringCluster,
+    clusterId: string,
+    after: string | undefined,
+  ): AsyncGenerator<PartitionName> {
+    let previous: PartitionName | undefined
+    let earlierCopies = 0
+    for await (const stored of listCopies(this.#store, copiesPrefix(clusterId), after)) {
+      if (!uuidPattern.test(stored.topicId) || stored.index >= partitionsMax) continue
+      earlierCopies =
+        previous?.topicId === stored.topicId && previous.index === stored.index ? earlierCopies + 1 : 0
+      previous = stored
+      if (earlierCopies === withheldCount(own, stored)) yield stored
+    }
+  }
+
+  async #nameOf(own: RestoringCluster, partitions: readonly PartitionName[]): Promise<string | null> {
+    for (const stored of partitions) {
+      const { topic } = await this.#describe(own, stored)
       if (topic !== null) return topic.topicName
     }
     return null
   }
 
   /** Keeps only a summary, because the manifests of a whole page may be large. */
-  async #describe(stored: StoredCopy): Promise<DescribedCopy> {
-    try {
-      const copy = await this.#readChecked(stored).catch((error: unknown) => {
-        if (!isMissing(error)) throw error
-        return this.newestCopy(stored)
-      })
-      if (copy === null) return { stored, topic: null, partition: nothingUploaded }
-      const { manifest, ...topic } = copy
-      const sizeBytes = manifest.entries.reduce((sum, { bytes }) => sum + bytes, 0)
-      const partition = {
-        startOffset: manifest.start,
-        endOffset: uploadedEnd(manifest),
-        sizeBytes,
-        damage: null,
-      }
-      return { stored, topic, partition }
-    } catch (error) {
-      const isOfCopy =
-        error instanceof UpgradeRequired || (error instanceof StoreFaulted && error.failure === 'damaged')
-      if (!isOfCopy) throw error
-      return { stored, topic: null, partition: { ...nothingUploaded, damage: error.description } }
+  async #describe(own: RestoringCluster, stored: PartitionName): Promise<DescribedPartition> {
+    const offered = await this.historiesOf(own, stored)
+    const histories = offered.map(({ copy: _, ...listed }) => listed)
+    const latest = offered.findLast(({ copy }) => copy !== null)?.copy ?? null
+    const topic = latest && {
+      topicName: latest.topicName,
+      partitions: latest.partitions,
+      configs: latest.configs,
     }
-  }
-
-  /** Rejects a copy that was moved to this key, whose topic name would not be that of its prefix. */
-  async #readChecked(stored: StoredCopy): Promise<ManifestCopy> {
-    const copy = await readCopy(this.#store, stored)
-    const { clusterId, topicId, index, key } = stored
-    if (copy.clusterId === clusterId && copy.topicId === topicId && copy.index === index) return copy
-    throw new StoreFaulted('damaged', `the object ${key} is damaged: it describes a different partition`)
+    return { stored, topic, partition: { ...(longestHistory(histories) ?? nothingUploaded), histories } }
   }
 }
 
-interface DescribedCopy {
-  readonly stored: StoredCopy
-  readonly topic: Omit<ManifestCopy, 'manifest'> | null
+interface DescribedPartition {
+  readonly stored: PartitionName
+  readonly topic: Pick<ManifestCopy, 'topicName' | 'partitions' | 'configs'> | null
   readonly partition: ListedPartition
 }
 
-const isMissing = (error: unknown): boolean => error instanceof StoreFaulted && error.failure === 'missing'
+/** How many of a partition's latest histories are not offered to a cluster, because it deletes their objects. */
+function withheldCount(own: RestoringCluster, { clusterId, topicId }: PartitionName): number {
+  return clusterId === own.clusterId
+    ? { present: 1, beingDeleted: Infinity, absent: 0 }[own.stateOf(topicId)]
+    : 0
+}
+
+function toOffered({ id, stored, copy, damage }: StoredHistory): OfferedHistory {
+  // A copy that was moved to this key would have the name of a different topic.
+  if (
+    copy?.clusterId !== stored.clusterId ||
+    copy.topicId !== stored.topicId ||
+    copy.index !== stored.index
+  ) {
+    const cause =
+      damage?.description ?? `the object ${stored.key} is damaged: it describes a different partition`
+    return { id, startOffset: 0, endOffset: 0, sizeBytes: 0, writtenAtMs: -1, damage: cause, copy: null }
+  }
+  const { manifest, writer } = copy
+  return {
+    id,
+    startOffset: manifest.start,
+    // A snapshot may contain records that were never uploaded.
+    endOffset: Math.max(uploadedEnd(manifest), manifest.snapshots?.at(-1)?.offset ?? 0),
+    sizeBytes: manifest.entries.reduce((sum, { bytes }) => sum + bytes, 0),
+    writtenAtMs: new Date(writer?.atMs ?? -1).getTime() || -1,
+    damage: null,
+    copy,
+  }
+}
 
 /** @param copies of one topic; not empty */
-function topicOf(copies: readonly DescribedCopy[]): RemoteTopic {
-  const { clusterId, topicId } = (copies[0] as DescribedCopy).stored
+function topicOf(copies: readonly DescribedPartition[]): RemoteTopic {
+  const { clusterId, topicId } = (copies[0] as DescribedPartition).stored
   // Partitions are only added, so a copy that knows more of them is the more recent.
   const [newest] = copies.flatMap(({ topic }) => topic ?? []).sort((a, b) => b.partitions - a.partitions)
   const byIndex = new Map(copies.map(({ stored, partition }) => [stored.index, partition]))

@@ -7,7 +7,9 @@ import { commandsFor, executable, lograft } from '../tools/cli/executable.ts'
 import { newStore, withStore } from '../tools/tiered-site.ts'
 import { quote, runPage } from './page-shell.ts'
 
-const page = readFileSync(new URL('../../../docs/tiered-storage.md', import.meta.url), 'utf8')
+const wholePage = readFileSync(new URL('../../../docs/tiered-storage.md', import.meta.url), 'utf8')
+// test/tools/restore/lost-cluster.test.ts runs the rest.
+const page = wholePage.slice(0, wholePage.indexOf('## Restore a topic from the store'))
 
 t.test('the commands of docs/tiered-storage.md print what the page says', async (t) => {
   const store = newStore()

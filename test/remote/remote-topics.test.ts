@@ -12,10 +12,10 @@ class Store {
   beforeGet = (): void => {}
 
   /** Stores a manifest of partition 0 under a key of partition `index`. */
-  add(start: number, index = 0): void {
+  add(start: number, index = 0, epoch = 1): void {
     const manifest = { start, entries: [], epochs: [] }
     const content = encodeCopy({ ...partition, topicName: 'orders', partitions: 1, configs: {}, manifest })
-    const version = { epoch: 1, revision: 1, start, sequence: 1 }
+    const version = { epoch, revision: 1, start, sequence: 1 }
     this.objects.set(copyKey({ ...partition, index }, version, content), content)
   }
 
@@ -36,31 +36,33 @@ class Store {
 }
 
 async function topicsIn(store: Store, name: string | null = null) {
-  return (await new RemoteTopics(store).list('own', name, null)).topics
+  return (await new RemoteTopics(store).list({ clusterId: 'own', stateOf: () => 'present' }, name, null))
+    .topics
 }
 
-t.test('only the newest copy is downloaded', async (t) => {
+t.test('a history is listed once, as its newest copy describes it', async (t) => {
   const store = new Store()
   store.add(1)
   store.add(2)
-  t.match(await topicsIn(store), [{ name: 'orders', partitions: [{ startOffset: 2 }] }])
-  t.equal(store.downloads, 1)
+  t.match(await topicsIn(store), [
+    { name: 'orders', partitions: [{ startOffset: 2, histories: { length: 1 } }] },
+  ])
 })
 
 t.test('a copy that is replaced before its download is looked up again', async (t) => {
   const store = new Store()
   store.add(0)
   store.beforeGet = () => {
-    if (store.downloads > 3) return
+    if (store.downloads > 2) return
     store.objects.clear()
     store.add(store.downloads)
   }
-  t.match(await topicsIn(store), [{ partitions: [{ startOffset: 3, damage: null }] }])
+  t.match(await topicsIn(store), [{ partitions: [{ startOffset: 2, damage: null }] }])
 })
 
 t.test('only a missing copy is retried, and not forever', async (t) => {
   const cases: [StoreFailure, number][] = [
-    ['missing', 4],
+    ['missing', 3],
     ['unavailable', 1],
     ['refused', 1],
   ]
@@ -90,4 +92,35 @@ t.test('a topic whose only copy is truncated is listed without a name', async (t
   for (const [key, content] of store.objects) store.objects.set(key, content.subarray(0, -1))
   t.match(await topicsIn(store), [{ name: null, partitions: [{ damage: /checksum/ }] }])
   t.strictSame(await topicsIn(store, 'orders'), [])
+})
+
+t.test('a later, shorter history does not hide the longer one', async (t) => {
+  const store = new Store()
+  store.add(29)
+  store.add(5, 0, 2)
+  const histories = [
+    { id: 1, endOffset: 29 },
+    { id: 2, endOffset: 5 },
+  ]
+  t.match(await topicsIn(store), [{ partitions: [{ endOffset: 29, histories }] }])
+})
+
+t.test('a cluster is offered only those of its own histories that it does not delete', async (t) => {
+  const store = new Store()
+  const offered = async (state: 'present' | 'beingDeleted' | 'absent') => {
+    const { topics } = await new RemoteTopics(store).list(
+      { clusterId: 'old', stateOf: () => state },
+      null,
+      null,
+    )
+    return topics.map(({ partitions }) => partitions[0]?.histories.map(({ id }) => id))
+  }
+  store.add(28)
+  t.strictSame([await offered('present'), store.downloads], [[], 0])
+  store.add(29)
+  t.strictSame(await offered('present'), [], 'a superseded copy is not a history')
+  store.add(5, 0, 2)
+  t.strictSame(await offered('present'), [[1]])
+  t.strictSame(await offered('absent'), [[1, 2]])
+  t.strictSame(await offered('beingDeleted'), [])
 })

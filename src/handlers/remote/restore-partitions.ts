@@ -10,12 +10,16 @@ import { restorePartitionsAccess } from './access.ts'
 export const restorePartitionsHandler = handler(
   RestorePartitions,
   restorePartitionsAccess,
-  async ({ topic, source, partitions }, { broker, permissions }) => {
+  async ({ topic, source, partitions, histories }, { broker, permissions }) => {
     const mayRead = (name: string): boolean => permissions?.check(onTopic('Read', name)) ?? true
+    const chosen = new Map(histories.map(({ partition, id }) => [partition, id]))
     const restore = async (index: number) => {
       const partition = findPartition(broker, topic, index)
       if (typeof partition === 'string') throw new Refused(partition)
-      return { ...noError, ...(await restorePartition(broker, partition, source, mayRead)) }
+      return {
+        ...noError,
+        ...(await restorePartition(broker, partition, source, chosen.get(index), mayRead)),
+      }
     }
     const rows = await mapBounded(partitions, (index) =>
       catchRefused(

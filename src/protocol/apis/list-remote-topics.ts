@@ -1,11 +1,11 @@
 /** lograft's own API, for `lograft topic restore` (docs/internals/recovery.md). */
-import { api, array, int16, int64, string, uuid } from '../notation.ts'
+import { api, array, int16, int32, int64, string, uuid } from '../notation.ts'
 
-/** The topics that other clusters have uploaded to this cluster's object store, one page at a time. */
+/** The topics that can be restored from this cluster's object store, one page at a time. */
 export const ListRemoteTopics = api({
   key: 30_006,
   name: 'ListRemoteTopics',
-  versions: [0, 0],
+  versions: [0, 1],
   flexible: 0,
   request: {
     /** Only the topics with this name; null: all. */
@@ -22,13 +22,25 @@ export const ListRemoteTopics = api({
       clusterId: string,
       topicId: uuid,
       configs: array({ name: string, value: string }),
-      /** By index, including those that have uploaded nothing. */
+      /** By index, including those that have uploaded nothing. The extent is that of the longest history. */
       partitions: array({
         startOffset: int64,
         endOffset: int64,
         sizeBytes: int64,
         /** Why its manifest cannot be used. */
         damage: string.nullable,
+        /** Oldest first. */
+        histories: array({
+          id: int32,
+          startOffset: int64,
+          endOffset: int64,
+          sizeBytes: int64,
+          /** -1 if it is unknown. */
+          writtenAtMs: int64,
+          damage: string.nullable,
+        })
+          .since(1)
+          .or([]).ignorable,
       }),
     }).or([]),
     /** null after the last page. A page before it may be empty. */

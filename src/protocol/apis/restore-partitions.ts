@@ -11,13 +11,15 @@ export const restoreSourceConfig = 'lograft.restore.source'
 export const RestorePartitions = api({
   key: 30_007,
   name: 'RestorePartitions',
-  versions: [0, 0],
+  versions: [0, 1],
   flexible: 0,
   request: {
     topic: string,
     /** The value that `lograft.restore.source` must have. */
     source: string,
     partitions: array(int32),
+    /** A partition without an entry is restored from its longest history. */
+    histories: array({ partition: int32, id: int32 }).since(1).or([]),
   },
   response: {
     errorCode: int16,

@@ -3,6 +3,7 @@
  */
 
 import { InvalidArgumentError } from 'commander'
+import type { HistoryChoice } from '../../../client/admin/history-choice.ts'
 import { parseBootstrap } from '../../../client/base/address.ts'
 import type { Position } from '../../../client/base/offsets.ts'
 import { messageOf } from '../../base/errors.ts'
@@ -122,6 +123,20 @@ export function collectConfig(
   previous: Readonly<Record<string, string>> = {},
 ): Record<string, string> {
   return withPlainUnits(collectNameValue(text, previous))
+}
+
+/** Parses one rule for all partitions, or collects PARTITION=ID. */
+export function collectHistory(text: string, previous: HistoryChoice | undefined): HistoryChoice {
+  if ((text === 'longest' || text === 'latest') && text === (previous ?? text)) return text
+  const [, partition, id] = /^(\d+)=(\d+)$/.exec(text)?.map(Number) ?? []
+  if (
+    partition === undefined ||
+    id === undefined ||
+    typeof previous === 'string' ||
+    id !== (previous?.[partition] ?? id)
+  )
+    throw new InvalidArgumentError('Give either longest, or latest, or one PARTITION=ID for each partition.')
+  return { ...previous, [partition]: id }
 }
 
 export interface TopicSelection {

@@ -35,6 +35,7 @@ const metadataSchema = Type.Object({
     Type.Object({
       id: Type.String({ pattern: '^[0-9a-f-]{36}$' }),
       name: Type.String(),
+      isTiered: Type.Optional(Type.Literal(true)),
       partitions: Type.Array(
         Type.Object({ revision: count, members: ids, founders: ids, kept: ids, adding: ids }),
       ),
@@ -70,7 +71,7 @@ export async function inspect(broker: StoppedBroker): Promise<Inspection> {
   for (const name of directory.replicaNames()) {
     replicas[name] = await unlessDamaged(broker.withLog(name, (log) => describe(broker, name, log)))
   }
-  const metadata = state === null || state.clusterId === '' ? null : metadataOf(state)
+  const metadata = state === null || state.clusterId === '' ? null : metadataOf(broker, state)
   return { version: 2, nodeId, clusterId, diskId, diskEpoch, incarnation, recoveries, metadata, replicas }
 }
 
@@ -107,7 +108,7 @@ function isUnfinished({ world, files }: StoppedBroker, log: Log): boolean {
   }
 }
 
-function metadataOf({ brokers, topics }: ClusterState): InspectedMetadata {
+function metadataOf(broker: StoppedBroker, { brokers, topics }: ClusterState): InspectedMetadata {
   return {
     brokers: [...brokers.values()].map(({ id, incarnation = 0, peerHost, peerPort }) => ({
       id,
@@ -118,6 +119,7 @@ function metadataOf({ brokers, topics }: ClusterState): InspectedMetadata {
     topics: [...topics.all()].map((topic) => ({
       id: topic.id,
       name: topic.name,
+      ...(broker.isTiered(topic) && { isTiered: true as const }),
       partitions: topic.placements.map((brokers, index) => {
         const { revision, members, founders, kept } = historyOf(topic, index)
         const adding = brokers.filter((id) => topic.reassignments.get(index)?.from.includes(id) === false)

@@ -50,6 +50,10 @@ export class LogRepair {
     return this.#options.directory
   }
 
+  get isTiered(): boolean {
+    return this.#broker.isTiered(this.topic)
+  }
+
   get replicas(): number {
     return this.topic.placements[this.index]?.length ?? 0
   }

@@ -15,7 +15,7 @@ import { requireImage } from '../../log/recovery/missing-files.ts'
 import { openLog } from '../../log/segmented-log.ts'
 import { WalFiles } from '../../log/wal/wal-files.ts'
 import { cluster } from '../../machines/cluster/cluster.ts'
-import type { ClusterState } from '../../machines/cluster/state.ts'
+import type { ClusterState, Topic } from '../../machines/cluster/state.ts'
 import type { Ballot } from '../../raft/ready.ts'
 import { BallotFile } from '../../replica/ballot-file.ts'
 import { isSupersededBy } from '../../replica/force-voters.ts'
@@ -65,6 +65,10 @@ export class StoppedBroker {
   /** Returns a topic's settings over lograft's defaults, because the broker's settings are not in its directory. */
   settingsOf(configs: ReadonlyMap<string, string> = new Map()): TopicSettings {
     return topicSettings(this.#settings, configs)
+  }
+
+  isTiered({ configs }: Topic): boolean {
+    return this.settingsOf(configs).remoteStorage !== 'off'
   }
 
   /**

@@ -11,6 +11,7 @@ import type { SimObjectStore } from '../../../src/testkit/world/sim-object-store
 import { batchOf } from '../../handlers/fixture.ts'
 import { until } from '../../support/until.ts'
 import { boundsOf, consume, logger, run, send, values } from '../backup/site.ts'
+import { commandsFor } from '../cli/executable.ts'
 import { newStore, objectsOf, tiered, untilUploaded, withStore } from '../tiered-site.ts'
 
 const uuid = (n: number): string => `00000000-0000-4000-8000-${String(n).padStart(12, '0')}`
@@ -25,13 +26,14 @@ interface Planted {
   readonly partitions?: number
   readonly offset?: number
   readonly epoch?: number
+  readonly value?: string
 }
 
 /** Stores what a cluster leaves of a partition with one record, whose value is its cluster id. Returns the copy's key. */
 function plant(store: SimObjectStore, planted: Planted = {}): string {
   const { clusterId = 'old', topicId = uuid(1), topicName = 'orders', index = 0, partitions = 1 } = planted
   const { offset = 0, epoch = 1 } = planted
-  const batch = batchOf([clusterId])
+  const batch = batchOf([planted.value ?? clusterId])
   stamp(batch, 0, { baseOffset: offset, leaderEpoch: epoch })
   const built = buildRecordsObject({
     topicId,
@@ -194,6 +196,50 @@ t.test('one of several topics with the same name is chosen by its ids', async (t
   await admin.restoreTopic('orders', { clusterId: 'east' })
   await admin.restoreTopic('orders', { topicId: uuid(2), as: 'west' })
   t.strictSame([await consume(site, 'orders'), await consume(site, 'west')], [['0@0 =east'], ['0@7 =west']])
+})
+
+t.test('the longest history is restored, unless the operator chooses a different one', async (t) => {
+  const { store, site, admin } = await start(t)
+  for (const [index, epoch, offset] of [
+    [0, 1, 28],
+    [0, 4, 5],
+    [1, 2, 3],
+    [1, 7, 9],
+    [2, 1, 0],
+  ] as const)
+    plant(store, { partitions: 3, index, epoch, offset })
+  const restore = (...words: string[]) =>
+    commandsFor(site.cluster.bootstrap.join()).run('topic', 'restore', 'orders', ...words)
+  t.match((await restore('--list')).stdout, /HISTORY.*\n +0 +1 +28-29 .* yes\n +0 +4 +5-6 .* no\n/)
+  t.match(await restore(), { code: 0, stderr: /several histories, and the longest was restored/ })
+  t.strictSame(await consume(site, 'orders'), ['0@28 =old', '1@9 =old', '2@0 =old'])
+  await admin.restoreTopic('orders', { as: 'latest', history: 'latest' })
+  t.strictSame(await consume(site, 'latest'), ['0@5 =old', '1@9 =old', '2@0 =old'])
+  t.match(await restore('--as', 'named', '--history', '0=4', '--history', '1=2'), { code: 0 })
+  t.strictSame(await consume(site, 'named'), ['0@5 =old', '1@3 =old', '2@0 =old'])
+
+  await t.rejects(restore('--history', 'latest', '--history', '0=4'), /exit 2: .*Give either/)
+  await t.rejects(
+    admin.restoreTopic('orders', { history: { 0: 2 } }),
+    /offers no history 2.*id 1, offsets 28-29/,
+  )
+  await t.rejects(admin.restoreTopic('orders', { history: { 3: 1 } }), /names partition 3/)
+  await t.rejects(admin.restoreTopic('orders', { history: 'newest' as 'latest' }), /history must be/)
+  await admin.createTopics([
+    { name: 'interrupted', configs: { ...tiered, [restoreSourceConfig]: `old/${uuid(1)}` } },
+  ])
+  await t.rejects(admin.restoreTopic('orders', { as: 'interrupted' }), /different histories: delete it/)
+})
+
+t.test('there is no default if a history has skipped offsets, or is damaged', async (t) => {
+  const { store, site, admin } = await start(t)
+  const key = plant(store, { value: 'more records' })
+  plant(store, { epoch: 2, offset: 1000 })
+  await t.rejects(admin.restoreTopic('orders'), /not clear which history of partition 0/)
+  store.objects.get(key)?.fill(0, 10, 20)
+  await t.rejects(admin.restoreTopic('orders', { skipDamaged: true }), /not clear.*id 1, damaged/)
+  await admin.restoreTopic('orders', { history: 'latest' })
+  t.strictSame(await consume(site, 'orders'), ['0@1000 =old'])
 })
 
 t.test('a damaged manifest stops the restore before it begins, unless it is skipped', async (t) => {

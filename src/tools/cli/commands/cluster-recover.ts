@@ -6,6 +6,7 @@ import { ClusterRecovery } from '../../recovery/cluster-recovery.ts'
 import { checkInspection, type Inspection, inspect } from '../../recovery/inspection.ts'
 import type { ForcedPartition, RecoveryPlan } from '../../recovery/recovery-plan.ts'
 import type { StoppedBroker } from '../../recovery/stopped-broker.ts'
+import { adviceAfterRecovery } from '../../recovery/store-advice.ts'
 import { confirm } from '../confirm.ts'
 import { CommandError, UsageError } from '../errors.ts'
 import { brokerNames, count } from '../format.ts'
@@ -33,6 +34,7 @@ export async function runClusterRecover(paths: readonly string[], flags: Recover
     if (pending.length === 0) return printMessage('This recovery is complete here: start the brokers.')
     if (isResumed) printMessage('An interrupted recovery continues with its original plan.')
     await (flags.json === true ? printJson(planSummary(plan)) : printRecoveryPlan(plan))
+    for (const advice of adviceAfterRecovery(plan)) printMessage(advice)
     if (flags.dryRun === true) return
     await confirm('This cannot be undone.', flags)
     await recovery.apply()

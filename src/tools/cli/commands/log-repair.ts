@@ -3,6 +3,7 @@ import { Faulted } from '../../../base/errors.ts'
 import type { Loss } from '../../../log/recovery/salvage.ts'
 import { describeLoss, LogRepair } from '../../recovery/log-repair.ts'
 import type { StoppedBroker } from '../../recovery/stopped-broker.ts'
+import { adviceOnLostRecords } from '../../recovery/store-advice.ts'
 import { confirm } from '../confirm.ts'
 import { CommandError, UsageError } from '../errors.ts'
 import { brokerNames, count } from '../format.ts'
@@ -44,11 +45,15 @@ async function repair(brokers: readonly StoppedBroker[], flags: LogRepairFlags):
     return printMessage(`Checked ${count(logs.length, 'log')}: none is damaged.${unused}`)
   }
   const repairable: LogRepair[] = []
+  const tieredWithLoss: string[] = []
   for (const log of damaged) {
     const outcome = await planOf(log)
     await printOutcome(log, outcome, flags)
-    if (typeof outcome !== 'string') repairable.push(log)
+    if (typeof outcome === 'string') continue
+    repairable.push(log)
+    if (log.isTiered && (outcome.lost.length > 0 || !outcome.isEndKnown)) tieredWithLoss.push(log.topic.name)
   }
+  if (tieredWithLoss.length > 0) printMessage(adviceOnLostRecords(tieredWithLoss))
   if (flags.dryRun === true) return
   if (repairable.length > 0) {
     await confirm(`${count(repairable.length, 'log')} will continue without the lost records.`, flags)

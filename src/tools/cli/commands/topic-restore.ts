@@ -1,10 +1,12 @@
-/** `lograft topic restore [NAME]`: lists the topics of other clusters in the object store, or restores one. */
+/** `lograft topic restore [NAME]`: lists the topics and histories in the object store, or restores one. */
 import type { Admin } from '../../../../client/admin/admin.ts'
-import type {
-  RemotePartition,
-  RemoteTopic,
-  RestoredTopic,
+import {
+  hasHistories,
+  type RemotePartition,
+  type RemoteTopic,
+  type RestoredTopic,
 } from '../../../../client/admin/admin-remote-topics.ts'
+import type { HistoryChoice } from '../../../../client/admin/history-choice.ts'
 import { UsageError } from '../errors.ts'
 import { byteSize, count, visible } from '../format.ts'
 import { print, printJson, printMessage, printTable } from '../terminal.ts'
@@ -14,6 +16,7 @@ interface RestoreFlags extends ClientFlags {
   readonly list?: boolean
   readonly clusterId?: string
   readonly topicId?: string
+  readonly history?: HistoryChoice
   readonly as?: string
   readonly replicationFactor?: number
   readonly config?: Readonly<Record<string, string>>
@@ -23,6 +26,7 @@ interface RestoreFlags extends ClientFlags {
 export function runTopicRestore(name: string | undefined, flags: RestoreFlags): Promise<void> {
   if (name !== undefined && flags.list !== true)
     return withClient(flags, (client) => restore(client.admin(), name, flags))
+  if (flags.history !== undefined) throw new UsageError('--history needs a NAME, and no --list')
   if ([flags.as, flags.replicationFactor, flags.config, flags.skipDamaged].some((flag) => flag !== undefined))
     throw new UsageError('--as, --replication-factor, --config and --skip-damaged need a NAME, and no --list')
   return withClient(flags, (client) => list(client.admin(), name, flags))
@@ -40,7 +44,12 @@ async function list(admin: Admin, name: string | undefined, flags: RestoreFlags)
   if (topics.length === 0) return await print('no topics of other clusters\n')
   if (name === undefined) {
     const header = ['TOPIC', 'ID', 'CLUSTER', 'PARTITIONS', 'SIZE', 'OFFSETS']
-    return await printTable(header, topics.map(toRow))
+    await printTable(header, topics.map(toRow))
+    for (const topic of topics.filter(hasHistories))
+      printMessage(
+        `${visible(topic.name ?? '?')} has several histories, of which this shows the longest. Add its name and --list to see all.`,
+      )
+    return
   }
   for (const { topicId, clusterId, configs, partitions } of topics) {
     const settings = Object.entries(configs).map(([config, value]) => `${config}=${value}`)
@@ -63,9 +72,13 @@ function toRow({ name, topicId, clusterId, partitions }: RemoteTopic) {
 }
 
 async function restore(admin: Admin, name: string, flags: RestoreFlags): Promise<void> {
-  const { clusterId, topicId, as, replicationFactor, config: configs, skipDamaged } = flags
-  const options = { clusterId, topicId, as, replicationFactor, configs, skipDamaged }
+  const { clusterId, topicId, history, as, replicationFactor, config: configs, skipDamaged } = flags
+  const options = { clusterId, topicId, history, as, replicationFactor, configs, skipDamaged }
   const restored = await admin.restoreTopic(name, options)
+  if (history === undefined && hasHistories(restored.source))
+    printMessage(
+      'The topic has several histories, and the longest was restored. For a different one, repeat the command with --history and --as.',
+    )
   if (flags.json === true) return await printJson(restored)
   const { source, partitions } = restored
   await print(
@@ -73,13 +86,14 @@ async function restore(admin: Admin, name: string, flags: RestoreFlags): Promise
       `${count(partitions.length, 'partition')}, ${byteSize(bytesOf(partitions))}\n`,
   )
   await printPartitions(partitions)
+  const isOwn = source.clusterId === (await admin.describeCluster()).clusterId
   printMessage(
-    `The records stay in the object store under ${source.clusterId}/${source.topicId}/, where this cluster never ` +
-      'deletes. Whenever the old cluster runs, it deletes them by its retention, and with its topic.',
+    `The records stay in the object store under ${source.clusterId}/${source.topicId}/, ` +
+      (isOwn
+        ? 'until their history is discarded. Do not discard it while this topic needs them.'
+        : 'where this cluster never deletes. Whenever the old cluster runs, it deletes them by its retention, and with its topic.'),
   )
   await warnOfExpiry(admin, restored)
-  if ({ ...source.configs, ...configs }['cleanup.policy'] === 'snapshot')
-    printMessage('Snapshots are not in the object store, so the topic has none. A backup includes them.')
 }
 
 async function warnOfExpiry(admin: Admin, { name: topic, partitions }: RestoredTopic): Promise<void> {
@@ -101,9 +115,24 @@ async function printPartitions(partitions: readonly RemotePartition[]): Promise<
   )
   for (const { partition, damage } of partitions)
     if (damage !== null) await print(`  partition ${partition}: ${visible(damage)}\n`)
+  const rows = partitions.flatMap(historyRows)
+  if (rows.length === 0) return
+  await print('\n')
+  await printTable(['  PARTITION', 'HISTORY', 'OFFSETS', 'SIZE', 'LAST WRITTEN', 'CHOSEN'], rows)
 }
 
-function offsetsOf({ logStart, endOffset, damage }: RemotePartition): string {
+function historyRows({ partition, history, histories = [] }: RemotePartition) {
+  return histories.map((one) => [
+    `  ${partition}`,
+    `${one.id}`,
+    offsetsOf(one),
+    byteSize(one.bytes),
+    one.writtenAt === null ? '-' : new Date(one.writtenAt).toISOString(),
+    one.id === history ? 'yes' : 'no',
+  ])
+}
+
+function offsetsOf({ logStart, endOffset, damage }: Omit<RemotePartition, 'partition'>): string {
   if (damage !== null) return 'damaged'
   return endOffset === 0 ? 'none' : `${logStart}-${endOffset}`
 }

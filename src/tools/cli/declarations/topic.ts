@@ -53,12 +53,15 @@ export function addTopic(root: Command): void {
       (await import('../commands/topic-retention.ts')).runTopicRetention(name, options),
     )
   addClientFlags(topic.command('restore [NAME]'))
-    .description(
-      "Restore a different cluster's topic from the object store. Without a name, list such topics.",
-    )
-    .option('--list', 'only show the partitions and configs of the topics with this name')
+    .description('Restore a lost topic or history from the object store. Without a name, list them.')
+    .option('--list', 'only show the partitions, histories and configs of the topics with this name')
     .option('--cluster-id <ID>', 'only the topics of this cluster', values.once(String))
     .option('--topic-id <ID>', 'only the topic with this id', values.once(String))
+    .option(
+      '--history <CHOICE>',
+      'longest, latest, or PARTITION=ID, which may be repeated (default: longest)',
+      values.collectHistory,
+    )
     .option('--as <NAME>', 'the name of the new topic (default: the old name)', values.once(String))
     .option(
       '--replication-factor <N>',
@@ -75,7 +78,7 @@ export function addTopic(root: Command): void {
       'after',
       `
 The new topic serves no client until it is complete. An interrupted restore continues when the command
-is run again.`,
+is run again, unless the topic has several histories: then delete it first.`,
     )
     .action(async (name, options) =>
       (await import('../commands/topic-restore.ts')).runTopicRestore(name, options),
