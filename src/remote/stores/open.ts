@@ -1,5 +1,6 @@
 /** Opens the object store that the settings name. */
 import { messageOf } from '../../base/errors.ts'
+import type { BrokerEvent } from '../../base/event.ts'
 import type { Settings } from '../../config/settings.ts'
 import { invalidSetting } from '../../config/values.ts'
 import { lazyModule } from '../../io/lazy-module.ts'
@@ -20,7 +21,11 @@ const s3Settings = [
  * Makes no request. The caller closes the store, which leaves a `world.objectStore` open for others.
  * @throws Refused INVALID_CONFIG
  */
-export async function openObjectStore(world: World, settings: Settings): Promise<ObjectStore> {
+export async function openObjectStore(
+  world: World,
+  settings: Settings,
+  onEvent?: (event: BrokerEvent) => void,
+): Promise<ObjectStore> {
   if (world.objectStore !== undefined) return new StoreSession(world.objectStore, world.clock)
   const url = settings.get('lograft.remote.url').replace(/(?<=[^/])\/+$/, '')
   if (url === '') {
@@ -34,7 +39,10 @@ export async function openObjectStore(world: World, settings: Settings): Promise
       algorithm: settings.get('lograft.remote.encryption'),
       kmsKeyId: settings.get('lograft.remote.encryption.kms.id'),
     }
-    return (await loadS3()).openS3Store(world, url, settings.get('lograft.remote.endpoint'), { encryption })
+    return (await loadS3()).openS3Store(world, url, settings.get('lograft.remote.endpoint'), {
+      encryption,
+      onEvent,
+    })
   }
   const misplaced = s3Settings.find((name) => settings.get(name) !== '')
   if (misplaced !== undefined) throw invalidSetting(misplaced, `is for S3, but the store is ${url}`)

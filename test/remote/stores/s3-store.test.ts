@@ -292,9 +292,11 @@ t.test('http goes to HTTP_PROXY, which errors name without its password', async 
     line: `PUT ${mock.endpoint}/logs/tier/a`,
     headers: { host: new URL(mock.endpoint).host, 'proxy-authorization': `Basic ${btoa('me:p@ss')}` },
   })
-  proxy.script.push(respond(407))
-  await t.rejects(store.list(''), fails('refused', /through the proxy http:..127.*status 407/))
+  proxy.script.push(respond(403, errorXml('AccessDenied')), respond(407))
+  await t.rejects(store.list(''), fails('refused', /AccessDenied/))
   t.equal(mock.connections, 0)
+  mock.script.push((response) => response.destroy())
+  await t.rejects(store.list(''), fails('refused', /through the proxy http:..127.*status 407/))
 })
 
 for (const scheme of ['http', 'https']) {
@@ -312,13 +314,44 @@ for (const scheme of ['http', 'https']) {
       [[new URL(mock.endpoint).host, `Basic ${btoa('me:pw')}`]],
     )
     t.notMatch(JSON.stringify(mock.requests), 'proxy-authorization')
-    const misnamed = storeAt(t, mock.endpoint.replace('127.0.0.1', '127.0.0.2'), env)
-    await t.rejects(misnamed.list(''), fails('refused', /127.0.0.2 is not in the cert/))
-    mock.script.push(() => {})
+    await t.rejects(
+      storeAt(t, mock.endpoint, { ...env, AWS_CA_BUNDLE: '' }).list(''),
+      fails('refused', /certificate/),
+    )
+    proxy.status = 403
+    await t.resolves(storeAt(t, mock.endpoint, env).put('direct', []))
+    mock.script.push(...Array<Responder>(3).fill(() => {}))
+    proxy.status = 200
     await t.rejects(storeAt(t, mock.endpoint, env, 100).list(''), fails('unavailable', /silent|timed out/))
-    proxy.status = 407
-    await t.rejects(storeAt(t, mock.endpoint, env).list(''), fails('refused', /proxy.*status 407/))
     proxy.status = null
     await t.rejects(storeAt(t, mock.endpoint, env, 30).list(''), fails('unavailable', /proxy timed out/))
   })
 }
+
+t.test('a proxy that does not reach the store is bypassed, with one warning', async (t) => {
+  const [mock, proxy] = [await startMock(t), await startMock(t)]
+  const failures: Responder[] = [
+    respond(502),
+    respond(407),
+    respond(200, 'Log in', { 'content-type': 'text/html' }),
+    (response) => response.destroy(),
+  ]
+  proxy.script.push(...failures)
+  for (const HTTP_PROXY of [
+    ...failures.map(() => proxy.endpoint),
+    proxy.endpoint.replace('http', 'socks5'),
+  ]) {
+    const events: string[] = []
+    const env = { ...keys, no_proxy: '', HTTP_PROXY }
+    const store = openS3Store(world, 's3://logs', mock.endpoint, {
+      env,
+      onEvent: ({ event }) => events.push(event),
+    })
+    t.teardown(() => store.close())
+    mock.script.push(respond(200, 'records'))
+    t.equal(await read(store, 'a', 0, 7), 'records')
+    await store.put('b', [])
+    t.strictSame(events, ['remote.proxy.bypassed'])
+  }
+  t.equal(proxy.requests.length, failures.length)
+})

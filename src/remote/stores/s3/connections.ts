@@ -1,8 +1,10 @@
-/** The pooled connections to S3 and to the services that issue credentials, direct or through an HTTP proxy. */
+/** A pool of connections, which use the proxy that the given variables name, if any. */
+import { once } from 'node:events'
 import * as http from 'node:http'
 import * as https from 'node:https'
 import { isIP } from 'node:net'
 import type { Duplex } from 'node:stream'
+import * as tls from 'node:tls'
 import { StoreFaulted } from '../../../io/object-store.ts'
 import { failureOfStatus } from './failures.ts'
 import { type HttpProxy, proxyFor } from './proxy-rules.ts'
@@ -21,48 +23,56 @@ interface RequestHead {
   readonly signal?: AbortSignal
 }
 
-/** Resolves with a tunnel to the host and port, or with null if they need none. */
-type OpenTunnel = (authority: string) => Promise<Duplex | null>
+type ConnectTls = (url: URL, options: tls.ConnectionOptions) => Promise<Duplex>
 
 const pooling = { keepAlive: true, maxSockets: 64 }
 
 export class Connections {
-  /** For the SDK's provider. It trusts Node's authorities, because AWS_CA_BUNDLE may hold only that of a private store. */
-  readonly credentialsAgent: https.Agent
   readonly #env: NodeJS.ProcessEnv
   readonly #silenceMsMax: number
   readonly #plainAgent = new http.Agent(pooling)
   readonly #tlsAgent: https.Agent
-  readonly #proxyTlsAgent: https.Agent
+  readonly #tunnelAgent: https.Agent
+  readonly #handshakes = new Set<Duplex>()
 
   constructor({ ca, silenceMsMax }: ConnectionOptions, env: NodeJS.ProcessEnv) {
     this.#env = env
     this.#silenceMsMax = silenceMsMax
     const options = { ...pooling, ...(ca && { ca }) }
-    const openTunnel: OpenTunnel = (authority) => this.#openTunnel(authority)
-    this.credentialsAgent = new TunnelingAgent({}, openTunnel)
-    this.#tlsAgent = new TunnelingAgent(options, openTunnel)
-    this.#proxyTlsAgent = new https.Agent(options)
+    this.#tunnelAgent = new ConnectingAgent(options, (url, tlsOptions) => this.connectTls(url, tlsOptions))
+    this.#tlsAgent = new https.Agent(options)
   }
 
   /** Starts a request, which emits 'timeout' when its connection is silent. @throws StoreFaulted */
   request(url: URL, head: RequestHead): http.ClientRequest {
     const options = { ...head, timeout: this.#silenceMsMax }
-    if (url.protocol === 'https:') return https.request(url, { ...options, agent: this.#tlsAgent })
     const proxy = proxyFor(url, this.#env)
+    if (url.protocol === 'https:')
+      return https.request(url, { ...options, agent: proxy === null ? this.#tlsAgent : this.#tunnelAgent })
     if (proxy === null) return http.request(url, { ...options, agent: this.#plainAgent })
     return this.#requestToProxy(proxy, { ...head, path: url.origin + head.path })
   }
 
+  /** Resolves after the handshake. TLS runs inside the tunnel, so a proxy sees neither requests nor credentials. */
+  async connectTls(url: URL, options: tls.ConnectionOptions): Promise<Duplex> {
+    const proxy = proxyFor(url, this.#env)
+    const tunnel = proxy && { socket: await this.#openTunnel(proxy, `${url.hostname}:${url.port || 443}`) }
+    const socket = tls.connect({ ...options, ...tunnel })
+    const giveUp = () => socket.destroy(new Error(`the TLS handshake with ${url.host} timed out`))
+    this.#handshakes.add(socket.setTimeout(this.#silenceMsMax, giveUp))
+    await once(socket, 'secureConnect').finally(() => this.#handshakes.delete(socket))
+    return socket.setTimeout(0).off('timeout', giveUp)
+  }
+
   /** Returns the words with which a message names the proxy for `url`; empty without one. */
-  describeRoute(url: URL): string {
+  describeProxy(url: URL): string {
     const proxy = proxyFor(url, this.#env)
     return proxy === null ? '' : ` through the proxy ${proxy.url.origin}`
   }
 
   close(): void {
-    for (const agent of [this.credentialsAgent, this.#plainAgent, this.#tlsAgent, this.#proxyTlsAgent])
-      agent.destroy()
+    for (const socket of this.#handshakes) socket.destroy(new Error('the store is closed'))
+    for (const agent of [this.#plainAgent, this.#tlsAgent, this.#tunnelAgent]) agent.destroy()
   }
 
   #requestToProxy({ url, headers }: HttpProxy, head: RequestHead): http.ClientRequest {
@@ -70,13 +80,11 @@ export class Connections {
     if (url.protocol === 'http:') return http.request(url, { ...options, agent: this.#plainAgent })
     // Node would otherwise check the proxy's certificate against the Host header, which names the target.
     const servername = url.hostname.startsWith('[') || isIP(url.hostname) !== 0 ? '' : url.hostname
-    return https.request(url, { ...options, servername, agent: this.#proxyTlsAgent })
+    return https.request(url, { ...options, servername, agent: this.#tlsAgent })
   }
 
-  #openTunnel(authority: string): Promise<Duplex | null> {
+  #openTunnel(proxy: HttpProxy, authority: string): Promise<Duplex> {
     return new Promise((resolve, reject) => {
-      const proxy = proxyFor(new URL(`https://${authority}`), this.#env)
-      if (proxy === null) return resolve(null)
       const sent = this.#requestToProxy(proxy, {
         method: 'CONNECT',
         path: authority,
@@ -97,13 +105,13 @@ export class Connections {
   }
 }
 
-/** Runs TLS inside the tunnel, so the proxy sees neither requests nor credentials. */
-class TunnelingAgent extends https.Agent {
-  readonly #openTunnel: OpenTunnel
+/** An agent whose connections are made by a function. */
+export class ConnectingAgent extends https.Agent {
+  readonly #connect: ConnectTls
 
-  constructor(options: https.AgentOptions, openTunnel: OpenTunnel) {
+  constructor(options: https.AgentOptions, connect: ConnectTls) {
     super(options)
-    this.#openTunnel = openTunnel
+    this.#connect = connect
   }
 
   override createConnection(
@@ -111,8 +119,10 @@ class TunnelingAgent extends https.Agent {
     done: (error: Error | null, socket: Duplex) => void,
   ): undefined {
     const { host, port } = options
-    this.#openTunnel(`${host?.includes(':') ? `[${host}]` : host}:${port}`)
-      .then((socket) => super.createConnection({ ...options, ...(socket && { socket }) }) as Duplex)
-      .then((socket) => done(null, socket), done as (error: Error) => void)
+    const url = new URL(`https://${host?.includes(':') ? `[${host}]` : host}:${port}`)
+    this.#connect(url, options as tls.ConnectionOptions).then(
+      (socket) => done(null, socket),
+      done as (error: Error) => void,
+    )
   }
 }

@@ -1,4 +1,5 @@
 /** What the error responses of S3 and compatible servers mean. */
+import { isError } from '../../../base/errors.ts'
 import { type StoreFailure, StoreFaulted } from '../../../io/object-store.ts'
 import { elementText } from './xml.ts'
 
@@ -7,8 +8,6 @@ export interface ErrorResponse {
   /** The body, with any credentials that an error echoes hidden. */
   readonly text: string
   readonly credentialSource: string
-  /** Names the proxy, if there is one. */
-  readonly route: string
 }
 
 interface Diagnosis {
@@ -55,10 +54,7 @@ export function failureOfStatus(status: number): StoreFailure {
 }
 
 /** Explains a response that is not the expected one. S3 may also send an error with the status 200. */
-export function faultOf(
-  operation: string,
-  { status, text, credentialSource, route }: ErrorResponse,
-): StoreFaulted {
+export function faultOf(operation: string, { status, text, credentialSource }: ErrorResponse): StoreFaulted {
   const { summary, known } = parseError(text)
   const failure = known?.failure ?? failureOfStatus(status)
   const cause =
@@ -68,7 +64,19 @@ export function faultOf(
   const isDenied = known === undefined && (status === 401 || status === 403)
   const user = isDenied ? `, with the credentials of ${credentialSource}` : ''
   const advice = known?.advice === undefined ? '' : `. ${known.advice}`
-  return new StoreFaulted(failure, `${operation}${route}: ${cause}${user}${advice}`)
+  return new StoreFaulted(failure, `${operation}: ${cause}${user}${advice}`)
+}
+
+/** Explains why a request has got no response. */
+export function faultOfError(operation: string, error: unknown): StoreFaulted {
+  if (error instanceof StoreFaulted) return error
+  const code = String((error as NodeJS.ErrnoException).code)
+  // A certificate that is not trusted, or https to a port without TLS, does not pass by itself.
+  const failure = /CERT|^UNABLE_TO_|^EPROTO$|^ERR_SSL_WRONG/.test(code) ? 'refused' : 'unavailable'
+  // With several addresses for a name, Node's error has no message.
+  return new StoreFaulted(failure, operation, {
+    cause: isError(error) && error.message === '' ? new Error(code) : error,
+  })
 }
 
 /** Servers have no common code for a key that is unknown or has expired, so every unexplained refusal counts. */

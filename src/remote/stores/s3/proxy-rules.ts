@@ -12,14 +12,9 @@ export interface HttpProxy {
 
 /** Returns null for a direct connection. @throws StoreFaulted if the variable that applies is not an HTTP proxy */
 export function proxyFor(target: URL, env: NodeJS.ProcessEnv): HttpProxy | null {
-  const read = (name: string) => awsVariable(env, name.toLowerCase()) ?? awsVariable(env, name)
-  const variable = target.protocol === 'https:' ? 'HTTPS_PROXY' : 'HTTP_PROXY'
-  const value = read(variable)
-  const exemptions =
-    read('NO_PROXY')
-      ?.toLowerCase()
-      .match(/[^\s,]+/g) ?? []
-  if (value === undefined || exemptions.some((entry) => exempts(entry, target))) return null
+  const setting = settingFor(target, env)
+  if (setting === null) return null
+  const { variable, value } = setting
   const address = value.includes('://') ? value : `http://${value}`
   if (!/^https?:/i.test(address) || !URL.canParse(address))
     throw new StoreFaulted(
@@ -29,6 +24,19 @@ export function proxyFor(target: URL, env: NodeJS.ProcessEnv): HttpProxy | null 
   const { origin, username, password } = new URL(address)
   const login = Buffer.from(percentDecode(`${username}:${password}`)).toString('base64')
   return { url: new URL(origin), headers: username === '' ? {} : { 'Proxy-Authorization': `Basic ${login}` } }
+}
+
+export const isProxied = (target: URL, env: NodeJS.ProcessEnv): boolean => settingFor(target, env) !== null
+
+function settingFor(target: URL, env: NodeJS.ProcessEnv): { variable: string; value: string } | null {
+  const read = (name: string) => awsVariable(env, name.toLowerCase()) ?? awsVariable(env, name) ?? ''
+  const variable = target.protocol === 'https:' ? 'HTTPS_PROXY' : 'HTTP_PROXY'
+  const value = read(variable)
+  const exemptions =
+    read('NO_PROXY')
+      .toLowerCase()
+      .match(/[^\s,]+/g) ?? []
+  return value === '' || exemptions.some((entry) => exempts(entry, target)) ? null : { variable, value }
 }
 
 /** An entry is '*', a subnet, or an address or a domain with an optional port. A domain includes its subdomains. */

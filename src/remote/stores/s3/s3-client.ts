@@ -2,13 +2,12 @@
 import type * as http from 'node:http'
 import aws4 from 'aws4'
 import { sizeOf } from '../../../base/bytes.ts'
-import { isError } from '../../../base/errors.ts'
-import { StoreFaulted } from '../../../io/object-store.ts'
 import type { Clock } from '../../../io/world.ts'
 import { amazonHost, type EndpointVariant } from './amazon-host.ts'
 import type { ConnectionOptions, Connections } from './connections.ts'
 import type { AwsCredentials, CredentialSource } from './credentials.ts'
-import { type ErrorResponse, mayNeedNewCredentials } from './failures.ts'
+import { type ErrorResponse, faultOf, faultOfError, mayNeedNewCredentials } from './failures.ts'
+import type { Routes } from './routes.ts'
 import { elementText } from './xml.ts'
 
 export interface BucketAddress extends EndpointVariant, ConnectionOptions {
@@ -67,16 +66,16 @@ export class S3Client {
   readonly #address: BucketAddress
   readonly #credentials: CredentialSource
   readonly #clock: Clock
-  readonly #connections: Connections
+  readonly #routes: Routes
   readonly #inProgress = new Set<AbortController>()
   #signing: Signing
   #isClosed = false
 
-  constructor(address: BucketAddress, connections: Connections, credentials: CredentialSource, clock: Clock) {
+  constructor(address: BucketAddress, routes: Routes, credentials: CredentialSource, clock: Clock) {
     this.#address = address
     this.#credentials = credentials
     this.#clock = clock
-    this.#connections = connections
+    this.#routes = routes
     this.#signing = { region: address.region, clockOffsetMs: 0 }
   }
 
@@ -93,17 +92,9 @@ export class S3Client {
       const aborted = new Promise<never>((_, reject) =>
         signal.addEventListener('abort', () => reject(signal.reason)),
       )
-      return await Promise.race([this.#sendCorrecting(request, signal), aborted])
+      return await Promise.race([this.#sendCorrecting(operation, request, signal), aborted])
     } catch (error) {
-      if (error instanceof StoreFaulted) throw error
-      const code = String((error as NodeJS.ErrnoException).code)
-      // A certificate that is not trusted, or https to a port without TLS, does not pass by itself.
-      const failure = /CERT|^UNABLE_TO_|^EPROTO$|^ERR_SSL_WRONG/.test(code) ? 'refused' : 'unavailable'
-      // With several addresses for a name, Node's error has no message.
-      const route = this.#connections.describeRoute(bucketUrlOf(this.#address, this.#signing.region))
-      throw new StoreFaulted(failure, operation + route, {
-        cause: isError(error) && error.message === '' ? new Error(code) : error,
-      })
+      throw faultOfError(operation, error)
     } finally {
       timer.cancel()
       this.#inProgress.delete(controller)
@@ -113,15 +104,23 @@ export class S3Client {
   close(): void {
     this.#isClosed = true
     for (const controller of this.#inProgress) controller.abort(closed())
-    this.#connections.close()
+    this.#routes.close()
   }
 
   /** Repeats a request that was signed for the wrong region or with the wrong time. */
-  async #sendCorrecting(request: S3Request, signal: AbortSignal): Promise<S3Response> {
+  async #sendCorrecting(operation: string, request: S3Request, signal: AbortSignal): Promise<S3Response> {
     const credentials = await this.#credentials.get()
     for (let corrections = 0; ; corrections++) {
       const signing = this.#signing
-      const response = await this.#exchange(request, credentials, signal)
+      const url = bucketUrlOf(this.#address, signing.region)
+      const response = await this.#routes.toStore(url, async (route) => {
+        const proxy = route.describeProxy(url)
+        const received = await this.#exchange(route, request, credentials, signal).catch((error: unknown) => {
+          throw faultOfError(operation + proxy, error)
+        })
+        if (proxy !== '' && !isFromS3(received)) throw faultOf(operation + proxy, received)
+        return received
+      })
       const corrected = correctedSigning(signing, response, Date.now())
       if (corrected === null || corrections === correctionsMax) {
         if (mayNeedNewCredentials(response)) this.#credentials.invalidate()
@@ -131,15 +130,19 @@ export class S3Client {
     }
   }
 
-  #exchange(request: S3Request, credentials: AwsCredentials, signal: AbortSignal): Promise<S3Response> {
+  #exchange(
+    route: Connections,
+    request: S3Request,
+    credentials: AwsCredentials,
+    signal: AbortSignal,
+  ): Promise<S3Response> {
     const { method, body = [] } = request
     const { silenceMsMax } = this.#address
     const url = bucketUrlOf(this.#address, this.#signing.region)
     signal.throwIfAborted()
     return new Promise((resolve, reject) => {
       const { path = '', headers = {} } = this.#sign(request, url, credentials)
-      const route = this.#connections.describeRoute(url)
-      const sent = this.#connections.request(url, { method, path, headers, signal })
+      const sent = route.request(url, { method, path, headers, signal })
       let hasResponse = false
       sent.on('timeout', () => {
         const error = new Error(`the server was silent for ${silenceMsMax / 1000} s`)
@@ -150,7 +153,7 @@ export class S3Client {
         // The server may close an idle connection just as it is reused, and every request is idempotent.
         const isStale =
           sent.reusedSocket && !hasResponse && ['ECONNRESET', 'EPIPE'].includes(error.code ?? '')
-        if (isStale && !signal.aborted) resolve(this.#exchange(request, credentials, signal))
+        if (isStale && !signal.aborted) resolve(this.#exchange(route, request, credentials, signal))
         else reject(error)
       })
       sent.on('response', (response) => {
@@ -172,7 +175,6 @@ export class S3Client {
             headers: response.headers,
             text: shown,
             credentialSource: credentials.source,
-            route,
           })
           // Keep the connection only if both directions are complete.
           if (!response.complete || !sent.writableFinished) sent.destroy()
@@ -212,6 +214,12 @@ export class S3Client {
       { accessKeyId, secretAccessKey, ...(sessionToken && { sessionToken }) },
     )
   }
+}
+
+/** Tells the store's responses from a proxy's own, which include login pages with the status 200. */
+function isFromS3({ status, headers, text }: S3Response): boolean {
+  if (headers['x-amz-request-id'] !== undefined || elementText(text, 'Code') !== null) return true
+  return (status < 300 || status === 416) && !headers['content-type']?.startsWith('text/html')
 }
 
 /** Returns null unless the response is an error that shows a different region or time. */

@@ -56,6 +56,8 @@ export class S3Store implements ObjectStore {
       key: this.#fullKey(key),
       headers: { Range: `bytes=${position}-${position + Math.max(1, into.length) - 1}` },
       receiver: ({ statusCode }) => {
+        // An attempt on the other route may have received a part.
+        filled = 0
         // A proxy may ignore the range, and send the whole object.
         let skip = statusCode === 206 ? 0 : position
         return (chunk) => {
