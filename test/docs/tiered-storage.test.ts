@@ -1,10 +1,10 @@
 // @integration runs the executable
 import { readFileSync } from 'node:fs'
+import { pathToFileURL } from 'node:url'
 import t from 'tap'
 import { temporaryDirectory } from '../security/tls/fixture.ts'
 import { run } from '../tools/backup/site.ts'
 import { commandsFor, executable, lograft } from '../tools/cli/executable.ts'
-import { newStore, withStore } from '../tools/tiered-site.ts'
 import { quote, runPage } from './page-shell.ts'
 
 const wholePage = readFileSync(new URL('../../../docs/tiered-storage.md', import.meta.url), 'utf8')
@@ -12,8 +12,12 @@ const wholePage = readFileSync(new URL('../../../docs/tiered-storage.md', import
 const page = wholePage.slice(0, wholePage.indexOf('## Restore a topic from the store'))
 
 t.test('the commands of docs/tiered-storage.md print what the page says', async (t) => {
-  const store = newStore()
-  const old = (await run(t, withStore(store))).cluster
+  const settings = {
+    'remote.log.storage.system.enable': true,
+    'lograft.remote.url': pathToFileURL(temporaryDirectory()).href,
+    'remote.log.manager.task.interval.ms': 20,
+  }
+  const old = (await run(t, { settings, dataDir: temporaryDirectory() })).cluster
   const program = `${quote(process.execPath)} ${quote(executable)} "$@" --bootstrap ${old.bootstrap.join()}`
   t.equal(await runPage(t, page, { lograft: program }, 60_000), 1)
 
@@ -23,7 +27,7 @@ t.test('the commands of docs/tiered-storage.md print what the page says', async 
     /LOCAL SIZE +REMOTE SIZE\n.* 0 +4 +2 +1.7 kB +2.6 kB\n/,
   )
   const directory = temporaryDirectory()
-  const reference = /It refers to records of 1 partition, 2.6 kB, that stay in file:\/\/\/remote\./
+  const reference = /It refers to records of 1 partition, 2.6 kB, that stay in file:\/\/\//
   t.match((await inOld.run('backup', 'create', `${directory}/backups`)).stdout, reference)
   t.match((await lograft(['backup', 'verify', `${directory}/backups`])).stdout, reference)
   t.match(
@@ -32,10 +36,10 @@ t.test('the commands of docs/tiered-storage.md print what the page says', async 
   )
   await old.stop()
 
-  const { cluster } = await run(
-    t,
-    withStore(store, { settings: { 'log.retention.check.interval.ms': 300_000 } }),
-  )
+  const { cluster } = await run(t, {
+    settings: { ...settings, 'log.retention.check.interval.ms': 300_000 },
+    dataDir: temporaryDirectory(),
+  })
   const inNew = commandsFor(cluster.bootstrap.join())
   t.match(
     (await inNew.run('topic', 'restore')).stdout,
