@@ -40,6 +40,7 @@
  *     clean                           written by `close`, removed by any change     clean-marker.ts
  *     <offset>-<epoch>.image          state of the machine that lives on the log    images.ts
  *     compacted-offset                up to where the log is compacted; a cache     cleaner-offset.ts
+ *     removal-offset                  up to where tombstones may be removed         cleaner-offset.ts
  *     <offset>-<end>.swap             a compacted segment on its way into place     segment-swap.ts
  *
  * Invariants:
@@ -219,6 +220,8 @@ export interface Log {
    * transaction marker. @throws Faulted
    */
   readonly cleanOffset: number
+  /** The offset below which `compact` may have removed tombstones and markers. @throws Faulted, the first time only */
+  readonly removalOffset: number
   /** The offset below which an older release may have removed tombstones that other replicas lacked. @throws Faulted */
   readonly uncoordinatedOffset: number
   /** How much `compact` could clean now. The broker uses it to choose the most urgent log. */

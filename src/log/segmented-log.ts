@@ -322,6 +322,10 @@ class SegmentedLog extends LogWriter implements face.Log, CheckpointedLog {
     return this.#compaction.cleanOffset
   }
 
+  get removalOffset(): number {
+    return this.#compaction.removalOffset
+  }
+
   get uncoordinatedOffset(): number {
     return this.#compaction.uncoordinatedOffset
   }

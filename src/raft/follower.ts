@@ -1,5 +1,6 @@
 import { assert } from '../base/assert.ts'
 import { FollowerLag, type FollowerSync } from './follower-lag.ts'
+import { isVoter } from './membership.ts'
 import type { AppendRequest, HeartbeatRequest, InstallRequest, Message } from './message.ts'
 import { missedEpochsMax } from './restores.ts'
 import type { Role, Transitions } from './role.ts'
@@ -20,6 +21,8 @@ export class Follower<Entries> implements Role<Entries> {
   #isReplyDue = false
   /** This leader has sent a piece of an image, so an image that is installed now is its own. */
   #hasPiece = false
+  /** Below this position the leader may have removed tombstones. It tells only a follower that is so far behind. */
+  #removalPosition = 0
   #leaderHighWatermark = 0
   /** The first high watermark that the leader has sent. A stand-in has caught up when its own reaches it. */
   #firstHighWatermark = Infinity
@@ -127,7 +130,9 @@ export class Follower<Entries> implements Role<Entries> {
         if (from === this.#leaderId && this.#state.mayCampaign) this.#transitions.campaign('transfer', nowMs)
         break
       case 'conflict':
-        if (from === this.#leaderId && message.from <= this.#matched) this.#diverge(this.#state.log.start)
+        if (from !== this.#leaderId) break
+        if (message.position > 0) this.#removalPosition = message.position
+        else if (message.from <= this.#matched) this.#diverge(this.#state.log.start)
         break
       default:
       // Other messages are late replies to an earlier role of this member, and are ignored.
@@ -228,6 +233,10 @@ export class Follower<Entries> implements Role<Entries> {
         this.#diverge(position)
         return
       }
+      if (this.#hasMissedRemoval(position)) {
+        this.#diverge(position, false)
+        return
+      }
       // Truncate only where the entries differ. A late request that ends before the log does says nothing about later
       // entries.
       if (position < log.end) state.truncate(position)
@@ -246,6 +255,12 @@ export class Follower<Entries> implements Role<Entries> {
     const range = epochRanges.find(({ until }) => until >= log.start) ?? epochRanges.at(-1)
     if (from === log.start || range === undefined) return this.#agrees(from, fromEpoch)
     return this.#agrees(Math.min(range.until, log.start), range.epoch)
+  }
+
+  /** A new member or a stand-in is behind too, but has copied only what compaction had left. */
+  #hasMissedRemoval(position: number): boolean {
+    const { log, membership, id, isStandIn } = this.#state
+    return position < this.#removalPosition && position > log.start && !isStandIn && isVoter(membership, id)
   }
 
   /** The end of the entries that this leader may not replace. */

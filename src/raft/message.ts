@@ -81,7 +81,8 @@ export interface AppendReply {
 
 /**
  * The sender's log differs from the leader's before `from`, or is shorter. A leader sends it to a follower that has
- * claimed to match up to `from`, beyond the leader's log.
+ * claimed to match up to `from`, beyond the leader's log. It also sends one before a probe below its removal position
+ * (restores.ts), with that as the `position`.
  */
 export interface Conflict {
   readonly type: 'conflict'

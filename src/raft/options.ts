@@ -53,6 +53,8 @@ export interface RestoreGuardOptions {
   /** Returns an epoch above `epoch`, and above any that a lost history has reached. */
   readonly skipEpochs: (epoch: number) => number
   readonly isConnected: (peer: number) => boolean
+  /** The position below which compaction may have removed tombstones, because every voter had applied them. */
+  readonly removalPosition?: () => number
 }
 
 export const noRestores: RestoreGuardOptions = {

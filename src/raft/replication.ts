@@ -183,6 +183,16 @@ export class Replication<Entries> {
       progress.install()
       return
     }
+    const position = this.#state.restores.removalPosition
+    if (progress.next < position && progress.next > 0)
+      this.#state.send(to, {
+        type: 'conflict',
+        epoch,
+        from: position,
+        position,
+        positionEpoch: 0,
+        attempt: 0,
+      })
     progress.probeSentMs = nowMs
     this.#state.send(to, {
       type: 'appendRequest',

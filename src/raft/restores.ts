@@ -9,7 +9,8 @@
  *   2. It skips to an epoch from the wall clock. The new history then shares no epoch with the lost one, so comparing
  *      epochs still compares logs, and a log of the lost history never wins an election against it.
  *
- * A follower that finds its committed entries contradicted stops with a `Divergence`.
+ * A follower that finds its committed entries contradicted stops with a `Divergence`. So does a voter that has gone back
+ * to before tombstones which its leader has removed since, because catching up would leave it with deleted keys.
  */
 import type { RestoreGuardOptions } from './options.ts'
 
@@ -41,6 +42,11 @@ export class RestoreGuard {
     this.#options = options
     this.#patienceMs = patience * electionTimeoutMs
     this.#isRestarted = options.isRestarted
+  }
+
+  /** See `RestoreGuardOptions.removalPosition`. */
+  get removalPosition(): number {
+    return this.#options.removalPosition?.() ?? 0
   }
 
   leaderKnown(): void {

@@ -52,3 +52,9 @@ export function logStateOf(log: Log): LogStateAtOpen {
     epochs,
   }
 }
+
+/** `Log.removalOffset` as a position, without the marks at that offset; 0 if the log has none. @throws Faulted */
+export function removalPositionOf(log: Log): number {
+  const offset = Math.min(log.removalOffset, log.end)
+  return offset > log.start ? log.positionOf(offset - 1) + 1 : 0
+}

@@ -23,7 +23,13 @@ import { BrokerHeartbeats, type LivenessEvent } from './broker-heartbeats.ts'
 import { Deadlines } from './deadlines.ts'
 import { EarlyVotes } from './early-votes.ts'
 import type { LogEntries } from './log-entries.ts'
-import { committedPositionOf, logStateOf, membershipsIn, membershipsOf } from './log-summary.ts'
+import {
+  committedPositionOf,
+  logStateOf,
+  membershipsIn,
+  membershipsOf,
+  removalPositionOf,
+} from './log-summary.ts'
 import type { FollowerThrottle, HostedMember, MemberHost } from './member-host.ts'
 import type { BrokerHeartbeat, Outbox, PeerMessage } from './outbox.ts'
 import { type KeepTail, QuorumMember } from './quorum-member.ts'
@@ -191,6 +197,8 @@ export class ReplicaHost implements MemberHost {
     const { world, nodeId } = this.#options
     const ballotFile = new BallotFile({ disk: world.disk, files: this.#files, directory })
     const watermarkFile = new WatermarkFile({ disk: world.disk, files: this.#files, directory })
+    // Read the file now, so that no fault of the disk reaches the core.
+    removalPositionOf(log)
     let opened: QuorumMember | null = null
     const raft = new Raft<LogEntries>({
       id: memberOf(nodeId, incarnation),
@@ -213,6 +221,7 @@ export class ReplicaHost implements MemberHost {
         isRestarted: options.isRestarted ?? false,
         skipEpochs: (epoch) => epochAfterRestart(epoch, world.clock.now(), () => world.random.float()),
         isConnected: (peer) => this.#options.isConnected?.(brokerOf(peer)) === true,
+        removalPosition: () => removalPositionOf(log),
       },
       nowMs: this.nowMs(),
     })

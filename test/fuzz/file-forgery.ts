@@ -48,6 +48,7 @@ export function forgeFile(fuzz: FuzzCase, name: string, bytes: Buffer): Buffer {
     case 'producers':
     case 'clean':
     case 'compacted-offset':
+    case 'removal-offset':
       return checksummed(mutate(bytes.subarray(4)))
     default:
       return mutate(bytes)

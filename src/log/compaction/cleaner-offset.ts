@@ -1,6 +1,6 @@
 /**
  * The offset up to which a log is clean, in the file `compacted-offset`. It is not synced: without it, or
- * with an older one, the log is cleaned again.
+ * with an older one, the log is cleaned again. The file `removal-offset` has the same format.
  *
  *     uint32 crc32c of the rest, int64 offset
  */
@@ -21,11 +21,15 @@ export function readCleanerOffset(context: Context, name = cleanerOffsetName): n
 }
 
 /** Stores the clean offset. The cleaned segments must already be durable. @throws Faulted */
-export function writeCleanerOffset({ files, directory }: Context, offset: number): void {
+export function writeCleanerOffset(
+  { files, directory }: Context,
+  offset: number,
+  name = cleanerOffsetName,
+): void {
   const bytes = Buffer.alloc(size)
   putInt64(bytes, 4, offset)
   bytes.writeUInt32BE(crc32c(bytes.subarray(4)), 0)
-  const file = files.open(`${directory}/${cleanerOffsetName}`, 'create')
+  const file = files.open(`${directory}/${name}`, 'create')
   try {
     file.write([bytes], 0)
   } finally {

@@ -14,7 +14,7 @@
  */
 import { Chaskey, chaskeyKeySize } from '../../base/chaskey.ts'
 import type { Random } from '../../io/world.ts'
-import { uncoordinatedOffsetName } from '../files/names.ts'
+import { removalOffsetName, uncoordinatedOffsetName } from '../files/names.ts'
 import type { LogContext } from '../log-context.ts'
 import type { PageCache } from '../read/page-cache.ts'
 import { backlogOf, type DirtyRange, dirtyRange } from './backlog.ts'
@@ -34,6 +34,7 @@ export class LogCompaction {
   readonly #options: LogCompactionOptions
   /** The offset up to which the log is clean; null before it is read from its file. */
   #cleanEnd: number | null = null
+  #removalOffset: number | null = null
   #heldOffset: number | null = null
   #round: CleaningRound | null = null
   #running: Promise<unknown> = Promise.resolve()
@@ -72,6 +73,7 @@ export class LogCompaction {
     const isReleased = (this.#heldOffset ?? Infinity) < (options.removalOffset ?? Infinity)
     if (this.#isStopped || (range.end === range.from && !isReleased))
       return { ...round.totals, cleanOffset: range.from, isComplete: !this.#isStopped }
+    this.#raiseRemovalOffset(options.removalOffset ?? 0)
     this.#round = round
     try {
       const cleanEnd = await round.run()
@@ -94,6 +96,23 @@ export class LogCompaction {
   /** See Log.compactionRange. @throws Faulted */
   dirtyRange(limits: CompactionLimits): DirtyRange {
     return dirtyRange(this.#log.closedSegments, this.cleanOffset, limits, this.#options.clock.now())
+  }
+
+  /** See Log.removalOffset. @throws Faulted */
+  get removalOffset(): number {
+    if (this.#removalOffset === null) {
+      const stored = readCleanerOffset(this.#options, removalOffsetName)
+      // As with the clean offset, one beyond the end belongs to another log.
+      if (stored > this.#log.end) writeCleanerOffset(this.#options, 0, removalOffsetName)
+      this.#removalOffset = stored > this.#log.end ? 0 : stored
+    }
+    return this.#removalOffset
+  }
+
+  #raiseRemovalOffset(offset: number): void {
+    if (offset <= this.removalOffset || offset > this.#log.end) return
+    writeCleanerOffset(this.#options, offset, removalOffsetName)
+    this.#removalOffset = offset
   }
 
   /** See Log.uncoordinatedOffset. @throws Faulted */

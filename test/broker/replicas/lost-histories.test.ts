@@ -319,3 +319,27 @@ void t.test('a record that a lost one has compacted away returns, whatever the s
     t.strictSame(keeping(cluster, 3, 'lost-2'), ['partition.diverged 1 4'])
   }),
 )
+
+for (const restarted of [[], [1, 2]]) {
+  void t.test(`a restored replica does not bring back a deleted key, with [${restarted}] restarted`, (t) =>
+    SimulatedCluster.run({ brokers: 3, settings: { 'log.cleaner.backoff.ms': 20 } }, async (cluster) => {
+      const eager = { 'delete.retention.ms': '0', 'min.cleanable.dirty.ratio': '0' }
+      await begin(cluster, { 'cleanup.policy': 'compact', 'segment.bytes': '1024', ...eager })
+      await cluster.pass(100)
+      const older = snapshot(cluster, 3)
+      await cluster.withClient((client) =>
+        client.producer().send({ topic: 'orders', key: 'early', value: null }),
+      )
+      await cluster.until(async () => {
+        await cluster.produce('orders', ['filler'.repeat(50)])
+        return !(await cluster.consume('orders')).includes('1 null')
+      })
+      await cluster.pass(1000)
+      await restore(cluster, older, ...restarted)
+      await cluster.start(...restarted, 3)
+      await cluster.untilInSync()
+      await cluster.reassign('orders', [3])
+      t.notOk((await cluster.consume('orders')).includes('0 early'))
+    }),
+  )
+}

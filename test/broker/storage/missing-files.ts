@@ -110,7 +110,7 @@ function kindsOf(path: string, files: Files): string[] {
 }
 
 /** Files that say nothing that the others do not. */
-const derived = /\.index|\.producers|^(clean|watermark|compacted-offset|deleted|inventory)\b/
+const derived = /\.index|\.producers|^(clean|watermark|compacted-offset|removal-offset|deleted|inventory)\b/
 /** Files whose loss is a loss of records or of promises. */
 const essential = /\.log|^(wal\/|journal|vote|directory|identity\.json|partitions$)/
 

@@ -177,10 +177,14 @@ export class Ledger implements Workload {
         note('consumer group', value)
     }
     const worker = client.shareConsumer({ ...options, groupId: 'workers' })
-    const reading = Promise.allSettled([consume(), worker.run(({ value }) => note('share group', value))])
-    while (!isDone()) await sleep(context, 100)
+    let hasFailed = false
+    const readers = [consume(), worker.run(({ value }) => note('share group', value))]
+    const reading = Promise.all(readers.map((reader) => reader.catch(() => (hasFailed = true))))
+    while (!isDone() && !hasFailed) await sleep(context, 100)
     await client.close({ timeoutMs: 500 }).catch(() => {})
     await reading
+    // A long outage ends a reader with an error, after which its application is restarted.
+    if (!isDone()) await this.#readUntil(isDone)
   }
 
   /** Resolves with the result of `work`, or with its error. */
