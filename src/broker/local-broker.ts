@@ -41,6 +41,7 @@ import { FetchSessions } from './fetch/fetch-sessions.ts'
 import { reportUnknownSelector } from './fetch/replica-selector.ts'
 import { Coordinators } from './groups/coordinators.ts'
 import { GroupsTopic } from './groups/groups-topic.ts'
+import { OffsetsAhead } from './groups/offsets-ahead.ts'
 import { HealthChecks, type HealthChecksOptions } from './health/health-checks.ts'
 import { ImageEffects } from './image-effects.ts'
 import { ReplicationThrottle } from './leaders/replication-throttle.ts'
@@ -72,7 +73,9 @@ import { Completions } from './transactions/completions.ts'
 import { InterruptedTransactions } from './transactions/interrupted-transactions.ts'
 import { Markers } from './transactions/markers.ts'
 import { TransactionCoordinators } from './transactions/transaction-coordinators.ts'
+import { serveTransactionInquiries } from './transactions/transaction-inquiries.ts'
 import { TransactionsTopic } from './transactions/transactions-topic.ts'
+import { UsedEpochs } from './transactions/used-epochs.ts'
 
 export interface LocalBrokerOptions {
   readonly nodeId: number
@@ -152,6 +155,8 @@ export class LocalBroker implements Broker {
   readonly #transactionsTopic: TransactionsTopic
   readonly #completions: Completions
   readonly #withoutStore: TaskScope
+  readonly #offsetsAhead: OffsetsAhead
+  readonly #usedEpochs: UsedEpochs
   readonly #interrupted: InterruptedTransactions
   readonly retention: Retention
   readonly space: DiskSpace
@@ -295,7 +300,7 @@ export class LocalBroker implements Broker {
     })
     const { commands, peers, leadership, reconciler } = membership
     const controller = new ClusterController({
-      image, random: world.random, settings, topics: reconciler, membership, commands, peers, leadership,
+      clusterLog, image, random: world.random, settings, topics: reconciler, membership, commands, peers, leadership,
       controllers: known.map(({ id }) => id),
     })
     this.calls = calls
@@ -314,7 +319,9 @@ export class LocalBroker implements Broker {
     this.fetchSessions = new FetchSessions(world, settings)
 
     // Consumer groups and share groups.
-    const groups = new GroupsTopic({ clock, settings, image, commands, onEvent })
+    const offsetsAhead = new OffsetsAhead({ clock, image, partitions, calls, onEvent })
+    this.#offsetsAhead = offsetsAhead
+    const groups = new GroupsTopic({ offsetsAhead, clock, settings, image, commands, onEvent })
     const coordinators = new Coordinators({ groups, controller, image, commands, partitions })
     reconciler.runMachines(groupsTopicName, groups)
     this.#groups = groups
@@ -328,15 +335,18 @@ export class LocalBroker implements Broker {
     const completions = new Completions({ nodeId, clock, image, commands, calls, onEvent })
     const topic = new TransactionsTopic({ clock, settings, onEvent }, completions)
     reconciler.runMachines(transactionsTopicName, topic)
+    const usedEpochs = new UsedEpochs({ clock, image, partitions, markers, calls })
+    serveTransactionInquiries({ image, partitions, topic, calls })
+    this.#usedEpochs = usedEpochs
     this.markers = markers
     this.#completions = completions
     this.#transactionsTopic = topic
     this.transactions = new TransactionCoordinators({
-      clock, image, topic, completions, controller, producerIds, calls,
+      clock, image, topic, completions, controller, producerIds, markers, usedEpochs, calls,
     })
     this.#withoutStore = new TaskScope(options.world.clock)
     this.#interrupted = new InterruptedTransactions({
-      clock, image, partitions, topic, markers, calls, onEvent,
+      clock, image, partitions, leaders, markers, commands, calls, onEvent,
     })
 
     // Removing records: retention, compaction, and snapshots of applications.
@@ -527,6 +537,8 @@ export class LocalBroker implements Broker {
       this.authorizer?.close()
       space.stop()
       await Promise.all([this.retention.stop(), this.snapshots.stop()])
+      this.#usedEpochs.close()
+      this.#offsetsAhead.close()
       const interrupted = this.#interrupted.stop()
       const tiering = (this.remoteTier ?? this.#withoutStore).close()
       await this.releaseWaiting()

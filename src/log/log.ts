@@ -415,6 +415,8 @@ export interface ProducerStates {
   transactionStart(producerId: number, producerEpoch: number): number
   /** The last offset of the producer's last batch or marker; -1 when the producer is unknown. */
   lastOffset(producerId: number): number
+  /** The epoch of the producer's last batch or marker; -1 if it is unknown. */
+  epoch(producerId: number): number
   /**
    * The offset below which every transaction is decided: the first offset of the oldest transaction that is open, or
    * whose marker is not below the high watermark; else the high watermark.

@@ -161,6 +161,7 @@ export class FakeReplica implements Replica {
       producers: {
         check: () => this.verdict,
         checkMarker: () => 'append',
+        epoch: () => -1,
         transactionStart: (producerId) => {
           const own = this.#batchesOf(producerId)
           const first = own[own.findLastIndex((bytes) => batch.isControl(bytes, 0)) + 1]

@@ -9,6 +9,7 @@ import { checkTieredConfigs, isTiered } from '../../config/tiered-configs.ts'
 import type { Random } from '../../io/world.ts'
 import type { ClusterReplies } from '../../machines/cluster/commands.ts'
 import { countHosts } from '../../machines/cluster/hosts.ts'
+import { skippableProducerIds } from '../../machines/cluster/producer-id-ranges.ts'
 import { checkScramEnabled } from '../../machines/cluster/scram.ts'
 import type { ClusterState } from '../../machines/cluster/state.ts'
 import type { Acl, AclFilter } from '../../protocol/acl.ts'
@@ -18,6 +19,7 @@ import type { ClusterPeers } from '../cluster/cluster-peers.ts'
 import { groupsTopicName, isInternalTopic, transactionsTopicName } from '../partitions/internal-topics.ts'
 import { checkSchemasTopicConfigs, refuseForSchemasTopic } from '../partitions/schemas-topic.ts'
 import type { Reconciler } from '../replicas/reconciler.ts'
+import type { ClusterLog } from './cluster-log.ts'
 import type { Commands } from './commands.ts'
 import type { Controller, TopicToCreate } from './controller.ts'
 
@@ -26,6 +28,7 @@ const producerIdsPerBlock = 1000
 
 export interface ClusterControllerOptions {
   readonly image: Readonly<ClusterState>
+  readonly clusterLog: Pick<ClusterLog, 'replica'>
   readonly random: Random
   readonly settings: Settings
   readonly topics: Pick<Reconciler, 'underWay' | 'beginning' | 'offline'>
@@ -44,6 +47,8 @@ export class ClusterController implements Controller {
   readonly #options: ClusterControllerOptions
   /** The pending or completed creation of each internal topic that this broker has asked for, by name. */
   readonly #internalTopics = new Map<string, Promise<void>>()
+  /** The controller epoch of the last block of producer ids. The first controller of a cluster has forgotten nothing. */
+  #allocatedIn = 1
 
   constructor(options: ClusterControllerOptions) {
     this.#options = options
@@ -173,8 +178,24 @@ export class ClusterController implements Controller {
     return this.#options.commands.catchUp()
   }
 
+  /**
+   * A new controller may have been restored from a snapshot, and have forgotten its latest blocks. So the first block
+   * from each skips ahead. The distance is random, because a forgotten block may have skipped from the same place.
+   */
   async allocateProducerIds(): Promise<ClusterReplies['allocateProducerIds']> {
-    return await this.#options.commands.execute({ type: 'allocateProducerIds', count: producerIdsPerBlock })
+    const { commands, image, random, clusterLog } = this.#options
+    for (;;) {
+      const { epoch } = clusterLog.replica
+      const blocksMax = Math.floor(skippableProducerIds(image) / producerIdsPerBlock)
+      const skipped = epoch === this.#allocatedIn ? 0 : random.below(blocksMax + 1) * producerIdsPerBlock
+      const { first } = await commands.execute({
+        type: 'allocateProducerIds',
+        count: skipped + producerIdsPerBlock,
+      })
+      if (skipped === 0 && clusterLog.replica.epoch !== epoch) continue
+      this.#allocatedIn = epoch
+      return { first: first + skipped, count: producerIdsPerBlock }
+    }
   }
 
   async createAcls(acls: readonly Acl[]): Promise<void> {

@@ -24,8 +24,10 @@ import { MachineTopic, type MachineTopicOptions } from '../partitions/machine-to
 import type { Partition } from '../partitions/partition.ts'
 import { type ClusterMetadata, forgetDeletedTopics } from './deleted-topics.ts'
 import type { GroupExecutor } from './group-executor.ts'
+import type { OffsetsAhead } from './offsets-ahead.ts'
 
-export type GroupsTopicOptions = MachineTopicOptions & ClusterMetadata
+export type GroupsTopicOptions = MachineTopicOptions &
+  ClusterMetadata & { readonly offsetsAhead: Pick<OffsetsAhead, 'check'> }
 
 /**
  * How long a topic deletion or a shutdown waits for the coordinators. The wait is bounded because they commit nothing
@@ -79,11 +81,12 @@ export class GroupsTopic extends MachineTopic<
   }
 
   /** Removes the offsets of deleted topics, in case the previous coordinator failed just as a topic was deleted. */
-  protected override serves(executor: GroupExecutor, { name }: Partition): void {
+  protected override serves(executor: GroupExecutor, partition: Partition): void {
+    this.#options.offsetsAhead.check(executor, partition)
     if (!this.#followed.has(executor)) {
       this.#followed.add(executor)
       executor.onApplied((_, { groups }) => {
-        if (executor.isReady && groups.size >= this.#groupsMax) this.#reportLimit(name)
+        if (executor.isReady && groups.size >= this.#groupsMax) this.#reportLimit(partition.name)
       })
     }
     void this.#reportKept(() =>

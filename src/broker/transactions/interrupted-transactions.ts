@@ -1,64 +1,61 @@
 /**
- * Aborts the transactions that were open when the cluster was recovered, in the partitions that this broker leads.
- * Their coordinator may have forgotten them, or may have completed them with a marker that is lost, so nothing else
- * would.
+ * Ends the transactions that no coordinator is going to end, in the partitions that this broker leads. After a recovery
+ * or a restore, their coordinator may have forgotten them, or may have completed them with a marker that is lost.
  *
- * Only a commit that is already prepared is left to its coordinator. The producers are fenced and cannot prepare
- * another one, so a coordinator's response that there is none stays true.
+ * A restore looks like a power failure, so the check follows every election of the partition or of a coordinator. It
+ * finds nothing unless a log has lost committed entries: a coordinator lists a partition before its first batch, and
+ * until its marker is committed.
  */
 import { Refused } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'
 import { TaskScope } from '../../io/task-scope.ts'
 import type { Clock } from '../../io/world.ts'
-import { isFromBeforeRecovery, producerIdRangeStart } from '../../machines/cluster/producer-id-ranges.ts'
 import type { ClusterState } from '../../machines/cluster/state.ts'
-import { epochMax } from '../../machines/transactions/transitions.ts'
 import { peerCalls } from '../../protocol/peer/call-kinds.ts'
+import type { Leaders } from '../cluster/leaders.ts'
 import type { PeerCalls } from '../cluster/peer-calls.ts'
+import type { Commands } from '../controller/commands.ts'
 import type { HostedPartitions } from '../partitions/hosted-partitions.ts'
 import { transactionsTopicName } from '../partitions/internal-topics.ts'
 import type { Partition } from '../partitions/partition.ts'
-import type { Markers, OpenTransaction, TopicPartition } from './markers.ts'
-import type { TransactionsTopic } from './transactions-topic.ts'
+import { type Markers, type OpenTransaction, topicPartitionOf } from './markers.ts'
 
 export interface InterruptedTransactionsOptions {
   readonly clock: Clock
   readonly image: Readonly<ClusterState>
   readonly partitions: Pick<HostedPartitions, 'all'>
-  readonly topic: Pick<TransactionsTopic, 'executors'>
-  readonly markers: Pick<Markers, 'openTransactions' | 'write'>
-  readonly calls: Pick<PeerCalls, 'serve' | 'callLeader'>
+  readonly leaders: Pick<Leaders, 'of'>
+  readonly markers: Pick<Markers, 'openTransactions' | 'producerState' | 'write'>
+  readonly commands: Pick<Commands, 'catchUp'>
+  readonly calls: Pick<PeerCalls, 'callLeader'>
   readonly onEvent: (event: BrokerEvent) => void
 }
 
-interface Interrupted extends OpenTransaction {
+interface Suspect extends OpenTransaction {
   readonly partition: Partition
+  /** `Markers.producerState` before the coordinators were asked. Their response holds only while it is the same. */
+  readonly state: unknown
 }
 
 const intervalMs = 1000
+const partsPerCall = 2000
 
 export class InterruptedTransactions {
   readonly #options: InterruptedTransactionsOptions
   readonly #scope: TaskScope
-  /** The leader epoch in which a partition was found to have no interrupted transaction. */
-  readonly #clearIn = new WeakMap<Partition, number>()
+  /** The sum of a partition's leader epoch and those of the coordinators when it last agreed with them. */
+  readonly #agreedIn = new WeakMap<Partition, number>()
 
   constructor(options: InterruptedTransactionsOptions) {
     this.#options = options
     this.#scope = new TaskScope(options.clock)
-    options.calls.serve(peerCalls.preparedCommits, async ({ index }) => {
-      const coordinator = options.topic.executors[index]
-      if (coordinator === undefined) throw new Refused('NOT_COORDINATOR')
-      const listed = await coordinator.execute({ type: 'listTransactions', phases: ['PrepareCommit'] })
-      return { producerIds: listed.map(({ producerId }) => producerId) }
-    })
   }
 
-  /** Starts the checks if the cluster was ever recovered. Call it after registration, when the image is current. */
   start(): void {
-    if (producerIdRangeStart(this.#options.image) === 0) return
     this.#scope.repeat(async () => {
-      await this.#abortAll()
+      const suspects = this.#findSuspects()
+      for (let at = 0; at < suspects.length; at += partsPerCall)
+        await this.#check(suspects.slice(at, at + partsPerCall))
       await this.#scope.sleep(intervalMs)
     })
   }
@@ -67,67 +64,96 @@ export class InterruptedTransactions {
     return this.#scope.close()
   }
 
-  async #abortAll(): Promise<void> {
-    const partitions = [...this.#options.partitions.all()]
-    const affected = partitions.filter((partition) => this.#find(partition).length > 0)
-    if (affected.length === 0) return
-    const committing = await this.#preparedCommits()
-    if (committing === null || this.#scope.isCancelled) return
-    // Look again, because a commit may have completed meanwhile.
-    const interrupted = affected.flatMap((partition) => this.#find(partition))
-    await Promise.all(
-      interrupted.filter(({ producerId }) => !committing.has(producerId)).map((one) => this.#abort(one)),
-    )
-  }
-
-  #find(partition: Partition): Interrupted[] {
-    const { image, markers } = this.#options
-    const { epoch } = partition.replica
-    if (!partition.isReady || this.#clearIn.get(partition) === epoch) return []
-    const open = markers.openTransactions(placeOf(partition))
-    const interrupted = open?.filter(({ producerId }) => isFromBeforeRecovery(image, producerId))
-    if (interrupted?.length === 0) this.#clearIn.set(partition, epoch)
-    return interrupted?.map((transaction) => ({ ...transaction, partition })) ?? []
-  }
-
-  /** Resolves with the producer ids of the prepared commits, or with null while any coordinator is unavailable. */
-  async #preparedCommits(): Promise<Set<number> | null> {
-    const { image, calls } = this.#options
+  /** Returns the open transactions of the partitions that are due, which count as agreed unless `#check` objects. */
+  #findSuspects(): Suspect[] {
+    const { image, partitions, leaders, markers } = this.#options
     const topic = image.topics.byName(transactionsTopicName)
-    if (topic === undefined) return new Set()
-    const responses = topic.placements.map((_, index) =>
-      calls.callLeader({ topicId: topic.id, index }, peerCalls.preparedCommits, { index }),
-    )
+    const coordinatorEpochs =
+      topic?.placements.reduce((sum, _, index) => sum + (leaders.of(topic.id, index)?.epoch ?? 0), 0) ?? 0
+    const suspects: Suspect[] = []
+    for (const partition of partitions.all()) {
+      const epochs = partition.replica.epoch + coordinatorEpochs
+      if (!partition.isReady || this.#agreedIn.get(partition) === epochs) continue
+      const place = topicPartitionOf(partition)
+      const open = markers.openTransactions(place)
+      if (open === null) continue
+      this.#agreedIn.set(partition, epochs)
+      for (const one of open)
+        suspects.push({ ...one, partition, state: markers.producerState(one.producerId, place) })
+    }
+    return suspects
+  }
+
+  async #check(suspects: readonly Suspect[]): Promise<void> {
+    let doubtful = suspects
     try {
-      return new Set((await Promise.all(responses)).flatMap(({ producerIds }) => producerIds))
+      const running = await this.#askCoordinators(peerCalls.runningTransactions, suspects)
+      doubtful = suspects.filter((one) => !running.has(one))
+      const interrupted = doubtful.filter((one) => this.#isUnchanged(one))
+      const committed = await this.#askCoordinators(peerCalls.committedTransactions, interrupted)
+      await Promise.all(interrupted.map((one) => this.#end(one, committed.has(one))))
     } catch (error) {
       if (!(error instanceof Refused)) throw error
-      return null
     }
+    for (const { partition } of doubtful) this.#agreedIn.delete(partition)
   }
 
-  /** Writes an abort marker. If that fails, the next round finds the transaction again. */
-  async #abort({ partition, producerId, coordinatorEpoch }: Interrupted): Promise<void> {
+  /**
+   * Resolves with the suspects that any coordinator affirms. All are asked, because a log has no transactional ids.
+   * @throws Refused while one is unavailable
+   */
+  async #askCoordinators(
+    call: typeof peerCalls.runningTransactions,
+    suspects: readonly Suspect[],
+  ): Promise<Set<Suspect>> {
+    const { image, commands, calls } = this.#options
+    if (suspects.length === 0) return new Set()
+    if (image.topics.byName(transactionsTopicName) === undefined) await commands.catchUp()
+    const topic = image.topics.byName(transactionsTopicName)
+    if (topic === undefined) return new Set()
+    const parts = suspects.map(({ producerId, producerEpoch, partition }) => ({
+      producerId,
+      producerEpoch,
+      ...topicPartitionOf(partition),
+    }))
+    const responses = await Promise.all(
+      topic.placements.map((_, index) =>
+        calls.callLeader({ topicId: topic.id, index }, call, { index, parts }),
+      ),
+    )
+    return new Set(suspects.filter((_, at) => responses.some(({ matches }) => matches[at] === true)))
+  }
+
+  #isUnchanged({ partition, producerId, state }: Suspect): boolean {
+    return (
+      partition.isReady &&
+      this.#options.markers.producerState(producerId, topicPartitionOf(partition)) === state
+    )
+  }
+
+  /** Writes the marker. If that fails, the next round finds the transaction again. */
+  async #end(suspect: Suspect, isCommit: boolean): Promise<void> {
     const { markers, onEvent } = this.#options
+    const { partition, producerId, producerEpoch, coordinatorEpoch } = suspect
+    if (this.#scope.isCancelled || !this.#isUnchanged(suspect)) return
+    // The marker raises neither epoch, so that it fences neither the present producer nor its coordinator.
     const [error] = await markers.write({
       producerId,
-      // Use the highest epoch, to fence the producer whatever epoch it may still be running in.
-      producerEpoch: epochMax,
+      producerEpoch,
       coordinatorEpoch: Math.max(coordinatorEpoch, 0),
-      isCommit: false,
+      isCommit,
       transactionVersion: 0,
-      partitions: [placeOf(partition)],
+      partitions: [topicPartitionOf(partition)],
     })
     if (error !== 'NONE') return
+    const outcome = isCommit
+      ? 'committed there, as its coordinator had decided. Its last records may be missing'
+      : 'aborted there. If it had been committed, other partitions may hold a part of it'
     onEvent({
       level: 'warn',
       event: 'transaction.interrupted',
-      message:
-        `a transaction of producer ${producerId} was open in ${partition.name} when the cluster was recovered, and is ` +
-        'now aborted there. If it was committed on the lost brokers, other partitions may hold a part of it: check the application',
+      message: `a recovery or a restore has left a transaction of producer ${producerId} open in ${partition.name}, and it is now ${outcome}: check the application`,
       partition: partition.name,
     })
   }
 }
-
-const placeOf = ({ topic, index }: Partition): TopicPartition => ({ topic: topic.name, index })

@@ -12,9 +12,9 @@ import { type ErrorName, errorCode } from '../../base/error-codes.ts'
 import { Refused } from '../../base/errors.ts'
 import type { Clock } from '../../io/world.ts'
 import { isEnabled } from '../../machines/cluster/features.ts'
-import { isFromBeforeRecovery } from '../../machines/cluster/producer-id-ranges.ts'
 import type { ClusterState } from '../../machines/cluster/state.ts'
 import { epochBumpSince } from '../../machines/transactions/transitions.ts'
+import { recordsEpochOf, type TransactionPart } from '../../machines/transactions/verdicts.ts'
 import { peerCalls } from '../../protocol/peer/call-kinds.ts'
 import { isSnapshotsTopic } from '../../protocol/snapshot-format.ts'
 import type { EndTransactionMarker } from '../../records/end-transaction-marker.ts'
@@ -23,11 +23,17 @@ import type { PeerCalls } from '../cluster/peer-calls.ts'
 import type { Coordinators } from '../groups/coordinators.ts'
 import type { HostedPartitions } from '../partitions/hosted-partitions.ts'
 import { groupsTopicName, transactionsTopicName } from '../partitions/internal-topics.ts'
+import type { Partition } from '../partitions/partition.ts'
 
 export interface TopicPartition {
   readonly topic: string
   readonly index: number
 }
+
+export const topicPartitionOf = ({ topic, index }: Partition): TopicPartition => ({
+  topic: topic.name,
+  index,
+})
 
 export interface MarkerRequest extends EndTransactionMarker {
   /** See `Partition.appendMarker`. */
@@ -52,6 +58,8 @@ export class Markers {
   constructor(options: MarkersOptions) {
     this.#options = options
     options.calls.serve(peerCalls.writeMarkers, async (request, from) => {
+      const records = { producerId: request.producerId, producerEpoch: recordsEpochOf(request) }
+      for (const partition of request.partitions) this.checkNoEarlierOpen({ ...records, ...partition })
       const mayBeDelayed = from !== options.nodeId && request.transactionVersion < epochBumpSince
       const needsConfirmation = mayBeDelayed && isEnabled(options.image, 'markerConfirmation')
       const errors = await (needsConfirmation ? this.#writeConfirmed(request, from) : this.write(request))
@@ -62,6 +70,44 @@ export class Markers {
   /** Resolves with an error for each partition, NONE where the marker is committed. */
   async write(request: MarkerRequest): Promise<ErrorName[]> {
     return await Promise.all(request.partitions.map((partition) => this.#outcome(request, partition)))
+  }
+
+  /**
+   * Keeps an interrupted transaction from becoming part of a later one, until interrupted-transactions.ts has ended it.
+   * @throws Refused CONCURRENT_TRANSACTIONS
+   */
+  checkNoEarlierOpen(part: TransactionPart): void {
+    const known = this.producerIn(part.producerId, part)
+    if (known?.isOpen === true && known.epoch < part.producerEpoch)
+      throw new Refused(
+        'CONCURRENT_TRANSACTIONS',
+        `an earlier transaction is still open in ${part.topic}-${part.index}`,
+      )
+  }
+
+  /** Whether this broker leads a partition, and knows all its producers. */
+  serves({ topic, index }: TopicPartition): boolean {
+    const { image, partitions, groups } = this.#options
+    if (topic === groupsTopicName) return groups.forPartition(index)?.isReady === true
+    return partitions.get(image.topics.byName(topic)?.id ?? '', index)?.isReady === true
+  }
+
+  /** A producer's latest epoch in a partition, and whether it has a transaction open there. */
+  producerIn(
+    producerId: number,
+    { topic, index }: TopicPartition,
+  ): { epoch: number; isOpen: boolean } | undefined {
+    const { image, partitions, groups } = this.#options
+    if (topic === groupsTopicName) {
+      const coordinator = groups.forPartition(index)
+      const known = coordinator?.isReady
+        ? coordinator.query(({ producers }) => producers.get(producerId))
+        : undefined
+      return known && { epoch: known.epoch, isOpen: known.pending.size > 0 }
+    }
+    const producers = partitions.get(image.topics.byName(topic)?.id ?? '', index)?.replica.log.producers
+    const epoch = producers?.epoch(producerId) ?? -1
+    return producers && { epoch, isOpen: producers.transactionStart(producerId, epoch) >= 0 }
   }
 
   /** The transactions that await a marker in a partition; null while this broker does not serve it. */
@@ -80,25 +126,27 @@ export class Markers {
     }
     const partition = partitions.get(image.topics.byName(topic)?.id ?? '', index)
     if (partition?.isReady !== true) return null
-    return partition.replica.log.producers.list().filter((one) => one.currentTransactionStart >= 0)
+    const { producers, end } = partition.replica.log
+    if (producers.lastStableOffset(end) === end) return []
+    return producers.list().filter((one) => one.currentTransactionStart >= 0)
   }
 
   /** @throws Refused when the sender cannot be asked */
   async #writeConfirmed(request: MarkerRequest, from: number): Promise<ErrorName[]> {
     const { producerId, partitions } = request
-    const before = partitions.map((partition) => this.#producerState(producerId, partition))
+    const before = partitions.map((partition) => this.producerState(producerId, partition))
     const { isCurrent } = await this.#options.calls.call(from, peerCalls.confirmMarker, request)
     return await Promise.all(
       partitions.map(async (partition, at) => {
         // Check that the producer's state is unchanged: its next transaction may have begun during the confirmation.
-        const isUnchanged = this.#producerState(producerId, partition) === before[at]
+        const isUnchanged = this.producerState(producerId, partition) === before[at]
         return isCurrent && isUnchanged ? await this.#outcome(request, partition) : 'CONCURRENT_TRANSACTIONS'
       }),
     )
   }
 
   /** Returns a value that changes with every batch, offset commit and marker of the producer. */
-  #producerState(producerId: number, { topic, index }: TopicPartition): unknown {
+  producerState(producerId: number, { topic, index }: TopicPartition): unknown {
     const { image, partitions, groups } = this.#options
     if (topic === groupsTopicName) {
       const coordinator = groups.forPartition(index)
@@ -110,29 +158,12 @@ export class Markers {
 
   async #outcome(request: MarkerRequest, partition: TopicPartition): Promise<ErrorName> {
     try {
-      await this.#write(
-        this.#endsEarlier(request, partition) ? { ...request, isCommit: false } : request,
-        partition,
-      )
+      await this.#write(request, partition)
       return 'NONE'
     } catch (error) {
       if (!(error instanceof Refused)) throw error
       return error.code
     }
-  }
-
-  /**
-   * Whether the open transaction is older than the marker's. If so, a recovery has lost its own marker, and the caller
-   * aborts it, because its outcome is unknown.
-   */
-  #endsEarlier(
-    { producerId, producerEpoch, transactionVersion }: MarkerRequest,
-    partition: TopicPartition,
-  ): boolean {
-    if (!isFromBeforeRecovery(this.#options.image, producerId)) return false
-    const recordsEpoch = transactionVersion >= epochBumpSince ? producerEpoch - 1 : producerEpoch
-    const open = this.openTransactions(partition)?.find((one) => one.producerId === producerId)
-    return open !== undefined && open.producerEpoch < recordsEpoch
   }
 
   async #write(request: MarkerRequest, { topic: name, index }: TopicPartition): Promise<void> {

@@ -23,8 +23,10 @@ import { groupPartition } from '../groups/coordinators.ts'
 import { transactionsTopicName } from '../partitions/internal-topics.ts'
 import { CommitHolds } from './commit-holds.ts'
 import type { Completions } from './completions.ts'
+import type { Markers } from './markers.ts'
 import type { TransactionExecutor } from './transaction-executor.ts'
 import type { TransactionsTopic } from './transactions-topic.ts'
+import type { UsedEpochs } from './used-epochs.ts'
 
 export interface TransactionCoordinatorsOptions {
   readonly clock: Pick<Clock, 'monotonic' | 'setTimer'>
@@ -33,6 +35,8 @@ export interface TransactionCoordinatorsOptions {
   readonly completions: Pick<Completions, 'whenComplete' | 'unmarked'>
   readonly controller: Pick<ClusterController, 'ensureTransactionsTopic'>
   readonly producerIds: Pick<ProducerIds, 'next'>
+  readonly markers: Pick<Markers, 'checkNoEarlierOpen'>
+  readonly usedEpochs: Pick<UsedEpochs, 'isInherited' | 'isReplaced' | 'started' | 'highest'>
   readonly calls: Pick<PeerCalls, 'serve' | 'callLeader'>
 }
 
@@ -161,12 +165,16 @@ export class TransactionCoordinators {
 
   /**
    * Fences a producer from before a cluster recovery: its transaction may have lost records, and the coordinator may
-   * have forgotten epochs that the partitions know. @throws Refused PRODUCER_FENCED
+   * have forgotten epochs that the partitions know. Also fences one whose id was replaced for the latter reason.
+   * @throws Refused PRODUCER_FENCED
    */
   #checkNotInterrupted(command: IdentifiedCommand): void {
     if (command.type === 'describeTransaction') return
     const producer = command.type === 'initProducerId' ? command.current : command
-    if (producer === null || !isFromBeforeRecovery(this.#options.image, producer.producerId)) return
+    if (producer === null) return
+    if (this.#options.usedEpochs.isReplaced(producer.producerId))
+      throw new Refused('PRODUCER_FENCED', `producer ${producer.producerId} was replaced`)
+    if (!isFromBeforeRecovery(this.#options.image, producer.producerId)) return
     throw new Refused(
       'PRODUCER_FENCED',
       `the cluster was recovered after producer ${producer.producerId} had started: start a new producer`,
@@ -189,7 +197,11 @@ export class TransactionCoordinators {
   async executeWithProducerId(
     command: WithoutProducerId<InitProducerIdCommand | EndTxnCommand>,
   ): Promise<Extract<ProducerIdReply, { type: 'producerId' }>> {
-    const producerIdMin = producerIdRangeStart(this.#options.image)
+    const { image, usedEpochs, producerIds } = this.#options
+    const { transactionalId } = command
+    const isNewProducer = command.type === 'initProducerId' && command.current === null
+    const spentId = isNewProducer ? await this.#spentProducerId(transactionalId) : -1
+    const producerIdMin = Math.max(producerIdRangeStart(image), spentId + 1)
     let freshProducerId: number | null = null
     for (;;) {
       const reply: ProducerIdReply = await this.execute<typeof command.type>({
@@ -197,9 +209,25 @@ export class TransactionCoordinators {
         freshProducerId,
         ...(command.type === 'initProducerId' && { producerIdMin }),
       })
-      if (reply.type === 'producerId') return reply
-      freshProducerId = await this.#options.producerIds.next()
+      if (reply.type === 'producerId') {
+        if (isNewProducer) usedEpochs.started(this.partitionOf(transactionalId), reply.producerId, spentId)
+        return reply
+      }
+      freshProducerId = await producerIds.next()
     }
+  }
+
+  /** Resolves with the producer id of a transactional id if its next epoch may have been used already, else with -1. */
+  async #spentProducerId(transactionalId: string): Promise<number> {
+    const { usedEpochs } = this.#options
+    const read = () =>
+      this.coordinatorOf(transactionalId).query(({ transactions }) => transactions.get(transactionalId))
+    const producerId = read()?.producerId
+    if (producerId === undefined || !usedEpochs.isInherited(this.partitionOf(transactionalId), producerId))
+      return -1
+    const highest = await usedEpochs.highest(producerId)
+    const known = read()
+    return known?.producerId === producerId && known.producerEpoch < highest ? producerId : -1
   }
 
   /**
@@ -208,11 +236,12 @@ export class TransactionCoordinators {
    *   machine decides
    */
   async join(partition: JoiningPartition): Promise<void> {
-    const { image, calls } = this.#options
+    const { image, calls, markers } = this.#options
     const index = this.partitionOf(partition.transactionalId)
     const topicId = image.topics.byName(transactionsTopicName)?.id
     if (topicId === undefined) await this.#joinHere(partition)
     else await calls.callLeader({ topicId, index }, peerCalls.joinTransaction, partition)
+    markers.checkNoEarlierOpen(partition)
   }
 
   /** Performs `join` on the coordinator's broker: adds the partition to the transaction, or verifies that it was. */

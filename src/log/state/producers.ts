@@ -179,6 +179,10 @@ export class Producers implements ProducerStates {
     return entry?.producerEpoch === producerEpoch ? entry.transactionStart : -1
   }
 
+  epoch(producerId: number): number {
+    return this.#entries.get(producerId)?.producerEpoch ?? -1
+  }
+
   lastOffset(producerId: number): number {
     return this.#entries.get(producerId)?.lastOffset ?? -1
   }

@@ -21,3 +21,8 @@ export function nextProducerIdRange(state: Allocation): number {
 export function isFromBeforeRecovery(state: Allocation, producerId: number): boolean {
   return producerId >= 0 && producerId < producerIdRangeStart(state)
 }
+
+/** The most ids that one allocation may skip. It is a share of what is left, so that skipping never ends a range. */
+export function skippableProducerIds(state: Allocation): number {
+  return Math.floor((nextProducerIdRange(state) - state.nextProducerId) / 10_000)
+}

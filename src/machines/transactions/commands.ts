@@ -20,7 +20,7 @@ export interface InitProducerIdCommand extends MayNeedProducerId {
   readonly timeoutMs: number
   /** The id and epoch with which the producer continues after an error (KIP-360); null for a new producer. */
   readonly current: { readonly producerId: number; readonly producerEpoch: number } | null
-  /** A producer id below this one is from before a recovery of the cluster, and is replaced. */
+  /** A producer id below this one is replaced, because partitions may know epochs of it that the coordinator has lost. */
   readonly producerIdMin?: number
 }
 

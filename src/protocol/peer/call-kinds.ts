@@ -22,6 +22,15 @@ export const admissionOutcomes = ['redirected', 'member', 'replaced', 'outdated'
 const replicas = array({ ...partition, incarnation: int32 })
 
 /** Kinds 7, 8, 41, 43 and 82 belong to earlier releases, and are never used again. */
+/** A question to the coordinator on partition `index` about open transactions, with a response for each. */
+const transactionInquiry = {
+  request: {
+    index: int32,
+    parts: array({ producerId: int64, producerEpoch: int16, topic: string, index: int32 }),
+  },
+  response: { matches: array(bool) },
+}
+
 export const peerCalls = {
   /** To all brokers: the partitions that the sender leads and serves. */
   leaders: peerCall({
@@ -220,6 +229,27 @@ export const peerCalls = {
     timeoutMs: 3000,
     request: { index: int32 },
     response: { producerIds: array(int64) },
+  }),
+
+  /** To a transaction coordinator: whether it is going to send the markers of these transactions. */
+  runningTransactions: peerCall({ kind: 97, timeoutMs: 3000, ...transactionInquiry }),
+  /** To a transaction coordinator: whether it has committed these transactions. It reads its log for that. */
+  committedTransactions: peerCall({ kind: 98, timeoutMs: 60_000, ...transactionInquiry }),
+
+  /** To all brokers: the highest epoch of a producer in the partitions that they lead, and the number of those. */
+  producerEpoch: peerCall({
+    kind: 99,
+    timeoutMs: 1000,
+    request: { producerId: int64 },
+    response: { epoch: int16, partitions: int32 },
+  }),
+
+  /** To the leader of a partition: an offset from which on all records were appended after that time. */
+  endAtTime: peerCall({
+    kind: 100,
+    timeoutMs: 3000,
+    request: { ...partition, wallMs: int64 },
+    response: { endOffset: int64 },
   }),
 
   /** To the leader of a partition: advance the log start offset, at most to the high watermark. */

@@ -54,9 +54,13 @@ export class SupervisedBroker {
     return this.#restarts
   }
 
+  get isResponding(): boolean {
+    return this.#state.name === 'running' && this.#silentChecks <= silentChecksUnready
+  }
+
   get readiness(): Readiness {
     if (this.#state.name !== 'running') return { isReady: false, status: this.#state.name }
-    if (this.#silentChecks > silentChecksUnready) return { isReady: false, status: 'not responding' }
+    if (!this.isResponding) return { isReady: false, status: 'not responding' }
     return this.#reported
   }
 

@@ -86,8 +86,8 @@ export class Supervisor {
   get readiness(): Readiness {
     if (this.#phase === 'stopping') return { isReady: false, status: 'stopping' }
     const brokers = this.#inOrder().filter(({ readiness }) => !readiness.isReady)
-    // Name one that does not run, if there is one, because the others may only be waiting for it.
-    const unready = brokers.find(({ state }) => state.name !== 'running') ?? brokers[0]
+    // Name one that does not respond, if there is one, because the others may only be waiting for it.
+    const unready = brokers.find(({ isResponding }) => !isResponding) ?? brokers[0]
     if (unready !== undefined)
       return { isReady: false, status: `broker ${unready.nodeId}: ${unready.readiness.status}` }
     return this.#phase === 'running'
