@@ -8,7 +8,7 @@
  *   2. A leader applies only a placement whose revision is above that of its log.
  *   3. Files are deleted only after the revision that leaves them out is committed, and finished by the controller.
  *
- * After a restore from snapshots, the metadata may be behind the partition's log or ahead of it; see `Awaited`.
+ * After a restore from snapshots, the metadata may be behind the partition's log or ahead of it; see `AwaitedFact`.
  *
  * @see docs/internals/replicas.md
  * @source Redpanda, controller_backend.cc (reconcile_ntp_step)
@@ -100,9 +100,9 @@ export function nextStep(facts: Facts): Step {
  *     'leader'      files or voters here are not in the placement. They are kept, because the quorum may be stranded
  *                   (stranded-quorum.ts)
  */
-export type Awaited = 'placement' | 'leader'
+export type AwaitedFact = 'placement' | 'leader'
 
-export function awaited(facts: Facts): Awaited | null {
+export function awaited(facts: Facts): AwaitedFact | null {
   const { placement, stored, replica, isLeaderless } = facts
   if (placement === null) return null
   if (isAheadOfImage(facts, placement)) return 'placement'

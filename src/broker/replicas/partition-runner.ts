@@ -23,7 +23,7 @@ import type { DataDirectory } from '../storage/data-directory.ts'
 import { UnfinishedCopy } from './earlier-copies.ts'
 import type { LocalReplicas } from './local-replicas.ts'
 import {
-  type Awaited,
+  type AwaitedFact,
   awaited,
   type Facts,
   isLocalStep,
@@ -237,7 +237,7 @@ export class PartitionRunner {
     return nextStep(this.#facts())
   }
 
-  get #awaited(): Awaited | null {
+  get #awaited(): AwaitedFact | null {
     return awaited(this.#facts())
   }
 
@@ -256,7 +256,7 @@ export class PartitionRunner {
     }
   }
 
-  /** Polls for what is `Awaited`, which no event announces. It usually comes within the first pause. */
+  /** Polls for an `AwaitedFact`, which no event announces. It usually comes within the first pause. */
   async #watch(): Promise<void> {
     const { scope } = this.#context
     this.#isWatching = true
@@ -294,7 +294,9 @@ export class PartitionRunner {
     )
     if (copy === null || replica === undefined) return
     await this.#betweenSteps(async () => {
-      if (scope.isCancelled || this.#partition?.replica !== replica || replica.leaderId !== -1) return
+      const isUnchanged =
+        this.#partition?.replica === replica && replica.leaderId === -1 && this.stored.includes(copy.member)
+      if (scope.isCancelled || !isUnchanged) return
       const { member } = replica
       await this.#close('close')
       if (copy.member !== member) {
