@@ -61,10 +61,9 @@ async function openSdk(endpoint: string): Promise<Store> {
   }
 }
 
-function usage() {
+function residentBytes(): number {
   globalThis.gc?.()
-  const { user, system } = process.cpuUsage()
-  return { cpuMs: (user + system) / 1000, ...process.memoryUsage() }
+  return process.memoryUsage.rss()
 }
 
 async function cpuSecondsPerGb(calls: number, bytes: number, call: () => Promise<unknown>): Promise<number> {
@@ -79,16 +78,18 @@ async function measure(open: () => Promise<Store>): Promise<Figures> {
   // The cost of collecting the buffers of downloads depends on the size of the heap.
   await import('../../src/testkit/embedded/embedded.ts')
   await import('../../src/remote/remote-tier.ts')
-  const before = usage()
+  const bytesBefore = residentBytes()
+  const cpuBefore = process.cpuUsage()
   const store = await open()
   await store.put('object', [Buffer.alloc(1)])
-  const loaded = usage()
+  const { user, system } = process.cpuUsage(cpuBefore)
+  const addedBytes = residentBytes() - bytesBefore
   const content = Array<Buffer>(64).fill(Buffer.alloc(mebibyte, 1))
   const download = (calls: number, into: Buffer) =>
     cpuSecondsPerGb(calls, into.length, () => store.get('object', into, 0))
   return {
-    'load, CPU ms': loaded.cpuMs - before.cpuMs,
-    'load, resident MB': (loaded.rss - before.rss) / 1e6,
+    'load, CPU ms': (user + system) / 1000,
+    'load, resident MB': addedBytes / 1e6,
     'put 64 MiB, CPU s/GB': await cpuSecondsPerGb(4, sizeOf(content), () => store.put('object', content)),
     'get 256 KiB, CPU s/GB': await download(2000, Buffer.alloc(mebibyte / 4)),
     'get 4 MiB, CPU s/GB': await download(250, Buffer.alloc(4 * mebibyte)),
