@@ -4,11 +4,12 @@
  */
 import { existsSync, readFileSync } from 'node:fs'
 import t from 'tap'
+import { composedBugs } from '../../remote/composed/bugs.ts'
 import { bugs } from './bugs.ts'
 import { edited } from './loader.ts'
 
 t.test('every edit of a planted bug matches its source exactly once', async (t) => {
-  for (const { name, edits = [] } of bugs) {
+  for (const { name, edits = [] } of [...bugs, ...composedBugs]) {
     for (const file of new Set(edits.map((edit) => edit.file))) {
       // The compiler leaves its output behind when a source is moved.
       t.ok(

@@ -1,0 +1,16 @@
+/** Plants the bug that the argument names, and prints the first violation that catches it. */
+import { register } from 'node:module'
+import { composedBugs } from './bugs.ts'
+
+const seedsMax = 40
+const bug = composedBugs.find(({ name }) => name === process.argv[2])
+if (bug === undefined) throw new Error(`there is no bug '${process.argv[2]}'`)
+register(new URL('../../sim/bugs/loader.js', import.meta.url), { data: bug.edits })
+const { Scenario } = await import('./scenario.ts')
+
+for (let { seed } = bug; seed < bug.seed + seedsMax; seed++) {
+  const violation = await new Scenario(seed).run(30)
+  if (violation === null || !bug.caughtBy.test(violation)) continue
+  console.log(`${violation} (seed ${seed})`)
+  break
+}
