@@ -303,10 +303,17 @@ export class PartitionRunner {
         await directories.delete(this.#directoryOf(member))
         await dataDirectory.handOver(this.#directoryOf(copy.member), this.#directoryOf(member))
       }
-      const message =
-        `${this.#name} continues from its newest copy, which is here, and its other replicas are rebuilt. They could ` +
-        'elect no leader, because the brokers were restored from snapshots between which the partition had moved'
-      onEvent({ level: 'warn', event: 'partition.stranded', message, partition: this.#name })
+      const isEmpty = copy.endPosition === 0
+      const outcome = isEmpty
+        ? 'None of them had a copy, so its records are lost and it starts empty'
+        : 'It continues from its newest copy, which is here, and its other replicas are rebuilt'
+      const message = `${this.#name} could elect no leader, because it had moved between the snapshots that its brokers were restored from. ${outcome}`
+      onEvent({
+        level: isEmpty ? 'error' : 'warn',
+        event: 'partition.stranded',
+        message,
+        partition: this.#name,
+      })
       const epoch = epochAfterRepair(replica.epoch, clock.now())
       await this.#open(member, { member, revision: Math.max(revision, copy.revision), epoch })
     })

@@ -62,13 +62,13 @@ export class StrandedQuorums {
   }
 }
 
-/** Returns the copy from which a stranded quorum continues; null if it is not stranded, or no copy has an entry. */
+/** Returns the copy from which a stranded quorum continues; null if it is not stranded. */
 export function successorAmong(copies: readonly LogCopy[], members: readonly number[]): LogCopy | null {
   const placed = copies.filter(({ member }) => members.includes(member))
   if (placed.length < members.length || placed.some((copy) => isElectable(copy, placed))) return null
   const rank = (copy: LogCopy): number => Number(placed.includes(copy))
   const [newest] = copies.toSorted((a, b) => compareLogs(b, a) || rank(b) - rank(a) || a.member - b.member)
-  return newest !== undefined && newest.endPosition > 0 ? newest : null
+  return newest ?? null
 }
 
 function isElectable(candidate: LogCopy, placed: readonly LogCopy[]): boolean {

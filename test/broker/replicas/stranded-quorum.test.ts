@@ -21,7 +21,7 @@ void t.test('only a quorum whose intact members cannot elect a leader is forced'
     'a majority is placed',
   )
   t.equal(successor([1, 4, 5], copy(1, 5), copy(4, 0)), undefined, 'a member is lost or has a leader')
-  t.equal(successor([4], copy(4, 0)), undefined, 'no copy has entries')
+  t.equal(successor([4], copy(4, 0)), 4, 'no snapshot has a copy')
   t.equal(successor([2, 4], copy(1, 5), copy(2, 5), copy(4, 0)), 2, 'a placed copy wins a tie')
   t.equal(successor([2, 4], copy(1, 6), copy(2, 5), copy(4, 0)), 1, 'a newer released copy wins')
 })
