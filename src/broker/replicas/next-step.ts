@@ -155,8 +155,7 @@ function quorumStep(facts: Facts): Step {
     default: {
       const { member, membership } = replica
       if (isAheadOfImage(facts, placement)) return wait
-      const isGone = (other: number): boolean =>
-        reportedLost.includes(other) || !placement.members.includes(other)
+      const isGone = (other: number): boolean => reportedLost.includes(other) || isReplaced(other, placement)
       const others = othersOfTwo(member, membership)
       const intact = others.filter((other) => !isGone(other))
       if (intact.length < others.length) return { type: 'dropLostVoter', member, membership, intact }
@@ -164,6 +163,14 @@ function quorumStep(facts: Facts): Step {
       return mayChangeVoters ? leaderStep(facts, placement, membership) : wait
     }
   }
+}
+
+/**
+ * Whether a repair has released `member`. If a finished move has, a log in which it still votes is an older copy, and
+ * must not continue alone.
+ */
+function isReplaced(member: number, { members, reassignment }: Placement): boolean {
+  return reassignment !== null && (memberOn(members, brokerOf(member)) ?? member) !== member
 }
 
 /**

@@ -272,6 +272,19 @@ void t.test('a replica continues alone when the other voters of its log have bee
   }),
 )
 
+void t.test('one of two replicas that is restored to before a move does not continue alone', (t) =>
+  SimulatedCluster.run({ brokers: 3 }, async (cluster) => {
+    await begin(cluster)
+    await cluster.reassign('orders', [1, 3])
+    const older = snapshot(cluster, 3)
+    await cluster.reassign('orders', [3, 2])
+    await cluster.produce('orders', ['late'])
+    await restore(cluster, older, 2)
+    await cluster.start(2, 3)
+    await assertRebuilt(t, cluster, ['0 early', '1 late'])
+  }),
+)
+
 void t.test('a coordinator forgets the commits of a lost history', (t) =>
   SimulatedCluster.run({ brokers: 3, settings: { 'offsets.topic.num.partitions': 1 } }, async (cluster) => {
     const commit = (offset: number) =>
