@@ -14,8 +14,8 @@ const clockLagMax = 3600
 const marginWithoutClock = 1_000_000
 /** The range of the random step. Above `clockEpochMax` there is room for over 100,000 such steps. */
 const restartSpread = 1000
-/** A burst of elections may put an epoch this far ahead of the clock, which then catches up. */
-const burstMax = 5
+/** A recovery and a burst of elections may put an epoch this far ahead of the clock, which then catches up. */
+const leadMax = recoveryMargin + 10
 
 export function epochAfterRepair(knownEpoch: number, nowMs: number): number {
   return Math.max(knownEpoch + 1, clockEpoch(nowMs))
@@ -35,7 +35,7 @@ export function epochAfterRecovery(knownEpoch: number, nowMs: number): number {
  */
 export function epochAfterRestart(knownEpoch: number, nowMs: number, random: () => number): number {
   const byClock = clockEpoch(nowMs)
-  if (byClock > 0 && knownEpoch <= byClock + burstMax) return epochAfterRepair(knownEpoch, nowMs)
+  if (byClock > 0 && knownEpoch <= byClock + leadMax) return epochAfterRepair(knownEpoch, nowMs)
   return knownEpoch + recoveryMargin + Math.floor(random() * restartSpread)
 }
 

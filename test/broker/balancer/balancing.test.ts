@@ -61,8 +61,11 @@ t.test('it waits after an operator’s reassignment, and never undoes a shared h
     await cluster.create('paired', [[3, 4]])
     await cluster.create('orders', [[2], [1]])
     await sim.reassign('orders', [1])
-    cluster.kill((await cluster.admin((admin) => admin.describeQuorum())).leader)
-    await cluster.start(...sim.ids.filter((id) => !sim.machine(id).isRunning))
+    const controller = async () => (await cluster.admin((admin) => admin.describeQuorum())).leader
+    const first = await controller()
+    cluster.kill(first)
+    t.not(await controller(), first, 'a successor is elected')
+    await cluster.start(first)
     await cluster.untilState('paused', /operator/)
     t.strictSame(cluster.reasons, [])
     await cluster.untilCounts(1, 1, 1, 1)
