@@ -33,12 +33,13 @@ export async function adoptDisk(
   const { path, identity } = dataDirectory
   const lost = lostReplicas.map(nameOf)
   await dataDirectory.inventory.replaceDisk([clusterLogName, ...lost])
+  const isFormerDisk = disk.diskId === identity.diskId
+  await dataDirectory.returned.set(isFormerDisk ? heldReplicas(dataDirectory).map(nameOf) : [])
   await rollBack(dataDirectory, rolledBack)
   await dataDirectory.storeIdentity({ ...cluster, ...disk, isRevocable: true })
-  const state =
-    disk.diskId === identity.diskId
-      ? `${path} is back after this broker has run on a different disk, and its replicas continue. Those that were created or restored on that disk`
-      : `${path} is empty or an older copy; if its volume is not mounted, stop this broker and mount it. Its replicas`
+  const state = isFormerDisk
+    ? `${path} is back after this broker has run on a different disk, and its replicas continue. Those that were created or restored on that disk`
+    : `${path} is empty or an older copy; if its volume is not mounted, stop this broker and mount it. Its replicas`
   const message =
     `${state} (${lost.length}) are copied from the other brokers, and each votes again when it has caught up; any old ` +
     'files are moved to damaged/. A partition without another replica stays offline (see "A lost disk" in docs/recovery.md)'

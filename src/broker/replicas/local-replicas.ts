@@ -3,7 +3,7 @@
  * top.
  */
 
-import { Faulted, OutOfResources } from '../../base/errors.ts'
+import { Faulted, OutOfResources, Refused } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'
 import { incarnationOf } from '../../base/member.ts'
 import type { Settings } from '../../config/settings.ts'
@@ -267,10 +267,22 @@ export class LocalReplicas {
         settings: replicaSettings(settings, this.#options.settings),
       })
       if (replica.isStandIn) this.#endStandInLater(replica, directoryName)
+      if (dataDirectory.returned.has(directoryName)) void this.#confirmReturn(replica, directoryName)
       return replica
     } catch (error) {
       await log.discard()
       throw error
+    }
+  }
+
+  /** Takes a replica off the list of returned ones when it has met a leader. */
+  async #confirmReturn(replica: Replica, directoryName: string): Promise<void> {
+    try {
+      await replica.whenVerified()
+      await this.#options.dataDirectory.returned.delete(directoryName)
+    } catch (error) {
+      // The replica was closed or the write has failed. Either way, this is repeated when it is next opened.
+      if (!(error instanceof Faulted || error instanceof Refused)) throw error
     }
   }
 

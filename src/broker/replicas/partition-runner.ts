@@ -6,7 +6,7 @@
 import { assert } from '../../base/assert.ts'
 import { Faulted, OutOfResources, Refused, UpgradeRequired } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'
-import { brokerOf, formatMember, incarnationOf } from '../../base/member.ts'
+import { brokerOf, formatMember, incarnationOf, memberOn } from '../../base/member.ts'
 import type { TaskScope } from '../../io/task-scope.ts'
 import type { Clock } from '../../io/world.ts'
 import { epochAfterRepair } from '../../log/recovery/forced-epochs.ts'
@@ -81,9 +81,9 @@ const refusalRetryMs = 100
 /** How long a damaged leader waits for its successor. After that, clients wait for an election. */
 const transferMs = 1000
 const transferPollMs = 10
-/** After so many pauses of `retryMs`, released files that wait for a leader are reported. */
+/** Released files that are kept for lack of a leader are reported after this many polls, which are `retryMs` apart. */
 const leftoverRounds = 30
-/** The pauses between two checks for a stranded quorum. */
+/** The number of polls between two checks for a stranded quorum. */
 const strandedRounds = 6
 
 const adviceDuringMove =
@@ -148,11 +148,27 @@ export class PartitionRunner {
 
   /** Records another broker's report that its replica is lost. */
   memberLost(member: number): void {
+    if (this.#mayHaveBeenDroppedBy(member)) return
     this.#reportedLost = [
       ...this.#reportedLost.filter((other) => brokerOf(other) !== brokerOf(member)),
       member,
     ]
     void this.run()
+  }
+
+  /**
+   * Whether the lost `member` may have continued alone while this disk was away, and may yet return with those records.
+   * The replica here must then not drop it in turn. The loss is reported again until the member is replaced.
+   */
+  #mayHaveBeenDroppedBy(member: number): boolean {
+    const { nodeId, dataDirectory, image } = this.#context
+    const own = memberOn(this.#placement?.members ?? [], nodeId)
+    if (own === undefined || !dataDirectory.returned.has(this.#directoryOf(own))) return false
+    const disowned = image.brokers.get(brokerOf(member))?.disowned ?? []
+    return !disowned.some(
+      ({ topicId, index, incarnation }) =>
+        index === this.index && topicId === this.topicId && incarnation === incarnationOf(member),
+    )
   }
 
   /** Forgets a broker's loss reports when it reconnects, as it may have its files back, and checks the next step. */
@@ -172,7 +188,7 @@ export class PartitionRunner {
     return this.#betweenSteps(() => this.#close('close')).then(() => this.#working)
   }
 
-  /** The logs here. The placed one is left out unless it is intact and knows no leader. @throws Refused */
+  /** Describes this broker's logs of the partition; the placed one only if it is intact and leaderless. @throws Refused */
   copies(): Promise<LogCopy[]> {
     return this.#betweenSteps(async () => {
       const topic = this.#topic

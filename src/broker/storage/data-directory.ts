@@ -4,6 +4,7 @@
  *     lock                             held while a broker runs
  *     identity.json                    the node, disk and cluster that the directory belongs to (identity.ts)
  *     inventory                        the files that each replica must have (inventory.ts)
+ *     returned                         the replicas that may have been dropped by their quorum (returned-replicas.ts)
  *     partitions/<topic id>-<index>/   one log each, with `.<incarnation>` unless that is 0; no topic names
  *     wal/, wal-in-use/                the write-ahead log of all partitions (log/wal)
  *     deleted/                         directories of released replicas, until their files are removed
@@ -32,6 +33,7 @@ import {
   writeIdentity,
 } from './identity.ts'
 import { Inventory } from './inventory.ts'
+import { ReturnedReplicas } from './returned-replicas.ts'
 
 /** How many directories are renamed with one sync. The event loop is free between two such batches. */
 const renamesPerSync = 100
@@ -41,6 +43,7 @@ export class DataDirectory {
   readonly #disk: Disk
   readonly #lock: { release(): void }
   readonly acceptedLosses: AcceptedLosses
+  readonly returned: ReturnedReplicas
   #identity: DirectoryIdentity
   #storedFeatureLevel: number
   readonly #identityWrites = new Semaphore(1)
@@ -59,6 +62,7 @@ export class DataDirectory {
     this.#disk = disk
     this.#lock = lock
     this.acceptedLosses = new AcceptedLosses(disk, path)
+    this.returned = new ReturnedReplicas(disk, path)
     this.#identity = identity
     this.#storedFeatureLevel = identity.featureLevel
   }

@@ -253,3 +253,53 @@ t.test('partitions that were created on the mount points work when all volumes a
     await t.resolves(writeToAll())
   }),
 )
+
+t.test('a returned replica of two does not continue alone, because the other one may have done so', (t) =>
+  SimulatedCluster.run({ brokers: 3, controllers: 1 }, async (cluster) => {
+    const topics = { orders: [2, 3] }
+    await cluster.start()
+    await create(cluster, topics)
+    // Broker 2 drops the lost voter, but cannot ask the controller to replace it.
+    cluster.net.cut('n2', 'n1')
+    const mountThird = await bootEmpty(cluster, [3], 4000)
+    await cluster.withClient(
+      (client) => client.producer({ idempotent: false }).send({ topic: 'orders', value: 'b' }),
+      [3],
+    )
+    mountThird()
+    cluster.machine(2).kill()
+    cluster.net.reset('n2', 'n1')
+    cluster.net.healAll()
+    await cluster.start(3)
+    await cluster.stop(3)
+    await cluster.start(3)
+    const mountSecond = await bootEmpty(cluster, [2], 4000)
+    mountSecond()
+    await cluster.start(2)
+    await assertWhole(t, cluster, topics, ['a', 'b'])
+  }),
+)
+
+for (const hasMetLeader of [true, false]) {
+  t.test(
+    `a returned replica restores the other of two ${hasMetLeader ? 'once it has met a leader' : 'after an accepted loss'}`,
+    (t) =>
+      SimulatedCluster.run({ brokers: 3, controllers: 1 }, async (cluster) => {
+        await cluster.start()
+        const directory = await cluster.createTopic('orders', 2)
+        await cluster.reassign('orders', [2, 3])
+        await cluster.produce('orders', ['a'])
+        const mount = await bootEmpty(cluster, [2, 3], 500)
+        mount()
+        await cluster.start(...(hasMetLeader ? [2, 3] : [3]))
+        await cluster.pass(3000)
+        await bootEmpty(cluster, [2], 1000)
+        if (!hasMetLeader) {
+          await cluster.stop(2)
+          cluster.acceptLoss(2, directory)
+          await cluster.start(2)
+        }
+        await assertWhole(t, cluster, { orders: [2, 3] })
+      }),
+  )
+}
