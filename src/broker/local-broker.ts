@@ -545,7 +545,7 @@ export class LocalBroker implements Broker {
       clusterLog.executor.close()
       // Close the logs while waiting for the cleaner, because a compaction ends only when its log is closed.
       await Promise.all([this.membership.reconciler.close(), this.logCleaner.stop()])
-      await closeClusterLog(clusterLog, replicas)
+      await closeClusterLog(clusterLog, replicas, this.membership.peers)
       await host.close()
       await replicas.closeWal()
       // Close the network while waiting for these tasks, because only that ends a call to an unresponsive broker.

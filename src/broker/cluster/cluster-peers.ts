@@ -53,7 +53,7 @@ export interface ClusterPeersOptions {
   readonly network: PeerNetwork | null
   /** The controllers that the cluster began with, at their present addresses. */
   readonly voters: readonly Voter[]
-  readonly dataDirectory: Pick<DataDirectory, 'identity'>
+  readonly dataDirectory: Pick<DataDirectory, 'identity' | 'storeIdentity'>
   readonly image: Readonly<ClusterState>
   /** The replica of the metadata log. */
   readonly replica: Replica
@@ -195,6 +195,12 @@ export class ClusterPeers {
       if (host !== null) peers.set(id, { id, host, port, diskId, diskEpoch })
     }
     return [...peers.values()]
+  }
+
+  /** Stores `addresses` in the data directory, so that a start without the metadata log finds them. @throws Faulted */
+  async storeAddresses(): Promise<void> {
+    const seeds = this.addresses().map(({ id, host, port }) => ({ id, host, port }))
+    await this.#options.dataDirectory.storeIdentity({ seeds })
   }
 
   /** The newest known registration of each broker, whether it is applied or only in the log. */

@@ -16,6 +16,7 @@ import type { ClusterCommand, ClusterReplies } from '../../machines/cluster/comm
 import type { ClusterState } from '../../machines/cluster/state.ts'
 import { Diverged } from '../../replica/diverged.ts'
 import type { Replica } from '../../replica/replica.ts'
+import type { ClusterPeers } from '../cluster/cluster-peers.ts'
 import { executorSettings } from '../partitions/component-settings.ts'
 import { clusterLogName } from '../partitions/internal-topics.ts'
 import type { LocalReplicas } from '../replicas/local-replicas.ts'
@@ -80,10 +81,17 @@ export function whenDiverged({ replica }: ClusterLog): Promise<void> {
 }
 
 /** Closes the log. One that has diverged is set aside, and the next start copies the leader's. @throws Faulted */
-export async function closeClusterLog({ replica }: ClusterLog, replicas: LocalReplicas): Promise<void> {
+export async function closeClusterLog(
+  { replica }: ClusterLog,
+  replicas: LocalReplicas,
+  peers: Pick<ClusterPeers, 'storeAddresses'>,
+): Promise<void> {
   await replicas.close(title, replica)
   const { name, member, fault } = replica
-  if (fault instanceof Diverged) await replicas.setAsideDiverged({ name, title, member }, fault)
+  if (!(fault instanceof Diverged)) return
+  // The log may be this broker's only record of the present controllers.
+  await peers.storeAddresses()
+  await replicas.setAsideDiverged({ name, title, member }, fault)
 }
 
 function remedyFor(dataDirectory: DataDirectory): string {

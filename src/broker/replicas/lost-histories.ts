@@ -3,7 +3,7 @@
  * (raft/restores.ts). They go to `damaged/`, and only an operator deletes them.
  */
 import type { BrokerEvent } from '../../base/event.ts'
-import type { World } from '../../io/world.ts'
+import type { Disk, World } from '../../io/world.ts'
 import type { FilePool } from '../../log/files/file-pool.ts'
 import { offsetName, segmentSuffixes } from '../../log/files/names.ts'
 import { readWholeFile, replaceWholeFile } from '../../log/files/whole-file.ts'
@@ -33,8 +33,8 @@ const advice =
 
 export class LostHistories {
   readonly #options: LostHistoriesOptions
-  /** The size of the logs that this run has kept without being certain that they have diverged. */
-  #doubtfulBytes = 0
+  /** The size of `damaged/` when this run first measured it, plus the logs that it has kept as a precaution since. */
+  #keptBytes: number | undefined
 
   constructor(options: LostHistoriesOptions) {
     this.#options = options
@@ -52,11 +52,11 @@ export class LostHistories {
     await replaceWholeFile({ disk, files }, this.#epochPath(directoryName), [Buffer.from(`${epoch}\n`)])
     await disk.syncFolder(dataDirectory.path)
     await dataDirectory.inventory.restart(directoryName, 'stand-in')
+    const isKept = isCertain || this.#reserveSpace(fault.log.sizeBytes)
     const path = await dataDirectory.setAside(directoryName, clock.now())
-    const isKept = isCertain || this.#reserveForDoubt(fault.log.sizeBytes)
     const outcome = isKept
       ? `The old files are kept in ${path}. ${advice}`
-      : 'They are deleted, because the leader has trimmed even later records, and the disk has no space for a second copy'
+      : 'The old files are deleted, because damaged/ would outgrow half of the free disk space'
     const cause = isCertain
       ? 'A majority of its replicas has lost data, as in a restore from older copies, so'
       : 'If a majority of its replicas was restored from older copies meanwhile,'
@@ -76,12 +76,13 @@ export class LostHistories {
 
   /**
    * Returns whether a log that may not have diverged at all can be kept. Every replica of a broker that was offline for
-   * long can raise that doubt, so together they get half of the free space.
+   * long may be such a log, at every return, so `damaged/` may grow to only half of the free space for them.
    */
-  #reserveForDoubt(bytes: number): boolean {
+  #reserveSpace(bytes: number): boolean {
     const { world, dataDirectory } = this.#options
-    if (this.#doubtfulBytes + bytes > world.disk.freeBytes(dataDirectory.path) / 2) return false
-    this.#doubtfulBytes += bytes
+    this.#keptBytes ??= bytesUnder(world.disk, `${dataDirectory.path}/damaged`)
+    if (this.#keptBytes + bytes > world.disk.freeBytes(dataDirectory.path) / 2) return false
+    this.#keptBytes += bytes
     return true
   }
 
@@ -94,7 +95,7 @@ export class LostHistories {
     return epoch > 0 && epoch === (epoch | 0) ? epoch : 0
   }
 
-  /** Forgets that epoch. @throws Faulted */
+  /** Removes the stored `divergedEpoch` of a replica. @throws Faulted */
   forget(directoryName: string): void {
     this.#options.world.disk.remove(this.#epochPath(directoryName))
   }
@@ -147,6 +148,12 @@ export class LostHistories {
       endOffset,
     })
   }
+}
+
+/** @throws Faulted */
+function bytesUnder(disk: Disk, path: string): number {
+  const { size = 0, isFolder = false } = disk.stat(path) ?? {}
+  return isFolder ? disk.list(path).reduce((sum, name) => sum + bytesUnder(disk, `${path}/${name}`), 0) : size
 }
 
 function describe(offset: number, endOffset: number): string {
