@@ -43,7 +43,7 @@ export interface ClusterQuorumOptions {
   readonly clusterLog: ClusterLog
   readonly calls: Pick<PeerCalls, 'serve' | 'call'>
   readonly image: Readonly<ClusterState>
-  readonly peers: Pick<ClusterPeers, 'isAlive' | 'isAlone' | 'addresses'>
+  readonly peers: Pick<ClusterPeers, 'isAlive' | 'isAlone' | 'storeAddresses'>
   readonly dataDirectory: DataDirectory
   readonly onEvent: (event: BrokerEvent) => void
 }
@@ -60,7 +60,7 @@ const retryMs = 100
 const commandPollMs = 10
 /** An observer is in sync if it has responded, and has had the whole log, within this time. */
 const inSyncMs = 3000
-/** A new controller waits for this long, because its predecessor may be about to forward its own decommission. */
+/** A new controller changes no voters for this long, because its predecessor may be about to forward its own decommission. */
 const takeoverMs = 1000
 
 export class ClusterQuorum {
@@ -149,10 +149,10 @@ export class ClusterQuorum {
     while (replica.isReady && !this.#scope.isCancelled) {
       const step = executor.isReady && replica.areVotersFinal ? nextQuorumStep(this.#facts()) : null
       if (step?.type === 'done') break
-      const mayAct = this.#exclusions.size > 0 || clock.monotonic() - this.#led.sinceMs >= takeoverMs
+      const mayChangeVoters = this.#exclusions.size > 0 || clock.monotonic() - this.#led.sinceMs >= takeoverMs
       try {
-        if (mayAct && step?.type === 'storeTarget') await this.storeTarget(step.target)
-        if (mayAct && step?.type === 'changeVoters') await this.#changeVoters(step.voters)
+        if (step?.type === 'storeTarget') await this.storeTarget(step.target)
+        if (mayChangeVoters && step?.type === 'changeVoters') await this.#changeVoters(step.voters)
       } catch (error) {
         if (!(error instanceof Refused)) throw error
       }
@@ -174,6 +174,7 @@ export class ClusterQuorum {
     return {
       stored: namedControllers(image),
       canStore: isEnabled(image, 'addedControllers'),
+      mayShrink: isEnabled(image, 'fewerControllers'),
       founders: founders.length > 0 ? founders : [nodeId],
       voters: replica.voters,
       brokers: image.brokers,
@@ -310,9 +311,7 @@ export class ClusterQuorum {
     if (this.#isGrowthRecorded || !hasGrown || !isOnlyController(dataDirectory)) return
     this.#isGrowthRecorded = true
     try {
-      await dataDirectory.storeIdentity({
-        seeds: peers.addresses().map(({ id, host, port }) => ({ id, host, port })),
-      })
+      await peers.storeAddresses()
     } catch (error) {
       if (!(error instanceof Faulted)) throw error
       onEvent({

@@ -18,6 +18,8 @@ export interface QuorumFacts {
   readonly stored: readonly number[]
   /** Whether the feature level allows that setting. */
   readonly canStore: boolean
+  /** Whether a target may reduce the number of voters. Before feature level 5, a short list removed no vote. */
+  readonly mayShrink: boolean
   readonly founders: readonly number[]
   readonly voters: readonly number[]
   readonly brokers: ReadonlyMap<number, ControllerCandidate>
@@ -52,13 +54,14 @@ export function nextQuorumStep(facts: QuorumFacts): QuorumStep {
 }
 
 /**
- * Returns the target, with each vacancy given to a voter outside it, if there is one. While none is stored, it consists
- * of the voters and of the founders that are missing from their original number, so removing the setting removes no vote.
+ * Returns the stored target, in which unlisted voters take the places of retired brokers. Without a stored one, the
+ * target is the present voters, filled up with founders to the original size, so removing the setting removes no vote.
  */
-export function controllerTarget({ stored, founders, voters, retired }: QuorumFacts): number[] {
+export function controllerTarget({ stored, mayShrink, founders, voters, retired }: QuorumFacts): number[] {
   if (stored.length > 0) {
     const successors = voters.filter((id) => !stored.includes(id) && !retired.has(id))
-    return stored.map((id) => (retired.has(id) ? (successors.shift() ?? id) : id))
+    const target = stored.map((id) => (retired.has(id) ? (successors.shift() ?? id) : id))
+    return mayShrink ? target : [...target, ...successors].slice(0, Math.max(target.length, voters.length))
   }
   const missing = preferring(without(founders, voters), (id) => !retired.has(id))
   return [...voters, ...missing].slice(0, Math.max(voters.length, founders.length))

@@ -52,6 +52,8 @@ export const featureLevels = {
   balancer: 4,
   /** The snapshots of a tiered topic are uploaded, and its manifest names them. */
   tieredSnapshots: 5,
+  /** A `lograft.controllers` that lists fewer brokers than vote reduces the number of controllers. */
+  fewerControllers: 5,
 } as const
 
 export type Feature = keyof typeof featureLevels

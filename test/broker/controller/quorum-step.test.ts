@@ -12,7 +12,15 @@ const ids = [1, 2, 3, 4, 5, 6]
 const few = fc.subarray(ids, { maxLength: 2 })
 const some = fc.subarray(ids, { minLength: 1 })
 const anyFacts = fc
-  .record({ stored: fc.subarray(ids), founders: some, voters: some, retired: few, down: few, leaving: few })
+  .record({
+    stored: fc.subarray(ids),
+    founders: some,
+    voters: some,
+    retired: few,
+    down: few,
+    leaving: few,
+    mayShrink: fc.boolean(),
+  })
   .map(({ retired, down, ...rest }): QuorumFacts => {
     const connected = ids.filter((id) => !down.includes(id) && !retired.includes(id))
     const brokers = new Map(ids.map((id) => [id, { id, rack: null }]))
