@@ -64,7 +64,10 @@ export class InterruptedTransactions {
     return this.#scope.close()
   }
 
-  /** Returns the open transactions of the partitions that are due, which count as agreed unless `#check` objects. */
+  /**
+   * Returns the open transactions of the partitions that were not checked since the last election, and marks those
+   * partitions as checked. `#check` removes the mark where the check has to be repeated.
+   */
   #findSuspects(): Suspect[] {
     const { image, partitions, leaders, markers } = this.#options
     const topic = image.topics.byName(transactionsTopicName)
@@ -99,7 +102,8 @@ export class InterruptedTransactions {
   }
 
   /**
-   * Resolves with the suspects that any coordinator affirms. All are asked, because a log has no transactional ids.
+   * Resolves with the suspects for which any coordinator responds true. All are asked, because a partition does not know
+   * the transactional id, which selects the coordinator.
    * @throws Refused while one is unavailable
    */
   async #askCoordinators(

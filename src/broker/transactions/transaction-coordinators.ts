@@ -222,10 +222,11 @@ export class TransactionCoordinators {
     const { usedEpochs } = this.#options
     const read = () =>
       this.coordinatorOf(transactionalId).query(({ transactions }) => transactions.get(transactionalId))
-    const producerId = read()?.producerId
-    if (producerId === undefined || !usedEpochs.isInherited(this.partitionOf(transactionalId), producerId))
-      return -1
-    const highest = await usedEpochs.highest(producerId)
+    const index = this.partitionOf(transactionalId)
+    const inherited = read()
+    if (inherited === undefined || !usedEpochs.isInherited(index, inherited.producerId)) return -1
+    const { producerId } = inherited
+    const highest = await usedEpochs.highest(index, inherited)
     const known = read()
     return known?.producerId === producerId && known.producerEpoch < highest ? producerId : -1
   }

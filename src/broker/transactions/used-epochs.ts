@@ -6,9 +6,12 @@
 import { Refused } from '../../base/errors.ts'
 import { TaskScope } from '../../io/task-scope.ts'
 import type { Clock } from '../../io/world.ts'
+import { mayHaveSkippedSince } from '../../log/recovery/forced-epochs.ts'
 import type { ClusterState } from '../../machines/cluster/state.ts'
+import type { Transaction } from '../../machines/transactions/state.ts'
 import { UnsupportedCall } from '../../peers/unsupported-call.ts'
 import { peerCalls } from '../../protocol/peer/call-kinds.ts'
+import type { Replica } from '../../replica/replica.ts'
 import type { PeerCalls } from '../cluster/peer-calls.ts'
 import type { HostedPartitions } from '../partitions/hosted-partitions.ts'
 import { transactionsTopicName } from '../partitions/internal-topics.ts'
@@ -35,6 +38,8 @@ export class UsedEpochs {
   /** By producer id: the leader epoch in which its coordinator here last started a producer. */
   readonly #startedIn = new Map<number, number | undefined>()
   readonly #replaced = new Set<number>()
+  /** When the wait for leaderless partitions ends. All producers share it, so that an outage delays them only once. */
+  #waitEndMs: number | null = null
 
   constructor(options: UsedEpochsOptions) {
     this.#options = options
@@ -44,7 +49,7 @@ export class UsedEpochs {
 
   /** Whether the coordinator on partition `index` has not started a producer with this id since it was elected. */
   isInherited(index: number, producerId: number): boolean {
-    return this.#startedIn.get(producerId) !== this.#leaderEpoch(index)
+    return this.#startedIn.get(producerId) !== this.#replicaOf(index)?.epoch
   }
 
   /** Whether a coordinator here has recently replaced this id, where it would otherwise have raised its epoch. */
@@ -57,21 +62,28 @@ export class UsedEpochs {
     if (this.#replaced.size >= rememberedMax) this.#replaced.clear()
     if (replacedId >= 0) this.#replaced.add(replacedId)
     if (this.#startedIn.size >= rememberedMax) this.#startedIn.clear()
-    this.#startedIn.set(producerId, this.#leaderEpoch(index))
+    this.#startedIn.set(producerId, this.#replicaOf(index)?.epoch)
   }
 
-  /** Resolves with the producer's highest epoch in any partition, or with Infinity if one has no leader to tell. */
-  async highest(producerId: number): Promise<number> {
+  /**
+   * Resolves with the producer's highest epoch in any partition that has a leader. If one has none, and the coordinator
+   * on partition `index` may have forgotten epochs, it resolves with Infinity.
+   */
+  async highest(index: number, transaction: Transaction): Promise<number> {
     const { clock, image } = this.#options
-    const endMs = clock.monotonic() + electionWaitMs
-    while (clock.monotonic() < endMs && !this.#scope.isCancelled) {
-      const reports = await Promise.all(Array.from(image.brokers.keys(), (id) => this.#ask(id, producerId)))
+    for (;;) {
+      const reports = await Promise.all(
+        Array.from(image.brokers.keys(), (id) => this.#ask(id, transaction.producerId)),
+      )
       const covered = reports.reduce((sum, { partitions }) => sum + partitions, 0)
       const all = [...image.topics.all()].reduce((sum, { placements }) => sum + placements.length, 0)
-      if (covered >= all) return Math.max(...reports.map(({ epoch }) => epoch))
+      if (covered >= all) this.#waitEndMs = null
+      if (covered >= all || !this.#mayBeRestored(index, transaction))
+        return Math.max(...reports.map(({ epoch }) => epoch))
+      this.#waitEndMs ??= clock.monotonic() + electionWaitMs
+      if (clock.monotonic() >= this.#waitEndMs || this.#scope.isCancelled) return Infinity
       await this.#scope.sleep(retryMs)
     }
-    return Infinity
   }
 
   close(): void {
@@ -83,7 +95,7 @@ export class UsedEpochs {
       return await this.#options.calls.call(broker, peerCalls.producerEpoch, { producerId })
     } catch (error) {
       if (!(error instanceof Refused)) throw error
-      // During an upgrade, make do with the brokers that can tell.
+      // A broker of an earlier release cannot report epochs, so no partition is waited for during an upgrade.
       return { epoch: -1, partitions: error instanceof UnsupportedCall ? Infinity : 0 }
     }
   }
@@ -98,8 +110,19 @@ export class UsedEpochs {
     return { epoch, partitions: led.length }
   }
 
-  #leaderEpoch(index: number): number | undefined {
+  /**
+   * Whether the coordinator may have been restored since the producer was last active. An ordinary failover skips no
+   * leader epochs, and a restore does unless the coordinator has only one replica (raft/restores.ts).
+   */
+  #mayBeRestored(index: number, { phase, startMs, updatedMs }: Transaction): boolean {
+    const replica = this.#replicaOf(index)
+    // In the other phases, the last update may be the coordinator's own, such as an abort after a timeout.
+    const activeMs = phase === 'Empty' ? updatedMs : startMs
+    return replica === undefined || replica.voters.length < 2 || mayHaveSkippedSince(replica.epoch, activeMs)
+  }
+
+  #replicaOf(index: number): Replica | undefined {
     const { image, partitions } = this.#options
-    return partitions.get(image.topics.byName(transactionsTopicName)?.id ?? '', index)?.replica.epoch
+    return partitions.get(image.topics.byName(transactionsTopicName)?.id ?? '', index)?.replica
   }
 }

@@ -39,6 +39,11 @@ export function epochAfterRestart(knownEpoch: number, nowMs: number, random: () 
   return knownEpoch + recoveryMargin + Math.floor(random() * restartSpread)
 }
 
+/** Whether a log that is at `epoch` may have taken an epoch from the clock since `wallMs`, as it does after a restore. */
+export function mayHaveSkippedSince(epoch: number, wallMs: number): boolean {
+  return epoch + recoveryMargin >= clockEpoch(wallMs)
+}
+
 /** The seconds since 2020; 0 for a time that cannot be right. */
 function clockEpoch(nowMs: number): number {
   const seconds = Math.floor((nowMs - originMs) / 1000)

@@ -21,7 +21,6 @@ const peerAddress = struct({ id: int32, host: string, port: int32 })
 export const admissionOutcomes = ['redirected', 'member', 'replaced', 'outdated', 'fenced'] as const
 const replicas = array({ ...partition, incarnation: int32 })
 
-/** Kinds 7, 8, 41, 43 and 82 belong to earlier releases, and are never used again. */
 /** A question to the coordinator on partition `index` about open transactions, with a response for each. */
 const transactionInquiry = {
   request: {
@@ -31,6 +30,7 @@ const transactionInquiry = {
   response: { matches: array(bool) },
 }
 
+/** Kinds 7, 8, 41, 43 and 82 belong to earlier releases, and are never used again. */
 export const peerCalls = {
   /** To all brokers: the partitions that the sender leads and serves. */
   leaders: peerCall({
