@@ -66,7 +66,10 @@ export interface Broker {
   readonly leaders: Leaders
   readonly calls: Pick<PeerCalls, 'call' | 'callLeader' | 'serve'>
   /** null unless remote.log.storage.system.enable is set. */
-  readonly remoteTier: Pick<RemoteTier, 'topics' | 'readIndex' | 'unendedTransactions' | 'failingMs'> | null
+  readonly remoteTier: Pick<
+    RemoteTier,
+    'store' | 'topics' | 'readIndex' | 'unendedTransactions' | 'failingMs'
+  > | null
   /** null for a single broker. */
   readonly forwarding: Forwarding | null
   readonly tieredSnapshots: Pick<TieredSnapshots, 'restore'>

@@ -11,6 +11,8 @@ import { Faulted } from '../base/errors.ts'
 export interface ObjectStore {
   /** Such as 's3://bucket/prefix', for messages. */
   readonly url: string
+  /** The address of an S3 server other than Amazon's. */
+  readonly endpoint?: string | undefined
   /** Stores the whole object durably, or nothing. After a rejection the object may still appear, even much later. */
   put(key: string, content: readonly Buffer[]): Promise<void>
   /** Reads from `position` on. Resolves with the bytes read, which are fewer than fit only at the end of the object. */

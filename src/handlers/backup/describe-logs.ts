@@ -55,7 +55,7 @@ async function describe(broker: Broker, { topicId, index, fromOffset }: Requeste
  * Returns the manifest, or null if nothing is uploaded. Uploads lie below the last stable offset, so every transaction
  * in them has its marker below the end offset that is described with them.
  */
-function referenceTo({ settings }: Broker, { replica }: Partition) {
+function referenceTo({ settings, remoteTier }: Broker, { replica }: Partition) {
   const { start, entries, epochs } = replica.log.manifest
   if (entries.length === 0) return null
   const ranges = entries.map((range) => ({
@@ -64,7 +64,7 @@ function referenceTo({ settings }: Broker, { replica }: Partition) {
   }))
   return {
     url: settings.get('lograft.remote.url'),
-    endpoint: settings.get('lograft.remote.endpoint'),
+    endpoint: remoteTier?.store.endpoint ?? '',
     deleteDelayMs: Math.min(settings.get('lograft.remote.delete.delay.ms'), Number.MAX_SAFE_INTEGER),
     start,
     entries: ranges,

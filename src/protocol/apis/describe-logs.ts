@@ -46,7 +46,7 @@ export const DescribeLogs = api({
         start: int64,
         entries: array(remoteRange),
         epochs: array({ epoch: int32, offset: int64 }),
-        /** `lograft.remote.endpoint`; null from a release that does not report it. */
+        /** The broker's S3 server, or '' for Amazon's; null from a release that does not report it. */
         endpoint: string.nullable.or(null).tag(0),
         /** How long an expired object stays in the store. */
         deleteDelayMs: int64.or(0).tag(1),

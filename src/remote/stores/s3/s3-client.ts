@@ -79,6 +79,10 @@ export class S3Client {
     this.#signing = { region: address.region, clockOffsetMs: 0 }
   }
 
+  get endpoint(): URL | null {
+    return this.#address.endpoint
+  }
+
   /** Resolves with a response of any status. @throws StoreFaulted when there is none */
   async send(operation: string, request: S3Request): Promise<S3Response> {
     const controller = new AbortController()

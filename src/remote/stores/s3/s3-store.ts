@@ -32,6 +32,10 @@ export class S3Store implements ObjectStore {
     this.#encryption = encryption
   }
 
+  get endpoint(): string | undefined {
+    return this.#client.endpoint?.href
+  }
+
   async put(key: string, body: readonly Buffer[]): Promise<void> {
     const operation = `put ${this.url}/${key}`
     const fullKey = this.#fullKey(key)

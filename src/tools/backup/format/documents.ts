@@ -25,7 +25,7 @@ const chunk = Type.Object({ ...objectFields, baseOffset: count, endOffset: count
 const remoteReference = Type.Object({
   /** The `lograft.remote.url` to which the keys are relative. */
   url: Type.String(),
-  /** The `lograft.remote.endpoint`; absent if the broker has not reported it. */
+  /** The broker's S3 server, or '' for Amazon's; absent if the broker has not reported it. */
   endpoint: Type.Optional(Type.String()),
   /** How long the broker keeps an object that has expired. */
   deleteDelayMs: Type.Optional(count),

@@ -90,7 +90,7 @@ export async function runBackupVerify(dir: string, flags: VerifyFlags): Promise<
   const directory = new BackupDirectory(nodeWorld().disk, pathOf(dir))
   const verifications = await withProgress((progress) => {
     const numbers = flags.all === true ? directory.completeBackups() : [chooseBackup(directory, flags.backup)]
-    return verifyBackups(directory, numbers, progress, storeAccess(nodeWorld(), process.env, flags))
+    return verifyBackups(directory, numbers, progress, storeAccess(nodeWorld(), flags))
   })
   for (const verification of verifications) await printVerification(verification, flags)
   if (verifications.some(({ problems }) => problems.length > 0))
@@ -139,7 +139,7 @@ export async function runBackupRestore(dir: string, flags: RestoreFlags): Promis
       backup,
       nodeId,
       voters,
-      store: storeAccess(nodeWorld(), process.env, flags),
+      store: storeAccess(nodeWorld(), flags),
       allowMissing,
     }),
   )

@@ -13,7 +13,7 @@ export function addBackup(root: Command): void {
   const remoteUrl = () =>
     new Option('--remote-url <URL>', 'the object store (default: the one that the backup names)')
   const remoteEndpoint = () =>
-    new Option('--remote-endpoint <URL>', 'its S3 server (default: the one that the backup names)')
+    new Option('--remote-endpoint <URL>', 'its S3 server (default: from AWS variables and files)')
   addClientFlags(backup.command('create <DIR>'))
     .description('Add a backup of a running cluster to a directory, copying only what is new.')
     .option(
