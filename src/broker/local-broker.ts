@@ -68,7 +68,7 @@ import { DataDirectory } from './storage/data-directory.ts'
 import { DiskSpace } from './storage/disk-space.ts'
 import { checkStartable } from './storage/fence.ts'
 import { DataFolderRefused, type Voter, withDisks } from './storage/identity.ts'
-import { openRemoteTier, startWithoutStore, tieredCluster } from './tiering.ts'
+import { openRemoteTier, serveCurrentHistory, startWithoutStore, tieredCluster } from './tiering.ts'
 import { Completions } from './transactions/completions.ts'
 import { InterruptedTransactions } from './transactions/interrupted-transactions.ts'
 import { Markers } from './transactions/markers.ts'
@@ -356,6 +356,7 @@ export class LocalBroker implements Broker {
       inTurn: (partition, act) => this.snapshots.inTurn(partition, act),
     })
     const offsets = new PeerOffsets({ image, partitions, calls, coordinators, tieredSnapshots })
+    serveCurrentHistory(calls, partitions)
     this.tieredSnapshots = tieredSnapshots
     this.removalOffsets = removalOffsets
     this.retention = new Retention({ clock, loopBudget, settings, partitions, onEvent })

@@ -1,11 +1,15 @@
 /** Connects a broker to its remote tier, whose code is loaded only if the broker has an object store. */
+
+import { Refused } from '../base/errors.ts'
 import type { BrokerEvent } from '../base/event.ts'
 import { isTiered } from '../config/tiered-configs.ts'
 import { lazyModule } from '../io/lazy-module.ts'
 import type { TaskScope } from '../io/task-scope.ts'
 import { isEnabled } from '../machines/cluster/features.ts'
 import type { ClusterState } from '../machines/cluster/state.ts'
+import { peerCalls } from '../protocol/peer/call-kinds.ts'
 import type { RemoteTier, RemoteTierOptions, TieredCluster } from '../remote/remote-tier.ts'
+import type { PeerCalls } from './cluster/peer-calls.ts'
 import type { Commands } from './controller/commands.ts'
 import type { HostedPartitions } from './partitions/hosted-partitions.ts'
 
@@ -40,6 +44,19 @@ export function startWithoutStore(
   if (options.image.formerlyTiered.size === 0) return
   const context = { ...tieredCluster(options), onEvent }
   scope.spawn(async () => (await loadEndTiering()).endTieringWithoutStore(scope, context))
+}
+
+/** Tells `topic restore` on any broker which history a partition that this broker leads is using. */
+export function serveCurrentHistory(
+  calls: Pick<PeerCalls, 'serve'>,
+  partitions: Pick<HostedPartitions, 'get'>,
+): void {
+  calls.serve(peerCalls.currentHistory, async ({ topicId, index }) => {
+    const replica = partitions.get(topicId, index)?.replica
+    if (!replica?.isReady) throw new Refused('NOT_LEADER_OR_FOLLOWER')
+    await replica.confirmLeadership()
+    return { id: replica.log.manifest.ownedEpoch }
+  })
 }
 
 export function tieredCluster(options: TieringOptions): TieredCluster {

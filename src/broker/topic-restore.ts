@@ -3,8 +3,11 @@
  * `lograft.restore.source`, nothing but `restorePartition` changes its partitions.
  */
 import { Faulted, Refused } from '../base/errors.ts'
+import { isTiered } from '../config/tiered-configs.ts'
 import { StoreFaulted } from '../io/object-store.ts'
 import { uploadedEnd } from '../log/state/manifest.ts'
+import { UnsupportedCall } from '../peers/unsupported-call.ts'
+import { peerCalls } from '../protocol/peer/call-kinds.ts'
 import { longestHistory } from '../protocol/remote-history.ts'
 import { buildEndTransactionMarker } from '../records/end-transaction-marker.ts'
 import type { ManifestCopy, PartitionName } from '../remote/manifest-copy.ts'
@@ -21,7 +24,7 @@ export function listRemoteTopics(
   name: string | null,
   cursor: string | null,
 ): Promise<RemoteTopicsPage> {
-  return fromStore(broker, ({ topics }) => topics.list(restoringCluster(broker), name, cursor))
+  return fromStore(broker, ({ topics }) => topics.list(restoringCluster(broker, 'list'), name, cursor))
 }
 
 /**
@@ -99,7 +102,7 @@ async function chosenCopy(
   historyId: number | undefined,
 ): Promise<ManifestCopy | null> {
   const offered = await fromStore(broker, ({ topics }) =>
-    topics.historiesOf(restoringCluster(broker), source),
+    topics.historiesOf(restoringCluster(broker, 'restore'), source),
   )
   const chosen =
     historyId === undefined ? longestHistory(offered) : offered.find(({ id }) => id === historyId)
@@ -112,12 +115,26 @@ async function chosenCopy(
   return chosen?.copy ?? null
 }
 
-function restoringCluster({ clusterId, image }: Broker): RestoringCluster {
+function restoringCluster(
+  { clusterId, image, calls }: Broker,
+  purpose: 'list' | 'restore',
+): RestoringCluster {
   return {
     clusterId,
     stateOf(topicId) {
-      if (image.topics.byId(topicId) !== undefined) return 'present'
-      return image.formerlyTiered.has(topicId) ? 'beingDeleted' : 'absent'
+      const topic = image.topics.byId(topicId)
+      const wasTiered = image.formerlyTiered.has(topicId)
+      if (topic === undefined) return wasTiered ? 'beingDeleted' : 'absent'
+      return wasTiered || isTiered(topic.configs) ? 'present' : 'absent'
+    },
+    async currentHistory({ topicId, index }) {
+      try {
+        return (await calls.callLeader({ topicId, index }, peerCalls.currentHistory, { topicId, index })).id
+      } catch (error) {
+        // A restore waits for the leader, but one partition without a leader must not fail the whole list.
+        if (error instanceof UnsupportedCall || (error instanceof Refused && purpose === 'list')) return null
+        throw error
+      }
     },
   }
 }

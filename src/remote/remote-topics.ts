@@ -4,7 +4,7 @@ import type { ObjectStore } from '../io/object-store.ts'
 import { uploadedEnd } from '../log/state/manifest.ts'
 import { restoreSourceConfig } from '../protocol/apis/restore-partitions.ts'
 import { longestHistory } from '../protocol/remote-history.ts'
-import { listHistories, type StoredHistory } from './histories.ts'
+import { isOfHistory, listHistories, type StoredHistory } from './histories.ts'
 import {
   clusterIdsIn,
   copiesPrefix,
@@ -17,8 +17,10 @@ import {
 /** The cluster that lists or restores. */
 export interface RestoringCluster {
   readonly clusterId: string
-  /** 'absent': a recovery has lost the topic, or its deletion has kept the objects. */
+  /** 'absent': a recovery has lost the topic or that it was tiered, or its deletion has kept the objects. */
   stateOf(topicId: string): 'present' | 'beingDeleted' | 'absent'
+  /** The id of the history that a partition of a present topic continues; null if that is unknown. */
+  currentHistory(partition: PartitionName): Promise<number | null>
 }
 
 export interface UploadedExtent {
@@ -99,7 +101,12 @@ export class RemoteTopics {
   /** The histories from which `own` may restore a partition, oldest first. @throws StoreFaulted */
   async historiesOf(own: RestoringCluster, partition: PartitionName): Promise<OfferedHistory[]> {
     const all = await listHistories(this.#store, partition)
-    return all.slice(0, Math.max(0, all.length - withheldCount(own, partition))).map(toOffered)
+    const withheld = withheldCount(own, partition)
+    if (withheld === 0) return all.map(toOffered)
+    if (withheld >= all.length) return []
+    // The cluster's own history is the latest, unless a clone has branched from it.
+    const id = await own.currentHistory(partition)
+    return (id === null ? all.slice(0, -1) : all.filter((one) => !isOfHistory(one, id))).map(toOffered)
   }
 
   /** Returns the partitions that may offer a history, by topic. A cursor is 'CLUSTER ID/TOPIC ID'. */
@@ -174,7 +181,7 @@ interface DescribedPartition {
   readonly partition: ListedPartition
 }
 
-/** How many of a partition's latest histories are not offered to a cluster, because it deletes their objects. */
+/** How many of a partition's histories are not offered to a cluster, because it deletes their objects. */
 function withheldCount(own: RestoringCluster, { clusterId, topicId }: PartitionName): number {
   return clusterId === own.clusterId
     ? { present: 1, beingDeleted: Infinity, absent: 0 }[own.stateOf(topicId)]

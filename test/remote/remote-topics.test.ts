@@ -36,8 +36,13 @@ class Store {
 }
 
 async function topicsIn(store: Store, name: string | null = null) {
-  return (await new RemoteTopics(store).list({ clusterId: 'own', stateOf: () => 'present' }, name, null))
-    .topics
+  return (
+    await new RemoteTopics(store).list(
+      { clusterId: 'own', stateOf: () => 'present', currentHistory: async () => null },
+      name,
+      null,
+    )
+  ).topics
 }
 
 t.test('a history is listed once, as its newest copy describes it', async (t) => {
@@ -109,7 +114,7 @@ t.test('a cluster is offered only those of its own histories that it does not de
   const store = new Store()
   const offered = async (state: 'present' | 'beingDeleted' | 'absent') => {
     const { topics } = await new RemoteTopics(store).list(
-      { clusterId: 'old', stateOf: () => state },
+      { clusterId: 'old', stateOf: () => state, currentHistory: async () => null },
       null,
       null,
     )

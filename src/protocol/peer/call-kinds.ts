@@ -287,6 +287,9 @@ export const peerCalls = {
     response: { offset: int64 },
   }),
 
+  /** To the leader of a tiered partition: the id of the history to which it uploads. */
+  currentHistory: peerCall({ kind: 25, timeoutMs: 3000, request: partition, response: { id: int32 } }),
+
   /** To the coordinator of a group: the offset that it has committed for a partition; -1 for none. */
   committedOffset: peerCall({
     kind: 21,

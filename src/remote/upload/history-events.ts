@@ -16,7 +16,7 @@ export function otherHistoryEvent(
   const found = `${url} has a different history of ${partition}, with ${extent}; the replicas have uploaded up to offset ${uploadedEnd(own)}.`
   const advice =
     'Uploads continue separately. The other history and the objects that both share are kept, also when they expire, ' +
-    `and \`lograft topic restore\` can bring it back. When nothing uses it any more, delete ${key} to discard it`
+    `and \`lograft topic restore\` can bring it back as a topic that reads those objects. When no such topic, backup or cluster needs them, delete ${key} to discard it`
   if (id < own.ownedEpoch) {
     const message = `${found} The replicas were recovered or restored without it, or a copy of this cluster uses the store. ${advice}`
     return { level: 'warn', event: 'remote.history.lost', message, partition, key }

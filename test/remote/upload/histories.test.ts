@@ -184,7 +184,7 @@ t.test('snapshots of three brokers from different times leave what was uploaded 
   }),
 )
 
-t.test('a data directory from before the topic was tiered reports what the store has', (t) =>
+t.test('a data directory from before the topic was tiered reports and restores what the store has', (t) =>
   TieredCluster.run({ brokers: 1, configs: { 'remote.storage.enable': 'false' } }, async (tier, cluster) => {
     const files = cluster.files(1)
     await tier.alter({ 'remote.storage.enable': 'true' })
@@ -198,7 +198,10 @@ t.test('a data directory from before the topic was tiered reports what the store
       cluster.eventsOf(1, 'remote.history.lost').map(({ topicId }) => topicId),
       [tier.topicId],
     )
-    t.strictSame(await restorableEnds(tier), [2 * perSegment])
+    await cluster.withClient((client) => client.admin().restoreTopic('orders', { as: 'restored' }))
+    await cluster.withClient((client) => client.admin().deleteTopics(['orders']))
+    await cluster.pass(8000)
+    t.strictSame(await cluster.consume('restored'), tier.sent.slice(0, 2 * perSegment))
   }),
 )
 
@@ -245,5 +248,19 @@ t.test('a lost history outlives a topic that is deleted after its tiering was tu
       await cluster.pass(8000)
     }
     t.equal((await restorableEnds(tier))[0], 5 * perSegment)
+  }),
+)
+
+t.test('an original restores the later history of its copy, and is not offered its own', (t) =>
+  TieredCluster.run({ brokers: 1 }, async (tier, cluster) => {
+    await tier.produce(5 * perSegment + 1)
+    await tier.settle()
+    await beginnings['that is behind']?.(tier)
+    await cluster.pass(2000)
+    await cluster.stop(copy)
+    await cluster.withClient((client) => client.admin().restoreTopic('orders', { as: 'restored' }))
+    await tier.deleteRecords(-1)
+    await cluster.pass(8000)
+    t.strictSame(await cluster.consume('restored'), tier.sent.slice(0, 5 * perSegment))
   }),
 )
