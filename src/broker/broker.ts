@@ -29,6 +29,7 @@ import type { Partition } from './partitions/partition.ts'
 import type { Purgatory } from './partitions/purgatory.ts'
 import type { RemovalOffsets } from './partitions/removal-offsets.ts'
 import type { ShareGroups } from './share/share-groups.ts'
+import type { LostOffsets } from './snapshots/lost-offsets.ts'
 import type { Snapshots } from './snapshots/snapshots.ts'
 import type { TieredSnapshots } from './snapshots/tiered-snapshots.ts'
 import type { Markers } from './transactions/markers.ts'
@@ -72,6 +73,7 @@ export interface Broker {
   > | null
   /** null for a single broker. */
   readonly forwarding: Forwarding | null
+  readonly lostOffsets: Pick<LostOffsets, 'mustCompare' | 'compare'>
   readonly tieredSnapshots: Pick<TieredSnapshots, 'restore'>
   readonly snapshots: Pick<Snapshots, 'publish'>
   readonly directWrites: DirectWrites

@@ -61,6 +61,7 @@ import type { ValidationThread } from './partitions/validation-threads.ts'
 import { LocalReplicas } from './replicas/local-replicas.ts'
 import { ClusterAuthorizer } from './security/cluster-authorizer.ts'
 import { ShareGroups } from './share/share-groups.ts'
+import { LostOffsets } from './snapshots/lost-offsets.ts'
 import { PeerOffsets } from './snapshots/peer-offsets.ts'
 import { Snapshots } from './snapshots/snapshots.ts'
 import { TieredSnapshots } from './snapshots/tiered-snapshots.ts'
@@ -144,6 +145,7 @@ export class LocalBroker implements Broker {
   readonly calls: PeerCalls
   readonly membership: ClusterMembership
   readonly snapshots: Snapshots
+  readonly lostOffsets: LostOffsets
   readonly tieredSnapshots: TieredSnapshots
   readonly directWrites: DirectWrites
   readonly #options: LocalBrokerOptions
@@ -355,8 +357,10 @@ export class LocalBroker implements Broker {
       clock, loopBudget, image, partitions, calls, space, remoteTier: opened.remoteTier, onEvent,
       inTurn: (partition, act) => this.snapshots.inTurn(partition, act),
     })
-    const offsets = new PeerOffsets({ image, partitions, calls, coordinators, tieredSnapshots })
+    const lostOffsets = new LostOffsets({ clock, image, calls, onEvent })
+    const offsets = new PeerOffsets({ image, partitions, calls, coordinators, lostOffsets, tieredSnapshots })
     serveCurrentHistory(calls, partitions)
+    this.lostOffsets = lostOffsets
     this.tieredSnapshots = tieredSnapshots
     this.removalOffsets = removalOffsets
     this.retention = new Retention({ clock, loopBudget, settings, partitions, onEvent })

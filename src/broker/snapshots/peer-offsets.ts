@@ -10,6 +10,7 @@ import type { Coordinators } from '../groups/coordinators.ts'
 import type { HostedPartitions } from '../partitions/hosted-partitions.ts'
 import { groupsTopicName } from '../partitions/internal-topics.ts'
 import type { Partition } from '../partitions/partition.ts'
+import type { LostOffsets } from './lost-offsets.ts'
 import type { TieredSnapshots } from './tiered-snapshots.ts'
 
 export interface PeerOffsetsOptions {
@@ -17,6 +18,7 @@ export interface PeerOffsetsOptions {
   readonly partitions: Pick<HostedPartitions, 'get'>
   readonly coordinators: Pick<Coordinators, 'fetchOffsets' | 'partitionOf'>
   readonly calls: Pick<PeerCalls, 'serve' | 'callLeader'>
+  readonly lostOffsets: Pick<LostOffsets, 'maybeSkip'>
   readonly tieredSnapshots: Pick<TieredSnapshots, 'limitLogStart'>
 }
 
@@ -68,6 +70,7 @@ export class PeerOffsets {
 
   async #advanceHere(id: PartitionId, wanted: number): Promise<PartitionOffsets> {
     const partition = await this.#confirmed(id)
+    this.#options.lostOffsets.maybeSkip(partition, wanted)
     const offset = await this.#options.tieredSnapshots.limitLogStart(partition, wanted)
     if (partition.isClosed) throw new Refused('NOT_LEADER_OR_FOLLOWER')
     const { cleanupPolicy } = partition.settings

@@ -24,6 +24,8 @@ export type AdmissionStep =
   | 'joinTransaction'
   /** The batch names a schema that this broker has not read yet. */
   | 'loadSchemas'
+  /** A snapshot on a different broker may contain the offsets that the batch would get. */
+  | 'compareSnapshots'
   /** The leader accepts no proposal at the moment, or other batches are waiting for it. */
   | 'awaitLeader'
   /** A client's batch for `_schemas` is appended if the registry has memory for it. */
@@ -53,6 +55,8 @@ export function nextAdmissionStep(
   if (transactionalId !== null && !isVerified(partition, batch, checked)) return 'joinTransaction'
   if (checked.refusal !== null) return 'append'
   if (!checked.areSchemasLoaded && !partition.knowsSchemas(batch)) return 'loadSchemas'
+  if (partition.settings.cleanupPolicy === 'snapshot' && context.broker.lostOffsets.mustCompare(partition))
+    return 'compareSnapshots'
   if (partition.proposalQueue.mustWait(batch)) return 'awaitLeader'
   const { name } = partition.topic
   if (name === schemasTopicName && !isBrokerPrincipal(context.principal)) return 'appendToRegistry'

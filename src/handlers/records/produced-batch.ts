@@ -156,6 +156,11 @@ export class ProducedBatch implements BatchIdentity {
           checked = { ...checked, areSchemasLoaded: true, refusal }
           break
         }
+        case 'compareSnapshots': {
+          const compared = Promise.race([context.broker.lostOffsets.compare(partition), timedOut])
+          await context.produceOrder.connection.pauseUntil(compared)
+          break
+        }
         case 'awaitLeader': {
           const turn = Promise.race([partition.proposalQueue.wait(verdict), timedOut])
           // Leave further requests in the socket, so that a slow partition does not fill the memory for requests.

@@ -14,7 +14,11 @@ t.test('a leader trims no open transaction, and no topic that has left the snaps
     replica: { confirmLeadership: async () => {} },
     deleteRecords: async (offset: number) => Object.assign(partition, { start: offset }),
   }
-  const options = { calls: linkedCalls()(1), partitions: { get: () => partition } }
+  const options = {
+    calls: linkedCalls()(1),
+    partitions: { get: () => partition },
+    lostOffsets: { maybeSkip() {} },
+  }
   const tieredSnapshots = { limitLogStart: async (_: unknown, offset: number) => offset }
   const offsets = new PeerOffsets({ ...options, tieredSnapshots } as unknown as PeerOffsetsOptions)
   await offsets.advanceLogStart(id, 7)
