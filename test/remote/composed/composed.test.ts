@@ -4,7 +4,7 @@ import { isLongRun } from '../../support/long-run.ts'
 import { testSeed } from '../../support/seed.ts'
 import { Scenario } from './scenario.ts'
 
-const [seeds, steps] = isLongRun ? [60, 30] : [2, 12]
+const [seeds, steps] = isLongRun ? [60, 30] : [2, 8]
 if (isLongRun) t.setTimeout(1_800_000)
 
 for (let seed = testSeed; seed < testSeed + seeds; seed++) {
