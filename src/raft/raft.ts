@@ -115,6 +115,10 @@ export class Raft<Entries> implements Transitions {
   isCatchingUp(peer: number): boolean {
     return this.#state.catchingUp.has(peer)
   }
+  /** Whether this member leads, or is in contact with a leader. An observer's `leaderId` outlasts that contact. */
+  hasLeader(nowMs: number): boolean {
+    return this.leaderId !== -1 && this.#role.hasLeader(nowMs)
+  }
   /** On the leader: the follower claims entries that this log lacks, and does not count until it has been emptied. */
   isAhead(peer: number): boolean {
     return this.#role instanceof Leader && this.#role.isAhead(peer)

@@ -186,6 +186,9 @@ export class QuorumMember implements Replica, HostedMember {
   get isWrittenDurable(): boolean {
     return this.#sync.isWrittenDurable
   }
+  get hasLeader(): boolean {
+    return this.isOpen && this.#raft.hasLeader(this.#host.nowMs())
+  }
   get voters(): readonly number[] {
     return this.#raft.membership.voters.map(brokerOf)
   }

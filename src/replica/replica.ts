@@ -24,6 +24,8 @@ export interface Replica {
   readonly epoch: number
   /** -1 when unknown. */
   readonly leaderId: number
+  /** See `Raft.hasLeader`. */
+  readonly hasLeader: boolean
   /** The brokers that vote. During a change these are the new voters, although the old ones must agree too. */
   readonly voters: readonly number[]
   /** The newest membership in the log, committed or not. Its ids are members. */

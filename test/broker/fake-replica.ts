@@ -24,6 +24,7 @@ export class FakeReplica implements Replica {
   role: Replica['role'] = 'leader'
   epoch = 3
   leaderId = 1
+  readonly hasLeader = true
   voters = [1]
   inSync = [1]
   observers: number[] = []

@@ -35,7 +35,7 @@ export function surveyOf({ dataDirectory, image, replica, peers }: Surveyed, fro
     throw new Refused('NOT_CONTROLLER', 'that broker has not joined the cluster itself yet')
   return {
     ...{ id, diskId, diskEpoch, recoveries },
-    hasController: peers.isAlive(replica.leaderId),
+    hasController: replica.hasLeader && peers.isAlive(replica.leaderId),
     lastEpoch: replica.log.lastEpoch,
     endOffset: replica.log.end,
     voters: replica.voters,

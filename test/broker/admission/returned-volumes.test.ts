@@ -303,3 +303,18 @@ for (const hasMetLeader of [true, false]) {
       }),
   )
 }
+
+t.test('the volumes of two controllers return although an observer remembers the third as its leader', (t) =>
+  SimulatedCluster.run({ brokers: 4 }, async (cluster) => {
+    const topics = { orders: [1, 2, 3] }
+    await cluster.start()
+    await create(cluster, topics)
+    const { leader } = await cluster.withClient((client) => client.admin().describeQuorum())
+    const followers = [1, 2, 3].filter((id) => id !== leader)
+    const mounts = []
+    for (const id of followers) mounts.push(await bootEmpty(cluster, [id], 4000))
+    for (const mount of mounts) mount()
+    await cluster.start(...followers)
+    await assertWhole(t, cluster, topics)
+  }),
+)
