@@ -5,7 +5,8 @@ import { TaskScope } from '../../io/task-scope.ts'
 import type { Clock } from '../../io/world.ts'
 import type { RemoteRange } from '../../log/state/manifest.ts'
 import type { ClusterState } from '../../machines/cluster/state.ts'
-import { readFooter, readIndex } from '../../remote/object-format.ts'
+import { copiesPrefix, listCopies } from '../../remote/manifest-copy.ts'
+import { parseObjectKey, readFooter, readIndex } from '../../remote/object-format.ts'
 import { type PartitionCopy, type RemoteReference, rangesOf } from './format/documents.ts'
 import { BackupFailed } from './format/errors.ts'
 
@@ -19,9 +20,15 @@ export interface StoreAccess {
   open(address: StoreAddress): Promise<ObjectStore>
 }
 
+/** An object that is missing or damaged. */
+export interface MissingObject {
+  readonly message: string
+  /** The log start offset of its cluster has passed it, so it was deleted on purpose. */
+  readonly hasExpired: boolean
+}
+
 export interface StoreVerification {
-  /** A message for each object that is missing or damaged. */
-  readonly missing: readonly string[]
+  readonly missing: readonly MissingObject[]
   /** Why the check could not be completed; null if it was. */
   readonly failure: string | null
 }
@@ -42,7 +49,7 @@ export async function verifyStore(
   copies: readonly PartitionCopy[],
   { topics }: Pick<ClusterState, 'topics'>,
 ): Promise<StoreVerification> {
-  const missing: string[] = []
+  const missing: MissingObject[] = []
   // All brokers use one store, though they may reach it by different addresses.
   const address = copies.find(({ remote }) => remote !== undefined)?.remote
   if (address === undefined) return { missing, failure: null }
@@ -60,8 +67,8 @@ export async function verifyStore(
         const found = await Promise.all(
           pending.splice(0, concurrentReads).map((one) => check(store, scope, one)),
         )
-        missing.push(...found.filter((one) => typeof one === 'string'))
-        pending.unshift(...found.filter((one) => typeof one !== 'string').flat())
+        missing.push(...found.filter((one) => 'message' in one))
+        pending.unshift(...found.filter((one) => Array.isArray(one)).flat())
       }
     } finally {
       scope.cancel()
@@ -76,12 +83,12 @@ export async function verifyStore(
   return { missing, failure: null }
 }
 
-/** Resolves with the objects that this one lists, or with a message if it is lost. @throws StoreFaulted */
+/** Resolves with the objects that this one lists, or with what is wrong with it. @throws StoreFaulted */
 async function check(
   store: ObjectStore,
   scope: TaskScope,
   object: Referenced,
-): Promise<Referenced[] | string> {
+): Promise<Referenced[] | MissingObject> {
   const { partition, start, range } = object
   for (let attempt = 1; ; attempt++) {
     try {
@@ -94,10 +101,27 @@ async function check(
       const failure = error.message.includes('NoSuchBucket') ? 'missing' : error.failure
       if (failure === 'missing' || failure === 'damaged') {
         const offsets = `${Math.max(start, range.baseOffset)} to ${range.endOffset - 1}`
-        return `${store.url}/${range.key} is ${failure}, with offsets ${offsets} of ${partition}`
+        const message = `${store.url}/${range.key} is ${failure}, with offsets ${offsets} of ${partition}`
+        return { message, hasExpired: error.failure === 'missing' && (await hasExpired(store, range)) }
       }
       if (failure === 'refused' || attempt === attemptsMax) throw error
       await scope.sleep(attempt * retryMs)
     }
   }
+}
+
+/** The keys of a manifest's copies contain the log start offset. Without a listing, the object counts as lost. */
+async function hasExpired(store: ObjectStore, { key, endOffset }: RemoteRange): Promise<boolean> {
+  const owner = parseObjectKey(key)
+  if (owner === null) return false
+  try {
+    for await (const { start } of listCopies(
+      store,
+      copiesPrefix(owner.clusterId, owner.topicId, owner.index),
+    ))
+      if (start >= endOffset) return true
+  } catch (error) {
+    if (!(error instanceof StoreFaulted)) throw error
+  }
+  return false
 }

@@ -166,10 +166,13 @@ t.test('verify and restore name the objects that the store lacks', async (t) => 
   const [first = '', second = ''] = [...store.objects.keys()].filter((key) => key.endsWith('.log')).sort()
   store.objects.delete(first)
   store.objects.set(second, Buffer.alloc(10))
-  t.strictSame((await verify())?.missing, [
-    `memory://store/${first} is missing, with offsets 0 to 2 of orders-0`,
-    `memory://store/${second} is damaged, with offsets 3 to 5 of orders-0`,
-  ])
+  t.strictSame(
+    (await verify())?.missing.map(({ message }) => message),
+    [
+      `memory://store/${first} is missing, with offsets 0 to 2 of orders-0`,
+      `memory://store/${second} is damaged, with offsets 3 to 5 of orders-0`,
+    ],
+  )
   await t.rejects(
     site.restoreInto('/refused', { store: access }),
     /offsets 0 to 2 of orders-0.*--allow-missing/,
@@ -178,4 +181,27 @@ t.test('verify and restore name the objects that the store lacks', async (t) => 
   const restored = await site.restored({ store: access, allowMissing: true }, withStore(store))
   await restored.client.admin().deleteRecords([{ topic: 'orders', partition: 0, before: 6 }])
   t.equal((await consume(restored, 'orders')).length, 4)
+})
+
+t.test('expired objects stop a restore only if the backup was given a lifetime', async (t) => {
+  const { store, site } = await start(t)
+  const admin = site.client.admin()
+  await send(site, 'orders', values('a', 10))
+  await untilUploaded(site, store, 'orders')
+  for (const delayMs of ['60000', '0']) {
+    await admin.alterConfigs({ type: 'broker', name: '' }, { 'lograft.remote.delete.delay.ms': delayMs })
+    await site.backup()
+  }
+  const [first = '', second = ''] = [...store.objects.keys()].filter((key) => key.endsWith('.log')).sort()
+  await admin.deleteRecords([{ topic: 'orders', partition: 0, before: 3 }])
+  await until('the object is deleted', () => !store.objects.has(first))
+  const { clock } = site.world
+  const access = { clock, isRequired: false, open: async () => new StoreSession(store, clock) }
+  const restore = (backup: number) => site.restoreInto(site.newDataDir(), { store: access, backup })
+
+  await t.rejects(restore(1), /offsets 0 to 2 of orders-0/)
+  await restore(2)
+  t.match(site.warnings, [/offsets 0 to 2 of orders-0/])
+  store.objects.delete(second)
+  await t.rejects(restore(2), /offsets 3 to 5 of orders-0/, 'a retained object always does')
 })

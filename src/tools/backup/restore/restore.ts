@@ -31,7 +31,7 @@ import {
 import { BackupDamaged, BackupFailed } from '../format/errors.ts'
 import type { BackupProgress } from '../progress.ts'
 import { chooseBackup, verifyBackups } from '../verify.ts'
-import type { StoreAccess } from '../verify-store.ts'
+import type { MissingObject, StoreAccess } from '../verify-store.ts'
 import { LogRestorer } from './restore-logs.ts'
 import { originalPlacements, restoredCluster, restoredGroups, tieredTopics } from './restored-state.ts'
 
@@ -85,7 +85,7 @@ export async function restoreBackup(options: RestoreOptions): Promise<RestoredBa
         '`lograft backup verify --all` shows whether another one is intact',
     )
   }
-  checkMissing(options, backup, verified?.store?.missing ?? [])
+  checkMissing(options, summaryOf(manifest), verified?.store?.missing ?? [])
   const plan = await storePlan(options, manifest)
   await storeIdentity(options, plan)
   const broker = await StoppedBroker.open(world, dataDir)
@@ -101,16 +101,21 @@ export async function restoreBackup(options: RestoreOptions): Promise<RestoredBa
   }
 }
 
-/** @throws BackupDamaged */
+/**
+ * Without a delay of deletions, retention removes the oldest objects of a backup from its first moment on. That alone
+ * does not stop a restore.
+ * @throws BackupDamaged
+ */
 function checkMissing(
   { allowMissing, progress }: RestoreOptions,
-  backup: number,
-  missing: readonly string[],
+  { backup, remote }: BackupSummary,
+  missing: readonly MissingObject[],
 ): void {
   if (missing.length === 0) return
+  const lost = missing.find(({ hasExpired }) => !hasExpired || remote?.validForMs !== 0)
   const others = missing.length > 1 ? `, and \`lograft backup verify\` finds ${missing.length - 1} more` : ''
-  const lack = `the object store lacks records of backup ${backup}: ${missing[0]}${others}`
-  if (allowMissing !== true) {
+  const lack = `the object store lacks records of backup ${backup}: ${(lost ?? missing[0])?.message}${others}`
+  if (lost !== undefined && allowMissing !== true) {
     throw new BackupDamaged(
       `${lack}. Nothing was restored. If the store has moved, pass --remote-url. Otherwise choose a newer backup, ` +
         'or restore the other records with --allow-missing',

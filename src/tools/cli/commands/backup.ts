@@ -106,7 +106,7 @@ export async function runBackupVerify(dir: string, flags: VerifyFlags): Promise<
 async function printVerification(verification: Verification, { json }: VerifyFlags): Promise<void> {
   const { backup, manifest, store } = verification
   const summary = manifest && summaryOf(manifest)
-  const problems = [...verification.problems, ...(store?.missing ?? [])]
+  const problems = [...verification.problems, ...(store?.missing ?? []).map(({ message }) => message)]
   const intact = problems.length === 0
   const storeChecked = store?.failure === null
   if (json === true) {
