@@ -1,6 +1,16 @@
 /** The broker's settings for tiered storage. Those of topics are in topic-table.ts. */
 import { boolean, long, text, unlimited } from './row.ts'
 
+export const storeUrlFormat = {
+  pattern: /^(s3:\/\/[\w.-]+(\/[^?#@]*)?|file:\/\/[^/?#@]*\/[^?#]*)?$/i,
+  description: 's3://BUCKET/PREFIX or file:///DIRECTORY, without credentials or a query',
+}
+
+export const storeEndpointFormat = {
+  pattern: /^(https?:\/\/[^?#@]+)?$/i,
+  description: 'http://HOST:PORT or https://HOST:PORT, without credentials or a query',
+}
+
 export const remoteTable = {
   'remote.log.storage.system.enable': boolean(
     false,
@@ -10,24 +20,12 @@ export const remoteTable = {
   'lograft.remote.url': text(
     '',
     'The object store for tiered storage, which all brokers must share: s3://BUCKET/PREFIX, or file:///DIRECTORY. The region and the credentials of S3 come from the AWS variables, files and roles.',
-    {
-      isAddress: true,
-      format: {
-        pattern: /^(s3:\/\/[\w.-]+(\/[^?#@]*)?|file:\/\/[^/?#@]*\/[^?#]*)?$/i,
-        description: 's3://BUCKET/PREFIX or file:///DIRECTORY, without credentials or a query',
-      },
-    },
+    { isAddress: true, format: storeUrlFormat },
   ),
   'lograft.remote.endpoint': text(
     '',
     "The address of an S3-compatible server other than Amazon's, such as http://127.0.0.1:8333. By default AWS_ENDPOINT_URL_S3, AWS_ENDPOINT_URL, or the endpoint_url of the AWS profile.",
-    {
-      isAddress: true,
-      format: {
-        pattern: /^(https?:\/\/[^?#@]+)?$/i,
-        description: 'http://HOST:PORT or https://HOST:PORT, without credentials or a query',
-      },
-    },
+    { isAddress: true, format: storeEndpointFormat },
   ),
   'lograft.remote.encryption': text(
     '',

@@ -31,7 +31,9 @@ import { OutputLost, outputFailure, printMessage, watchStdout } from './terminal
 /** Runs a command line and returns the exit code. */
 export async function run(words: readonly string[], hooks: Hooks = {}): Promise<number> {
   watchStdout()
-  const code = await runCommand(words, hooks)
+  // The timers of `World` are unreferenced, so the process would otherwise exit while a command waits for one.
+  const keepAlive = setInterval(() => {}, 60_000)
+  const code = await runCommand(words, hooks).finally(() => clearInterval(keepAlive))
   const failure = await outputFailure()
   if (failure === null) return code
   printMessage(`lograft: ${failure}`)

@@ -14,8 +14,6 @@ export async function withStoppedBrokers(
   if (new Set(directories).size < directories.length) throw new UsageError('a data directory is named twice')
   const world = nodeWorld()
   const brokers: StoppedBroker[] = []
-  // Keep the process alive: the timers of the world do not, and `moveDirectory` may wait for one.
-  const keepAlive = setInterval(() => {}, 60_000)
   try {
     const all = directories.flatMap((directory) => brokerDirectories(world.disk, directory))
     for (const directory of new Set(all.map((path) => resolve(path))))
@@ -26,7 +24,6 @@ export async function withStoppedBrokers(
     if (error instanceof Faulted) throw new CommandError(error.description)
     throw error
   } finally {
-    clearInterval(keepAlive)
     for (const broker of brokers) broker.close()
   }
 }

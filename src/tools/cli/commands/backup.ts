@@ -2,6 +2,7 @@
 import { mkdirSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { messageOf, OutOfResources, UpgradeRequired } from '../../../base/errors.ts'
+import { storeEndpointFormat, storeUrlFormat } from '../../../config/remote-table.ts'
 import { nodeWorld } from '../../../io/node-world.ts'
 import { createBackup } from '../../backup/create/create.ts'
 import { BackupDirectory } from '../../backup/format/backup-directory.ts'
@@ -87,6 +88,7 @@ export async function runBackupCreate(dir: string, flags: CreateFlags): Promise<
 }
 
 export async function runBackupVerify(dir: string, flags: VerifyFlags): Promise<void> {
+  checkStoreFlags(flags)
   const directory = new BackupDirectory(nodeWorld().disk, pathOf(dir))
   const verifications = await withProgress((progress) => {
     const numbers = flags.all === true ? directory.completeBackups() : [chooseBackup(directory, flags.backup)]
@@ -99,11 +101,16 @@ export async function runBackupVerify(dir: string, flags: VerifyFlags): Promise<
     )
   if (verifications.some(({ store }) => store !== undefined && store.missing.length > 0))
     throw new CommandError(
-      'the object store lacks records that a backup refers to: create a new backup, or pass --remote-url if the store has moved',
+      'the object store lacks records that a backup refers to: ' +
+        (flags.remoteUrl === undefined ? 'pass --remote-url if the store has moved' : 'check --remote-url') +
+        '. If they are lost, create a new backup, or restore the rest with --allow-missing',
     )
 }
 
-async function printVerification(verification: Verification, { json }: VerifyFlags): Promise<void> {
+async function printVerification(
+  verification: Verification,
+  { json, remoteUrl }: VerifyFlags,
+): Promise<void> {
   const { backup, manifest, store } = verification
   const summary = manifest && summaryOf(manifest)
   const problems = [...verification.problems, ...(store?.missing ?? []).map(({ message }) => message)]
@@ -116,14 +123,16 @@ async function printVerification(verification: Verification, { json }: VerifyFla
   await print(
     `${summary === null ? `backup ${backup}` : describe(summary)}: ${intact ? 'intact' : 'DAMAGED'}\n`,
   )
-  const finding = intact ? 'The store has them' : 'The store lacks some'
-  if (summary !== null) await printRemote(summary, storeChecked ? finding : 'They are not verified')
+  const finding = store?.missing.length === 0 ? 'The store has them' : 'The store lacks some'
+  if (summary !== null)
+    await printRemote(summary, storeChecked ? finding : 'They are not verified', remoteUrl)
   for (const problem of problems.slice(0, listedProblemsMax)) await print(`  ${visible(problem)}\n`)
   if (problems.length > listedProblemsMax)
     await print(`  and ${problems.length - listedProblemsMax} more files\n`)
 }
 
 export async function runBackupRestore(dir: string, flags: RestoreFlags): Promise<void> {
+  checkStoreFlags(flags)
   const { backup, nodeId = 1, allowMissing } = flags
   const voters = (flags.voters ?? []).map(({ nodeId: id, host, port }) => ({ id, host, port }))
   if (voters.length > 0 && !voters.some(({ id }) => id === nodeId))
@@ -150,7 +159,9 @@ export async function runBackupRestore(dir: string, flags: RestoreFlags): Promis
   await printRemote(
     restored,
     'To read them, start the brokers with remote.log.storage.system.enable=true and that lograft.remote.url. The new cluster never deletes them',
+    flags.remoteUrl,
   )
+  printMessage('The cluster id is new. Where lograft.cluster.id is set, change it on every broker.')
   if (restored.untieredTopics.length > 0) {
     printMessage(
       `The backup needs no object store, so tiering is turned off for ${restored.untieredTopics.join(', ')}, and all ` +
@@ -169,11 +180,19 @@ export async function runBackupRestore(dir: string, flags: RestoreFlags): Promis
     printMessage('The backup has no SCRAM credentials: create the users again (see docs/backup.md).')
 }
 
-async function printRemote({ remote }: BackupSummary, consequence: string): Promise<void> {
+/** The errors omit the value, because it may contain credentials. @throws UsageError */
+function checkStoreFlags({ remoteUrl = '', remoteEndpoint = '' }: StoreFlags): void {
+  if (!storeUrlFormat.pattern.test(remoteUrl))
+    throw new UsageError(`--remote-url must be ${storeUrlFormat.description}`)
+  if (!storeEndpointFormat.pattern.test(remoteEndpoint))
+    throw new UsageError(`--remote-endpoint must be ${storeEndpointFormat.description}`)
+}
+
+async function printRemote({ remote }: BackupSummary, consequence: string, movedTo?: string): Promise<void> {
   if (remote === undefined) return
   await print(
     `  It refers to records of ${count(remote.partitions, 'partition')}, ${byteSize(remote.bytes)}, that stay in ` +
-      `${visible(remote.urls.join(', '))}. ${consequence}.\n`,
+      `${visible(movedTo ?? remote.urls.join(', '))}. ${consequence}.\n`,
   )
 }
 

@@ -25,8 +25,6 @@ export async function runStart(flags: StartFlags, version: string, onStarted?: (
   process.on('SIGUSR2', () => {})
   const permanentCode = flags.permanentExitCode ?? exitCodes.failed
   const context = { version, isJson: flags.json === true, log, stopped: firstSignal(), permanentCode }
-  // Keep the process alive while it has no port and no child, because the timers of a start or restart are unreferenced.
-  const keepAlive = setInterval(() => {}, 60_000)
   try {
     const mayBeHost = options.brokers !== 1 || existsSync(furtherBrokersDirectory(options.dataDir))
     const host = mayBeHost ? await import('../start/host.ts') : null
@@ -35,8 +33,6 @@ export async function runStart(flags: StartFlags, version: string, onStarted?: (
   } catch (error) {
     if (!(error instanceof StartFailed)) throw error
     throw new CommandError(error.message, error.isPermanent ? permanentCode : exitCodes.failed)
-  } finally {
-    clearInterval(keepAlive)
   }
 }
 
