@@ -209,12 +209,11 @@ async function createTarget(
     const [present] = await describeConfigs(cluster, { type: 'topic', name }, [restoreSourceConfig])
     const detail = obstacleToResuming(present?.value ?? '', source)
     if (detail !== null) {
-      throw new BrokerRefused(
-        error.code,
-        `topic ${name}`,
-        `${detail}: delete it, or restore under a different name`,
-        '',
-      )
+      // Only an incomplete restore is safe to delete: any other topic may hold records that are not in the store.
+      const remedy = present?.value
+        ? 'delete it, or restore under a different name'
+        : 'restore under a different name, because deleting it would lose its records'
+      throw new BrokerRefused(error.code, `topic ${name}`, `${detail}: ${remedy}`, '')
     }
   }
   const [{ topicId = '', partitions = [] } = {}] = await describeTopics(cluster, [name])

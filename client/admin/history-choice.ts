@@ -51,7 +51,8 @@ export function chooseHistory(
   // A recovery may skip offsets, so the highest end offset alone does not prove that a history has the most records.
   if (wanted === 'longest' || histories.every(({ bytes }) => bytes <= (longest?.bytes ?? 0))) return longest
   throw new InvalidArgument(
-    `it is not clear which history of partition ${partition} is the longest, so choose one with the history option: ${offered}`,
+    `it is not clear which history of partition ${partition} is the longest, because the one with the highest offset has fewer bytes. ` +
+      `Set the history option to longest, latest or an id for this partition: ${offered}`,
   )
 }
 

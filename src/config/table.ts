@@ -326,7 +326,7 @@ export const table = {
     {
       format: {
         pattern: /^([0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12})?$/,
-        description: 'the UUID that `lograft cluster status` prints',
+        description: 'the UUID that `lograft cluster status` prints, in lower case',
       },
     },
   ),

@@ -257,7 +257,8 @@ function wrongVersion(min: number, max: number): HandshakeRefused {
 const refusalsByPeer: { readonly [R in RefusalReason]: string } = {
   version:
     'its release and that of this broker have no protocol version or feature level in common: upgrade the older one',
-  cluster: 'it belongs to a different cluster: check --voters on both',
+  cluster:
+    'it belongs to a different cluster, or is empty and waits for the one in its lograft.cluster.id: check --voters, that setting and the volumes on both',
   node: 'it has the node id of this broker: give each broker an id of its own',
   disk: 'it knows this broker with a different disk, with newer data, or from before a recovery of the cluster',
   address: 'it is not the broker that should be at this address: check the addresses in --voters',

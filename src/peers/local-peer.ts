@@ -89,11 +89,19 @@ export class LocalPeer {
     const { knownPeers, expectedClusterId } = this.#options
     // Refuse other empty brokers too, so that no vote of this one can found a cluster.
     if (this.identity.clusterId === '' && expectedClusterId !== '' && peer.clusterId !== expectedClusterId) {
-      const actual = peer.clusterId === '' ? 'no cluster yet' : `cluster ${peer.clusterId}`
+      const [actual, remedy] =
+        peer.clusterId === ''
+          ? [
+              'no cluster yet',
+              'check that the volumes are mounted, and start the brokers that have their data',
+            ]
+          : [
+              `cluster ${peer.clusterId}`,
+              'check --voters and --join, or correct the setting if that cluster is a fork or a restored backup',
+            ]
       throw new HandshakeRefused(
         'cluster',
-        `it belongs to ${actual}, and lograft.cluster.id lets this broker join only cluster ${expectedClusterId}: ` +
-          'check that the volumes are mounted, and start the brokers that have their data',
+        `it belongs to ${actual}, and lograft.cluster.id lets this broker join only cluster ${expectedClusterId}: ${remedy}`,
       )
     }
     knownPeers.checkCluster(peer, this.identity)

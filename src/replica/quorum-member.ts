@@ -479,7 +479,8 @@ export class QuorumMember implements Replica, HostedMember {
       this.#report(
         'error',
         'replica.voter.estranged',
-        `${loss}: check its disk, and whether its data directory is an older copy. It counts again when it has caught up`,
+        `${loss}. That is expected if its broker reports partition.diverged. Otherwise check its disk, ` +
+          'and whether its data directory is an older copy. It counts again when it has caught up',
       )
     }
   }

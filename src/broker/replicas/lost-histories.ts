@@ -28,7 +28,7 @@ export interface StoredReplica {
 
 const readBytes = 1_048_576
 const advice =
-  'Read them with `lograft log dump`, and delete the directory when they are not needed ' +
+  'Read them with `lograft log dump --records`, and delete the directory when they are not needed ' +
   '(see "An older copy" in docs/recovery.md)'
 
 export class LostHistories {

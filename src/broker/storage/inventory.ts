@@ -100,7 +100,11 @@ export class Inventory {
    */
   check(name: string): void {
     if (this.wasOnReplacedDisk(name))
-      throw new Faulted('bytes', 'this broker has started with an empty disk or an older copy of its data')
+      throw new Faulted(
+        'bytes',
+        'this broker has started with an empty disk or an older copy of its data. If its volume is not mounted, ' +
+          'stop the broker and mount it, and do not accept the loss',
+      )
     const required = this.requiredFiles(name)
     if (!requirableFiles.some((file) => required.has(file))) return
     const directory = this.#directoryOf(name)

@@ -180,7 +180,7 @@ t.test(
     t.strictSame((await consumed).slice(0, 2), ['0@100 =old', '1@100 =old'])
     await t.rejects(admin.restoreTopic('orders'), {
       code: 'TOPIC_ALREADY_EXISTS',
-      message: /under a different name/,
+      message: /it exists: restore under a different name/,
     })
   },
 )

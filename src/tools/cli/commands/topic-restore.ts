@@ -41,7 +41,12 @@ async function list(admin: Admin, name: string | undefined, flags: RestoreFlags)
     for (const topic of topics) await printJson(topic)
     return
   }
-  if (topics.length === 0) return await print('no topics of other clusters\n')
+  if (topics.length === 0) {
+    await print('no topics of other clusters\n')
+    return printMessage(
+      'If you expect some, check that lograft.remote.url is the same as in the old cluster, including its prefix.',
+    )
+  }
   if (name === undefined) {
     const header = ['TOPIC', 'ID', 'CLUSTER', 'PARTITIONS', 'SIZE', 'OFFSETS']
     await printTable(header, topics.map(toRow))

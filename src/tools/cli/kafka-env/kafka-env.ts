@@ -58,8 +58,11 @@ export function readKafkaEnvironment(
 
 /** The warning of a broker that does not read the variables; none when there are none. */
 export function unreadVariablesWarning(environment: Environment): string[] {
+  // KAFKA_BROKERS is for lograft's other commands, so it is often set in the same shell.
   const variables = Object.entries(environment).flatMap(([name, text]) =>
-    name.startsWith('KAFKA_') && text !== undefined && !isServiceLink(name, text) ? [name] : [],
+    name.startsWith('KAFKA_') && name !== 'KAFKA_BROKERS' && text !== undefined && !isServiceLink(name, text)
+      ? [name]
+      : [],
   )
   if (variables.length === 0) return []
   return [

@@ -8,6 +8,7 @@ const warningsOf = (variables: Variables): string => containerOptions(variables)
 
 t.test('the variables need the flag, and get a warning without it', async (t) => {
   const variables = {
+    KAFKA_BROKERS: 'broker:9092',
     KAFKA_LOG_RETENTION_HOURS: '-1',
     KAFKA_SSL_KEY_PASSWORD: 'x',
     KAFKA_PORT: 'tcp://10.0.0.7:9092',
