@@ -480,8 +480,21 @@ export class PartitionRunner {
     assert(this.#partition?.replica.member !== member, `${subject} is closed`)
     assert(placement?.members.includes(member) !== true, `${subject} has been released`)
     assert(placement === null || incarnationOf(member) <= placement.revision, `${subject} was placed before`)
+    const hasMovedAway = placement !== null && memberOn(placement.members, brokerOf(member)) === undefined
+    if (hasMovedAway) await this.#keepIfReturned(this.#directoryOf(member))
     await this.#context.directories.delete(this.#directoryOf(member))
     this.stored = this.stored.filter((other) => other !== member)
+  }
+
+  /** Keeps a released replica whose disk was away, because a stranded quorum may have continued without it. @throws Faulted */
+  async #keepIfReturned(directoryName: string): Promise<void> {
+    const { dataDirectory, clock, onEvent } = this.#context
+    if (!dataDirectory.returned.has(directoryName) || !dataDirectory.hasFiles(directoryName)) return
+    const path = await dataDirectory.setAside(directoryName, clock.now())
+    const message =
+      `${this.#name} has moved to other brokers while this volume was not in use. Its files are kept in ${path}: ` +
+      'delete them, unless a broker has reported partition.stranded for it'
+    onEvent({ level: 'warn', event: 'partition.leftover.kept', message, partition: this.#name, path })
   }
 
   /** @throws Faulted */

@@ -356,3 +356,22 @@ for (const restarted of [[], [1, 2]]) {
     }),
   )
 }
+
+void t.test('the only copy is kept when its volume is mounted after the partition has started empty', (t) =>
+  SimulatedCluster.run({ brokers: 3, controllers: 1 }, async (cluster) => {
+    await begin(cluster)
+    await cluster.reassign('orders', [2])
+    await cluster.pass(1000)
+    const older = snapshot(cluster, 2, 3)
+    await cluster.reassign('orders', [3])
+    await restore(cluster, older)
+    const mount = cluster.machine(2).wipeDisk()
+    await cluster.start(2, 3)
+    await cluster.until(() => cluster.eventsOf(3, 'partition.stranded').length > 0)
+    await cluster.stop(2)
+    mount()
+    await cluster.start(2)
+    await cluster.pass(3000)
+    t.match(keeping(cluster, 2, 'early'), [/^partition.leftover.kept/])
+  }),
+)
