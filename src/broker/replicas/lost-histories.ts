@@ -159,5 +159,5 @@ function bytesUnder(disk: Disk, path: string): number {
 function describe(offset: number, endOffset: number): string {
   return offset < endOffset
     ? `the records at offsets ${offset} to ${endOffset - 1}`
-    : `changes after offset ${offset - 1}`
+    : 'some of its changes, but none of its records'
 }
