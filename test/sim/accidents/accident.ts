@@ -23,14 +23,15 @@ import { sleep } from '../context.ts'
 import type { DisasterOptions } from '../disaster/disaster.ts'
 import { PromisedRecords } from '../disaster/promised-records.ts'
 import type { Fault } from '../faults.ts'
-import { formatMembers } from '../invariants.ts'
 import { imageOn } from '../replica-views.ts'
 import { partitionsIn } from '../settlement.ts'
 import { boundsOf, placements, probe } from '../workloads/probes.ts'
 import { produce } from '../workloads/producers.ts'
 import { Audit } from './audit.ts'
 import { type Holding, holdingsOf } from './holdings.ts'
+import { awaitLeaders } from './leaders.ts'
 import type { AccidentPlan, Mistake, Outage } from './plan.ts'
+import type { Rollback } from './rollback.ts'
 
 interface Volume {
   readonly files: DirectoryCopy
@@ -46,7 +47,7 @@ export class Accident {
   readonly #clusterId: string
   readonly #snapshots = new Map<number, Volume>()
   #oldest: readonly Holding[] | null = null
-  #audit: Audit | null = null
+  #rollback: Rollback | null = null
   /** The records that are sent from this time on must all be kept. */
   #safeFromMs = 0
 
@@ -197,8 +198,7 @@ export class Accident {
     const { context, cluster, injector } = this.#options
     const { stateChecker } = cluster
     const voters = new Map(after.map(({ quorum }) => [quorum, stateChecker.committedVotersOf(quorum)]))
-    const rollback = { nodes: [...this.#snapshots.keys()], oldest: this.#oldest ?? [], after, voters }
-    this.#audit = new Audit(cluster, context.recorder, rollback)
+    this.#rollback = { nodes: [...this.#snapshots.keys()], oldest: this.#oldest ?? [], after, voters }
     this.#safeFromMs = context.clock.monotonic()
     stateChecker.isRolledBack = true
     injector.expectsRefusals = false
@@ -209,7 +209,7 @@ export class Accident {
     // It may get a producer id that the cluster has issued before.
     const late = produce(context, 'late-producer')
     await phases.allServe()
-    await phases.eventually('leaders', () => this.#leaderless())
+    await awaitLeaders(this.#options, this.#rollback)
     for (const tp of context.partitions)
       await phases.eventually(`a write to ${partitionName(tp)}`, () =>
         this.#ask((client) => probe(context, client, tp)),
@@ -236,28 +236,9 @@ export class Accident {
     await phases.eventually('the audit', async () => {
       const image = await imageOn(cluster.stateChecker, 1)
       if (typeof image === 'string') return image
-      this.#audit?.check(image)
+      if (this.#rollback !== null) new Audit(cluster, context.recorder, this.#rollback).check(image)
       return null
     })
-  }
-
-  /** Resolves with a description of a partition that has no leader, or null. */
-  async #leaderless(): Promise<string | null> {
-    const { context, cluster } = this.#options
-    await sleep(context, 400)
-    const image = await imageOn(cluster.stateChecker, 1)
-    if (typeof image === 'string') return image
-    for (const { key, quorum, members, revision } of partitionsIn(image)) {
-      const replicas = members.map((member) => cluster.stateChecker.running(quorum, member))
-      if (replicas.some((replica) => replica?.isReady)) continue
-      const states = replicas.map((one) =>
-        one === undefined
-          ? 'closed'
-          : `${formatMembers(one.membership.voters)}${formatMembers(one.membership.outgoing)}r${one.membership.revision}@${one.log.end}${one.isStandIn ? 'S' : ''}`,
-      )
-      return `${key} on ${formatMembers(members)} r${revision}: ${states.join(', ')}`
-    }
-    return null
   }
 
   /** Resolves with a partition whose end a read_committed consumer does not reach, or null. */

@@ -20,6 +20,8 @@ export interface Holding {
   readonly batches: Batches
 }
 
+const crcAt = 17
+
 export function holdingsOf(machine: Machine, checker: StateChecker): Holding[] {
   const disk = machine.mount
   const files = new FilePool({ disk, openMax: 2 })
@@ -38,7 +40,9 @@ export function batchesIn({ mount, disk }: Machine, directory: string): Batches 
     for (let at = 0; at + batchHeaderSize <= bytes.length; at += batchSize(bytes, at)) {
       const size = batchSize(bytes, at)
       if (size < batchHeaderSize || at + size > bytes.length) break
-      const [offset, sum] = [baseOffset(bytes, at), crc32c(bytes.subarray(at, at + size))]
+      const [offset, sum] = [baseOffset(bytes, at), bytes.readUInt32BE(at + crcAt)]
+      // A loss of power may have torn the batch, even a committed one that the write-ahead log restores.
+      if (sum !== crc32c(bytes.subarray(at + crcAt + 4, at + size))) break
       batches.set(`the batch at ${offset} of epoch ${leaderEpoch(bytes, at)} (sum ${sum})`, offset)
     }
   }

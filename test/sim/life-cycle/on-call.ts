@@ -182,7 +182,7 @@ function standInsFor({ members, lost, intact, sets, mustStartOver }: Outage): nu
   return sets.every((set) => hasMajority(set, [...intact, ...standIns])) ? standIns : null
 }
 
-function createFile(machine: Machine, name: string, content: string): void {
+export function createFile(machine: Machine, name: string, content: string): void {
   const file = machine.mount.open(`${machine.dataDir}/${name}`, 'create')
   if (content !== '') file.write([Buffer.from(content)], 0)
   file.close()
