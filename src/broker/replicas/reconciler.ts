@@ -110,7 +110,7 @@ export class Reconciler {
       remote: new RemoteSteps({ nodeId, turns, controller, calls, onEvent }),
       stranded: new StrandedQuorums({
         nodeId,
-        brokers: () => [...image.brokers.keys()],
+        image,
         isAlive,
         calls,
         controller,

@@ -1,13 +1,14 @@
 /**
- * A quorum is stranded when all its placed members are intact and running, and still none can be elected: their logs
+ * A quorum is stranded when all its placed members are intact and running, or disowned as older copies,
+ * and still none can be elected: their logs
  * name voters that the placement lacks. Only a restore leads there, in which the metadata and the logs are from
  * different sides of a move. The newest copy then continues alone, and the life cycle restores the placement.
  */
-import { brokerOf, memberOn } from '../../base/member.ts'
+import { brokerOf, memberOf, memberOn } from '../../base/member.ts'
 import { targetOf } from '../../machines/cluster/reassignments.ts'
-import type { Placement } from '../../machines/cluster/state.ts'
+import type { ClusterState, Placement } from '../../machines/cluster/state.ts'
 import { peerCalls } from '../../protocol/peer/call-kinds.ts'
-import type { Membership } from '../../raft/membership.ts'
+import { isVoter, type Membership } from '../../raft/membership.ts'
 import { voteResult } from '../../raft/quorum.ts'
 import type { PartitionId, PeerCalls } from '../cluster/peer-calls.ts'
 import type { ControllerRequests } from './remote-steps.ts'
@@ -22,7 +23,7 @@ export interface LogCopy extends Membership {
 
 export interface StrandedQuorumsOptions {
   readonly nodeId: number
-  readonly brokers: () => readonly number[]
+  readonly image: Readonly<ClusterState>
   readonly isAlive: (broker: number) => boolean
   readonly calls: Pick<PeerCalls, 'call'>
   readonly controller: ControllerRequests
@@ -42,13 +43,14 @@ export class StrandedQuorums {
    * @throws Refused
    */
   async ownSuccessor(partition: PartitionId, placementNow: () => Placement | null): Promise<LogCopy | null> {
-    const { nodeId, brokers, isAlive, calls, controller, catchUp } = this.#options
-    const placement = placementNow()
-    if (placement === null || !brokers().every(isAlive)) return null
-    const responses = await Promise.all(brokers().map((id) => calls.call(id, peerCalls.logCopies, partition)))
+    const { nodeId, image, isAlive, calls, controller, catchUp } = this.#options
+    const [placement, brokers] = [placementNow(), [...image.brokers.keys()]]
+    if (placement === null || !brokers.every(isAlive)) return null
+    const responses = await Promise.all(brokers.map((id) => calls.call(id, peerCalls.logCopies, partition)))
     const successor = successorAmong(
       responses.flatMap(({ copies }) => copies),
       placement.members,
+      disownedOf(image, partition),
     )
     if (successor === null || brokerOf(successor.member) !== nodeId) return null
     await catchUp()
@@ -63,12 +65,28 @@ export class StrandedQuorums {
 }
 
 /** Returns the copy from which a stranded quorum continues; null if it is not stranded. */
-export function successorAmong(copies: readonly LogCopy[], members: readonly number[]): LogCopy | null {
+export function successorAmong(
+  copies: readonly LogCopy[],
+  members: readonly number[],
+  disowned: readonly number[] = [],
+): LogCopy | null {
   const placed = copies.filter(({ member }) => members.includes(member))
-  if (placed.length < members.length || placed.some((copy) => isElectable(copy, placed))) return null
+  const absent = members.filter((member) => placed.every((copy) => copy.member !== member))
+  if (absent.some((member) => !disowned.includes(member)) || placed.some((copy) => isElectable(copy, placed)))
+    return null
   const rank = (copy: LogCopy): number => Number(placed.includes(copy))
   const [newest] = copies.toSorted((a, b) => compareLogs(b, a) || rank(b) - rank(a) || a.member - b.member)
-  return newest ?? null
+  if (newest === undefined) return null
+  // A released log, or one that was still being copied, may lack far more than a disowned one.
+  return absent.length === 0 || (placed.includes(newest) && isVoter(newest, newest.member)) ? newest : null
+}
+
+function disownedOf({ brokers }: Readonly<ClusterState>, { topicId, index }: PartitionId): number[] {
+  return [...brokers.values()].flatMap(({ id, disowned = [] }) =>
+    disowned
+      .filter((replica) => replica.topicId === topicId && replica.index === index)
+      .map(({ incarnation }) => memberOf(id, incarnation)),
+  )
 }
 
 function isElectable(candidate: LogCopy, placed: readonly LogCopy[]): boolean {

@@ -25,3 +25,9 @@ void t.test('only a quorum whose intact members cannot elect a leader is forced'
   t.equal(successor([2, 4], copy(1, 5), copy(2, 5), copy(4, 0)), 2, 'a placed copy wins a tie')
   t.equal(successor([2, 4], copy(1, 6), copy(2, 5), copy(4, 0)), 1, 'a newer released copy wins')
 })
+
+void t.test('a member that is disowned as an older copy is not waited for', async (t) => {
+  t.equal(successorAmong([copy(2, 5), copy(4, 0)], [1, 2, 4], [1])?.member, 2)
+  t.equal(successorAmong([copy(2, 5), copy(3, 5)], [1, 2, 3], [1]), null, 'the others are a majority')
+  t.equal(successorAmong([copy(4, 3, [1])], [1, 4], [1]), null, 'only an unfinished copy is left')
+})
