@@ -76,7 +76,7 @@ export class Accident {
     await this.#make(mistake)
     await this.#serve(clients)
     const promised = new PromisedRecords({ hasRetention: true })
-    const operations = context.recorder.operations.splice(0)
+    const { operations } = context.recorder
     promised.addFromAfter(operations.filter((one) => one.kind === 'send' && one.beganMs >= this.#safeFromMs))
     await this.#check(promised)
     await phases.restartAll()
@@ -184,9 +184,7 @@ export class Accident {
     await Promise.all([this.#inject(aftershocks), sleep(context, forMs)])
     const isServing = clones.some(({ isUp }) => isUp)
     context.recorder.count(`accident: ${isDrill ? 'a drill' : 'a clone'} serves: ${isServing}`)
-    // The copy of an only controller is a quorum by itself, as in a drill.
-    const needsOriginals = !isDrill && context.plan.voters.some((id) => !this.#snapshots.has(id))
-    if (isServing && needsOriginals && !mayTakeOver)
+    if (isServing && aftershocks.length === 0)
       context.recorder.violate('accident-clone: a clone serves beside its original')
     for (const clone of clones) clone.kill()
     if (!mayTakeOver) return
@@ -210,6 +208,7 @@ export class Accident {
     const late = produce(context, 'late-producer')
     await phases.allServe()
     await awaitLeaders(this.#options, this.#rollback)
+    await phases.allServe()
     for (const tp of context.partitions)
       await phases.eventually(`a write to ${partitionName(tp)}`, () =>
         this.#ask((client) => probe(context, client, tp)),

@@ -13,7 +13,6 @@ export type Batches = ReadonlyMap<string, number>
 export interface Holding {
   readonly node: number
   readonly quorum: string
-  readonly directory: string
   /** Retention or compaction may have removed or rewritten the batches below this offset, so they are left out. */
   readonly from: number
   readonly highWatermark: number
@@ -28,7 +27,7 @@ export function holdingsOf(machine: Machine, checker: StateChecker): Holding[] {
   return checker.replicasOn(machine.nodeId).map(({ member: { name, log }, highWatermark }) => {
     const from = Math.max(log.start, readCleanerOffset({ disk, files, directory: log.directory }))
     const batches = new Map([...batchesIn(machine, log.directory)].filter(([, offset]) => offset >= from))
-    return { node: machine.nodeId, quorum: name, directory: log.directory, from, highWatermark, batches }
+    return { node: machine.nodeId, quorum: name, from, highWatermark, batches }
   })
 }
 

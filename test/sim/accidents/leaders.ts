@@ -8,7 +8,7 @@ import { acceptLossName } from '../../../src/broker/storage/accepted-losses.ts'
 import type { QuorumMember } from '../../../src/replica/quorum-member.ts'
 import { sleep } from '../context.ts'
 import { formatMembers } from '../invariants.ts'
-import { createFile, type OnCallOptions } from '../life-cycle/on-call.ts'
+import { createFile, type OnCallOptions, recoverCluster } from '../life-cycle/on-call.ts'
 import { imageOn } from '../replica-views.ts'
 import { type PlacedPartition, partitionsIn } from '../settlement.ts'
 import type { Rollback } from './rollback.ts'
@@ -18,37 +18,44 @@ interface Outage extends PlacedPartition {
   readonly replicas: readonly (QuorumMember | undefined)[]
 }
 
-interface Consent {
-  readonly node: number
-  readonly reason: string
-  /** The content of the accept-loss file. */
-  readonly content: '' | 'discard'
-}
-
 /** In election timeouts: how long the cluster has to itself. */
 const patienceTimeouts = 15
 
 export async function awaitLeaders(options: OnCallOptions, rollback: Rollback | null): Promise<void> {
-  const { context, cluster, injector, phases } = options
+  const { context, phases } = options
   const { clock, plan, recorder } = context
-  const dueMs = clock.monotonic() + patienceTimeouts * plan.electionTimeoutMs
-  const accepted = new Set<string>()
-  await phases.eventually('leaders', async () => {
+  let sinceMs = clock.monotonic()
+  const attempt = async (): Promise<string | null> => {
     await sleep(context, 400)
     const outages = await outagesIn(options)
     if (typeof outages === 'string') return outages
-    for (const outage of outages.filter(({ quorum }) => clock.monotonic() > dueMs && !accepted.has(quorum))) {
-      const consent = rollback && consentFor(outage, rollback)
-      if (consent === null) continue
-      const machine = cluster.machine(consent.node)
-      accepted.add(outage.quorum)
-      recorder.count(`accident: an operator accepts ${consent.reason}`)
-      await injector.bringDown(machine, 'stop')
-      createFile(machine, acceptLossName(outage.quorum), consent.content)
-      await injector.bringUp(machine)
+    const reasons = outages.map((outage) => rollback && reasonForOperator(outage, rollback))
+    // The operator waits for all other partitions, because a restart or a recovery could hide their faults.
+    const [first] = [...outages.filter((_, i) => reasons[i] === null), ...outages]
+    if (first === undefined) return null
+    if (!reasons.includes(null) && clock.monotonic() - sinceMs > patienceTimeouts * plan.electionTimeoutMs) {
+      for (const reason of new Set(reasons)) recorder.count(`accident: an operator is needed for ${reason}`)
+      await acceptLosses(options, outages)
+      sinceMs = clock.monotonic()
     }
-    return outages.map(describe)[0] ?? null
-  })
+    return describe(first)
+  }
+  await phases.eventually('leaders', attempt)
+}
+
+async function acceptLosses(options: OnCallOptions, outages: readonly Outage[]): Promise<void> {
+  const { cluster, injector } = options
+  if (outages.some(({ replicas }) => replicas.length > 1 || replicas[0] !== undefined))
+    return await recoverCluster(options)
+  for (const {
+    quorum,
+    members: [member = 0],
+  } of outages) {
+    const machine = cluster.machine(brokerOf(member))
+    await injector.bringDown(machine, 'stop')
+    createFile(machine, acceptLossName(quorum), '')
+    await injector.bringUp(machine)
+  }
 }
 
 async function outagesIn({ cluster: { stateChecker } }: OnCallOptions): Promise<Outage[] | string> {
@@ -62,13 +69,16 @@ async function outagesIn({ cluster: { stateChecker } }: OnCallOptions): Promise<
     .filter(({ replicas }) => !replicas.some((replica) => replica?.isReady))
 }
 
-function consentFor({ quorum, members, reassignment, replicas }: Outage, rollback: Rollback): Consent | null {
+function reasonForOperator(
+  { quorum, members, reassignment, replicas }: Outage,
+  rollback: Rollback,
+): string | null {
   const nodes = members.map(brokerOf)
   const [node = -1, ...others] = reassignment?.from ?? nodes
   if (rollback.after.every((copy) => copy.quorum !== quorum || copy.batches.size === 0))
-    return { node, reason: 'that no copy is left', content: members.length > 1 ? 'discard' : '' }
+    return 'a partition without any copy'
   const isRefused = rollback.nodes.includes(node) && replicas[nodes.indexOf(node)] === undefined
-  return isRefused && others.length === 0 ? { node, reason: 'an older only replica', content: '' } : null
+  return isRefused && others.length === 0 ? 'an older only replica' : null
 }
 
 function describe({ key, members, revision, replicas }: Outage): string {

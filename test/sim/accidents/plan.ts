@@ -7,9 +7,10 @@ import { linksBetween } from '../attack.ts'
 import { pick } from '../context.ts'
 import { ledgerSettings } from '../disaster/plan.ts'
 import { type Fault, type Shutdown, shuffled } from '../faults.ts'
-import { shutdowns } from '../feature-faults.ts'
+import { shutdowns, upgradeOf } from '../feature-faults.ts'
 import { noFeatures } from '../features.ts'
 import { type Plan, planOf, type TopicPlan } from '../plan.ts'
+import { accidentClients } from './clients.ts'
 
 export interface Snapshot {
   readonly node: number
@@ -75,9 +76,15 @@ export function accidentPlanFor(seed: number): Plan {
   const { mistake, snapshots } = mistakeOf(layout, random.fork('mistake'))
   const startMs = 'outages' in mistake ? Math.min(...mistake.outages.map(({ downMs }) => downMs)) : 0
   const hasLedger = random.chance(0.35)
+  const startsAtPreviousLevel = random.fork('level').chance(0.1)
+  const faults = [
+    ...faultsBetween(firstFaultMs, durationMs, layout, random.fork('faults')),
+    ...(startsAtPreviousLevel ? upgradeOf({ brokers, durationMs, partitions: 1, random }) : []),
+  ]
   return {
     ...plan,
     ...noFeatures,
+    startsAtPreviousLevel,
     recreation: random.chance(0.3) ? { everyMs: 1000, replicas: 3 } : null,
     brokers,
     voters,
@@ -87,8 +94,8 @@ export function accidentPlanFor(seed: number): Plan {
     // The clients never pause, so replicas on slower disks would not catch up.
     syncMaxMs: Math.min(plan.syncMaxMs, 4),
     settings: { ...plan.settings, ...(hasLedger && ledgerSettings) },
-    clients: { ...noClients, producers: 1, slowdown: 5 },
-    faults: faultsBetween(firstFaultMs, durationMs, layout, random.fork('faults')),
+    clients: accidentClients,
+    faults: faults.sort((a, b) => a.atMs - b.atMs),
     disaster: null,
     accident: {
       mistake,
@@ -101,20 +108,6 @@ export function accidentPlanFor(seed: number): Plan {
       namesCluster: random.chance(0.5),
     },
   }
-}
-
-/** The other clients check promises that a rollback breaks, such as that an offset stays in range. */
-const noClients: Plan['clients'] = {
-  producers: 0,
-  rawProducers: 0,
-  readers: 0,
-  offsetCommitters: 0,
-  groupMembers: 0,
-  offsetListers: 0,
-  metadataReaders: 0,
-  deletesRecords: false,
-  managesTopics: false,
-  codecs: ['none'],
 }
 
 function topicOf(brokers: number, random: SeededRandom): TopicPlan {

@@ -39,8 +39,10 @@ export function missingBatches(
     const isHeld = sets.every((set) => isInEveryMajority(holders, set))
     return isHeld && old.has(batch) ? 'it was committed before the first snapshot' : null
   }
+  // A replica that has copied a compacted log lacks batches above its own clean offset.
+  const from = Math.max(0, ...replicas.map((replica) => replica.from))
   return [...new Map([...old, ...committedIn(copies)])].flatMap(([batch, offset]) => {
-    const isServed = (replica: Holding): boolean => offset < replica.from || replica.batches.has(batch)
+    const isServed = (replica: Holding): boolean => offset < from || replica.batches.has(batch)
     if (replicas.length > 0 && replicas.every(isServed)) return []
     const holders = copies.filter(({ batches }) => batches.has(batch))
     const nodes = holders.map(({ node }) => node)

@@ -1,4 +1,5 @@
 /** The bugs that edit the source. Nothing here may import the product, which is loaded only after the edits. */
+import { accidentBugs } from './accidents.ts'
 import { asyncWriteBugs } from './async-writes.ts'
 import { balancerBugs } from './balancer.ts'
 import { bufferReuseBugs } from './buffer-reuse.ts'
@@ -38,4 +39,5 @@ export const editedBugs: readonly Bug[] = [
   ...writeAheadLogBugs,
   ...tieringBugs,
   ...balancerBugs,
+  ...accidentBugs,
 ]

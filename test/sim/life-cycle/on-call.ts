@@ -65,7 +65,7 @@ export class OnCall {
     const outages = await this.#awaitOutages()
     if (outages.length === 0) return false
     for (const outage of outages) this.#allowLoss(outage)
-    if (outages.some((outage) => standInsFor(outage) === null)) await this.#recoverCluster()
+    if (outages.some((outage) => standInsFor(outage) === null)) await recoverCluster(this.#options)
     else await this.#acceptLosses(outages)
     await this.#options.phases.allServe()
     return true
@@ -150,19 +150,18 @@ export class OnCall {
       await injector.bringUp(machine)
     }
   }
+}
 
-  async #recoverCluster(): Promise<void> {
-    const { context, cluster, injector } = this.#options
-    const { clock, recorder } = context
-    await Promise.all(cluster.machines.map((machine) => injector.bringDown(machine, 'stop')))
-    const plan = await recover(clock, cluster.machines)
-    recorder.trace(`recovered: ${JSON.stringify(plan.partitions)}`)
-    recorder.count('operator: cluster recovered')
-    cluster.stateChecker.startOver()
-    for (const machine of cluster.machines) {
-      machine.losePower()
-      void injector.bringUp(machine)
-    }
+export async function recoverCluster({ context, cluster, injector }: OnCallOptions): Promise<void> {
+  const { clock, recorder } = context
+  await Promise.all(cluster.machines.map((machine) => injector.bringDown(machine, 'stop')))
+  const plan = await recover(clock, cluster.machines)
+  recorder.trace(`recovered: ${JSON.stringify(plan.partitions)}`)
+  recorder.count('operator: cluster recovered')
+  cluster.stateChecker.startOver()
+  for (const machine of cluster.machines) {
+    machine.losePower()
+    void injector.bringUp(machine)
   }
 }
 
