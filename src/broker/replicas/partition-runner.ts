@@ -95,6 +95,8 @@ export class PartitionRunner {
   stored: readonly number[] = []
   #reportedLost: readonly number[] = []
   #lostRevision = -1
+  /** The released members that may have records which the partition has lost. They are set aside, not deleted. */
+  #keptLeftovers: readonly number[] = []
   /** Whether `#watch` is running. */
   #isWatching = false
   readonly #context: RunnerContext
@@ -343,6 +345,7 @@ export class PartitionRunner {
 
   #reportLeftovers(): void {
     const { dataDirectory, onEvent } = this.#context
+    this.#keptLeftovers = this.#leftovers
     for (const member of this.#leftovers) {
       const path = dataDirectory.partitionDirectory(this.#directoryOf(member))
       const message =
@@ -382,6 +385,8 @@ export class PartitionRunner {
     const topic = this.#topic
     if (topic === undefined) return
     if (!this.stored.includes(member)) this.stored = [...this.stored, member]
+    if (this.#context.dataDirectory.acceptedLosses.endOffsetMin(this.#key) !== undefined)
+      this.#keptLeftovers = this.#leftovers
     const onDamaged = (fault: Faulted): void => this.#damaged(member, fault)
     const partition = await opener
       .open({ topic, index: this.index, member, forced, onDamaged })
@@ -480,20 +485,26 @@ export class PartitionRunner {
     assert(this.#partition?.replica.member !== member, `${subject} is closed`)
     assert(placement?.members.includes(member) !== true, `${subject} has been released`)
     assert(placement === null || incarnationOf(member) <= placement.revision, `${subject} was placed before`)
-    const hasMovedAway = placement !== null && memberOn(placement.members, brokerOf(member)) === undefined
-    if (hasMovedAway) await this.#keepIfReturned(this.#directoryOf(member))
+    if (placement !== null) await this.#keepIfInDoubt(member, placement)
     await this.#context.directories.delete(this.#directoryOf(member))
     this.stored = this.stored.filter((other) => other !== member)
   }
 
-  /** Keeps a released replica whose disk was away, because a stranded quorum may have continued without it. @throws Faulted */
-  async #keepIfReturned(directoryName: string): Promise<void> {
+  /**
+   * Sets a released replica aside if the partition may have continued without its records: after a long time without a
+   * leader, after an accepted loss, or as a stranded quorum while this disk was away. @throws Faulted
+   */
+  async #keepIfInDoubt(member: number, { members }: Placement): Promise<void> {
     const { dataDirectory, clock, onEvent } = this.#context
-    if (!dataDirectory.returned.has(directoryName) || !dataDirectory.hasFiles(directoryName)) return
+    const directoryName = this.#directoryOf(member)
+    const hasMovedAway = memberOn(members, brokerOf(member)) === undefined
+    const isInDoubt =
+      this.#keptLeftovers.includes(member) || (hasMovedAway && dataDirectory.returned.has(directoryName))
+    if (!isInDoubt || !dataDirectory.hasFiles(directoryName)) return
     const path = await dataDirectory.setAside(directoryName, clock.now())
     const message =
-      `${this.#name} has moved to other brokers while this volume was not in use. Its files are kept in ${path}: ` +
-      'delete them, unless a broker has reported partition.stranded for it'
+      `${this.#name} continues without its released replica here. The files are kept in ${path}: delete them, ` +
+      'unless a broker has reported partition.stranded for it, or its loss was accepted'
     onEvent({ level: 'warn', event: 'partition.leftover.kept', message, partition: this.#name, path })
   }
 

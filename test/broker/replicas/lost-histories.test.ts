@@ -375,3 +375,26 @@ void t.test('the only copy is kept when its volume is mounted after the partitio
     t.match(keeping(cluster, 2, 'early'), [/^partition.leftover.kept/])
   }),
 )
+
+void t.test('a released replica outlasts the accepted loss of its successor', (t) =>
+  SimulatedCluster.run({ brokers: 3, controllers: 1 }, async (cluster) => {
+    await begin(cluster)
+    await cluster.reassign('orders', [2])
+    await cluster.pass(1000)
+    const older = snapshot(cluster, 2, 3)
+    await cluster.reassign('orders', [3])
+    await cluster.stop(3)
+    await cluster.start(3)
+    await restore(cluster, older)
+    await cluster.start(2, 3)
+    await cluster.pass(16_000)
+    await cluster.stop(3)
+    const [consent = ''] =
+      /\S*accept-loss-\S+/.exec(cluster.eventsOf(3, 'partition.offline')[0]?.message ?? '') ?? []
+    cluster.machine(3).mount.open(consent, 'create').close()
+    await cluster.start(3)
+    await cluster.pass(3000)
+    t.strictSame(await cluster.consume('orders'), [])
+    t.match(keeping(cluster, 2, 'early'), [/^partition.leftover.kept/])
+  }),
+)
