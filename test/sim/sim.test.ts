@@ -14,7 +14,7 @@ const seeds = Number(process.env.LOGRAFT_SIM_SEEDS ?? (isLongRun ? 1000 : 12))
 const patience = { timeout: 1_200_000 }
 t.setTimeout(patience.timeout)
 
-for (const mode of modeNames.filter((name) => name !== 'accidents')) {
+for (const mode of modeNames) {
   t.test(
     `${mode} seeds ${testSeed} to ${testSeed + seeds - 1} find no violation and no anomaly`,
     patience,

@@ -207,7 +207,7 @@ export class Accident {
     // It may get a producer id that the cluster has issued before.
     const late = produce(context, 'late-producer')
     await phases.allServe()
-    await awaitLeaders(this.#options, this.#rollback)
+    await awaitLeaders(this.#options, this.#rollback?.nodes ?? [])
     await phases.allServe()
     for (const tp of context.partitions)
       await phases.eventually(`a write to ${partitionName(tp)}`, () =>

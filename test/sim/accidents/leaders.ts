@@ -1,7 +1,6 @@
 /**
- * Waits until every partition has a leader after an accident. Only an operator may accept a loss that no other replica
- * can make up for, so the run does that in two cases, and in no other: an only replica is known to be older than it
- * was, or no disk has a copy of the partition.
+ * Waits until every partition has a leader after an accident. The run plays the operator in one case only: an only
+ * replica that is known to be older than it was stays offline until its loss is accepted (docs/recovery.md).
  */
 import { brokerOf } from '../../../src/base/member.ts'
 import { acceptLossName } from '../../../src/broker/storage/accepted-losses.ts'
@@ -11,42 +10,39 @@ import { formatMembers } from '../invariants.ts'
 import { createFile, type OnCallOptions, recoverCluster } from '../life-cycle/on-call.ts'
 import { imageOn } from '../replica-views.ts'
 import { type PlacedPartition, partitionsIn } from '../settlement.ts'
-import type { Rollback } from './rollback.ts'
 
 interface Outage extends PlacedPartition {
   /** For each member, its replica if that is open. */
   readonly replicas: readonly (QuorumMember | undefined)[]
 }
 
-/** In election timeouts: how long the cluster has to itself. */
-const patienceTimeouts = 15
+/** How long the cluster has to itself. By then it has reported all that the operator should know. */
+const patienceMs = 18_000
 
-export async function awaitLeaders(options: OnCallOptions, rollback: Rollback | null): Promise<void> {
+export async function awaitLeaders(options: OnCallOptions, rolledBack: readonly number[]): Promise<void> {
   const { context, phases } = options
-  const { clock, plan, recorder } = context
+  const { clock, recorder } = context
   let sinceMs = clock.monotonic()
   const attempt = async (): Promise<string | null> => {
     await sleep(context, 400)
     const outages = await outagesIn(options)
     if (typeof outages === 'string') return outages
-    const reasons = outages.map((outage) => rollback && reasonForOperator(outage, rollback))
     // The operator waits for all other partitions, because a restart or a recovery could hide their faults.
-    const [first] = [...outages.filter((_, i) => reasons[i] === null), ...outages]
-    if (first === undefined) return null
-    if (!reasons.includes(null) && clock.monotonic() - sinceMs > patienceTimeouts * plan.electionTimeoutMs) {
-      for (const reason of new Set(reasons)) recorder.count(`accident: an operator is needed for ${reason}`)
+    const other = outages.find((outage) => !isOlderOnlyReplica(outage, rolledBack))
+    if (other === undefined && outages.length > 0 && clock.monotonic() - sinceMs > patienceMs) {
+      recorder.count('accident: an operator accepts an older only replica')
       await acceptLosses(options, outages)
       sinceMs = clock.monotonic()
     }
-    return describe(first)
+    const first = other ?? outages[0]
+    return first === undefined ? null : describe(first)
   }
-  await phases.eventually('leaders', attempt)
+  await phases.eventually('leaders', attempt, 3 * patienceMs)
 }
 
 async function acceptLosses(options: OnCallOptions, outages: readonly Outage[]): Promise<void> {
   const { cluster, injector } = options
-  if (outages.some(({ replicas }) => replicas.length > 1 || replicas[0] !== undefined))
-    return await recoverCluster(options)
+  if (outages.some(({ replicas }) => replicas.length > 1)) return await recoverCluster(options)
   for (const {
     quorum,
     members: [member = 0],
@@ -69,16 +65,13 @@ async function outagesIn({ cluster: { stateChecker } }: OnCallOptions): Promise<
     .filter(({ replicas }) => !replicas.some((replica) => replica?.isReady))
 }
 
-function reasonForOperator(
-  { quorum, members, reassignment, replicas }: Outage,
-  rollback: Rollback,
-): string | null {
+function isOlderOnlyReplica(
+  { members, reassignment, replicas }: Outage,
+  rolledBack: readonly number[],
+): boolean {
   const nodes = members.map(brokerOf)
   const [node = -1, ...others] = reassignment?.from ?? nodes
-  if (rollback.after.every((copy) => copy.quorum !== quorum || copy.batches.size === 0))
-    return 'a partition without any copy'
-  const isRefused = rollback.nodes.includes(node) && replicas[nodes.indexOf(node)] === undefined
-  return isRefused && others.length === 0 ? 'an older only replica' : null
+  return others.length === 0 && rolledBack.includes(node) && replicas[nodes.indexOf(node)] === undefined
 }
 
 function describe({ key, members, revision, replicas }: Outage): string {

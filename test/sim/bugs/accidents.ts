@@ -58,14 +58,19 @@ export const accidentBugs: readonly Bug[] = [
     name: 'a restored replica catches up without the tombstones that were removed meanwhile',
     caughtBy: /replicas-differ: table-0|table-0 (is stable|is decided) up to/,
     seed: 0,
-    scenario: (plan) =>
-      accident(
-        { mistake: { kind: 'restore', outages: outages(100, 3) }, snapshots: snapshots(3), hasLedger: true },
-        {
-          durationMs: 6000,
-          settings: { ...plan.settings, 'log.cleaner.backoff.ms': 20, 'log.cleaner.min.cleanable.ratio': 0 },
+    scenario: accident(
+      { mistake: { kind: 'restore', outages: outages(100, 3) }, snapshots: [{ node: 3, atMs: 1500 }] },
+      {
+        durationMs: 3000,
+        compaction: {
+          writers: 1,
+          transactionalWriters: 1,
+          segmentBytes: 1024,
+          deleteRetentionMs: 0,
+          replicas: 3,
         },
-      )(plan),
+      },
+    ),
     edits: [edit('raft/follower', 'if (this.#hasMissedRemoval(position))', 'if (false)')],
   },
   {
