@@ -44,7 +44,9 @@ export function notInForce(checker: StateChecker, partition: PlacedPartition): s
   if (reassignment !== null) return `${key} is being reassigned to ${formatMembers(members)}`
   for (const member of members) {
     const membership = checker.running(quorum, member)?.membership
-    if (membership === undefined || !isInForce(membership, members, revision))
+    // A log keeps a revision that restored metadata has lost.
+    const applied = checker.isRolledBack ? Math.max(revision, membership?.revision ?? 0) : revision
+    if (membership === undefined || !isInForce(membership, members, applied))
       return `${key} on n${brokerOf(member)} does not have the voters ${formatMembers(members)} of revision ${revision}`
   }
   return null

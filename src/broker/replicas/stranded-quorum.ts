@@ -1,8 +1,8 @@
 /**
- * A quorum is stranded when all its placed members are intact and running, or disowned as older copies,
- * and still none can be elected: their logs
- * name voters that the placement lacks. Only a restore leads there, in which the metadata and the logs are from
- * different sides of a move. The newest copy then continues alone, and the life cycle restores the placement.
+ * A quorum is stranded when all its placed members are intact and running, or disowned as older copies, and still none
+ * can be elected: their logs name voters that the placement lacks. Only a restore leads there, in which the metadata
+ * and the logs are from different sides of a move. The newest copy then continues alone, and the life cycle restores
+ * the placement.
  */
 import { brokerOf, memberOf, memberOn } from '../../base/member.ts'
 import { targetOf } from '../../machines/cluster/reassignments.ts'
