@@ -311,6 +311,11 @@ export class LocalReplicas {
     return { member: options.member, lastEpoch, endPosition, mayCampaign: false, voters, outgoing, revision }
   }
 
+  /** See `LostHistories.reserveSpaceFor`. */
+  reserveSpaceFor(directoryName: string): boolean {
+    return this.#lostHistories.reserveSpaceFor(directoryName)
+  }
+
   /** See `LostHistories.setAside`. */
   setAsideDiverged(replica: ReplicaName, fault: Diverged): Promise<void> {
     return this.#lostHistories.setAside(storedAs(replica), fault)

@@ -86,6 +86,12 @@ export class LostHistories {
     return true
   }
 
+  /** Like `#reserveSpace`, for a closed replica. @throws Faulted */
+  reserveSpaceFor(directoryName: string): boolean {
+    const { world, dataDirectory } = this.#options
+    return this.#reserveSpace(bytesUnder(world.disk, dataDirectory.partitionDirectory(directoryName)))
+  }
+
   /** Returns `RaftOptions.divergedEpoch` for a stand-in; 0 if it has not diverged. @throws Faulted */
   divergedEpoch(directoryName: string): number {
     const { world, files } = this.#options

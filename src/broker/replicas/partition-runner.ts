@@ -13,6 +13,7 @@ import { epochAfterRepair } from '../../log/recovery/forced-epochs.ts'
 import { isEnabled } from '../../machines/cluster/features.ts'
 import { type ClusterState, type Placement, placementOf, type Topic } from '../../machines/cluster/state.ts'
 import { isVoter } from '../../raft/membership.ts'
+import { missedEpochsMax } from '../../raft/restores.ts'
 import { Diverged } from '../../replica/diverged.ts'
 import type { ForcedVoters } from '../../replica/force-voters.ts'
 import type { Leaders } from '../cluster/leaders.ts'
@@ -46,7 +47,7 @@ export interface RunnerContext {
   readonly image: Readonly<ClusterState>
   readonly dataDirectory: DataDirectory
   readonly partitions: HostedPartitions
-  readonly replicas: Pick<LocalReplicas, 'setAsideDiverged'>
+  readonly replicas: Pick<LocalReplicas, 'setAsideDiverged' | 'reserveSpaceFor'>
   readonly opener: PartitionOpener
   readonly directories: ReplicaDirectories
   readonly remote: RemoteSteps
@@ -55,7 +56,7 @@ export interface RunnerContext {
   readonly scope: TaskScope
   readonly listener: PartitionListener
   readonly isAlive: (broker: number) => boolean
-  readonly leaders: Pick<Leaders, 'leaderOf'>
+  readonly leaders: Pick<Leaders, 'leaderOf' | 'of'>
   /** See `Commands.catchUp`. */
   readonly catchUp: () => Promise<void>
   /** Called when nothing of the partition is left on this broker. */
@@ -97,6 +98,8 @@ export class PartitionRunner {
   #lostRevision = -1
   /** The released members that may have records which the partition has lost. They are set aside, not deleted. */
   #keptLeftovers: readonly number[] = []
+  /** The member that was opened last, and so has been compared with its leader. */
+  #opened = -1
   /** Whether `#watch` is running. */
   #isWatching = false
   readonly #context: RunnerContext
@@ -387,6 +390,7 @@ export class PartitionRunner {
     if (!this.stored.includes(member)) this.stored = [...this.stored, member]
     if (this.#context.dataDirectory.acceptedLosses.endOffsetMin(this.#key) !== undefined)
       this.#keptLeftovers = this.#leftovers
+    this.#opened = member
     const onDamaged = (fault: Faulted): void => this.#damaged(member, fault)
     const partition = await opener
       .open({ topic, index: this.index, member, forced, onDamaged })
@@ -500,12 +504,31 @@ export class PartitionRunner {
     const hasMovedAway = memberOn(members, brokerOf(member)) === undefined
     const isInDoubt =
       this.#keptLeftovers.includes(member) || (hasMovedAway && dataDirectory.returned.has(directoryName))
-    if (!isInDoubt || !dataDirectory.hasFiles(directoryName)) return
+    if (!dataDirectory.hasFiles(directoryName)) return
+    if (!isInDoubt && !(await this.#mayHoldLostHistory(member))) return
     const path = await dataDirectory.setAside(directoryName, clock.now())
     const message =
       `${this.#name} continues without its released replica here. The files are kept in ${path}: delete them, ` +
-      'unless a broker has reported partition.stranded for it, or its loss was accepted'
+      'unless brokers were restored from older copies, or a loss was accepted'
     onEvent({ level: 'warn', event: 'partition.leftover.kept', message, partition: this.#name, path })
+  }
+
+  /**
+   * Whether a member was released while this broker was offline, and the epochs have been skipped since, as they are
+   * after a restore. An ordinary restart skips them too, so this is false when the disk has no space to spare.
+   */
+  async #mayHoldLostHistory(member: number): Promise<boolean> {
+    const { opener, leaders, replicas } = this.#context
+    const [topic, epoch] = [this.#topic, leaders.of(this.topicId, this.index)?.epoch ?? 0]
+    if (topic === undefined || member === this.#opened || epoch <= missedEpochsMax) return false
+    try {
+      const copy = await opener.inspect(topic, this.index, member)
+      if (copy === null || copy.endPosition === 0 || epoch <= copy.lastEpoch + missedEpochsMax) return false
+      return replicas.reserveSpaceFor(this.#directoryOf(member))
+    } catch (error) {
+      if (error instanceof Refused) return false
+      throw error
+    }
   }
 
   /** @throws Faulted */

@@ -398,3 +398,18 @@ void t.test('a released replica outlasts the accepted loss of its successor', (t
     t.match(keeping(cluster, 2, 'early'), [/^partition.leftover.kept/])
   }),
 )
+
+void t.test('an intact replica is kept when a restored majority has moved the partition away from it', (t) =>
+  SimulatedCluster.run({ brokers: 3 }, async (cluster) => {
+    await begin(cluster)
+    const older = snapshot(cluster, 1, 2)
+    await cluster.produce('orders', ['lost-1'])
+    await cluster.pass(500)
+    await restore(cluster, older, 3)
+    await cluster.start(1, 2)
+    await cluster.reassign('orders', [1, 2])
+    await cluster.start(3)
+    await cluster.pass(3000)
+    t.match(keeping(cluster, 3, 'lost-1'), [/^partition.leftover.kept/])
+  }),
+)
