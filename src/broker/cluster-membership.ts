@@ -176,6 +176,7 @@ export class ClusterMembership {
     await this.#registration.register(endpoints)
     await this.#options.clusterLog.replica.whenVerified()
     this.peers.imageCaughtUp()
+    await this.admission.completeRollback()
   }
 
   /** To be called when all partitions that are placed here are open. */

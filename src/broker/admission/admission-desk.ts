@@ -52,6 +52,9 @@ export class AdmissionDesk {
     options.calls.serve(peerCalls.admit, (request, from) => this.#admit(request, from))
     options.calls.serve(peerCalls.replaceDisk, (disk, from) => this.#replace(disk, from))
     options.calls.serve(peerCalls.exchangeDisk, (request, from) => this.#exchange(request, from))
+    options.calls.serve(peerCalls.completeRollback, (request, id) =>
+      options.clusterLog.executor.execute<'completeRollback'>({ type: 'completeRollback', id, ...request }),
+    )
   }
 
   /** @throws Refused */

@@ -11,6 +11,8 @@ import { formatHostPort } from '../../config/listeners.ts'
 import { EventLimiter } from '../../io/event-limiter.ts'
 import { TaskScope } from '../../io/task-scope.ts'
 import type { World } from '../../io/world.ts'
+import { completeRollback } from '../../machines/cluster/replaced-disks.ts'
+import type { ClusterState } from '../../machines/cluster/state.ts'
 import type { DialOutcome } from '../../peers/dial-outcome.ts'
 import type { PeerNetwork } from '../../peers/peer-network.ts'
 import { UnsupportedCall } from '../../peers/unsupported-call.ts'
@@ -22,7 +24,7 @@ import { alreadyRunning } from '../cluster/running-original.ts'
 import type { DataDirectory } from '../storage/data-directory.ts'
 import { DataFolderRefused } from '../storage/identity.ts'
 import type { AdmissionResponse, ExchangedDisk } from './admission-desk.ts'
-import { adoptDisk, heldReplicas, rollBack, rollbackAccepted } from './assigned-disk.ts'
+import { adoptDisk, adoptRollback, heldReplicas, rollbackAccepted } from './assigned-disk.ts'
 import { type DiskSurvey, neededAs, type Surveyed, supersededBy, surveyOf } from './rollback.ts'
 
 /** Thrown when admission has given the data directory a new identity. The caller must open the broker again. */
@@ -34,9 +36,10 @@ export interface AdmissionOptions extends Surveyed {
   readonly nodeId: number
   readonly world: Pick<World, 'clock'>
   readonly dataDirectory: DataDirectory
+  readonly image: Readonly<ClusterState>
   readonly network: Pick<PeerNetwork, 'callForAdmission'> | null
   readonly peers: Pick<ClusterPeers, 'addresses' | 'isAlive' | 'registrations'>
-  readonly calls: Pick<PeerCalls, 'serve'>
+  readonly calls: Pick<PeerCalls, 'serve' | 'call'>
   /** The addresses of `--join`. */
   readonly join: readonly Address[]
   readonly onEvent: (event: BrokerEvent) => void
@@ -73,7 +76,7 @@ export class Admission {
     this.#options = options
     this.#scope = new TaskScope(world.clock)
     this.#events = new EventLimiter({ clock: world.clock, onEvent, countMax: 1, intervalMs: reportEveryMs })
-    options.calls.serve(peerCalls.survey, (_request, from) => surveyOf(options, from))
+    options.calls.serve(peerCalls.survey, () => surveyOf(options))
   }
 
   /**
@@ -88,6 +91,34 @@ export class Admission {
     await this.#attempt
     if (this.#interruption !== null) throw this.#interruption
     if (this.#phase === 'starting') this.#phase = 'serving'
+  }
+
+  /**
+   * Lets the controller decide about the partitions of a broker that was rolled back as a controller. To be called after
+   * the registration, and before any partition opens. Waits for as long as no controller can be reached.
+   * @throws Faulted; Refused when it is closed
+   */
+  async completeRollback(): Promise<void> {
+    const { nodeId, dataDirectory, image, replica, calls, onEvent } = this.#options
+    const { pendingRollback } = dataDirectory.identity
+    if (pendingRollback === undefined) return
+    const request = { ...pendingRollback, held: heldReplicas(dataDirectory) }
+    const ask = async () => {
+      if (replica.fault !== null) throw replica.fault
+      try {
+        return await calls.call(
+          replica.hasLeader ? replica.leaderId : nodeId,
+          peerCalls.completeRollback,
+          request,
+        )
+      } catch (error) {
+        if (!(error instanceof UnsupportedCall)) throw error
+        // A controller of the previous release keeps no list of disowned replicas, so there is nothing to record.
+        return completeRollback(image, { type: 'completeRollback', id: nodeId, ...request }).reply
+      }
+    }
+    const decision = await this.#scope.retryOnError(retryMs, ask, (error) => error instanceof Refused)
+    for (const event of await adoptRollback(dataDirectory, decision)) onEvent(event)
   }
 
   /** Starts asking for admission if the outcome of a connection attempt to another broker calls for it. */
@@ -148,18 +179,19 @@ export class Admission {
 
   /** Takes the place of this controller's newer disk, if there is no majority otherwise. @throws Admitted; Faulted */
   async #voteIfNeeded(): Promise<void> {
-    const { nodeId, dataDirectory, onEvent } = this.#options
+    const { dataDirectory, onEvent } = this.#options
     if (dataDirectory.identity.clusterId === '') return
     const others = await this.#survey()
-    const needed = neededAs(surveyOf(this.#options, nodeId), others)
+    const needed = neededAs(surveyOf(this.#options), others)
     if (needed === null || this.#phase !== 'starting') return
-    const { diskId, diskEpoch, incarnation, placed } = needed
-    await rollBack(dataDirectory, placed)
+    const { diskId, diskEpoch, incarnation } = needed
+    const { identity } = dataDirectory
     await dataDirectory.storeIdentity({
       diskId,
       diskEpoch: diskEpoch + epochStep,
       incarnation,
-      isRevocable: false,
+      isRevocable: true,
+      pendingRollback: identity.pendingRollback ?? { diskId: identity.diskId, diskEpoch: identity.diskEpoch },
     })
     onEvent(rollbackAccepted(dataDirectory.path, 'the controllers'))
     throw new Admitted()
@@ -167,9 +199,9 @@ export class Admission {
 
   /** Raises the epoch of this disk, which the controller accepts, above what brokers without one know. @throws Faulted */
   async #supersedeAbandoned(): Promise<void> {
-    const { nodeId, dataDirectory, onEvent } = this.#options
+    const { dataDirectory, onEvent } = this.#options
     const others = await this.#survey()
-    const own = surveyOf(this.#options, nodeId)
+    const own = surveyOf(this.#options)
     const newer = supersededBy(own, others)
     const isInForce =
       supersededBy(

@@ -1,11 +1,14 @@
 /** Brings a data directory in line with the disk that its cluster has assigned to it. */
 import type { BrokerEvent } from '../../base/event.ts'
 import type { ReplicaId } from '../../machines/cluster/state.ts'
+import type { peerCalls } from '../../protocol/peer/call-kinds.ts'
 import { clusterLogName } from '../partitions/internal-topics.ts'
 import { directoryOf, keyOf, parseDirectory } from '../partitions/partition-table.ts'
 import type { DataDirectory } from '../storage/data-directory.ts'
 import type { DirectoryIdentity } from '../storage/identity.ts'
 import type { ExchangedDisk } from './admission-desk.ts'
+
+type Decision = ReturnType<typeof peerCalls.completeRollback.decodeResponse>
 
 const namedMax = 20
 
@@ -30,13 +33,32 @@ export async function adoptDisk(
   cluster: Partial<DirectoryIdentity>,
   { lostReplicas, rolledBack, ...disk }: ExchangedDisk,
 ): Promise<BrokerEvent[]> {
-  const { path, identity } = dataDirectory
+  const isFormerDisk = disk.diskId === dataDirectory.identity.diskId
+  await dataDirectory.inventory.replaceDisk([clusterLogName])
+  const events = await markReplicas(dataDirectory, { isFormerDisk, lostReplicas, rolledBack })
+  await dataDirectory.storeIdentity({ ...cluster, ...disk, isRevocable: true, pendingRollback: undefined })
+  return events
+}
+
+/** Like `adoptDisk`, for a controller that keeps its metadata log. After a crash it asks again. @throws Faulted */
+export async function adoptRollback(
+  dataDirectory: DataDirectory,
+  decision: Decision,
+): Promise<BrokerEvent[]> {
+  const events = await markReplicas(dataDirectory, decision)
+  await dataDirectory.storeIdentity({ pendingRollback: undefined })
+  return events
+}
+
+async function markReplicas(
+  dataDirectory: DataDirectory,
+  { isFormerDisk, lostReplicas, rolledBack }: Decision,
+): Promise<BrokerEvent[]> {
+  const { path } = dataDirectory
   const lost = lostReplicas.map(nameOf)
-  await dataDirectory.inventory.replaceDisk([clusterLogName, ...lost])
-  const isFormerDisk = disk.diskId === identity.diskId
+  await dataDirectory.inventory.replaceDisk(lost)
   await dataDirectory.returned.set(isFormerDisk ? heldReplicas(dataDirectory).map(nameOf) : [])
   await rollBack(dataDirectory, rolledBack)
-  await dataDirectory.storeIdentity({ ...cluster, ...disk, isRevocable: true })
   const state = isFormerDisk
     ? `${path} is back after this broker has run on a different disk, and its replicas continue. Those that were created or restored on that disk`
     : `${path} is empty or an older copy; if its volume is not mounted, stop this broker and mount it. Its replicas`
@@ -51,7 +73,7 @@ export async function adoptDisk(
 }
 
 /** Lets replicas vote with what the directory has of them, which may be the files of a predecessor. @throws Faulted */
-export async function rollBack(directory: DataDirectory, replicas: readonly ReplicaId[]): Promise<void> {
+async function rollBack(directory: DataDirectory, replicas: readonly ReplicaId[]): Promise<void> {
   const stored = heldReplicas(directory).filter((replica) => directory.hasPartition(nameOf(replica)))
   const byPartition = new Map(stored.map((replica) => [keyOf(replica.topicId, replica.index), replica]))
   for (const replica of replicas) {

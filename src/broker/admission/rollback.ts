@@ -6,11 +6,10 @@
  *     it is starting   older copies alone leave the controllers without a majority, and it is among the fewest that make one
  *     it is serving    older copies have elected a controller already, and a broker with newer data is left out
  *
+ * The first covers only the metadata log: the controller that is then elected decides about the other replicas.
  * A controller that is down or empty does not count as an older copy: it may return with everything.
  */
 import { Refused } from '../../base/errors.ts'
-import { replicasOn } from '../../machines/cluster/replaced-disks.ts'
-import type { ClusterState } from '../../machines/cluster/state.ts'
 import type { peerCalls } from '../../protocol/peer/call-kinds.ts'
 import { majority } from '../../raft/quorum.ts'
 import type { Replica } from '../../replica/replica.ts'
@@ -22,14 +21,13 @@ type Registered = DiskSurvey['registered'][number]
 
 export interface Surveyed {
   readonly dataDirectory: Pick<DataDirectory, 'identity'>
-  readonly image: Readonly<ClusterState>
   /** The replica of the metadata log. */
   readonly replica: Replica
   readonly peers: Pick<ClusterPeers, 'isAlive' | 'registrations'>
 }
 
-/** This broker's response to the survey of broker `from`. @throws Refused */
-export function surveyOf({ dataDirectory, image, replica, peers }: Surveyed, from: number): DiskSurvey {
+/** This broker's response to a survey. @throws Refused */
+export function surveyOf({ dataDirectory, replica, peers }: Surveyed): DiskSurvey {
   const { nodeId: id, clusterId, diskId, diskEpoch, recoveries } = dataDirectory.identity
   if (clusterId === '')
     throw new Refused('NOT_CONTROLLER', 'that broker has not joined the cluster itself yet')
@@ -42,7 +40,6 @@ export function surveyOf({ dataDirectory, image, replica, peers }: Surveyed, fro
     registered: peers
       .registrations()
       .map(({ id, diskId, diskEpoch = 0, incarnation = 0 }) => ({ id, diskId, diskEpoch, incarnation })),
-    placed: replicasOn(image, from),
   }
 }
 
@@ -54,20 +51,17 @@ export function supersededBy(broker: DiskSurvey, surveys: readonly DiskSurvey[])
     .sort((a, b) => b.diskEpoch - a.diskEpoch)[0]
 }
 
-/** Returns the registration and the replicas that `own` has to take over for an election; null if it is not needed. */
-export function neededAs(
-  own: DiskSurvey,
-  others: readonly DiskSurvey[],
-): (Registered & Pick<DiskSurvey, 'placed'>) | null {
+/** Returns the registration that `own` has to take over for an election; null if it is not needed. */
+export function neededAs(own: DiskSurvey, others: readonly DiskSurvey[]): Registered | null {
   const all = [own, ...others].sort(
     (a, b) => b.lastEpoch - a.lastEpoch || b.endOffset - a.endOffset || a.id - b.id,
   )
   const registered = supersededBy(own, others)
   if (registered === undefined || all.some(({ hasController }) => hasController)) return null
-  const { voters, placed } = all[0] ?? own
+  const { voters } = all[0] ?? own
   const older = new Set(
     all.filter((one) => voters.includes(one.id) && supersededBy(one, all)).map(({ id }) => id),
   )
   const missing = majority(voters.length) - (voters.length - older.size)
-  return [...older].slice(0, Math.max(0, missing)).includes(own.id) ? { ...registered, placed } : null
+  return [...older].slice(0, Math.max(0, missing)).includes(own.id) ? registered : null
 }

@@ -8,6 +8,7 @@ import { putUuid } from '../../base/uuid.ts'
 import type { Disk } from '../../io/world.ts'
 import { readWholeFile, replaceWholeFile } from '../../log/files/whole-file.ts'
 import { newestLevel } from '../../machines/cluster/features.ts'
+import type { DiskVersion } from '../../machines/cluster/state.ts'
 
 /** This broker cannot use the data directory. The message says why, and what to do. */
 export class DataFolderRefused extends Error {
@@ -47,6 +48,8 @@ export interface DirectoryIdentity {
   readonly incarnation: number
   /** This disk has replaced another, and `log repair` has continued none of its replicas here. */
   readonly isRevocable?: boolean
+  /** What this disk was before its rollback as a controller, until the cluster has decided about its partitions. */
+  readonly pendingRollback?: DiskVersion | undefined
   /** '' until this broker has joined a cluster for the first time. */
   readonly clusterId: string
   /** The controllers that the cluster began with, so that a restart need not name them; [] for a single broker. */
@@ -119,6 +122,9 @@ export function readIdentity(disk: Disk, directory: string): DirectoryIdentity |
     featureLevel,
     ...addresses,
     ...(fields.isRevocable === true && { isRevocable: true }),
+    ...(fields.pendingRollback !== undefined && {
+      pendingRollback: rollbackIn(fields.pendingRollback, path),
+    }),
   }
 }
 
@@ -130,6 +136,13 @@ export function newIdentity(nodeId: number, diskId: string, voters: readonly Vot
 
 const isCount = (field: unknown): field is number =>
   typeof field === 'number' && Number.isInteger(field) && field >= 0 && field < 2 ** 31
+
+function rollbackIn(field: unknown, path: string): DiskVersion {
+  const { diskId, diskEpoch }: { [name: string]: unknown } = typeof field === 'object' ? { ...field } : {}
+  if (typeof diskId !== 'string' || !putUuid(Buffer.alloc(16), 0, diskId) || !isCount(diskEpoch))
+    throw damaged(path, "its 'pendingRollback' is invalid")
+  return { diskId, diskEpoch }
+}
 
 function votersIn(field: unknown, path: string): Voter[] {
   if (field === undefined) return []
@@ -155,7 +168,7 @@ export async function writeIdentity(
   identity: DirectoryIdentity,
 ): Promise<void> {
   const { featureLevel, nodeId, diskId, clusterId, voters } = identity
-  const { diskEpoch, incarnation, recoveries, recoveryId, seeds, isRevocable } = identity
+  const { diskEpoch, incarnation, recoveries, recoveryId, seeds, isRevocable, pendingRollback } = identity
   const fields = {
     version: versionAt(featureLevel),
     featureLevel,
@@ -168,6 +181,7 @@ export async function writeIdentity(
     ...(recoveries > 0 && { recoveries, recoveryId }),
     ...(seeds.length > 0 && { seeds }),
     ...(isRevocable === true && { isRevocable }),
+    pendingRollback,
   }
   const text = `${JSON.stringify(fields, null, 2)}\n`
   await replaceWholeFile({ disk, files: disk }, pathIn(directory), [Buffer.from(text)])

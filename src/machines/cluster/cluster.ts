@@ -30,7 +30,7 @@ import {
   reassignPartition,
   replaceMembers,
 } from './reassignments.ts'
-import { exchangeDisk } from './replaced-disks.ts'
+import { completeRollback, exchangeDisk } from './replaced-disks.ts'
 import { deleteScramCredential, setScramCredentials } from './scram.ts'
 import { type ClusterState, emptyClusterState } from './state.ts'
 import { alterTopicConfigs, createPartitions, createTopic, deleteTopic, forgetTieredTopic } from './topics.ts'
@@ -99,6 +99,8 @@ function outcome(state: Readonly<ClusterState>, command: ClusterCommand): Outcom
       return replaceDisk(state, command)
     case 'exchangeDisk':
       return exchangeDisk(state, command)
+    case 'completeRollback':
+      return completeRollback(state, command)
     case 'moveReplicas':
       return moveReplicas(state, command)
     case 'drainBroker':

@@ -186,7 +186,7 @@ const commands = changeCodec<ForwardedCommand>({
 
 export type ForwardedCommand = Exclude<
   ClusterCommand,
-  { type: 'idle' | 'moveReplicas' | 'setControllers' | 'exchangeDisk' }
+  { type: 'idle' | 'moveReplicas' | 'setControllers' | 'exchangeDisk' | 'completeRollback' }
 >
 
 const keyBytes = 4

@@ -39,6 +39,12 @@ export type ClusterCommand =
       /** The replicas that it has not given up. */
       readonly held: readonly ReplicaId[]
     } & DiskVersion)
+  /** Like `exchangeDisk`, for a controller that keeps its registration. The disk is the one before its rollback. */
+  | ({
+      readonly type: 'completeRollback'
+      readonly id: number
+      readonly held: readonly ReplicaId[]
+    } & DiskVersion)
   | {
       readonly type: 'createTopic'
       readonly name: string
@@ -186,6 +192,11 @@ export type ClusterReplies = {
     readonly incarnation: number
     readonly lostReplicas: ReplicaId[]
     /** The replicas that continue from an older state, because their quorums need them. */
+    readonly rolledBack: ReplicaId[]
+  }
+  completeRollback: {
+    readonly isFormerDisk: boolean
+    readonly lostReplicas: ReplicaId[]
     readonly rolledBack: ReplicaId[]
   }
   moveReplicas: { readonly isApplied: boolean }

@@ -7,7 +7,8 @@
  *
  * A replica is never disowned if its quorum would then be gone through disowning alone. It is rolled back instead, and
  * votes with what it has. No more replicas are rolled back than a majority needs, so every election includes all the
- * intact ones, and the best log wins. An only replica has no such witness, and waits for an operator.
+ * intact ones, and the best log wins. An only replica has no such witness, and waits for an operator, unless
+ * its broker was rolled back as a controller.
  */
 import { brokerOf, incarnationOf, memberOf, memberOn } from '../../base/member.ts'
 import type { ClusterChange } from './changes.ts'
@@ -22,17 +23,45 @@ import {
   type ReplicaId,
 } from './state.ts'
 
+type DiskCommand<T> = Extract<ClusterCommand, { type: T }>
 type DiskHistory = Required<Pick<RegisteredBroker, 'formerDisks' | 'disowned'>>
 
 const formerDisksMax = 16
 /** Keeps a registration below 500 kB. A quorum beyond this number may need an operator. */
 const disownedMax = 20_000
 
-export function exchangeDisk(
-  state: Readonly<ClusterState>,
-  command: Extract<ClusterCommand, { type: 'exchangeDisk' }>,
-) {
+export function exchangeDisk(state: Readonly<ClusterState>, command: DiskCommand<'exchangeDisk'>) {
   const { id, freshDiskId } = command
+  const { former, lostReplicas, rolledBack } = classifyReplicas(state, command)
+  const diskId = former?.diskId ?? freshDiskId
+  const { changes, ...standing } = registerDisk(
+    state,
+    id,
+    { diskId, diskEpoch: command.diskEpoch },
+    {
+      disowned: lostReplicas.slice(0, disownedMax),
+      // A replica that is rolled back votes here, which makes every other disk of this broker an older copy.
+      ...(rolledBack.length > 0 && { formerDisks: former === undefined ? [] : [former] }),
+    },
+  )
+  return { changes, reply: { diskId, ...standing, lostReplicas, rolledBack } }
+}
+
+/** Decides about the replicas of a controller whose older disk is registered already (broker/admission/rollback.ts). */
+export function completeRollback(state: Readonly<ClusterState>, command: DiskCommand<'completeRollback'>) {
+  const { former, lostReplicas, rolledBack } = classifyReplicas(state, command)
+  const known = state.brokers.get(command.id)
+  const disowned = lostReplicas.slice(0, disownedMax)
+  const changes: ClusterChange[] =
+    known === undefined ? [] : [{ type: 'brokerRegistered', ...known, formerDisks: [], disowned }]
+  return { changes, reply: { isFormerDisk: former !== undefined, lostReplicas, rolledBack } }
+}
+
+function classifyReplicas(
+  state: Readonly<ClusterState>,
+  command: DiskCommand<'exchangeDisk' | 'completeRollback'>,
+) {
+  const { id } = command
   const former = state.brokers
     .get(id)
     ?.formerDisks?.find(
@@ -47,21 +76,11 @@ export function exchangeDisk(
   const [lostReplicas, rolledBack]: [ReplicaId[], ReplicaId[]] = [[], []]
   for (const replica of replicasOn(state, id)) {
     if (intact.has(nameOf(id, replica))) continue
-    if (isNeeded(state, id, replica, disowned)) rolledBack.push(replica)
+    const isKept = command.type === 'completeRollback' && isOnlyReplica(state, id, replica)
+    if (isNeeded(state, id, replica, disowned) || isKept) rolledBack.push(replica)
     else lostReplicas.push(replica)
   }
-  const diskId = former?.diskId ?? freshDiskId
-  const { changes, ...standing } = registerDisk(
-    state,
-    id,
-    { diskId, diskEpoch: command.diskEpoch },
-    {
-      disowned: lostReplicas.slice(0, disownedMax),
-      // A replica that is rolled back votes here, which makes every other disk of this broker an older copy.
-      ...(rolledBack.length > 0 && { formerDisks: former === undefined ? [] : [former] }),
-    },
-  )
-  return { changes, reply: { diskId, ...standing, lostReplicas, rolledBack } }
+  return { former, lostReplicas, rolledBack }
 }
 
 /**
@@ -121,6 +140,13 @@ function withPresentDisk({
   if (formerDisks.some((one) => one.diskId === diskId)) return formerDisks
   // Keep the oldest ones: a container that restarts without its volume brings a new empty disk each time.
   return [...formerDisks.slice(0, formerDisksMax - 1), { diskId, diskEpoch }]
+}
+
+/** Whether this replica is the only one, or the only source or new target of a reassignment. */
+function isOnlyReplica(state: Readonly<ClusterState>, id: number, { topicId, index }: ReplicaId): boolean {
+  const topic = state.topics.byId(topicId)
+  const { from = topic?.placements[index] ?? [], to = [] } = topic?.reassignments.get(index) ?? {}
+  return (from.includes(id) ? from : to).length === 1
 }
 
 /** Whether the replicas that are not disowned are too few to restore this one, before or after a reassignment. */

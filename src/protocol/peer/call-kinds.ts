@@ -171,12 +171,19 @@ export const peerCalls = {
         endOffset: int64,
         voters: array(int32),
         registered: array({ id: int32, diskId: uuid, diskEpoch: int32, incarnation: int32 }),
-        /** The replicas that it has placed on the sender. */
-        placed: replicas,
       },
     }),
     allowUnknownPeers: true,
   },
+
+  /** To the controller: what becomes of the partitions of the sender, which was rolled back as a controller. */
+  completeRollback: peerCall({
+    kind: 87,
+    timeoutMs: 5000,
+    request: { diskId: uuid, diskEpoch: int32, held: replicas },
+    response: { isFormerDisk: bool, lostReplicas: replicas, rolledBack: replicas },
+  }),
+
   /** To the controller: succeeds if the sender is a controller, or is not meant to be one. */
   promote: peerCall({ kind: 81, timeoutMs: 30_000, request: {} }),
 

@@ -51,6 +51,7 @@ export async function applyRecovery(broker: StoppedBroker, plan: RecoveryPlan): 
   )
   const { recoveries, recoveryId } = plan
   await directory.storeIdentity({
+    pendingRollback: undefined,
     recoveries,
     recoveryId,
     seeds,

@@ -48,8 +48,8 @@ export const replacedDiskBugs: readonly Bug[] = [
     edits: [
       edit(
         'broker/admission/assigned-disk',
-        'const lost = lostReplicas',
-        'await dataDirectory.storeIdentity(disk); const lost = lostReplicas',
+        'await dataDirectory.inventory.replaceDisk([clusterLogName])',
+        'await dataDirectory.storeIdentity(disk); await dataDirectory.inventory.replaceDisk([clusterLogName])',
       ),
     ],
   },
