@@ -8,6 +8,7 @@ import type { BrokerEvent } from '../../base/event.ts'
 import { incarnationOf } from '../../base/member.ts'
 import type { Settings } from '../../config/settings.ts'
 import type { TopicSettings } from '../../config/topic-settings.ts'
+import { topicSettings } from '../../config/topic-settings.ts'
 import type { World } from '../../io/world.ts'
 import type { FilePool } from '../../log/files/file-pool.ts'
 import type { Log } from '../../log/log.ts'
@@ -309,6 +310,28 @@ export class LocalReplicas {
     } = membershipsIn(log.marksBetween(0, endPosition)).at(-1) ?? {}
     await log.close()
     return { member: options.member, lastEpoch, endPosition, mayCampaign: false, voters, outgoing, revision }
+  }
+
+  /**
+   * Makes the records that the write-ahead log holds for a closed log durable in its directory, which is about to be
+   * moved aside. A log that cannot be opened is left as it is.
+   */
+  async replayWal(directoryName: string): Promise<void> {
+    const { world, files, walFiles, dataDirectory, settings } = this.#options
+    if (!walFiles.isHeldBy(directoryName) || !dataDirectory.hasPartition(directoryName)) return
+    try {
+      const log = await openLog({
+        world,
+        files,
+        walFiles,
+        directory: dataDirectory.partitionDirectory(directoryName),
+        wasSynced: dataDirectory.inventory.requiredFiles(directoryName).has('barrier'),
+        settings: logSettings(topicSettings(settings, new Map()), settings),
+      })
+      await log.close()
+    } catch (error) {
+      if (!(error instanceof Faulted)) throw error
+    }
   }
 
   /** See `LostHistories.reserveSpaceFor`. */

@@ -47,7 +47,7 @@ export interface RunnerContext {
   readonly image: Readonly<ClusterState>
   readonly dataDirectory: DataDirectory
   readonly partitions: HostedPartitions
-  readonly replicas: Pick<LocalReplicas, 'setAsideDiverged' | 'reserveSpaceFor'>
+  readonly replicas: Pick<LocalReplicas, 'setAsideDiverged' | 'replayWal' | 'reserveSpaceFor'>
   readonly opener: PartitionOpener
   readonly directories: ReplicaDirectories
   readonly remote: RemoteSteps
@@ -506,6 +506,7 @@ export class PartitionRunner {
       this.#keptLeftovers.includes(member) || (hasMovedAway && dataDirectory.returned.has(directoryName))
     if (!dataDirectory.hasFiles(directoryName)) return
     if (!isInDoubt && !(await this.#mayHoldLostHistory(member))) return
+    await this.#context.replicas.replayWal(directoryName)
     const path = await dataDirectory.setAside(directoryName, clock.now())
     const message =
       `${this.#name} continues without its released replica here. The files are kept in ${path}: delete them, ` +

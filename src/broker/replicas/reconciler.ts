@@ -135,7 +135,9 @@ export class Reconciler {
   /** Resolves when every partition that the image places here is open or offline. The image must be current. */
   async start(): Promise<void> {
     const { nodeId, image } = this.#options
-    const { known, done } = this.#context.directories.survey()
+    const { directories, replicas } = this.#context
+    for (const name of directories.orphans()) await replicas.replayWal(name)
+    const { known, done } = directories.survey()
     await done
     if (this.#context.scope.isCancelled) return
     this.#phase = 'opening'

@@ -61,6 +61,15 @@ export class ReplicaDirectories {
     await this.#removal
   }
 
+  /** The directories that `survey` would move to `orphans/`. */
+  orphans(): string[] {
+    return this.#options.dataDirectory.replicaNames().filter((name) => !this.#isKnown(name))
+  }
+
+  #isKnown(name: string): boolean {
+    return name === clusterLogName || this.#parseKnown(name) !== null
+  }
+
   /** Returns null unless the image shows that this replica is placed here, or once may have been. */
   #parseKnown(name: string): ReplicaDirectory | null {
     const { nodeId, image } = this.#options
@@ -85,8 +94,7 @@ export class ReplicaDirectories {
 
   async #moveOrphansAside(): Promise<void> {
     const { dataDirectory, clock, onEvent } = this.#options
-    const isKnown = (name: string): boolean => name === clusterLogName || this.#parseKnown(name) !== null
-    for (const path of await dataDirectory.moveOrphansAside(isKnown, clock.now())) {
+    for (const path of await dataDirectory.moveOrphansAside((name) => this.#isKnown(name), clock.now())) {
       onEvent({
         level: 'warn',
         event: 'folder.orphan',
