@@ -2,7 +2,7 @@ import { assert } from '../base/assert.ts'
 import { FollowerLag, type FollowerSync } from './follower-lag.ts'
 import { isVoter } from './membership.ts'
 import type { AppendRequest, HeartbeatRequest, InstallRequest, Message } from './message.ts'
-import { missedEpochsMax } from './restores.ts'
+import { mayHaveSkipped } from './restores.ts'
 import type { Role, Transitions } from './role.ts'
 import type { State } from './state.ts'
 
@@ -302,7 +302,7 @@ export class Follower<Entries> implements Role<Entries> {
       this.#advanceHighWatermark(position)
     } else if (position <= this.#settled || positionEpoch < log.epochBefore(this.#settled)) {
       this.#diverge(log.start)
-    } else if (log.end > log.start && positionEpoch > log.lastEpoch + missedEpochsMax) {
+    } else if (log.end > log.start && mayHaveSkipped(log.lastEpoch, positionEpoch)) {
       this.#diverge(log.start, false)
     } else {
       this.#hasPiece = true

@@ -52,6 +52,8 @@ export interface RestoreGuardOptions {
   readonly isRestarted: boolean
   /** Returns an epoch above `epoch`, and above any that a lost history has reached. */
   readonly skipEpochs: (epoch: number) => number
+  /** Whether `skipEpochs` may have returned this epoch lately. Such a skip can be as short as a failover's step. */
+  readonly isNearClock?: (epoch: number) => boolean
   readonly isConnected: (peer: number) => boolean
   /** The position below which compaction may have removed tombstones, because every voter had applied them. */
   readonly removalPosition?: () => number

@@ -196,7 +196,7 @@ export class Raft<Entries> implements Transitions {
 
   /**
    * The position from which `request` would truncate entries that a restored majority may have committed; else -1. A
-   * follower learns of commits late, so only a gap in the epochs tells them from the tail of an ordinary failover.
+   * follower learns of commits late, so only the epochs tell them from the tail of an ordinary failover.
    */
   doubtfulTail({ epoch, from, fromEpoch, epochRanges }: AppendRequest<Entries>): number {
     const { log, truncationFloor, isInstalling } = this.#state
@@ -205,7 +205,7 @@ export class Raft<Entries> implements Transitions {
     const position = log.firstDifference(Math.max(from, log.start), epochRanges)
     const replacing = epochRanges.find(({ until }) => until > position)
     if (replacing === undefined || position === log.end || position < truncationFloor) return -1
-    return replacing.epoch === log.lastEpoch + 1 ? -1 : position
+    return this.#state.restores.isFailover(log.lastEpoch, replacing.epoch) ? -1 : position
   }
 
   step(event: Event<Entries>): void {

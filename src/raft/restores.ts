@@ -25,8 +25,18 @@ export interface Divergence {
 /** How many election timeouts a candidate with a majority waits for the rest. A newer log campaigns within two. */
 const patience = 4
 
-/** A follower that is more epochs behind than this assumes that an election has skipped some. */
-export const missedEpochsMax = 10
+/** Epochs above this have come from the clock. */
+const countedEpochMax = 1_000_000
+/** Among lower epochs, a gap up to this is the result of ordinary elections, because a skip is longer. */
+const missedEpochsMax = 10
+
+/**
+ * Whether an election between two epochs may have skipped some. From one epoch of the clock to the next, the skip is
+ * only the number of seconds between them, so any gap counts.
+ */
+export function mayHaveSkipped(from: number, to: number): boolean {
+  return to - from > (from > countedEpochMax ? 1 : missedEpochsMax)
+}
 
 export class RestoreGuard {
   readonly #options: RestoreGuardOptions
@@ -47,6 +57,11 @@ export class RestoreGuard {
   /** See `RestoreGuardOptions.removalPosition`. */
   get removalPosition(): number {
     return this.#options.removalPosition?.() ?? 0
+  }
+
+  /** Whether an ordinary election, rather than a skip, has led from one epoch to the other. */
+  isFailover(from: number, to: number): boolean {
+    return to === from + 1 && !(from > countedEpochMax && this.#options.isNearClock?.(to) === true)
   }
 
   leaderKnown(): void {

@@ -14,7 +14,7 @@ import { brokerOf, incarnationOf, memberOf } from '../base/member.ts'
 import type { Clock, Disk, Random } from '../io/world.ts'
 import { FilePool } from '../log/files/file-pool.ts'
 import type { Log } from '../log/log.ts'
-import { epochAfterRestart } from '../log/recovery/forced-epochs.ts'
+import { epochAfterRestart, mayHaveSkippedSince } from '../log/recovery/forced-epochs.ts'
 import type { Message } from '../raft/message.ts'
 import type { PeerLiveness, RaftSettings } from '../raft/options.ts'
 import { Raft } from '../raft/raft.ts'
@@ -219,6 +219,7 @@ export class ReplicaHost implements MemberHost {
       liveness: this.#liveness,
       restores: {
         isRestarted: options.isRestarted ?? false,
+        isNearClock: (epoch) => mayHaveSkippedSince(epoch, world.clock.now()),
         skipEpochs: (epoch) => epochAfterRestart(epoch, world.clock.now(), () => world.random.float()),
         isConnected: (peer) => this.#options.isConnected?.(brokerOf(peer)) === true,
         removalPosition: () => removalPositionOf(log),

@@ -1,3 +1,4 @@
+import assert from 'node:assert'
 import t from 'tap'
 import type { Message } from '../../src/raft/message.ts'
 import type { RaftOptions } from '../../src/raft/options.ts'
@@ -122,3 +123,30 @@ void t.test(
     t.match(vote(6, 5), [{ granted: true }])
   },
 )
+
+void t.test('an image does not replace a log whose epoch is from the clock of seconds before', async (t) => {
+  const [membership] = memberships
+  assert(membership !== undefined)
+  const place = { position: 20, offset: 20, start: 20, membership }
+  const image = { size: 0, crc: 0, at: 0, piece: Buffer.alloc(0) }
+  const divergence = (own: number, epoch: number) => {
+    const raft = member({ log: { ...stored.log, epochs: [{ epoch: own, from: 0 }] } })
+    receive(raft, 2, { type: 'installRequest', epoch, positionEpoch: epoch, ...place, ...image })
+    return raft.divergence
+  }
+  t.match(divergence(200_000_000, 200_000_002), { isCertain: false })
+  t.equal(divergence(200_000_000, 200_000_001), null, 'a failover')
+  t.equal(divergence(1, 5), null, 'several failovers')
+})
+
+void t.test('a tail that the next epoch replaces is in doubt if that epoch is near the clock', async (t) => {
+  const [fromEpoch, epoch] = [200_000_000, 200_000_001]
+  const log = { ...stored.log, epochs: [{ epoch: fromEpoch, from: 0 }] }
+  const append = { type: 'appendRequest', epoch, from: 8, fromEpoch, highWatermark: 9, attempt: 0 } as const
+  for (const isNear of [true, false]) {
+    const guard = { ...restores(true).restores, isNearClock: () => isNear }
+    const raft = member({ log, highWatermark: 5, restores: guard })
+    const position = raft.doubtfulTail({ ...append, epochRanges: [{ epoch, until: 9 }], entries: 'mark' })
+    t.equal(position, isNear ? 8 : -1)
+  }
+})

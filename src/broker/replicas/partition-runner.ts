@@ -13,7 +13,7 @@ import { epochAfterRepair } from '../../log/recovery/forced-epochs.ts'
 import { isEnabled } from '../../machines/cluster/features.ts'
 import { type ClusterState, type Placement, placementOf, type Topic } from '../../machines/cluster/state.ts'
 import { isVoter } from '../../raft/membership.ts'
-import { missedEpochsMax } from '../../raft/restores.ts'
+import { mayHaveSkipped } from '../../raft/restores.ts'
 import { Diverged } from '../../replica/diverged.ts'
 import type { ForcedVoters } from '../../replica/force-voters.ts'
 import type { Leaders } from '../cluster/leaders.ts'
@@ -521,10 +521,10 @@ export class PartitionRunner {
   async #mayHoldLostHistory(member: number): Promise<boolean> {
     const { opener, leaders, replicas } = this.#context
     const [topic, epoch] = [this.#topic, leaders.of(this.topicId, this.index)?.epoch ?? 0]
-    if (topic === undefined || member === this.#opened || epoch <= missedEpochsMax) return false
+    if (topic === undefined || member === this.#opened || !mayHaveSkipped(0, epoch)) return false
     try {
       const copy = await opener.inspect(topic, this.index, member)
-      if (copy === null || copy.endPosition === 0 || epoch <= copy.lastEpoch + missedEpochsMax) return false
+      if (copy === null || copy.endPosition === 0 || !mayHaveSkipped(copy.lastEpoch, epoch)) return false
       return replicas.reserveSpaceFor(this.#directoryOf(member))
     } catch (error) {
       if (error instanceof Refused) return false
