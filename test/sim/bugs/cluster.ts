@@ -147,6 +147,8 @@ export const clusterBugs: readonly Bug[] = [
         'return Math.min(this.#matched, this.#state.log.durable)',
         'return this.#state.log.durable',
       ),
+      // The leader would drop such a reply as malformed.
+      edit('raft/well-formed', 'return message.durable <= message.matched', 'return true'),
     ],
   },
   {

@@ -43,7 +43,7 @@ const figure8 = (plan: Plan): Plan => {
 
 /**
  * Leadership is transferred, and the old leader does not hear of its successor. The disks are slow enough for
- * that.
+ * that. Producers wait at the old leader until their requests time out, so it has to stay in office for longer.
  */
 const staleLeaders = (plan: Plan): Plan => {
   const turns = [[1, 2, 3], [2, 3, 1], [3, 1, 2]] // biome-ignore format: one row
@@ -55,10 +55,10 @@ const staleLeaders = (plan: Plan): Plan => {
       replicas: turns[(atMs / 800) % 3] ?? [],
     })),
     ...every(800, (atMs) => ({ kind: 'transferLeadership', atMs: atMs + 100, partition: 0 })),
-    ...every(800, (atMs) => ({ kind: 'attackAfterEvent', atMs, afterMs: 0, event: 'electionStarted', attack: 'isolatePredecessor', forMs: 500, partition: 0 })), // biome-ignore format: one row
+    ...every(800, (atMs) => ({ kind: 'attackAfterEvent', atMs, afterMs: 0, event: 'electionStarted', attack: 'isolatePredecessor', forMs: 1500, partition: 0 })), // biome-ignore format: one row
   )(plan)
   const clients = { ...onePartition(faulty).clients, rawProducers: 4, offsetListers: 5, offsetCommitters: 2 }
-  return { ...withElectionTimeout(onePartition(faulty), 640), clients, syncMaxMs: 40 }
+  return { ...withElectionTimeout(onePartition(faulty), 1600), clients, syncMaxMs: 40 }
 }
 
 /**

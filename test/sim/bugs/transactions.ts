@@ -89,7 +89,7 @@ export const transactionBugs: readonly Bug[] = [
   },
   {
     name: 'a partition joins a transaction without its coordinator',
-    caughtBy: /is decided up to/,
+    caughtBy: /^(aborted-read|lost):/,
     seed: 0,
     scenario: calm,
     edits: [
