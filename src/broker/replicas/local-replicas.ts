@@ -35,7 +35,7 @@ import type { DataDirectory } from '../storage/data-directory.ts'
 import { isUnfinishedCopy, UnfinishedCopy } from './earlier-copies.ts'
 import { LostHistories, type StoredReplica } from './lost-histories.ts'
 import { checkAcceptable, describeLoss } from './only-replica-loss.ts'
-import type { LogCopy } from './stranded-quorum.ts'
+import { type LogCopy, withoutLog } from './stranded-quorum.ts'
 
 export interface LocalReplicasOptions {
   readonly world: World
@@ -297,10 +297,10 @@ export class LocalReplicas {
   }
 
   /** Reads the end of a released replica's log. Closing it also brings in what the write-ahead log holds. @throws Faulted */
-  async inspect(options: LogOptions): Promise<LogCopy> {
+  async inspect(options: LogOptions, path?: string): Promise<LogCopy> {
     const log = await this.#openLog(
       options,
-      this.#options.dataDirectory.partitionDirectory(directoryFor(options)),
+      path ?? this.#options.dataDirectory.partitionDirectory(directoryFor(options)),
     )
     const { lastEpoch, endPosition } = log
     const {
@@ -309,7 +309,7 @@ export class LocalReplicas {
       revision = 0,
     } = membershipsIn(log.marksBetween(0, endPosition)).at(-1) ?? {}
     await log.close()
-    return { member: options.member, lastEpoch, endPosition, mayCampaign: false, voters, outgoing, revision }
+    return { ...withoutLog(options.member), lastEpoch, endPosition, voters, outgoing, revision }
   }
 
   /**

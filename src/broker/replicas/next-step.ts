@@ -33,6 +33,10 @@ export interface Facts {
   readonly hasIncarnations: boolean
   /** Whether this broker knows no leader of the partition. */
   readonly isLeaderless?: boolean
+  /** The broker that is known to lead the partition. */
+  readonly leader?: number | undefined
+  /** Whether `orphans/` has a copy of the partition. */
+  readonly hasOrphan?: boolean
   /** A revision of the log that the controller was found not to know. */
   readonly lostRevision?: number
 }
@@ -51,8 +55,9 @@ export interface UnusableReplica {
   /**
    * 'damaged': files are corrupt or missing. 'lost': it has no files that could be used. 'failed': the disk has
    * refused an operation, and the files may be intact. 'diverged': its files hold a history that its leader lacks.
+   * 'retired': this broker has given up its files, and restored metadata has placed it again.
    */
-  readonly state: 'damaged' | 'lost' | 'failed' | 'diverged'
+  readonly state: 'damaged' | 'lost' | 'failed' | 'diverged' | 'retired'
   readonly member: number
 }
 
@@ -73,7 +78,7 @@ export type LocalStep =
 /** A step that needs other brokers, so it may take long, be refused, and be repeated. */
 export type RemoteStep =
   | { readonly type: 'finalizeLevel' }
-  | { readonly type: 'reportLost'; readonly member: number }
+  | { readonly type: 'reportLost'; readonly member: number; readonly onlyTo?: number }
   | { readonly type: 'replace'; readonly members: readonly number[] }
   | { readonly type: 'changeVoters'; readonly voters: readonly number[]; readonly revision: number }
   | { readonly type: 'finish'; readonly revision: number }
@@ -97,8 +102,8 @@ export function nextStep(facts: Facts): Step {
  * What a waiting partition needs that may never come by itself:
  *
  *     'placement'   the log has a newer revision. Either the image lags, or the metadata has lost that revision
- *     'leader'      files or voters here are not in the placement. They are kept, because the quorum may be stranded
- *                   (stranded-quorum.ts)
+ *     'leader'      files or voters here are not in the placement, or the placed member is retired. The files are
+ *                   kept, because the quorum may be stranded (stranded-quorum.ts)
  */
 export type AwaitedFact = 'placement' | 'leader'
 
@@ -107,6 +112,7 @@ export function awaited(facts: Facts): AwaitedFact | null {
   if (placement === null) return null
   if (isAheadOfImage(facts, placement)) return 'placement'
   if (isLeaderless !== true) return null
+  if (facts.hasOrphan === true || replica?.state === 'retired') return 'leader'
   const voters = replica !== null && 'membership' in replica ? votersOf(replica.membership) : []
   return [...stored, ...voters].every((member) => placement.members.includes(member)) ? null : 'leader'
 }
@@ -149,6 +155,11 @@ function quorumStep(facts: Facts): Step {
     case 'diverged':
     case 'standingIn':
       return wait
+    case 'retired':
+      // Tell only a leader: the other voter of two would continue alone, with a log from before the move.
+      return facts.leader === undefined
+        ? wait
+        : { type: 'reportLost', member: replica.member, onlyTo: facts.leader }
     case 'damaged':
     case 'lost':
       return placement.members.length > 1 ? { type: 'reportLost', member: replica.member } : wait

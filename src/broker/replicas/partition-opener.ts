@@ -75,11 +75,11 @@ export class PartitionOpener {
   }
 
   /** See `LocalReplicas.inspect`. Resolves with null for a damaged log. @throws Refused when the disk fails */
-  async inspect(topic: Topic, index: number, member: number): Promise<LogCopy | null> {
+  async inspect(topic: Topic, index: number, member: number, path?: string): Promise<LogCopy | null> {
     const { replicas, settings } = this.#options
     const log = { name: keyOf(topic.id, index), member, settings: topicSettings(settings, topic.configs) }
     try {
-      return await this.#permits.run(() => replicas.inspect(log))
+      return await this.#permits.run(() => replicas.inspect(log, path))
     } catch (error) {
       if (!(error instanceof Faulted)) throw error
       if (error.source === 'bytes') return null

@@ -20,7 +20,7 @@ import type { Leaders } from '../cluster/leaders.ts'
 import type { HostedPartitions } from '../partitions/hosted-partitions.ts'
 import type { Partition } from '../partitions/partition.ts'
 import { directoryOf, keyOf } from '../partitions/partition-table.ts'
-import type { DataDirectory } from '../storage/data-directory.ts'
+import type { DataDirectory, Orphan } from '../storage/data-directory.ts'
 import { UnfinishedCopy } from './earlier-copies.ts'
 import type { LocalReplicas } from './local-replicas.ts'
 import {
@@ -36,9 +36,10 @@ import {
   type UnusableReplica,
 } from './next-step.ts'
 import type { PartitionOpener } from './partition-opener.ts'
+import type { ReleasedReplicas } from './released-replicas.ts'
 import type { RemoteSteps } from './remote-steps.ts'
 import type { ReplicaDirectories } from './replica-directories.ts'
-import type { LogCopy, StrandedQuorums } from './stranded-quorum.ts'
+import { compareLogs, type LogCopy, orphanOn, type StrandedQuorums, withoutLog } from './stranded-quorum.ts'
 
 /** What all runners of a broker share. */
 export interface RunnerContext {
@@ -50,6 +51,7 @@ export interface RunnerContext {
   readonly replicas: Pick<LocalReplicas, 'setAsideDiverged' | 'replayWal' | 'reserveSpaceFor'>
   readonly opener: PartitionOpener
   readonly directories: ReplicaDirectories
+  readonly released: ReleasedReplicas
   readonly remote: RemoteSteps
   readonly stranded: StrandedQuorums
   /** Cancelled when the broker stops. */
@@ -91,9 +93,13 @@ const adviceDuringMove =
   'Its reassignment can neither continue nor be cancelled without this replica ' +
   '(see "An only replica is lost during a move" in docs/recovery.md)'
 
+const retiredReason = 'its replica here was given up in a move that the restored metadata does not know'
+
 export class PartitionRunner {
   /** See `Facts`. */
   stored: readonly number[] = []
+  /** The copies of the partition that were in `orphans/` at the start. */
+  orphans: readonly Orphan[] = []
   #reportedLost: readonly number[] = []
   #lostRevision = -1
   /** The released members that may have records which the partition has lost. They are set aside, not deleted. */
@@ -143,7 +149,7 @@ export class PartitionRunner {
         return mayContinue ? this.run() : undefined
       })
     } else if (step.type !== 'wait') this.#send(step)
-    else if (this.stored.length === 0) {
+    else if (this.stored.length === 0 && (this.orphans.length === 0 || this.#topic === undefined)) {
       this.#isGone = true
       this.#context.onGone(this)
     }
@@ -193,29 +199,47 @@ export class PartitionRunner {
     return this.#betweenSteps(() => this.#close('close')).then(() => this.#working)
   }
 
-  /** Describes this broker's logs of the partition; the placed one only if it is intact and leaderless. @throws Refused */
+  /** Describes this broker's logs of the partition; the placed one only if it is intact or retired. @throws Refused */
   copies(): Promise<LogCopy[]> {
     return this.#betweenSteps(async () => {
       const topic = this.#topic
       if (this.#context.scope.isCancelled) throw new Refused('BROKER_NOT_AVAILABLE', 'it is stopping')
       if (topic === undefined) return []
-      const copies: (LogCopy | null)[] = []
+      const copies: (LogCopy | null)[] = [(await this.#newestOrphan())?.copy ?? null]
+      if (this.#unusable?.state === 'retired') copies.push(withoutLog(this.#unusable.member))
       for (const member of this.#leftovers)
         copies.push(await this.#context.opener.inspect(topic, this.index, member))
       const replica = this.#unusable === null ? this.#partition?.replica : undefined
-      if (replica?.leaderId === -1 && !replica.isStandIn) {
+      // Refuse rather than omit it: the caller would not miss a member that its metadata has lost.
+      if (replica !== undefined && replica.leaderId !== -1)
+        throw new Refused('ELECTION_NOT_NEEDED', `${this.#name} has a leader`)
+      if (replica !== undefined && !replica.isStandIn) {
         const { member, membership, isMembershipCommitted, log } = replica
         const mayCampaign = isVoter(membership, member) || !isMembershipCommitted
         copies.push({
           ...membership,
           member,
           mayCampaign,
+          mayVote: true,
           lastEpoch: log.lastEpoch,
           endPosition: log.endPosition,
         })
       }
       return copies.filter((copy) => copy !== null)
     })
+  }
+
+  /** @throws Refused */
+  async #newestOrphan(): Promise<(Orphan & { readonly copy: LogCopy }) | undefined> {
+    const { nodeId, opener, dataDirectory } = this.#context
+    const topic = this.#topic
+    const intact = []
+    for (const orphan of this.orphans) {
+      if (topic === undefined || !dataDirectory.hasOrphan(orphan)) continue
+      const copy = await opener.inspect(topic, this.index, orphanOn(nodeId), orphan.path)
+      if (copy !== null) intact.push({ ...orphan, copy })
+    }
+    return intact.sort((a, b) => compareLogs(a.copy, b.copy)).at(-1)
   }
 
   /** Runs `work` in place of a local step. */
@@ -264,6 +288,7 @@ export class PartitionRunner {
 
   #facts(): Facts {
     const { nodeId, image, isAlive, leaders } = this.#context
+    const leader = leaders.leaderOf(this.topicId, this.index)
     return {
       broker: nodeId,
       placement: this.#placement,
@@ -272,7 +297,9 @@ export class PartitionRunner {
       reportedLost: this.#reportedLost,
       isAlive,
       hasIncarnations: isEnabled(image, 'incarnations'),
-      isLeaderless: leaders.leaderOf(this.topicId, this.index) === undefined,
+      isLeaderless: leader === undefined,
+      leader,
+      hasOrphan: this.orphans.length > 0,
       lostRevision: this.#lostRevision,
     }
   }
@@ -290,7 +317,10 @@ export class PartitionRunner {
         if (error instanceof Faulted) this.#repairFailed(error)
         else if (!(error instanceof Refused)) throw error
       }
-      if (round === leftoverRounds && this.#awaited === 'leader') this.#reportLeftovers()
+      if (round === leftoverRounds && this.#awaited === 'leader') {
+        this.#reportLeftovers()
+        this.#reportRetired()
+      }
       return this.#awaited === null
     })
     this.#isWatching = false
@@ -307,22 +337,29 @@ export class PartitionRunner {
 
   /** Continues a stranded quorum, if its newest copy is here. @throws Refused, Faulted */
   async #checkStranded(): Promise<void> {
-    const { stranded, directories, dataDirectory, clock, scope, onEvent } = this.#context
+    const { nodeId, stranded, directories, dataDirectory, clock, scope, onEvent } = this.#context
     const [replica, revision] = [this.#partition?.replica, this.#placement?.revision ?? 0]
+    const retired = this.#unusable?.state === 'retired' ? this.#unusable : undefined
+    const member = (replica ?? retired)?.member
     const copy = await stranded.ownSuccessor(
       { topicId: this.topicId, index: this.index },
       () => this.#placement,
     )
-    if (copy === null || replica === undefined) return
+    if (copy === null || member === undefined) return
     await this.#betweenSteps(async () => {
+      const orphan = copy.member === orphanOn(nodeId) ? await this.#newestOrphan() : undefined
+      const isHere =
+        orphan === undefined ? this.stored.includes(copy.member) : compareLogs(orphan.copy, copy) === 0
       const isUnchanged =
-        this.#partition?.replica === replica && replica.leaderId === -1 && this.stored.includes(copy.member)
-      if (scope.isCancelled || !isUnchanged) return
-      const { member } = replica
+        replica === undefined
+          ? this.#unusable === retired
+          : this.#partition?.replica === replica && replica.leaderId === -1
+      if (scope.isCancelled || !isHere || !isUnchanged) return
       await this.#close('close')
       if (copy.member !== member) {
         await directories.delete(this.#directoryOf(member))
-        await dataDirectory.handOver(this.#directoryOf(copy.member), this.#directoryOf(member))
+        if (orphan !== undefined) await dataDirectory.adoptOrphan(orphan, this.#directoryOf(member))
+        else await dataDirectory.handOver(this.#directoryOf(copy.member), this.#directoryOf(member))
       }
       const isEmpty = copy.endPosition === 0
       const outcome = isEmpty
@@ -335,7 +372,7 @@ export class PartitionRunner {
         message,
         partition: this.#name,
       })
-      const epoch = epochAfterRepair(replica.epoch, clock.now())
+      const epoch = epochAfterRepair(Math.max(replica?.epoch ?? 0, copy.lastEpoch), clock.now())
       await this.#open(member, { member, revision: Math.max(revision, copy.revision), epoch })
     })
   }
@@ -356,6 +393,25 @@ export class PartitionRunner {
         'restored from snapshots, it may be the only copy: start all brokers (see "An older copy" in docs/recovery.md)'
       onEvent({ level: 'warn', event: 'partition.leftover.kept', message, partition: this.#name, path })
     }
+  }
+
+  #reportRetired(): void {
+    if (this.#unusable?.state !== 'retired') return
+    const { dataDirectory, onEvent } = this.#context
+    const message =
+      `${this.#name} is offline, because ${retiredReason}. Start all brokers and keep their orphans/ directories: ` +
+      `it then continues from its newest copy. ${dataDirectory.acceptedLosses.advice(this.#key)}`
+    onEvent({ level: 'error', event: 'partition.offline', message, partition: this.#name })
+  }
+
+  /** Whether `member` would start empty under an id that it has used before, which rule 1 forbids. */
+  #isRetired(member: number): boolean {
+    const { dataDirectory, released } = this.#context
+    const [name, incarnation] = [this.#directoryOf(member), incarnationOf(member)]
+    const wasUsed =
+      released.has({ topicId: this.topicId, index: this.index, incarnation }) ||
+      (incarnation > 0 && this.orphans.some((orphan) => orphan.name === name))
+    return wasUsed && !dataDirectory.inventory.lists(name) && !dataDirectory.hasFiles(name)
   }
 
   #openReplica(): LocalReplica | null {
@@ -384,12 +440,17 @@ export class PartitionRunner {
   }
 
   async #open(member: number, forced?: ForcedVoters): Promise<void> {
-    const { nodeId, opener, partitions, listener } = this.#context
+    const { nodeId, opener, partitions, listener, dataDirectory } = this.#context
     const topic = this.#topic
     if (topic === undefined) return
     if (!this.stored.includes(member)) this.stored = [...this.stored, member]
-    if (this.#context.dataDirectory.acceptedLosses.endOffsetMin(this.#key) !== undefined)
-      this.#keptLeftovers = this.#leftovers
+    const isLossAccepted = dataDirectory.acceptedLosses.endOffsetMin(this.#key) !== undefined
+    if (isLossAccepted) this.#keptLeftovers = this.#leftovers
+    if (forced === undefined && this.#isRetired(member)) {
+      if (!isLossAccepted) return this.#retire(member)
+      // List it, so that it continues like any replica that has lost its files.
+      await dataDirectory.inventory.requiredFiles(this.#directoryOf(member)).add('barrier')
+    }
     this.#opened = member
     const onDamaged = (fault: Faulted): void => this.#damaged(member, fault)
     const partition = await opener
@@ -419,6 +480,12 @@ export class PartitionRunner {
     partitions.add(partition)
     listener.partitionChanged(partition)
     await opener.startMachine(partition)
+  }
+
+  #retire(member: number): void {
+    this.#unusable = { state: 'retired', member }
+    this.#context.partitions.setFault(this.topicId, this.index, new Faulted('bytes', retiredReason))
+    this.#context.listener.partitionOffline(this.topicId, this.index)
   }
 
   /** Handles corrupt bytes that a read has found: the replica is set aside, unless it is the only copy. */
@@ -489,6 +556,10 @@ export class PartitionRunner {
     assert(this.#partition?.replica.member !== member, `${subject} is closed`)
     assert(placement?.members.includes(member) !== true, `${subject} has been released`)
     assert(placement === null || incarnationOf(member) <= placement.revision, `${subject} was placed before`)
+    const { image, released } = this.#context
+    // Without incarnations, a partition that moves away and back has the same member again.
+    if (placement !== null && isEnabled(image, 'incarnations'))
+      await released.add({ topicId: this.topicId, index: this.index, incarnation: incarnationOf(member) })
     if (placement !== null) await this.#keepIfInDoubt(member, placement)
     await this.#context.directories.delete(this.#directoryOf(member))
     this.stored = this.stored.filter((other) => other !== member)

@@ -16,7 +16,7 @@ import { peerCalls } from '../../protocol/peer/call-kinds.ts'
 import type { Leaders } from '../cluster/leaders.ts'
 import type { PeerCalls } from '../cluster/peer-calls.ts'
 import type { HostedPartitions } from '../partitions/hosted-partitions.ts'
-import { PartitionTable } from '../partitions/partition-table.ts'
+import { PartitionTable, parseDirectory } from '../partitions/partition-table.ts'
 import type { RegisteredSchemas } from '../partitions/schema-validation.ts'
 import type { Traffic } from '../partitions/traffic.ts'
 import type { DataDirectory } from '../storage/data-directory.ts'
@@ -25,6 +25,7 @@ import { CopyTurns } from './copy-turns.ts'
 import type { LocalReplicas } from './local-replicas.ts'
 import { PartitionOpener, type TopicMachines } from './partition-opener.ts'
 import { type PartitionListener, PartitionRunner, type RunnerContext } from './partition-runner.ts'
+import { ReleasedReplicas } from './released-replicas.ts'
 import { type ControllerRequests, RemoteSteps } from './remote-steps.ts'
 import { ReplicaDirectories } from './replica-directories.ts'
 import { StrandedQuorums } from './stranded-quorum.ts'
@@ -107,6 +108,7 @@ export class Reconciler {
         onEvent,
       }),
       directories: new ReplicaDirectories({ nodeId, clock, image, dataDirectory, scope, onEvent }),
+      released: new ReleasedReplicas(dataDirectory.released),
       remote: new RemoteSteps({ nodeId, turns, controller, calls, onEvent }),
       stranded: new StrandedQuorums({
         nodeId,
@@ -145,6 +147,13 @@ export class Reconciler {
       const runner = this.#runnerOf(topicId, index)
       runner.stored = [...runner.stored, memberOf(nodeId, incarnation)]
     }
+    for (const orphan of this.#options.dataDirectory.orphans()) {
+      const { topicId = '', index = 0 } = parseDirectory(orphan.name) ?? {}
+      if (image.topics.byId(topicId)?.placements[index] === undefined) continue
+      const runner = this.#runnerOf(topicId, index)
+      runner.orphans = [...runner.orphans, orphan]
+    }
+    this.#pruneReleased()
     for (const topic of image.topics.all()) void this.#enqueue(topic.name, () => this.#open(topic))
     await Promise.all([this.#runAll(), ...this.#underWay.values()])
     this.#phase = 'running'
@@ -176,6 +185,7 @@ export class Reconciler {
     leaders.delete(topic.id)
     void this.#enqueue(topic.name, async () => {
       await this.#run(topic, topic.placements.keys())
+      this.#pruneReleased()
       traffic?.topicDeleted(topic.id)
       // Delete them again, because other brokers may have published leaders of the topic meanwhile.
       leaders.delete(topic.id)
@@ -234,6 +244,12 @@ export class Reconciler {
     const closed = [...this.#runners.values()].map((runner) => runner.close())
     await Promise.all([...closed, ...this.#underWay.values(), ...this.#beginning.values()])
     await this.#context.directories.idle()
+  }
+
+  #pruneReleased(): void {
+    const { released, image } = this.#context
+    // Before the survey, the image may still lack topics that exist.
+    if (this.#phase !== 'surveying') released.prune((id) => image.topics.byId(id) !== undefined)
   }
 
   async #open(topic: Topic): Promise<void> {

@@ -47,7 +47,7 @@ export class RemoteSteps {
   /** @throws Refused */
   async perform(step: RemoteStep, subject: StepSubject): Promise<void> {
     if (step.type === 'finalizeLevel') return await this.#options.controller.finalizeLevel(subject.isDue)
-    if (step.type === 'reportLost') return await this.#reportLost(step.member, subject)
+    if (step.type === 'reportLost') return await this.#reportLost(step, subject)
     const { replica } = subject
     assert(replica !== undefined, 'a leader is open')
     if (step.type === 'replace') await this.#replace(step.members, replica, subject)
@@ -60,10 +60,13 @@ export class RemoteSteps {
     this.#options.turns.cancel(replica)
   }
 
-  /** Reports a lost member to all other replicas, because the leader may be unknown, or there may be none. */
-  async #reportLost(member: number, { topic, index }: StepSubject): Promise<void> {
+  /** Reports a lost member, by default to all other replicas, because the leader may be unknown, or there may be none. */
+  async #reportLost(
+    { member, onlyTo }: Extract<RemoteStep, { type: 'reportLost' }>,
+    { topic, index }: StepSubject,
+  ): Promise<void> {
     const { nodeId, calls } = this.#options
-    const others = topic.placements[index]?.filter((id) => id !== nodeId) ?? []
+    const others = topic.placements[index]?.filter((id) => id !== nodeId && id === (onlyTo ?? id)) ?? []
     const report = (id: number): Promise<void> =>
       calls.call(id, peerCalls.memberLost, { topicId: topic.id, index, member }).catch((error: unknown) => {
         if (!(error instanceof Refused)) throw error

@@ -1,10 +1,9 @@
 /**
- * A quorum is stranded when all its placed members are intact and running, or disowned as older copies, and still none
- * can be elected: their logs name voters that the placement lacks. Only a restore leads there, in which the metadata
- * and the logs are from different sides of a move. The newest copy then continues alone, and the life cycle restores
- * the placement.
+ * A quorum is stranded when all its placed members are intact and running, deleted after a move, or disowned as older
+ * copies, and none can be elected. Only a restore leads there, in which the metadata and the logs are from different
+ * sides of a move. The newest copy then continues alone, and the life cycle restores the placement.
  */
-import { brokerOf, memberOf, memberOn } from '../../base/member.ts'
+import { brokerOf, incarnationMax, memberOf, memberOn } from '../../base/member.ts'
 import { targetOf } from '../../machines/cluster/reassignments.ts'
 import type { ClusterState, Placement } from '../../machines/cluster/state.ts'
 import { peerCalls } from '../../protocol/peer/call-kinds.ts'
@@ -13,13 +12,23 @@ import { voteResult } from '../../raft/quorum.ts'
 import type { PartitionId, PeerCalls } from '../cluster/peer-calls.ts'
 import type { ControllerRequests } from './remote-steps.ts'
 
-/** The log of a placed or a released member, and its newest membership. */
+/** The log of a placed member, a released member or an orphan, and its newest membership. */
 export interface LogCopy extends Membership {
   readonly member: number
   readonly lastEpoch: number
   readonly endPosition: number
   readonly mayCampaign: boolean
+  readonly mayVote: boolean
 }
+
+/** Describes a member that has no log and takes no part in elections. */
+export function withoutLog(member: number): LogCopy {
+  const membership = { voters: [], outgoing: [], revision: 0 }
+  return { ...membership, member, lastEpoch: 0, endPosition: 0, mayCampaign: false, mayVote: false }
+}
+
+/** The id under which a broker reports an orphan, because restored metadata may issue the orphan's own id again. */
+export const orphanOn = (broker: number): number => memberOf(broker, incarnationMax)
 
 export interface StrandedQuorumsOptions {
   readonly nodeId: number
@@ -78,7 +87,12 @@ export function successorAmong(
   const [newest] = copies.toSorted((a, b) => compareLogs(b, a) || rank(b) - rank(a) || a.member - b.member)
   if (newest === undefined) return null
   // A released log, or one that was still being copied, may lack far more than a disowned one.
-  return absent.length === 0 || (placed.includes(newest) && isVoter(newest, newest.member)) ? newest : null
+  const broker = brokerOf(newest.member)
+  const isWhole =
+    newest.member === orphanOn(broker)
+      ? memberOn(newest.voters, broker) !== undefined
+      : placed.includes(newest) && isVoter(newest, newest.member)
+  return absent.length === 0 || isWhole ? newest : null
 }
 
 function disownedOf({ brokers }: Readonly<ClusterState>, { topicId, index }: PartitionId): number[] {
@@ -90,10 +104,12 @@ function disownedOf({ brokers }: Readonly<ClusterState>, { topicId, index }: Par
 }
 
 function isElectable(candidate: LogCopy, placed: readonly LogCopy[]): boolean {
-  const votes = new Map(placed.map((voter) => [voter.member, compareLogs(candidate, voter) >= 0]))
+  const votes = new Map(
+    placed.map((voter) => [voter.member, voter.mayVote && compareLogs(candidate, voter) >= 0]),
+  )
   return candidate.mayCampaign && voteResult(candidate, votes) === 'won'
 }
 
 /** @source Raft 5.4.1 */
-const compareLogs = (a: LogCopy, b: LogCopy): number =>
+export const compareLogs = (a: LogCopy, b: LogCopy): number =>
   a.lastEpoch - b.lastEpoch || a.endPosition - b.endPosition

@@ -4,6 +4,7 @@
  *     lock                             held while a broker runs
  *     identity.json                    the node, disk and cluster that the directory belongs to (identity.ts)
  *     inventory                        the files that each replica must have (inventory.ts)
+ *     released                         the last deleted replica of each partition (replicas/released-replicas.ts)
  *     returned                         the replicas that may have been dropped by their quorum (returned-replicas.ts)
  *     partitions/<topic id>-<index>/   one log each, with `.<incarnation>` unless that is 0; no topic names
  *     wal/, wal-in-use/                the write-ahead log of all partitions (log/wal)
@@ -33,16 +34,24 @@ import {
   writeIdentity,
 } from './identity.ts'
 import { Inventory } from './inventory.ts'
+import { LineSet } from './line-set.ts'
 import { ReturnedReplicas } from './returned-replicas.ts'
 
 /** How many directories are renamed with one sync. The event loop is free between two such batches. */
 const renamesPerSync = 100
+
+export interface Orphan {
+  /** The name that it had in `partitions/`. */
+  readonly name: string
+  readonly path: string
+}
 
 export class DataDirectory {
   readonly #world: Pick<World, 'disk' | 'clock'>
   readonly #disk: Disk
   readonly #lock: { release(): void }
   readonly acceptedLosses: AcceptedLosses
+  readonly released: LineSet
   readonly returned: ReturnedReplicas
   #identity: DirectoryIdentity
   #storedFeatureLevel: number
@@ -62,6 +71,7 @@ export class DataDirectory {
     this.#disk = disk
     this.#lock = lock
     this.acceptedLosses = new AcceptedLosses(disk, path)
+    this.released = new LineSet(disk, path, 'released')
     this.returned = new ReturnedReplicas(disk, path)
     this.#identity = identity
     this.#storedFeatureLevel = identity.featureLevel
@@ -314,6 +324,26 @@ export class DataDirectory {
     await this.#disk.syncFolder(this.path)
     await this.#disk.syncFolder(`${this.path}/orphans`)
     return moved
+  }
+
+  /** The directories in `orphans/`. @throws Faulted */
+  orphans(): Orphan[] {
+    const parent = `${this.path}/orphans`
+    if (this.#disk.stat(parent)?.isFolder !== true) return []
+    return this.#disk
+      .list(parent)
+      .map((name) => ({ name: name.replace(/\.\d+$/, ''), path: `${parent}/${name}` }))
+  }
+
+  /** Whether an operator has not removed it yet. */
+  hasOrphan({ path }: Orphan): boolean {
+    return this.#disk.stat(path)?.isFolder === true
+  }
+
+  /** Gives the files of an orphan to a replica, durably. @throws Faulted */
+  async adoptOrphan({ path }: Orphan, name: string): Promise<void> {
+    await moveDirectory(this.#world, path, this.partitionDirectory(name))
+    for (const parent of ['partitions', 'orphans']) await this.#disk.syncFolder(`${this.path}/${parent}`)
   }
 
   close(): void {

@@ -214,7 +214,7 @@ export class Inventory {
 }
 
 /** Ignores a full disk. What `write` has changed in memory is then written with the next flush. @throws Faulted */
-async function unlessOutOfResources(write: () => Promise<void>): Promise<void> {
+export async function unlessOutOfResources(write: () => Promise<void>): Promise<void> {
   try {
     await write()
   } catch (error) {

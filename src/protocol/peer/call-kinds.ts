@@ -89,6 +89,7 @@ export const peerCalls = {
         lastEpoch: int32,
         endPosition: int64,
         mayCampaign: bool,
+        mayVote: bool,
         voters: array(int64),
         outgoing: array(int64),
         revision: int32,

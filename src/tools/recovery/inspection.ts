@@ -68,6 +68,9 @@ export async function inspect(broker: StoppedBroker): Promise<Inspection> {
   const { nodeId, clusterId, diskId, diskEpoch, incarnation, recoveries } = directory.identity
   const state = directory.hasFiles(clusterLogName) ? await unlessDamaged(broker.clusterState()) : null
   const replicas: Inspection['replicas'] = {}
+  // The surviving metadata may still place a deleted replica, which does not vote.
+  for (const name of directory.released.values())
+    replicas[name] = { lastEpoch: 0, endPosition: 0, endOffset: 0, membership: null, isPartial: true }
   for (const name of directory.replicaNames()) {
     replicas[name] = await unlessDamaged(broker.withLog(name, (log) => describe(broker, name, log)))
   }

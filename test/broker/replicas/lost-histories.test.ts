@@ -413,3 +413,52 @@ void t.test('an intact replica is kept when a restored majority has moved the pa
     t.match(keeping(cluster, 3, 'lost-1'), [/^partition.leftover.kept/])
   }),
 )
+
+/** Broker 1 is the only controller, and is restored to the first placement of each history. */
+const lostMoves = [
+  { others: [], histories: ['123 425', '12 34', '2 3 2'] },
+  { others: [2, 3, 4, 5], histories: ['23 45', '12 13', '2 3 4 3'] },
+]
+
+for (const { others, histories } of lostMoves) {
+  for (const moves of histories) {
+    void t.test(`the newest copy continues after the lost moves ${moves}, with [${others}] restarted`, (t) =>
+      SimulatedCluster.run({ brokers: 5, controllers: 1 }, async (cluster) => {
+        const [first = [], ...later] = moves.split(' ').map((brokers) => [...brokers].map(Number))
+        await cluster.start()
+        await cluster.createTopic('orders', 5)
+        await cluster.produce('orders', ['early'])
+        await cluster.reassign('orders', first)
+        await cluster.pass(500)
+        const older = snapshot(cluster, 1)
+        for (const brokers of later) await cluster.reassign('orders', brokers)
+        await cluster.produce('orders', ['late'])
+        await cluster.pass(1000)
+        await restore(cluster, older, ...others)
+        await cluster.start(1, ...others)
+        await cluster.pass(10_000)
+        await assertRebuilt(t, cluster, ['0 early', '1 late'])
+      }),
+    )
+  }
+}
+
+void t.test('a deleted replica waits for the broker with the records, until its loss is accepted', (t) =>
+  SimulatedCluster.run({ brokers: 3, controllers: 1 }, async (cluster) => {
+    await begin(cluster)
+    await cluster.reassign('orders', [2])
+    const older = snapshot(cluster, 1)
+    await cluster.reassign('orders', [3])
+    await cluster.pass(1000)
+    await restore(cluster, older, 2, 3)
+    await cluster.start(1, 2)
+    await cluster.until(() => cluster.eventsOf(2, 'partition.offline').length > 0)
+    await cluster.stop(2)
+    const [consent = ''] =
+      /\S*accept-loss-\S+/.exec(cluster.eventsOf(2, 'partition.offline')[0]?.message ?? '') ?? []
+    cluster.machine(2).mount.open(consent, 'create').close()
+    await cluster.start(2)
+    t.strictSame(await cluster.consume('orders'), [])
+    t.equal(cluster.eventsOf(2, 'partition.loss.accepted').length, 1)
+  }),
+)

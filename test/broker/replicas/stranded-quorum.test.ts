@@ -7,6 +7,7 @@ function copy(member: number, endPosition: number, voters = [1, 2, 3]): LogCopy 
     lastEpoch: 1,
     endPosition,
     mayCampaign: voters.includes(member),
+    mayVote: true,
     voters,
     outgoing: [],
     revision: 0,
