@@ -147,7 +147,7 @@ export const multiStepBugs: readonly Bug[] = [
   {
     name: 'truncated voters stay in force',
     caughtBy: /uses the voters/,
-    seed: 2,
+    seed: 5,
     scenario: reassignedAndAttacked('isolate'),
     edits: [edit('raft/membership', 'while (this.current.position >= position)', 'while (false)')],
   },
@@ -196,7 +196,7 @@ export const multiStepBugs: readonly Bug[] = [
   {
     name: 'a duplicate batch is acknowledged before it is committed',
     caughtBy: /is missing batches that a producer has sent|^(lost-write|unseen) /,
-    seed: 3,
+    seed: 5,
     scenario: (plan) => onePartition(threeBrokers(...attackLeaders('isolate'))(plan)),
     edits: [edit('broker/partitions/appender', 'endOffset: verdict.lastOffset + 1', 'endOffset: 0')],
   },

@@ -38,7 +38,7 @@ export const singleBrokerBugs: readonly Bug[] = [
   {
     name: 'records are acknowledged before they are synced',
     caughtBy: violations.lostAtRestart,
-    seed: 4,
+    seed: 6,
     plant: getter(LogWriter.prototype, 'durablePosition', function () {
       return this.writtenPosition
     }),
@@ -80,7 +80,7 @@ export const singleBrokerBugs: readonly Bug[] = [
   {
     name: 'a failure is reported as an acknowledgement',
     caughtBy: violations.lostWrite,
-    seed: 2,
+    seed: 4,
     faults: failedSyncs,
     plant: method(
       Waiters.prototype,
@@ -162,7 +162,7 @@ export const singleBrokerBugs: readonly Bug[] = [
   {
     name: 'a failed sync is retried',
     caughtBy: violations.lostAtRestart,
-    seed: 0,
+    seed: 3,
     faults: failedSyncs,
     plant: method(
       FilePool.prototype,
@@ -194,7 +194,7 @@ export const singleBrokerBugs: readonly Bug[] = [
   {
     name: 'records are removed before the decision is durable',
     caughtBy: /^final reading: .* no leader/,
-    seed: 9,
+    seed: 10,
     faults: powerFailures,
     scenario: withConfigs({ 'retention.bytes': '3000' }),
     plant: () => {

@@ -31,7 +31,7 @@ export const writeAheadLogBugs: readonly Bug[] = [
   {
     name: 'a commit round is not synced',
     caughtBy: /were durable, and after a restart the log ends|write-ahead log .* (corrupt|missing)/,
-    seed: 0,
+    seed: 4,
     scenario: busyBroker(3),
     edits: [edit('log/wal/wal-file', 'await this.#file.sync();', '')],
   },
