@@ -110,7 +110,7 @@ export const eventCatalog: Readonly<Record<string, Readonly<Record<string, Entry
     'partition.loss.none': ['warn', 'An accept-loss file was removed without effect, because its replica had lost nothing.'],
     'partition.close.failed': ['error', 'A log was not closed cleanly, so the next start checks it.', 'Check the disk.'],
     'inventory.rebuilt': ['warn', 'The `inventory` file was missing or empty, and was rebuilt from the partition directories.', 'Find out what removed it.'],
-    'folder.orphan': ['warn', 'A partition directory belongs to no replica that the cluster knows, and was moved to `orphans/`.', 'Delete it when you no longer need its records.'],
+    'folder.orphan': ['warn', 'A partition directory belongs to no replica that the cluster knows, and was moved to `orphans/`.', 'If the event names a `partition`, that may lack these records: wait until it has a leader, and compare them. Delete the directory when you no longer need it.'],
     'folder.remove.failed': ['error', 'Files of deleted partitions could not be removed. The next start tries again.', 'Check the disk and the permissions.'],
   },
   'Retention, compaction and snapshots': {

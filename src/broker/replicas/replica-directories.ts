@@ -8,7 +8,7 @@ import { isEnabled } from '../../machines/cluster/features.ts'
 import { type ClusterState, historyOf } from '../../machines/cluster/state.ts'
 import { clusterLogName } from '../partitions/internal-topics.ts'
 import { directoryOf, keyOf, parseDirectory, type ReplicaDirectory } from '../partitions/partition-table.ts'
-import type { DataDirectory } from '../storage/data-directory.ts'
+import type { DataDirectory, Orphan } from '../storage/data-directory.ts'
 import type { PlacedReplica } from '../storage/inventory.ts'
 
 export interface ReplicaDirectoriesOptions {
@@ -93,17 +93,28 @@ export class ReplicaDirectories {
   }
 
   async #moveOrphansAside(): Promise<void> {
-    const { dataDirectory, clock, onEvent } = this.#options
-    for (const path of await dataDirectory.moveOrphansAside((name) => this.#isKnown(name), clock.now())) {
-      onEvent({
-        level: 'warn',
-        event: 'folder.orphan',
-        message:
-          `a partition directory belongs to no replica that the cluster knows, and was moved aside to ${path}; ` +
-          'remove it when its records are not needed',
-        path,
-      })
-    }
+    const { dataDirectory, clock } = this.#options
+    const moved = new Set(await dataDirectory.moveOrphansAside((name) => this.#isKnown(name), clock.now()))
+    for (const orphan of dataDirectory.orphans()) if (moved.has(orphan.path)) this.#reportOrphan(orphan)
+  }
+
+  #reportOrphan({ name, path }: Orphan): void {
+    const { image, onEvent } = this.#options
+    const replica = parseDirectory(name)
+    const topic = replica && image.topics.byId(replica.topicId)
+    const partition = replica && topic ? `${topic.name}-${replica.index}` : null
+    const advice =
+      partition === null
+        ? 'remove it when its records are not needed'
+        : `after a restore it may hold acknowledged records that ${partition} lacks. Leave it in place while that ` +
+          'partition has no leader, and read it with `lograft log dump --records` before you remove it'
+    onEvent({
+      level: 'warn',
+      event: 'folder.orphan',
+      message: `a partition directory belongs to no replica that the cluster knows, and was moved aside to ${path}; ${advice}`,
+      path,
+      ...(partition !== null && { partition }),
+    })
   }
 
   /** @throws Faulted */

@@ -462,3 +462,20 @@ void t.test('a deleted replica waits for the broker with the records, until its 
     t.equal(cluster.eventsOf(2, 'partition.loss.accepted').length, 1)
   }),
 )
+
+void t.test('the orphan of a move that the metadata has lost is reported with its partition', (t) =>
+  SimulatedCluster.run({ brokers: 3, controllers: 1 }, async (cluster) => {
+    await begin(cluster)
+    await cluster.reassign('orders', [1])
+    const older = snapshot(cluster, 1)
+    await cluster.reassign('orders', [2])
+    await cluster.produce('orders', ['late'])
+    await restore(cluster, older, 2, 3)
+    await cluster.start()
+    await cluster.until(() => cluster.eventsOf(2, 'folder.orphan').length > 0)
+    t.match(cluster.eventsOf(2, 'folder.orphan'), [
+      { partition: 'orders-0', message: /acknowledged records/ },
+    ])
+    t.match(keeping(cluster, 2, 'late'), [/^folder.orphan/])
+  }),
+)
