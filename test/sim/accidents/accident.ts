@@ -47,6 +47,7 @@ export class Accident {
   readonly #clusterId: string
   readonly #snapshots = new Map<number, Volume>()
   #oldest: readonly Holding[] | null = null
+  #votersAtLastSnapshot: Rollback['voters'] = new Map()
   #rollback: Rollback | null = null
   /** The records that are sent from this time on must all be kept. */
   #safeFromMs = 0
@@ -110,13 +111,16 @@ export class Accident {
     this.#oldest ??= this.#holdings()
     const files = copyDirectory(machine.mount, machine.dataDir)
     this.#snapshots.set(node, { files, holdings: holdingsOf(machine, cluster.stateChecker) })
+    this.#votersAtLastSnapshot = this.#votersOf(this.#inSnapshots())
   }
 
   async #restore(outages: readonly Outage[]): Promise<void> {
     const { context, cluster } = this.#options
     await this.#bringDown(outages)
-    const restored = [...this.#snapshots.values()].flatMap(({ holdings }) => holdings)
-    this.#noteRollback([...restored, ...this.#holdings().filter(({ node }) => !this.#snapshots.has(node))])
+    const intact = this.#holdings().filter(({ node }) => !this.#snapshots.has(node))
+    const after = [...this.#inSnapshots(), ...intact]
+    // If every disk goes back, a move after the last snapshot leaves no trace.
+    this.#noteRollback(after, intact.length === 0 ? this.#votersAtLastSnapshot : this.#votersOf(after))
     for (const [node, { files }] of this.#snapshots) {
       await install(cluster.machine(node), files)
       context.recorder.trace(`n${node} has its snapshot`)
@@ -192,10 +196,9 @@ export class Accident {
     for (const machine of cluster.machines) if (!machine.isRunning) void injector.bringUp(machine)
   }
 
-  #noteRollback(after: readonly Holding[]): void {
+  #noteRollback(after: readonly Holding[], voters = this.#votersOf(after)): void {
     const { context, cluster, injector } = this.#options
     const { stateChecker } = cluster
-    const voters = new Map(after.map(({ quorum }) => [quorum, stateChecker.committedVotersOf(quorum)]))
     this.#rollback = { nodes: [...this.#snapshots.keys()], oldest: this.#oldest ?? [], after, voters }
     this.#safeFromMs = context.clock.monotonic()
     stateChecker.isRolledBack = true
@@ -265,6 +268,15 @@ export class Accident {
 
   #inject(faults: readonly Fault[]): Promise<void> {
     return this.#options.injector.run(faults, this.#options.context.clock.monotonic())
+  }
+
+  #votersOf(holdings: readonly Holding[]): Rollback['voters'] {
+    const { stateChecker } = this.#options.cluster
+    return new Map(holdings.map(({ quorum }) => [quorum, stateChecker.committedVotersOf(quorum)]))
+  }
+
+  #inSnapshots(): Holding[] {
+    return [...this.#snapshots.values()].flatMap(({ holdings }) => holdings)
   }
 
   #holdings(): Holding[] {

@@ -9,7 +9,7 @@ export interface Rollback {
   readonly oldest: readonly Holding[]
   /** All disks right after the rollback. */
   readonly after: readonly Holding[]
-  /** By quorum: the brokers that voted before the rollback. A joint membership has two sets. */
+  /** By quorum: the brokers that voted at the time of the newest disk. A joint membership has two sets. */
   readonly voters: ReadonlyMap<string, readonly (readonly number[])[]>
 }
 
