@@ -37,6 +37,8 @@ export interface Facts {
   readonly leader?: number | undefined
   /** Whether `orphans/` has a copy of the partition. */
   readonly hasOrphan?: boolean
+  /** Whether a broker that suspects a stranded quorum has asked for the copies here. The newest may be among them. */
+  readonly isSurveyed?: boolean
   /** A revision of the log that the controller was found not to know. */
   readonly lostRevision?: number
 }
@@ -102,8 +104,9 @@ export function nextStep(facts: Facts): Step {
  * What a waiting partition needs that may never come by itself:
  *
  *     'placement'   the log has a newer revision. Either the image lags, or the metadata has lost that revision
- *     'leader'      files or voters here are not in the placement, or the placed member is retired. The files are
- *                   kept, because the quorum may be stranded (stranded-quorum.ts)
+ *     'leader'      files or voters here are not in the placement, the placed member is retired, or another broker
+ *                   has such a sign. The files are kept, because the quorum may be stranded
+ *                   (stranded-quorum.ts)
  */
 export type AwaitedFact = 'placement' | 'leader'
 
@@ -112,7 +115,7 @@ export function awaited(facts: Facts): AwaitedFact | null {
   if (placement === null) return null
   if (isAheadOfImage(facts, placement)) return 'placement'
   if (isLeaderless !== true) return null
-  if (facts.hasOrphan === true || replica?.state === 'retired') return 'leader'
+  if (facts.hasOrphan === true || facts.isSurveyed === true || replica?.state === 'retired') return 'leader'
   const voters = replica !== null && 'membership' in replica ? votersOf(replica.membership) : []
   return [...stored, ...voters].every((member) => placement.members.includes(member)) ? null : 'leader'
 }

@@ -102,6 +102,7 @@ export class PartitionRunner {
   orphans: readonly Orphan[] = []
   #reportedLost: readonly number[] = []
   #lostRevision = -1
+  #isSurveyed = false
   /** The released members that may have records which the partition has lost. They are set aside, not deleted. */
   #keptLeftovers: readonly number[] = []
   /** The member that was opened last, and so has been compared with its leader. */
@@ -225,6 +226,7 @@ export class PartitionRunner {
           endPosition: log.endPosition,
         })
       }
+      this.#isSurveyed = this.#facts().isLeaderless === true
       return copies.filter((copy) => copy !== null)
     })
   }
@@ -300,6 +302,7 @@ export class PartitionRunner {
       isLeaderless: leader === undefined,
       leader,
       hasOrphan: this.orphans.length > 0,
+      isSurveyed: this.#isSurveyed,
       lostRevision: this.#lostRevision,
     }
   }
@@ -324,6 +327,7 @@ export class PartitionRunner {
       return this.#awaited === null
     })
     this.#isWatching = false
+    this.#isSurveyed = false
     await this.run()
   }
 

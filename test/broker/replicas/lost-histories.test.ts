@@ -479,3 +479,20 @@ void t.test('the orphan of a move that the metadata has lost is reported with it
     t.match(keeping(cluster, 2, 'late'), [/^folder.orphan/])
   }),
 )
+
+void t.test(
+  'one of two replicas continues when the other was deleted in a move that all others have lost',
+  (t) =>
+    SimulatedCluster.run({ brokers: 3, controllers: 1 }, async (cluster) => {
+      await begin(cluster)
+      await cluster.reassign('orders', [2, 3])
+      await cluster.pass(500)
+      const older = snapshot(cluster, 1, 2)
+      await cluster.reassign('orders', [2])
+      await cluster.pass(1000)
+      await restore(cluster, older, 3)
+      await cluster.start()
+      await cluster.until(() => cluster.eventsOf(2, 'partition.stranded').length > 0)
+      await assertRebuilt(t, cluster, ['0 early'])
+    }),
+)
