@@ -1,6 +1,6 @@
 /** Snapshots in a cluster: replicated, and independent of which broker leads which partition. */
 import t from 'tap'
-import type { LeaderTransfer, TopicPartition } from '../../../client/client.ts'
+import { type Admin, KafkaError, type LeaderTransfer, type TopicPartition } from '../../../client/client.ts'
 import { until } from '../../support/until.ts'
 import { append, carts, contentOf, logStart, withCarts } from './carts.ts'
 
@@ -14,6 +14,18 @@ const transfer = (partition: TopicPartition, to: number): LeaderTransfer => ({
   replicas: [...[1, 2, 3].filter((id) => id !== to), to],
 })
 
+/** A majority acknowledges a write, so the target may still be catching up. */
+const transferWhenInSync = (admin: Admin, transfers: LeaderTransfer[]) =>
+  until('the leadership is transferred', async () => {
+    try {
+      await admin.transferLeadership(transfers)
+      return true
+    } catch (error) {
+      if (error instanceof KafkaError && error.code === 'PREFERRED_LEADER_NOT_AVAILABLE') return false
+      throw error
+    }
+  })
+
 t.test('records, snapshots and groups may be led by three brokers', async (t) => {
   const client = await withCarts(t, {
     nodes: 3,
@@ -23,7 +35,7 @@ t.test('records, snapshots and groups may be led by three brokers', async (t) =>
   const admin = client.admin()
   const consumer = client.consumer({ groupId: 'billing', assignments: [carts] })
   await consumer.commit([{ ...carts, offset: 2 }])
-  await admin.transferLeadership([
+  await transferWhenInSync(admin, [
     transfer(carts, 1),
     transfer(storage, 2),
     transfer({ topic: '__consumer_offsets', partition: 0 }, 3),
@@ -40,7 +52,11 @@ t.test('records, snapshots and groups may be led by three brokers', async (t) =>
 t.test('a snapshot survives changes of all leaders while it is saved, and afterwards', async (t) => {
   const client = await withCarts(t, { nodes: 3 })
   const admin = client.admin()
-  const lead = (to: number) => admin.transferLeadership([carts, storage].map((at) => transfer(at, to)))
+  const lead = (to: number) =>
+    transferWhenInSync(
+      admin,
+      [carts, storage].map((at) => transfer(at, to)),
+    )
   await lead(1)
   const large = Buffer.alloc(5_000_000, 'lograft')
   async function* pieces() {
