@@ -169,7 +169,7 @@ export class PartitionRunner {
   }
 
   /**
-   * Whether the lost `member` may have continued alone while this disk was away, and may yet return with those records.
+   * Whether the lost `member` may have continued alone while this disk was unmounted, and may yet return with those records.
    * The replica here must then not drop it in turn. The loss is reported again until the member is replaced.
    */
   #mayHaveBeenDroppedBy(member: number): boolean {
@@ -571,7 +571,7 @@ export class PartitionRunner {
 
   /**
    * Sets a released replica aside if the partition may have continued without its records: after a long time without a
-   * leader, after an accepted loss, or as a stranded quorum while this disk was away. @throws Faulted
+   * leader, after an accepted loss, or as a stranded quorum while this disk was unmounted. @throws Faulted
    */
   async #keepIfInDoubt(member: number, { members }: Placement): Promise<void> {
     const { dataDirectory, clock, onEvent } = this.#context

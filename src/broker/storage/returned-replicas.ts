@@ -1,6 +1,6 @@
 /**
  * The file `returned` lists the replicas that have come back with a former disk, and have not met a leader since. They
- * counted as lost while that disk was away, so the other replica of two may have continued alone.
+ * counted as lost while that disk was unmounted, so the other replica of two may have continued alone.
  */
 import type { Disk } from '../../io/world.ts'
 import { LineSet } from './line-set.ts'

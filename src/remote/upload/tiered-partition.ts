@@ -41,7 +41,11 @@ export interface SavedSnapshots {
   mayExist(partition: TieredPartition): boolean
   /** Whether the topic's configs and the feature level ask for its snapshots in the store. */
   areUploaded(partition: TieredPartition): boolean
-  /** The newest ones, oldest first; null if the brokers know of none, not even a deleted one. @throws Refused */
+  /**
+   * Returns the partition's latest snapshots in the order of their offsets, or null if the brokers know of no
+   * snapshot, not even a deleted one.
+   * @throws Refused
+   */
   of(partition: TieredPartition): Promise<SavedSnapshot[] | null>
   /**
    * Gives a partition the snapshots of a manifest, unless it has them. Without any, it records their loss if records are
