@@ -16,8 +16,8 @@
  *     admin/         topics, configs, groups, reassignments
  *     snapshots/     snapshots of an application's state
  *     telemetry/     spans and metrics for OpenTelemetry
- *     avro/          Avro serde and schema registry; avro.ts is an entry point of its own
- *     protobuf/, json-schema/   the serdes of the other formats, likewise
+ *     registry/      schema registry client, and the framing that all formats share
+ *     avro/, protobuf/, json-schema/   the serde of each format, as an entry point of its own
  *     typed/         producers and consumers of topics with declared types
  *
  * Of the broker, the client imports only src/{base,protocol,records}: both sides use the same definition of
@@ -83,7 +83,6 @@ export type {
 export type { HistoryChoice, RemoteHistory } from './admin/history-choice.ts'
 export type { WaitOptions } from './admin/polling.ts'
 export type { LeaderTransfer } from './admin/transfer-plan.ts'
-export * from './avro/schema-registry.ts'
 export type { CallOptions } from './base/abort.ts'
 export type { ClientEvents } from './base/diagnostics.ts'
 export {
@@ -149,6 +148,7 @@ export type { DeliveryCallback } from './producer/partition-queue.ts'
 export type { Partitioner } from './producer/partitioner.ts'
 export type { Producer } from './producer/producer.ts'
 export type { ProducerOptions } from './producer/producer-settings.ts'
+export * from './registry/schema-registry.ts'
 export type { OAuthBearerOptions, PasswordOptions, SaslOptions } from './security/sasl-options.ts'
 export type { BearerToken, TokenProvider } from './security/tokens.ts'
 export {

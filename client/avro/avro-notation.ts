@@ -1,6 +1,8 @@
 /**
  * How values look to their user. This file has the notation of JavaScript programs; the registry has that of JSON.
  */
+
+import { isFloat } from '../base/is-float.ts'
 import { type Long, longMax, longMin } from './avro-binary.ts'
 import { type LogicalType, type LogicalTypeCodec, logicalTypeOf } from './avro-logical.ts'
 import {
@@ -12,7 +14,6 @@ import {
   type UnionType,
 } from './avro-model.ts'
 import type { LogicalTypes, Longs } from './avro-types.ts'
-import { isFloat } from './is-float.ts'
 
 export interface Scalar {
   /** Branches of a union that have the same kind are wrapped. null for a type that is never wrapped. */

@@ -4,6 +4,7 @@
  * @source Avro 1.12 specification, "Schema Resolution"
  */
 import { messageOf } from '../../src/base/errors.ts'
+import { setProperty } from '../base/set-property.ts'
 import { BinaryEncoding, type Branch, fieldKey } from './avro-binary.ts'
 import { defaultOf } from './avro-defaults.ts'
 import {
@@ -19,7 +20,6 @@ import {
   type UnionType,
 } from './avro-model.ts'
 import { type Notation, wrappers } from './avro-notation.ts'
-import { setProperty } from './set-property.ts'
 
 /** Converts a base value of the writer's type. */
 type Convert = (base: never) => unknown

@@ -1,4 +1,6 @@
 /** Checks values against a schema and encodes them. */
+
+import { setProperty } from '../base/set-property.ts'
 import { BinaryEncoding, type Branch, fieldKey } from './avro-binary.ts'
 import { defaultOf } from './avro-defaults.ts'
 import {
@@ -12,7 +14,6 @@ import {
   type UnionType,
 } from './avro-model.ts'
 import { type Notation, type Scalar, wellFormed, wrappers } from './avro-notation.ts'
-import { setProperty } from './set-property.ts'
 
 /** Converts a value to its base value. @throws Mismatch */
 type Convert = (value: unknown) => unknown

@@ -8,12 +8,6 @@
 import { messageOf } from '../../src/base/errors.ts'
 import { InvalidArgument } from '../base/errors.ts'
 import type { SerdeWithInput } from '../base/serdes.ts'
-import { type AvroType, type NamedType, parseType } from './avro-model.ts'
-import { javaScriptNotation, type Notation } from './avro-notation.ts'
-import { avroReader } from './avro-reader.ts'
-import type { AvroInput, AvroValue, LogicalTypes, Longs } from './avro-types.ts'
-import { validateType } from './avro-validation.ts'
-import { avroWriter } from './avro-writer.ts'
 import {
   checkSerdeOptions,
   type ReferencedSchema,
@@ -21,9 +15,15 @@ import {
   type RegistrySerdeOptions,
   type SchemaFormat,
   schemaTextOf,
-} from './registry-serde.ts'
-import type { SchemaRegistry } from './schema-registry.ts'
-import { headerBytes } from './wire-format.ts'
+} from '../registry/registry-serde.ts'
+import type { SchemaRegistry } from '../registry/schema-registry.ts'
+import { headerBytes } from '../registry/wire-format.ts'
+import { type AvroType, type NamedType, parseType } from './avro-model.ts'
+import { javaScriptNotation, type Notation } from './avro-notation.ts'
+import { avroReader } from './avro-reader.ts'
+import type { AvroInput, AvroValue, LogicalTypes, Longs } from './avro-types.ts'
+import { validateType } from './avro-validation.ts'
+import { avroWriter } from './avro-writer.ts'
 
 export type { AvroInput, AvroValue, LogicalTypes, Longs } from './avro-types.ts'
 

@@ -2,6 +2,9 @@
  * A serde for JSON values with a schema registry. Values are validated when they are written and when they are read.
  */
 import { messageOf } from '../../src/base/errors.ts'
+import { InvalidArgument, SerdeFailed } from '../base/errors.ts'
+import { json, type Serde } from '../base/serdes.ts'
+import { isStandardSchema, type StandardSchema } from '../base/standard-schema.ts'
 import {
   afterHeader,
   checkSerdeOptions,
@@ -10,11 +13,8 @@ import {
   type RegistrySerdeOptions,
   type SchemaFormat,
   schemaTextOf,
-} from '../avro/registry-serde.ts'
-import type { SchemaRegistry } from '../avro/schema-registry.ts'
-import { InvalidArgument, SerdeFailed } from '../base/errors.ts'
-import { json, type Serde } from '../base/serdes.ts'
-import { isStandardSchema, type StandardSchema } from '../base/standard-schema.ts'
+} from '../registry/registry-serde.ts'
+import type { SchemaRegistry } from '../registry/schema-registry.ts'
 import { createValidator, describeViolation } from './json-dialects.ts'
 
 /** A JSON Schema, or its text. */

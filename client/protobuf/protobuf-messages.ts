@@ -3,9 +3,9 @@
  * input into zeros, and its `toObject` would round integers of 64 bits.
  */
 import protobuf from 'protobufjs'
-import { isFloat } from '../avro/is-float.ts'
-import { setProperty } from '../avro/set-property.ts'
 import { describeValue } from '../base/describe-value.ts'
+import { isFloat } from '../base/is-float.ts'
+import { setProperty } from '../base/set-property.ts'
 import { entryTypeOf } from './protobuf-root.ts'
 
 export type ProtobufLongs = 'auto' | 'bigint'

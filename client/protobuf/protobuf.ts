@@ -6,6 +6,8 @@
  */
 import protobufjs from 'protobufjs'
 import { messageOf } from '../../src/base/errors.ts'
+import { InvalidArgument, SerdeFailed } from '../base/errors.ts'
+import type { Serde } from '../base/serdes.ts'
 import {
   afterHeader,
   checkSerdeOptions,
@@ -14,10 +16,8 @@ import {
   type RegistrySerdeOptions,
   type SchemaFormat,
   schemaTextOf,
-} from '../avro/registry-serde.ts'
-import type { SchemaRegistry } from '../avro/schema-registry.ts'
-import { InvalidArgument, SerdeFailed } from '../base/errors.ts'
-import type { Serde } from '../base/serdes.ts'
+} from '../registry/registry-serde.ts'
+import type { SchemaRegistry } from '../registry/schema-registry.ts'
 import type { ProtobufFile } from './protobuf-builtins.ts'
 import { decodeMessage } from './protobuf-decoder.ts'
 import { messageOfValue, type ProtobufLongs, valueOfMessage } from './protobuf-messages.ts'

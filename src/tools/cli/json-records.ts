@@ -1,12 +1,12 @@
 /** Reads the lines that `consume --json` writes. */
 import { isUtf8 } from 'node:buffer'
+import type { ProducerRecord } from '../../../client/base/record.ts'
 import {
   type Framing,
   framingOf,
   type HeaderBytes,
   schemaHeaderOf,
-} from '../../../client/avro/wire-format.ts'
-import type { ProducerRecord } from '../../../client/base/record.ts'
+} from '../../../client/registry/wire-format.ts'
 import { messageOf } from '../../base/errors.ts'
 import { bytesOfJson, describeJson, integerOfJson, isText } from '../../services/registry/json-scalars.ts'
 import {

@@ -1,7 +1,7 @@
 /** Decodes the keys and values of `consume` that name a registered schema. */
 
-import { framingOf } from '../../../client/avro/wire-format.ts'
 import type { ConsumerRecord } from '../../../client/base/record.ts'
+import { framingOf } from '../../../client/registry/wire-format.ts'
 import { normalizeJson } from '../../services/registry/json-text.ts'
 import { InvalidValue, type ValueCodec } from '../../services/registry/value-codec.ts'
 import type { RegistrySettings } from './command-config/registry-options.ts'

@@ -1,7 +1,7 @@
 /** Longs, unions, defaults and references in the client's values. */
 import t from 'tap'
 import { type AvroOptions, avro } from '../../../client/avro/avro.ts'
-import { SchemaRegistry } from '../../../client/avro/schema-registry.ts'
+import { SchemaRegistry } from '../../../client/registry/schema-registry.ts'
 import { startHttp } from '../../services/http/fixture.ts'
 import { failure } from '../failure.ts'
 

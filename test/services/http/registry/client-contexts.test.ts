@@ -1,6 +1,6 @@
 import t from 'tap'
 import { avro } from '../../../../client/avro/avro.ts'
-import { SchemaRegistry } from '../../../../client/avro/schema-registry.ts'
+import { SchemaRegistry } from '../../../../client/registry/schema-registry.ts'
 import { startHttp } from '../fixture.ts'
 
 t.test('the Avro serde reads an id and its references in the context of its subject', async (t) => {

@@ -2,8 +2,8 @@
 import library from '@kafkajs/confluent-schema-registry'
 import t from 'tap'
 import { avro } from '../../../../client/avro/avro.ts'
-import { SchemaRegistry } from '../../../../client/avro/schema-registry.ts'
 import { string } from '../../../../client/client.ts'
+import { SchemaRegistry } from '../../../../client/registry/schema-registry.ts'
 import { startHttp } from '../fixture.ts'
 
 const path = '/api/topics/orders/records?encoding=schema'

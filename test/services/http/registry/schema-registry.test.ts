@@ -4,8 +4,8 @@
  */
 import t from 'tap'
 import { avro } from '../../../../client/avro/avro.ts'
-import { SchemaRegistry } from '../../../../client/avro/schema-registry.ts'
 import { string } from '../../../../client/client.ts'
+import { SchemaRegistry } from '../../../../client/registry/schema-registry.ts'
 import { startHttp } from '../fixture.ts'
 
 const order = (...fields: object[]) => JSON.stringify({ type: 'record', name: 'Order', fields })

@@ -1,8 +1,8 @@
 /** Topics that accept only values with a schema of their subject (`lograft.value.schema.validation`). */
 import t from 'tap'
 import { avro } from '../../../../client/avro/avro.ts'
-import { SchemaRegistry } from '../../../../client/avro/schema-registry.ts'
 import { Client, string } from '../../../../client/client.ts'
+import { SchemaRegistry } from '../../../../client/registry/schema-registry.ts'
 import { startCluster } from '../../../../src/testkit/embedded/embedded.ts'
 import { type HttpFixture, startHttp } from '../fixture.ts'
 

@@ -4,8 +4,8 @@
  */
 import { isUtf8 } from 'node:buffer'
 import { StringDecoder } from 'node:string_decoder'
-import { framingOf } from '../../../../../client/avro/wire-format.ts'
 import { deadLetterErrorOf, deadLetterOf } from '../../../../../client/handlers/dead-letter-headers.ts'
+import { framingOf } from '../../../../../client/registry/wire-format.ts'
 import { messageOf } from '../../../../base/errors.ts'
 import type { RecordView } from '../../../../records/records.ts'
 import type { ValueCodec } from '../../../registry/value-codec.ts'

@@ -1,5 +1,5 @@
 /**
- * Avro's `float` has 32 bits. Rounding is accepted, but overflow is not, because it would store Infinity instead of the
+ * A `float` has 32 bits. Rounding is accepted, but overflow is not, because it would store Infinity instead of the
  * number.
  */
 export const isFloat = (value: unknown): value is number =>
