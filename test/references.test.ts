@@ -7,7 +7,8 @@ import t from 'tap'
 const root = resolve(dirname(fileURLToPath(import.meta.url)), '../..')
 const exists = (path: string): boolean => statSync(join(root, path), { throwIfNoEntry: false }) !== undefined
 
-const files = ['src', 'client', 'test', 'bench', 'docs', 'docker', 'examples', 'README.md'].flatMap((top) =>
+const rootPages = readdirSync(root).filter((name) => name.endsWith('.md'))
+const files = ['src', 'client', 'test', 'bench', 'docs', 'docker', 'examples', ...rootPages].flatMap((top) =>
   statSync(join(root, top)).isFile()
     ? [top]
     : readdirSync(join(root, top), { recursive: true, encoding: 'utf8' }).map((name) => `${top}/${name}`),

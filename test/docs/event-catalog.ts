@@ -68,7 +68,7 @@ export const eventCatalog: Readonly<Record<string, Readonly<Record<string, Entry
     'replica.role': ['debug', 'The role, epoch or leader of a replica has changed.'],
     'replica.voters': ['info', 'The voters of a partition have changed.'],
     'replica.voter.estranged': ['warn, error', 'A voter has lost entries that it had reported as durable. It does not count towards a majority until it has caught up.', "Check that broker's disk, and whether it was started from [an older copy](recovery.md#an-older-copy)."],
-    'replica.follower.ahead': ['error', 'A follower claims committed entries that its leader lacks. It does not count towards a majority until it is rebuilt.', 'Upgrade its broker if that runs a release before 0.5.0; see [an older copy](recovery.md#an-older-copy).'],
+    'replica.follower.ahead': ['error', 'A follower claims committed entries that its leader lacks. It does not count towards a majority until it is rebuilt.', 'Upgrade its broker if that runs a release before 0.5; see [an older copy](recovery.md#an-older-copy).'],
     'replica.leader.slow': ['warn', "The leader's disk is much slower than those of its followers, so leadership is transferred.", 'Check the disk.'],
     'replica.append.damaged': ['warn', 'Batches from the leader failed their checksum. They are sent again.', "If it repeats, check the network and the leader's disk."],
     'replica.cut.below.commit': ['warn', 'Acknowledged records were truncated, because a majority lost them in a power failure. This requires `flush.messages` above 1.', 'Use `flush.messages=1` for topics that must not lose records.'],

@@ -1,4 +1,4 @@
-/** Finds test files and tells their tier. docs/internals/contributing.md has the rule for choosing one. */
+/** Finds test files and tells their tier. CONTRIBUTING.md has the rule for choosing one. */
 import { readdirSync, readFileSync, statSync } from 'node:fs'
 import { join, relative, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
