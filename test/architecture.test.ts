@@ -248,13 +248,15 @@ function directoryOf(path: string): string {
   return parts.slice(0, depth).join('/')
 }
 
-const sources: Source[] = [...filesBelow('src'), ...filesBelow('client')].map((path) => {
+function readSource(path: string): Source {
   const text = readFileSync(join(root, path), 'utf8')
   const uncommented = text.replace(/\/\*[\s\S]*?\*\//g, '').replace(/(^|[^:'])\/\/.*$/gm, '$1')
   const imports = [...uncommented.matchAll(/(?:from|import\()\s*'([^']+)'/g)].map((match) => match[1] ?? '')
   const code = uncommented.replace(/'(?:\\.|[^'\\\n])*'/g, "''")
   return { path, directory: directoryOf(path), text, code, imports }
-})
+}
+
+const sources = [...filesBelow('src'), ...filesBelow('client')].map(readSource)
 
 function targetOf(source: Source, specifier: string): string | null {
   if (!specifier.startsWith('.')) return null
@@ -312,7 +314,7 @@ function cyclesAmong(files: readonly Source[], unitOf: (path: string) => string)
 
 t.test('no file imports itself, directly or not', async (t) => {
   t.strictSame(
-    cyclesAmong(sources, (path) => path),
+    cyclesAmong([...sources, ...filesBelow('bench').map(readSource)], (path) => path),
     [],
   )
 })

@@ -8,7 +8,7 @@ import { createTopic, startLograft } from '../clusters.ts'
 import { lograftBench } from '../lograft-bench.ts'
 import { inTurns } from '../turns.ts'
 import { installRdkafka } from './rdkafka.ts'
-import type { Work } from './worker.ts'
+import type { Work } from './work.ts'
 
 type Task = Scenario & Pick<Work, 'kind' | 'valueBytes' | 'count'>
 

@@ -4,15 +4,7 @@ import { Consumer, Producer } from '@platformatic/kafka'
 import kafkajs from 'kafkajs'
 import { Client } from '../../client/client.ts'
 import { withRdkafka } from './rdkafka.ts'
-import type { Work } from './worker.ts'
-
-export interface Library {
-  /** Sends these values to the topic in one call, acks=all; resolves when they are acknowledged. */
-  send(topic: string, values: readonly Buffer[]): Promise<void>
-  /** Reads from the beginning, as a group of one, until `count` records were seen; resolves with the bytes of their values. */
-  consume(topic: string, count: number): Promise<number>
-  close(): Promise<void>
-}
+import type { Library, Work } from './work.ts'
 
 /** Each entry is a column of the results. A library with the interface of kafkajs can reuse `withKafkajs`. */
 export const libraries: Readonly<Record<string, (work: Work) => Library | Promise<Library>>> = {

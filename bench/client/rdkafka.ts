@@ -8,7 +8,7 @@ import { existsSync, mkdirSync, writeFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
-import type { Library } from './libraries.ts'
+import type { Library } from './work.ts'
 
 const version = '3.6.1'
 

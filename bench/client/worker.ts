@@ -3,18 +3,7 @@ import { monitorEventLoopDelay } from 'node:perf_hooks'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Sample } from '../benchmark.ts'
 import { libraries } from './libraries.ts'
-
-export interface Work {
-  readonly library: string
-  readonly bootstrap: string
-  readonly topic: string
-  readonly kind: 'single' | 'batched' | 'consume'
-  readonly valueBytes: number
-  /** Records. */
-  readonly count: number
-  /** The directory that has node-rdkafka. */
-  readonly native: string
-}
+import type { Work } from './work.ts'
 
 const recordsPerCall = 1000
 const concurrentCalls = 4

@@ -8,7 +8,7 @@ import type { LogSettings } from '../../src/log/log.ts'
 import { SegmentIndex } from '../../src/log/segment/segment-index.ts'
 import { openLog } from '../../src/log/segmented-log.ts'
 import * as batch from '../../src/records/batch.ts'
-import type { MicroGroup } from './micro.ts'
+import type { MicroGroup } from './group.ts'
 import { type Payload, payload } from './payload.ts'
 
 const settings: LogSettings = {

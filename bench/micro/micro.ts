@@ -1,19 +1,7 @@
 /** Single functions in CPU time, which other processes disturb less than elapsed time. */
 import { type Benchmark, type Options, oneByOne, type Samples, type Scenario } from '../benchmark.ts'
 import { inTurns } from '../turns.ts'
-
-export interface Micro {
-  readonly what: string
-  /** Should take at least a microsecond, and may do its work several times for that. */
-  readonly run: () => unknown
-  /** How often `run` does its work. Default: 1. */
-  readonly pieces?: number
-}
-
-export interface MicroGroup {
-  readonly micros: readonly Micro[]
-  close?(): Promise<void>
-}
+import type { Micro, MicroGroup } from './group.ts'
 
 /** A group is loaded only when it runs, so that no other code has trained the compiler. */
 const groupOf = (name: string, load: () => Promise<{ open(): MicroGroup | Promise<MicroGroup> }>) => ({

@@ -3,7 +3,7 @@ import { Reader } from '../../src/base/bytes.ts'
 import { Writer } from '../../src/base/writer.ts'
 import { Fetch } from '../../src/protocol/apis/fetch.ts'
 import { Produce } from '../../src/protocol/apis/produce.ts'
-import type { MicroGroup } from './micro.ts'
+import type { MicroGroup } from './group.ts'
 import { payload } from './payload.ts'
 
 const version = { produce: 9, fetch: 12 }

@@ -1,7 +1,7 @@
 /** The consensus core in memory: the cost of a proposal, from the leader's step until it is committed. */
 import type { Envelope } from '../../src/raft/message.ts'
 import { Raft } from '../../src/raft/raft.ts'
-import type { MicroGroup } from './micro.ts'
+import type { MicroGroup } from './group.ts'
 
 /** The core never reads a payload, so a number stands in for it. */
 type Units = number

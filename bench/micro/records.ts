@@ -6,7 +6,7 @@ import { scanRecords } from '../../src/records/record-scan.ts'
 import { BatchBuilder, forEachRecord } from '../../src/records/records.ts'
 import { validateHeader } from '../../src/records/validate.ts'
 import { validateRecords } from '../../src/records/validate-records.ts'
-import type { Micro, MicroGroup } from './micro.ts'
+import type { Micro, MicroGroup } from './group.ts'
 import { payload } from './payload.ts'
 
 const bytes = 65_536
