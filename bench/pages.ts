@@ -1,7 +1,7 @@
 /** The parts of the manual that are generated from bench/results. */
 import { type BenchmarkName, benchmarks } from './benchmarks.ts'
 import { readResults } from './results.ts'
-import { markdownTable, type Row, rowsOf } from './tables.ts'
+import { markdownTable, type Row, rowsOf, worstOf } from './tables.ts'
 
 /** The saved rows with a matching metric and scenario name. */
 function ifSaved(benchmark: BenchmarkName, metrics = /./, scenarios = /./): Row[] {
@@ -17,24 +17,36 @@ function saved(benchmark: BenchmarkName, metrics = /./, scenarios = /./): Row[] 
   return rows
 }
 
-function machinesOf(rows: readonly Row[]): string {
-  return [...new Set(rows.flatMap(({ runs }) => runs.map(({ machine }) => machine)))].join('; ')
+const runsOf = (rows: readonly Row[]) => rows.flatMap(({ runs }) => runs)
+const machinesOf = (rows: readonly Row[]) =>
+  [...new Set(runsOf(rows).map(({ machine }) => machine))].join('; ')
+
+/** A table, followed by the commands, the machines and the dates of its rows. */
+function table(commands: readonly string[], rows: readonly Row[]): string {
+  const dates = [...new Set(runsOf(rows).map(({ date }) => date))].toSorted().join(', ')
+  const lines = commands.map((command) => `\`npm run bench -- ${command}\``).join(' and ')
+  return `${markdownTable(rows)}\n\nFrom ${lines} (${machinesOf(rows)}; ${dates}).`
 }
 
+const tableOf = (benchmark: BenchmarkName, metrics?: RegExp, scenarios?: RegExp) =>
+  table([benchmark], saved(benchmark, metrics, scenarios))
+
 function headlines(): string {
+  const chosen = [
+    ...saved('defaults', /^(MB\/s|CPU s\/GB|peak MB)$/, /^java-100$/),
+    ...saved('defaults', /^MB\/s$/, /^(backlog|three-100)$/),
+  ]
+  const worst = worstOf(saved('defaults', /MB\/s$| ms$|^CPU/), 'Kafka')
+  if (worst === undefined) throw new Error('defaults has no saved result')
   const rows = [
-    ...saved('defaults', /^MB\/s/, /^(java-1|java-100|three-100)$/),
-    ...saved('defaults', /p99/, /keyed/),
-    ...saved('defaults', /^MB\/s/, /^backlog$/),
-    ...saved('defaults', /peak/, /^backlog-20$/),
-    ...saved('defaults', /^MB\/s/, /^java-\d+-sync$/),
-    ...saved('failover'),
-    ...saved('start', /./, /one/),
+    ...chosen.filter(({ scenario, metric }) => scenario !== worst.scenario || metric !== worst.metric),
+    { ...worst, scenario: { ...worst.scenario, title: `**worst result:** ${worst.scenario.title}` } },
   ]
   return [
-    'Compared with Apache Kafka 4.3.1, with default settings: lograft syncs to disk before it acknowledges, and Kafka does so only where a row says "both sync".\n' +
-      `Brokers and clients share one machine (${machinesOf(rows)}). Values are medians of five separate runs, and a ratio is followed by its range.`,
+    '`npm run bench -- defaults` compares lograft with Apache Kafka 4.3.1 (1 GB heap), both with default settings, so only lograft syncs before it acknowledges.\n' +
+      `Brokers and clients share one machine (${machinesOf(rows)}). These are medians of ${worst.runs.length} runs, with the range of the ratios.`,
     markdownTable(rows),
+    'Kafka had a fixed warm-up, and its JVM may still have been compiling, which favors lograft.',
   ].join('\n\n')
 }
 
@@ -42,11 +54,11 @@ function headlines(): string {
 const blocksByPage: Readonly<Record<string, Readonly<Record<string, () => string>>>> = {
   'README.md': { table: headlines },
   'docs/performance.md': {
-    machine: () => `Brokers and clients share one machine: ${machinesOf(saved('defaults'))}.`,
-    defaults: () => markdownTable(saved('defaults', /MB\/s|p99/)),
-    start: () => markdownTable(saved('start', /./, /one/)),
-    brokers: () => markdownTable(saved('brokers', /./, /overhead/)),
-    restart: () => markdownTable(saved('restart', /clean|MB/, /partitions/)),
+    defaults: () => tableOf('defaults', /MB\/s|p99/),
+    failover: () => table(['failover', 'start'], [...saved('failover'), ...saved('start', /./, /one/)]),
+    client: () => tableOf('client', /records\/s/),
+    brokers: () => tableOf('brokers', /memory|connections/, /overhead/),
+    restart: () => tableOf('restart', /clean|MB/, /partitions/),
   },
   'docs/kafkajs.md': {
     table: () =>
@@ -54,18 +66,18 @@ const blocksByPage: Readonly<Record<string, Readonly<Record<string, () => string
       `Values are medians of three rounds, and ratios show their range (\`npm run bench -- kafkajs\`).\n\n${markdownTable(saved('kafkajs'))}`,
   },
   'docs/internals/benchmarks.md': {
-    costs: () => markdownTable(saved('defaults', /CPU|p50|peak/)),
-    syscalls: () => markdownTable(saved('defaults', /request/, /^(java-1|java-100|keyed|three-100)$/)),
-    start: () => markdownTable([...saved('start', /./, /three/), ...saved('restart', /./, /log/)]),
-    client: () => markdownTable(saved('client', /record/)),
-    kit: () => markdownTable(saved('kit')),
+    costs: () => tableOf('defaults', /^CPU|p50|peak/),
+    syscalls: () => tableOf('defaults', /request/, /^(java-1|java-100|keyed|three-100)$/),
+    start: () =>
+      table(['start', 'restart'], [...saved('start', /./, /three/), ...saved('restart', /./, /log/)]),
+    client: () => tableOf('client', /CPU/),
+    kit: () => tableOf('kit'),
     // The three groups have different contestants.
     tiered: () =>
       [/produce|move/, /backlog/, /memory/]
-        .map((scenarios) => ifSaved('tiered', /./, scenarios))
-        .flatMap((rows) => (rows.length === 0 ? [] : markdownTable(rows)))
+        .map((scenarios) => tableOf('tiered', /./, scenarios))
         .join('\n\n'),
-    limits: () => markdownTable(saved('limits')),
+    limits: () => tableOf('limits'),
   },
 }
 

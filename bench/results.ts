@@ -47,29 +47,34 @@ export function saveResults(benchmark: string, results: Results): void {
 }
 
 export function valueIn(runs: readonly Run[], metric: string, contestant: string): Spread | undefined {
-  return spreadOf(runs.map(({ values }) => values[metric]?.[contestant] ?? []))
+  const values = seriesOf(runs, metric, contestant)
+  if (values.length === 0) return undefined
+  return { median: median(values), min: Math.min(...values), max: Math.max(...values) }
 }
 
 /**
- * The first contestant's value divided by the second's, if there are exactly two. Each round has its own ratio,
- * because its two turns met the same state of the machine. Their two medians may come from different rounds.
+ * The first contestant's median divided by the peer's, so that a ratio agrees with the columns next to it. The range
+ * compares turns of the same round or run, which met the same state of the machine. It always contains the quotient.
  */
-export function ratioIn(runs: readonly Run[], metric: string): Spread | undefined {
-  return spreadOf(
-    runs.map(({ values }) => {
-      const [ours = [], theirs = [], ...others] = Object.values(values[metric] ?? {})
-      const ratios =
-        others.length > 0 ? [] : theirs.map((value, round) => (ours[round] ?? Number.NaN) / value)
-      return ratios.filter(Number.isFinite)
-    }),
-  )
+export function ratioIn(runs: readonly Run[], metric: string, peer: string): Spread | undefined {
+  const [first = ''] = Object.keys(runs[0]?.values[metric] ?? {})
+  const [ours, theirs] = [seriesOf(runs, metric, first), seriesOf(runs, metric, peer)]
+  const quotient = median(ours) / median(theirs)
+  if (first === peer || !Number.isFinite(quotient)) return undefined
+  const paired = theirs.map((value, at) => (ours[at] ?? Number.NaN) / value).filter(Number.isFinite)
+  return { median: quotient, min: Math.min(...paired), max: Math.max(...paired) }
 }
 
-/** Describes the rounds of a single run, or else the medians of the runs. */
-function spreadOf(roundsByRun: readonly (readonly number[])[]): Spread | undefined {
-  const runs = roundsByRun.filter((rounds) => rounds.length > 0)
-  const values = runs.length > 1 ? runs.map(median) : runs[0]
-  return values && { median: median(values), min: Math.min(...values), max: Math.max(...values) }
+/** Turns a ratio into the factor by which the first contestant is worse. Rates should be high, and all else low. */
+export const disadvantageOf = (metric: string, ratio: number): number =>
+  metric.endsWith('/s') ? 1 / ratio : ratio
+
+/** The rounds of a single run, or else the medians of the runs. */
+function seriesOf(runs: readonly Run[], metric: string, contestant: string): number[] {
+  const roundsByRun = runs
+    .map(({ values }) => values[metric]?.[contestant] ?? [])
+    .filter((rounds) => rounds.length > 0)
+  return roundsByRun.length > 1 ? roundsByRun.map(median) : roundsByRun.flat()
 }
 
 function median(values: readonly number[]): number {

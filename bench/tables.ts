@@ -1,7 +1,7 @@
 /** Results as tables, for the terminal and for the manual. */
 import Table from 'cli-table3'
 import type { Scenario } from './benchmark.ts'
-import { type Results, type Run, ratioIn, type Spread, valueIn } from './results.ts'
+import { disadvantageOf, type Results, type Run, ratioIn, type Spread, valueIn } from './results.ts'
 
 /** One metric of one scenario. */
 export interface Row {
@@ -28,7 +28,30 @@ function withRange(spread: Spread | undefined, format: (value: number) => string
 }
 
 const medianOf = (spread: Spread | undefined) => (spread === undefined ? '' : formatValue(spread.median))
-const ratioOf = ({ runs, metric }: Row) => withRange(ratioIn(runs, metric), (ratio) => ratio.toFixed(2))
+
+const ratioColumn = (peer: string): Column => [
+  `ratio to ${peer}`,
+  ({ runs, metric }) => withRange(ratioIn(runs, metric, peer), (ratio) => ratio.toFixed(2)),
+]
+
+const rangeColumn = (name: string): Column => [
+  name,
+  ({ runs, metric }) => withRange(valueIn(runs, metric, name), formatValue),
+]
+
+const medianColumn = (name: string): Column => [
+  name,
+  ({ runs, metric }) => medianOf(valueIn(runs, metric, name)),
+]
+
+/** The row in which the first contestant is furthest behind the peer. */
+export function worstOf(rows: readonly Row[], peer: string): Row | undefined {
+  const behind = ({ runs, metric }: Row) => {
+    const ratio = ratioIn(runs, metric, peer)
+    return ratio === undefined ? 0 : disadvantageOf(metric, ratio.median)
+  }
+  return rows.toSorted((a, b) => behind(b) - behind(a))[0]
+}
 
 function contestantsOf(rows: readonly Row[]): string[] {
   return [...new Set(rows.flatMap(({ runs, metric }) => Object.keys(runs[0]?.values[metric] ?? {})))]
@@ -48,10 +71,8 @@ function cellsOf(rows: readonly Row[], values: readonly Column[]): string[][] {
 export function fullTable(scenarios: readonly Scenario[], results: Results, saved: Results): string {
   const rows = rowsOf(scenarios, results)
   const [head = [], ...body] = cellsOf(rows, [
-    ...contestantsOf(rows).map(
-      (name): Column => [name, ({ runs, metric }) => withRange(valueIn(runs, metric, name), formatValue)],
-    ),
-    ['ratio', ratioOf],
+    ...contestantsOf(rows).map(rangeColumn),
+    ...contestantsOf(rows).slice(1).map(ratioColumn),
     [
       'lograft, saved',
       ({ scenario, metric }) => medianOf(valueIn(saved[scenario.name] ?? [], metric, 'lograft')),
@@ -62,13 +83,15 @@ export function fullTable(scenarios: readonly Scenario[], results: Results, save
   return table.toString()
 }
 
-/** Has the medians of the contestants, and the ratio with its range. */
+/** Two contestants get their medians, and the ratio with its range. Otherwise each median has its range. */
 export function markdownTable(rows: readonly Row[]): string {
   const contestants = contestantsOf(rows)
-  const [head = [], ...body] = cellsOf(rows, [
-    ...contestants.map((name): Column => [name, ({ runs, metric }) => medianOf(valueIn(runs, metric, name))]),
-    [`ratio to ${contestants[1]}`, ratioOf],
-  ])
+  const [head = [], ...body] = cellsOf(
+    rows,
+    contestants.length === 2
+      ? [...contestants.map(medianColumn), ...contestants.slice(1).map(ratioColumn)]
+      : contestants.map(rangeColumn),
+  )
   const line = (cells: readonly string[]) => `| ${cells.join(' | ')} |`
   const rule = head.map((_, column) => (column < 2 ? '---' : '---:'))
   return [line(head), `|${rule.join('|')}|`, ...body.map(line)].join('\n')

@@ -3,7 +3,7 @@ import t from 'tap'
 import { parseCounts } from '../../bench/defaults/syscalls.ts'
 import { pages, withTables } from '../../bench/pages.ts'
 import { ratioIn, runOf, valueIn } from '../../bench/results.ts'
-import { markdownTable, rowsOf } from '../../bench/tables.ts'
+import { markdownTable, rowsOf, worstOf } from '../../bench/tables.ts'
 import { inTurns } from '../../bench/turns.ts'
 
 const samplesOf = (rates: number[]) => rates.map((rate) => ({ rate }))
@@ -24,22 +24,22 @@ t.test('every other run reverses the order, so that single rounds favour nobody'
   t.strictSame(samples, { a: samplesOf([2]), b: samplesOf([3]) })
 })
 
-t.test('one run is described by its rounds, and a ratio compares turns of the same round', async (t) => {
+t.test('a ratio divides the medians, and its range compares turns of the same round', async (t) => {
   const runs = [run([100, 120, 80], [50, 160, 100])]
   t.strictSame(valueIn(runs, 'rate', 'lograft'), { median: 100, min: 80, max: 120 })
-  t.strictSame(ratioIn(runs, 'rate'), { median: 0.8, min: 0.75, max: 2 })
+  t.strictSame(ratioIn(runs, 'rate', 'Kafka'), { median: 1, min: 0.75, max: 2 })
 })
 
 t.test('several runs are described by their medians', async (t) => {
   const runs = [run([1, 2, 90], [1, 1, 1]), run([4, 4, 4], [1, 1, 1])]
   t.strictSame(valueIn(runs, 'rate', 'lograft'), { median: 3, min: 2, max: 4 })
-  t.strictSame(ratioIn(runs, 'rate'), { median: 3, min: 2, max: 4 })
+  t.strictSame(ratioIn(runs, 'rate', 'Kafka'), { median: 3, min: 2, max: 4 })
 })
 
-t.test('there is no ratio to zero, without a peer, or among three', async (t) => {
+t.test('there is no ratio to zero, or without a peer', async (t) => {
   const one = samplesOf([1])
-  for (const only of [run([1], [0]), runOf({ lograft: one }), runOf({ a: one, b: one, c: one })])
-    t.equal(ratioIn([only], 'rate'), undefined)
+  for (const only of [run([1], [0]), runOf({ lograft: one })])
+    t.equal(ratioIn([only], 'rate', 'Kafka'), undefined)
 })
 
 t.test('a table has the medians, and the ratio with its range', async (t) => {
@@ -47,8 +47,24 @@ t.test('a table has the medians, and the ratio with its range', async (t) => {
   t.strictSame(markdownTable(rows).split('\n'), [
     '| workload | metric | lograft | Kafka | ratio to Kafka |',
     '|---|---|---:|---:|---:|',
-    '| Load | rate | 1,500 | 1,000 | 2.00 (1.50–3.00) |',
+    '| Load | rate | 1,500 | 1,000 | 1.50 (1.50–3.00) |',
   ])
+})
+
+t.test('among three contestants, each median has its range', async (t) => {
+  const three = runOf({ a: samplesOf([1, 2, 4]), b: samplesOf([5]), c: samplesOf([6, 8]) })
+  t.match(markdownTable(rowsOf([{ name: 'x', title: 'Load' }], { x: [three] })), '| 2 (1–4) | 5 | 7 (6–8) |')
+})
+
+t.test('the worst row has the lowest rate or the highest cost, relative to the peer', async (t) => {
+  const worstWith = (rate: number, latency: number) => {
+    const only = runOf({
+      lograft: [{ 'MB/s': rate, 'p99 ms': latency }],
+      Kafka: [{ 'MB/s': 12, 'p99 ms': 1 }],
+    })
+    return worstOf(rowsOf([{ name: 'x', title: 'Load' }], { x: [only] }), 'Kafka')?.metric
+  }
+  t.strictSame([worstWith(3, 3), worstWith(6, 3), worstWith(120, 1)], ['MB/s', 'p99 ms', 'p99 ms'])
 })
 
 t.test('the published tables match bench/results', async (t) => {
