@@ -1,5 +1,6 @@
 /** The rules of the manual for users: README.md, docker/README.md, and docs/ without docs/internals. */
 import { readdirSync, readFileSync } from 'node:fs'
+import { posix } from 'node:path'
 import t from 'tap'
 
 const root = new URL('../../../', import.meta.url)
@@ -9,7 +10,7 @@ const pages = readdirSync(new URL('docs', root), { recursive: true, encoding: 'u
   .map((name) => `docs/${name}`)
   .concat('docker/README.md')
 const isGenerated = (page: string): boolean => read(page).includes('<!-- written by `npm run docs`')
-const [readme = ''] = read('README.md').split('\n## For contributors\n')
+const readme = read('README.md').replace(/^\| contribute .*/m, '')
 
 t.test('no page for users links to docs/internals, which the package leaves out', async (t) => {
   const link = /\]\([^)]*internals\//
@@ -27,10 +28,26 @@ t.test('of the hand-written pages, only upgrades.md mentions feature levels', as
   t.strictSame(mentions, ['docs/upgrades.md'])
 })
 
-t.test('the README lists every page', async (t) => {
-  const table = readme.slice(readme.indexOf('\n## Documentation\n'))
+t.test('the index lists every page', async (t) => {
+  const index = read('docs/README.md')
   t.strictSame(
-    pages.filter((page) => !table.includes(`](${page})`)),
+    pages.filter(
+      (page) => page !== 'docs/README.md' && !index.includes(`](${posix.relative('docs', page)})`),
+    ),
     [],
+  )
+})
+
+t.test('only the table in upgrades.md names a release by its commit', async (t) => {
+  const commits = read('docs/upgrades.md').match(/(?<=\| `)[0-9a-f]{7,}(?=` \|)/g) ?? []
+  const manual = ['README.md', 'CHANGELOG.md', ...pages].map(read).join('\n')
+  t.strictSame(manual.match(new RegExp(commits.join('|'), 'g')), commits)
+})
+
+t.test('the install commands name the tarball of this version', async (t) => {
+  const { version } = JSON.parse(read('package.json')) as { version: string }
+  t.strictSame(
+    new Set(read('docs/install.md').match(/lograft-\S+\.tgz/g)),
+    new Set([`lograft-${version}.tgz`]),
   )
 })

@@ -7,8 +7,13 @@ import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import type { Test } from 'tap'
 import { withoutUserSettings } from '../support/user-settings.ts'
+import { executable } from '../tools/cli/executable.ts'
 
 export const quote = (word: string): string => `'${word.replaceAll("'", "'\\''")}'`
+
+/** The shell command for a `lograft` that connects to these brokers. */
+export const lograftFor = (bootstrap: readonly string[]): string =>
+  `env KAFKA_BROKERS=${bootstrap.join(',')} ${quote(process.execPath)} ${quote(executable)} "$@"`
 
 /**
  * `expect COMMAND PATTERN` repeats a command until its output matches, because the pages show the results of

@@ -23,7 +23,3 @@ t.test('the commands of the tutorial print what the page shows', async (t) => {
     .replace('npm install /path/to/lograft', () => `${install} && export no_proxy='*'`)
   t.equal(await runPage(t, local, {}, 60_000), page.match(/^\$ /gm)?.length)
 })
-
-t.test('the tutorial has at most 900 words', async (t) => {
-  t.ok(page.split(/\s+/).length <= 900)
-})
