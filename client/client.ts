@@ -20,8 +20,8 @@
  *     avro/, protobuf/, json-schema/   the serde of each format, as an entry point of its own
  *     typed/         producers and consumers of topics with declared types
  *
- * Of the broker, the client imports only src/{base,protocol,records}: both sides use the same definition of
- * the protocol.
+ * Of the broker, the client imports only src/{base,protocol,records,planner}: both sides use the same definition of
+ * the protocol, and plan moves of replicas alike.
  */
 
 import { Admin, type AdminOptions } from './admin/admin.ts'

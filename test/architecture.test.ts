@@ -22,6 +22,7 @@ const mayImport: { readonly [directory: string]: readonly string[] } = {
   'src/protocol': ['src/base'],
   'src/records': ['src/base'],
   'src/raft': ['src/base'],
+  'src/planner': ['src/base'],
   'src/log': ['src/base', 'src/io', 'src/config', 'src/records'],
   // The second tier of a log: object stores, the format of objects, upload and read.
   'src/remote': ['src/base', 'src/io', 'src/config', 'src/protocol', 'src/records', 'src/log', 'src/replica'],
@@ -51,6 +52,7 @@ const mayImport: { readonly [directory: string]: readonly string[] } = {
     'src/replica',
   ],
   'src/broker': [
+    'src/planner',
     'src/security/tls',
     'src/base',
     'src/io',
@@ -141,14 +143,14 @@ const mayImport: { readonly [directory: string]: readonly string[] } = {
   'src/services/console': ['src/services/http/operations'],
   'src/testkit/world': ['src/base', 'src/io'],
   // The command line is an ordinary user of the client; `start` and `run` start brokers, `log` reads segments offline.
-  // `acl check` runs the broker's pure authorizer, and `cluster rebalance` its planner;
+  // `acl check` runs the broker's pure authorizer;
   // `produce` and `consume` use the registry's value codecs.
   'src/tools/cli': [
     'src/tools/supervisor',
     'src/broker/readiness/readiness.ts',
     'src/broker/storage/host-directory.ts',
     'src/broker/storage/identity.ts',
-    'src/broker/balancer',
+    'src/planner',
     'src/broker/health',
     'src/protocol',
     'src/security/tls',
@@ -168,11 +170,19 @@ const mayImport: { readonly [directory: string]: readonly string[] } = {
   'src/testkit/simulate': ['src/base', 'src/io', 'src/testkit/world', 'src/testkit/embedded', 'client'],
   'src/main.ts': ['src'],
   // One notation drives both ends.
-  client: ['src/base', 'src/io/worker-thread.ts', 'src/protocol', 'src/records'],
+  client: ['src/base', 'src/io/worker-thread.ts', 'src/protocol', 'src/records', 'src/planner'],
 }
 
 /** No clock, no timer, no chance, no I/O, no promise: what these directories do depends on their arguments alone. */
-const pure = ['src/base', 'src/config', 'src/protocol', 'src/records', 'src/raft', 'src/machines']
+const pure = [
+  'src/base',
+  'src/config',
+  'src/protocol',
+  'src/records',
+  'src/raft',
+  'src/machines',
+  'src/planner',
+]
 
 /** Pure functions of bytes that Node or native code does better; loading code is all they touch. */
 const nativeAllowed: { readonly [file: string]: readonly string[] } = {
@@ -204,6 +214,8 @@ const worldly = [
   'src/main.ts',
   // It keeps the real world out of a simulation, and has to name it for that.
   'src/testkit/simulate',
+  // Keys and certificates are for real TLS sockets.
+  'src/testkit/embedded/security/certificate-issuer.ts',
   'client/base/transport.ts',
   'client/base/tls.ts',
   'client/base/https-fetch.ts',
@@ -251,7 +263,7 @@ function directoryOf(path: string): string {
 function readSource(path: string): Source {
   const text = readFileSync(join(root, path), 'utf8')
   const uncommented = text.replace(/\/\*[\s\S]*?\*\//g, '').replace(/(^|[^:'])\/\/.*$/gm, '$1')
-  const imports = [...uncommented.matchAll(/(?:from|import\()\s*'([^']+)'/g)].map((match) => match[1] ?? '')
+  const imports = [...uncommented.matchAll(/(?:\sfrom|import\()\s*'([^']+)'/g)].map((match) => match[1] ?? '')
   const code = uncommented.replace(/'(?:\\.|[^'\\\n])*'/g, "''")
   return { path, directory: directoryOf(path), text, code, imports }
 }
@@ -347,6 +359,7 @@ t.test('HTTP and the registry reach a partition only through the handlers', asyn
   const entrances = ['src/services/http', 'src/services/registry', 'src/services/gateway']
   const harmless = [
     ...entrances,
+    'src/planner',
     'client',
     'src/base',
     'src/config',

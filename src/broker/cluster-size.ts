@@ -1,9 +1,9 @@
 /** Warns at the start of a broker when the size of its cluster is a mistake, but not while the cluster grows. */
 import type { BrokerEvent } from '../base/event.ts'
+import { countHosts } from '../base/hosts.ts'
 import type { Settings } from '../config/settings.ts'
 import type { Clock } from '../io/world.ts'
 import { namedControllers } from '../machines/cluster/controllers.ts'
-import { countHosts } from '../machines/cluster/hosts.ts'
 import type { ClusterState } from '../machines/cluster/state.ts'
 
 export interface ClusterSize {

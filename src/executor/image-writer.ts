@@ -1,7 +1,7 @@
 /** Decides when a machine's next image is due, writes it, and trims the log below it. */
 import { Faulted, Refused } from '../base/errors.ts'
+import type { Steps } from '../base/steps.ts'
 import type { Clock } from '../io/world.ts'
-import type { Steps } from '../machines/image-codec.ts'
 import type { Replica } from '../replica/replica.ts'
 import { runInTurns } from './steps.ts'
 

@@ -4,8 +4,8 @@
  *     image ... log    changes below `applied` are in the state; those below `notified` were reported
  */
 import { Faulted, Refused } from '../base/errors.ts'
+import type { Steps } from '../base/steps.ts'
 import type { Log } from '../log/log.ts'
-import type { Steps } from '../machines/image-codec.ts'
 import type { Machine } from '../machines/machine.ts'
 import { readChanges } from './replay.ts'
 

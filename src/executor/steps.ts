@@ -1,7 +1,8 @@
 /** Runs long work of a machine between the turns of the event loop. */
+
+import type { Steps } from '../base/steps.ts'
 import { nextTurn } from '../io/waiting.ts'
 import type { Clock } from '../io/world.ts'
-import type { Steps } from '../machines/image-codec.ts'
 
 /** Runs the first step at once, and each further one in a turn of its own. Resolves with null when cancelled. */
 export async function runInTurns<T>(

@@ -96,5 +96,5 @@ export type ReplyTo<Reply> =
   | { readonly to: Token; readonly refused: ErrorName; readonly detail: string }
 
 import type { ErrorName } from '../base/error-codes.ts'
+import type { Steps } from '../base/steps.ts'
 import type { Footprint } from './footprint.ts'
-import type { Steps } from './image-codec.ts'

@@ -1,7 +1,7 @@
 /** A large state: its images are rare, and are encoded and decoded without blocking the event loop. */
 import t from 'tap'
+import type { Steps } from '../../src/base/steps.ts'
 import { Executor } from '../../src/executor/executor.ts'
-import type { Steps } from '../../src/machines/image-codec.ts'
 import type { Replica } from '../../src/replica/replica.ts'
 import { Broker } from '../replica/fixture.ts'
 import { counters } from './counters.ts'

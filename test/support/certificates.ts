@@ -14,7 +14,7 @@ import {
   CertificateIssuer,
   type CertificateOptions,
   certificatePem,
-} from '../../src/io/certificate-issuer.ts'
+} from '../../src/testkit/embedded/security/certificate-issuer.ts'
 import { keyStore, trustStore } from './pkcs12.js'
 
 export type { CertificateOptions }

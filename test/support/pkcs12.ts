@@ -1,6 +1,6 @@
 /** Writes PKCS #12 files (RFC 7292) that OpenSSL and Java read. */
 import { createHash, createHmac, type KeyObject, randomBytes } from 'node:crypto'
-import { der } from '../../src/io/der.ts'
+import { der } from '../../src/testkit/embedded/security/der.ts'
 
 const { explicit, integer, NULL, octets, oid, sequence, set, tagged } = der
 

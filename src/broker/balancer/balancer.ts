@@ -6,11 +6,12 @@
  */
 import { Refused } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'
+import type { Steps } from '../../base/steps.ts'
 import { TaskScope } from '../../io/task-scope.ts'
 import type { MoveReplicas } from '../../machines/cluster/commands.ts'
 import { featureLevels, isEnabled, levelTooLow } from '../../machines/cluster/features.ts'
 import { balancerMoves, type ClusterState, historyOf, type Topic } from '../../machines/cluster/state.ts'
-import type { Steps } from '../../machines/image-codec.ts'
+import { addedBy } from '../../planner/plan.ts'
 import { balancerCalls } from '../../protocol/peer/balancer-calls.ts'
 import type { Leaders } from '../cluster/leaders.ts'
 import type { ClusterLog } from '../controller/cluster-log.ts'
@@ -18,7 +19,6 @@ import type { ClusterQuorum } from '../controller/cluster-quorum.ts'
 import { chooseSuccessor } from '../controller/quorum-step.ts'
 import type { LeadershipTransfers } from '../leaders/leadership-transfers.ts'
 import { keyOf } from '../partitions/partition-table.ts'
-import { addedBy } from './plan.ts'
 import {
   type BalancerDecision,
   type BrokerView,

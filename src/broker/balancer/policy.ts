@@ -1,9 +1,9 @@
 /** Decides what the balancer does next, and why it does nothing. Pure. docs/internals/balancer.md has the reasons. */
-import { countHosts, hostOf, sharingHost } from '../../machines/cluster/hosts.ts'
+import { countHosts, hostOf, sharingHost } from '../../base/hosts.ts'
+import type { Steps } from '../../base/steps.ts'
 import type { MoveReason } from '../../machines/cluster/state.ts'
-import type { Steps } from '../../machines/image-codec.ts'
-import { type DiskBudget, type PlanBroker, type PlanPartition, Tally } from './layout.ts'
-import { type Aim, addedBy, type Move, planMoves } from './plan.ts'
+import { type DiskBudget, type PlanBroker, type PlanPartition, Tally } from '../../planner/layout.ts'
+import { type Aim, addedBy, type Move, planMoves } from '../../planner/plan.ts'
 import { type BrokerPresence, isConnected } from './presence.ts'
 
 export interface DiskUsage {

@@ -2,11 +2,11 @@
 import { Faulted, Refused } from '../../base/errors.ts'
 import type { LoopBudget } from '../../io/loop-budget.ts'
 import type { World } from '../../io/world.ts'
+import { Tally } from '../../planner/layout.ts'
 import { balancerCalls } from '../../protocol/peer/balancer-calls.ts'
 import type { PeerCalls } from '../cluster/peer-calls.ts'
 import type { HostedPartitions } from '../partitions/hosted-partitions.ts'
 import { keyOf } from '../partitions/partition-table.ts'
-import { Tally } from './layout.ts'
 import type { DiskUsage } from './policy.ts'
 
 export interface UsageReportsOptions {

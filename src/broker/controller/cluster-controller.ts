@@ -3,12 +3,12 @@
  */
 
 import { Refused } from '../../base/errors.ts'
+import { countHosts } from '../../base/hosts.ts'
 import { uuidOf } from '../../base/uuid.ts'
 import type { Settings } from '../../config/settings.ts'
 import { checkTieredConfigs, isTiered } from '../../config/tiered-configs.ts'
 import type { Random } from '../../io/world.ts'
 import type { ClusterReplies } from '../../machines/cluster/commands.ts'
-import { countHosts } from '../../machines/cluster/hosts.ts'
 import { skippableProducerIds } from '../../machines/cluster/producer-id-ranges.ts'
 import { checkScramEnabled } from '../../machines/cluster/scram.ts'
 import type { ClusterState } from '../../machines/cluster/state.ts'

@@ -3,7 +3,7 @@
  * controllers. A retired broker in the target is a vacancy. Pure; cluster-quorum.ts performs the steps.
  * @see docs/internals/cluster.md
  */
-import { type HostedBroker, sharingHost } from '../../machines/cluster/hosts.ts'
+import { type HostedBroker, sharingHost } from '../../base/hosts.ts'
 import { haveSameMembers } from '../../raft/membership.ts'
 import { majority } from '../../raft/quorum.ts'
 

@@ -1,12 +1,12 @@
 /** Resolves the regular expressions to which the members of one group subscribe. */
 
 import { assert } from '../../base/assert.ts'
+import type { Steps } from '../../base/steps.ts'
 import type { LoopBudget } from '../../io/loop-budget.ts'
 import { compilePattern, type Pattern } from '../../io/patterns.ts'
 import type { ClusterState, Topic } from '../../machines/cluster/state.ts'
 import type { ModernMember, Profile } from '../../machines/groups/modern/member.ts'
 import { WorkCounter } from '../../machines/groups/work-counter.ts'
-import type { Steps } from '../../machines/image-codec.ts'
 import type { Authorizer } from '../../machines/security/authorizer.ts'
 import { onTopic } from '../../protocol/acl.ts'
 import { isInternalTopic } from '../partitions/internal-topics.ts'

@@ -4,10 +4,10 @@
  */
 import { Refused } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'
+import { othersOnHost } from '../../base/hosts.ts'
 import type { Settings } from '../../config/settings.ts'
 import { TaskScope } from '../../io/task-scope.ts'
 import type { Clock } from '../../io/world.ts'
-import { othersOnHost } from '../../machines/cluster/hosts.ts'
 import { type ClusterState, moveOf } from '../../machines/cluster/state.ts'
 import { peerCalls } from '../../protocol/peer/call-kinds.ts'
 import type { ClusterPeers } from '../cluster/cluster-peers.ts'

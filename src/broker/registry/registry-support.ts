@@ -1,10 +1,10 @@
 /** The broker's side of `RegistryHost` (src/services/registry/host.ts). */
 import { releaseAll } from '../../base/buffer-pool.ts'
 import { Faulted, Refused } from '../../base/errors.ts'
+import { countHosts } from '../../base/hosts.ts'
 import type { LoopBudget } from '../../io/loop-budget.ts'
 import type { Clock } from '../../io/world.ts'
 import { featureLevels, isEnabled, levelTooLow } from '../../machines/cluster/features.ts'
-import { countHosts } from '../../machines/cluster/hosts.ts'
 import { schemasTopicName } from '../../protocol/schemas-topic.ts'
 import { isControl } from '../../records/batch.ts'
 import { type RecordView, readRecords } from '../../records/records.ts'

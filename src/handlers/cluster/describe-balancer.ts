@@ -1,6 +1,7 @@
 /** DescribeBalancer: the controller's account of its balancer, and the rest from this broker's image. */
+
+import { sharingHost } from '../../base/hosts.ts'
 import type { Broker } from '../../broker/broker.ts'
-import { sharingHost } from '../../machines/cluster/hosts.ts'
 import { balancerMoves } from '../../machines/cluster/state.ts'
 import { DescribeBalancer } from '../../protocol/apis/describe-balancer.ts'
 import { handler } from '../handler.ts'

@@ -1,9 +1,9 @@
 /** What CreateTopics and Metadata share: which names are free, and the defaults of a new topic. */
 import { Refused } from '../../base/errors.ts'
+import { countHosts } from '../../base/hosts.ts'
 import type { Broker } from '../../broker/broker.ts'
 import type { TopicToCreate } from '../../broker/controller/controller.ts'
 import { hasMachine, metadataTopicName } from '../../broker/partitions/internal-topics.ts'
-import { countHosts } from '../../machines/cluster/hosts.ts'
 import { schemasTopicName } from '../../protocol/schemas-topic.ts'
 import { isSnapshotsTopic, snapshotsTopicOf } from '../../protocol/snapshot-format.ts'
 

@@ -4,13 +4,13 @@
  */
 
 import { Refused } from '../../base/errors.ts'
+import { hostOf } from '../../base/hosts.ts'
 import { memberOf } from '../../base/member.ts'
 import { isSettingName } from '../../config/settings.ts'
 import type { ClusterChange } from './changes.ts'
 import type { ClusterCommand } from './commands.ts'
 import { checkNamedControllers, namedControllers } from './controllers.ts'
 import { featureLevels, isEnabled } from './features.ts'
-import { hostOf } from './hosts.ts'
 import { diskHistoryOf, registerDisk, replicasOn } from './replaced-disks.ts'
 import type { ClusterState, RegisteredBroker } from './state.ts'
 import { checkDynamic, storedBrokerConfig } from './stored-configs.ts'

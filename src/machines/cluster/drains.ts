@@ -1,9 +1,9 @@
 /** A draining broker gets no new replicas, and the balancer moves away those that it has. */
 import { Refused } from '../../base/errors.ts'
+import { countHosts } from '../../base/hosts.ts'
 import type { ClusterChange } from './changes.ts'
 import type { ClusterCommand } from './commands.ts'
 import { checkEnabled } from './features.ts'
-import { countHosts } from './hosts.ts'
 import { type ClusterState, openBrokers } from './state.ts'
 
 export function drainBroker(

@@ -1,7 +1,7 @@
 /** Chooses the brokers that hold a partition, and checks assignments that users choose. */
 import { Refused } from '../../base/errors.ts'
+import { countHosts, hostOf } from '../../base/hosts.ts'
 import { groupBy } from '../../base/maps.ts'
-import { countHosts, hostOf } from './hosts.ts'
 import { type ClusterState, openBrokers, type RegisteredBroker } from './state.ts'
 
 /** The replicas of each partition, the preferred leader first. */

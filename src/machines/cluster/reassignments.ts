@@ -5,11 +5,11 @@
  * brokers, because the voters may have changed already.
  */
 import { Refused } from '../../base/errors.ts'
+import { sharingHost } from '../../base/hosts.ts'
 import { brokerOf, incarnationMax, memberOf, memberOn } from '../../base/member.ts'
 import type { ClusterChange } from './changes.ts'
 import type { ClusterCommand } from './commands.ts'
 import { checkEnabled, isEnabled } from './features.ts'
-import { sharingHost } from './hosts.ts'
 import { checkReplicas } from './placement.ts'
 import { type ClusterState, moveOf, type Placement, placementOf, type Reassignment } from './state.ts'
 

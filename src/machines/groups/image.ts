@@ -9,6 +9,7 @@
 
 import { Reader } from '../../base/bytes.ts'
 import { child } from '../../base/maps.ts'
+import { runSteps, type Steps } from '../../base/steps.ts'
 import { Writer } from '../../base/writer.ts'
 import {
   array,
@@ -22,7 +23,7 @@ import {
   string,
   type ValueOf,
 } from '../../protocol/notation.ts'
-import { imageVersion, runSteps, type Steps } from '../image-codec.ts'
+import { imageVersion } from '../image-codec.ts'
 import { changesToRebuildShareState } from '../share-state/changes.ts'
 import { applyGroupChange } from './apply.ts'
 import {

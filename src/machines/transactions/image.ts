@@ -4,9 +4,10 @@
  *     int16 version, compact array of entries, tagged fields
  */
 import { Reader } from '../../base/bytes.ts'
+import { runSteps, type Steps } from '../../base/steps.ts'
 import { Writer } from '../../base/writer.ts'
 import { layout, string } from '../../protocol/notation.ts'
-import { imageVersion, runSteps, type Steps } from '../image-codec.ts'
+import { imageVersion } from '../image-codec.ts'
 import { transactionFromWire, transactionShape, transactionToWire } from './changes.ts'
 import { copyPartitions, emptyTransactionsState, type Transaction, type TransactionsState } from './state.ts'
 

@@ -2,7 +2,7 @@
  * The ids, ports and budgets of the brokers of one host. A broker's *slot* is its position on the host, from 0. Ids and
  * ports depend on the slot and not on the number of brokers, so a host grows and shrinks without changing them.
  */
-import { idStride } from '../../base/host-ids.ts'
+import { idStride } from '../../base/hosts.ts'
 
 export const brokersPerHostMax = 64
 const generationStride = 100 * idStride

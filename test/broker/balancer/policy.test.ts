@@ -1,9 +1,9 @@
 /** Properties of the balancer's decisions on random clusters, when it plans again after every single move. */
 
 import t from 'tap'
-import { addedBy, planMoves } from '../../../src/broker/balancer/plan.ts'
+import { runSteps } from '../../../src/base/steps.ts'
 import { type BalancerView, decide, type ReasonedMove } from '../../../src/broker/balancer/policy.ts'
-import { runSteps } from '../../../src/machines/image-codec.ts'
+import { addedBy, planMoves } from '../../../src/planner/plan.ts'
 import fc from '../../support/fast-check.ts'
 import { isLongRun } from '../../support/long-run.ts'
 import { brokerView, partitionView, viewOf } from './views.ts'

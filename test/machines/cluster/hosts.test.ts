@@ -1,7 +1,7 @@
 /** New partitions get at most one replica on each host. */
 import t from 'tap'
+import { sharingHost } from '../../../src/base/hosts.ts'
 import { cluster } from '../../../src/machines/cluster/cluster.ts'
-import { sharingHost } from '../../../src/machines/cluster/hosts.ts'
 import type { ClusterState } from '../../../src/machines/cluster/state.ts'
 import { ask, clusterOn, createTopic, registration } from './decisions.ts'
 

@@ -1,6 +1,6 @@
 /** A coordinator with as many transactional ids as Flink leaves behind: new ones for every checkpoint. */
 import t from 'tap'
-import { runSteps } from '../../../src/machines/image-codec.ts'
+import { runSteps } from '../../../src/base/steps.ts'
 import { transactionSettingDefaults } from '../../../src/machines/transactions/settings.ts'
 import { transactionsMachine } from '../../../src/machines/transactions/transactions.ts'
 import { TransactionalClient, TransactionsHarness } from './harness.ts'

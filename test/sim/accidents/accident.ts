@@ -8,7 +8,7 @@
  * Offsets are used again after a rollback, so the checker of the history does not apply.
  */
 import { partitionName } from '../../../client/base/partition.ts'
-import { idStride } from '../../../src/base/host-ids.ts'
+import { idStride } from '../../../src/base/hosts.ts'
 import { brokerOf } from '../../../src/base/member.ts'
 import { clusterLogName } from '../../../src/broker/partitions/internal-topics.ts'
 import {

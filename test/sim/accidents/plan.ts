@@ -1,6 +1,6 @@
 /** The plans of `--accidents`: a cluster under load and ordinary faults, and then one mistake of its operator. */
 
-import { idStride } from '../../../src/base/host-ids.ts'
+import { idStride } from '../../../src/base/hosts.ts'
 import { SeededRandom } from '../../../src/testkit/world/seeded-random.ts'
 import { firstIdOf } from '../../../src/tools/supervisor/layout.ts'
 import { linksBetween } from '../attack.ts'

@@ -2,10 +2,11 @@
  * The additions of a balancer run. Brokers are drained during the faults. After them the balancer must come to rest,
  * and must heal the loss of a whole host without an operator. Then it is turned off, for the usual checks.
  */
+
+import { sharingHost } from '../../../src/base/hosts.ts'
 import { brokerOf } from '../../../src/base/member.ts'
 import { clusterLogName } from '../../../src/broker/partitions/internal-topics.ts'
 import { isEnabled } from '../../../src/machines/cluster/features.ts'
-import { sharingHost } from '../../../src/machines/cluster/hosts.ts'
 import type { ClusterState } from '../../../src/machines/cluster/state.ts'
 import { DescribeBalancer } from '../../../src/protocol/apis/describe-balancer.ts'
 import { DrainBroker } from '../../../src/protocol/apis/drain-broker.ts'

@@ -28,7 +28,7 @@ export const balancerBugs: readonly Bug[] = [
     scenario: onHosts([1, 2, 3, 1], { kind: 'kill', atMs: 700, node: 3, downMs: 1200 }),
     edits: [
       edit(
-        'broker/balancer/plan',
+        'planner/plan',
         "layout.onHost(others, id) === 0 && layout.fits(draft, id, 'hardLimit')",
         "!others.includes(id) && layout.fits(draft, id, 'hardLimit')",
       ),

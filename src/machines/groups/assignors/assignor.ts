@@ -1,5 +1,5 @@
 /** What the assignors of consumer groups and share groups are given, and how they collect their result. */
-import type { Steps } from '../../image-codec.ts'
+import type { Steps } from '../../../base/steps.ts'
 import type { AssignedTopic } from '../modern/group.ts'
 import { type Assignment, ascending } from '../modern/partitions.ts'
 import type { WorkCounter } from '../work-counter.ts'

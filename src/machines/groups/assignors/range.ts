@@ -5,7 +5,7 @@
  */
 
 import { child } from '../../../base/maps.ts'
-import type { Steps } from '../../image-codec.ts'
+import type { Steps } from '../../../base/steps.ts'
 import type { Assignment } from '../modern/partitions.ts'
 import { WorkCounter } from '../work-counter.ts'
 import { type Assignee, type Cohort, subscribersOf } from './assignor.ts'

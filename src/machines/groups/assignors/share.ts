@@ -3,7 +3,7 @@
  * When there are more members than partitions, all partitions are shared by about equally many. Members keep their
  * previous partitions where the balance allows. @source KIP-932
  */
-import type { Steps } from '../../image-codec.ts'
+import type { Steps } from '../../../base/steps.ts'
 import type { Assignment } from '../modern/partitions.ts'
 import { WorkCounter } from '../work-counter.ts'
 import { type Cohort, collectTargets, type PartitionKey } from './assignor.ts'

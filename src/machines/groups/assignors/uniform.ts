@@ -5,7 +5,7 @@
  */
 import { assert } from '../../../base/assert.ts'
 import { KeyedHeap } from '../../../base/heap.ts'
-import type { Steps } from '../../image-codec.ts'
+import type { Steps } from '../../../base/steps.ts'
 import type { AssignedTopic } from '../modern/group.ts'
 import type { Assignment } from '../modern/partitions.ts'
 import { WorkCounter } from '../work-counter.ts'

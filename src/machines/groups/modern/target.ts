@@ -3,7 +3,7 @@
  * group does not stall the event loop. A command then installs it.
  */
 import { groupBy } from '../../../base/maps.ts'
-import type { Steps } from '../../image-codec.ts'
+import type { Steps } from '../../../base/steps.ts'
 import type { Assignor, Cohort } from '../assignors/assignor.ts'
 import { rangeAssignor } from '../assignors/range.ts'
 import { shareAssignor } from '../assignors/share.ts'

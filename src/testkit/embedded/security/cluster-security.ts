@@ -36,7 +36,7 @@ export class ClusterSecurity {
 
   static async prepare(options: SecurityOptions = {}): Promise<ClusterSecurity> {
     if (!options.tls) return new ClusterSecurity(options, null)
-    const { CertificateIssuer, certificatePem } = await import('../../../io/certificate-issuer.ts')
+    const { CertificateIssuer, certificatePem } = await import('./certificate-issuer.ts')
     const issuer = new CertificateIssuer({ notAfter })
     const issue = (commonName: string): KeyPairPem => {
       const { key, chain } = issuer.issueChain({

@@ -1,7 +1,7 @@
 /** `lograft cluster rebalance` */
 
-import { addedBy } from '../../../broker/balancer/plan.ts'
 import { nodeWorld } from '../../../io/node-world.ts'
+import { addedBy } from '../../../planner/plan.ts'
 import { byteSize, count, duration } from '../format.ts'
 import { bytesToCopy, type Proposal } from '../rebalance/proposal.ts'
 import {

@@ -1,7 +1,7 @@
 /** Decides which moves of a plan start next, from the layout of the cluster. Pure. */
 import { partitionNames } from '../../../../client/admin/polling.ts'
 import { partitionName } from '../../../../client/base/partition.ts'
-import { addedBy, isSameOrder } from '../../../broker/balancer/plan.ts'
+import { addedBy, isSameOrder } from '../../../planner/plan.ts'
 import { CommandError } from '../errors.ts'
 import { brokerNames } from '../format.ts'
 import type { ClusterLayout, LaidOutPartition } from './layout.ts'

@@ -9,7 +9,7 @@ import type { Admin } from '../../../../client/admin/admin.ts'
 import type { PlannedMove } from '../../../../client/admin/decommission-plan.ts'
 import { KafkaError } from '../../../../client/base/errors.ts'
 import { groupBy } from '../../../base/maps.ts'
-import { addedBy } from '../../../broker/balancer/plan.ts'
+import { addedBy } from '../../../planner/plan.ts'
 import { CommandError } from '../errors.ts'
 
 const rates = ['leader.replication.throttled.rate', 'follower.replication.throttled.rate'] as const

@@ -1,7 +1,7 @@
 /** `lograft start --brokers N`: runs several brokers under a supervisor until it receives a signal. */
 
 import { type AddressInfo, createServer, type Server } from 'node:net'
-import { defaultHostName, idStride } from '../../../base/host-ids.ts'
+import { defaultHostName, idStride } from '../../../base/hosts.ts'
 import { furtherBrokerIds, furtherBrokersDirectory } from '../../../broker/storage/host-directory.ts'
 import { readIdentity } from '../../../broker/storage/identity.ts'
 import { NodeClock } from '../../../io/node-clock.ts'

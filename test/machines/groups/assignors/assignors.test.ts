@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict'
 import t from 'tap'
+import { runSteps } from '../../../../src/base/steps.ts'
 import type { Assignor, Cohort } from '../../../../src/machines/groups/assignors/assignor.ts'
 import { rangeAssignor } from '../../../../src/machines/groups/assignors/range.ts'
 import { shareAssignor } from '../../../../src/machines/groups/assignors/share.ts'
 import { uniformAssignor } from '../../../../src/machines/groups/assignors/uniform.ts'
 import type { Assignment } from '../../../../src/machines/groups/modern/partitions.ts'
-import { runSteps } from '../../../../src/machines/image-codec.ts'
 import fc from '../../../support/fast-check.ts'
 
 type Targets = ReadonlyMap<string, Assignment>

@@ -1,6 +1,6 @@
 /** What depends on time, failures or size. test/handlers/groups/conformance has the plain conversations. */
 import t from 'tap'
-import { runSteps } from '../../../../src/machines/image-codec.ts'
+import { runSteps } from '../../../../src/base/steps.ts'
 import { encodeAssignment, encodeSubscription } from '../../../../src/protocol/consumer-protocol.ts'
 import { Client, stabilize } from '../harness.ts'
 import { rebalanceMs, Stage, sessionMs } from './stage.ts'

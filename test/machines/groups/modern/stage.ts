@@ -1,4 +1,6 @@
 /** A groups machine with a catalog of topics, and the broker's part in computing target assignments. */
+
+import { runSteps } from '../../../../src/base/steps.ts'
 import { uuidOf } from '../../../../src/base/uuid.ts'
 import type { JoinCommand, JoinReply } from '../../../../src/machines/groups/commands.ts'
 import type {
@@ -11,7 +13,6 @@ import { type CatalogTopic, emptyCluster } from '../../../../src/machines/groups
 import type { PartitionList } from '../../../../src/machines/groups/modern/partitions.ts'
 import { computeTarget, snapshotOf } from '../../../../src/machines/groups/modern/target.ts'
 import type { GroupSettings } from '../../../../src/machines/groups/settings.ts'
-import { runSteps } from '../../../../src/machines/image-codec.ts'
 import { type Call, GroupsHarness } from '../harness.ts'
 
 export const sessionMs = 45_000

@@ -1,6 +1,6 @@
 /** The planner's working copy of a cluster: where each replica will be, and where one may go. Pure. */
-import { hostOf } from '../../machines/cluster/hosts.ts'
-import type { Steps } from '../../machines/image-codec.ts'
+import { hostOf } from '../base/hosts.ts'
+import type { Steps } from '../base/steps.ts'
 
 export interface PlanBroker {
   readonly nodeId: number

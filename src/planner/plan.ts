@@ -3,7 +3,7 @@
  * partition on one host, or leaves it with fewer replicas. docs/internals/balancer.md has the reasons.
  */
 
-import type { Steps } from '../../machines/image-codec.ts'
+import type { Steps } from '../base/steps.ts'
 import { evenOut } from './even-out.ts'
 import { lowest, type PartitionDraft, type PlanBroker, PlannedLayout, type PlanPartition } from './layout.ts'
 import { evenOutTraffic, preferLeader } from './leader-traffic.ts'

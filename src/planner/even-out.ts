@@ -6,7 +6,7 @@
  * a partition forbid those, a chain of moves through other brokers may still help. It is an augmenting path of a flow
  * network, so no more even result exists when none is left.
  */
-import type { Steps } from '../../machines/image-codec.ts'
+import type { Steps } from '../base/steps.ts'
 
 export interface BalancedRole<Item> {
   holders(item: Item): readonly number[]

@@ -3,7 +3,7 @@
  * it ends; and only a clear gain counts, so noise in the measurement changes nothing.
  */
 
-import type { Steps } from '../../machines/image-codec.ts'
+import type { Steps } from '../base/steps.ts'
 import { lowest, type PartitionDraft, type PlannedLayout, Tally } from './layout.ts'
 
 /** What leading a partition costs without traffic, in bytes per second. It spreads idle partitions by their number. */

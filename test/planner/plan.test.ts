@@ -1,11 +1,11 @@
 import t from 'tap'
-import type { PlacedPartition } from '../../../client/admin/decommission-plan.ts'
-import { partitionName } from '../../../client/base/partition.ts'
-import { groupBy } from '../../../src/base/maps.ts'
-import type { PlanPartition } from '../../../src/broker/balancer/layout.ts'
-import { addedBy, type Goal, planMoves } from '../../../src/broker/balancer/plan.ts'
-import { runSteps } from '../../../src/machines/image-codec.ts'
-import fc from '../../support/fast-check.ts'
+import type { PlacedPartition } from '../../client/admin/decommission-plan.ts'
+import { partitionName } from '../../client/base/partition.ts'
+import { groupBy } from '../../src/base/maps.ts'
+import { runSteps } from '../../src/base/steps.ts'
+import type { PlanPartition } from '../../src/planner/layout.ts'
+import { addedBy, type Goal, planMoves } from '../../src/planner/plan.ts'
+import fc from '../support/fast-check.ts'
 
 type RebalanceGoal = Omit<Goal, 'aims'>
 const planOf = (partitions: readonly PlanPartition[], goal: RebalanceGoal) =>

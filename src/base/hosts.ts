@@ -1,5 +1,10 @@
 /** Hosts, the hard failure domain: the brokers with the same `lograft.host` fail together. */
-import { defaultHostName, idStride } from '../../base/host-ids.ts'
+
+/** The id of a host's first broker must be lower, so that `start --brokers` never derives the same id on two hosts. */
+export const idStride = 1000
+
+/** The name that `start --brokers` gives a host without `lograft.host`. */
+export const defaultHostName = (firstId: number): string => `host-${firstId}`
 
 export interface HostedBroker {
   readonly id: number
