@@ -49,6 +49,14 @@ export interface ListenerContext extends SessionContext {
   onClosed(connection: ClientConnection): void
 }
 
+type ConnectionState =
+  | { readonly kind: 'open' }
+  /** No more requests start. Those in progress still get their responses. */
+  | { readonly kind: 'finishing' }
+  /** The broker has ended its side, and waits for the client to do the same. */
+  | { readonly kind: 'ended'; readonly sinceMs: number }
+  | { readonly kind: 'closed' }
+
 /** Bytes that a client may send after the end of its connection, before the connection is destroyed. */
 const discardedBytesMax = 1024 * 1024
 /** Responses up to this size are written even when the turn's budget is spent: writing costs less than waiting. */
@@ -86,11 +94,8 @@ export class ClientConnection implements Caller, ProducerConnection, WaitingRead
   /** The bytes reserved in `responseMemory` for a response whose records are being read from the log. */
   #reservedBytes = 0
   #lastActiveMs: number
-  /** When the connection began to close, after which it starts no more requests; null while it is open. */
-  #closingSinceMs: number | null = null
-  #hasEnded = false
+  #state: ConnectionState = { kind: 'open' }
   #discardedBytes = 0
-  #isClosed = false
 
   constructor(
     connection: Connection,
@@ -141,14 +146,14 @@ export class ClientConnection implements Caller, ProducerConnection, WaitingRead
    * pipelined requests have small responses and reserve nothing.
    */
   readonly reserve = (bytes: number): number => {
-    const granted = this.#isClosed ? 0 : this.#listener.responseMemory.reserve(bytes)
+    const granted = this.#state.kind === 'closed' ? 0 : this.#listener.responseMemory.reserve(bytes)
     this.#reservedBytes += granted
     return granted
   }
 
   /** Closes the connection when the requests in progress are complete. No other request starts. */
   finish(): void {
-    this.#closingSinceMs ??= this.#listener.clock.monotonic()
+    if (this.#state.kind === 'open') this.#state = { kind: 'finishing' }
     this.#nextRequest = null
     this.#maybeEnd()
     this.#updateReading()
@@ -160,7 +165,7 @@ export class ClientConnection implements Caller, ProducerConnection, WaitingRead
     // Stay paused for the rest of the turn, in which the connection's next batch may begin to wait.
     this.#listener.clock.soon(() => {
       this.#pipeline.pauses.delete(wait)
-      if (!this.#isClosed) this.#startRequests()
+      this.#startRequests()
     })
   }
 
@@ -176,9 +181,10 @@ export class ClientConnection implements Caller, ProducerConnection, WaitingRead
   check(nowMs: number): void {
     if (this.#enforceSessionLimits(nowMs)) return
     const { limits } = this.#listener
-    const stalledSinceMs = this.#responses.stalledSinceMs ?? (this.#hasEnded ? this.#closingSinceMs : null)
+    const state = this.#state
+    const stalledSinceMs = this.#responses.stalledSinceMs ?? (state.kind === 'ended' ? state.sinceMs : null)
     if (stalledSinceMs !== null && nowMs - stalledSinceMs > limits.stalledMs) {
-      const what = this.#hasEnded ? 'did not close its side' : 'read none of its responses'
+      const what = state.kind === 'ended' ? 'did not close its side' : 'read none of its responses'
       this.#report('info', 'connection.stalled', `${what} for ${limits.stalledMs} ms`)
       this.destroy()
       return
@@ -188,7 +194,7 @@ export class ClientConnection implements Caller, ProducerConnection, WaitingRead
       this.throttle.check()
       return
     }
-    if (this.#closingSinceMs !== null || !this.#pipeline.isEmpty || stalledSinceMs !== null) return
+    if (state.kind !== 'open' || !this.#pipeline.isEmpty || stalledSinceMs !== null) return
     if (this.#decoder.partialBytes > 0) this.#checkPartial(nowMs)
     else if (nowMs - this.#lastActiveMs > limits.idleMs) {
       this.#report('debug', 'connection.idle', `idle for ${limits.idleMs} ms`)
@@ -211,7 +217,7 @@ export class ClientConnection implements Caller, ProducerConnection, WaitingRead
   }
 
   #received(chunk: Buffer): void {
-    if (this.#closingSinceMs !== null) {
+    if (this.#state.kind !== 'open') {
       this.#discardedBytes += chunk.length
       if (this.#discardedBytes > discardedBytesMax) this.destroy()
       return
@@ -228,7 +234,7 @@ export class ClientConnection implements Caller, ProducerConnection, WaitingRead
 
   #startRequests(): void {
     try {
-      while (this.#closingSinceMs === null && !this.throttle.isMuted && !this.#isBlocked()) {
+      while (this.#state.kind === 'open' && !this.throttle.isMuted && !this.#isBlocked()) {
         const next = this.#nextRequest ?? this.#decodeNext()
         this.#nextRequest = next
         if (next === null) break
@@ -294,7 +300,7 @@ export class ClientConnection implements Caller, ProducerConnection, WaitingRead
     this.#heldBytes += bytes
     const end = (): void => {
       this.#heldBytes -= bytes
-      if (this.#isClosed) this.#memory.release(bytes)
+      if (this.#state.kind === 'closed') this.#memory.release(bytes)
     }
     until.then(end, end)
   }
@@ -313,7 +319,7 @@ export class ClientConnection implements Caller, ProducerConnection, WaitingRead
 
   #sendCompleted(): void {
     this.#isSending = false
-    if (this.#isClosed) return
+    if (this.#state.kind === 'closed') return
     const { buffers, references, frameBytes } = this.#pipeline.takeCompleted()
     const nowMs = this.#listener.clock.monotonic()
     this.#lastActiveMs = nowMs
@@ -366,23 +372,20 @@ export class ClientConnection implements Caller, ProducerConnection, WaitingRead
    * @param request the request that failed; null when the error is in the byte stream
    */
   #fail(error: unknown, request: PendingRequest | null): void {
-    if (this.#isClosed) return
+    if (this.#state.kind === 'closed') return
     const { level, event, message, ...details } = failureEvent(error, request?.route)
     this.#report(level, event, message, details)
-    this.#closingSinceMs ??= this.#listener.clock.monotonic()
-    this.#nextRequest = null
     if (request !== null) {
       this.#pipeline.drop(request)
       this.#releaseReserved()
     }
-    this.#maybeEnd()
+    this.finish()
   }
 
   #maybeEnd(): void {
-    if (this.#closingSinceMs === null || this.#hasEnded || !this.#pipeline.isEmpty) return
-    if (this.#responses.waitingBytes > 0) return
-    this.#hasEnded = true
-    this.#closingSinceMs = this.#listener.clock.monotonic()
+    if (this.#state.kind !== 'finishing' || !this.#pipeline.isEmpty || this.#responses.waitingBytes > 0)
+      return
+    this.#state = { kind: 'ended', sinceMs: this.#listener.clock.monotonic() }
     this.#connection.end()
     this.#updateReading()
   }
@@ -392,10 +395,10 @@ export class ClientConnection implements Caller, ProducerConnection, WaitingRead
    * the socket is read again, to notice when the client closes.
    */
   #updateReading(): void {
-    if (this.#isClosed) return
+    if (this.#state.kind === 'closed') return
     // A connection that waits for its next turn keeps its place in the line for memory.
     const mayRead = this.#wantsMore() && this.#memory.mayRead(this) && !this.#share.isWaiting
-    const isReading = this.#hasEnded || mayRead
+    const isReading = this.#state.kind === 'ended' || mayRead
     if (isReading === this.#isReading) return
     this.#isReading = isReading
     if (isReading) this.#connection.resume()
@@ -405,7 +408,7 @@ export class ClientConnection implements Caller, ProducerConnection, WaitingRead
   #wantsMore(): boolean {
     // A muted connection is read until its next request begins, to notice a client that leaves.
     const isHeld = this.#nextRequest !== null || (this.throttle.isMuted && this.#decoder.partialBytes > 0)
-    const isFree = this.#closingSinceMs === null && !isHeld && !this.#isBlocked()
+    const isFree = this.#state.kind === 'open' && !isHeld && !this.#isBlocked()
     // While request memory is full, a connection with requests in progress stays out of the line for memory: completing
     // its requests frees some.
     if (isFree && (this.#pipeline.isEmpty || !this.#memory.isFull)) return true
@@ -414,7 +417,7 @@ export class ClientConnection implements Caller, ProducerConnection, WaitingRead
   }
 
   #closed(): void {
-    this.#isClosed = true
+    this.#state = { kind: 'closed' }
     this.#pipeline.drop()
     this.#releaseReserved()
     this.#responses.close()
