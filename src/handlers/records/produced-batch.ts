@@ -8,6 +8,7 @@
  * The records belong to the request, which releases them when all its batches are done. So they are never read in that
  * state, and work that may outlast a timeout gets a copy.
  */
+import { assert } from '../../base/assert.ts'
 import type { ErrorName } from '../../base/error-codes.ts'
 import { Refused } from '../../base/errors.ts'
 import { isClosedToClients } from '../../broker/partitions/internal-topics.ts'
@@ -17,11 +18,9 @@ import { WaitList } from '../../io/waiting.ts'
 import type { Topic } from '../../machines/cluster/state.ts'
 import { batchHeaderSize, crc } from '../../records/batch.ts'
 import type { RecordError } from '../../records/validate.ts'
-import type { ValidBatch, Verdict } from '../../records/validate-records.ts'
 import { findPartitionOf } from '../find-partition.ts'
 import type { BatchIdentity } from '../produce-order.ts'
-import { joinTransaction } from '../transactions/join-transaction.ts'
-import { type Checked, nextAdmissionStep, type ProduceTerms, unchecked } from './admission.ts'
+import { BatchAdmission, type ProduceTerms, type WaitingBatch } from './admission.ts'
 import { commitTimeoutMs } from './until-committed.ts'
 
 type BatchState =
@@ -48,7 +47,7 @@ const retriedErrors: ReadonlySet<ErrorName> = new Set([
 /** The least time for which acks 0 and 1 may wait, in ms. Kafka ignores their timeout, so clients may send any. */
 const backPressureMs = 30_000
 
-export class ProducedBatch implements BatchIdentity {
+export class ProducedBatch implements BatchIdentity, WaitingBatch {
   readonly topicId: string
   readonly index: number
   readonly checksum: number
@@ -80,13 +79,13 @@ export class ProducedBatch implements BatchIdentity {
     const partition = this.#findPartition()
     if ('code' in partition) {
       if (retriedErrors.has(partition.code)) this.#expectRetry()
-      this.#settle(partition)
+      this.settle(partition)
       return
     }
     const { broker, version, arrivedMs } = this.#terms.context
     this.logStartOffset = partition.start
     broker.validator.validate(partition, this.#records, { version, nowMs: arrivedMs }, (verdict) =>
-      this.#admit(partition, verdict),
+      this.#admit(new BatchAdmission(partition, verdict, this.#terms)),
     )
   }
 
@@ -101,7 +100,7 @@ export class ProducedBatch implements BatchIdentity {
       this.state === 'waiting'
         ? 'still waiting for the replicas, the transaction coordinator or the schema registry at the timeout'
         : 'not committed within the timeout, but it may still be'
-    this.#settle({ code: 'REQUEST_TIMED_OUT', detail })
+    this.settle({ code: 'REQUEST_TIMED_OUT', detail })
   }
 
   #findPartition(): Partition | Refusal {
@@ -114,121 +113,51 @@ export class ProducedBatch implements BatchIdentity {
   }
 
   /** Appends the batch at once if possible, and otherwise in its turn. */
-  #admit(partition: Partition, verdict: Verdict): void {
+  #admit(admission: BatchAdmission): void {
+    const { partition } = admission
     const { produceOrder } = this.#terms.context
-    const isReady =
-      !produceOrder.hasWaiting(partition) &&
-      ('code' in verdict || nextAdmissionStep(partition, verdict, this.#terms, unchecked) === 'append')
-    if (isReady) {
-      this.#append(partition, verdict, unchecked)
-      return
-    }
-    const sequence = producerSequence(this.#records)
-    this.#enterTimed('waiting', partition)
-    produceOrder.enqueue(partition, async () => {
-      const isOffered = this.state === 'waiting' && (await this.#takeSteps(partition, verdict))
-      if (!isOffered) this.#refuseSuccessors(partition, sequence, 'NOT_ENOUGH_REPLICAS')
-    })
+    if (produceOrder.hasWaiting(partition) || admission.mustWait) {
+      const sequence = producerSequence(this.#records)
+      this.#enterTimed('waiting', partition)
+      produceOrder.enqueue(partition, async () => {
+        if (this.isWaiting) await admission.run(this)
+        if (!admission.hasReachedPartition) this.#refuseSuccessors(partition, sequence, 'NOT_ENOUGH_REPLICAS')
+      })
+    } else this.append(admission)
   }
 
-  /** Returns whether the batch was offered to the partition, which a timeout or the coordinator may prevent. */
-  async #takeSteps(partition: Partition, verdict: Verdict): Promise<boolean> {
-    if ('code' in verdict) {
-      this.#append(partition, verdict, unchecked)
-      return true
-    }
-    const { context, transactionalId } = this.#terms
-    const timedOut = this.changed().then(() => null)
-    let checked = unchecked
-    while (this.state === 'waiting') {
-      const step = nextAdmissionStep(partition, verdict, this.#terms, checked)
-      if (step !== 'awaitLeader') partition.proposalQueue.leave(verdict)
-      switch (step) {
-        case 'joinTransaction': {
-          checked = { ...checked, verification: partition.startVerification(verdict.records) }
-          const joined = joinTransaction(context, transactionalId, partition, verdict.records)
-          const refusal = await Promise.race([joined, timedOut])
-          if (refusal !== null) this.#settle(refusal)
-          break
-        }
-        case 'loadSchemas': {
-          const refusal = await Promise.race([partition.loadSchemas(verdict), timedOut])
-          checked = { ...checked, areSchemasLoaded: true, refusal }
-          break
-        }
-        case 'compareSnapshots': {
-          const compared = Promise.race([context.broker.lostOffsets.compare(partition), timedOut])
-          await context.produceOrder.connection.pauseUntil(compared)
-          break
-        }
-        case 'awaitLeader': {
-          const turn = Promise.race([partition.proposalQueue.wait(verdict), timedOut])
-          // Leave further requests in the socket, so that a slow partition does not fill the memory for requests.
-          await context.produceOrder.connection.pauseUntil(turn)
-          break
-        }
-        case 'appendToRegistry':
-          return await this.#appendToRegistry(partition, verdict, checked)
-        case 'publishSnapshot':
-          await this.#publishSnapshot(partition, verdict)
-          return true
-        case 'append':
-          this.#append(partition, verdict, checked)
-          return true
-      }
-    }
-    partition.proposalQueue.leave(verdict)
-    return false
+  get isWaiting(): boolean {
+    return this.state === 'waiting'
   }
 
-  /** Resolves with false if the batch times out first. */
-  async #appendToRegistry(partition: Partition, verdict: ValidBatch, checked: Checked): Promise<boolean> {
-    let isOffered = false
-    this.#terms.context.broker.directWrites.admit(partition, Buffer.from(verdict.records), (refusal) => {
-      isOffered = this.state === 'waiting'
-      if (isOffered) this.#append(partition, verdict, { ...checked, refusal })
-    })
-    await this.changed()
-    return isOffered
-  }
-
-  /** Resolves when the batch is done. The publication continues after a timeout. */
-  #publishSnapshot(partition: Partition, verdict: ValidBatch): Promise<void> {
-    const { broker, version, arrivedMs } = this.#terms.context
-    const records = Buffer.from(verdict.records)
-    const options = { version, nowMs: arrivedMs, isForAll: true, verdict: { ...verdict, records } }
+  handOver(committed: Promise<number>): Promise<void> {
     this.#enter('committing')
-    void broker.snapshots.publish(partition, records, options).then(
+    void committed.then(
       (offset) => {
         this.baseOffset = offset
-        this.#settle(null)
+        this.settle(null)
       },
       (error: unknown) => {
         if (!(error instanceof Refused)) throw error
-        this.#settle(error)
+        this.settle(error)
       },
     )
     return this.changed()
   }
 
-  /** An invalid batch goes to the partition too, because another error, such as lost leadership, may take precedence. */
-  #append(partition: Partition, verdict: Verdict, { verification, refusal }: Checked): void {
-    const { context, acks, expectedEnd } = this.#terms
-    const { version, arrivedMs, produceOrder } = context
+  append(admission: BatchAdmission): void {
+    assert(
+      this.state === 'validating' || this.isWaiting,
+      'a batch is appended once, before its memory is released',
+    )
+    const { partition, verdict } = admission
+    const { produceOrder } = this.#terms.context
     const overtaking =
       this.#isRetriedInOrder && produceOrder.wouldOvertake(this)
         ? new Refused('NOT_ENOUGH_REPLICAS', 'an earlier batch was rejected; send it again first')
         : null
     try {
-      if (expectedEnd !== undefined) checkLogEnd(partition, expectedEnd)
-      const appended = partition.append(this.#records, {
-        version,
-        nowMs: arrivedMs,
-        isForAll: acks === -1,
-        verification,
-        refusal: refusal ?? overtaking,
-        verdict,
-      })
+      const appended = admission.append(this.#records, overtaking)
       if (this.#isRetriedInOrder) produceOrder.placed(this)
       this.#acknowledge(partition, appended)
     } catch (error) {
@@ -248,7 +177,7 @@ export class ProducedBatch implements BatchIdentity {
     const onSettled = (refusal: Refused | null): void => {
       // The next leader may lack a batch that has failed here.
       if (refusal !== null) this.#refuseSuccessors(partition, sequence, 'NOT_LEADER_OR_FOLLOWER')
-      this.#settle(refusal)
+      this.settle(refusal)
     }
     // Far ahead of the quorum even acks 0 and 1 wait for it, which limits what a failover can lose.
     if (acks === -1 || partition.uncommittedBytes > context.broker.settings.knobs.uncommittedBytesMax / 4) {
@@ -257,7 +186,7 @@ export class ProducedBatch implements BatchIdentity {
     } else if (acks === 1) {
       this.#enter('writing')
       partition.replica.onWritten(endOffset, epoch, onSettled)
-    } else this.#settle(null)
+    } else this.settle(null)
   }
 
   /** Settles a batch that the partition has refused. The partition itself remembers one that has a sequence. */
@@ -265,8 +194,8 @@ export class ProducedBatch implements BatchIdentity {
     if (retriedErrors.has(refusal.code) && producerSequence(this.#records) === null) this.#expectRetry()
     if (refusal.code === 'OUT_OF_ORDER_SEQUENCE_NUMBER' && this.#terms.acks !== 0) {
       this.#enter('confirmingGap')
-      void partition.refusalOfGap(this.#records, refusal).then((confirmed) => this.#settle(confirmed))
-    } else this.#settle(refusal)
+      void partition.refusalOfGap(this.#records, refusal).then((confirmed) => this.settle(confirmed))
+    } else this.settle(refusal)
   }
 
   /** Keeps the batches that are pipelined behind this one from overtaking its retry. */
@@ -291,7 +220,7 @@ export class ProducedBatch implements BatchIdentity {
     this.#enter(state)
   }
 
-  #settle(refusal: Refusal | null): void {
+  settle(refusal: Refusal | null): void {
     if (this.state === 'done') return
     this.refusal = refusal
     this.#enter('done')
@@ -301,15 +230,4 @@ export class ProducedBatch implements BatchIdentity {
     this.state = state
     this.#untilChanged?.resolveAll()
   }
-}
-
-/**
- * Checks the condition of ConditionalProduce. Nothing may be awaited between this check and the append. A broker that
- * does not lead the partition passes it, since its append fails with a more precise error.
- * @throws Refused OFFSET_OUT_OF_RANGE
- */
-function checkLogEnd(partition: Partition, expectedEnd: number): void {
-  const { end } = partition.replica.log
-  if (end === expectedEnd || partition.refusal(-1) !== null) return
-  throw new Refused('OFFSET_OUT_OF_RANGE', `${partition.name} ends at offset ${end}, not at ${expectedEnd}`)
 }
