@@ -63,6 +63,10 @@ export class Semaphore {
 export class WaitList {
   #waiting: { readonly resolve: () => void; readonly reject: (error: unknown) => void }[] = []
 
+  get size(): number {
+    return this.#waiting.length
+  }
+
   wait(): Promise<void> {
     return new Promise((resolve, reject) => this.#waiting.push({ resolve, reject }))
   }

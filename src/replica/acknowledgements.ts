@@ -1,4 +1,5 @@
 /** The callers that wait until their batch is written on the leader (acks=1) or committed (acks=all). */
+import { assert } from '../base/assert.ts'
 import type { Refused } from '../base/errors.ts'
 import type { Log } from '../log/log.ts'
 import { majority } from '../raft/quorum.ts'
@@ -15,6 +16,8 @@ export class Acknowledgements {
   readonly #highWatermark: Pick<HighWatermark, 'offset'>
   readonly #untilWritten = new Waiters()
   readonly #untilCommitted = new Waiters()
+  /** The epoch in which the waiting callers' batches were appended. */
+  #epoch = -1
   /** The voters that must hold a batch durably before it is acknowledged. A majority must in any case. */
   minInsyncReplicas = 1
 
@@ -36,13 +39,22 @@ export class Acknowledgements {
     return Math.min(highWatermark, this.#log.offsetAt(this.#raft.durableOn(minInsyncReplicas)))
   }
 
+  get isEmpty(): boolean {
+    return this.#untilWritten.size + this.#untilCommitted.size === 0
+  }
+
   add(level: AckLevel, endOffset: number, callback: OnSettled): void {
+    if (this.isEmpty) this.#epoch = this.#raft.epoch
     const waiters = level === 'written' ? this.#untilWritten : this.#untilCommitted
     waiters.add(endOffset, callback)
   }
 
   /** Calls back, at the end of a turn, for everything that has reached its level. */
   release(): void {
+    if (this.isEmpty) return
+    // In a later epoch the same offsets may hold another leader's records.
+    const stillLeads = this.#raft.role === 'leader' && this.#raft.epoch === this.#epoch
+    assert(stillLeads, 'a batch is acknowledged by the leader of its epoch')
     if (this.#untilWritten.size > 0) this.#untilWritten.release(this.endOf('written'))
     if (this.#untilCommitted.size > 0) this.#untilCommitted.release(this.endOf('committed'))
   }

@@ -22,9 +22,8 @@ import { decodeManifestState } from '../log/state/manifest-format.ts'
 import type { Event } from '../raft/event.ts'
 import { isJoint, members, type PlacedMembership } from '../raft/membership.ts'
 import type { AppendRequest, Envelope, InstallRequest, Message } from '../raft/message.ts'
-import { majority } from '../raft/quorum.ts'
 import type { Raft } from '../raft/raft.ts'
-import type { ImagePieceRequest, LogRead, Operation, Ready } from '../raft/ready.ts'
+import type { ImagePieceRequest, Operation, Ready } from '../raft/ready.ts'
 import type { Divergence } from '../raft/restores.ts'
 import { batchSize, stamp } from '../records/batch.ts'
 import { type AckLevel, Acknowledgements } from './acknowledgements.ts'
@@ -34,12 +33,13 @@ import { BallotWriter } from './ballot-writer.ts'
 import type { LivenessEvent } from './broker-heartbeats.ts'
 import { Confirmations } from './confirmations.ts'
 import { Diverged } from './diverged.ts'
+import { FollowerReads } from './follower-reads.ts'
 import { HighWatermark } from './high-watermark.ts'
 import { ImageReceiver, ImageSender } from './image-transfer.ts'
-import { appendLogEntries, areBatchesIntact, type LogEntries, readLogEntries } from './log-entries.ts'
+import { appendLogEntries, areBatchesIntact, type LogEntries } from './log-entries.ts'
 import { LogStartAdvances } from './log-start-advances.ts'
 import { LogSync } from './log-sync.ts'
-import type { FollowerThrottle, HostedMember, MemberHost } from './member-host.ts'
+import type { HostedMember, MemberHost } from './member-host.ts'
 import { isClosed, isOffline, leadershipLost, notLeader, tooMuchUncommitted } from './refusals.ts'
 import type { Proposed, Replica, ReplicaSettings, ReplicaStatus } from './replica.ts'
 import type { ReplicaEvent } from './replica-event.ts'
@@ -52,8 +52,6 @@ import type { OnSettled } from './waiters.ts'
 import type { WatermarkFile } from './watermark-file.ts'
 
 const noBytes = Buffer.alloc(0)
-/** The delay before a read for a follower is repeated when no file descriptor was free. */
-const shortageRetryMs = 100
 
 export type KeepTail = (offset: number, endOffset: number) => Promise<void>
 
@@ -77,18 +75,21 @@ export interface QuorumMemberOptions {
   readonly slowLeader: SlowLeaderSettings | null
 }
 
-/** The state of which listeners were last notified. */
-interface Notified {
-  readonly role: Replica['role'] | ''
-  readonly epoch: number
-  readonly isReady: boolean
-  readonly acceptsProposals: boolean
-  readonly leaderId: number
-  readonly start: number
-  readonly membership: PlacedMembership
-  readonly isMembershipCommitted: boolean
-  readonly isStandIn: boolean
-}
+type MemberState =
+  | { readonly kind: 'running' }
+  /** The end of the log is being copied before a truncation, so no message may change the log. */
+  | { readonly kind: 'keepingTail' }
+  /** Before it closes, the member syncs its log and responds to waiting callers. It accepts nothing new. */
+  | { readonly kind: 'flushing' }
+  | { readonly kind: 'closed' }
+  /** This state is final: closing a failed member only releases its files. */
+  | { readonly kind: 'failed'; readonly fault: Faulted }
+
+/** What listeners were last notified of. */
+type Notified = Pick<
+  QuorumMember,
+  'role' | 'epoch' | 'isReady' | 'leaderId' | 'membership' | 'isMembershipCommitted' | 'isStandIn'
+> & { readonly acceptsProposals: boolean; readonly start: number }
 
 export class QuorumMember implements Replica, HostedMember {
   readonly name: string
@@ -112,20 +113,14 @@ export class QuorumMember implements Replica, HostedMember {
   readonly #slowLeader: SlowLeader | null
   readonly #listeners = new Set<(replica: Replica) => void>()
   readonly #untilReady = new WaitList()
-  /** null while no caller waits, so that a turn need not ask the core. */
-  #untilVerified: WaitList | null = null
-  /** Reads for followers that wait for the log to be written, for their throttle, or for a file descriptor. */
-  #readsDue: LogRead[] = []
-  /** The log is being replaced, so its positions do not match those of the core. */
-  #isInstalling = false
-  /** The end of the log is being copied, so no message may change it. */
-  #isKeepingTail = false
+  readonly #untilVerified = new WaitList()
+  readonly #followerReads: FollowerReads
+  #state: MemberState = { kind: 'running' }
   #notified: Notified
   /** The last epoch in which this member led with all voters in sync. */
   #inSyncEpoch = -1
-  #fault: Faulted | null = null
-  #closing: Promise<void> | null = null
-  #isClosed = false
+  /** The result of the first `close` or `discard`, which later calls share. */
+  #closed: Promise<void> | null = null
 
   constructor(options: QuorumMemberOptions) {
     const { name, host, log, raft, settings, slowLeader, requiredFiles } = options
@@ -138,17 +133,8 @@ export class QuorumMember implements Replica, HostedMember {
     this.#highWatermark = new HighWatermark(log, raft)
     this.#acknowledgements = new Acknowledgements(log, raft, this.#highWatermark)
     this.#applySettings(settings)
-    this.#notified = {
-      role: '',
-      epoch: -1,
-      isReady: false,
-      acceptsProposals: false,
-      leaderId: -1,
-      start: logStartOf(log),
-      membership: raft.membership,
-      isMembershipCommitted: false,
-      isStandIn: false,
-    }
+    // No real epoch equals -1, so the first turn notifies the listeners.
+    this.#notified = { ...this.#observed(), role: 'follower', epoch: -1 }
     this.#slowLeader = slowLeader && new SlowLeader(slowLeader, raft, host)
     const syncing = {
       queue: host.syncs,
@@ -163,8 +149,9 @@ export class QuorumMember implements Replica, HostedMember {
     })
     this.#sync = new LogSync(log, raft, settings, syncing, (position, truncations) => {
       // Ignore the sync during an installation, when `position` may belong to the old log or to the new one.
-      if (!this.#isInstalling) this.step({ type: 'logDurable', position, truncations })
+      if (!this.#raft.isInstalling) this.step({ type: 'logDurable', position, truncations })
     })
+    this.#followerReads = new FollowerReads(this, raft, host, syncing)
     this.#imageSender = new ImageSender(log, raft.membershipAt(0))
     this.#imageReceiver = new ImageReceiver(options.images.bytesMax)
     this.#startAdvances = new LogStartAdvances(log, options.hasMachine)
@@ -217,7 +204,10 @@ export class QuorumMember implements Replica, HostedMember {
     return this.#highWatermark.offset
   }
   get fault(): Faulted | null {
-    return this.#fault
+    return this.#state.kind === 'failed' ? this.#state.fault : null
+  }
+  get hasMachine(): boolean {
+    return this.#startAdvances.hasMachine
   }
   get deadlineMs(): number {
     return this.#isStopping ? Infinity : this.#raft.deadlineMs
@@ -248,6 +238,7 @@ export class QuorumMember implements Replica, HostedMember {
     } catch (error) {
       throw this.#fail(error)
     }
+    assert(log.lastEpoch === epoch, 'a batch is stored in the epoch in which it is acknowledged')
     this.step({ type: 'proposed', count: log.end - baseOffset })
     this.#uncommitted.add(batch.length)
     return { baseOffset, endOffset: log.end, epoch }
@@ -268,8 +259,8 @@ export class QuorumMember implements Replica, HostedMember {
 
   #onSettled(level: AckLevel, endOffset: number, epoch: number, callback: OnSettled): void {
     const isReached = endOffset <= this.#acknowledgements.endOf(level)
-    if (this.#fault !== null) callback(isOffline(this.name, this.#fault))
-    else if (this.#notified.role === 'leader' && this.#raft.role === 'leader' && this.#raft.epoch === epoch) {
+    if (this.fault !== null) callback(isOffline(this.name, this.fault))
+    else if (this.#notified.role === 'leader' && this.role === 'leader' && this.epoch === epoch) {
       if (isReached) callback(null)
       else this.#acknowledgements.add(level, endOffset, callback)
     } else callback(isReached && this.log.epochOf(endOffset - 1) === epoch ? null : leadershipLost())
@@ -319,7 +310,7 @@ export class QuorumMember implements Replica, HostedMember {
 
   async confirmLeadership(): Promise<void> {
     this.#checkDisk()
-    if (!this.isReady || this.#closing !== null) throw notLeader()
+    if (!this.isReady || this.#isStopping) throw notLeader()
     if (members(this.#raft.membership).length === 1) return
     await this.#confirmations.wait((question) =>
       this.step({ type: 'confirmLeadership', question, nowMs: this.#host.nowMs() }),
@@ -354,13 +345,13 @@ export class QuorumMember implements Replica, HostedMember {
 
   /** @throws Refused */
   #checkDisk(): void {
-    if (this.#fault !== null) throw isOffline(this.name, this.#fault)
+    if (this.fault !== null) throw isOffline(this.name, this.fault)
   }
 
   /** @throws Refused */
   #checkLeads(): void {
     this.#checkDisk()
-    if (this.#closing === null && this.isReady && this.#raft.acceptsProposals) return
+    if (!this.#isStopping && this.isReady && this.#raft.acceptsProposals) return
     throw notLeader()
   }
 
@@ -383,10 +374,8 @@ export class QuorumMember implements Replica, HostedMember {
   }
 
   async whenVerified(): Promise<void> {
-    if (this.#isStopping) throw this.#fault ?? isClosed(this.name)
-    if (this.#raft.isVerified) return
-    this.#untilVerified ??= new WaitList()
-    await this.#untilVerified.wait().finally(() => (this.#untilVerified = null))
+    if (this.#isStopping) throw this.fault ?? isClosed(this.name)
+    if (!this.#raft.isVerified) await this.#untilVerified.wait()
   }
 
   onChange(listener: (replica: Replica) => void): () => void {
@@ -430,7 +419,8 @@ export class QuorumMember implements Replica, HostedMember {
       this.#report('warn', 'replica.append.damaged', problem)
       return
     }
-    if (this.#isKeepingTail && (message.type === 'appendRequest' || message.type === 'installRequest')) return
+    const changesLog = message.type === 'appendRequest' || message.type === 'installRequest'
+    if (changesLog && this.#state.kind === 'keepingTail') return
     if (message.type === 'appendRequest' && this.#maybeKeepTail(from, message)) return
     const wasCatchingUp = this.#raft.isCatchingUp(from)
     const wasAhead = this.#raft.isAhead(from)
@@ -450,7 +440,7 @@ export class QuorumMember implements Replica, HostedMember {
       log.offsetAt(log.writtenPosition),
     ]
     if (offset >= endOffset) return false
-    this.#isKeepingTail = true
+    this.#state = { kind: 'keepingTail' }
     const kept = keepTail(offset, endOffset).then(
       () => this.step({ type: 'receive', from, message, nowMs: this.#host.nowMs() }),
       (error: unknown) => {
@@ -458,7 +448,10 @@ export class QuorumMember implements Replica, HostedMember {
         if (!(error instanceof OutOfResources || error instanceof Refused)) this.#fail(error)
       },
     )
-    this.#background.run(kept.finally(() => (this.#isKeepingTail = false)))
+    const resume = (): void => {
+      if (this.#state.kind === 'keepingTail') this.#state = { kind: 'running' }
+    }
+    this.#background.run(kept.finally(resume))
     return true
   }
 
@@ -537,7 +530,7 @@ export class QuorumMember implements Replica, HostedMember {
     }
     do this.#apply(this.#raft.ready())
     while (this.#maybeCountWritten())
-    for (const read of this.#readsDue.splice(0)) this.#maybeRead(read)
+    this.#followerReads.retryWaiting()
     if (this.#storesWatermark) {
       this.#options.watermarkFile.maybeStore(this.#raft.highWatermark, this.#host.nowMs())
     }
@@ -547,15 +540,16 @@ export class QuorumMember implements Replica, HostedMember {
     const { log } = this
     for (const operation of ready.operations) this.#applyOperation(operation)
     if (this.#raft.divergence !== null) throw this.#diverged(this.#raft.divergence)
-    if (!this.#isInstalling) {
+    if (!this.#raft.isInstalling) {
       assert(log.endPosition === this.#raft.endPosition, 'core and log end at the same position')
+      assert(this.#raft.durablePosition <= log.writtenPosition, 'only written entries count for a majority')
       if (log.writtenPosition < log.endPosition) log.write()
       this.#sync.maybeRequest()
     }
     if (ready.ballot !== null) this.#ballots.store(ready.ballot)
     this.#send(ready.messages)
     this.#ballots.sendAfterBallot(ready.messagesAfterBallot)
-    for (const read of ready.reads) this.#maybeRead(read)
+    for (const read of ready.reads) this.#followerReads.request(read)
     for (const request of ready.imagePieceRequests) this.#sendPiece(request)
     for (const piece of ready.receivedPieces) this.#receivePiece(piece)
     if (ready.mustEndSession) this.#host.endSession()
@@ -609,7 +603,7 @@ export class QuorumMember implements Replica, HostedMember {
 
   /** Tells the core at once what counts as durable without a sync; returns whether there was any. */
   #maybeCountWritten(): boolean {
-    if (this.#isInstalling) return false
+    if (this.#raft.isInstalling) return false
     const position = this.#sync.durablePosition
     if (position <= this.#raft.durablePosition) return false
     this.#raft.step({ type: 'logDurable', position, truncations: this.#raft.truncations })
@@ -632,8 +626,14 @@ export class QuorumMember implements Replica, HostedMember {
   /** Notifies callers and listeners of what this turn has changed. */
   #endTurn(): void {
     const watermarkChange = this.#highWatermark.update()
-    if (!this.#isInstalling) this.#startAdvances.commit(this.#raft.highWatermark)
+    if (!this.#raft.isInstalling) this.#startAdvances.commit(this.#raft.highWatermark)
+    const before = this.#notified
     const hasStateChanged = this.#noteStateChanges()
+    const { role, epoch, isReady, membership } = this.#notified
+    this.#voterChanges.endTurn(isReady)
+    this.#host.deadlineChanged(this)
+    const hasLostLeadership = before.role === 'leader' && (role !== 'leader' || epoch !== before.epoch)
+    if (hasLostLeadership) this.#rejectAll(leadershipLost(), notLeader())
     this.#confirmations.endTurn()
 
     // Act on the new high watermark: acknowledge committed batches, and carry out committed advances of the log start.
@@ -642,10 +642,10 @@ export class QuorumMember implements Replica, HostedMember {
     this.#acknowledgements.release()
     const start = this.#startAdvances.begin(Math.min(this.#raft.highWatermark, this.log.durablePosition))
     if (start !== null) this.#background.run(this.#trim(start))
+    this.#maybeHandOver()
 
-    const { isReady, epoch, membership } = this.#notified
     if (isReady) this.#untilReady.resolveAll()
-    if (this.#untilVerified !== null && this.#raft.isVerified) this.#untilVerified.resolveAll()
+    if (this.#untilVerified.size > 0 && this.#raft.isVerified) this.#untilVerified.resolveAll()
     // Notify listeners of a new log start now: readers see it at once, long before its files are removed and the next
     // turn begins.
     const hasAdvanced = logStartOf(this.log) !== this.#notified.start
@@ -655,7 +655,7 @@ export class QuorumMember implements Replica, HostedMember {
     if (hasStateChanged || hasAdvanced || haveFollowersJoined || watermarkChange !== 'same') this.#notify()
   }
 
-  /** Reacts to a change of the role, the voters or the log start since the last turn. Returns whether there was one. */
+  /** Records a change of the role, the voters or the log start since the last turn. Returns whether there was one. */
   #noteStateChanges(): boolean {
     const { log, role, epoch, isReady, leaderId, membership, isMembershipCommitted, isStandIn } = this
     const { acceptsProposals } = this.#raft
@@ -674,29 +674,29 @@ export class QuorumMember implements Replica, HostedMember {
       haveVotersChanged ||
       acceptsProposals !== before.acceptsProposals ||
       logStartOf(log) !== before.start
-    if (hasChanged)
-      this.#notified = {
-        role,
-        epoch,
-        isReady,
-        acceptsProposals,
-        leaderId,
-        start: logStartOf(log),
-        membership,
-        isMembershipCommitted,
-        isStandIn,
-      }
+    if (!hasChanged) return false
+    this.#notified = this.#observed()
     if (membership.position !== before.membership.position)
       this.#report('info', 'replica.voters', describeVoters(membership))
-    this.#voterChanges.endTurn(isReady)
-    this.#host.deadlineChanged(this)
-    this.#maybeHandOver()
-    const hasLostLeadership = before.role === 'leader' && (role !== 'leader' || epoch !== before.epoch)
-    if (hasLostLeadership) this.#rejectAll(leadershipLost(), notLeader())
-    if (hasRoleChanged && this.voters.length > 1) {
+    if (hasRoleChanged && this.voters.length > 1)
       this.#report('debug', 'replica.role', `${role}${isReady ? ', ready' : ''}, epoch ${epoch}`)
+    return true
+  }
+
+  #observed(): Notified {
+    const { role, epoch, isReady, leaderId, membership, isMembershipCommitted, isStandIn } = this
+    const [{ acceptsProposals }, start] = [this.#raft, logStartOf(this.log)]
+    return {
+      role,
+      epoch,
+      isReady,
+      leaderId,
+      membership,
+      isMembershipCommitted,
+      isStandIn,
+      acceptsProposals,
+      start,
     }
-    return hasChanged
   }
 
   #notify(): void {
@@ -705,6 +705,7 @@ export class QuorumMember implements Replica, HostedMember {
 
   /** Carries out an advance of the log start whose mark is committed. */
   async #trim(offset: number): Promise<void> {
+    assert(offset <= this.highWatermark, 'only committed records are deleted')
     try {
       // The trimmed journal keeps the effect of all committed marks, which must not be truncated after a restart.
       if (this.#storesWatermark) this.#options.watermarkFile.store(this.#raft.highWatermark)
@@ -713,7 +714,7 @@ export class QuorumMember implements Replica, HostedMember {
       this.#fail(error)
       return
     }
-    if (!this.#isInstalling) this.step({ type: 'trimmed', position: this.log.base.position })
+    if (!this.#raft.isInstalling) this.step({ type: 'trimmed', position: this.log.base.position })
     this.#startAdvances.complete()
   }
 
@@ -731,61 +732,11 @@ export class QuorumMember implements Replica, HostedMember {
     this.#report('warn', 'replica.cut.below.commit', message)
   }
 
-  // Replication to followers, on the leader
-
-  /** Reads for a follower now, or when the first of the entries is written and its throttle allows it. */
-  #maybeRead(read: LogRead): void {
-    const { writtenPosition, endPosition } = this.log
-    const isBeingWritten = read.from >= writtenPosition && read.from < endPosition
-    const throttle = isBeingWritten ? null : this.#throttleOf(read.to)
-    const delayMs = throttle?.delayMs(this.name, brokerOf(read.to)) ?? 0
-    if (!isBeingWritten && delayMs === 0) this.#background.run(this.#read(read))
-    else if (this.#raft.epoch === read.epoch) this.#readsDue.push(read)
-    if (delayMs > 0) this.#host.scheduleReady(this, delayMs)
-  }
-
-  /** The throttle for `follower`; null if it is in sync, or if it is a voter and no majority is in sync. */
-  #throttleOf(follower: number): FollowerThrottle | null {
-    const { throttle } = this.#host
-    if (throttle?.appliesTo(this.name, brokerOf(follower)) !== true) return null
-    const { voters } = this.#raft.membership
-    const inSync = this.#raft.inSyncVoters(this.#host.nowMs())
-    const isNeeded = voters.includes(follower) && inSync.length < majority(voters.length)
-    return isNeeded || inSync.includes(follower) ? null : throttle
-  }
-
-  async #read({ to, from, bytesMax: wanted, epoch }: LogRead): Promise<void> {
-    const { log } = this
-    const raft = this.#raft
-    const throttle = this.#throttleOf(to)
-    const broker = brokerOf(to)
-    const bytesMax = Math.min(wanted, throttle?.readBytesMax(this.name, broker) ?? wanted)
-    // Charge the throttle in advance, or the reads of all partitions would pass it before the first has completed.
-    throttle?.sent(this.name, broker, bytesMax)
-    const isCurrent = (): boolean => this.isOpen && raft.epoch === epoch && raft.role === 'leader'
-    try {
-      const boundPosition = log.writtenPosition
-      const read = await readLogEntries(log, { from, boundPosition, bytesMax }, isCurrent)
-      throttle?.sent(this.name, broker, (read?.bytes ?? 0) - bytesMax)
-      if (read !== null) this.step({ type: 'read', to, from, epoch, ...read })
-      else if (isCurrent()) this.step({ type: 'connectionLost', peer: to })
-    } catch (error) {
-      // The log was trimmed past `from` during the read. 'connectionLost' makes the core probe the follower again.
-      if (error instanceof Refused) this.step({ type: 'connectionLost', peer: to })
-      else if (error instanceof OutOfResources && this.#startAdvances.hasMachine) {
-        // Retry the read instead of going offline, which would stop the machine: nothing reopens the metadata log
-        // before a restart.
-        throttle?.sent(this.name, broker, -bytesMax)
-        if (!isCurrent()) return
-        this.#readsDue.push({ to, from, bytesMax: wanted, epoch })
-        this.#host.scheduleReady(this, shortageRetryMs)
-      } else this.#fail(error)
-    }
-  }
+  // Images, for a follower that needs entries which the leader has trimmed
 
   #sendPiece(request: ImagePieceRequest): void {
     const { pieceBytes } = this.#options.images
-    const message = this.#imageSender.piece(request, pieceBytes, this.#startAdvances.hasMachine)
+    const message = this.#imageSender.piece(request, pieceBytes, this.hasMachine)
     if (message !== null) this.#send([{ to: request.to, message }])
     else
       this.#reportImage(
@@ -793,10 +744,8 @@ export class QuorumMember implements Replica, HostedMember {
       )
   }
 
-  // Installation of an image, on a follower
-
   #receivePiece(piece: InstallRequest): void {
-    if (this.#isInstalling) return
+    if (this.#state.kind !== 'running' || this.#raft.isInstalling) return
     const { position, size } = piece
     const { epoch, leaderId } = this.#raft
     switch (this.#imageReceiver.receive(piece)) {
@@ -806,7 +755,6 @@ export class QuorumMember implements Replica, HostedMember {
         break
       }
       case 'complete':
-        this.#isInstalling = true
         this.#background.run(this.#install(piece, this.#imageReceiver.release()))
         break
       case 'damaged':
@@ -831,7 +779,7 @@ export class QuorumMember implements Replica, HostedMember {
     const { position: _, ...voters } = membership
     this.step({ type: 'installing', nowMs: this.#host.nowMs() })
     try {
-      const content = this.#startAdvances.hasMachine ? { image, producers: noBytes } : { producers: image }
+      const content = this.hasMachine ? { image, producers: noBytes } : { producers: image }
       const mark = { kind: 'voters', ...voters } as const
       const manifest = install.manifest && decodeManifestState(new Reader(install.manifest))
       await this.log.reset({
@@ -847,7 +795,6 @@ export class QuorumMember implements Replica, HostedMember {
       this.#fail(error)
       return
     }
-    this.#isInstalling = false
     this.#sync.truncated(position)
     this.#startAdvances.reset()
     this.#report('info', 'replica.installed', `the log was replaced and begins at offset ${this.log.start}`)
@@ -857,22 +804,22 @@ export class QuorumMember implements Replica, HostedMember {
   // Failing and closing
 
   close(): Promise<void> {
-    this.#closing ??= this.#flush().then(() => this.#stop(() => this.log.close()))
-    return this.#closing
+    this.#closed ??= this.#flush().then(() => this.#stop(() => this.log.close()))
+    return this.#closed
   }
 
   discard(): Promise<void> {
-    this.#closing ??= this.#stop(() => this.log.discard())
-    return this.#closing
+    this.#closed ??= this.#stop(() => this.log.discard())
+    return this.#closed
   }
 
   /** Neither failed nor closed. A member that is closing stays open until it has flushed its log. */
   get isOpen(): boolean {
-    return this.#fault === null && !this.#isClosed
+    return this.#state.kind !== 'failed' && this.#state.kind !== 'closed'
   }
 
   get #isStopping(): boolean {
-    return this.#fault !== null || this.#closing !== null
+    return !this.isOpen || this.#state.kind === 'flushing'
   }
 
   /**
@@ -881,21 +828,26 @@ export class QuorumMember implements Replica, HostedMember {
    */
   #fail(error: unknown): Refused {
     if (!(error instanceof Faulted)) throw error
-    const refused = isOffline(this.name, this.#fault ?? error)
-    if (this.#fault !== null) return refused
-    this.#fault = error
-    if (this.#raft.hasQuiescePromise) this.#host.endSession()
-    this.#sync.stop()
-    this.#ballots.stop()
-    const until = error instanceof OutOfResources ? 'there is disk space again' : 'the broker restarts'
+    if (this.#state.kind === 'failed') return isOffline(this.name, this.#state.fault)
+    this.#state = { kind: 'failed', fault: error }
+    const until = error instanceof OutOfResources ? 'the shortage ends' : 'the broker restarts'
     // The broker reports a divergence, when it knows where the files are kept.
     if (!(error instanceof Diverged))
       this.#report('error', 'replica.faulted', `offline until ${until}: ${error.message}`)
+    const refused = isOffline(this.name, error)
     this.#rejectAll(refused, refused)
-    this.#untilReady.rejectAll(refused)
-    this.#untilVerified?.rejectAll(error)
-    this.#notify()
+    this.#halt(refused)
     return refused
+  }
+
+  /** Ends the work of a member that has failed or closed, and the waits for a state that it will never reach. */
+  #halt(refused: Refused): void {
+    if (this.#raft.hasQuiescePromise) this.#host.endSession()
+    this.#sync.stop()
+    this.#ballots.stop()
+    this.#untilReady.rejectAll(refused)
+    this.#untilVerified.rejectAll(this.fault ?? refused)
+    this.#notify()
   }
 
   /** Rejects all waiting callers: with `unconfirmed` those of `confirmLeadership`, with `refused` all others. */
@@ -910,6 +862,7 @@ export class QuorumMember implements Replica, HostedMember {
   /** Writes and syncs the rest of the log, and responds to the callers that waited for it. */
   async #flush(): Promise<void> {
     this.processReady()
+    if (this.isOpen) this.#state = { kind: 'flushing' }
     await this.#background.idle()
     if (this.isOpen) {
       await this.#sync.close()
@@ -920,17 +873,13 @@ export class QuorumMember implements Replica, HostedMember {
   }
 
   async #stop(closeLog: () => Promise<void>): Promise<void> {
-    if (this.#raft.hasQuiescePromise) this.#host.endSession()
-    this.#isClosed = true
-    this.#sync.stop()
-    this.#ballots.stop()
+    if (this.isOpen) this.#state = { kind: 'closed' }
     this.#host.remove(this)
     this.#rejectAll(leadershipLost(), notLeader())
-    this.#untilReady.rejectAll(isClosed(this.name))
-    this.#untilVerified?.rejectAll(isClosed(this.name))
-    this.#notify()
+    this.#halt(isClosed(this.name))
     await this.#background.idle()
     this.#options.ballotFile.close()
+    assert(this.#acknowledgements.isEmpty, 'no caller waits for a closed member')
     await closeLog()
   }
 

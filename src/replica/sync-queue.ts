@@ -12,14 +12,14 @@ export interface SyncTask {
   sync(): Promise<void>
 }
 
-/** What the two tasks of a member, `LogSync` and `BallotWriter`, share. */
+/** What the parts of a member that use the disk share. */
 export interface SyncContext {
   readonly queue: SyncQueue
   readonly background: BackgroundWork
   readonly requiredFiles: RequiredFiles
-  /** Tells both tasks after `delayMs`, or a little later, that a flush is due. */
+  /** Tells `LogSync` and `BallotWriter` after `delayMs`, or a little later, that a flush is due. */
   readonly scheduleFlush: (delayMs: number) => void
-  /** Called when a write or a sync has failed permanently. */
+  /** Called when a read, a write or a sync has failed permanently. */
   readonly onFault: (error: unknown) => void
 }
 

@@ -212,7 +212,10 @@ export const clusterBugs: readonly Bug[] = [
     caughtBy: violations.lostWrite,
     seed: 0,
     scenario: threeBrokers(...attackLeaders('isolate')),
-    edits: [edit('replica/quorum-member', 'if (hasLostLeadership)', 'if (false)')],
+    edits: [
+      edit('replica/quorum-member', 'if (hasLostLeadership)', 'if (false)'),
+      edit('replica/acknowledgements', 'assert(stillLeads', 'assert(true'),
+    ],
   },
   {
     name: 'a coordinator serves before it has replayed its log',
