@@ -3,6 +3,7 @@
  * that failed or came from a deposed leader. It compares a listing with the manifest, so nothing has to be remembered
  * about them, and an upload that arrives long after its timeout is found too.
  */
+import { assert } from '../../base/assert.ts'
 import type { StoredObject } from '../../io/object-store.ts'
 import { headOf, type ManifestState, type RemoteRange } from '../../log/state/manifest.ts'
 import { type ParsedObjectKey, parseObjectKey, readIndex, readIndexEnd } from '../object-format.ts'
@@ -95,7 +96,7 @@ export class ObjectSweep {
       if (!this.#owner.owns(object) || (await named.has(object.key, object.baseOffset))) continue
       if (!(await this.#isStillKept(object, kept))) garbage.push(object)
     }
-    if (garbage.length > 0) await this.#remove(garbage)
+    if (garbage.length > 0) await this.#remove(garbage, kept)
     return hasMore ? objects.at(-1)?.key : undefined
   }
 
@@ -108,13 +109,16 @@ export class ObjectSweep {
   }
 
   /** Any history that had uploaded one of the listed objects has a copy by now, so the owner looks again first. */
-  async #remove(garbage: readonly ListedObject[]): Promise<void> {
+  async #remove(garbage: readonly ListedObject[], { manifest }: Kept): Promise<void> {
     const { store, totals } = this.#context
     const owner = this.#owner
     await owner.verify()
     if (owner.deletable === 'nothing' || !garbage.every((object) => owner.owns(object)))
       return this.expectGarbage()
-    await store.remove(garbage.map(({ key }) => key))
+    const keys = garbage.map(({ key }) => key)
+    const isInUse = manifest.entries.some(({ key }) => keys.includes(key))
+    assert(!isInUse, 'an object that the manifest names is never removed')
+    await store.remove(keys)
     totals.removedObjects += garbage.length
   }
 }

@@ -6,6 +6,7 @@
  * history with a copy of a new revision, and waits before it deletes anything. Whoever finds a copy that its own log
  * cannot have written, or misses its own, continues in a new history. Neither deletes what both may name.
  */
+import { assert } from '../../base/assert.ts'
 import { crc32c } from '../../base/crc32c.ts'
 import { Faulted, Refused } from '../../base/errors.ts'
 import { StoreFaulted } from '../../io/object-store.ts'
@@ -267,6 +268,7 @@ export class OwnHistory {
     const hadClaim = this.#claim !== null
     if (!isCurrent) this.#claim = this.#needsCopy ? await this.#put() : { key: null, source: this.#source }
     this.#rejectedSinceMs = Infinity
+    assert(this.#claim !== null, 'a copy of the manifest is removed only when it is replaced or not needed')
     const superseded = this.#own.filter(({ stored }) => stored.key !== this.#claim?.key)
     try {
       if (superseded.length > 0) await this.#context.store.remove(superseded.map(({ stored }) => stored.key))

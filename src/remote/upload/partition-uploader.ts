@@ -4,6 +4,7 @@
  *
  *     put the object ──► commit its mark ──► copy the manifest ──► commit a local start ──► remove the garbage
  */
+import { assert } from '../../base/assert.ts'
 import { Faulted } from '../../base/errors.ts'
 import { StoreFaulted } from '../../io/object-store.ts'
 import type { SegmentSummary } from '../../log/log.ts'
@@ -116,6 +117,8 @@ export class PartitionUploader {
     if (manifest.entries.length === 0) return
     const offset = nextLocalStart(this.partition, world.clock.now(), this.history.copiedEnd)
     if (offset === null) return
+    assert(offset <= uploadedEnd(manifest), 'only uploaded records leave the disk')
+    assert(offset <= this.history.copiedEnd, 'records leave the disk only once the store has their manifest')
     const localStart = localStartOf(manifest)
     const gap = await findGap(store, manifest.entries, localStart, offset)
     if (gap === null) return await this.#leadership.commit({ type: 'localStart', offset })

@@ -2,6 +2,7 @@
  * Uploads the snapshots of a partition with cleanup.policy=snapshot, and removes those that they replace. The manifest
  * names them, so each belongs to the history from whose records it was built.
  */
+import { assert } from '../../base/assert.ts'
 import type { ErrorName } from '../../base/error-codes.ts'
 import { Refused } from '../../base/errors.ts'
 import { StoreFaulted } from '../../io/object-store.ts'
@@ -110,6 +111,10 @@ export class SnapshotUploader {
       await history.verify()
       if (!mayDelete()) return
       const garbage = objects.map(({ key }) => key).filter((key) => this.#isGarbage(key))
+      const isInUse = this.#uploaded.some(({ key }) =>
+        garbage.some((part) => parseSnapshotKey(part)?.key === key),
+      )
+      assert(!isInUse, 'a snapshot that the manifest names is never removed')
       if (garbage.length > 0) await store.remove(garbage)
       totals.removedObjects += garbage.length
       after = objects.at(-1)?.key

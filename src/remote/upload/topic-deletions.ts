@@ -5,6 +5,7 @@
  * The copies of the manifests go first. If this cluster is a copy of one that still has the topic, the leaders there
  * respond with new histories, and a topic with several histories keeps its objects.
  */
+import { assert } from '../../base/assert.ts'
 import { Refused } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'
 import { groupBy } from '../../base/maps.ts'
@@ -69,6 +70,7 @@ export class TopicDeletions {
 
   async #delete(topicId: string): Promise<void> {
     const { world, clusterId, noticeMs, store } = this.#context
+    assert(clusterId !== '' && topicId !== '', 'a deletion is limited to the prefix of one topic')
     const last = this.#deletions.get(topicId)
     if (last !== undefined && world.clock.monotonic() < last.dueMs) return
     const found = await readCopies(store, copiesPrefix(clusterId, topicId))

@@ -129,6 +129,8 @@ export const tieringBugs: readonly Bug[] = [
     edits: [
       edit('remote/upload/decisions', 'Math.min(bound, uploadedEnd(manifest))', 'partition.lastStableOffset'),
       edit(manifest, ' && change.offset <= uploadedEnd(manifest)', ''),
+      edit(uploader, 'assert(offset <= uploadedEnd(manifest)', 'assert(true'),
+      edit(uploader, 'assert(offset <= this.history.copiedEnd', 'assert(true'),
     ],
   },
   {
