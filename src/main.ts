@@ -54,9 +54,9 @@ import {
 import { ConfiguredPeerPort } from './server/peer-port.ts'
 import { serverLoad } from './server/request-metrics.ts'
 import { Server } from './server/server.ts'
-import { Gateway } from './services/gateway/gateway.ts'
+import { type ClientRuntime, Gateway } from './services/gateway/gateway.ts'
 import type { HttpContext } from './services/http/context.ts'
-import type { HttpPort } from './services/http/http-port.ts'
+import type { HttpPort, ListenHttp } from './services/http/http-port.ts'
 import { SharedSchemaStore } from './services/registry/shared-store.ts'
 
 export type { Figures } from './broker/figures.ts'
@@ -83,7 +83,7 @@ export interface StartOptions {
   readonly peerHost?: string | undefined
   /** The host under which other brokers reach that port; by default from the settings, or else `peerHost`. */
   readonly peerAdvertised?: string | undefined
-  /** The network between brokers; that of `world` by default. */
+  /** A network that only brokers can reach, and that is therefore not secured. By default they use that of `world`. */
   readonly peerNet?: Net
   /**
    * The controllers that the cluster begins with, and where they listen for other brokers. Without them the
@@ -106,6 +106,10 @@ export interface StartOptions {
   readonly signal?: AbortSignal
   /** Node's clock, disk, network and randomness by default. */
   readonly world?: World
+  readonly clientRuntime?: ClientRuntime
+  readonly listenHttp?: ListenHttp
+  /** The history for the console's charts begins with the first request for it, instead of at the start. */
+  readonly samplesOnDemand?: boolean
   /** For a broker that shares its machine with others under `lograft start --brokers`. */
   readonly supervision?: HostLink | undefined
   /** Test hooks for a broker that runs inside a test's process. No flag or setting can set them. */
@@ -365,7 +369,7 @@ async function start(options: StartOptions, events: EventCounter): Promise<Run> 
     }
     const listeners = await openListeners(server, { join }, configured, hostname())
     const loop = options.world === undefined ? measureLoop(world, options) : null
-    const gateway = new Gateway(broker, server, new BrokerTopics(broker))
+    const gateway = new Gateway(broker, server, new BrokerTopics(broker), options.clientRuntime)
     schemas.connect(new RegistrySupport(broker), gateway)
     options.embedding?.connected?.({ gateway, schemas, workers })
     const figures = (): Figures => ({
@@ -433,8 +437,7 @@ async function start(options: StartOptions, events: EventCounter): Promise<Run> 
       await close()
     })
     const address = http?.address ?? null
-    // A simulation samples only after a request for the history, so that its seeds do not pay for unseen charts.
-    if (address !== null && world.net.isSimulated !== true) reports.startSampling()
+    if (address !== null && options.samplesOnDemand !== true) reports.startSampling()
     return {
       nodeId,
       clusterId: broker.clusterId,
@@ -468,8 +471,8 @@ async function start(options: StartOptions, events: EventCounter): Promise<Run> 
 const loadHttpPort = lazyModule(() => import('./services/http/http-port.ts'))
 
 async function openHttp(
-  { http, host, settings, onEvent, embedding }: StartOptions,
-  { disk, clock, net }: World,
+  { http, host, settings, onEvent, embedding, listenHttp }: StartOptions,
+  { disk, clock }: World,
   tls: TlsContexts,
   listeners: readonly ClientListener[],
 ): Promise<HttpPort | null> {
@@ -480,7 +483,7 @@ async function openHttp(
   return await HttpPort.open({
     disk,
     clock,
-    net,
+    listen: listenHttp,
     tls,
     listeners,
     host,

@@ -434,6 +434,14 @@ t.test('the world comes in through src/io', async (t) => {
   t.strictSame(wrong, [])
 })
 
+t.test('only the test kit asks whether a network is simulated', async (t) => {
+  const asking = sources.filter(({ code }) => /\.isSimulated\b/.test(code)).map(({ path }) => path)
+  t.strictSame(
+    asking.filter((path) => !path.startsWith('src/testkit/')),
+    [],
+  )
+})
+
 t.test("code that may run in jest's sandbox uses isError, not instanceof Error", async (t) => {
   const exempt = /^src\/(tools\/cli\/|services\/console\/|base\/errors\.ts)/
   const wrong = sources.filter(({ path, code }) => !exempt.test(path) && /instanceof Error\b/.test(code))

@@ -143,7 +143,7 @@ export interface File {
 }
 
 export interface Net {
-  /** True for a simulated network, which only this process can reach and which therefore needs no security. */
+  /** Tells the test kit that only this process can reach the network, so that it puts HTTP on this network too. */
   readonly isSimulated?: boolean
   /**
    * Listens; port 0 picks a free port. Rejects with Faulted('net'), whose cause has a `code` such as

@@ -73,7 +73,7 @@ export class ConfiguredPeerPort implements PeerPort {
         `has port ${port} for ${shared.name}, which is also the port for other brokers: ${remedy}`,
       )
     }
-    if (this.#net.isSimulated === true) return
+    if (this.#options.peerNet !== undefined) return
     this.#net = withoutKeptOut(
       this.#net,
       new ConnectionCounts(settings, overrides),

@@ -7,6 +7,7 @@ import type { ObjectStore } from '../../src/io/object-store.ts'
 import { WindowsDisk } from '../../src/io/windows-disk.ts'
 import type { Clock, Disk, World } from '../../src/io/world.ts'
 import { type RunningBroker, type StartOptions, startBroker } from '../../src/main.ts'
+import { simulatedStart } from '../../src/testkit/embedded/simulated-start.ts'
 import { PausableQueue } from '../../src/testkit/world/pausable-queue.ts'
 import { ProcessClock } from '../../src/testkit/world/process-clock.ts'
 import type { SeededRandom } from '../../src/testkit/world/seeded-random.ts'
@@ -165,7 +166,7 @@ export class Machine {
       ...overrides,
     }
     try {
-      const broker = await startBroker(options)
+      const broker = await startBroker({ ...(options.world && simulatedStart(options.world)), ...options })
       if (!isAlive()) return await never()
       this.#broker = broker
       if (!keepsLeaks) void broker.retired.then(() => isAlive() && this.kill())

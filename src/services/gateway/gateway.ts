@@ -20,7 +20,7 @@ export interface BrokerAddress {
 /** What the gateway knows of this broker and its cluster. */
 export interface GatewayBroker {
   readonly nodeId: number
-  readonly world: Pick<World, 'clock' | 'net' | 'random'>
+  readonly world: Pick<World, 'clock'>
   readonly image: {
     readonly brokers: ReadonlyMap<number, unknown>
     readonly topics: { byName(name: string): unknown }
@@ -56,12 +56,17 @@ export interface LocalServer {
 /** A placeholder for this broker, whatever it advertises. The domain .invalid never resolves (RFC 6761). */
 export const localAddress: BrokerAddress = { host: 'local.invalid', port: 9092 }
 
+/** The clock, randomness and threads of a gateway's clients. */
+export type ClientRuntime = Omit<Transport, 'net'>
+
 export class Gateway {
+  readonly runtime: ClientRuntime
   readonly topics: TopicDirectory
   readonly #broker: GatewayBroker
   readonly #server: LocalServer
 
-  constructor(broker: GatewayBroker, server: LocalServer, topics: TopicDirectory) {
+  constructor(broker: GatewayBroker, server: LocalServer, topics: TopicDirectory, runtime?: ClientRuntime) {
+    this.runtime = runtime ?? nodeTransport
     this.topics = topics
     this.#broker = broker
     this.#server = server
@@ -69,12 +74,6 @@ export class Gateway {
 
   get nodeId(): number {
     return this.#broker.nodeId
-  }
-
-  /** The clock, randomness and threads of this gateway's clients. In a simulation they follow the seed. */
-  get runtime(): Omit<Transport, 'net'> {
-    const { clock, net, random } = this.#broker.world
-    return net.isSimulated === true ? { clock, random } : nodeTransport
   }
 
   /** The number of registered brokers. Unlike Metadata, it includes those that are offline. */

@@ -11,11 +11,10 @@ import type { Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
 import { Faulted, messageOf, Refused } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'
-import { ConnectionSocket } from '../../io/connection-socket.ts'
 import { lazyModule } from '../../io/lazy-module.ts'
 import { withFakeTicksRunning } from '../../io/test-runner.ts'
 import { nextTurn, WaitList } from '../../io/waiting.ts'
-import type { ListeningPort, Net } from '../../io/world.ts'
+import type { ListeningPort } from '../../io/world.ts'
 import type { Gateway } from '../gateway/gateway.ts'
 import { isLoopback } from './access/host-names.ts'
 import {
@@ -32,9 +31,11 @@ import type { HttpContext } from './context.ts'
 import { probeOf, readinessOf, sendLiveness, sendReadiness, sendUnavailable } from './health.ts'
 import { OpenSockets, socketsMax } from './open-sockets.ts'
 
+/** Passes connections to the server, instead of a socket of its own. */
+export type ListenHttp = (server: Server, host: string, port: number) => Promise<ListeningPort>
+
 export interface HttpPortOptions extends HttpSecurityOptions {
-  /** Used only if it is simulated. On a real network, node:http has sockets of its own. */
-  readonly net: Net
+  readonly listen?: ListenHttp | undefined
   /** 0 picks a free one. */
   readonly port: number
   /**
@@ -85,7 +86,7 @@ export class HttpPort {
   #encryption: HttpEncryption | null = null
   #security: HttpSecurity | null = null
   #server: Server | null = null
-  #simulatedPort: ListeningPort | null = null
+  #externalPort: ListeningPort | null = null
   #served: Served | null = null
   #application: Promise<HttpApplication> | null = null
   #draining: Promise<void> | null = null
@@ -109,7 +110,7 @@ export class HttpPort {
 
   /** null where the broker runs without HTTP. */
   get address(): { readonly scheme: 'http' | 'https'; readonly port: number } | null {
-    const address = this.#simulatedPort ?? this.#server?.address()
+    const address = this.#externalPort ?? this.#server?.address()
     if (typeof address !== 'object' || address === null) return null
     return { scheme: this.#encryption?.tls ? 'https' : 'http', port: address.port }
   }
@@ -157,7 +158,7 @@ export class HttpPort {
     if (server === null) return
     const closed = new Promise<void>((resolve) => server.close(() => resolve()))
     this.#sockets.destroyAll()
-    await Promise.all([closed, this.#simulatedPort?.close(), this.drain(0)])
+    await Promise.all([closed, this.#externalPort?.close(), this.drain(0)])
   }
 
   async #drain(graceMs: number): Promise<void> {
@@ -184,7 +185,7 @@ export class HttpPort {
   }
 
   async #listen(): Promise<void> {
-    const { clock, net } = this.#options
+    const { clock, host, port, listen } = this.#options
     const { tls } = await this.#encrypt()
     const limits = { headersTimeout: headersTimeoutMs, maxHeaderSize }
     const server =
@@ -199,19 +200,9 @@ export class HttpPort {
       socket.once('close', () => this.#countPending(socket, -Infinity)),
     )
     server.on('request', (request, response) => this.#respond(request, response))
-    await (net.isSimulated === true ? this.#bindSimulated(server) : this.#bind(server))
+    if (listen === undefined) await this.#bind(server)
+    else this.#externalPort = await listen(server, host, port)
     this.#server = server
-  }
-
-  async #bindSimulated(server: Server): Promise<void> {
-    const { host, port, clock, net } = this.#options
-    // Omit the Date header, because Node would take it from the real clock.
-    server.prependListener('request', (_, response) => {
-      response.sendDate = false
-    })
-    this.#simulatedPort = await net.listen({ host, port }, (connection) =>
-      server.emit('connection', new ConnectionSocket(clock).attach(connection)),
-    )
   }
 
   async #bind(server: Server): Promise<void> {

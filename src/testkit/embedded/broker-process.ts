@@ -8,6 +8,7 @@ import { type BrokerServices, type RunningBroker, type StartOptions, startBroker
 import { ProcessClock } from '../world/process-clock.ts'
 import { ProcessDisk, type SpaceLimit } from '../world/process-disk.ts'
 import { ProcessNet } from '../world/process-net.ts'
+import { simulatedStart } from './simulated-start.ts'
 
 /** The parts of a broker's machine that outlast its processes. */
 export interface ProcessHost {
@@ -43,9 +44,11 @@ export class BrokerProcess {
     this.clock = new ProcessClock(world.clock)
     this.disk = new ProcessDisk(world.disk, host.spaceLimits)
     this.net = new ProcessNet(world.net, () => host.admitsClient())
+    const ownWorld = { ...world, clock: this.clock, disk: this.disk, net: this.net }
     const starting = startBroker({
+      ...simulatedStart(ownWorld),
       ...options,
-      world: { ...world, clock: this.clock, disk: this.disk, net: this.net },
+      world: ownWorld,
       onEvent: (event) => {
         if (this.#ending === null) options.onEvent(event)
       },
