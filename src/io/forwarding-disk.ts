@@ -1,3 +1,4 @@
+import { usedBytesOf } from './used-bytes.ts'
 import type { Disk, File } from './world.ts'
 
 /** Passes every call on. A subclass overrides those that it changes. */
@@ -39,7 +40,7 @@ export class ForwardingDisk implements Disk {
     return this.#disk.freeBytes(path)
   }
   usedBytes(path: string): number {
-    return this.#disk.usedBytes(path)
+    return usedBytesOf(this.#disk, path)
   }
 
   totalBytes(path: string): number {

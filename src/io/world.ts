@@ -44,6 +44,8 @@ export interface Clock {
    * a test has advanced its clock. Absent or 0, as in Node's clock, means that no such time is known.
    */
   expiryTime?(): number
+  /** @deprecated It has no effect on an application's clock. Use `cluster.clock.advance`. */
+  readonly isAdvanced?: boolean
   /** Monotonic time in ms, with a fraction, from an arbitrary zero, for timeouts and latencies. It never goes back. */
   monotonic(): number
   /** The total time that this thread has waited for a CPU, in ms. A call takes 10 us. If absent, assume 0. */
@@ -91,8 +93,8 @@ export interface Disk {
   /** Makes the entries of a directory durable: created, renamed and removed names. */
   syncFolder(path: string): Promise<void>
   freeBytes(path: string): number
-  /** As in `df`: blocks that are reserved for root are neither used nor free. */
-  usedBytes(path: string): number
+  /** As in `df`: blocks that are reserved for root are neither used nor free. Without it, all that is not free is used. */
+  usedBytes?(path: string): number
   totalBytes(path: string): number
   /** Takes an exclusive lock, which ends with the process. Returns null when another live process holds it. */
   lock(path: string): { release(): void } | null

@@ -132,8 +132,8 @@ install_conda() {
   mark_current "$1" "$1.txt"
 }
 
-install_previous() { build_releases d83ce4ba; }
-install_releases() { build_releases 718c09a 68264e8 82d36b2c d83ce4ba; }
+install_previous() { build_releases "$(tail -n 1 releases.txt)"; }
+install_releases() { build_releases $(cat releases.txt); }
 
 build_releases() {
   local commit folder

@@ -1,6 +1,8 @@
 /** What the brokers report to the balancer: their disks, and the size and the traffic of their replicas. */
+
 import { Faulted, Refused } from '../../base/errors.ts'
 import type { LoopBudget } from '../../io/loop-budget.ts'
+import { usedBytesOf } from '../../io/used-bytes.ts'
 import type { World } from '../../io/world.ts'
 import { Tally } from '../../planner/layout.ts'
 import { balancerCalls } from '../../protocol/peer/balancer-calls.ts'
@@ -79,7 +81,7 @@ export class UsageReports {
       const { path } = dataDirectory
       const freeBytes = world.disk.freeBytes(path)
       // Leave reserved blocks out of the total, so that percentages agree with `df`.
-      return { totalBytes: world.disk.usedBytes(path) + freeBytes, freeBytes, replicas }
+      return { totalBytes: usedBytesOf(world.disk, path) + freeBytes, freeBytes, replicas }
     } catch (error) {
       if (error instanceof Faulted) throw new Refused('KAFKA_STORAGE_ERROR', error.message)
       throw error

@@ -3,6 +3,7 @@
  * its files are closed and its locks released, and what it still does has no effect.
  */
 import { sizeOf } from '../../base/bytes.ts'
+import { usedBytesOf } from '../../io/used-bytes.ts'
 import { WaitList } from '../../io/waiting.ts'
 import type { Disk, File } from '../../io/world.ts'
 import { failure } from './sim-directory.ts'
@@ -88,7 +89,7 @@ export class ProcessDisk implements Disk {
     )
   }
   usedBytes(path: string): number {
-    return this.#live(this.#disk).usedBytes(path)
+    return usedBytesOf(this.#live(this.#disk), path)
   }
 
   totalBytes(path: string): number {

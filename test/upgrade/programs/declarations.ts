@@ -1,0 +1,57 @@
+import { existsSync, readFileSync } from 'node:fs'
+import { join, posix } from 'node:path'
+import type { Test } from 'tap'
+import { root } from '../../runner/tiers.ts'
+import type { Release } from '../releases.ts'
+import { compareDeclarations, type EntryPoints } from './type-breaks.ts'
+
+/**
+ * Where two releases contradict each other, and no declaration can serve both. This is not a place for new breaks: make
+ * a new member optional.
+ */
+const contradictions: Readonly<Record<string, readonly string[]>> = {
+  // Applications implement a Disk and never get one from lograft, so the disks of 82d36b2c take precedence.
+  d83ce4ba: ['Disk.usedBytes has become optional'],
+  // lograft creates these objects, so the programs of d83ce4ba that use the members take precedence over test doubles.
+  '82d36b2c': [
+    'ClientConfigs.confluent has become required',
+    'ClientConfigs.platformatic has become required',
+    'Cluster.storedObjects has become required',
+    'EmbeddedBroker.failed has become required',
+    'Faults.delayStore has become required',
+    'Faults.failStore has become required',
+    'RunningBroker.failed has become required',
+    'Simulation.start has become required',
+    'TypedShareRecord.raw has become required',
+    // Programs of d83ce4ba may pass any iterable.
+    'ProducerRecord.headers can now be Iterable<readonly [name: string, value: Bytes | null]>',
+    'SendOptions.headers can now be Iterable<readonly [name: string, value: Bytes | null]>',
+  ],
+}
+
+export function testDeclarations(t: Test, { commit, directory, skip }: Release): void {
+  t.test(`the types of ${commit} still hold for callers and implementers`, { skip }, async (t) => {
+    const { exports, breaks } = compareDeclarations(entryPointsOf(directory), entryPointsOf(root))
+    t.ok(exports > 200, `${exports} exports are compared`)
+    t.strictSame(breaks, (contradictions[commit] ?? []).toSorted())
+  })
+}
+
+interface Manifest {
+  readonly exports: Record<string, string | { readonly types: { readonly default: string } }>
+}
+
+/** The declarations of a built checkout. They are the compiler's own output, because only packing updates their copies. */
+export function entryPointsOf(checkout: string): EntryPoints {
+  const { exports } = JSON.parse(readFileSync(join(checkout, 'package.json'), 'utf8')) as Manifest
+  const entryPoints: Record<string, string> = {}
+  for (const [path, entry] of Object.entries(exports)) {
+    if (typeof entry !== 'string')
+      entryPoints[posix.join('lograft', path)] = join(
+        checkout,
+        entry.types.default.replace('commonjs/types/', ''),
+      )
+  }
+  const adapter = join(checkout, 'build/kafkajs/types/index.d.ts')
+  return existsSync(adapter) ? { ...entryPoints, 'lograft-kafkajs': adapter } : entryPoints
+}

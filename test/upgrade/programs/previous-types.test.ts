@@ -1,0 +1,6 @@
+// @smoke needs the build of the previous release
+import t from 'tap'
+import { previousRelease } from '../releases.ts'
+import { testDeclarations } from './declarations.ts'
+
+testDeclarations(t, previousRelease)
