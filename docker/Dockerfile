@@ -24,7 +24,7 @@ COPY --from=build /lograft/node_modules node_modules
 COPY --from=build /lograft/build/bundle build/bundle
 COPY docker/entrypoint.js docker/healthcheck.js docker/
 # npm skips an optional package that fails to compile, and the broker would fall back to slower code.
-RUN node -e "require('lz4'); require('snappy'); require('koffi'); require('@aws-sdk/credential-provider-node')"
+RUN node -e "require('lz4'); require('snappy'); require('@koromix/koffi-linux-' + process.arch); require('@aws-sdk/credential-provider-node')"
 # The last three directories are where compose files for Kafka's images put their data.
 RUN mkdir bin && ln -s ../build/bundle/cli/lograft.js bin/lograft \
   && install -d -o 1000 -g 0 -m 775 /data /var/lib/kafka/data /bitnami/kafka/data /tmp/kraft-combined-logs

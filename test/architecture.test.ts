@@ -188,6 +188,7 @@ const pure = [
 const nativeAllowed: { readonly [file: string]: readonly string[] } = {
   'src/security/authentication/hashing.ts': ['node:crypto'],
   'src/tools/backup/format/documents.ts': ['node:crypto'],
+  'src/base/koffi.ts': ['node:os'],
   'src/base/native.ts': ['node:module'],
   'src/peers/proof.ts': ['node:crypto'],
   'src/protocol/scram.ts': ['node:crypto'],

@@ -6,7 +6,7 @@
  * a failed connection.
  */
 import { openSync } from 'node:fs'
-import { loadNative } from '../base/native.ts'
+import { type Koffi, loadKoffi } from '../base/koffi.ts'
 import { runtime } from './runtime.ts'
 
 type Arguments = [to: number, from: number, position: [number], length: number]
@@ -26,13 +26,6 @@ type ReadVector = (
 ) => number
 
 type Advise = (file: number, position: number, length: number, advice: number) => number
-
-interface Koffi {
-  /** null stands for the running program, which has glibc or musl loaded. */
-  load(library: null): { func(prototype: string): unknown }
-  alloc(type: string, count: number): unknown
-  address(pointer: unknown): bigint
-}
 
 /** RWF_NOWAIT: the read fails instead of waiting for the disk. @source preadv2(2) */
 const noWait = 8
@@ -59,7 +52,7 @@ export class SendFile {
   static #load(): SendFile | null {
     // The prototype differs on other systems, and where off_t has 32 bits.
     if (runtime !== 'Node' || process.platform !== 'linux' || !process.arch.endsWith('64')) return null
-    const koffi = loadNative<Koffi>('koffi', ({ load }) => typeof load === 'function')
+    const koffi = loadKoffi()
     try {
       return koffi && new SendFile(koffi)
     } catch {

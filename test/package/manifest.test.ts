@@ -27,3 +27,19 @@ t.test('lock files name no registry, so that they work with any', async (t) => {
     t.equal(/"resolved": .*/.exec(read(file))?.[0], undefined, file)
   }
 })
+
+t.test(
+  "no further dependency has an install script, because pnpm fails on one that a user's allowBuilds lacks",
+  async (t) => {
+    const lock = JSON.parse(read('package-lock.json')) as {
+      packages: Record<string, { dev?: true; hasInstallScript?: true }>
+    }
+    const withScript = Object.entries(lock.packages).filter(
+      ([, { dev, hasInstallScript }]) => hasInstallScript && !dev,
+    )
+    t.strictSame(
+      withScript.map(([path]) => path),
+      ['node_modules/lz4', 'node_modules/protobufjs'],
+    )
+  },
+)

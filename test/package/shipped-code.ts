@@ -69,6 +69,9 @@ export function shippedCode(directory: string): ShippedCode {
       ...manifest.dependencies,
       ...manifest.optionalDependencies,
       ...manifest.peerDependencies,
-    }).sort(),
+    })
+      // The name of koffi's binary is computed from the platform.
+      .filter((name) => !name.startsWith('@koromix/koffi-'))
+      .sort(),
   }
 }
