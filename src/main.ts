@@ -43,7 +43,7 @@ import { Diverged } from './replica/diverged.ts'
 import { BrokerAuthentication } from './security/authentication/broker-authentication.ts'
 import { ConfiguredUsers } from './security/authentication/configured-users.ts'
 import { TlsContexts } from './security/tls/tls-contexts.ts'
-import { addressOverridesOf } from './server/connection-counts.ts'
+import { addressOverridesOf, reportPeerLimits } from './server/connection-counts.ts'
 import {
   bootstrapOf,
   connectable,
@@ -351,7 +351,7 @@ async function start(options: StartOptions, events: EventCounter): Promise<Run> 
   })
   try {
     options.signal?.throwIfAborted()
-    const addressOverrides = await addressOverridesOf(settings, nodeResolve)
+    const addressOverrides = await addressOverridesOf(settings, nodeResolve, onEvent)
     const peerPort = broker.membership.peers.portOf(peer)
     if (peerPort !== null) await peer.secure(broker, peerPort, configured, addressOverrides)
     await authentication.open(configured)
@@ -420,6 +420,7 @@ async function start(options: StartOptions, events: EventCounter): Promise<Run> 
     http?.serve(gateway, context)
     options.supervision?.serving({ broker, scrape: lazyScraper(gateway, context) })
     tls.reportUnused()
+    reportPeerLimits(settings, onEvent)
     broker.membership.hostReadiness.start({ isSupervised: options.supervision !== undefined })
     if (options.checksClusterSize === true) broker.membership.checkSize()
     const stop = once(async () => {

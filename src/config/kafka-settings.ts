@@ -1,7 +1,7 @@
 /**
  * Settings of Apache Kafka's brokers that this broker does not have. A server.properties that was written for Kafka
  * names many of them. Most tune threads, protocols or storage that work differently here: they are accepted and have no
- * effect. A few promise something that users rely on: those are refused.
+ * effect. A few promise something that users rely on: those are refused where that thing is in use.
  * @source ConfigCommand --describe --all of Apache Kafka 4.4.0, and the settings that Kafka 4 has removed
  */
 
@@ -155,6 +155,10 @@ const guarantees: { readonly [name: string]: Guarantee } = {
     why: 'would be ignored: quotas are set with lograft quota or kafka-configs',
   },
   'config.providers': { harmless: /^$/, why: 'works only with `lograft start`: write the values themselves' },
+}
+
+/** These promise nothing on a port without TLS. */
+const tlsGuarantees: { readonly [name: string]: Guarantee } = {
   'security.providers': {
     harmless: /^$/,
     why: "would be ignored: lograft runs no Java classes, and uses the ciphers and certificate checks of Node's TLS",
@@ -167,7 +171,12 @@ const guarantees: { readonly [name: string]: Guarantee } = {
 
 /** Whether Kafka has the setting and it means nothing here. */
 export function isKafkaOnly(name: string): boolean {
-  return names.has(name) || name in guarantees || prefixes.some((prefix) => name.startsWith(prefix))
+  return (
+    names.has(name) ||
+    name in guarantees ||
+    name in tlsGuarantees ||
+    prefixes.some((prefix) => name.startsWith(prefix))
+  )
 }
 
 /** Whether AlterConfigs accepts the setting, although it means nothing here. */
@@ -177,6 +186,18 @@ export function isKafkaTuning(name: string): boolean {
 
 /** Returns why this value of a Kafka-only setting must be refused; null if it can be ignored. */
 export function kafkaOnlyFault(name: string, text: string): string | null {
-  const guarantee = guarantees[name.replace(/^listener\.name\..+?\.(?=ssl\.[a-z]+\.[a-z]+$)/, '')]
+  return faultOf(guarantees[name], text)
+}
+
+/** As `kafkaOnlyFault`, for a listener that uses TLS. Without `listener`, the setting may be for any. */
+export function kafkaOnlyTlsFault(name: string, text: string, listener?: string): string | null {
+  const [, scope, setting = name] = /^listener\.name\.(.+?)\.(ssl\.[a-z]+\.[a-z]+)$/.exec(name) ?? []
+  // A name that comes from an environment variable has dots in place of the listener's underscores and hyphens.
+  const normalized = (word: string): string => word.toLowerCase().replace(/[-_]/g, '.')
+  const applies = scope === undefined || listener === undefined || normalized(scope) === normalized(listener)
+  return applies ? faultOf(tlsGuarantees[setting], text) : null
+}
+
+function faultOf(guarantee: Guarantee | undefined, text: string): string | null {
   return guarantee === undefined || guarantee.harmless.test(text.trim()) ? null : guarantee.why
 }

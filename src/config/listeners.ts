@@ -78,7 +78,9 @@ export function clientListeners(settings: Settings, flags: AddressFlags = {}): C
     const own = listener === primary ? flags : { host: listener.host === '' ? flags.host : undefined }
     return {
       ...listener,
-      host: own.host ?? boundHost(settings, listener.host),
+      host:
+        own.host ??
+        (sharesPortWithIpv6(listener, configured) ? listener.host : boundHost(settings, listener.host)),
       port: own.port ?? listener.port,
       advertised: own.advertised ?? advertisedOf.get(listener.name) ?? null,
     }
@@ -92,6 +94,15 @@ export function clientListeners(settings: Settings, flags: AddressFlags = {}): C
 export function boundHost(settings: Settings, host: string): string {
   if (host !== '' && host !== '0.0.0.0') return host
   return settings.get('java.net.preferIPv4Stack') ? '0.0.0.0' : ''
+}
+
+/** An IPv4 and an IPv6 listener may have the same port, and 0.0.0.0 then stands for IPv4 alone. */
+function sharesPortWithIpv6({ host, port }: Listener, listeners: readonly Listener[]): boolean {
+  return (
+    host === '0.0.0.0' &&
+    port !== 0 &&
+    listeners.some((other) => other.port === port && other.host.includes(':'))
+  )
 }
 
 /** The names of the listeners for controllers, the one in use first. */
@@ -229,9 +240,7 @@ function checkScopes(settings: Settings): void {
     defaultListener.name,
     'HTTP',
   ].map((name) => name.toLowerCase())
-  for (const { name, scope, setting, mayNameMechanism } of settings.scopedNames) {
-    if (setting.startsWith('max.connection') && controllerNames(settings).includes(scope.toUpperCase()))
-      throw invalidSetting(name, 'would be ignored: the port for other brokers has fixed limits. Remove it')
+  for (const { name, scope, mayNameMechanism } of settings.scopedNames) {
     const isKnown = (listener: string): boolean =>
       scope === listener || (mayNameMechanism && scope.startsWith(`${listener}.`))
     if (!known.some(isKnown)) {

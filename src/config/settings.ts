@@ -3,7 +3,7 @@
  * AlterConfigs, and are checked against table.ts. Reading the file and the environment is up to the caller.
  */
 import { heapShares, type StateKind } from './heap-shares.ts'
-import { isKafkaOnly, kafkaOnlyFault } from './kafka-settings.ts'
+import { isKafkaOnly, kafkaOnlyFault, kafkaOnlyTlsFault } from './kafka-settings.ts'
 import { defaultKnobs, type Knobs } from './knobs.ts'
 import { retiredSettings } from './retired-settings.ts'
 import { type Row, unlimited } from './row.ts'
@@ -75,18 +75,24 @@ export interface ListenerSettings {
   nameOf(name: SettingName): string
 }
 
+/** The value of a setting without effect. */
+interface Ignored {
+  readonly text: string
+  /** Whether `takeIgnored` has returned the setting. */
+  readonly isTaken: boolean
+}
+
 /** All values, in a form that can be cloned to a different process. */
 export interface SettingsSnapshot {
   readonly held: ReadonlyMap<string, readonly Held[]>
-  readonly ignored: ReadonlyMap<string, boolean>
+  readonly ignored: ReadonlyMap<string, Ignored>
 }
 
 export class Settings {
   readonly knobs: Knobs
   /** By the name of the setting, or by its scoped name. */
   readonly #held = new Map<string, readonly Held[]>()
-  /** The settings without effect that were given a value, and whether `takeIgnored` has returned them. */
-  readonly #ignored = new Map<string, boolean>()
+  readonly #ignored = new Map<string, Ignored>()
 
   #heapBytes = Number.POSITIVE_INFINITY
 
@@ -98,7 +104,7 @@ export class Settings {
   static from({ held, ignored }: SettingsSnapshot): Settings {
     const settings = new Settings()
     for (const [name, values] of held) settings.#held.set(name, values)
-    for (const [name, isTaken] of ignored) settings.#ignored.set(name, isTaken)
+    for (const [name, value] of ignored) settings.#ignored.set(name, value)
     return settings
   }
 
@@ -149,7 +155,19 @@ export class Settings {
       const fault = kafkaOnlyFault(name, text)
       if (fault !== null) throw invalidSetting(name, `'${text.trim()}' ${fault}`)
     }
-    if (!this.#ignored.has(name)) this.#ignored.set(name, false)
+    this.#ignored.set(name, { text, isTaken: this.#ignored.get(name)?.isTaken ?? false })
+  }
+
+  /** @throws Refused INVALID_CONFIG if ignoring a setting of Kafka's would weaken the TLS of this listener */
+  checkIgnoredForTls(listener: string): void {
+    for (const [name, { text }] of this.#ignored) {
+      const fault = kafkaOnlyTlsFault(name, text, listener)
+      if (fault !== null)
+        throw invalidSetting(
+          name,
+          `'${text.trim()}' ${fault}. Listener ${listener} uses TLS, so remove the setting`,
+        )
+    }
   }
 
   /**
@@ -157,8 +175,8 @@ export class Settings {
    * so that it is reported only once.
    */
   takeIgnored(): string[] {
-    const names = [...this.#ignored].flatMap(([name, isTaken]) => (isTaken ? [] : [name]))
-    for (const name of names) this.#ignored.set(name, true)
+    const names = [...this.#ignored].flatMap(([name, { isTaken }]) => (isTaken ? [] : [name]))
+    for (const [name, { text }] of this.#ignored) this.#ignored.set(name, { text, isTaken: true })
     return names
   }
 

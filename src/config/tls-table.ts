@@ -10,7 +10,7 @@ const storeTypes =
 export const tlsTable = {
   'ssl.keystore.location': text(
     '',
-    "The file with the private key and the certificate chain of this broker. It is reloaded when it changes. It may be PEM, PKCS12 with current or legacy ciphers, JKS, or JCEKS without secret keys. A PEM file holds the key and the certificates in any order. Of several keys, the first that is not an authority's is used. A DSA key is rejected, because Node has no cipher suite for it. Reloading JCEKS or legacy PKCS12 can pause the broker for a second.",
+    "The file with the private key and the certificate chain of this broker. It is reloaded when it changes. It may be PEM, PKCS12 with current or legacy ciphers, JKS, or JCEKS without secret keys. A PEM file holds the key and the certificates in any order. Of several keys, the first that is not an authority's is used. A DSA key is reported as an error, because Node has no cipher suite for it. Reloading JCEKS or legacy PKCS12 can pause the broker for a second.",
     per,
   ),
   'ssl.keystore.type': text('JKS', `The format of the keystore: ${storeTypes}`, per),

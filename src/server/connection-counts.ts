@@ -1,5 +1,7 @@
 /** The open connections of each address and listener, and the settings that bound them. */
+import type { BrokerEvent } from '../base/event.ts'
 import { canonicalAddress } from '../base/ip-address.ts'
+import { controllerNames } from '../config/listeners.ts'
 import type { Settings } from '../config/settings.ts'
 import { invalidSetting, listItems } from '../config/values.ts'
 import type { Resolve } from '../io/node-resolve.ts'
@@ -16,23 +18,41 @@ const overridesSetting = 'max.connections.per.ip.overrides'
 
 /**
  * Resolves the hosts in max.connections.per.ip.overrides.
- * @throws Refused INVALID_CONFIG for a name that does not resolve, because its limit could not be enforced
+ * @throws Refused INVALID_CONFIG for a name that does not resolve, if its host would get a higher limit than intended
  */
-export async function addressOverridesOf(settings: Settings, resolve: Resolve): Promise<AddressOverrides> {
+export async function addressOverridesOf(
+  settings: Settings,
+  resolve: Resolve,
+  onEvent: (event: BrokerEvent) => void,
+): Promise<AddressOverrides> {
   const overrides = new Map<string, number>()
   for (const item of listItems(settings.get(overridesSetting))) {
     const colon = item.lastIndexOf(':')
     const host = item.slice(0, colon).trim()
     const found = canonicalAddress(host) === null ? await resolve(host) : [host]
     const addresses = found.flatMap((address) => canonicalAddress(address) ?? [])
-    if (addresses.length === 0)
-      throw invalidSetting(
-        overridesSetting,
-        `names the host ${host}, which has no address: correct or remove it`,
-      )
-    for (const address of addresses) overrides.set(address, Number(item.slice(colon + 1)))
+    const limit = Number(item.slice(colon + 1))
+    if (addresses.length === 0) {
+      const problem = `names the host ${host}, which has no address: correct or remove it`
+      if (limit < settings.get('max.connections.per.ip')) throw invalidSetting(overridesSetting, problem)
+      onEvent(ignored(overridesSetting, problem))
+    }
+    for (const address of addresses) overrides.set(address, limit)
   }
   return overrides
+}
+
+/** Warns of the connection limits of a controller listener. */
+export function reportPeerLimits(settings: Settings, onEvent: (event: BrokerEvent) => void): void {
+  for (const { name, scope, setting } of settings.scopedNames) {
+    const isLimit = setting === 'max.connections' || setting === 'max.connection.creation.rate'
+    if (isLimit && controllerNames(settings).includes(scope.toUpperCase()))
+      onEvent(ignored(name, 'has no effect, because the port for other brokers has fixed limits: remove it'))
+  }
+}
+
+function ignored(name: string, problem: string): BrokerEvent {
+  return { level: 'warn', event: 'config.ignored', message: `setting '${name}' ${problem}`, names: [name] }
 }
 
 export class ConnectionCounts {

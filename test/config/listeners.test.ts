@@ -91,3 +91,10 @@ t.test('an advertised host that no client can use is refused', async (t) => {
   t.throws(() => listenersOf({ 'advertised.listeners': 'CONTROLLER://0.0.0.0:9093' }), /cannot connect/)
   for (const host of ['', 'kafka_1.test', '10.0.0.0', '[fe80::1%eth0]']) t.equal(advertising(host).length, 1)
 })
+
+t.test('0.0.0.0 leaves IPv6 to a listener that has the same port', async (t) => {
+  const hostsOf = (port: number) =>
+    listenersOf({ listeners: `PLAINTEXT://0.0.0.0:9092,SSL://[::1]:${port}` }).map(({ host }) => host)
+  t.strictSame(hostsOf(9092), ['0.0.0.0', '::1'])
+  t.strictSame(hostsOf(9094), ['', '::1'])
+})

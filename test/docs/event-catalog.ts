@@ -177,6 +177,7 @@ export const eventCatalog: Readonly<Record<string, Readonly<Record<string, Entry
     'tls.plaintext': ['warn', 'A client connected without TLS to a port that requires it.', "Correct the client's `security.protocol` or URL."],
     'tls.handshake.failed': ['warn', 'The TLS handshake with a client failed. A handshake may take 10 s, and a listener has at most 1,024 at once. Like the other TLS events about clients, it is logged at most 10 times a second.', 'See the reason in the message.'],
     'tls.principal.unmapped': ['warn', 'No rule of `ssl.principal.mapping.rules` matches a client certificate.', 'Add a rule, or DEFAULT as the last one.'],
+    'tls.key.unsupported': ['error', 'A listener has a DSA key, so its TLS handshakes fail. The other listeners work.', 'Replace it with an RSA or EC key.'],
     'tls.reloaded': ['info', 'A listener has reloaded its certificates.'],
     'tls.reload.failed': ['warn', 'A changed keystore or truststore cannot be used, so the listener keeps its previous certificates.', 'Correct the file.'],
     'tls.certificate.expiring': ['warn', "A listener's certificate expires within 14 days, or a fifth of its lifetime if that is less. Reported once a day.", 'Renew the keystore.'],

@@ -35,6 +35,7 @@ t.test('an override replaces the limit of its address, however that is spelled',
     [9, 'client.test:1', 1],
     [0, '10.0.0.1:2', 2],
     [0, '10.0.0.2:2', 0],
+    [1, 'unknown.test:5', 1],
   ]
   for (const [general, overrides, served] of cases) {
     const { connect } = await start({
@@ -101,5 +102,6 @@ t.test('the port for brokers keeps out the same addresses, and has no limits of 
   )
   await whenClosed(await plainSocket(t, broker.peer ?? ''))
   t.match(events.named('peer.refused'), [/this address may not connect/])
-  await t.rejects(startRealBroker(t, { 'listener.name.controller.max.connections': 9 }), /would be ignored/)
+  const limited = await startRealBroker(t, { 'listener.name.controller.max.connections': 9 })
+  t.match(limited.events.named('config.ignored'), [/has fixed limits/])
 })

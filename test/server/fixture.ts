@@ -69,7 +69,7 @@ export async function startServer(
   })
   await authentication.open([listener])
   const resolve = async (host: string) => (host === 'client.test' ? ['10.0.0.1'] : [])
-  const addressOverrides = await addressOverridesOf(held, resolve)
+  const addressOverrides = await addressOverridesOf(held, resolve, () => {})
   const server = new Server(broker, { handlers, authentication, addressOverrides })
   const { port } = await server.listen(listener)
   const { net, clock } = world

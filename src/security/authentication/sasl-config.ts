@@ -103,16 +103,26 @@ function loginOptions({ settings, disk, listener, view }: JaasSources, module: s
   const setting = view.nameOf('sasl.jaas.config')
   const text = view.get('sasl.jaas.config')
   const path = jaasFilePath(settings.get(jaasFileSetting))
-  let modules: readonly LoginModule[] = []
   const isForMechanism = setting !== settings.ofListener(listener).nameOf('sasl.jaas.config')
+  const inline = () => parsing(setting, 'is not valid JAAS', () => parseJaasConfig(text))
+  let modules: readonly LoginModule[] = []
   if (text !== '' && (isForMechanism || !yieldsToFile(settings, listener))) {
-    modules = parsing(setting, 'is not valid JAAS', () => parseJaasConfig(text))
+    modules = inline()
     if (isForMechanism && modules.some(({ name }) => name !== module))
       throw invalidSetting(
         setting,
         `must name the login module ${module}: other Java classes cannot be loaded`,
       )
-  } else if (path !== '') modules = serverSection(disk, path, listener)
+  } else if (path !== '') {
+    const section = serverSection(disk, path, listener)
+    if (section === undefined && text === '')
+      throw invalidSetting(
+        jaasFileSetting,
+        `names ${path}, which has no section KafkaServer or ${sectionNameOf(listener)}`,
+      )
+    modules = section ?? []
+    if (text.includes(module) && !modules.some(({ name }) => name === module)) modules = inline()
+  }
   // Of several modules with the same option, Kafka takes the first.
   return new Map(
     modules
@@ -133,11 +143,11 @@ export function jaasWarnings(settings: Settings, listener: string): string[] {
   if (setting === 'sasl.jaas.config' || !yieldsToFile(settings, listener)) return []
   const scoped = `listener.name.${listener.toLowerCase()}.MECHANISM.sasl.jaas.config`
   return [
-    `${setting} has no effect, as in Kafka, and the JAAS file applies: to override the file, set ${scoped}`,
+    `${setting} has no effect on the login modules that the JAAS file has, as in Kafka: to override the file, set ${scoped}`,
   ]
 }
 
-function serverSection(disk: Disk, path: string, listener: string): readonly LoginModule[] {
+function serverSection(disk: Disk, path: string, listener: string): readonly LoginModule[] | undefined {
   const text = readTextFile(disk, path, jaasFileSetting)
   if (text.includes('\ufffd'))
     throw invalidSetting(
@@ -147,11 +157,10 @@ function serverSection(disk: Disk, path: string, listener: string): readonly Log
   const sections = parsing(jaasFileSetting, `names ${path}, which is not valid JAAS`, () =>
     parseJaasFile(text),
   )
-  const own = `${listener.toLowerCase()}.KafkaServer`
-  const section = sections.get(own) ?? sections.get('KafkaServer')
-  if (section !== undefined) return section
-  throw invalidSetting(jaasFileSetting, `names ${path}, which has no section KafkaServer or ${own}`)
+  return sections.get(sectionNameOf(listener)) ?? sections.get('KafkaServer')
 }
+
+const sectionNameOf = (listener: string): string => `${listener.toLowerCase()}.KafkaServer`
 
 function parsing<Result>(setting: string, problem: string, parse: () => Result): Result {
   try {

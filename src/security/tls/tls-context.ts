@@ -73,6 +73,8 @@ export class TlsContext {
     const stores = new Stores(properties, world.disk)
     this.#fingerprint = stores.fingerprint
     this.#loaded = this.#load(stores)
+    if (hasDsaKey(this.#loaded))
+      this.#report('error', 'tls.key.unsupported', `listener ${this.name} ${dsaProblem}`)
     this.#checkExpiry()
   }
 
@@ -153,12 +155,6 @@ export class TlsContext {
       const instead = "or 'ssl.keystore.key' with 'ssl.keystore.certificate.chain'"
       throw invalidSetting('ssl.keystore.location', `must be set, ${instead}: listener ${name} uses TLS`)
     }
-    // Reject DSA keys, long the default of keytool: Node loads them, and then fails every handshake.
-    if (own.key.asymmetricKeyType === 'dsa')
-      throw new Refused(
-        'INVALID_CONFIG',
-        `listener ${name} has a DSA key, which TLS 1.3 and most clients do not support: create one with keytool -keyalg RSA or EC`,
-      )
     const trusted = stores.trusted()
     if (trusted === null && this.clientAuth !== 'none') {
       const why = `listener ${name} verifies certificates, and would accept those of any public authority`
@@ -201,6 +197,8 @@ export class TlsContext {
   }
 
   #checkReplacement(next: Loaded): void {
+    if (hasDsaKey(next) && !hasDsaKey(this.#loaded))
+      throw new Refused('INVALID_CONFIG', `the new keystore ${dsaProblem}`)
     this.#checkValidity(next)
     checkIdentityChange(this.#options.properties, this.#loaded.chain[0], next.chain[0])
     this.checkRenewal(this.#loaded, next)
@@ -234,6 +232,11 @@ export class TlsContext {
     this.#options.onEvent({ level, event, message, listener: this.name })
   }
 }
+
+/** DSA was long the default of keytool. Node loads such a key, but has no default cipher suite for it. */
+const hasDsaKey = ({ chain }: Certificates): boolean => chain[0].publicKey.asymmetricKeyType === 'dsa'
+const dsaProblem =
+  'has a DSA key, which TLS 1.3 and most clients do not support: create one with keytool -keyalg RSA or EC'
 
 const dateOf = (text: string): string => new Date(text).toISOString()
 

@@ -41,6 +41,7 @@ export class TlsContexts {
     clientAuth?: ClientAuth,
     properties: TlsProperties = this.#settings.ofListener(listener),
   ): Promise<TlsContext> {
+    this.#settings.checkIgnoredForTls(listener)
     const { TlsContext } = await import('./tls-context.ts')
     const context = new TlsContext({
       name: listener,

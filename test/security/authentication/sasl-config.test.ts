@@ -64,6 +64,17 @@ t.test(
   },
 )
 
+t.test('a setting without a mechanism applies where the JAAS file lacks the login module', async (t) => {
+  const inline = `${plainModule} required user_cät="pw";`
+  const scramOnly = `KafkaServer { ${kafkaSecurity}.scram.ScramLoginModule required; };`
+  for (const name of [`${own}.sasl.jaas.config`, 'sasl.jaas.config']) {
+    const settings = { ...jaasFile, 'sasl.enabled.mechanisms': 'PLAIN,SCRAM-SHA-256', [name]: inline }
+    t.same(await usersOf('SASL_PLAINTEXT', settings, section('KafkaServer', 'ann')), ['ann'])
+    for (const file of [scramOnly, section('Client', 'ann')])
+      t.same(await usersOf('SASL_PLAINTEXT', settings, file), ['cät'])
+  }
+})
+
 t.test('a JAAS file is read as editors save it', async (t) => {
   const text = section('KafkaServer', 'cät')
   const marked = `\ufeff${text.replaceAll('\n', ' \r\n')}`

@@ -5,7 +5,6 @@ import t, { type Test } from 'tap'
 import type { TlsOptions } from '../../../client/base/tls.ts'
 import { Client } from '../../../client/client.ts'
 import { CertificateAuthority } from '../../support/certificates.ts'
-import { settingsOf } from '../../support/settings.ts'
 import {
   bootstrapOf,
   inlineStores,
@@ -216,11 +215,16 @@ t.test('a new certificate keeps its subject and its hosts where the settings dem
   await events.next('tls.reloaded', /CN=Broker/)
 })
 
-t.test('a DSA key, with which every handshake would fail, stops the start', async (t) => {
-  const path = fileURLToPath(new URL('../../../../test/security/tls/openssl/dsa.pem', import.meta.url))
-  const { started } = launch(t, { listeners: 'SSL://127.0.0.1:0', 'ssl.keystore.location': path })
-  await t.rejects(started, /listener SSL has a DSA key.*-keyalg RSA/)
-})
+t.test(
+  'a DSA key, with which every handshake would fail, is reported and does not stop the other listeners',
+  async (t) => {
+    const path = fileURLToPath(new URL('../../../../test/security/tls/openssl/dsa.pem', import.meta.url))
+    const listeners = 'PLAINTEXT://127.0.0.1:0,SSL://127.0.0.1:0'
+    const { broker, events } = await start(t, { listeners, 'ssl.keystore.location': path })
+    t.match(events.named('tls.key.unsupported'), [/listener SSL has a DSA key.*-keyalg RSA/])
+    t.strictSame(await clientOf(t, broker.bootstrap, false).admin().listTopics(), [])
+  },
+)
 
 t.test('a setting of TLS that cannot be honoured stops the start', async (t) => {
   const cases: [object, RegExp][] = [
@@ -270,12 +274,17 @@ t.test("HTTP's ssl.client.auth is in use although HTTP has the certificates of a
 })
 
 t.test(
-  "security providers are refused, because they may replace Java's checks of certificates",
+  "what may replace Java's checks of certificates stops the start only where TLS is in use",
   async (t) => {
-    t.throws(
-      () => settingsOf({ 'security.providers': 'com.example.Spiffe' }),
-      /'com.example.Spiffe' would be ignored/,
-    )
-    t.doesNotThrow(() => settingsOf({ 'security.providers': '' }))
+    for (const name of [
+      'security.providers',
+      'ssl.trustmanager.algorithm',
+      'listener.name.ssl.ssl.trustmanager.algorithm',
+    ]) {
+      await t.rejects(launch(t, { ...ssl, [name]: 'Spiffe' }).started, /'Spiffe' would be ignored/, name)
+      t.match((await start(t, { [name]: 'Spiffe' })).events.named('config.ignored'), [name])
+    }
+    const harmless = { 'security.providers': '', 'listener.name.other.ssl.trustmanager.algorithm': 'Spiffe' }
+    await t.resolves(start(t, { ...ssl, ...harmless }))
   },
 )

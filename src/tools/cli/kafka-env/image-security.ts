@@ -2,9 +2,12 @@
  * The variables from which the images derive the settings of TLS and SASL. A setting that is given directly wins.
  * @source the configure script of apache/kafka, which follows Confluent's; libkafka.sh of Bitnami
  */
+import { jaasFilePath } from '../../../config/jaas.ts'
+import { kafkaOnlyTlsFault } from '../../../config/kafka-settings.ts'
 import { listItems } from '../../../config/values.ts'
 import { jaasFileProperty, type SystemProperty, systemProperties } from '../java-options.ts'
 import type { ImageConfig } from './image-config.ts'
+import { settingOfVariable } from './variable-names.ts'
 
 const secretsDirectory = '/etc/kafka/secrets'
 export const bitnamiDirectories = ['/bitnami/kafka/config', '/opt/bitnami/kafka/config']
@@ -26,6 +29,7 @@ export function takeSecurity(config: ImageConfig): void {
   const properties = systemProperties(Object.fromEntries(config.unused))
   const ipv4Only = properties.get('java.net.preferIPv4Stack')
   if (ipv4Only?.text.toLowerCase() === 'true') takeProperty(config, 'java.net.preferIPv4Stack', ipv4Only)
+  takeTlsGuarantees(config)
   if (protocols.some((protocol) => protocol.endsWith('SSL'))) {
     for (const [name, { text, variable }] of properties) {
       if (tlsRestrictions.test(`${name}=${text}`))
@@ -37,12 +41,41 @@ export function takeSecurity(config: ImageConfig): void {
     if (config.isBitnami) takeBitnamiTls(config)
   }
   if (protocols.some((protocol) => protocol.startsWith('SASL'))) {
-    const jaasFile = properties.get(jaasFileProperty)
-    const mounted = config.isBitnami ? bitnamiFile(config, 'kafka_jaas.conf') : undefined
-    if (jaasFile?.text) takeProperty(config, jaasFileProperty, jaasFile)
-    else if (mounted !== undefined) config.setDefault(jaasFileProperty, mounted, mounted)
+    takeJaasFile(config, properties.get(jaasFileProperty))
     if (config.isBitnami) takeBitnamiUsers(config)
   }
+}
+
+/** Refuses what a listener with TLS must not ignore. The broker checks it too, because other ports may use TLS. */
+function takeTlsGuarantees(config: ImageConfig): void {
+  const listeners = [...listenerProtocols(config)].filter(([, protocol]) => protocol.endsWith('SSL'))
+  for (const [variable, text] of [...config.unused]) {
+    const name = settingOfVariable(variable)
+    const fault = kafkaOnlyTlsFault(name, text)
+    if (fault === null) continue
+    config.settings.set(name, { text: config.take(variable), origin: variable })
+    if (listeners.some(([listener]) => kafkaOnlyTlsFault(name, text, listener) !== null))
+      config.problems.push(`${variable}: setting '${name}' ${fault}. Remove it`)
+  }
+}
+
+/** Bitnami's image copies a mounted JAAS file or takes the users from variables, so the file of the option may be absent. */
+function takeJaasFile(config: ImageConfig, option: SystemProperty | undefined): void {
+  const mounted = config.isBitnami ? bitnamiFile(config, 'kafka_jaas.conf') : undefined
+  const hasUsers =
+    config.isBitnami && ['', '_FILE'].some((end) => config.unused.get(`KAFKA_CLIENT_PASSWORDS${end}`))
+  if (option?.text) {
+    const substitute = mounted ?? (hasUsers ? 'KAFKA_CLIENT_USERS' : undefined)
+    if (substitute === undefined || config.files.exists(jaasFilePath(option.text))) {
+      takeProperty(config, jaasFileProperty, option)
+      return
+    }
+    config.take(option.variable)
+    config.warnings.push(
+      `${option.variable} names a JAAS file that does not exist, so the users come from ${substitute}`,
+    )
+  }
+  if (mounted !== undefined) config.setDefault(jaasFileProperty, mounted, mounted)
 }
 
 function takeSecretFiles(config: ImageConfig): void {

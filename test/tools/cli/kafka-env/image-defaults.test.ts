@@ -113,6 +113,32 @@ t.test('what restricts access and cannot be applied is refused', async (t) => {
   t.doesNotThrow(() => containerOptions({ ...tls, KAFKA_SSL_TRUSTMANAGER_ALGORITHM: 'PKIX' }))
 })
 
+t.test('what restricts only TLS is left to the broker where no listener uses TLS', async (t) => {
+  for (const variable of [
+    'KAFKA_SECURITY_PROVIDERS',
+    'KAFKA_SSL_TRUSTMANAGER_ALGORITHM',
+    'KAFKA_LISTENER_NAME_SASL_SSL_SSL_TRUSTMANAGER_ALGORITHM',
+  ]) {
+    const { settings } = containerOptions({ [variable]: 'Spiffe' })
+    t.throws(() => settings.checkIgnoredForTls('SASL_SSL'), /'Spiffe' would be ignored/, variable)
+  }
+})
+
+t.test("Bitnami's users or mounted file stand in for a JAAS file that does not exist", async (t) => {
+  const setting = 'java.security.auth.login.config'
+  const mounted = '/bitnami/kafka/config/kafka_jaas.conf'
+  const named = `/opt${mounted}`
+  const sasl = { KAFKA_CFG_LISTENERS: 'SASL_PLAINTEXT://127.0.0.1:9092', KAFKA_OPTS: `-D${setting}=${named}` }
+  const users = { ...sasl, KAFKA_CLIENT_USERS: 'app', KAFKA_CLIENT_PASSWORDS: 'secret' }
+  const { settings, warnings } = containerOptions(users)
+  t.equal(settings.get(setting), '')
+  t.match(settings.get('sasl.jaas.config'), '"user_app"="secret"')
+  t.match(warnings?.join('\n'), /KAFKA_OPTS names a JAAS file that does not exist/)
+  t.equal(containerOptions(users, { [named]: '' }).settings.get(setting), named)
+  t.equal(containerOptions(sasl, { [mounted]: '' }).settings.get(setting), mounted)
+  t.equal(containerOptions(sasl).settings.get(setting), named, 'without either, the broker reports the file')
+})
+
 t.test('values that Kafka accepts', async (t) => {
   const { settings } = withFile([
     'authorizer.class.name=kafka.security.auth.SimpleAclAuthorizer',
