@@ -106,7 +106,7 @@ export class Connection {
   #throttledUntil = 0
   /** When the last request without a response was sent, monotonic milliseconds. */
   #unconfirmedAt = -Infinity
-  /** When the last response arrived or the last request without one was sent, monotonic milliseconds. */
+  /** The monotonic time of the last response, or of the last request that expects no response, in ms. */
   #usedAt: number
   #lastResponseKey: number | null = null
   #isReauthenticating = false

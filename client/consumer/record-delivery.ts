@@ -252,7 +252,7 @@ export class RecordDelivery implements FetcherListener, MemberListener, Progress
   async partitionsAssigned(
     partitions: readonly (TopicPartition & { readonly from?: Position })[],
   ): Promise<void> {
-    // The application has been told that its partitions are revoked.
+    // A closing consumer takes no new partitions, because it has already reported their revocation.
     if (this.isClosing) return
     const { isolation, expandedBytesMax, groupId, rebalance, restored } = this.#settings
     const start = groupId === null ? this.#settings.from : 'committed'

@@ -33,10 +33,10 @@ export interface HandlerOptions {
    */
   readonly retryDelayMs?: number | ((deliveryCount: number) => number)
   /**
-   * Receives the records that are rejected or keep failing. Without it a share group discards them, and a consumer
-   * retries them without limit. It needs Write on that topic, and in a share group DescribeConfigs on the group. While
-   * a dead letter cannot be written, its record stays unfinished, and the consumer logs the reason and keeps trying. In
-   * a share group it occupies a handler meanwhile.
+   * The topic for records that are rejected or keep failing. Without this option, a share group discards such a record,
+   * and a consumer retries it without limit. The client's user needs Write on the topic, and for a share group also
+   * DescribeConfigs on the group. If a dead letter cannot be written, the consumer logs why and keeps trying. The record
+   * stays unfinished meanwhile, and in a share group it counts towards `concurrency`.
    */
   readonly deadLetter?: DeadLetterOptions
   /**

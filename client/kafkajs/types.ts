@@ -314,7 +314,7 @@ export interface TopicMessages {
 }
 
 export interface SendOptions {
-  /** -1, the default, waits for all in-sync replicas, 1 for the leader, and 0 for nobody. */
+  /** -1, the default, waits until the message is committed, 1 for the leader's write, and 0 for nothing. */
   acks?: number
   /** How long the leader waits for the replicas, milliseconds; 30,000 by default. */
   timeout?: number

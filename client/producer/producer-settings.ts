@@ -10,8 +10,9 @@ import type { Partitioner } from './partitioner.ts'
 
 export interface ProducerOptions {
   /**
-   * acks: 'all' (all in-sync replicas have the record), 1 (the leader has it) or 0 (no acknowledgement). With 0, a
-   * record that the broker rejects is lost, and the client can only log that the connection was closed.
+   * What a send waits for: 'all' (the record is committed), 1 (the leader has written it) or 0 (nothing). lograft
+   * commits on a majority of the replicas, and Kafka on all in-sync replicas. With 0, a record that the broker rejects
+   * is lost, and the client can only log that the connection was closed.
    */
   readonly acks?: 0 | 1 | 'all'
   /**

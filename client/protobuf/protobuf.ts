@@ -68,7 +68,9 @@ export function protobuf<T = unknown>(
   if (longs !== 'auto' && longs !== 'bigint')
     throw new InvalidArgument(`longs must be 'auto' or 'bigint', not '${longs}'`)
   if (codec !== undefined && options.longs !== undefined)
-    throw new InvalidArgument('longs cannot be combined with codec, which decides the values')
+    throw new InvalidArgument(
+      'longs cannot be combined with codec: remove longs, because the codec decodes 64-bit integers',
+    )
   if (schema === undefined) {
     if (message !== undefined || codec !== undefined)
       throw new InvalidArgument('message and codec need a schema')

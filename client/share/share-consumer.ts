@@ -167,7 +167,7 @@ export class ShareConsumer {
   async #close(timeoutMs: number): Promise<void> {
     const { scope } = this.#cluster
     const stopped = this.#fetcher.stopFetching().then(() => this.#workers?.idle())
-    // Callbacks of the application that run from here on must find `#closing` set.
+    // Let the caller assign `#closing` first, because the steps below run callbacks of the application.
     await Promise.resolve()
     this.#workers?.stop()
     // Either wait may be cut short: the records that are still locked then are delivered again.

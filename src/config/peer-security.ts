@@ -43,7 +43,7 @@ export function peerSecurityOf(settings: Settings): PeerSecurity {
   if (sasl !== undefined && !hasSecret && secure?.protocol !== 'SSL' && named.length === 0) {
     throw new Refused(
       'INVALID_CONFIG',
-      `brokers do not use SASL between each other, which the listener ${sasl.name} asks for: ` +
+      `the listener ${sasl.name} requires SASL, but brokers cannot authenticate to each other with it: ` +
         'set lograft.peer.secret.file to a file that holds the same long random secret on all brokers',
     )
   }

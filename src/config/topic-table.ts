@@ -58,7 +58,7 @@ export const topicTable = {
     long(
       1,
       'How many records are appended to a partition between two syncs to disk. With 1, the default here, acks=all means that records are ' +
-        'on disk. With more it means that they are written, and a crash of the machine may lose them.',
+        'synced on a majority of the replicas. With more it means that a majority has written them, and a power loss may lose them.',
       { min: 1 },
     ),
   ),

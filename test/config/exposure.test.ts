@@ -106,7 +106,7 @@ t.test("the port for brokers follows Kafka's controller and inter-broker listene
   for (const protocol of ['SASL_SSL', 'SASL_PLAINTEXT'])
     t.throws(
       () => securityOf({ ...inside, [map]: `INSIDE:${protocol}` }),
-      /do not use SASL.*INSIDE.*set lograft.peer.secret.file/,
+      /INSIDE requires SASL.*set lograft.peer.secret.file/,
     )
   t.throws(
     () => securityOf({ 'lograft.peer.principals': 'User:a' }),

@@ -68,7 +68,7 @@ t.test('after the fix, 200 seeds pass', { skip }, async (t) => {
 
 t.test('with the original kafkajs, the failure says what to install', { skip }, async (t) => {
   const result = await run('simulation.test.js', seeds(1, 1), 'original')
-  t.match(result, { code: 3, output: 'npm install kafkajs@npm:lograft-kafkajs' })
+  t.match(result, { code: 3, output: 'lograft-kafkajs in docs/kafkajs.md' })
 })
 
 const ordinaryCode = {

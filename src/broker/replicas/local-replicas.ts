@@ -145,13 +145,14 @@ export class LocalReplicas {
     if (options.isOnlyReplica && (await hasHiddenDamage(salvage))) return null
     const replica = await this.#openUnlessDamaged(options)
     if (replica === null) return null
-    const found = options.isOnlyReplica
-      ? 'is intact'
-      : 'lacks no file (if it has corrupt batches, see "Corrupt bytes" in docs/recovery.md)'
+    const found = options.isOnlyReplica ? 'is intact' : 'has all its files'
+    const advice = options.isOnlyReplica
+      ? ''
+      : '. If it has corrupt batches, see "Corrupt bytes" in docs/recovery.md'
     this.#options.onEvent({
       level: 'warn',
       event: 'partition.loss.none',
-      message: `${salvage.directory} ${found}, so nothing was discarded, and its accept-loss file is removed`,
+      message: `${salvage.directory} ${found}, so nothing was discarded, and its accept-loss file is removed${advice}`,
       partition: options.name,
     })
     return replica

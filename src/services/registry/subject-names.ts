@@ -32,8 +32,8 @@ export const contextOf = (subject: string): string => splitSubject(subject).cont
 export const isContext = (subject: string): boolean => splitSubject(subject).name === ''
 
 /**
- * Returns what a name in a request stands for. Both the ACLs and the store go by the result, which is the same when it
- * is joined and parsed again.
+ * Splits a requested subject into its canonical context and name, which both the ACLs and the store use. Joining the
+ * two and parsing them again gives the same result.
  * @param context applies to a name without a prefix; `:.:name` is in the default context
  */
 export function parseSubject(text: string, context = defaultContext): SubjectName {

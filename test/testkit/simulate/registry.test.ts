@@ -63,6 +63,6 @@ t.test('other services are not contacted, and the original kafkajs is told what 
   const kafkajs = await failureOf(quiet, () =>
     new Kafka({ brokers: real.bootstrap, logLevel: logLevel.NOTHING }).admin().connect(),
   )
-  t.match(kafkajs.message, 'npm install kafkajs@npm:lograft-kafkajs')
+  t.match(kafkajs.message, 'lograft-kafkajs in docs/kafkajs.md')
   t.equal(real.brokers[0]?.figures().connections, 0)
 })

@@ -68,7 +68,7 @@ const kinds: Readonly<Record<string, Kind>> = {
 const kafkajsSockets = /kafkajs[\\/]src[\\/]network[\\/]/
 const installDropIn =
   'The original kafkajs cannot be simulated. Install the drop-in replacement, which needs no change to your code: ' +
-  'npm install kafkajs@npm:lograft-kafkajs'
+  'see lograft-kafkajs in docs/kafkajs.md'
 
 const framesMax = 30
 const keptMax = 5

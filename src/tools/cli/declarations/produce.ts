@@ -19,7 +19,10 @@ export function addProduce(root: Command): void {
         .default('none'),
     )
     .addOption(
-      new Option('--acks <ACKS>', 'acknowledge a record never, by the leader, or by all in-sync replicas')
+      new Option(
+        '--acks <ACKS>',
+        "wait for nothing, for the leader's write, or until the record is committed",
+      )
         .choices(['0', '1', 'all'])
         .default('all'),
     )

@@ -79,7 +79,7 @@ function addSchemaInput(command: Command): Command {
 }
 
 function parseSubject(text: string): string {
-  // In a URL these would lead to a different route.
+  // Refuse an empty name, "." and "..": as a segment of the URL, they would select a different route.
   if (/^\.{0,2}$/.test(text)) throw new InvalidArgumentError('It must be the name of a subject.')
   return text
 }
