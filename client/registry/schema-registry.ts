@@ -257,6 +257,32 @@ export class SchemaRegistry {
     }
   }
 
+  /** Returns the compatibility level that applies to a subject, such as BACKWARD; with null, the registry's default. */
+  async compatibility(subject: string | null): Promise<string> {
+    const path = configPath(subject) + flagQuery('defaultToGlobal', subject !== null)
+    const { compatibilityLevel } = await this.#request<Record<string, unknown>>('GET', path)
+    if (typeof compatibilityLevel === 'string') return compatibilityLevel
+    if (subject !== null) return this.compatibility(null)
+    throw new RegistryFailed(`schema registry: GET ${path}: the response has no level`, 200, 0)
+  }
+
+  /** Sets the compatibility level of a subject; with null, the registry's default. */
+  async setCompatibility(subject: string | null, level: string): Promise<void> {
+    await this.#request('PUT', configPath(subject), { compatibility: level })
+  }
+
+  /**
+   * Returns the id of the Kafka cluster that stores the schemas.
+   * @throws RegistryFailed when the registry does not tell
+   */
+  async clusterId(): Promise<string> {
+    const path = '/v1/metadata/id'
+    const { scope } = await this.#request<{ scope?: { clusters?: Record<string, unknown> } }>('GET', path)
+    const id = scope?.clusters?.['kafka-cluster']
+    if (typeof id === 'string') return id
+    throw new RegistryFailed(`schema registry: GET ${path}: the response has no cluster id`, 200, 0)
+  }
+
   async #list<Item>(method: string, path: string): Promise<Item[]> {
     const items = await this.#request<Item[]>(method, path)
     if (Array.isArray(items)) return items
@@ -353,6 +379,13 @@ export class SchemaRegistry {
 
 const subjectPath = (subject: string): string => `/subjects/${encodeURIComponent(subject)}`
 const flagQuery = (name: string, isSet = false): string => (isSet ? `?${name}=true` : '')
+
+function configPath(subject: string | null): string {
+  if (subject === null) return '/config'
+  // In a URL, these names would select the default of all subjects.
+  if (/^\.{0,2}$/.test(subject)) throw new InvalidArgument(`'${subject}' is not the name of a subject`)
+  return `/config/${encodeURIComponent(subject)}`
+}
 
 /** Omits the defaults, because registries before Confluent 5.5 know neither field. */
 function bodyOf({ schema, references = [], schemaType = 'AVRO' }: NewSchema): object {

@@ -64,7 +64,7 @@ export function isServiceLink(variable: string, text: string): boolean {
 const prefix = 'LOGRAFT_'
 /** Variables of the process itself, and of those that start it for tests. */
 const notSettings =
-  /^LOGRAFT_(LOG_LEVEL|KAFKA_ENV|CONTEXT|EXECUTABLE|HOST|IMAGE_\w+|TEST_\w+|SIM_\w+|NEMESIS_\w+)$/
+  /^LOGRAFT_(LOG_LEVEL|KAFKA_ENV|CONTEXT|RUN_ADDRESSES|EXECUTABLE|HOST|IMAGE_\w+|TEST_\w+|SIM_\w+|NEMESIS_\w+)$/
 
 export const variableOf = (name: string): string => prefix + name.toUpperCase().replaceAll('.', '_')
 

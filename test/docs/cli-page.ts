@@ -3,7 +3,7 @@ import { Command, type Option } from 'commander'
 import { addClientFlags } from '../../src/tools/cli/declarations/client-flags.ts'
 import { program } from '../../src/tools/cli/program.ts'
 
-const clientFlags = addClientFlags(new Command()).options
+const clientFlags = addClientFlags(new Command(), 'reads').options
 
 export function cliPage(): string {
   const root = program([])

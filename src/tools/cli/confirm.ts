@@ -2,30 +2,38 @@ import { createInterface } from 'node:readline'
 import { type ClusterFlags, chooseCluster, describeChoice } from './contexts/cluster-choice.ts'
 import { CommandError, UsageError } from './errors.ts'
 import { visible } from './format.ts'
+import { invokerOf, isCi } from './invoker.ts'
+import { processAncestry } from './process-ancestry.ts'
 
 export interface ConfirmFlags {
   readonly yes?: boolean
 }
 
-/** Whether `confirmOnTerminal` asks: there is no --yes, and no stream is redirected. */
-export function asksOnTerminal(flags: ConfirmFlags): boolean {
-  return flags.yes !== true && [process.stdin, process.stdout, process.stderr].every(({ isTTY }) => isTTY)
+/** Whether `confirmIfTyped` asks: there is no --yes, no stream is redirected, and no script runs the command. */
+export function willAsk(flags: ConfirmFlags): boolean {
+  return (
+    flags.yes !== true &&
+    [process.stdin, process.stdout, process.stderr].every(({ isTTY }) => isTTY) &&
+    invokerOf(process.env, processAncestry()) === 'person'
+  )
 }
 
-/** As `confirm`, but continues without a question unless a person is at a terminal, so that scripts need no --yes. */
-export async function confirmOnTerminal(question: string, flags: ConfirmFlags): Promise<void> {
-  if (asksOnTerminal(flags)) await confirm(question, flags)
+/** As `confirm`, but continues without a question unless a person has typed the command: scripts need no --yes. */
+export async function confirmIfTyped(question: string, flags: ConfirmFlags): Promise<void> {
+  if (willAsk(flags)) await confirm(question, flags)
 }
 
-/** As `confirmOnTerminal`, and names the cluster, which a context or a variable may have chosen unnoticed. */
+/** As `confirmIfTyped`, and names the cluster, which a context or a variable may have chosen unnoticed. */
 export async function confirmOnCluster(question: string, flags: ConfirmFlags & ClusterFlags): Promise<void> {
-  if (asksOnTerminal(flags))
+  if (willAsk(flags))
     await confirm(`On ${describeChoice(chooseCluster(flags, process.env))}: ${question}`, flags)
 }
 
 /** Asks before something that cannot be undone. @throws CommandError unless the response is yes */
 export async function confirm(question: string, flags: ConfirmFlags): Promise<void> {
   if (flags.yes === true) return
+  if (process.stdin.isTTY && isCi(process.env))
+    throw new UsageError('nothing was changed: CI is set, so nobody is asked; pass --yes')
   process.stderr.write(`${visible(question)} Type yes to continue: `)
   for await (const line of createInterface({ input: process.stdin })) {
     process.stdin.destroy()

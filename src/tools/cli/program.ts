@@ -26,6 +26,7 @@ import { addTopic } from './declarations/topic.ts'
 import { addTransaction } from './declarations/transaction.ts'
 import { addUser } from './declarations/user.ts'
 import { CommandError, exitCodes } from './errors.ts'
+import { moveLeadingFlags } from './leading-flags.ts'
 import { OutputLost, outputFailure, printMessage, watchStdout } from './terminal.ts'
 
 /** Runs a command line and returns the exit code. */
@@ -42,7 +43,8 @@ export async function run(words: readonly string[], hooks: Hooks = {}): Promise<
 
 async function runCommand(words: readonly string[], hooks: Hooks): Promise<number> {
   try {
-    await program(words, hooks).parseAsync(words, { from: 'user' })
+    const root = program(words, hooks)
+    await root.parseAsync(moveLeadingFlags(root, words), { from: 'user' })
     return exitCodes.done
   } catch (error) {
     if (error instanceof CommanderError) return error.exitCode === 0 ? exitCodes.done : exitCodes.usage
@@ -77,7 +79,8 @@ export function program(words: readonly string[], hooks: Hooks = {}): Command {
     .configureOutput({ outputError: (text, write) => write(text.replace(/^error: /, 'lograft: ')) })
     .addHelpText(
       'after',
-      '\nExit codes: 0 done, 1 failed, 2 wrong usage. Results go to stdout, logs and messages to stderr.',
+      '\n--context, --bootstrap and --command-config may also come before the command.' +
+        '\nExit codes: 0 done, 1 failed, 2 wrong usage. Results go to stdout, logs and messages to stderr.',
     )
   const groups: Readonly<Record<string, (root: Command) => void>> = {
     start: () => addStart(root, version, hooks),

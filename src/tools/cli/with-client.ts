@@ -24,7 +24,7 @@ import {
 import { ContextDirectory } from './contexts/directory.ts'
 import { CommandError, systemErrorCode, UsageError } from './errors.ts'
 import { checkAddresses } from './option-values.ts'
-import { printWarning } from './terminal.ts'
+import { printMessage, printWarning } from './terminal.ts'
 
 export interface ClientFlags extends ClusterFlags {
   readonly json?: boolean
@@ -61,10 +61,23 @@ export async function withClientOptions(
       printWarning(
         `SCHEMA_REGISTRY_URL is set, and takes precedence over the registry of ${describeChoice(choice)}`,
       )
-    await command(clientOptionsOf(choice, config), registry)
+    const options = clientOptionsOf(choice, config)
+    if (flags.changes === 'cluster') await announceCluster(choice, String(options.bootstrap))
+    await command(options, registry)
   } catch (error) {
     throw toCommandError(error, choice)
   }
+}
+
+/** Names a cluster whose address is not on the command line. @throws UsageError if a different one may be meant */
+async function announceCluster(choice: ClusterChoice, bootstrap: string): Promise<void> {
+  if (choice.by === 'KAFKA_BROKERS') {
+    const { refuseAmbiguous } = await import('./contexts/ambiguity.ts')
+    const { clusterTargets } = await import('./contexts/target-kinds.ts')
+    await refuseAmbiguous(clusterTargets(), process.env)
+    printMessage(`lograft: using ${describeChoice(choice)}`)
+  } else if ('context' in choice && choice.bootstrap === undefined)
+    printMessage(`lograft: using ${bootstrap} (context ${choice.context})`)
 }
 
 function checkVariable(bootstrap: string): void {

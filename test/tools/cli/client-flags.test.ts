@@ -3,7 +3,7 @@ import t from 'tap'
 import { addClientFlags } from '../../../src/tools/cli/declarations/client-flags.ts'
 
 const parse = (...words: string[]) =>
-  addClientFlags(new Command().exitOverride().configureOutput({ writeErr: () => {} }))
+  addClientFlags(new Command().exitOverride().configureOutput({ writeErr: () => {} }), 'reads')
     .parse(words, { from: 'user' })
     .opts()
 

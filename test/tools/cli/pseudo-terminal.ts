@@ -23,7 +23,7 @@ export class PseudoTerminal {
 
   constructor(command: string, { columns = 100, env, cwd }: TerminalOptions = {}) {
     this.#child = spawn('script', ['-qec', `stty cols ${columns} rows 50; ${command}`, '/dev/null'], {
-      env: { ...environment(), SHELL: '/bin/sh', LC_ALL: 'C.UTF-8', ...env },
+      env: { ...environment(), CI: '', SHELL: '/bin/sh', LC_ALL: 'C.UTF-8', ...env },
       cwd,
       timeout: 120_000,
     })

@@ -1,5 +1,7 @@
 // @integration starts the executable many times in a terminal
+import { writeFileSync } from 'node:fs'
 import t from 'tap'
+import { runVariables } from '../../../src/tools/cli/contexts/cluster-choice.ts'
 import { clientFor, clusterFor } from '../../testkit/embedded/fixture.ts'
 import { commandsFor, lograft } from './executable.ts'
 import { lograftLine, noTerminal, PseudoTerminal } from './pseudo-terminal.ts'
@@ -14,11 +16,11 @@ const cluster = await clusterFor(t, {
 })
 const client = clientFor(t, cluster)
 const admin = client.admin()
-const env = { KAFKA_BROKERS: cluster.bootstrap.join(), SCHEMA_REGISTRY_URL: `${cluster.brokers[0]?.http}` }
+const env = runVariables(cluster.bootstrap.join(), `${cluster.brokers[0]?.http}`, {})
 const { run, runWithInput, json } = commandsFor(env.KAFKA_BROKERS)
 const options = { skip: noTerminal }
 const open = (words: string, columns = 100) =>
-  new PseudoTerminal(`${lograftLine()} ${words}`, { env, columns })
+  new PseudoTerminal(`exec ${lograftLine()} ${words}`, { env, columns })
 const screenOf = async (words: string, columns?: number) => (await open(words, columns).finished).screen
 const exists = async (topic: string) => (await admin.listTopics()).some(({ name }) => name === topic)
 
@@ -48,8 +50,47 @@ t.test('only yes deletes a topic, and the question names the cluster', options, 
 t.test('there is no question with --yes, or when a stream is redirected', options, async (t) => {
   for (const rest of ['--yes', '| cat', '</dev/null', '2>/dev/null']) {
     await admin.createTopics([{ name: 'doomed' }])
-    t.equal(await screenOf(`topic delete doomed ${rest}`), 'topic doomed deleted\n', rest)
+    t.match(
+      await screenOf(`topic delete doomed ${rest}`),
+      /^(lograft: using .*\n)?topic doomed deleted\n$/,
+      rest,
+    )
   }
+})
+
+t.test('at a shell, a typed command asks and one in a script does not', options, async (t) => {
+  const line = lograftLine('topic', 'delete', 'doomed')
+  const cwd = t.testdir({
+    'reset.sh': `${line}\n`,
+    'reset.cjs': `require('node:child_process').execSync(${JSON.stringify(line)}, { stdio: 'inherit' })`,
+    'package.json': JSON.stringify({ scripts: { reset: line } }),
+    node_modules: { '.bin': {} },
+    names: 'doomed',
+  })
+  writeFileSync(`${cwd}/node_modules/.bin/lograft`, `#!/bin/sh\nexec ${lograftLine()} "$@"`, { mode: 0o755 })
+  const offline = { npm_config_offline: 'true', npm_config_update_notifier: 'false' }
+  const shell = new PseudoTerminal("PS1='ready> ' HISTFILE= bash --norc", {
+    cwd,
+    env: { ...env, ...offline },
+  })
+  const enter = async (command: string) => {
+    await shell.readUntil('ready> ')
+    await admin.createTopics([{ name: 'doomed' }])
+    shell.type(`${command}\n`)
+  }
+  for (const typed of [line, 'npx lograft topic delete doomed']) {
+    await enter(typed)
+    await shell.readUntil('Type yes to continue: ')
+    shell.type('yes\n')
+  }
+  const xargs = `xargs -a names ${lograftLine('topic', 'delete')}`
+  for (const script of [`CI=true ${line}`, 'bash reset.sh', 'node reset.cjs', 'npm run reset', xargs]) {
+    await enter(script)
+    t.notMatch(await shell.readUntil('topic doomed deleted'), 'Type yes', script)
+  }
+  await shell.readUntil('ready> ')
+  shell.type('exit\n')
+  await shell.finished
 })
 
 t.test('the other destructive commands ask before they change anything', options, async (t) => {

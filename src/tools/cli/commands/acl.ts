@@ -14,7 +14,7 @@ import {
   resourcesOf,
   subjectsOf,
 } from '../acl-flags.ts'
-import { asksOnTerminal, type ConfirmFlags, confirmOnCluster } from '../confirm.ts'
+import { type ConfirmFlags, confirmOnCluster, willAsk } from '../confirm.ts'
 import { CommandError, UsageError } from '../errors.ts'
 import { count } from '../format.ts'
 import { print, printJson, printTable } from '../terminal.ts'
@@ -107,7 +107,7 @@ export function runAclRemove(
     ),
   )
   return withClient(flags, async (client) => {
-    if (asksOnTerminal(flags) && flags.force !== true) {
+    if (willAsk(flags) && flags.force !== true) {
       const matching = await Promise.all(filters.map((filter) => client.admin().describeAcls(filter)))
       if (matching.flat().length > 0) {
         await printAcls(matching.flat(), {})

@@ -1,7 +1,7 @@
 /** `lograft context ...` */
 import { dirname } from 'node:path'
 import { readPropertiesText } from '../command-config/command-config.ts'
-import { type ConfirmFlags, confirmOnTerminal } from '../confirm.ts'
+import { type ConfirmFlags, confirmIfTyped } from '../confirm.ts'
 import { type ClusterFlags, chooseCluster, describeChoice } from '../contexts/cluster-choice.ts'
 import { ContextFile } from '../contexts/context-file.ts'
 import { ContextDirectory } from '../contexts/directory.ts'
@@ -158,7 +158,7 @@ export async function runContextDescribe(name: string | undefined, flags: Output
 }
 
 export async function runContextDelete(name: string, flags: ConfirmFlags): Promise<void> {
-  await confirmOnTerminal(`Delete ${contexts.pathOf(name)}, with any credentials in it?`, flags)
+  await confirmIfTyped(`Delete ${contexts.pathOf(name)}, with any credentials in it?`, flags)
   contexts.delete(name)
   await print(`context ${name} deleted\n`)
 }

@@ -1,7 +1,7 @@
 /** `lograft dead-letter` */
 import type { Client } from '../../../../client/client.ts'
 import { deadLetterErrorOf } from '../../../../client/handlers/dead-letter-headers.ts'
-import { type ConfirmFlags, confirmOnTerminal } from '../confirm.ts'
+import { type ConfirmFlags, confirmOnCluster } from '../confirm.ts'
 import { planReplay, type ReplayOutcome, type ReplayPlan, replay } from '../dead-letters/replay.ts'
 import {
   placeOf,
@@ -105,7 +105,7 @@ export function runDeadLetterReplay(topic: string, flags: ReplayFlags): Promise<
     }
     for (const { destination, records } of rows)
       printMessage(`${count(records, 'record')} will go to topic ${destination}.`)
-    if (sendable > 0) await confirmOnTerminal(`Replay ${count(sendable, 'record')}?`, flags)
+    if (sendable > 0) await confirmOnCluster(`replay ${count(sendable, 'record')}?`, flags)
     const replayed = await replayAndPrint(client, plan, flags)
     const total = sendable + plan.refused
     if (replayed === total) return printMessage(`Replayed ${count(replayed, 'record')}.`)

@@ -6,7 +6,7 @@ import type { Position } from '../../../../client/base/offsets.ts'
 import { groupByTopic, partitionName, type TopicPartition } from '../../../../client/base/partition.ts'
 import type { Client } from '../../../../client/client.ts'
 import { partitionsOf } from '../../../../client/connection/metadata.ts'
-import { asksOnTerminal, type ConfirmFlags, confirmOnCluster } from '../confirm.ts'
+import { type ConfirmFlags, confirmOnCluster, willAsk } from '../confirm.ts'
 import { deleteEach } from '../delete-each.ts'
 import { CommandError } from '../errors.ts'
 import { count, dashIfUnknown, named, nullIfUnknown } from '../format.ts'
@@ -146,7 +146,7 @@ export function runGroupResetOffsets(group: string, flags: ResetOffsetsFlags): P
       ...(topics !== undefined && { partitions: await selectedPartitions(client, topics) }),
       ...(type !== undefined && { type }),
     }
-    const isAsked = !dryRun && asksOnTerminal(flags)
+    const isAsked = !dryRun && willAsk(flags)
     const planned = isAsked ? await client.admin().resetOffsets(group, { ...options, dryRun: true }) : []
     if (planned.length > 0) {
       await printResets(planned)

@@ -2,13 +2,14 @@
 
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { readFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { constants } from 'node:os'
 import { isatty } from 'node:tty'
 import { messageOf } from '../../../base/errors.ts'
 import { type Cluster, type ClusterOptions, startCluster } from '../../../testkit/embedded/embedded.ts'
+import { runVariables } from '../contexts/cluster-choice.ts'
 import { CommandError, systemErrorCode, UsageError } from '../errors.ts'
+import { readProcEntry } from '../process-ancestry.ts'
 import { printMessage } from '../terminal.ts'
 
 export interface RunFlags {
@@ -39,8 +40,7 @@ export async function runWithCluster(
   const cluster = await open(flags)
   const exitCode = await execute(file, args, {
     ...process.env,
-    KAFKA_BROKERS: cluster.bootstrap.join(','),
-    SCHEMA_REGISTRY_URL: cluster.brokers[0]?.http ?? '',
+    ...runVariables(cluster.bootstrap.join(), cluster.brokers[0]?.http ?? '', process.env),
   })
   // A cluster in memory has nothing to flush, and a clean stop would wait for clients that the command left behind.
   if (flags.dataDir !== undefined) await cluster.stop()
@@ -100,15 +100,9 @@ async function execute(file: string, args: readonly string[], env: NodeJS.Proces
 /**
  * Whether Ctrl-C in our terminal reaches a child process directly. Node does not tell who has sent a signal.
  * Without /proc, a child is taken to be in the foreground.
- * @source proc_pid_stat(5): the fields after the name are state, ppid, pgrp, session, tty_nr and tpgid
  */
 function isInForeground(pid: number | undefined): boolean {
   if (![0, 1, 2].some((descriptor) => isatty(descriptor))) return false
-  try {
-    const stat = readFileSync(`/proc/${pid}/stat`, 'utf8')
-    const [, , group, , , foregroundGroup] = stat.slice(stat.lastIndexOf(')') + 2).split(' ')
-    return group === foregroundGroup
-  } catch {
-    return true
-  }
+  const child = pid === undefined ? null : readProcEntry(pid)
+  return child === null || child.group === child.foregroundGroup
 }

@@ -12,13 +12,12 @@ import { decodeStrictText } from '../../../io/strict-text.ts'
 import { Semaphore } from '../../../io/waiting.ts'
 import { parseMarked, withNumbers } from '../../../services/registry/json-text.ts'
 import { detectSchemaType, schemaTypeNames } from '../../../services/registry/type-detection.ts'
-import { type ConfirmFlags, confirmOnTerminal } from '../confirm.ts'
-import { chooseCluster } from '../contexts/cluster-choice.ts'
+import { type ConfirmFlags, confirmIfTyped } from '../confirm.ts'
 import { CommandError, UsageError } from '../errors.ts'
 import { count, visible } from '../format.ts'
-import { RegistryCodecs } from '../registry-codecs.ts'
 import { print, printJson, printMessage, printTable } from '../terminal.ts'
-import { type ClientFlags, withClientOptions } from '../with-client.ts'
+import type { ClientFlags } from '../with-client.ts'
+import { withRegistry } from '../with-registry.ts'
 
 export type VersionChoice = number | 'latest'
 
@@ -37,8 +36,6 @@ interface InputFlags extends ClientFlags {
   readonly reference?: readonly ReferenceFlag[]
 }
 
-/** The registry of `lograft start` without flags. */
-const defaultRegistry = 'http://127.0.0.1:8081'
 const requestsInFlightMax = 8
 const schemaBytesMax = 16 * 1024 * 1024
 const errorCodes = {
@@ -46,18 +43,6 @@ const errorCodes = {
   noVersion: 40402,
   subjectSoftDeleted: 40404,
   versionSoftDeleted: 40406,
-}
-
-function withRegistry(
-  flags: ClientFlags,
-  command: (registry: SchemaRegistry, address: string) => Promise<void>,
-): Promise<void> {
-  return withClientOptions(flags, (_, settings) => {
-    // A cluster that the user has chosen never gets the local registry by default.
-    const isLocal = settings === undefined && chooseCluster(flags, process.env).by === 'default'
-    const url = flags.registry ?? (isLocal ? defaultRegistry : undefined)
-    return command(new RegistryCodecs(url, settings).connect(), String(url ?? settings?.().url))
-  })
 }
 
 /** Resolves with null when the registry responds with one of these error codes. */
@@ -245,7 +230,7 @@ export function deleteSchemas(
     // Resolve 'latest' once, because it means a different version after each deletion.
     const version = choice && (await versionNumber(registry, subject, choice))
     const what = version === undefined ? `subject ${subject}` : `version ${version} of ${subject}`
-    await confirmOnTerminal(
+    await confirmIfTyped(
       permanent
         ? `On ${address}: delete ${what} permanently? Its records can then no longer be decoded.`
         : `On ${address}: delete ${what}?`,

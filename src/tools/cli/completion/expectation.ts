@@ -1,5 +1,7 @@
 /** Derives from the declarations of the commands what may be typed at the cursor. */
+
 import type { Argument, Command, Option } from 'commander'
+import { moveLeadingFlags } from '../leading-flags.ts'
 
 export interface Suggestion {
   readonly text: string
@@ -21,10 +23,11 @@ interface Typed {
 
 /** @param words those after `lograft`, up to the one at the cursor */
 export function expectationAt(root: Command, words: readonly string[]): WordExpectation {
-  const typed = follow(root, words.slice(0, -1))
+  const typed = follow(root, moveLeadingFlags(root, words.slice(0, -1)))
   const { command, argumentCount, pending } = typed
   const current = words.at(-1) ?? ''
   const help = command.createHelp()
+  if (command.commands.length > 0 && words.at(-2) === '--context') return { kind: 'contexts' }
   if (pending !== undefined) return expectedValue(typed, pending)
   if (/^--.*=/.test(current)) return expectedValue(typed, optionOf(command, current))
   if (current.startsWith('-')) {

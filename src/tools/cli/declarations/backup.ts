@@ -14,7 +14,7 @@ export function addBackup(root: Command): void {
     new Option('--remote-url <URL>', 'the object store (default: the one that the backup names)')
   const remoteEndpoint = () =>
     new Option('--remote-endpoint <URL>', 'its S3 server (default: from AWS variables and files)')
-  addClientFlags(backup.command('create <DIR>'))
+  addClientFlags(backup.command('create <DIR>'), 'reads')
     .description('Add a backup of a running cluster to a directory, copying only what is new.')
     .option(
       '--keep <N>',

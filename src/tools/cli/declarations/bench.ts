@@ -1,7 +1,9 @@
 /** Declares `lograft bench`. */
+
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import * as values from '../option-values.ts'
 import { addClientFlags } from './client-flags.ts'
+import type { CommandEffect } from './effect.ts'
 import { isolationOption, positionHelp } from './record-flags.ts'
 
 const recordBytesMax = 16 * 1024 * 1024
@@ -19,7 +21,7 @@ export function addBench(root: Command): void {
     .action(async (topic, options) =>
       (await import('../commands/bench.ts')).runBenchLoad('produce', topic, options),
     )
-  addRunFlags(bench.command('consume <TOPIC>'), 'the whole topic; 10 with --from end')
+  addRunFlags(bench.command('consume <TOPIC>'), 'reads', 'the whole topic; 10 with --from end')
     .description('Read a topic to its end, without a consumer group.')
     .addOption(
       new Option('--from <POSITION>', positionHelp).argParser(values.parsePosition).default('beginning'),
@@ -34,15 +36,15 @@ export function addBench(root: Command): void {
     )
 }
 
-function addRunFlags(command: Command, defaultDuration: string): Command {
-  return addClientFlags(command)
+function addRunFlags(command: Command, effect: CommandEffect, defaultDuration: string): Command {
+  return addClientFlags(command, effect)
     .option('--duration <SECONDS>', `stop after this time (default: ${defaultDuration})`, seconds(0.001))
     .option('--records <N>', 'stop after this number of records', values.integer('The number of records', 1))
     .option('--timeout <SECONDS>', 'a record that takes longer is an error', seconds(0.001), 30)
 }
 
 function addLoadFlags(command: Command, recordBytesMin: number): Command {
-  return addRunFlags(command, '10, unless --records is given')
+  return addRunFlags(command, 'changes', '10, unless --records is given')
     .option('--warmup <SECONDS>', 'send for this time before the measurement', seconds(0), 0)
     .option(
       '--record-size <BYTES>',

@@ -1,6 +1,8 @@
 /** The flags that select a cluster. */
+
 import { type Command, Option } from 'commander'
 import * as values from '../option-values.ts'
+import { type CommandEffect, declareEffect } from './effect.ts'
 
 /** --bootstrap-server, whose value is stored under the same name as that of --bootstrap. */
 class BootstrapServerOption extends Option {
@@ -29,15 +31,15 @@ export function contextOption(): Option {
     .conflicts('commandConfig')
 }
 
-/** The flag of commands that call `confirmOnTerminal`. */
+/** The flag of commands that call `confirmIfTyped`. */
 export function yesOption(): Option {
   return new Option('-y, --yes', 'do not ask for confirmation on a terminal')
 }
 
 /** The flags shared by commands that connect to brokers. */
-export function addClientFlags(command: Command): Command {
+export function addClientFlags(command: Command, effect: CommandEffect): Command {
   return addBootstrapFlags(
-    command,
+    declareEffect(command, 'cluster', effect),
     'one or several brokers, separated by commas (default: KAFKA_BROKERS, the current context, or 127.0.0.1:9092)',
   )
     .addOption(contextOption())

@@ -1,13 +1,15 @@
 /** Declares `lograft cluster`. */
+
 import { type Command, Option } from 'commander'
 import * as values from '../option-values.ts'
 import { addClientFlags, yesOption } from './client-flags.ts'
+import { changesWith } from './effect.ts'
 
 export function addCluster(root: Command): void {
   const cluster = root.command('cluster').description('Show the cluster, move partitions and leaders.')
   const brokerId = values.integer('A broker id', 0, values.int32Max)
   const partition = values.integer('A partition', 0, values.int32Max)
-  addClientFlags(cluster.command('status'))
+  addClientFlags(cluster.command('status'), 'reads')
     .description('Show brokers, controllers, and partitions that need attention.')
     .option('--check', 'exit with 1 unless the cluster is healthy')
     .addHelpText(
@@ -21,7 +23,7 @@ nor does min.insync.replicas of a topic whose configs you may not describe.
 --check also asks each leader, and counts a partition as without a leader unless that one confirms.`,
     )
     .action(async (options) => (await import('../commands/cluster-status.ts')).runClusterStatus(options))
-  addClientFlags(cluster.command('reassign'))
+  addClientFlags(cluster.command('reassign'), ({ list }) => list !== true)
     .description('Move partitions to other brokers.')
     .option('--topic <NAME>', 'move partitions of this topic', values.once(String))
     .option('--partition <N>', 'move only this partition', values.once(partition))
@@ -43,7 +45,7 @@ copied to the new brokers before it is removed from the old ones. Interrupting -
 stop a reassignment.`,
     )
     .action(async (options) => (await import('../commands/cluster-reassign.ts')).runClusterReassign(options))
-  addClientFlags(cluster.command('transfer-leadership'))
+  addClientFlags(cluster.command('transfer-leadership'), 'changes')
     .description('Make another replica the leader of a partition, or of all partitions of a broker.')
     .argument('[TOPIC]')
     .argument('[PARTITION]', '', partition)
@@ -69,7 +71,7 @@ cluster would otherwise soon transfer the leadership back.`,
   addClusterRebalance(cluster)
   addClusterBalancer(cluster)
   const concurrentMoves = values.integer('The number of moves', 1, 10_000)
-  addClientFlags(cluster.command('decommission'))
+  addClientFlags(cluster.command('decommission'), 'changes')
     .description('Move all replicas off a broker and remove it from the cluster.')
     .argument('<ID>', '', brokerId)
     .option(
@@ -96,7 +98,7 @@ other broker first, and one fails if a partition keeps returning.`,
     .action(async (nodeId, options) =>
       (await import('../commands/cluster-decommission.ts')).runClusterDecommission(nodeId, options),
     )
-  addClientFlags(cluster.command('upgrade'))
+  addClientFlags(cluster.command('upgrade'), 'changes')
     .description('Finalize the newest feature level after all brokers have been upgraded.')
     .option('--dry-run', 'only check that all brokers support it')
     .addOption(yesOption())
@@ -113,12 +115,12 @@ previous release. Afterwards, older releases refuse the data directories; this c
 
 /** The commands that leave the moves to the controller. */
 function addClusterBalancer(cluster: Command): void {
-  addClientFlags(cluster.command('balancer'))
+  addClientFlags(cluster.command('balancer'), changesWith('enable', 'disable'))
     .description('Show what the balancer is doing and why, or turn it on or off.')
     .option('--enable', 'set lograft.balancer.enable to true for all brokers')
     .option('--disable', 'set it to false; moves in progress and drains continue')
     .action(async (options) => (await import('../commands/cluster-balancer.ts')).runClusterBalancer(options))
-  addClientFlags(cluster.command('drain'))
+  addClientFlags(cluster.command('drain'), 'changes')
     .description('Move all replicas off a broker, and keep new ones away.')
     .argument('<ID>', '', values.integer('A broker id', 0, values.int32Max))
     .option('--no-wait', 'return as soon as the drain has begun')
@@ -140,7 +142,7 @@ After --cancel, moves in progress finish. Replicas return with the balancer or c
 
 /** The commands that put added brokers to use. */
 function addClusterRebalance(cluster: Command): void {
-  addClientFlags(cluster.command('rebalance'))
+  addClientFlags(cluster.command('rebalance'), 'changes')
     .description('Spread replicas and leaders evenly over the brokers.')
     .option('--dry-run', 'only show the plan')
     .option(
@@ -200,7 +202,7 @@ With --json, each line has a type: one plan, a progress for each change, and one
     .action(async (options) =>
       (await import('../commands/cluster-rebalance.ts')).runClusterRebalance(options),
     )
-  addClientFlags(cluster.command('add-controllers'))
+  addClientFlags(cluster.command('add-controllers'), 'changes')
     .description('Make running brokers controllers too, such as two more for a single broker.')
     // The argument is not named <ID,...>, because commander treats a name that ends in '...' as variadic.
     .argument('<IDS>', '', values.parseBrokerIds)

@@ -1,11 +1,13 @@
 /** Declares `lograft consume`. */
+
 import { type Command, Option } from 'commander'
 import * as values from '../option-values.ts'
 import { addClientFlags } from './client-flags.ts'
+import { changesWith } from './effect.ts'
 import { isolationOption, positionHelp, registryHelp } from './record-flags.ts'
 
 export function addConsume(root: Command): void {
-  addOutputFlags(addClientFlags(root.command('consume <TOPIC>')))
+  addOutputFlags(addClientFlags(root.command('consume <TOPIC>'), changesWith('group')))
     .description('Print records.')
     .addOption(
       new Option('--from <POSITION>', `${positionHelp}; -N for the last N records of each partition`)

@@ -1,16 +1,18 @@
 /** Declares `lograft dead-letter`. */
+
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import * as values from '../option-values.ts'
 import { addClientFlags, yesOption } from './client-flags.ts'
+import type { CommandEffect } from './effect.ts'
 
 export function addDeadLetter(root: Command): void {
   const group = root.command('dead-letter').description('List and replay dead letters.')
   const load = () => import('../commands/dead-letter.ts')
-  addSelectionFlags(group.command('list <TOPIC>'))
+  addSelectionFlags(group.command('list <TOPIC>'), 'reads')
     .description('Show where and why the records of a dead-letter topic failed.')
     .option('--stack', 'also show the class, code, causes and stack of each error')
     .action(async (topic, options) => (await load()).runDeadLetterList(topic, options))
-  addSelectionFlags(group.command('replay <TOPIC>'))
+  addSelectionFlags(group.command('replay <TOPIC>'), 'changes')
     .description('Send dead letters back to their topics.')
     .option('--dry-run', 'only show how many records would go to which topic')
     .addOption(yesOption())
@@ -29,8 +31,8 @@ The exit code is 1 unless every selected record was replayed.`,
     .action(async (topic, options) => (await load()).runDeadLetterReplay(topic, options))
 }
 
-function addSelectionFlags(command: Command): Command {
-  return addClientFlags(command)
+function addSelectionFlags(command: Command, effect: CommandEffect): Command {
+  return addClientFlags(command, effect)
     .addOption(
       new Option('--record <PARTITION:OFFSET>', 'only this record; may be repeated')
         .argParser(collectRecord)

@@ -5,7 +5,7 @@ import { addClientFlags } from './client-flags.ts'
 import { registryHelp } from './record-flags.ts'
 
 export function addProduce(root: Command): void {
-  addInputFlags(addClientFlags(root.command('produce <TOPIC>')))
+  addInputFlags(addClientFlags(root.command('produce <TOPIC>'), 'changes'))
     .description('Send each line of stdin or of a file as a record.')
     .option(
       '--key-separator <TEXT>',

@@ -42,6 +42,7 @@ export function addRun(root: Command, words: readonly string[]): void {
       'after',
       `
 The command runs without a shell, with KAFKA_BROKERS and SCHEMA_REGISTRY_URL in its environment.
+LOGRAFT_RUN_ADDRESSES tells lograft's own commands that these two are meant for them.
 Signals are forwarded to it. The exit code is that of the command: 128 plus the number of a signal
 that ended it, 127 if it was not found, 126 if it cannot be executed.
 

@@ -1,8 +1,10 @@
 /** Declares `lograft schema`. */
+
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import type { ReferenceFlag, VersionChoice } from '../commands/schema.ts'
 import * as values from '../option-values.ts'
 import { contextOption, yesOption } from './client-flags.ts'
+import { type CommandEffect, declareEffect } from './effect.ts'
 
 const load = () => import('../commands/schema.ts')
 
@@ -10,24 +12,23 @@ export function addSchema(root: Command): void {
   const schema = root
     .command('schema')
     .description("Manage the schemas of any registry that has Confluent's API.")
-  schema
-    .command('list')
+  const add = (name: string, effect: CommandEffect) => declareEffect(schema.command(name), 'registry', effect)
+  add('list', 'reads')
     .description('List the subjects with their latest version, or all versions of one subject.')
     .argument('[SUBJECT]', 'the subject whose versions to list', parseSubject)
     .option('--deleted', 'include what is soft-deleted')
     .action(async (subject, options) => (await load()).printSchemas(subject, options))
-  schema
-    .command('get')
+  add('get', 'reads')
     .description('Print a schema. --json adds its id, type and references.')
     .argument('[SUBJECT]', 'the subject, such as orders-value', parseSubject)
     .argument('[VERSION]', 'a number, or latest (default: latest)', parseVersion)
     .option('--id <ID>', 'the schema with this id, instead of a subject', values.integer('An id', 0))
     .option('--deleted', 'also find a soft-deleted version')
     .action(async (subject, version, options) => (await load()).printSchema(subject, version, options))
-  addSchemaInput(schema.command('register'))
+  addSchemaInput(add('register', 'changes'))
     .description('Register a schema as the next version of a subject, unless the subject has it.')
     .action(async (subject, file, options) => (await load()).registerSchemaFile(subject, file, options))
-  addSchemaInput(schema.command('check'))
+  addSchemaInput(add('check', 'reads'))
     .description('Check whether a schema is compatible with a subject. The exit code is 1 if it is not.')
     .option(
       '--against <VERSION>',
@@ -35,8 +36,7 @@ export function addSchema(root: Command): void {
       parseVersion,
     )
     .action(async (subject, file, options) => (await load()).checkSchemaFile(subject, file, options))
-  schema
-    .command('delete')
+  add('delete', 'changes')
     .description('Soft-delete a subject or one version. Records that use it can still be decoded.')
     .argument('<SUBJECT>', 'the subject, such as orders-value', parseSubject)
     .argument('[VERSION]', 'a number, or latest (default: all versions)', parseVersion)

@@ -11,7 +11,7 @@ export function addSnapshot(root: Command): void {
     .argParser(values.integer('A partition', 0))
     .makeOptionMandatory()
   const offset = values.integer('An offset', 0)
-  addClientFlags(snapshot.command('save <TOPIC>'))
+  addClientFlags(snapshot.command('save <TOPIC>'), 'changes')
     .description('Save the state after all records below an offset, and remove the records that it replaces.')
     .addOption(partition)
     .requiredOption('--offset <N>', 'the offset of the first record that the state does not contain', offset)
@@ -26,12 +26,12 @@ records are kept as well.`,
     .action(async (topic, options) =>
       (await import('../commands/snapshot.ts')).runSnapshotSave(topic, options),
     )
-  addClientFlags(snapshot.command('list <TOPIC>'))
+  addClientFlags(snapshot.command('list <TOPIC>'), 'reads')
     .description('List the snapshots of all partitions.')
     .action(async (topic, options) =>
       (await import('../commands/snapshot.ts')).runSnapshotList(topic, options),
     )
-  addClientFlags(snapshot.command('restore <TOPIC>'))
+  addClientFlags(snapshot.command('restore <TOPIC>'), 'reads')
     .description('Write a snapshot to a file.')
     .addOption(partition)
     .option('--offset <N>', 'the offset of the snapshot (default: the newest)', offset)

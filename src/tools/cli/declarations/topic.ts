@@ -6,7 +6,7 @@ import { addClientFlags, yesOption } from './client-flags.ts'
 export function addTopic(root: Command): void {
   const topic = root.command('topic').description('Create, list, describe, alter and delete topics.')
   const partitions = values.integer('The number of partitions', 1, values.int32Max)
-  addClientFlags(topic.command('create <NAME>'))
+  addClientFlags(topic.command('create <NAME>'), 'changes')
     .description('Create a topic.')
     .option(
       '--partitions <N>',
@@ -25,14 +25,14 @@ export function addTopic(root: Command): void {
     )
     .option('--if-not-exists', 'succeed if the topic already exists')
     .action(async (name, options) => (await import('../commands/topic.ts')).runTopicCreate(name, options))
-  addClientFlags(topic.command('list'))
+  addClientFlags(topic.command('list'), 'reads')
     .description('List topics.')
     .option('--internal', 'include internal topics')
     .action(async (options) => (await import('../commands/topic.ts')).runTopicList(options))
-  addClientFlags(topic.command('describe [NAME...]'))
+  addClientFlags(topic.command('describe [NAME...]'), 'reads')
     .description('Show the partitions, leaders, offsets and configs of topics, by default of all.')
     .action(async (names, options) => (await import('../commands/topic.ts')).runTopicDescribe(names, options))
-  addClientFlags(topic.command('alter <NAME>'))
+  addClientFlags(topic.command('alter <NAME>'), 'changes')
     .description('Add partitions or change configs.')
     .option('--partitions <N>', 'the new total number of partitions', partitions)
     .option(
@@ -42,7 +42,7 @@ export function addTopic(root: Command): void {
     )
     .option('--delete-config <NAME>', 'restore the default of a config; may be repeated', values.collect)
     .action(async (name, options) => (await import('../commands/topic.ts')).runTopicAlter(name, options))
-  addClientFlags(topic.command('retention <NAME>'))
+  addClientFlags(topic.command('retention <NAME>'), 'reads')
     .description('Show for each segment what removes it, when, and what holds it back.')
     .option(
       '--set <NAME=VALUE>',
@@ -52,7 +52,7 @@ export function addTopic(root: Command): void {
     .action(async (name, options) =>
       (await import('../commands/topic-retention.ts')).runTopicRetention(name, options),
     )
-  addClientFlags(topic.command('restore [NAME]'))
+  addClientFlags(topic.command('restore [NAME]'), ({ list }, [name]) => name !== undefined && list !== true)
     .description('Restore a lost topic or history from the object store. Without a name, list them.')
     .option('--list', 'only show the partitions, histories and configs of the topics with this name')
     .option('--cluster-id <ID>', 'only the topics of this cluster', values.once(String))
@@ -83,7 +83,7 @@ is run again, unless the topic has several histories: then delete it first.`,
     .action(async (name, options) =>
       (await import('../commands/topic-restore.ts')).runTopicRestore(name, options),
     )
-  addClientFlags(topic.command('delete <NAME...>'))
+  addClientFlags(topic.command('delete <NAME...>'), 'changes')
     .description('Delete topics and all their records.')
     .addOption(yesOption())
     .action(async (names, options) => (await import('../commands/topic.ts')).runTopicDelete(names, options))

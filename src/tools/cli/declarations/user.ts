@@ -15,13 +15,13 @@ export function addUser(root: Command): void {
   )
     .description('Change the password of a user. Open connections stay open.')
     .action(async (name, options) => (await command()).runUserSetPassword(name, options))
-  addClientFlags(user.command('list'))
+  addClientFlags(user.command('list'), 'reads')
     .description('List all users with their mechanisms.')
     .action(async (options) => (await command()).runUserDescribe(null, options))
-  addClientFlags(user.command('describe <NAME...>'))
+  addClientFlags(user.command('describe <NAME...>'), 'reads')
     .description('Show the mechanisms of users.')
     .action(async (names, options) => (await command()).runUserDescribe(names, options))
-  addClientFlags(user.command('delete <NAME>'))
+  addClientFlags(user.command('delete <NAME>'), 'changes')
     .description('Delete a user. Its ACLs and open connections stay.')
     .addOption(mechanismOption('only the credential of this mechanism'))
     .addOption(yesOption())
@@ -29,7 +29,7 @@ export function addUser(root: Command): void {
 }
 
 function addPasswordFlags(command: Command, mechanismHelp: string): Command {
-  return addClientFlags(command)
+  return addClientFlags(command, 'changes')
     .addOption(mechanismOption(mechanismHelp))
     .option(
       '--iterations <N>',

@@ -11,7 +11,11 @@ const id = { name: 'id', type: 'long' }
 
 function commandFor(url: string | null | undefined, cwd = '.') {
   const run = (line: string, stdin = '') =>
-    lograft(['schema', ...line.split(' ')], { cwd, stdin, env: { SCHEMA_REGISTRY_URL: `${url}` } })
+    lograft(['schema', ...line.split(' ')], {
+      cwd,
+      stdin,
+      env: { SCHEMA_REGISTRY_URL: `${url}`, LOGRAFT_RUN_ADDRESSES: `${url}` },
+    })
   return { run, json: async (line: string, stdin = '') => jsonLines(await run(`${line} --json`, stdin)) }
 }
 
