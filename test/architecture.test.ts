@@ -139,8 +139,8 @@ const mayImport: { readonly [directory: string]: readonly string[] } = {
     'src/remote/remote-metrics.ts',
   ],
   'src/services/registry': ['src/base', 'src/protocol', 'src/io', 'src/services/gateway', 'client'],
-  // The browser application uses the HTTP API and nothing else. Its types come from the declared operations.
-  'src/services/console': ['src/services/http/operations'],
+  // The browser application uses only the HTTP API and the parser of units. Its types come from the declared operations.
+  'src/services/console': ['src/services/http/operations', 'src/base/units.ts'],
   'src/testkit/world': ['src/base', 'src/io'],
   // The command line is an ordinary user of the client; `start` and `run` start brokers, `log` reads segments offline.
   // `acl check` runs the broker's pure authorizer;

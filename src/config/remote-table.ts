@@ -31,7 +31,7 @@ export const remoteTable = {
     '',
     "The server-side encryption that uploads to S3 ask for: AES256, aws:kms or aws:kms:dsse. Set it if the bucket's policy demands it. Otherwise the bucket's default applies.",
     {
-      format: { pattern: /^(AES256|aws:kms|aws:kms:dsse)?$/, description: 'AES256, aws:kms or aws:kms:dsse' },
+      oneOf: ['', 'AES256', 'aws:kms', 'aws:kms:dsse'],
     },
   ),
   'lograft.remote.encryption.kms.id': text(

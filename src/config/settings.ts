@@ -9,7 +9,7 @@ import { retiredSettings } from './retired-settings.ts'
 import { type Row, unlimited } from './row.ts'
 import { parseScopedName, type ScopedName, scopedName } from './scoped-names.ts'
 import { type SettingName, type SettingValue, table, topicSettingDefaults } from './table.ts'
-import { canonicalText, invalidSetting, type ParsedValue, parse, textOf } from './values.ts'
+import { canonicalText, invalidSetting, type ParsedValue, parse, plainText, textOf } from './values.ts'
 
 /** Where a value came from; a later one overrides the ones before it. */
 export type SettingSource = 'default' | 'file' | 'environment' | 'flag' | 'dynamic-default' | 'dynamic'
@@ -128,13 +128,14 @@ export class Settings {
     }
     const { coarseness, factor } = alias ?? { coarseness: 0, factor: 1 }
     const row: Row<unknown> = table[setting]
-    const given = parse(name, alias === undefined ? row : { ...row, type: 'long' }, text)
+    const plain = plainText(name, row, text)
+    const given = parse(name, alias === undefined ? row : { ...row, type: 'long' }, plain)
     const value =
       typeof given === 'number' && given > 0 && factor > 1 ? Math.min(given * factor, unlimited) : given
     checkForBroker(name, row, value)
     const held = {
       value,
-      text: alias === undefined ? canonicalText(name, row, text) : textOf(value),
+      text: alias === undefined ? canonicalText(name, row, plain) : textOf(value),
       source,
       coarseness,
     }

@@ -3,7 +3,10 @@
  * what the cluster stores.
  * @source org.apache.kafka.common.config.ConfigDef#parseType
  */
+
+import { parseChoice } from '../base/choices.ts'
 import { Refused } from '../base/errors.ts'
+import { parseAmount, type Unit, unitAdvice, unitOf } from '../base/units.ts'
 import { type Row, unlimited } from './row.ts'
 
 export type ParsedValue = boolean | number | string
@@ -47,6 +50,33 @@ export function canonicalText(name: string, row: Row<unknown>, text: string): st
   // A tool that compares what it has set with what is described must see the same number, with all 64 bits.
   const exact = BigInt(text.trim())
   return String(exact > longMax ? longMax : exact)
+}
+
+/**
+ * Converts a unit, or another spelling of a choice, to the text that `parse` accepts. Only a mistake in a unit is
+ * rejected here, because the other checks may be up to a Kafka broker.
+ * @throws Refused INVALID_CONFIG
+ */
+export function plainText(name: string, row: Row<unknown> | undefined, text: string): string {
+  const unit = unitOf(name)
+  if (unit !== null) return plainAmount(name, text, unit, row)
+  if (row?.oneOf === undefined) return text
+  const choices = [...row.oneOf, ...Object.keys(row.refused ?? {})]
+  return text
+    .split(',')
+    .map((item) => parseChoice(item, choices) ?? item)
+    .join()
+}
+
+function plainAmount(name: string, text: string, unit: Unit, row: Row<unknown> | undefined): string {
+  // A number without a unit stays text, because it may need all 64 bits.
+  if (!/^\d.*[a-z]$/i.test(text.trim())) return text
+  const amount = parseAmount(text, unit)
+  if (Number.isInteger(amount)) return String(amount)
+  // Java's doubles may end with a letter.
+  if (row === undefined || row.type === 'double') return text
+  const advice = amount === null ? `; ${unitAdvice(unit)}` : `, which is a fraction in ${unit}`
+  throw invalidSetting(name, `must be a whole number, not '${text}'${advice}`)
 }
 
 /** The items of a list, which are separated by commas. */

@@ -22,6 +22,13 @@ const within = (min: number, max: number) => (value: string) => Number(value) >=
 
 const differences: readonly Difference[] = [
   {
+    documented: 'choices in any letter case',
+    setting: /(type|policy)$/,
+    way: /startup/,
+    here: 'accepted',
+    value: (value) => /^(gzip|delete|createtime)$/i.test(value),
+  },
+  {
     documented: 'whole numbers beyond 2^63-1',
     setting: /./,
     here: 'accepted',

@@ -70,9 +70,11 @@ export async function httpApplication(
     rewriteUrl: ({ url = '/' }) => withoutContextPath(withoutTrailingSlash(withOneLeadingSlash(url))),
     frameworkErrors: (error, _, reply) => void sendProblem(reply, problemOf(error)),
     // Turn off Fastify's defaults, which drop unknown fields silently and turn null into 0 (scalar-conversion.ts).
-    ajv: { customOptions: { removeAdditional: false, coerceTypes: false, verbose: true } },
+    ajv: {
+      customOptions: { removeAdditional: false, coerceTypes: false, verbose: true, keywords: ['x-unit'] },
+    },
     schemaErrorFormatter: validationError,
-    schemaController: { compilersFactory: routeCompilers },
+    schemaController: { compilersFactory: routeCompilers(context.clock) },
   })
   const { clock, authorizer, onEvent } = context
   const { policy } = security

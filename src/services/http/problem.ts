@@ -2,7 +2,7 @@
 
 import type { FastifyInstance, FastifyReply } from 'fastify'
 import { KafkaError } from '../../../client/client.ts'
-import { isError } from '../../base/errors.ts'
+import { isError, Refused } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'
 import { TaskFailed } from '../../io/workers.ts'
 import { type ProblemBody, problemDocument, problemMediaType } from './problem-document.ts'
@@ -75,6 +75,8 @@ export function problemOf(error: unknown): ProblemBody {
   }
   if (error instanceof RecordFault)
     return problemOf(new HttpProblem(error.status, 'Invalid record', error.message, error.code, error.place))
+  if (error instanceof Refused && error.code === 'INVALID_CONFIG')
+    return problemDocument(400, 'Invalid request', error.detail, error.code)
   if (error instanceof TaskFailed) return problemOf(new HttpProblem(503, 'Worker unavailable', error.message))
   if (error instanceof KafkaError) {
     const status =

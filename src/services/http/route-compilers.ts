@@ -6,24 +6,29 @@ import validators, { type RouteDefinition, type ValidatorFactory } from '@fastif
 import serializers, { type SerializerFactory } from '@fastify/fast-json-stringify-compiler'
 import type { AnyValidateFunction } from 'ajv/dist/core.js'
 import type { FastifySchemaValidationError } from 'fastify'
+import { unitAdvice } from '../../base/units.ts'
+import type { Clock } from '../../io/world.ts'
+import { timeForms } from './operations/schemas.ts'
 import { convertScalars, type TypedSchema } from './scalar-conversion.ts'
 
-const buildValidator: ValidatorFactory = (schemas, options) => {
-  const compile = validators()(schemas, options)
-  return (route: RouteDefinition) => {
-    let compiled: AnyValidateFunction | null = null
-    const validate = (data: unknown): unknown => {
-      compiled ??= compile(route)
-      convertScalars(route.schema as TypedSchema, data, route.httpPart === 'querystring')
-      const isValid = compiled(data)
-      // Fastify reads the errors from the function that it has called.
-      validate.errors = compiled.errors
-      return isValid
+const validatorFactory =
+  (clock: Clock): ValidatorFactory =>
+  (schemas, options) => {
+    const compile = validators()(schemas, options)
+    return (route: RouteDefinition) => {
+      let compiled: AnyValidateFunction | null = null
+      const validate = (data: unknown): unknown => {
+        compiled ??= compile(route)
+        convertScalars(route.schema as TypedSchema, data, route.httpPart === 'querystring', clock.now())
+        const isValid = compiled(data)
+        // Fastify reads the errors from the function that it has called.
+        validate.errors = compiled.errors
+        return isValid
+      }
+      validate.errors = null as AnyValidateFunction['errors']
+      return validate as AnyValidateFunction
     }
-    validate.errors = null as AnyValidateFunction['errors']
-    return validate as AnyValidateFunction
   }
-}
 
 const buildSerializer: SerializerFactory = (schemas, options) => {
   const compile = serializers()(schemas, options)
@@ -36,11 +41,11 @@ const buildSerializer: SerializerFactory = (schemas, options) => {
   }
 }
 
-export const routeCompilers = { buildValidator, buildSerializer }
+export const routeCompilers = (clock: Clock) => ({ buildValidator: validatorFactory(clock), buildSerializer })
 
 /** A validation error, with the field that Ajv's option `verbose` adds. */
 interface ValidationError extends FastifySchemaValidationError {
-  readonly parentSchema?: { readonly properties?: object }
+  readonly parentSchema?: TypedSchema
 }
 
 /** Turns the errors of schema validation into a sentence that names the field and what it accepts. */
@@ -58,6 +63,9 @@ export function validationError(errors: readonly ValidationError[], part: string
 function reasonOf({ keyword, params, message, parentSchema }: ValidationError, part: string): string {
   if (keyword === 'const') return `must be ${JSON.stringify(params.allowedValue)}`
   if (keyword === 'enum') return `must be one of ${(params.allowedValues as unknown[]).join(', ')}`
+  const unit = keyword === 'type' ? parentSchema?.['x-unit'] : undefined
+  if (unit === 'time') return `must be ${timeForms}${part === 'querystring' ? ' (in a URL, + is %2B)' : ''}`
+  if (unit !== undefined) return `${message}; ${unitAdvice(unit)}`
   if (keyword !== 'additionalProperties') return message ?? 'is invalid'
   const known = Object.keys(parentSchema?.properties ?? {}).join(', ')
   const noun = part === 'querystring' ? 'parameter' : 'field'

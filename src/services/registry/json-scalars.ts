@@ -3,6 +3,7 @@
  * undefined means that it is invalid.
  */
 import { describe } from '../../../client/avro/avro-notation.ts'
+import { parseInstant } from '../../base/times.ts'
 import { type Json, markedNumber, numberLiteral, parseMarked } from './json-text.ts'
 
 /** Whether the JSON had a string here. A marked number is held as a string, too. */
@@ -62,11 +63,19 @@ export function bytesOfJson(value: unknown): Buffer | undefined {
   return bytes.toString('base64url') === unpadded ? bytes : undefined
 }
 
-/** Accepts ISO 8601 with a time zone and at most milliseconds. */
+/** Accepts a time with a zone and at most milliseconds. */
 export function msOfJson(value: unknown): number | undefined {
-  const time = /^((?:\d{4}|[+-]\d{6})-\d\d-\d\d)T\d\d:\d\d(?::\d\d(?:\.\d{1,3}0*)?)?(?:Z|[+-]\d\d:\d\d)$/
-  const [text, day] = time.exec(typeof value === 'string' ? value : '') ?? []
-  const ms = Date.parse(text ?? '')
-  // Check the day separately, because Date.parse accepts February 30 and returns a day in March.
-  return !Number.isNaN(ms) && new Date(`${day}T00:00Z`).toJSON()?.startsWith(`${day}T`) ? ms : undefined
+  const instant = typeof value === 'string' ? parseInstant(value) : null
+  return instant?.nanos === 0 ? instant.ms : undefined
+}
+
+/** Returns a number, or a string that holds one, as text without an exponent. Any other value is returned as it is. */
+export function decimalOfJson(value: unknown): unknown {
+  const text = numberLiteral(value) ?? value
+  const parts = typeof text === 'string' ? /^(-?)(\d+)(?:\.(\d+))?e([+-]?\d{1,3})$/i.exec(text) : null
+  if (parts === null) return text
+  const [, sign, whole = '', fraction = '', exponent] = parts
+  const [digits, point] = [whole + fraction, whole.length + Number(exponent)]
+  if (point <= 0) return `${sign}0.${'0'.repeat(-point)}${digits}`
+  return `${sign}${digits.slice(0, point).padEnd(point, '0')}.${digits.slice(point) || '0'}`
 }

@@ -1,4 +1,6 @@
 /** The configs and modes of subjects and contexts, as they are stored. */
+
+import { parseChoice } from '../../base/choices.ts'
 import type { RuleSet, SchemaMetadata } from './contract.ts'
 import { RegistryError } from './errors.ts'
 import { MalformedRecord, type RecordValue } from './records.ts'
@@ -80,8 +82,10 @@ function valueIn<Value extends string>(
   errorCode: number,
   what: string,
 ): Value {
-  const value = given.toUpperCase()
-  const found = values.find((one) => one === value)
-  if (found !== undefined) return found
-  throw new RegistryError(errorCode, `Invalid ${what} '${value}'. Valid values are ${values.join(', ')}`)
+  const found = parseChoice(given, values)
+  if (found !== null) return found
+  throw new RegistryError(
+    errorCode,
+    `Invalid ${what} '${given.toUpperCase()}'. Valid values are ${values.join(', ')}`,
+  )
 }

@@ -1,7 +1,7 @@
 /** Creates the topics that a cluster starts with. */
 import { Refused } from '../../base/errors.ts'
 import type { LocalBroker } from '../../broker/local-broker.ts'
-import { withPlainUnits } from '../../config/units.ts'
+import { plainValues } from '../../config/plain-values.ts'
 import { defaultReplicationFactor } from '../../handlers/topics/new-topic.ts'
 import type { KitContext } from './kit-context.ts'
 import type { TopicOptions } from './options.ts'
@@ -37,7 +37,7 @@ export async function createMissingTopic(
       partitions: partitions ?? broker.settings.get('num.partitions'),
       replicationFactor: replicationFactor ?? defaultReplicationFactor(broker),
       assignment: null,
-      configs: new Map(Object.entries(withPlainUnits(texts))),
+      configs: new Map(Object.entries(plainValues(texts))),
       validateOnly: false,
     })
     return true

@@ -1,5 +1,6 @@
 /** Translates the flags of `lograft acl` to resources, operations and principals. @source kafka-acls */
 
+import { parseChoice } from '../../base/choices.ts'
 import { canonicalAddress } from '../../base/ip-address.ts'
 import {
   type Acl,
@@ -92,11 +93,10 @@ export function namedPermissions(flags: OperationFlags): Permission[] {
   return idempotent ? [...permissions, onCluster('IdempotentWrite')] : permissions
 }
 
-/** Accepts DescribeConfigs, DESCRIBE_CONFIGS and describe-configs. */
 function operationOf(text: string, type: AclResourceType): AclOperation {
   const known: readonly AclOperation[] = [...supportedOperations[type], 'All']
-  const found = known.find((name) => name.toLowerCase() === text.toLowerCase().replace(/[-_]/g, ''))
-  if (found === undefined)
+  const found = parseChoice(text, known)
+  if (found === null)
     throw new UsageError(`--operation for a ${type} must be one of ${known.join(', ')}, not '${text}'`)
   return found
 }

@@ -2,13 +2,16 @@
  * Parsers for the values of flags. They throw InvalidArgumentError, and commander adds the name of the flag.
  */
 
-import { InvalidArgumentError } from 'commander'
+import { type Command, InvalidArgumentError } from 'commander'
 import type { HistoryChoice } from '../../../client/admin/history-choice.ts'
 import { parseBootstrap } from '../../../client/base/address.ts'
 import type { Position } from '../../../client/base/offsets.ts'
-import { messageOf } from '../../base/errors.ts'
+import { parseChoice } from '../../base/choices.ts'
+import { messageOf, Refused } from '../../base/errors.ts'
+import { isCalendarDay, parseTimeOrAge } from '../../base/times.ts'
+import { parseAmount, type Unit, unitAdvice } from '../../base/units.ts'
 import type { HostPort } from '../../config/listeners.ts'
-import { parseDuration, parseSize, withPlainUnits } from '../../config/units.ts'
+import { plainValues } from '../../config/plain-values.ts'
 import { brokersPerHostMax } from '../supervisor/layout.ts'
 
 export const int32Max = 0x7fffffff
@@ -29,28 +32,43 @@ export function integer(
   }
 }
 
-/** Returns a parser for sizes such as 4096, 50MB or 1.5GiB. A unit may end with /s. */
-export function byteCount(
+/** Returns a parser for a number of `unit`, or for a duration or size such as 90s or 1.5GiB. */
+export function amount(
   subject: string,
+  unit: Unit,
   min: number,
   max = Number.MAX_SAFE_INTEGER,
 ): (text: string) => number {
   return (text) => {
-    // A plain number means bytes, and a rate may end in /s.
-    const bytes = parseSize(text.trim().replace(/(?<=\d)$|B\/s$/, 'B'))
-    if (bytes !== null && bytes >= min && bytes <= max) return bytes
+    const value = parseAmount(text, unit)
+    if (value !== null && value >= min && value <= max) return value
     const bounds = max === Number.MAX_SAFE_INTEGER ? `at least ${min}` : `from ${min} to ${max}`
-    throw new InvalidArgumentError(
-      `${subject} must be ${bounds} bytes, optionally in kB, MB, GB, KiB, MiB or GiB.`,
-    )
+    throw new InvalidArgumentError(`${subject} must be ${bounds} ${unit}; ${unitAdvice(unit)}.`)
   }
+}
+
+/** Returns a parser for a whole number of bytes. A unit may end with /s. */
+export function byteCount(subject: string, min: number, max?: number): (text: string) => number {
+  return (text) => Math.round(amount(subject, 'bytes', min, max)(text.trim().replace(/\/s$/i, '')))
+}
+
+/** Makes all flags and arguments with `choices`, also those of subcommands, accept the spellings of `parseChoice`. */
+export function acceptChoiceSpellings(command: Command): void {
+  for (const input of [...command.options, ...command.registeredArguments]) {
+    const { argChoices, parseArg } = input
+    if (argChoices !== undefined && parseArg !== undefined)
+      input.parseArg = (text, previous) => parseArg(parseChoice(text, argChoices) ?? text, previous)
+  }
+  for (const subcommand of command.commands) acceptChoiceSpellings(subcommand)
 }
 
 export type BrokerCount = number | 'auto'
 
 export function parseBrokerCount(text: string): BrokerCount {
-  if (text.toLowerCase() === 'auto') return 'auto'
-  return integer('Unless it is auto, the number of brokers', 1, brokersPerHostMax)(text)
+  return (
+    parseChoice(text, ['auto']) ??
+    integer('Unless it is auto, the number of brokers', 1, brokersPerHostMax)(text)
+  )
 }
 
 export const parsePort = integer('A port', 0, 65535)
@@ -122,12 +140,17 @@ export function collectConfig(
   text: string,
   previous: Readonly<Record<string, string>> = {},
 ): Record<string, string> {
-  return withPlainUnits(collectNameValue(text, previous))
+  try {
+    return plainValues(collectNameValue(text, previous))
+  } catch (error) {
+    throw error instanceof Refused ? new InvalidArgumentError(`The ${error.detail}.`) : error
+  }
 }
 
 /** Parses one rule for all partitions, or collects PARTITION=ID. */
 export function collectHistory(text: string, previous: HistoryChoice | undefined): HistoryChoice {
-  if ((text === 'longest' || text === 'latest') && text === (previous ?? text)) return text
+  const rule = parseChoice(text, ['longest', 'latest'])
+  if (rule !== null && rule === (previous ?? rule)) return rule
   const [, partition, id] = /^(\d+)=(\d+)$/.exec(text)?.map(Number) ?? []
   if (
     partition === undefined ||
@@ -207,20 +230,21 @@ export function parseReadStart(text: string): ReadStart {
 
 /** A TIMESTAMP is an ISO date, '@' and milliseconds since 1970, or an age such as 1h or -1h. */
 export function parsePosition(text: string): Position {
-  if (text === 'beginning' || text === 'end') return text
+  const end = parseChoice(text, ['beginning', 'end'])
+  if (end !== null) return end
   if (/^\d+$/.test(text)) return Number(text)
-  const ageMs = parseDuration(text.replace(/^-/, ''))
-  if (ageMs !== null) return { timestamp: Math.max(0, Date.now() - ageMs) }
-  const timestamp = /^@\d+$/.test(text)
-    ? Number(text.slice(1))
-    : /^\d{4}-/.test(text)
-      ? Date.parse(text)
-      : Number.NaN
+  const timestamp = parseTimeOrAge(text, Date.now()) ?? localTime(text)
   if (Number.isSafeInteger(timestamp) && timestamp >= 0) return { timestamp }
   throw new InvalidArgumentError(
     'It must be beginning, end, an OFFSET, or a TIMESTAMP: an ISO date such as 2026-01-31T12:00:00Z, ' +
       "an age such as 1h, or '@' and milliseconds since 1970.",
   )
+}
+
+/** Only a command knows the zone of its user, so only here may a time lack one. Returns NaN for invalid text. */
+function localTime(text: string): number {
+  const [start, day] = /^(\d{4}-\d\d-\d\d)|^\d{4}-/.exec(text) ?? []
+  return start !== undefined && (day === undefined || isCalendarDay(day)) ? Date.parse(text) : Number.NaN
 }
 
 export interface VoterAddress extends HostPort {

@@ -27,6 +27,7 @@ import { addTransaction } from './declarations/transaction.ts'
 import { addUser } from './declarations/user.ts'
 import { CommandError, exitCodes } from './errors.ts'
 import { moveLeadingFlags } from './leading-flags.ts'
+import { acceptChoiceSpellings } from './option-values.ts'
 import { OutputLost, outputFailure, printMessage, watchStdout } from './terminal.ts'
 
 /** Runs a command line and returns the exit code. */
@@ -107,6 +108,7 @@ export function program(words: readonly string[], hooks: Hooks = {}): Command {
   for (const [name, add] of Object.entries(groups))
     if (name === first || !Object.hasOwn(groups, first)) add(root)
   for (const command of [root, ...root.commands]) if (command.commands.length > 0) addHelp(command)
+  acceptChoiceSpellings(root)
   return root
 }
 

@@ -10,7 +10,6 @@ import {
 import { AuthenticationFailed, TlsFailed } from '../../../client/base/security-errors.ts'
 import { Client, type ClientOptions } from '../../../client/client.ts'
 import { messageOf } from '../../base/errors.ts'
-import { unitNames } from '../../config/units.ts'
 import type { CommandConfig } from './command-config/command-config.ts'
 import type { RegistrySettings } from './command-config/registry-options.ts'
 import {
@@ -125,8 +124,7 @@ export function toCommandError(error: unknown, choice?: ClusterChoice): unknown 
     const source = choice?.bootstrap === undefined ? (context ?? given) : given
     return new CommandError(`${connectError.message}: check ${source}, or start a broker with lograft start`)
   }
-  const advice =
-    securityAdvice(error, context) ?? unitAdvice(error) ?? adviceByCode[error.code] ?? error.advice
+  const advice = securityAdvice(error, context) ?? adviceByCode[error.code] ?? error.advice
   return new CommandError(advice === '' ? error.message : `${error.message}: ${advice}`)
 }
 
@@ -139,13 +137,6 @@ const adviceByCode: { readonly [code: string]: string } = {
   BUFFER_EXHAUSTED: 'the brokers accept records too slowly; lograft cluster status shows their state',
   MESSAGE_TOO_LARGE:
     'raise the limit with lograft topic alter TOPIC --config max.message.bytes=BYTES, or send smaller records',
-}
-
-/** A value with an unknown unit reaches the broker unchanged, and the broker knows of no units. */
-function unitAdvice({ message }: KafkaError): string | undefined {
-  const kind = /\.(ms|bytes)'? must be a whole number, not '\d/.exec(message)?.[1]
-  if (kind !== 'ms' && kind !== 'bytes') return undefined
-  return `the number may have one of these case-sensitive units: ${unitNames[kind]}`
 }
 
 /** Names the settings of --command-config in place of the client's options. */

@@ -1,6 +1,7 @@
 /** Validators and serializers of routes are compiled when a request needs them, and then work as Fastify's own. */
 import fastify from 'fastify'
 import t from 'tap'
+import { nodeWorld } from '../../../src/io/node-world.ts'
 import { routeCompilers } from '../../../src/services/http/route-compilers.ts'
 
 const counted = { type: 'object', properties: { count: { type: 'integer' } }, required: ['count'] } as const
@@ -8,7 +9,7 @@ const counted = { type: 'object', properties: { count: { type: 'integer' } }, re
 const broken = { type: 'object', properties: { count: { $ref: '#/definitions/missing' } } } as const
 
 t.test('a route is compiled with its first request', async (t) => {
-  const app = fastify({ schemaController: { compilersFactory: routeCompilers } })
+  const app = fastify({ schemaController: { compilersFactory: routeCompilers(nodeWorld().clock) } })
   t.teardown(() => app.close())
   app.post('/right', { schema: { body: counted, response: { 200: counted } } }, async ({ body }) => body)
   app.post('/wrong', { schema: { body: broken } }, async () => ({}))

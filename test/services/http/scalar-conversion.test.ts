@@ -4,7 +4,7 @@ import { oneOfStrings, StringOrNull, strict } from '../../../src/services/http/o
 import { convertScalars, type TypedSchema } from '../../../src/services/http/scalar-conversion.ts'
 
 const converted = (schema: object, value: unknown, isQuery = false) =>
-  convertScalars(schema as TypedSchema, value, isQuery)
+  convertScalars(schema as TypedSchema, value, isQuery, 0)
 
 t.test('numbers and booleans are converted from and to their text', async (t) => {
   const position = Type.Union([oneOfStrings(['end']), Type.Integer()])

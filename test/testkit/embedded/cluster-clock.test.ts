@@ -7,7 +7,7 @@ t.test('durations', async (t) => {
     [0, '250ms', '1.5s', ' 1h 30m', '8d', '1w'].map((text) => millisecondsOf(text, '')),
     [0, 250, 1500, 5_400_000, 691_200_000, 604_800_000],
   )
-  for (const wrong of ['', '8', '8 days', '-1d', -1, Number.NaN, Infinity, undefined])
+  for (const wrong of ['', '8', '8 months', '-1d', -1, Number.NaN, Infinity, undefined])
     t.throws(
       () => millisecondsOf(wrong as never, 'it'),
       { name: 'RangeError', message: "such as '90s'" },

@@ -73,7 +73,7 @@ t.test('configs have units', async (t) => {
     run('topic', 'alter', 'kept', '--config', 'retention.ms=1M'),
     /retention.ms.*'1M'.*units: ms, s/,
   )
-  await t.rejects(run('topic', 'create', 'u', '--config', 'retention.bytes=1gb'), /'1gb'.*units: B, kB/)
+  await t.rejects(run('topic', 'create', 'u', '--config', 'retention.bytes=1G'), /'1G'.*units: B, kB/)
   t.hasStrict(await json('topic', 'describe', 'kept'), [
     { configs: { 'retention.ms': '604800000', 'retention.bytes': '10737418240' } },
   ])

@@ -1,4 +1,5 @@
 /** Numbers and times as text. Counts and offsets are never rounded; sizes, rates and durations are. */
+import { timeUnits } from '../../../base/units.ts'
 
 export const unknownValue = '–'
 
@@ -30,7 +31,7 @@ export function formatRate(rate: MaybeNumber): string {
 export const formatCompact = (value: number): string => abbreviations.format(value)
 
 export const sizeUnits = { B: 1, KiB: 2 ** 10, MiB: 2 ** 20, GiB: 2 ** 30, TiB: 2 ** 40 } as const
-export const timeUnits = { ms: 1, s: 1000, min: 60_000, h: 3_600_000, d: 86_400_000 } as const
+export { timeUnits }
 
 function inLargestUnit(
   value: MaybeNumber,

@@ -1,5 +1,6 @@
 /** The configs of a topic or a broker, with those that differ from their defaults first. */
 import type { ComponentChildren } from 'preact'
+import { parseAmount, unitOf } from '../../../base/units.ts'
 import type { ResponseFrom } from '../api/call.ts'
 import { asSentence, formatDuration, formatSize, unknownValue } from '../text/format.ts'
 import { Filter, filtered } from './fields.tsx'
@@ -65,9 +66,10 @@ export function ConfigTable({ configs, actionOf }: ConfigTableProps) {
 
 /** A duration or size in a readable unit. Kafka uses the largest 64-bit integer for "no limit". */
 export function meaningOf({ name, value }: Pick<Config, 'name' | 'value'>): string {
-  const format = name.endsWith('.ms') ? formatDuration : name.endsWith('.bytes') ? formatSize : null
-  if (format === null || !/^-?\d+$/.test(value ?? '')) return ''
-  const number = Number(value)
+  const unit = unitOf(name)
+  const format = unit === 'milliseconds' ? formatDuration : unit === 'bytes' ? formatSize : null
+  const number = parseAmount(value ?? '', unit)
+  if (format === null || number === null) return ''
   if (number === -1 || number >= Number.MAX_SAFE_INTEGER) return 'no limit'
   return number < 1000 ? '' : format(number)
 }

@@ -1,10 +1,10 @@
 /** What removes each segment of a topic, when, and what holds it back; and what a changed policy would delete. */
 import type { FastifyInstance } from 'fastify'
 import { type Client, KafkaError, type PartitionRetention, type Snapshot } from '../../../../client/client.ts'
-import { Refused } from '../../../base/errors.ts'
 import { sumOf } from '../../../base/sum.ts'
 import { snapshotLogStart } from '../../../broker/snapshots/snapshot-log-start.ts'
 import type { GroupPosition, GroupReport } from '../../../broker/status.ts'
+import { plainValue } from '../../../config/plain-values.ts'
 import { topicConfigOf } from '../../../config/topic-settings.ts'
 import { listItems } from '../../../config/values.ts'
 import { lagOf, startOffsetOf } from '../../../machines/share-state/state.ts'
@@ -99,13 +99,7 @@ function assumedConfigs(set: readonly string[]): Configs {
     const at = text.indexOf('=')
     if (at <= 0) throw new HttpProblem(400, 'Invalid request', `set must be NAME=VALUE, not '${text}'`)
     const name = text.slice(0, at).trim()
-    try {
-      return [name, topicConfigOf(name, text.slice(at + 1))]
-    } catch (error) {
-      throw error instanceof Refused
-        ? new HttpProblem(400, 'Invalid request', error.detail, error.code)
-        : error
-    }
+    return [name, topicConfigOf(name, plainValue(name, text.slice(at + 1)))]
   })
   return Object.fromEntries(entries)
 }

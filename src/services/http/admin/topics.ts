@@ -2,6 +2,7 @@
 import type { FastifyInstance } from 'fastify'
 import type { TopicMetadata } from '../../../../client/client.ts'
 import type { BrokerStatus } from '../../../broker/status.ts'
+import { plainValues } from '../../../config/plain-values.ts'
 import { table, topicSettingDefaults } from '../../../config/table.ts'
 import { onTopic } from '../../../protocol/acl.ts'
 import { callerOf, type HttpCaller } from '../access/caller.ts'
@@ -46,7 +47,9 @@ export function topicRoutes(app: FastifyInstance, { reports, status, clock }: Ht
 
   serve(app, topicApi['POST /api/topics'], 'per resource', async (request, reply) => {
     const { body } = request
-    const [created] = await callerOf(request).client.admin().createTopics([body])
+    const [created] = await callerOf(request)
+      .client.admin()
+      .createTopics([{ ...body, configs: plainValues(body.configs ?? {}) }])
     return reply
       .code(201)
       .header('location', `/api/topics/${encodeURIComponent(body.name)}`)
@@ -109,7 +112,9 @@ export function topicRoutes(app: FastifyInstance, { reports, status, clock }: Ht
     needsTopic('AlterConfigs'),
     async (request, reply) => {
       const { params, body } = request
-      await callerOf(request).client.admin().alterConfigs({ type: 'topic', name: params.topic }, body)
+      await callerOf(request)
+        .client.admin()
+        .alterConfigs({ type: 'topic', name: params.topic }, plainValues(body))
       return reply.code(204).send()
     },
   )

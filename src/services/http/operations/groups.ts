@@ -12,6 +12,7 @@ import {
   oneOfStrings,
   PageQuery,
   pageOf,
+  pointInTime,
   StringOrNull,
   strict,
   TopicName,
@@ -72,7 +73,7 @@ const Reset = strict({
     [
       oneOfStrings(['beginning', 'end']),
       int64From(0, { description: 'an offset' }),
-      strict({ timestamp: int64From(0, { description: 'milliseconds since 1970' }) }),
+      strict({ timestamp: pointInTime() }),
       strict({ shiftBy: int64From(-Number.MAX_SAFE_INTEGER, { description: 'from the committed offset' }) }),
     ],
     { description: 'an offset outside the log is replaced by the nearest one inside it' },

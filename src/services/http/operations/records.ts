@@ -8,9 +8,11 @@ import {
   nullableInteger,
   nullableString,
   oneOfStrings,
+  pointInTime,
   strict,
   TopicName,
   TopicParams,
+  timeForms,
 } from './schemas.ts'
 
 const encodings = ['text', 'base64', 'json'] as const
@@ -83,7 +85,10 @@ const formatParameters = {
     description: 'adds the size of each part, and how it was decoded',
   }),
   maxValueBytes: Type.Optional(
-    int32From(1, { description: 'truncates the text of longer keys, values and headers; implies `details`' }),
+    int32From(1, {
+      'x-unit': 'bytes',
+      description: 'truncates the text of longer keys, values and headers; implies `details`',
+    }),
   ),
   checkSchema: Type.Optional(
     Type.Boolean({
@@ -112,9 +117,7 @@ const ReadQuery = strict({
         'the first offset; by default the beginning, or the end with order=newest. An offset above 0 needs `partition` if the topic has several',
     }),
   ),
-  since: Type.Optional(
-    int64From(0, { description: 'milliseconds since 1970, in place of `from`; only with order=oldest' }),
-  ),
+  since: Type.Optional(pointInTime(`${timeForms}; in place of \`from\`, and only with order=oldest`)),
   cursor: Type.Optional(
     Type.String({
       minLength: 1,

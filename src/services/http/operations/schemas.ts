@@ -32,6 +32,10 @@ export const int32From = (minimum: number, options: SchemaOptions = {}) =>
 export const int64From = (minimum: number, options: SchemaOptions = {}) =>
   Type.Integer({ minimum, maximum: Number.MAX_SAFE_INTEGER, ...options })
 
+export const timeForms =
+  'milliseconds since 1970, a time with a zone such as 2026-01-31T12:00:00Z, or an age such as 1h'
+export const pointInTime = (description = timeForms) => int64From(0, { 'x-unit': 'time', description })
+
 export const adminBodyBytesMax = 1024 * 1024
 
 export const TopicName = Type.String({ minLength: 1, maxLength: 249 })

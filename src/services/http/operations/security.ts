@@ -90,11 +90,12 @@ const QuotaEntity = strict(
     description: 'a user, a client id, both, or an IP address; null is the default for each without its own',
   },
 )
-const quotasOf = <Value extends TSchema>(value: Value) =>
+const ByteRate = nullableNumber({ 'x-unit': 'bytes per second', description: 'also a size, such as "10MiB"' })
+const quotasOf = <Value extends TSchema>(value: Value, byteRate = value) =>
   Type.Partial(
     strict({
-      producer_byte_rate: value,
-      consumer_byte_rate: value,
+      producer_byte_rate: byteRate,
+      consumer_byte_rate: byteRate,
       request_percentage: value,
       controller_mutation_rate: value,
       connection_creation_rate: value,
@@ -169,7 +170,7 @@ export const securityApi = operations('security', {
     id: 'alterQuotas',
     summary: 'Change quotas of one entity',
     description: 'null removes a quota. Those that are not named stay as they are.',
-    body: strict({ entity: QuotaEntity, quotas: quotasOf(nullableNumber()) }),
+    body: strict({ entity: QuotaEntity, quotas: quotasOf(nullableNumber(), ByteRate) }),
     bodyBytesMax: adminBodyBytesMax,
     responses: { 204: null },
     errors: [409],

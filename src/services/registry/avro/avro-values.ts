@@ -15,6 +15,7 @@ import { avroReader } from '../../../../client/avro/avro-reader.ts'
 import { avroWriter } from '../../../../client/avro/avro-writer.ts'
 import {
   bytesOfJson,
+  decimalOfJson,
   describeJson,
   floatOfJson,
   floatToJson,
@@ -98,16 +99,19 @@ function jsonScalar(type: ScalarType): Scalar {
   }
 }
 
+/** In a union that also has a string, only this spelling selects the timestamp. */
+const isoTime = /^\S+T[\d:.]+(Z|[+-]\d\d:\d\d)$/
+
 function jsonLogical(type: ScalarType, codec: LogicalTypeCodec): Scalar {
   const logical = logicalScalar(codec)
   // Other branches may read a number or '5' back unchanged, whereas a decimal reads them as '5.00'.
   const penalty = (value: unknown): number => {
-    if (codec.kind === 'date') return msOfJson(value) === undefined ? 2 : 0
+    if (codec.kind === 'date') return msOfJson(value) !== undefined && isoTime.test(String(value)) ? 0 : 2
     const base = logical.toBase(value)
     return base !== undefined && logical.fromBase(base as never) === value ? 0 : 2
   }
   if (type.kind !== 'int' && type.kind !== 'long')
-    return { ...logical, penalty, toBase: (value) => logical.toBase(numberLiteral(value) ?? value) }
+    return { ...logical, penalty, toBase: (value) => logical.toBase(decimalOfJson(value)) }
   const base = jsonScalar(type)
   const isTimestamp = codec.kind === 'date'
   return {

@@ -4,7 +4,7 @@
  * @source https://protobuf.dev/programming-guides/json/
  */
 
-import { msOfJson } from '../json-scalars.ts'
+import { parseInstant } from '../../../base/times.ts'
 
 /** From the year 1 to the year 9999. */
 const timestampSeconds = { min: -62_135_596_800, max: 253_402_300_799 }
@@ -13,13 +13,11 @@ const durationSecondsMax = 315_576_000_000
 const nanosOf = (fraction: string): number => Number(fraction.padEnd(9, '0'))
 
 function timestampOf(text: string): unknown[] | undefined {
-  const [, day, time, fraction = '', zone] =
-    /^(\d{4}-\d\d-\d\d)T((?:[01]\d|2[0-3]):\d\d:\d\d)(?:\.(\d{1,9}))?(Z|[+-]\d\d:\d\d)$/.exec(
-      text.toUpperCase(),
-    ) ?? []
-  const seconds = (msOfJson(`${day}T${time}${zone}`) ?? Number.NaN) / 1000
+  const instant = parseInstant(text)
+  if (instant === null) return undefined
+  const seconds = Math.floor(instant.ms / 1000)
   return seconds >= timestampSeconds.min && seconds <= timestampSeconds.max
-    ? [seconds, nanosOf(fraction)]
+    ? [seconds, (instant.ms - seconds * 1000) * 1e6 + instant.nanos]
     : undefined
 }
 

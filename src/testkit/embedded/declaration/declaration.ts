@@ -1,8 +1,9 @@
 /** Reads and checks a declaration file (docs/testing/declaration-file.md). This needs no broker. */
 import type { SchemaType } from '../../../../client/registry/schema-registry.ts'
-import { messageOf } from '../../../base/errors.ts'
+import { parseChoice } from '../../../base/choices.ts'
+import { messageOf, Refused } from '../../../base/errors.ts'
 import { hasMachine } from '../../../broker/partitions/internal-topics.ts'
-import { withPlainUnits } from '../../../config/units.ts'
+import { plainValue } from '../../../config/plain-values.ts'
 import { decodeStrictText } from '../../../io/strict-text.ts'
 import type { Disk } from '../../../io/world.ts'
 import { readWholeFile } from '../../../log/files/whole-file.ts'
@@ -106,7 +107,7 @@ function schemaOf(at: YamlValue, disk: Disk): DeclaredSchema {
     schema = readText(disk, besideFile(at.path, file), fields.get('file') ?? at)
   else if (inline !== undefined && file === undefined) schema = inlineSchema(inline)
   else throw new DeclarationError(at, "a schema needs either the key 'file' or the key 'schema'")
-  const type = fields.text('type')?.toUpperCase() ?? detectSchemaType(schema, file)
+  const type = fields.text('type') ?? detectSchemaType(schema, file)
   if (type === null)
     throw new DeclarationError(
       at,
@@ -116,8 +117,7 @@ function schemaOf(at: YamlValue, disk: Disk): DeclaredSchema {
     at,
     subject,
     schema,
-    schemaType:
-      schemaTypeNames.find((name) => name === type) ?? fields.invalid('type', 'avro, protobuf or json'),
+    schemaType: parseChoice(type, schemaTypeNames) ?? fields.invalid('type', 'avro, protobuf or json'),
     references: fields.list('references').map(referenceOf),
     compatibility: fields.text('compatibility'),
   }
@@ -154,8 +154,8 @@ function topicOf(at: YamlValue, subjects: ReadonlySet<string>): DeclaredTopic {
   ])
   const name = fields.text('name') ?? fields.missing('name')
   const entries = fields.entries('configs')
-  const configs = withPlainUnits(
-    Object.fromEntries(entries.map(([config, { value }]) => [config, configText(value, config)])),
+  const configs = Object.fromEntries(
+    entries.map(([config, { value }]) => [config, configText(value, config)]),
   )
   const records = seedRecordsOf(name, fields, subjects)
   // The broker would reject the whole batch, which would not tell the line.
@@ -173,5 +173,10 @@ function topicOf(at: YamlValue, subjects: ReadonlySet<string>): DeclaredTopic {
 }
 
 function configText(value: YamlValue, config: string): string {
-  return (value.kind === 'list' ? value.items : [value]).map((item) => scalarText(item, config)).join()
+  const items = (value.kind === 'list' ? value.items : [value]).map((item) => scalarText(item, config))
+  try {
+    return plainValue(config, items.join())
+  } catch (cause) {
+    throw cause instanceof Refused ? new DeclarationError(value, cause.detail, { cause }) : cause
+  }
 }

@@ -1,7 +1,10 @@
 /** `--command-config`: converts a client.properties file to options of the client. */
 import { readFileSync } from 'node:fs'
 import type { ClientOptions } from '../../../../client/client.ts'
+import { parseChoice } from '../../../base/choices.ts'
 import { messageOf, Refused } from '../../../base/errors.ts'
+import { parseAmount, unitAdvice } from '../../../base/units.ts'
+import { securityProtocols } from '../../../config/listener-table.ts'
 import { invalidSetting } from '../../../config/values.ts'
 import { NodeDisk } from '../../../io/node-disk.ts'
 import { decodeText } from '../../../io/text-encoding.ts'
@@ -55,12 +58,9 @@ export function readPropertiesText(subject: string, path: string): string {
 export function parseCommandConfig(text: string): CommandConfig {
   const properties = ClientProperties.parse(text)
   const warnings: string[] = []
-  properties.refuseUnless(
-    'security.protocol',
-    /^(SASL_)?(PLAINTEXT|SSL)$/i,
-    'must be PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL',
-  )
-  const protocol = properties.get('security.protocol').toUpperCase() || 'PLAINTEXT'
+  const protocol = parseChoice(properties.get('security.protocol') || 'PLAINTEXT', securityProtocols)
+  if (protocol === null)
+    throw invalidSetting('security.protocol', 'must be PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL')
   const disk = new NodeDisk()
   const tls = protocol.endsWith('SSL') ? tlsOptionsOf(properties, disk) : undefined
   const sasl = protocol.startsWith('SASL')
@@ -82,8 +82,11 @@ function connectionOptions(properties: ClientProperties): Partial<ClientOptions>
   }
   for (const [name, option] of Object.entries(durationOptions)) {
     const value = properties.get(name)
-    if (!/^(\+?\d+)?$/.test(value)) throw invalidSetting(name, 'must be a whole number of milliseconds')
-    if (value !== '') options[option] = Math.min(Math.max(1, Number(value)), durationMsMax)
+    if (value === '') continue
+    const ms = parseAmount(value, 'milliseconds') ?? -1
+    if (ms < 0 || !Number.isInteger(ms))
+      throw invalidSetting(name, `must be a whole number of milliseconds; ${unitAdvice('milliseconds')}`)
+    options[option] = Math.min(Math.max(1, ms), durationMsMax)
   }
   // The values make no difference: all addresses of a host are tried, and canonical names matter only to Kerberos.
   properties.refuseUnless(

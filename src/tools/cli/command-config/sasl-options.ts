@@ -1,6 +1,7 @@
 /** Converts the `sasl.*` settings of a client to its `sasl` option. */
 import { fileURLToPath } from 'node:url'
 import type { OAuthBearerOptions, PasswordOptions, SaslOptions } from '../../../../client/client.ts'
+import { parseChoice } from '../../../base/choices.ts'
 import { Refused } from '../../../base/errors.ts'
 import { type LoginModule, parseJaasConfig, parseJaasFile } from '../../../config/jaas.ts'
 import { invalidSetting, listItems } from '../../../config/values.ts'
@@ -35,8 +36,8 @@ export function saslOptionsOf(
   warn: (message: string) => void,
 ): SaslOptions {
   const given = properties.get(...mechanismNames)
-  const mechanism = mechanisms.find((name) => name === given.toUpperCase())
-  if (mechanism === undefined) {
+  const mechanism = parseChoice(given, mechanisms)
+  if (mechanism === null) {
     const not =
       given === '' ? 'its default in Kafka, GSSAPI, is not supported' : `'${given}' is not supported`
     throw invalidSetting(

@@ -1,5 +1,6 @@
 /** `lograft quota ...` */
 import type { QuotaEntity } from '../../../../client/admin/admin-quotas.ts'
+import { parseAmount, unitAdvice, unitOf } from '../../../base/units.ts'
 import { CommandError, UsageError } from '../errors.ts'
 import { visible } from '../format.ts'
 import { print, printJson, printMessage, printTable } from '../terminal.ts'
@@ -85,14 +86,17 @@ function requiredEntity(flags: QuotaFlags): QuotaEntity {
 function parseQuotas(pairs: readonly string[]): Record<string, number> {
   const quotas = new Map<string, number>()
   for (const pair of pairs.flatMap((list) => list.split(','))) {
-    const [, key, value] = /^\s*(\w+)\s*=\s*(-?(?:\d+\.?\d*|\.\d+)(?:e[+-]?\d+)?)\s*$/i.exec(pair) ?? []
-    if (key === undefined) {
+    const [, key = '', text = ''] = /^\s*(\w+)\s*=(.*)$/s.exec(pair) ?? []
+    const unit = unitOf(key)
+    const value = parseAmount(text, unit)
+    if (value === null) {
+      const advice = unit === null ? '' : `; ${unitAdvice(unit)}`
       throw new UsageError(
-        `'${visible(pair)}' must be QUOTA=NUMBER without a unit or separators, such as producer_byte_rate=1048576`,
+        `'${visible(pair)}' must be QUOTA=NUMBER without separators, such as producer_byte_rate=10MiB${advice}`,
       )
     }
     if (quotas.has(key)) throw new UsageError(`${key} is given more than once`)
-    quotas.set(key, Number(value))
+    quotas.set(key, value)
   }
   return Object.fromEntries(quotas)
 }

@@ -50,7 +50,7 @@ export function runTransactionFindHanging(flags: FindHangingFlags): Promise<void
   return withClient(flags, async (client) => {
     const { topic: topics, olderThan } = flags
     const hanging = await client.admin().findHangingTransactions({
-      olderThanMs: olderThan * 60_000,
+      olderThanMs: Math.round(olderThan * 60_000),
       ...(topics !== undefined && { topics }),
     })
     if (flags.json === true) {

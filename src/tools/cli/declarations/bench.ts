@@ -1,6 +1,6 @@
 /** Declares `lograft bench`. */
 
-import { type Command, InvalidArgumentError, Option } from 'commander'
+import { type Command, Option } from 'commander'
 import * as values from '../option-values.ts'
 import { addClientFlags } from './client-flags.ts'
 import type { CommandEffect } from './effect.ts'
@@ -66,7 +66,7 @@ function addLoadFlags(command: Command, recordBytesMin: number): Command {
     .option(
       '--linger-ms <MS>',
       "the producer's linger.ms (default: 0)",
-      values.integer('The linger time', 0, 60_000),
+      values.amount('The linger time', 'milliseconds', 0, 60_000),
     )
     .option(
       '--batch-size <BYTES>',
@@ -91,9 +91,4 @@ latency counts from the time at which a record was due, even if it could only be
     )
 }
 
-function seconds(min: number): (text: string) => number {
-  return (text) => {
-    if (/^\d+(\.\d+)?$/.test(text) && Number(text) >= min && Number(text) <= secondsMax) return Number(text)
-    throw new InvalidArgumentError(`It must be a number of seconds from ${min} to ${secondsMax}.`)
-  }
-}
+const seconds = (min: number) => values.amount('It', 'seconds', min, secondsMax)

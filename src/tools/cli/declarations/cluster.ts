@@ -173,7 +173,7 @@ function addClusterRebalance(cluster: Command): void {
     .option(
       '--stall-timeout <SECONDS>',
       'give up after this time without progress',
-      values.integer('The timeout', 1),
+      values.amount('The timeout', 'seconds', 1),
       600,
     )
     .addHelpText(

@@ -22,7 +22,7 @@ Quota of an IP address, on each broker:
   connection_creation_rate  new connections per second
 
 Example:
-  lograft quota set --user alice producer_byte_rate=1048576`,
+  lograft quota set --user alice producer_byte_rate=10MiB`,
     )
     .action(async (quotas, options) => (await command()).runQuotaSet(quotas, options))
   addEntityFlags(quota.command('list'), 'reads')

@@ -1,7 +1,8 @@
 /** Declares `lograft run`. */
 import { type Command, InvalidArgumentError } from 'commander'
 import type { NewTopic } from '../../../../client/client.ts'
-import { parseDuration } from '../../../config/units.ts'
+import { parseChoice } from '../../../base/choices.ts'
+import { parseAmount } from '../../../base/units.ts'
 import * as values from '../option-values.ts'
 
 export function addRun(root: Command, words: readonly string[]): void {
@@ -55,10 +56,10 @@ forwarded; a script can send SIGTERM.`,
 }
 
 function parseFetchWait(text: string): number {
-  const ms = text === 'kafka' ? Infinity : parseDuration(/^\d+$/.test(text) ? `${text}ms` : text)
+  const ms = parseChoice(text, ['kafka']) === null ? parseAmount(text, 'milliseconds') : Infinity
   if (ms === null || ms < 1)
     throw new InvalidArgumentError('It must be kafka, or a time of at least 1ms, such as 500ms.')
-  return ms
+  return Math.round(ms)
 }
 
 function collectTopic(text: string, previous: readonly NewTopic[] = []): NewTopic[] {

@@ -1,6 +1,7 @@
 /** Declares `lograft schema`. */
 
 import { type Command, InvalidArgumentError, Option } from 'commander'
+import { parseChoice } from '../../../base/choices.ts'
 import type { ReferenceFlag, VersionChoice } from '../commands/schema.ts'
 import * as values from '../option-values.ts'
 import { contextOption, yesOption } from './client-flags.ts'
@@ -85,11 +86,11 @@ function parseSubject(text: string): string {
 }
 
 function parseVersion(text: string): VersionChoice {
-  return text === 'latest' ? text : values.integer('A version other than latest', 1)(text)
+  return parseChoice(text, ['latest']) ?? values.integer('A version other than latest', 1)(text)
 }
 
 function collectReference(text: string, previous: readonly ReferenceFlag[] = []): ReferenceFlag[] {
-  const [, name, subject = '', version = 'latest'] = /^([^=]+)=(.+?)(?:@(\d+|latest))?$/s.exec(text) ?? []
+  const [, name, subject = '', version = 'latest'] = /^([^=]+)=(.+?)(?:@(\d+|latest))?$/is.exec(text) ?? []
   if (name === undefined) throw new InvalidArgumentError('It must be NAME=SUBJECT or NAME=SUBJECT@VERSION.')
   return [...previous, { name, subject: parseSubject(subject), version: parseVersion(version) }]
 }

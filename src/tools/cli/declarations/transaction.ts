@@ -20,7 +20,7 @@ export function addTransaction(root: Command): void {
     .option(
       '--older-than <MINUTES>',
       'skip transactions that have written a record more recently',
-      values.integer('The number of minutes', 0),
+      values.amount('The age', 'minutes', 0),
       15,
     )
     .action(async (options) => (await command()).runTransactionFindHanging(options))

@@ -34,7 +34,7 @@ t.test("a hosted cluster's file, however an editor saves it", async (t) => {
     "    username='KEY' password='sé+s/a=me';",
     'sasl.mechanism=PLAIN',
     'client.dns.lookup=use_all_dns_ips',
-    'request.timeout.ms=20000',
+    'request.timeout.ms=20s',
     'acks=all',
     'basic.auth.user.info=key:sesame',
   ].join('\r\n')
@@ -194,7 +194,7 @@ t.test('what cannot be honoured is refused, without quoting a secret', async (t)
       ],
       /without credentials/,
     ],
-    [['request.timeout.ms=30s'], /whole number/],
+    [['request.timeout.ms=30M'], /whole number/],
   ]
   for (const [lines, message] of cases) {
     const error = t.throws(() => read(...lines), { name: 'UsageError', message })

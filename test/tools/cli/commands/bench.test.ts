@@ -115,7 +115,7 @@ t.test('what cannot work is refused, and nothing is created for it', async (t) =
     ['produce test --partitions 5', 1, /exists with 3 partitions and replication factor 1/],
     ['produce _schemas', 2, /reserved/],
     ['end-to-end new --record-size 15', 2, /must be from 16 to/],
-    ['produce new --duration 5s', 2, /number of seconds/],
+    ['produce new --duration 5M', 2, /seconds; .*units/],
     ['consume new', 1, /UNKNOWN_TOPIC_OR_PARTITION/],
     ['consume test --from end --timeout 0.2', 1, /1 x NOT_RECEIVED/],
     ['produce test --rate 100000000 --record-size 1 --timeout 0.3', 1, /x NOT_SENT: .* lower --rate/],

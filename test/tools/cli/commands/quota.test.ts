@@ -36,9 +36,9 @@ t.test('quotas are set, listed and removed', async (t) => {
 
 t.test('mistakes are named', async (t) => {
   t.match(await attempt('set', 'producer_byte_rate=1'), { code: 2, stderr: /--user, --client-id/ })
-  t.match(await attempt('set', '--user', 'a', 'producer_byte_rate=1MB'), {
+  t.match(await attempt('set', '--user', 'a', 'producer_byte_rate=1M'), {
     code: 2,
-    stderr: /without a unit/,
+    stderr: /units: B, kB/,
   })
   t.match(await attempt('set', '--default-ip', 'producer_byte_rate=1'), {
     code: 1,

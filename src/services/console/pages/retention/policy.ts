@@ -1,4 +1,5 @@
 /** A retention policy as the user edits it: limits are an amount and a unit. */
+import { scaleDecimal } from '../../../../base/units.ts'
 
 export const policyConfigs = ['cleanup.policy', 'retention.ms', 'retention.bytes'] as const
 
@@ -33,9 +34,8 @@ export function limitOf(value: string, units: Units, defaultUnit: string): Limit
 /** What a field for an amount accepts. */
 export const amountPattern = String.raw`\s*\d+(\.\d+)?\s*`
 
-/** The value of the config, rounded down. */
+/** The value of the config. */
 export function limitValue({ amount, unit }: Limit, units: Units): string {
-  const [, whole, fraction = ''] = /^(\d+)(?:\.(\d+))?$/.exec(amount.trim()) ?? []
-  if (whole === undefined) return '-1'
-  return String((BigInt(whole + fraction) * BigInt(units[unit] ?? 1)) / 10n ** BigInt(fraction.length))
+  const isAmount = new RegExp(`^${amountPattern}$`).test(amount)
+  return isAmount ? String(scaleDecimal(amount.trim(), units[unit] ?? 1)) : '-1'
 }

@@ -1,11 +1,12 @@
 /** The quotas of users, client ids and IP addresses. */
 import { useState } from 'preact/hooks'
+import { parseAmount, unitOf } from '../../../../base/units.ts'
 import { call, type ResponseFrom, useRoute } from '../../api/call.ts'
 import { reloadQueries } from '../../api/use-query.ts'
 import { formatSize } from '../../text/format.ts'
 import { DeleteRowButton } from '../../ui/delete-button.tsx'
 import { DialogButton, FormDialog } from '../../ui/dialog.tsx'
-import { Checkbox, type Choices, NumberField, SelectField, TextField } from '../../ui/fields.tsx'
+import { Checkbox, type Choices, SelectField, TextField } from '../../ui/fields.tsx'
 import { Badge, Empty } from '../../ui/states.tsx'
 import type { Column } from '../../ui/table.tsx'
 import { Text } from '../../ui/text.tsx'
@@ -134,13 +135,13 @@ function QuotaDialog({ existing, onClose }: { existing?: EntityQuotas; onClose: 
   const [edits, setEdits] = useState<Edits>({})
   const fields = kindsOf(entity).map((kind) => {
     const before = String(existing?.quotas[kind.key] ?? '')
-    return { ...kind, before, text: edits[kind.key] ?? before }
+    const text = edits[kind.key] ?? before
+    const amount = parseAmount(text, unitOf(kind.key))
+    return { ...kind, before, text, amount, isValid: text === '' || Number.isFinite(amount) }
   })
   const changed = fields.filter(({ text, before }) => text !== before)
   const save = async (): Promise<void> => {
-    const quotas = Object.fromEntries(
-      changed.map(({ key, text }) => [key, text === '' ? null : Number(text)]),
-    )
+    const quotas = Object.fromEntries(changed.map(({ key, amount }) => [key, amount]))
     await call('PATCH /api/quotas', { body: { entity: existing?.entity ?? trimmed(entity), quotas } })
     showToast('Saved the quota.')
     reloadQueries()
@@ -149,7 +150,7 @@ function QuotaDialog({ existing, onClose }: { existing?: EntityQuotas; onClose: 
     <FormDialog
       title="Set a quota"
       submit="Save"
-      canSubmit={changed.length > 0}
+      canSubmit={changed.length > 0 && changed.every(({ isValid }) => isValid)}
       onSubmit={save}
       onClose={onClose}
     >
@@ -160,13 +161,11 @@ function QuotaDialog({ existing, onClose }: { existing?: EntityQuotas; onClose: 
           For the <Text value={textOf(entity)} />, on each broker.
         </p>
       )}
-      {fields.map(({ key, label, format, text }) => (
-        <NumberField
+      {fields.map(({ key, label, format, text, amount }) => (
+        <TextField
           key={key}
           label={label}
-          hint={text === '' ? key : format(Number(text))}
-          min={0}
-          step="any"
+          hint={text === '' ? key : amount === null ? adviceFor(key) : format(amount)}
           placeholder="Not set"
           value={text}
           onChange={(value) => setEdits({ ...edits, [key]: value })}
@@ -175,6 +174,9 @@ function QuotaDialog({ existing, onClose }: { existing?: EntityQuotas; onClose: 
     </FormDialog>
   )
 }
+
+const adviceFor = (key: QuotaKey): string =>
+  unitOf(key) === null ? 'Enter a number.' : 'Enter a number, or a size such as 10MiB or 500kB.'
 
 const trimmed = (entity: Entity): Entity =>
   Object.fromEntries(Object.entries(entity).map(([field, name]) => [field, name?.trim() ?? null]))

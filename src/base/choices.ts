@@ -1,0 +1,17 @@
+/** Choices as people write them (docs/units.md). */
+
+/** Only a separator after a letter is dropped, so that -1 is not taken for 1. */
+const folded = (text: string): string =>
+  text
+    .trim()
+    .toLowerCase()
+    .replace(/(?<=[a-z])[-_](?=[a-z\d])/g, '')
+
+/** Returns the choice that the text names, or null. DescribeConfigs, DESCRIBE_CONFIGS and describe-configs are the same. */
+export function parseChoice<const Choice extends string>(
+  text: string,
+  choices: readonly Choice[],
+): Choice | null {
+  const wanted = folded(text)
+  return choices.find((choice) => folded(choice) === wanted) ?? null
+}
