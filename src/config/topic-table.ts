@@ -254,9 +254,13 @@ export const topicTable = {
   ),
   'log.segment.delete.delay.ms': topic(
     'file.delete.delay.ms',
-    long(60_000, 'How long Kafka waits before it deletes files, in ms. lograft deletes them at once.', {
-      min: 0,
-    }),
+    long(
+      60_000,
+      'How long Kafka waits before it deletes files, in ms. lograft deletes them at once; a fetch response that has begun can read them for another minute.',
+      {
+        min: 0,
+      },
+    ),
   ),
   'log.remote.copy.lag.bytes': topic('remote.copy.lag.bytes', long(-1, copyLag, { min: -1 })),
   'log.remote.copy.lag.ms': topic('remote.copy.lag.ms', long(0, copyLag, { min: -1 })),

@@ -3,7 +3,7 @@ import type { RawSocket } from './world.ts'
 
 /**
  * A part of a response whose length is known, and whose bytes are read only when the socket can take them. It holds no
- * memory and no file, so it can be dropped at any time.
+ * memory, but pins files until its last piece is read or it is discarded.
  */
 export interface DeferredBytes extends Placeholder {
   /** Whether the page cache is likely to hold the bytes, so that a read does not wait for the disk. */
@@ -14,6 +14,8 @@ export interface DeferredBytes extends Placeholder {
    * @throws Refused or Faulted when the bytes are no longer available
    */
   next(bytesMax: number, socket: RawSocket | undefined): Promise<Piece>
+  /** Gives up the bytes that are unread. */
+  discard(): void
 }
 
 export interface Piece {
@@ -25,3 +27,8 @@ export interface Piece {
 export type ResponsePart = Buffer | DeferredBytes
 
 export const isInMemory = (chunk: ResponsePart): chunk is Buffer => Buffer.isBuffer(chunk)
+
+/** To be called for the parts of a response that will not be sent. */
+export function discardAll(parts: readonly ResponsePart[]): void {
+  for (const part of parts) if (!isInMemory(part)) part.discard()
+}

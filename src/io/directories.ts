@@ -5,13 +5,16 @@ import { dirname } from './paths.ts'
 import { TaskScope } from './task-scope.ts'
 import type { Disk, World } from './world.ts'
 
+/** How long a response may keep a file open after its log has closed it: Kafka's default `file.delete.delay.ms`. */
+export const pinnedMsMax = 60_000
+
 const retryMs = 20
-const triesMax = 500
+const triesMax = (pinnedMsMax + 10_000) / retryMs
 
 /**
  * Renames a directory. On Windows that has to wait until its files are closed, and a file is closed only after the
- * reads that were in progress.
- * @throws Faulted, with EBUSY after ten seconds
+ * reads and responses that were in progress.
+ * @throws Faulted, with EBUSY after 70 seconds
  */
 export async function moveDirectory(
   { disk, clock }: Pick<World, 'disk' | 'clock'>,

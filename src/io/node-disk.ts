@@ -324,6 +324,11 @@ class NodeFile implements File {
 
   #closeDescriptors(): void {
     this.#direct?.close()
+    if (isLargeAndDeleted(this.#fd)) {
+      // Closing frees the file's blocks, which takes too long for the event loop. A failure loses no data.
+      fs.close(this.#fd, () => {})
+      return
+    }
     const error = closeDescriptor(this.#fd)
     if (error !== null) this.#closeErrors?.set(this.path, error)
   }
@@ -443,4 +448,13 @@ function blockBytesOf(
   const blockBytes = measured >= 512 && measured < bsize ? measured : bsize
   blockSizes.set(key, blockBytes)
   return blockBytes
+}
+
+function isLargeAndDeleted(fd: number): boolean {
+  try {
+    const { nlink, size } = fs.fstatSync(fd)
+    return nlink === 0 && size >= largeBytes
+  } catch {
+    return false // the close that follows reports what is wrong with the descriptor
+  }
 }

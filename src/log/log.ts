@@ -159,9 +159,10 @@ export interface Log {
   read(offset: number, limits: FetchLimits): ReadBatches | Promise<ReadBatches>
   /**
    * The largest run of batches that `read` would return and whose exact size the indexes know. It begins at the first
-   * indexed batch at or after `offset`. null when there is none, below `cleanOffset`, and after a fault.
+   * indexed batch at or after `offset`. null when there is none, below `cleanOffset`, after a fault, and when too many
+   * files are pinned. The caller releases it.
    */
-  extent(offset: number, limits: Omit<FetchLimits, 'minOne'>): IndexedExtent | null
+  pinExtent(offset: number, limits: Omit<FetchLimits, 'minOne'>): PinnedExtent | null
   /**
    * The largest run of indexed batches in one segment that begins at `offset`. null unless it can be sent without
    * being read. `boundOffset` must be committed. @throws Faulted
@@ -330,6 +331,20 @@ export interface IndexedExtent {
   readonly bytesBefore: number
   /** Whether the page cache is likely to hold the batches. */
   readonly isCached: boolean
+}
+
+/** An extent that stays readable for `pinnedMsMax` after the log has deleted its segments or was closed. */
+export interface PinnedExtent {
+  readonly extent: IndexedExtent
+  /** Whether the log itself still yields the batches from `offset` on, which is faster than `read`. */
+  isInLog(offset: number): boolean
+  /**
+   * Reads and verifies at least one batch. `offset` begins `bytesRead` into the extent. The caller releases the buffers.
+   * @throws Faulted when the batches were overwritten, or the time has passed
+   */
+  read(offset: number, bytesRead: number, maxBytes: number): Promise<ReadBatches>
+  /** Does nothing the second time. */
+  release(): void
 }
 
 /** Whole batches in a file, as in Kafka's class of this name. Look them up again after an await. */

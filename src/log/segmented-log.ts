@@ -246,9 +246,9 @@ class SegmentedLog extends LogWriter implements face.Log, CheckpointedLog {
     return this.#reader.read(offset, limits)
   }
 
-  extent(offset: number, limits: Omit<face.FetchLimits, 'minOne'>): face.IndexedExtent | null {
+  pinExtent(offset: number, limits: Omit<face.FetchLimits, 'minOne'>): face.PinnedExtent | null {
     try {
-      return offset < this.cleanOffset ? null : this.#reader.extent(offset, limits)
+      return offset < this.cleanOffset ? null : this.#reader.pinExtent(offset, limits)
     } catch (error) {
       // The caller falls back to `read`, which reports a fault that matters.
       if (error instanceof Faulted) return null

@@ -7,7 +7,7 @@
  * Any other request could take effect before an earlier one.
  */
 import { sizeOf } from '../base/bytes.ts'
-import type { ResponsePart } from '../io/deferred-bytes.ts'
+import { discardAll, type ResponsePart } from '../io/deferred-bytes.ts'
 import type { EncodedResponse, Route } from './dispatch.ts'
 
 export interface PendingRequest {
@@ -70,7 +70,10 @@ export class RequestPipeline {
 
   /** Stores the response of a request. Returns false when the request has been dropped. */
   complete(request: PendingRequest, response: EncodedResponse): boolean {
-    if (!this.#requests.includes(request)) return false
+    if (!this.#requests.includes(request)) {
+      discardAll(response?.buffers ?? [])
+      return false
+    }
     request.response = response
     this.#inProgress--
     this.#responseBytes += bytesOf(response)
@@ -102,6 +105,7 @@ export class RequestPipeline {
     for (const dropped of this.#requests.splice(at)) {
       if (dropped.response === undefined) this.#inProgress--
       else this.#responseBytes -= bytesOf(dropped.response)
+      discardAll(dropped.response?.buffers ?? [])
       this.#pipelined.count--
     }
     if (at === 0) this.#pipelined.count++ // the first request of a connection is not counted

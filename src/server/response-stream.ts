@@ -113,6 +113,7 @@ export class ResponseStream {
   /** Drops all responses. */
   close(): void {
     this.#state = 'closed'
+    for (const { deferred } of this.#sections) deferred?.discard()
     this.#sections.length = this.#unreadBytes = 0
     this.#hold(-this.#heldBytes)
     this.#queue.close()

@@ -162,7 +162,7 @@ export const eventCatalog: Readonly<Record<string, Readonly<Record<string, Entry
     'connection.waiting': ['warn', '`max.connections` is reached, so a new connection waits until another closes.', 'Raise the limit.'],
     'connection.idle': ['debug', 'A connection was closed after `connections.max.idle.ms`.'],
     'connection.stalled': ['info', 'A connection was closed, because the client stopped reading responses or did not close its side.'],
-    'response.aborted': ['info', 'A connection was closed during a large fetch response, because its records were deleted, moved or unreadable. The client repeats the fetch.'],
+    'response.aborted': ['info', 'A connection was closed during a large fetch response, because its records were unreadable, replaced by a new leader, or deleted over a minute earlier. The client repeats the fetch.'],
     'frame.foreign': ['warn', 'A client spoke TLS, HTTP or SSH to a plaintext Kafka listener, and was disconnected.', "Check the client's port and `security.protocol`."],
     'frame.size': ['warn', 'A request had an invalid size or exceeded the limit, and its connection was closed.', 'Send smaller requests, or raise the setting that the message names.'],
     'frame.late': ['warn', 'A request did not arrive completely in time, and its connection was closed.', 'Check the client and the network.'],

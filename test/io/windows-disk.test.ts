@@ -61,11 +61,11 @@ t.test('replacing a file waits for a virus scanner, but not for long', async (t)
   t.strictSame(raw.list('/d'), ['a'])
 })
 
-t.test('a directory is moved when its files are closed, and fails after ten seconds', async (t) => {
+t.test('a directory is moved when its files are closed, and fails after 70 seconds', async (t) => {
   const { raw, file } = windows()
   const world = { disk: new WindowsDisk(raw), clock: new VirtualClock() }
   const failing = t.rejects(moveDirectory(world, '/d', '/e'), /EBUSY: a file in it is open/)
-  await world.clock.advance(10_000)
+  await world.clock.advance(70_000)
   await failing
   const moving = moveDirectory(world, '/d', '/e')
   file.close()

@@ -129,6 +129,9 @@ export class Client {
   resume(): void {
     this.#connection.resume()
   }
+  destroy(): void {
+    this.#connection.destroy()
+  }
   end(): void {
     this.#connection.end()
   }

@@ -48,6 +48,7 @@ function onDisk(length: number, read: () => Promise<void> = async () => {}): Def
   return {
     length,
     isCached: false,
+    discard: () => {},
     async next(bytesMax) {
       const bytes = Math.min(bytesMax, left)
       left -= bytes

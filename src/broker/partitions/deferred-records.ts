@@ -1,23 +1,22 @@
 /**
- * Batches that a fetch response announces by their size, and that are read while it is sent. Each piece is looked up
- * by offset, so no segment is pinned, and recovered batches are verified before they leave.
+ * Batches that a fetch response announces by their size, and that are read while it is sent. Each piece comes from
+ * the log while the log has it, and otherwise from the pinned files.
  *
- * The size cannot be taken back. If the log no longer yields exactly these bytes, the read fails and the connection is
- * closed, so the client discards the response and fetches again.
+ * The size cannot be taken back. If neither yields exactly these bytes, the read fails and the connection is closed, so
+ * the client discards the response and fetches again.
  */
 import { releaseAll } from '../../base/buffer-pool.ts'
 import { Faulted, Refused } from '../../base/errors.ts'
 import type { DeferredBytes, Piece } from '../../io/deferred-bytes.ts'
 import type { RawSocket } from '../../io/world.ts'
-import type { FetchLimits, IndexedExtent, Log, SentBatches } from '../../log/log.ts'
+import type { FetchLimits, FileRecords, Log, PinnedExtent, ReadBatches, SentBatches } from '../../log/log.ts'
 import { recordCount } from '../../records/batch.ts'
 import { batchPositions } from '../../records/scan.ts'
 
 export interface RecordSource {
   /** Of the partition, for messages. */
   readonly name: string
-  /** @throws Refused when the partition has left this broker */
-  log(): Pick<Log, 'read' | 'fileRecords' | 'epochOf'>
+  readonly log: Pick<Log, 'read' | 'fileRecords'>
   /** Called when the batches cannot be sent as announced, and announcing them again would fail in the same way. */
   onUnfit(cause: unknown): void
 }
@@ -27,17 +26,18 @@ export class DeferredRecords implements DeferredBytes {
   readonly isCached: boolean
   readonly #source: RecordSource
   readonly #endOffset: number
-  readonly #lastEpoch: number
+  readonly #pinned: PinnedExtent
   #offset: number
   #bytesLeft: number
   #followsEmptyBatch = false
 
   /** @param preceding the batches that the response has just before the extent */
-  constructor(source: RecordSource, extent: IndexedExtent, preceding: readonly Buffer[]) {
+  constructor(source: RecordSource, pinned: PinnedExtent, preceding: readonly Buffer[]) {
+    const { extent } = pinned
     this.#source = source
     this.#offset = extent.offset
     this.#endOffset = extent.nextOffset
-    this.#lastEpoch = extent.lastEpoch
+    this.#pinned = pinned
     this.isCached = extent.isCached
     this.length = this.#bytesLeft = extent.bytes
     this.#hasAdjacentEmptyBatches(preceding)
@@ -48,29 +48,43 @@ export class DeferredRecords implements DeferredBytes {
     const limits = { boundOffset: this.#endOffset, maxBytes, minOne: true }
     try {
       if (socket !== undefined && (await this.#prefetch(limits))) {
-        const sent = this.#isReplaced
-          ? null
-          : this.#source.log().fileRecords(this.#offset, limits)?.sendTo(socket)
+        const sent = this.#fileRecords(limits)?.sendTo(socket)
         if (sent != null) {
           this.#followsEmptyBatch = false
           return this.#accept(sent)
         }
       }
-      const { batches: unsent, bytes, nextOffset } = await this.#source.log().read(this.#offset, limits)
+      const {
+        batches: unsent,
+        bytes,
+        nextOffset,
+      } = (await this.#readLog(limits)) ?? (await this.#readPinned(maxBytes))
       const piece = this.#accept({ unsent, bytes, nextOffset })
       if (this.#hasAdjacentEmptyBatches(unsent)) this.#reject(piece, 'include adjacent empty batches')
       return piece
     } catch (error) {
-      // A refusal, such as for a deleted segment, reaches the next fetch before any record is read.
-      if (!(error instanceof Refused)) this.#source.onUnfit(error)
+      // Batches that have left the log cannot be announced again, and their faults are not the partition's.
+      if (this.#isInLog) this.#source.onUnfit(error)
       throw error
     }
+  }
+
+  discard(): void {
+    this.#pinned.release()
+  }
+
+  get #isInLog(): boolean {
+    return this.#pinned.isInLog(this.#offset)
+  }
+
+  #fileRecords(limits: FetchLimits): FileRecords | null {
+    return this.#isInLog ? this.#source.log.fileRecords(this.#offset, limits) : null
   }
 
   /** Resolves with whether the next batches are ready to be sent from their file. */
   async #prefetch(limits: FetchLimits): Promise<boolean> {
     try {
-      return (await this.#source.log().fileRecords(this.#offset, limits)?.prefetch()) === true
+      return (await this.#fileRecords(limits)?.prefetch()) === true
     } catch (error) {
       // The read that follows tells a deleted segment from a fault that matters.
       if (error instanceof Faulted) return false
@@ -78,9 +92,26 @@ export class DeferredRecords implements DeferredBytes {
     }
   }
 
-  /** Whether a new leader has replaced committed batches (R-19), perhaps by uncommitted ones of the same size. */
-  get #isReplaced(): boolean {
-    return this.#source.log().epochOf(this.#endOffset - 1) !== this.#lastEpoch
+  /** Resolves with null if the batches have left the log, before or during the read. */
+  async #readLog(limits: FetchLimits): Promise<ReadBatches | null> {
+    if (!this.#isInLog) return null
+    try {
+      const read = await this.#source.log.read(this.#offset, limits)
+      if (this.#isInLog) return read
+      releaseAll(read.batches)
+    } catch (error) {
+      if (this.#isInLog) throw error
+    }
+    return null
+  }
+
+  async #readPinned(maxBytes: number): Promise<ReadBatches> {
+    try {
+      return await this.#pinned.read(this.#offset, this.length - this.#bytesLeft, maxBytes)
+    } catch (error) {
+      if (!(error instanceof Faulted)) throw error
+      throw this.#refusal(`were deleted or replaced, and can no longer be read: ${error.description}`)
+    }
   }
 
   #accept(piece: SentBatches): Piece {
@@ -89,18 +120,21 @@ export class DeferredRecords implements DeferredBytes {
     this.#bytesLeft -= bytes
     const hasAnnouncedSize =
       nextOffset === this.#endOffset ? this.#bytesLeft === 0 : bytes > 0 && this.#bytesLeft > 0
-    if (!hasAnnouncedSize || this.#isReplaced) this.#reject(piece, 'have changed')
+    if (!hasAnnouncedSize) this.#reject(piece, 'have changed')
+    if (this.#bytesLeft === 0) this.#pinned.release()
     return piece
   }
 
   #reject({ unsent }: Piece, problem: string): never {
     releaseAll(unsent)
-    const error = new Refused(
+    throw this.#refusal(problem)
+  }
+
+  #refusal(problem: string): Refused {
+    return new Refused(
       'KAFKA_STORAGE_ERROR',
       `the records of ${this.#source.name} below ${this.#endOffset} ${problem}`,
     )
-    this.#source.onUnfit(error)
-    throw error
   }
 
   /** Some clients fail on those, and joining them (records/empty-batch.ts) would change the size. */

@@ -17,7 +17,7 @@ import type { DeferredBytes } from '../../io/deferred-bytes.ts'
 import type {
   AbortedTransaction,
   FetchLimits,
-  IndexedExtent,
+  PinnedExtent,
   ReadBatches,
   RecordPlace,
 } from '../../log/log.ts'
@@ -63,7 +63,7 @@ export interface PartitionOptions extends AppenderOptions {
   readonly remoteReader?: RemoteLogs | undefined
 }
 
-export type { AppendOptions, AppendResult, FetchLimits, IndexedExtent, RemoteBatches }
+export type { AppendOptions, AppendResult, FetchLimits, PinnedExtent, RemoteBatches }
 
 /** Values of `isolation.level`: whether a consumer sees the records of transactions before their end. */
 export type IsolationLevel = 'read_uncommitted' | 'read_committed'
@@ -401,32 +401,29 @@ export class Partition {
   }
 
   /**
-   * The batches from about `offset` on that a response may announce without reading them; see `Log.extent`. Compacted
-   * records never qualify: the cleaner replaces them at any time, and consumers get their empty batches joined.
+   * The batches from about `offset` on that a response may announce without reading them; see `Log.pinExtent`.
+   * Compacted records never qualify, because consumers get their empty batches joined, which changes the size.
    */
   deferrableExtent(
     offset: number,
     { maxBytes, boundOffset }: { maxBytes: number; boundOffset: number },
-  ): IndexedExtent | null {
+  ): PinnedExtent | null {
     const { log, highWatermark } = this.replica
     if (this.#settings.isCompacted || offset < this.#deferrableFrom) return null
-    return log.extent(offset, { maxBytes, boundOffset: Math.min(boundOffset, highWatermark) })
+    return log.pinExtent(offset, { maxBytes, boundOffset: Math.min(boundOffset, highWatermark) })
   }
 
   /** @param preceding the batches that the response has just before the extent */
-  defer(extent: IndexedExtent, preceding: readonly Buffer[]): DeferredBytes {
+  defer(pinned: PinnedExtent, preceding: readonly Buffer[]): DeferredBytes {
     const source: RecordSource = {
       name: this.name,
-      log: () => {
-        if (this.isClosed) throw new Refused('NOT_LEADER_OR_FOLLOWER', `${this.name} has left this broker`)
-        return this.replica.log
-      },
+      log: this.replica.log,
       onUnfit: (cause) => {
         this.#deferrableFrom = this.highWatermark
         if (cause instanceof Faulted) this.#readFailed(cause)
       },
     }
-    return new DeferredRecords(source, extent, preceding)
+    return new DeferredRecords(source, pinned, preceding)
   }
 
   /** Checks about `bytesMax` bytes that are unread since the start. Resolves with the bytes checked; 0 when done. */

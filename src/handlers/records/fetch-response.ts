@@ -16,9 +16,9 @@ import { wasEvicted } from '../../broker/partitions/both-tiers.ts'
 import { isSkipped } from '../../broker/partitions/consumer-read.ts'
 import type {
   EpochEnd,
-  IndexedExtent,
   IsolationLevel,
   Partition,
+  PinnedExtent,
   RemoteBatches,
 } from '../../broker/partitions/partition.ts'
 import type { ResponsePart } from '../../io/deferred-bytes.ts'
@@ -106,6 +106,9 @@ export class FetchResponse {
   #heldBytes = 0
   /** Whether a partition has had the chance to fill the rest of the nearly full response. */
   #isToppedUp = false
+  /** The extents that were pinned for this response, and those among them that it contains. */
+  readonly #pinned: PinnedExtent[] = []
+  readonly #deferred = new Set<PinnedExtent>()
 
   constructor(
     request: RequestOf<typeof Fetch>,
@@ -127,6 +130,17 @@ export class FetchResponse {
    * (KIP-74).
    */
   async read(session: FetchSession): Promise<Read> {
+    try {
+      return await this.#readPending(session)
+    } catch (error) {
+      this.#deferred.clear()
+      throw error
+    } finally {
+      for (const pinned of this.#pinned) if (!this.#deferred.has(pinned)) pinned.release()
+    }
+  }
+
+  async #readPending(session: FetchSession): Promise<Read> {
     for (const entry of [...session.pending]) {
       const { requested } = entry
       const status = this.#plan.statusOf(entry)
@@ -205,9 +219,9 @@ export class FetchResponse {
       const local = { fetchOffset: read.nextOffset, partitionMaxBytes }
       return await this.#readPartition(partition, local, response, availableBytes)
     }
-    let extent = this.#extentToDefer(partition, fetchOffset, { maxBytes, boundOffset }, availableBytes)
+    let pinned = this.#extentToDefer(partition, fetchOffset, { maxBytes, boundOffset }, availableBytes)
     const freeBytes = this.#holdable(this.#bytesLeft)
-    if (extent === null && freeBytes < availableBytes && freeBytes < this.#bytes * nearlyFullShare) {
+    if (pinned === null && freeBytes < availableBytes && freeBytes < this.#bytes * nearlyFullShare) {
       // Only the first such partition may fill the remaining space. Less than a batch is free after it, so a read of
       // each later partition would delay the response and rarely add a record.
       if (this.#isToppedUp) return 0
@@ -215,15 +229,16 @@ export class FetchResponse {
     }
     const records: Records = { batches: [], bytes: 0, nextOffset: fetchOffset }
     try {
-      if (extent === null) await this.#readInto(records, partition, maxBytes, boundOffset)
-      else if (extent.offset > fetchOffset)
-        await this.#readInto(records, partition, extent.bytesBefore, extent.offset)
+      if (pinned === null) await this.#readInto(records, partition, maxBytes, boundOffset)
+      else if (pinned.extent.offset > fetchOffset)
+        await this.#readInto(records, partition, pinned.extent.bytesBefore, pinned.extent.offset)
     } catch (error) {
       if (!(error instanceof Refused) && !(error instanceof Faulted)) throw error
       // Return the records that were read before the error, if any. The next fetch gets the error.
       if (records.bytes === 0) return this.#readFailed(partition, fetchOffset, response, error)
     }
-    if (records.nextOffset !== extent?.offset) extent = null
+    if (records.nextOffset !== pinned?.extent.offset) pinned = null
+    const extent = pinned?.extent
     const bytes = records.bytes + (extent?.bytes ?? 0)
     if (bytes > 0 && this.#isolation === 'read_committed') {
       try {
@@ -234,7 +249,8 @@ export class FetchResponse {
       }
     }
     const held = joinEmptyBatches(records.batches)
-    response.records = extent === null ? held : [...held, partition.defer(extent, held)]
+    response.records = pinned === null ? held : [...held, partition.defer(pinned, held)]
+    if (pinned !== null) this.#deferred.add(pinned)
     return bytes
   }
 
@@ -261,13 +277,15 @@ export class FetchResponse {
     offset: number,
     limits: { maxBytes: number; boundOffset: number },
     availableBytes: number,
-  ): IndexedExtent | null {
+  ): PinnedExtent | null {
     const { fetchImmediateBytes, fetchDeferredBytesMin } = this.#context.broker.settings.knobs
     const bytes = Math.min(availableBytes, limits.maxBytes)
     const immediateBytes = Math.min(fetchImmediateBytes, this.#limits.heldBytes)
     if (bytes < fetchDeferredBytesMin || this.#heldBytes + bytes <= immediateBytes) return null
-    const extent = partition.deferrableExtent(offset, limits)
-    return extent !== null && extent.bytes >= fetchDeferredBytesMin ? extent : null
+    const pinned = partition.deferrableExtent(offset, limits)
+    if (pinned === null) return null
+    this.#pinned.push(pinned)
+    return pinned.extent.bytes >= fetchDeferredBytesMin ? pinned : null
   }
 
   /** Reads into memory. `records` keeps what was read before an error. @throws Refused, Faulted */

@@ -11,6 +11,9 @@
  * descriptor, and a failed write-back is reported to the next descriptor if no other has seen it (errseq,
  * since 4.17). After a failed sync the pool keeps the file failed, so that a new descriptor cannot make a
  * later sync succeed.
+ *
+ * A reader may pin a file. That costs no descriptor until the owner closes the file, usually to delete it. From then on
+ * the pool keeps a descriptor for the reader. So few files may be pinned that all of them can have one.
  */
 import { assert } from '../../base/assert.ts'
 import { Faulted, OutOfResources } from '../../base/errors.ts'
@@ -20,6 +23,16 @@ export interface FilePoolOptions {
   readonly disk: Pick<Disk, 'open' | 'stat' | 'rename'>
   /** The maximum number of descriptors, at least 2. */
   readonly openMax: number
+}
+
+/** Keeps a file readable after its owner has closed and deleted it. */
+export interface FilePin {
+  /** Whether the owner has closed the file. */
+  readonly isClosed: boolean
+  /** Like `File.readAsync`. @throws Faulted */
+  read(into: Buffer, position: number): Promise<number>
+  /** Does nothing the second time. */
+  release(): void
 }
 
 export class FilePool {
@@ -32,6 +45,8 @@ export class FilePool {
   /** Open files with unsynced writes. */
   readonly #dirty = new ClockRing()
   readonly #waiting: (() => void)[] = []
+  /** The pins of each pinned file, with their `onClosed` callbacks. */
+  readonly #pins = new Map<File, Map<FilePin, () => void>>()
   #busy = 0
 
   constructor(options: FilePoolOptions) {
@@ -64,7 +79,52 @@ export class FilePool {
   releaseDirectory(directory: string): void {
     const prefix = `${directory}/`
     for (const file of [...this.#clean.files, ...this.#dirty.files])
-      if (file.busy === 0 && file.path.startsWith(prefix)) this.release(file)
+      if (file.isIdle && file.path.startsWith(prefix)) this.release(file)
+  }
+
+  /** Whether all of `files` may be pinned. Pins and asynchronous operations leave a descriptor for synchronous ones. */
+  mayPin(files: readonly File[]): boolean {
+    const added = files.filter((file) => !this.#pins.has(file)).length
+    return (
+      this.#pins.size + added + this.#busyMax < this.#openMax &&
+      files.every((file) => file instanceof PooledFile && !file.isClosed)
+    )
+  }
+
+  /** Pins a file for which `mayPin` holds. `onClosed` is called if the owner closes it before the pin is released. */
+  pin(file: File, onClosed: () => void): FilePin {
+    assert(file instanceof PooledFile, 'a pool pins its own files')
+    const pins = this.#pins.get(file) ?? new Map<FilePin, () => void>()
+    const pin: FilePin = {
+      get isClosed() {
+        return file.isClosed
+      },
+      read: (into, position) => this.run(file, (handle) => handle.readAsync(into, position), pin),
+      release: () => {
+        if (!pins.delete(pin) || pins.size > 0) return
+        this.#pins.delete(file)
+        if (file.isClosed) this.release(file)
+      },
+    }
+    this.#pins.set(file, pins.set(pin, onClosed))
+    return pin
+  }
+
+  /** Closes the descriptor of `file`, or opens one for its pins while the path is still valid. For PooledFile. */
+  closed(file: PooledFile): void {
+    const pins = this.#pins.get(file)
+    if (pins === undefined) {
+      this.release(file)
+      return
+    }
+    for (const onClosed of pins.values()) onClosed()
+    file.mode = 'read'
+    try {
+      this.acquire(file)
+    } catch (error) {
+      // The fault is not the owner's. Without a descriptor, the reads through the pins fail.
+      if (!(error instanceof Faulted)) throw error
+    }
   }
 
   /** Returns the descriptor of `file`, which it opens if necessary. For PooledFile. */
@@ -113,12 +173,17 @@ export class FilePool {
   }
 
   /** Runs an asynchronous operation, during which the file keeps its descriptor. For PooledFile. */
-  async run<Value>(file: PooledFile, action: (handle: File) => Promise<Value>): Promise<Value> {
+  async run<Value>(
+    file: PooledFile,
+    action: (handle: File) => Promise<Value>,
+    pin?: FilePin,
+  ): Promise<Value> {
     if (this.#busy >= this.#busyMax) await new Promise<void>((resolve) => this.#waiting.push(resolve))
     else this.#busy++
     file.busy++
     try {
-      file.checkOpen()
+      // A closed file is never opened again, because its path may name a different file by now.
+      if (pin === undefined || file.handle === null) file.checkOpen()
       return await action(this.acquire(file))
     } finally {
       file.busy--
@@ -167,8 +232,8 @@ class ClockRing {
     for (let left = 2 * (this.#files.size + 1); left > 0; left--) {
       const { value: file } = this.#hand.next()
       if (file === undefined) this.#hand = this.#files.values()
-      else if (file.isUsed && file.busy === 0) file.isUsed = false
-      else if (file.busy === 0) return file
+      else if (file.isUsed && file.isIdle) file.isUsed = false
+      else if (file.isIdle) return file
     }
     return null
   }
@@ -183,15 +248,20 @@ class PooledFile implements File {
   isUsed = false
   /** The number of asynchronous operations in progress. */
   busy = 0
+  isClosed = false
   #writes = 0
   #syncedWrites = 0
-  #isClosed = false
   #failure: Faulted | null = null
 
   constructor(pool: FilePool, path: string, mode: 'read' | 'write' | 'create') {
     this.#pool = pool
     this.path = path
     this.mode = mode
+  }
+
+  /** Whether the pool may take the descriptor. A closed file has one only for its pins. */
+  get isIdle(): boolean {
+    return this.busy === 0 && !this.isClosed
   }
 
   get isDirty(): boolean {
@@ -278,8 +348,9 @@ class PooledFile implements File {
   }
 
   close(): void {
-    this.#isClosed = true
-    this.#pool.release(this)
+    if (this.isClosed) return
+    this.isClosed = true
+    this.#pool.closed(this)
   }
 
   #acquireForWriting(): File {
@@ -308,7 +379,7 @@ class PooledFile implements File {
 
   /** Throws if the file is closed. That is no bug: a segment may be deleted while a read waits. @throws Faulted */
   checkOpen(): void {
-    if (!this.#isClosed) return
+    if (!this.isClosed) return
     throw new Faulted('disk', `use ${this.path}`, {
       cause: Object.assign(new Error('EBADF: the file is closed'), { code: 'EBADF' }),
     })

@@ -1,15 +1,27 @@
 /** Measures a run of batches from the indexes alone, so that a response can announce its size before it is read. */
+import type { File } from '../../io/world.ts'
 import type { FetchLimits, IndexedExtent } from '../log.ts'
 import type { OffsetPosition, Segment } from '../segment/segment.ts'
 import type { ReadableLog, SegmentReader } from './segment-reader.ts'
 
-/** See Log.extent. `offset` lies in the segments, below `boundOffset`. @throws Faulted */
+/** Whole batches between two positions of a segment's file. */
+export interface FileSpan {
+  readonly file: File
+  readonly start: number
+  readonly end: number
+}
+
+export interface LocatedExtent extends IndexedExtent {
+  readonly spans: readonly FileSpan[]
+}
+
+/** See Log.pinExtent. `offset` lies in the segments, below `boundOffset`. @throws Faulted */
 export function extentIn(
   { segments, marks }: Pick<ReadableLog, 'segments' | 'marks'>,
   offset: number,
   { boundOffset, maxBytes }: Omit<FetchLimits, 'minOne'>,
   reader: Pick<SegmentReader, 'isCached'>,
-): IndexedExtent | null {
+): LocatedExtent | null {
   const { list } = segments
   let index = segments.indexOf(offset)
   const first = list[index]
@@ -17,11 +29,13 @@ export function extentIn(
   const floor = first.floorOfOffset(offset)
   const from = floor.offset === offset ? floor : first.entryAfter(offset)
   const bytesBefore = from.position - floor.position
+  const spans: FileSpan[] = []
   let bytes = 0
   let nextOffset = from.offset
   for (let segment = first, { position } = from; ; position = 0) {
     const to = lastBoundary(segment, position + maxBytes - bytesBefore - bytes, boundOffset)
     if (to.position > position) {
+      spans.push({ file: segment.file, start: position, end: to.position })
       bytes += to.position - position
       nextOffset = to.offset
     }
@@ -36,6 +50,7 @@ export function extentIn(
     bytes,
     lastEpoch: marks.epochOf(nextOffset - 1),
     bytesBefore,
+    spans,
     isCached: reader.isCached(first, from.position),
   }
 }

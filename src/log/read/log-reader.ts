@@ -7,12 +7,13 @@
  */
 import { release, releaseAll } from '../../base/buffer-pool.ts'
 import { Faulted, Refused } from '../../base/errors.ts'
-import type { FetchLimits, FileRecords, IndexedExtent, ReadBatches, RecordPlace } from '../log.ts'
+import type { FetchLimits, FileRecords, PinnedExtent, ReadBatches, RecordPlace } from '../log.ts'
 import type { Segment } from '../segment/segment.ts'
 import type { ReadSlice } from './batch-cursor.ts'
 import { extentIn, lastBoundary } from './extent.ts'
 import { SegmentRecords } from './file-records.ts'
 import { type HotMemory, HotTail } from './hot-tail.ts'
+import { PinnedSegments, type PinOptions } from './pinned-extent.ts'
 import { type ReadableLog, SegmentReader, type SegmentReaderOptions, StaleRead } from './segment-reader.ts'
 import { findMaxTimestamp, findTime, type LookupOptions } from './time-lookup.ts'
 
@@ -22,9 +23,7 @@ import { findMaxTimestamp, findTime, type LookupOptions } from './time-lookup.ts
  */
 const exactBytes = 1024 * 1024
 
-export interface LogReaderOptions extends SegmentReaderOptions {
-  readonly hot: HotMemory
-}
+export type LogReaderOptions = SegmentReaderOptions & PinOptions & { readonly hot: HotMemory }
 
 export class LogReader {
   readonly #log: ReadableLog
@@ -117,12 +116,14 @@ export class LogReader {
     return { batches, bytes, nextOffset }
   }
 
-  /** See Log.extent. @throws Faulted */
-  extent(offset: number, { boundOffset, maxBytes }: Omit<FetchLimits, 'minOne'>): IndexedExtent | null {
+  /** See Log.pinExtent. @throws Faulted */
+  pinExtent(offset: number, { boundOffset, maxBytes }: Omit<FetchLimits, 'minOne'>): PinnedExtent | null {
     const { start, writtenEnd } = this.#log
     const limits = { boundOffset: Math.min(boundOffset, writtenEnd), maxBytes }
     if (offset < start || offset >= limits.boundOffset) return null
-    return extentIn(this.#log, offset, limits, this.#segmentReader)
+    const extent = extentIn(this.#log, offset, limits, this.#segmentReader)
+    if (extent === null || !this.#options.files.mayPin(extent.spans.map(({ file }) => file))) return null
+    return new PinnedSegments(this.#log, extent, this.#options)
   }
 
   /** See Log.fileRecords. @throws Faulted */

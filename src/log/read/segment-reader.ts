@@ -23,7 +23,7 @@ export interface ReadableLog {
   readonly writtenEnd: number
   /** The number of truncations so far. */
   readonly truncations: number
-  readonly marks: Pick<Marks, 'epochOf'>
+  readonly marks: Pick<Marks, 'epochOf' | 'epochEnd'>
 }
 
 export interface SegmentReaderOptions {

@@ -373,7 +373,7 @@ export function headerProblem(buffer: Buffer, at: number, expectedOffset: number
 }
 
 /** What is wrong with a batch whose header is intact, or null. `epoch` -1: the journal no longer knows it. */
-function contentProblem(buffer: Buffer, at: number, epoch: number): string | null {
+export function contentProblem(buffer: Buffer, at: number, epoch: number): string | null {
   const found = batch.leaderEpoch(buffer, at)
   const size = batch.batchSize(buffer, at)
   if (size > buffer.length - at) return `a batch of ${size} bytes where ${buffer.length - at} are left`

@@ -30,8 +30,14 @@ async function send(announced: Buffer[], found: Buffer[], preceding: Buffer[] = 
   const onUnfit = () => {
     isUnfit = true
   }
-  const log = () => ({ read, epochOf: () => 0, fileRecords: () => null })
-  const records = new DeferredRecords({ name: 't-0', log, onUnfit }, extent, preceding)
+  const log = { read, fileRecords: () => null }
+  const pinned = {
+    extent,
+    isInLog: () => true,
+    read: async (offset: number) => read(offset),
+    release: () => {},
+  }
+  const records = new DeferredRecords({ name: 't-0', log, onUnfit }, pinned, preceding)
   try {
     for (let left = records.length; left > 0; ) left -= (await records.next(1, undefined)).bytes
     return { isUnfit }
@@ -68,9 +74,9 @@ t.test('batches that a new leader has replaced by others of the same size fail t
   const { log, epoch } = replica
   for (let count = 0; count < 4; count++) replica.propose(batchOf(['committed']))
   await turns()
-  const extent = partition.deferrableExtent(0, { maxBytes: 1000, boundOffset: 3 })
-  assert(extent?.nextOffset === 3, 'three batches can be deferred')
-  const records = partition.defer(extent, [])
+  const pinned = partition.deferrableExtent(0, { maxBytes: 1000, boundOffset: 3 })
+  assert(pinned?.extent.nextOffset === 3, 'three batches can be deferred')
+  const records = partition.defer(pinned, [])
   t.match(String((await records.next(1, undefined)).unsent), 'committed')
 
   // A follower does this when a majority has lost committed records, which `flush.messages` above 1 allows.
@@ -84,5 +90,5 @@ t.test('batches that a new leader has replaced by others of the same size fail t
   }
   log.write()
   await log.sync()
-  await t.rejects(records.next(1000, undefined), /have changed/)
+  await t.rejects(records.next(1000, undefined), /deleted or replaced.*epoch/)
 })

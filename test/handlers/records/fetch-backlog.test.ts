@@ -1,4 +1,5 @@
 /** Large responses, whose records are read while they are sent. */
+import { isDeepStrictEqual } from 'node:util'
 import t, { type Test } from 'tap'
 import { sizeOf } from '../../../src/base/bytes.ts'
 import { errorName } from '../../../src/base/error-codes.ts'
@@ -132,34 +133,90 @@ t.test(
   },
 )
 
-const removals: Record<string, { remove(node: Node): Promise<unknown>; last: string }> = {
-  records: {
-    remove: (node) =>
-      node.ask(DeleteRecords, {
-        topics: [{ name: topic, partitions: [{ partitionIndex: 3, offset: 9 }] }],
-        timeoutMs: 1000,
-      }),
-    last: 'OFFSET_OUT_OF_RANGE',
+const deleteRecords = (node: Node, offset: number) =>
+  node.ask(DeleteRecords, {
+    topics: [{ name: topic, partitions: [1, 2, 3].map((partitionIndex) => ({ partitionIndex, offset })) }],
+    timeoutMs: 1000,
+  })
+
+const removals: Record<string, (node: Node) => Promise<unknown>> = {
+  DeleteRecords: (node) => deleteRecords(node, 10),
+  retention: async (node) => {
+    await node.alter({ topic }, { 'retention.ms': '1' })
+    await node.clock.advance(2000)
   },
-  'the topic': { remove: (node) => node.deleteTopic(topic), last: 'UNKNOWN_TOPIC_OR_PARTITION' },
+  compaction: async (node) => {
+    await node.alter({ topic }, { 'cleanup.policy': 'compact', 'segment.bytes': '2000000' })
+    for (let round = 0; round < 10; round++) await node.clock.advance(1000)
+  },
+  're-creating the topic': async (node) => {
+    await node.deleteTopic(topic)
+    await node.createTopic(topic, 4)
+  },
 }
 
-for (const [what, { remove, last }] of Object.entries(removals)) {
-  t.test(
-    `deleting ${what} during a response closes the connection, and the next fetch gets the error`,
-    async (t) => {
-      const { node } = await start(t, { configs: { 'segment.bytes': '200000' } })
-      const { finish } = await halfSent(node)
-      await remove(node)
-      await turns()
-      t.equal(await finish(), null)
-      t.equal(aborted(node), 1)
-      t.equal((await fetchEnds(node)).at(-1), last)
-      t.strictSame(node.eventNames('error'), [])
-      t.equal(node.broker.figures().outboundBytes, 0)
-    },
-  )
+const smallSegments = { 'segment.bytes': '200000' }
+
+for (const [what, remove] of Object.entries(removals)) {
+  t.test(`a response is completed although ${what} removes its segments`, async (t) => {
+    // The pool has pins for two of the three partitions that could be deferred.
+    const settings = {
+      'lograft.files.open.max': 36,
+      'log.retention.check.interval.ms': 1000,
+      'log.cleaner.backoff.ms': 1000,
+    }
+    const { node, topicId } = await start(t, { configs: smallSegments, settings })
+    const expected = await node.ask(Fetch, fromStart, fetchVersion)
+    const segmentCount = () => node.files(new RegExp(`${topicId}-2/.*log$`)).length
+    const before = segmentCount()
+    const { frames } = await halfSent(node)
+    await remove(node)
+    await turns()
+    t.ok(segmentCount() < before, 'the files are deleted at once')
+    frames.resume()
+    t.ok(isDeepStrictEqual((await frames.answer(Fetch, fetchVersion))?.response, expected))
+    t.strictSame(node.eventNames('error'), [])
+  })
 }
+
+const endings: Record<string, (node: Node, client: Awaited<ReturnType<typeof halfSent>>) => unknown> = {
+  'the response is complete': (_, { finish }) => finish(),
+  'the client disconnects': (_, { frames }) => frames.destroy(),
+  'a minute has passed': (node) => node.clock.advance(60_000),
+}
+
+for (const [when, end] of Object.entries(endings)) {
+  t.test(`deleted segments are closed when ${when}`, async (t) => {
+    const { node } = await start(t, {
+      configs: smallSegments,
+      settings: { 'lograft.connection.stalled.ms': 600_000 },
+    })
+    const client = await halfSent(node, fetchFrom([0, 0]))
+    await node.deleteTopic(topic)
+    await turns()
+    const before = node.disk.openFiles
+    await end(node, client)
+    await turns()
+    t.equal(before - node.disk.openFiles, 4)
+    client.frames.destroy()
+    await turns()
+  })
+}
+
+t.test('a client that needs deleted segments for over a minute is disconnected', async (t) => {
+  const { node } = await start(t, {
+    configs: smallSegments,
+    settings: { 'lograft.connection.stalled.ms': 600_000 },
+  })
+  const { finish } = await halfSent(node)
+  await deleteRecords(node, 9)
+  await node.clock.advance(61_000)
+  t.equal(await finish(), null)
+  t.equal(aborted(node), 1)
+  t.equal((await fetchEnds(node)).at(-1), 'OFFSET_OUT_OF_RANGE')
+  t.strictSame(node.eventNames('error'), [])
+  t.equal(node.broker.figures().outboundBytes, 0)
+})
 
 t.test('a batch that fails its checksum is not sent, and the next fetch gets all before it', async (t) => {
   const { node, topicId } = await start(t)

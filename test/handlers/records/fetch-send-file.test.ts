@@ -223,12 +223,12 @@ t.test('a response that waits for its client', { skip }, async (t) => {
     connection.destroy()
     t.equal(await fetch(), 'intact')
   })
-  await t.test('is aborted when its topic is deleted', async (t) => {
+  await t.test('is completed when its topic is deleted', async (t) => {
     const { finish } = await stalledFetch(t)
     await using client = new Client({ bootstrap })
     await client.admin().deleteTopics([topic])
     await until('the segments are deleted', () => !segments.flat().some(existsSync))
-    t.equal(await finish(), 'closed')
+    t.equal(await finish(), 'intact')
   })
   t.strictSame(errors, [])
 })

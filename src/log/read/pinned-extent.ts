@@ -1,0 +1,111 @@
+/**
+ * Keeps the batches of an extent readable after the log has lost them. It then reads by position from the pinned files,
+ * without the log and its indexes.
+ */
+import { assert } from '../../base/assert.ts'
+import { type BufferPool, release } from '../../base/buffer-pool.ts'
+import { pinnedMsMax } from '../../io/directories.ts'
+import type { Clock, Timer } from '../../io/world.ts'
+import * as batch from '../../records/batch.ts'
+import type { FilePin, FilePool } from '../files/file-pool.ts'
+import type { IndexedExtent, PinnedExtent, ReadBatches } from '../log.ts'
+import { contentProblem, damaged, headerProblem } from '../segment/segment.ts'
+import type { FileSpan, LocatedExtent } from './extent.ts'
+import type { ReadableLog } from './segment-reader.ts'
+
+export interface PinOptions {
+  readonly files: FilePool
+  readonly buffers: BufferPool
+  readonly clock: Pick<Clock, 'setTimer'>
+}
+
+export class PinnedSegments implements PinnedExtent {
+  readonly extent: IndexedExtent
+  readonly #log: ReadableLog
+  readonly #buffers: BufferPool
+  readonly #spans: readonly { readonly span: FileSpan; readonly pin: FilePin }[]
+  readonly #replacements: number
+  /** The epochs of the batches, ascending. An offset and an epoch identify a batch. */
+  readonly #epochs: { readonly epoch: number; readonly endOffset: number }[] = []
+  /** Runs from the moment when the log closes one of the files. */
+  #expiry: Timer | null = null
+
+  constructor(log: ReadableLog, extent: LocatedExtent, { files, buffers, clock }: PinOptions) {
+    this.extent = extent
+    this.#log = log
+    this.#buffers = buffers
+    this.#replacements = log.segments.replacements
+    for (let { offset } = extent; offset < extent.nextOffset; ) {
+      const epoch = log.marks.epochOf(offset)
+      const endOffset =
+        epoch === extent.lastEpoch ? extent.nextOffset : log.marks.epochEnd(epoch, log.end).endOffset
+      assert(endOffset > offset, 'an epoch ends after its records')
+      this.#epochs.push({ epoch, endOffset })
+      offset = endOffset
+    }
+    const onClosed = (): void => {
+      this.#expiry ??= clock.setTimer(pinnedMsMax, () => this.release())
+    }
+    this.#spans = extent.spans.map((span) => ({ span, pin: files.pin(span.file, onClosed) }))
+  }
+
+  isInLog(offset: number): boolean {
+    const { start, segments, marks } = this.#log
+    const { nextOffset, lastEpoch } = this.extent
+    return (
+      offset >= start &&
+      this.#spans.at(-1)?.pin.isClosed === false &&
+      segments.replacements === this.#replacements &&
+      // A new leader may replace committed batches (R-19), perhaps by uncommitted ones of the same size.
+      marks.epochOf(nextOffset - 1) === lastEpoch
+    )
+  }
+
+  async read(offset: number, bytesRead: number, maxBytes: number): Promise<ReadBatches> {
+    const { span, pin, position } = this.#locate(bytesRead)
+    const load = async (length: number): Promise<Buffer> => {
+      const buffer = this.#buffers.take(Math.min(length, span.end - position))
+      const got = await pin.read(buffer, position)
+      if (got < batch.batchHeaderSize) throw damaged(span.file.path, position, `${got} bytes`)
+      return buffer.subarray(0, got)
+    }
+    let buffer = await load(Math.max(maxBytes, batch.batchHeaderSize))
+    const firstSize = batch.batchSize(buffer, 0)
+    if (firstSize > buffer.length) {
+      release(buffer)
+      buffer = await load(firstSize)
+    }
+    let bytes = 0
+    let nextOffset = offset
+    do {
+      // Check every batch, because a truncation rewrites a file in place, also after the log was opened again.
+      const problem =
+        headerProblem(buffer, bytes, nextOffset) ?? contentProblem(buffer, bytes, this.#epochOf(nextOffset))
+      if (problem !== null) throw damaged(span.file.path, position + bytes, problem)
+      nextOffset = batch.nextOffset(buffer, bytes)
+      bytes += batch.batchSize(buffer, bytes)
+    } while (hasWholeBatch(buffer, bytes))
+    return { batches: [buffer.subarray(0, bytes)], bytes, nextOffset }
+  }
+
+  release(): void {
+    this.#expiry?.cancel()
+    for (const { pin } of this.#spans) pin.release()
+  }
+
+  #locate(bytesRead: number): { span: FileSpan; pin: FilePin; position: number } {
+    let skipped = bytesRead
+    for (const { span, pin } of this.#spans) {
+      if (span.start + skipped < span.end) return { span, pin, position: span.start + skipped }
+      skipped -= span.end - span.start
+    }
+    assert(false, 'a read lies in its extent')
+  }
+
+  #epochOf(offset: number): number {
+    return this.#epochs.find(({ endOffset }) => offset < endOffset)?.epoch ?? this.extent.lastEpoch
+  }
+}
+
+const hasWholeBatch = (buffer: Buffer, at: number): boolean =>
+  at + batch.batchHeaderSize <= buffer.length && at + batch.batchSize(buffer, at) <= buffer.length
