@@ -90,6 +90,12 @@ export function describeGroupConfigs(
     })
 }
 
+/** Kafka describes these only while they are set, and tools wait for a deleted one to disappear. */
+const throttleRates: readonly string[] = [
+  'leader.replication.throttled.rate',
+  'follower.replication.throttled.rate',
+]
+
 /** All settings of this broker, or those in `keys`. */
 export function describeBroker(settings: Settings, keys: readonly string[] | null): ConfigEntry[] {
   return (Object.keys(table) as SettingName[])
@@ -100,6 +106,7 @@ export function describeBroker(settings: Settings, keys: readonly string[] | nul
       const row: Row<unknown> = table[name]
       return entry(name, row, synonymsOf(settings, name), row.scope !== 'dynamic')
     })
+    .filter(({ name, isDefault }) => !(isDefault && throttleRates.includes(name)))
 }
 
 /** The entries that identify this broker. They are start options, not rows of the settings table. */

@@ -102,18 +102,31 @@ t.test('kafka-reassign-partitions may set its throttles', async (t) => {
   }
 })
 
-t.test('all throttles of kafka-reassign-partitions can be set and deleted', async (t) => {
-  const names = [
-    'leader.replication.throttled.rate',
-    'follower.replication.throttled.rate',
-    'replica.alter.log.dirs.io.max.bytes.per.second',
-  ]
-  for (const configs of [names.map((name) => set(name, '1000000')), names.map((name) => op(1, name, null))]) {
-    const resources = [{ resourceType: brokerType, resourceName: '1', configs }]
-    const { responses } = await node.ask(IncrementalAlterConfigs, { resources, validateOnly: false })
-    t.match(responses, [{ errorCode: 0 }])
-  }
-})
+t.test(
+  'all throttles of kafka-reassign-partitions can be set and deleted, and are described only while they are set',
+  async (t) => {
+    const names = [
+      'leader.replication.throttled.rate',
+      'follower.replication.throttled.rate',
+      'replica.alter.log.dirs.io.max.bytes.per.second',
+    ]
+    for (const configs of [
+      names.map((name) => set(name, '1000000')),
+      names.map((name) => op(1, name, null)),
+    ]) {
+      const resources = [{ resourceType: brokerType, resourceName: '1', configs }]
+      const { responses } = await node.ask(IncrementalAlterConfigs, { resources, validateOnly: false })
+      t.match(responses, [{ errorCode: 0 }])
+      const { results } = await node.ask(DescribeConfigs, {
+        resources: [{ resourceType: brokerType, resourceName: '1', configurationKeys: names }],
+      })
+      t.strictSame(
+        results[0]?.configs.map(({ value }) => value),
+        configs.flatMap(({ value }) => value ?? []),
+      )
+    }
+  },
+)
 
 t.test('configs that 82d36b2c cannot apply require feature level 4', async (t) => {
   const earlier = await Node.start(t, { settings: { featureLevelMax: 3 } })
