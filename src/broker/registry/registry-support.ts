@@ -32,6 +32,7 @@ export class RegistrySupport {
     const { image, features } = this.#broker
     return {
       isExtended: isEnabled(image, 'extendedRegistry'),
+      findsVerbatimJson: isEnabled(image, 'verbatimJsonSchemas'),
       refusalOf: (what: string) => levelTooLow(what, featureLevels.extendedRegistry, features.level),
     }
   }

@@ -54,6 +54,8 @@ export const featureLevels = {
   tieredSnapshots: 5,
   /** A `lograft.controllers` that lists fewer brokers than vote reduces the number of controllers. */
   fewerControllers: 5,
+  /** An imported JSON Schema keeps its white space, and is found by the hash of its canonical text. */
+  verbatimJsonSchemas: 5,
 } as const
 
 export type Feature = keyof typeof featureLevels

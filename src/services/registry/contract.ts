@@ -66,6 +66,16 @@ export const encryptionRuleOf = (ruleSet: RuleSet | undefined): string | undefin
 export const isEmptyContract = ({ metadata, ruleSet }: Contract): boolean =>
   isEmpty(metadata) && isEmpty(ruleSet)
 
+/**
+ * The parts that a request or a record states as empty, as opposed to leaving them out. A record keeps them, because
+ * Confluent's registry tells the two apart in a lookup.
+ */
+export const emptyPartsOf = (given: { readonly [Part in keyof Contract]?: unknown }): (keyof Contract)[] =>
+  (['metadata', 'ruleSet'] as const).filter((part) => {
+    const value = given[part]
+    return typeof value === 'object' && value !== null && Object.values(value).every(isEmpty)
+  })
+
 const migrationModes = ['UPGRADE', 'DOWNGRADE', 'UPDOWN']
 
 /** @throws RegistryError 42210 */

@@ -6,6 +6,8 @@ import type { Clock } from '../../io/world.ts'
 export interface RecordLevel {
   /** Whether every broker understands contexts, aliases, metadata and rules. Earlier releases would ignore them. */
   readonly isExtended: boolean
+  /** Whether every broker finds a JSON Schema that is stored with its white space. */
+  readonly findsVerbatimJson: boolean
   /** Returns the error message for using one of those features too early. */
   refusalOf(what: string): string
 }

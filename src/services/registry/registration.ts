@@ -5,6 +5,7 @@ import {
   type Contract,
   checkRuleSet,
   contractText,
+  emptyPartsOf,
   isEmptyContract,
   mergeContracts,
   versionPropertyOf,
@@ -17,6 +18,7 @@ import {
   candidateOf,
   completedContracts,
   configured,
+  findRequested,
   findSame,
   hasSameText,
   inherited,
@@ -29,9 +31,10 @@ import type { RegistryState } from './state.ts'
 import {
   fingerprintOf,
   guidOf,
-  type SchemaContent,
+  type HashedContent,
   type StoredSchema,
   storedSchemaOf,
+  textHashOf,
 } from './stored-schema.ts'
 import { checkSubjectName, contextOf, isContext } from './subject-names.ts'
 
@@ -85,6 +88,7 @@ export function register(view: RegistryView, subject: string, request: SchemaReg
     id,
     guid: same?.guid ?? null,
     deleted: false,
+    emptyParts: emptyPartsOf(inherited(request, state.latest(subject)?.value)),
     registeredMs: request.registeredMs,
   }
   return newVersion(view, candidate, same ?? content, placement)
@@ -104,36 +108,49 @@ function findRegistered(
   request: SchemaRegistration,
 ): StoredSchema | undefined {
   const versions = view.state.versions(candidate.subject)
-  const contracts = [
-    // Look for the request's own contract only if the config adds no defaults or overrides to it.
-    ...(isEmptyContract(configured(candidate.config, {})) ? [request] : []),
-    ...completedContracts(view.state, candidate, request),
-  ]
-  if (request.version === -1) return findSame(view, candidate, contracts.slice(0, 1), versions.slice(-1))
+  const completed = completedContracts(view.state, candidate, request)
+  // Look for the request's own contract only if the config adds no defaults or overrides to it.
+  const isOwn = isEmptyContract(configured(candidate.config, {}))
+  if (request.version === -1)
+    return findSame(view, candidate, isOwn ? [request] : completed.slice(0, 1), versions.slice(-1))
   // A request for a certain version may be repeated after a timeout.
   const allowed =
     request.version === 0 ? versions : versions.filter(({ version }) => version === request.version)
-  return findSame(view, candidate, contracts, allowed)
+  return isOwn
+    ? findRequested(view, candidate, { own: request, completed }, allowed)
+    : findSame(view, candidate, completed, allowed)
 }
 
 const contentOf = (
   { schemaType, analyzed, targets }: SchemaCandidate,
   contract: Contract,
-): SchemaContent => ({
+): HashedContent => ({
   ...contract,
   schemaType,
   schema: analyzed.text,
+  textHash: textHashOf(analyzed.text),
   targets,
 })
+
+/** An import is never normalized, so that an id keeps the text that it had in the other registry. */
+function importedContent(
+  { recordLevel }: RegistryView,
+  { schemaType, analyzed, targets }: SchemaCandidate,
+  contract: Contract,
+): HashedContent {
+  const { sentText, canonicalText } = analyzed
+  const schema = schemaType !== 'JSON' || recordLevel.findsVerbatimJson ? sentText : canonicalText
+  return { ...contract, schemaType, schema, textHash: textHashOf(canonicalText), targets }
+}
 
 /** Finds a stored schema with this content under any subject of the context, so that its id is reused. */
 function withSameContent(
   state: RegistryState,
   { idContext, analyzed }: SchemaCandidate,
-  content: SchemaContent,
+  content: HashedContent,
 ) {
-  return analyzed.texts
-    .map((schema) => state.byContent(fingerprintOf({ ...content, schema }), idContext))
+  return analyzed.textHashes
+    .map((textHash) => state.byContent(fingerprintOf({ ...content, textHash }), idContext))
     .find((stored) => stored !== undefined)
 }
 
@@ -169,11 +186,12 @@ function importSchema(
   const placement = {
     ...origin,
     guid: origin.guid ?? holder?.guid ?? null,
+    emptyParts: emptyPartsOf(request),
     version,
     registeredMs: request.registeredMs,
   }
   if (origin.guid !== null) checkExtendedRecords(view.recordLevel, 'Importing a GUID')
-  return newVersion(view, candidate, holder ?? contentOf(candidate, contract), placement)
+  return newVersion(view, candidate, holder ?? importedContent(view, candidate, contract), placement)
 }
 
 function checkReplaceable(state: RegistryState, { targets }: SchemaCandidate, before: StoredSchema): void {
@@ -194,17 +212,19 @@ interface Placement {
   readonly guid: string | null
   readonly deleted: boolean
   readonly registeredMs: number
+  readonly emptyParts: readonly (keyof Contract)[]
 }
 
 function newVersion(
   view: RegistryView,
   candidate: SchemaCandidate,
-  content: SchemaContent,
+  content: HashedContent,
   placement: Placement,
 ): Decision {
   const { state } = view
   const { subject, idContext, references } = candidate
-  const { schemaType, schema, metadata, ruleSet } = content
+  const empty: Contract = Object.fromEntries(placement.emptyParts.map((part) => [part, {}]))
+  const { schemaType, schema, textHash, metadata = empty.metadata, ruleSet = empty.ruleSet } = content
   const { version, id, deleted, registeredMs } = placement
   // Serializers write the id into each record as an int32, and clients parse versions as such.
   for (const [field, number] of Object.entries({ id, version })) {
@@ -218,6 +238,7 @@ function newVersion(
     ...(schemaType !== 'AVRO' && { schemaType }),
     ...(references.length > 0 && { references }),
     ...{ metadata, ruleSet, schema, deleted, ts: registeredMs, meaning: candidate.analyzed.meaning },
+    ...(textHash !== textHashOf(schema) && { textHash }),
   }
   const isNewContext = idContext === contextOf(subject) && !state.hasContext(idContext)
   const qualify = (referenced: string): string => state.qualify(idContext, referenced)
@@ -233,7 +254,7 @@ function newVersion(
 function uniqueGuid(
   state: RegistryState,
   { analyzed }: SchemaCandidate,
-  content: SchemaContent,
+  content: HashedContent,
   given: string | null,
 ): string {
   const guid = given ?? guidOf(content)
@@ -242,7 +263,7 @@ function uniqueGuid(
   if (given !== null) {
     // Confluent's registry gives a schema one GUID in all contexts, although its references lead to different subjects.
     if (
-      [content.schema, ...analyzed.texts].includes(holder.schema) &&
+      [content.textHash, ...analyzed.textHashes].includes(holder.textHash) &&
       contractText(holder) === contractText(content)
     )
       return guid

@@ -2,6 +2,7 @@
 import {
   type Contract,
   contractText,
+  emptyPartsOf,
   mergeContracts,
   versionPropertyOf,
   withoutVersionProperty,
@@ -123,7 +124,7 @@ export const hasSameText = (
   stored: StoredSchema,
   { schemaType, analyzed, targets }: SchemaCandidate,
 ): boolean =>
-  analyzed.texts.includes(stored.schema) &&
+  analyzed.textHashes.includes(stored.textHash) &&
   stored.schemaType === schemaType &&
   referencesText(stored.targets) === referencesText(targets)
 
@@ -148,6 +149,21 @@ export function findSame(
     if (found !== undefined) return found
   }
   return undefined
+}
+
+/**
+ * Finds the version with the request's own contract, or else with one of the completed ones. A version that states a
+ * part as empty comes last for a request that leaves the part out, so that a serializer gets the rules added since.
+ */
+export function findRequested(
+  view: RegistryView,
+  candidate: SchemaCandidate,
+  { own, completed }: { readonly own: Contract; readonly completed: readonly Contract[] },
+  versions: readonly StoredSchema[],
+): StoredSchema | undefined {
+  const found = findSame(view, candidate, [own], versions)
+  if (found !== undefined && emptyPartsOf(found.value).every((part) => own[part] !== undefined)) return found
+  return findSame(view, candidate, completed, versions) ?? found
 }
 
 /** Finds the newest version with this contract. The property `confluent:version` may be absent on either side. */
@@ -179,15 +195,14 @@ export function lookUp(
     try {
       const candidate = candidateOf(view, namesake, request, false)
       const versions = state.versions(namesake, withDeleted)
-      const contracts = [
-        request,
+      const completed = [
         ...completedContracts(state, candidate, request),
         configured(candidate.config, request),
       ]
-      const found = findSame(
+      const found = findRequested(
         view,
         candidate,
-        contracts,
+        { own: request, completed },
         request.version === -1 ? versions.slice(-1) : versions,
       )
       if (found !== undefined) return found

@@ -2,14 +2,19 @@
 import { createHash } from 'node:crypto'
 import { invalidSchema, RegistryError } from './errors.ts'
 import { meaningPrefix, type ParsedSchema, type SchemaFormat, type SchemaType } from './schema-type.ts'
+import { textHashOf } from './stored-schema.ts'
 import { loadSchemaType } from './supported-types.ts'
 import { parseSource, type SchemaSource } from './value-codec.ts'
 
 export interface SchemaSummary {
   /** What is stored for a new schema. */
   readonly text: string
-  /** Every text under which it may be stored already, `text` first. */
-  readonly texts: readonly string[]
+  /** What is stored for an imported schema. */
+  readonly sentText: string
+  /** `ParsedSchema.text`, which is never normalized. */
+  readonly canonicalText: string
+  /** The hash of every text under which it may be stored already, `text` first. */
+  readonly textHashes: readonly string[]
   /** A hash of the `SchemaType.meaning` of `text`. */
   readonly meaning: string
   /** The same hash for the text as it was sent, which may differ in what the stored form leaves out. */
@@ -57,12 +62,16 @@ export const schemaTasks = {
     const schema =
       isRefused && validates ? attempt(() => type.parse(source.schema, references, false)) : first
     if (schema instanceof RegistryError) throw first
-    const text = normalizes ? type.normalize(schema) : schema.text
+    const { text: canonicalText, source: sentText = source.schema } = schema
+    const text = normalizes ? type.normalize(schema) : canonicalText
     const sentMeaning = hashOf(type, schema)
     const problem = isStrict ? type.strictProblem?.(schema) : null
+    const texts = new Set([text, canonicalText, ...schema.earlierTexts, sentText])
     return {
       text,
-      texts: [...new Set([text, schema.text, ...schema.earlierTexts])],
+      sentText,
+      canonicalText,
+      textHashes: [...texts].map(textHashOf),
       meaning: text === source.schema ? sentMeaning : hashOf(type, type.parse(text, references, false)),
       sentMeaning,
       fieldNames: type.fieldNames(schema),

@@ -3,6 +3,8 @@
 export interface ParsedSchema {
   /** One text for all ways to write the same schema: it is what is stored and compared. */
   readonly text: string
+  /** The source text, where the input may be something else, such as a Protobuf descriptor. */
+  readonly source?: string
   /** What earlier releases stored for the same input, so that it keeps its id. */
   readonly earlierTexts: readonly string[]
 }

@@ -31,7 +31,11 @@ export class SharedSchemaStore {
 
   get recordLevel(): RecordLevel {
     return (
-      this.#connected?.host.recordLevel ?? { isExtended: false, refusalOf: () => 'this broker is stopping' }
+      this.#connected?.host.recordLevel ?? {
+        isExtended: false,
+        findsVerbatimJson: false,
+        refusalOf: () => 'this broker is stopping',
+      }
     )
   }
 

@@ -257,6 +257,7 @@ export class RegistryState {
     if (
       before?.id === schema.id &&
       before.fingerprint === schema.fingerprint &&
+      before.schema === schema.schema &&
       before.guid === schema.guid
     ) {
       Object.assign(before, { deleted: schema.deleted })

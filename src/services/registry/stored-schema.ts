@@ -18,7 +18,14 @@ export interface SchemaContent extends Contract {
   readonly targets: readonly SchemaReference[]
 }
 
-export interface StoredSchema extends SchemaContent {
+export interface HashedContent extends SchemaContent {
+  /** Identifies the text. For a text that an import has kept as it was, it is the hash of the canonical text. */
+  readonly textHash: string
+}
+
+export const textHashOf = (text: string): string => createHash('sha256').update(text).digest('base64url')
+
+export interface StoredSchema extends HashedContent {
   readonly subject: string
   readonly version: number
   readonly id: number
@@ -42,9 +49,9 @@ export const referencesText = (references: readonly SchemaReference[]): string =
     references.map(({ name, subject, version }) => JSON.stringify([name, subject, version])).sort(),
   )
 
-export function fingerprintOf(content: SchemaContent): string {
+export function fingerprintOf(content: HashedContent): string {
   const head = JSON.stringify([content.schemaType, referencesText(content.targets), contractText(content)])
-  return createHash('sha256').update(head).update(content.schema).digest('base64')
+  return createHash('sha256').update(head).update(content.textHash).digest('base64')
 }
 
 /**
@@ -88,6 +95,7 @@ export function storedSchemaOf(value: RecordValue, place: SchemaPlace): StoredSc
   const content = {
     schemaType: typeof value.schemaType === 'string' ? value.schemaType : 'AVRO',
     schema,
+    textHash: typeof value.textHash === 'string' ? value.textHash : textHashOf(schema),
     targets: references.map((reference) => ({ ...reference, subject: place.qualify(reference.subject) })),
     ...storedContractOf(value.metadata, value.ruleSet),
   }

@@ -29,6 +29,7 @@ export const recordWith = (...names: string[]): string =>
 
 export const levelOf = (isExtended: boolean): RecordLevel => ({
   isExtended,
+  findsVerbatimJson: isExtended,
   refusalOf: (what) => `${what} needs an upgrade`,
 })
 

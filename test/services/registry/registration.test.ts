@@ -275,3 +275,89 @@ t.test(
     t.equal((await registry.lookUp('configured', { schema, ruleSet: rules('default') })).version, 1)
   },
 )
+
+const spellings = {
+  AVRO: [
+    '{ "name": "Id", "type": "fixed", "size": 4, "z": 1, "a": 2.0 }',
+    '{"type":"fixed","name":"Id","size":4,"z":1,"a":2.0}',
+  ],
+  JSON: ['{ "type": "object",\n  "title": "Id" }', '{"type":"object","title":"Id"}'],
+  PROTOBUF: [
+    'syntax="proto3"; // kept\nmessage Id { int32 b=2; int32 a=1; }',
+    'syntax = "proto3"; message Id {int32 b = 2; int32 a = 1;}',
+  ],
+} as const
+
+for (const [schemaType, [sent, other]] of Object.entries(spellings)) {
+  t.test(`an import of ${schemaType} keeps its text, and is found in other spellings`, async (t) => {
+    for (const by of ['nothing', 'config', 'query']) {
+      const source = await importing()
+      await source.configure('', { normalize: by === 'config' })
+      const request = { schemaType, normalize: by === 'query' }
+      for (const schema of [sent, other])
+        t.hasStrict(
+          await source.register('s', { ...request, schema, origin: origin(70) }),
+          { schema: sent, version: 1 },
+          by,
+        )
+      const registry = new MemoryRegistry(source.log)
+      await registry.write(({ state }) =>
+        changeMode(state, levelOf(true), '', { mode: 'READWRITE', force: false }),
+      )
+      for (const schema of [sent, other]) {
+        t.equal((await registry.lookUp('s', { ...request, schema })).id, 70)
+        t.hasStrict(await registry.register('t', { schemaType, schema }), {
+          id: 70,
+          version: 1,
+          schema: sent,
+        })
+      }
+    }
+  })
+}
+
+t.test(
+  'an imported JSON Schema loses its white space while an earlier release may have to find it',
+  async (t) => {
+    const registry = await importing()
+    registry.recordLevel = { ...levelOf(true), findsVerbatimJson: false }
+    const [schema, compact] = spellings.JSON
+    t.equal(
+      (await registry.register('s', { schemaType: 'JSON', schema, normalize: true, origin: origin(7) }))
+        .schema,
+      compact,
+    )
+  },
+)
+
+t.test('an import can be repeated where the normal form is stored', async (t) => {
+  const registry = new MemoryRegistry()
+  const request = { schemaType: 'JSON', schema: spellings.JSON[0], normalize: true }
+  const stored = await registry.register('s', request)
+  await importing(registry)
+  t.hasStrict(await registry.register('s', { ...request, origin: origin(stored.id) }), {
+    version: 1,
+    schema: stored.schema,
+  })
+})
+
+for (const [part, filled] of Object.entries({ ruleSet: rules('hide'), metadata: properties({ a: '1' }) })) {
+  t.test(`a request without ${part} prefers the latest one to one that was stated as empty`, async (t) => {
+    const registry = new MemoryRegistry()
+    const found = async (subject: string, more = {}) => [
+      (await registry.lookUp(subject, { schema, ...more })).version,
+      (await registry.register(subject, { schema, ...more })).version,
+    ]
+    await registry.register('empty', { schema, [part]: {} })
+    t.strictSame(await found('empty'), [1, 1])
+    await registry.register('inherited', { schema: recordWith(), [part]: {} })
+    for (const subject of ['empty', 'inherited', 'absent']) {
+      await registry.register(subject, { schema })
+      await registry.register(subject, { [part]: filled })
+    }
+    t.strictSame(await found('empty'), [2, 2])
+    t.strictSame(await found('empty', { [part]: {} }), [1, 1])
+    t.strictSame(await found('inherited'), [3, 3])
+    t.strictSame(await found('absent'), [1, 1], 'a version that left it out is an exact match')
+  })
+}

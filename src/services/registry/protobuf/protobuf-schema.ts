@@ -108,6 +108,7 @@ export function parseProtobuf(
       get text() {
         return protobufText(given, packageName)
       },
+      source: given,
       earlierTexts: [source],
       packageName,
       syntax,
