@@ -7,6 +7,7 @@ import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import t from 'tap'
 import { Client } from '../../client/client.ts'
+import { lograftFor, runPage } from '../docs/page-shell.ts'
 import { startBroker } from '../support/process-cluster.ts'
 import { environment } from '../support/processes.ts'
 import { until } from '../support/until.ts'
@@ -106,4 +107,9 @@ t.test('the job queue in docs/queues.md prints what the page says, and ends on S
   )
   ended.child.kill('SIGINT')
   t.same(lines((await ended).stdout), lines(expected))
+  t.equal(
+    await runPage(t, queues, { lograft: lograftFor([bootstrap]) }, 30_000),
+    3,
+    'its dead letter is replayed',
+  )
 })

@@ -11,9 +11,12 @@ import { executable } from '../tools/cli/executable.ts'
 
 export const quote = (word: string): string => `'${word.replaceAll("'", "'\\''")}'`
 
+/** The shell command for `lograft`. */
+export const lograftCommand = `${quote(process.execPath)} ${quote(executable)} "$@"`
+
 /** The shell command for a `lograft` that connects to these brokers. */
 export const lograftFor = (bootstrap: readonly string[]): string =>
-  `env KAFKA_BROKERS=${bootstrap.join(',')} ${quote(process.execPath)} ${quote(executable)} "$@"`
+  `env KAFKA_BROKERS=${bootstrap.join(',')} ${lograftCommand}`
 
 /**
  * `expect COMMAND PATTERN` repeats a command until its output matches, because the pages show the results of

@@ -1,0 +1,65 @@
+// @integration runs commands as processes
+/** The short shell examples of several pages. test/testkit/embedded/embedded.test.ts runs the README's program. */
+import { readFileSync, writeFileSync } from 'node:fs'
+import t, { type Test } from 'tap'
+import { Client } from '../../client/client.ts'
+import { startCluster } from '../../src/testkit/embedded/embedded.ts'
+import { BrokerProcess } from '../support/broker-process.ts'
+import { newDirectory } from '../support/directory.ts'
+import { freePorts } from '../support/ports.ts'
+import { lograft } from '../tools/cli/executable.ts'
+import { lograftCommand, lograftFor, quote, runPage } from './page-shell.ts'
+
+const patienceMs = 30_000
+
+/** The text from this heading to the next one below the title. */
+function sectionOf(path: string, heading: string): string {
+  const page = readFileSync(new URL(`../../../${path}`, import.meta.url), 'utf8')
+  return page.split(/^(?=##)/m).find((section) => section.startsWith(heading)) ?? ''
+}
+
+async function brokerOn(t: Test, dataDir: string): Promise<BrokerProcess> {
+  const broker = new BrokerProcess({ id: 1, dataDir })
+  t.teardown(() => broker.kill())
+  await broker.start()
+  return broker
+}
+
+t.test('README.md: a snapshot replaces its records, without waiting for a retention check', async (t) => {
+  await using cluster = await startCluster({ settings: { 'log.retention.check.interval.ms': 300_000 } })
+  const example = sectionOf('README.md', '## How it works')
+    .replaceAll('npx lograft', 'lograft')
+    .replace(/^(.*?) +# prints (.*)/m, '```\n```console\n$$ $1\n$2')
+  t.equal(await runPage(t, example, { lograft: lograftFor(cluster.bootstrap) }, patienceMs), 1)
+})
+
+t.test('backup.md: the second backup copies one record, and restores both', async (t) => {
+  await using cluster = await startCluster()
+  const example = sectionOf('docs/backup.md', '# Backup')
+  t.equal(await runPage(t, example, { lograft: lograftFor(cluster.bootstrap) }, patienceMs), 6)
+  const { bootstrap } = await brokerOn(t, `${t.testdirName}/restored`)
+  t.match(await lograft(['consume', 'orders', '--exit-at-end', '--bootstrap', bootstrap]), {
+    stdout: 'desk\nlamp\n',
+  })
+})
+
+t.test('security/http.md: HTTP has the users and ACLs of the listener', async (t) => {
+  const [port, httpPort] = await freePorts(2)
+  const example = sectionOf('docs/security/http.md', '## An example')
+    .replace(/9092|8081/g, (shown) => String(shown === '9092' ? port : httpPort))
+    .replace('curl', "curl --noproxy '*'")
+  t.equal(await runPage(t, example, { lograft: lograftCommand }, patienceMs), 4)
+})
+
+t.test('recovery.md: a repair loses only the damaged record', async (t) => {
+  const directory = newDirectory(t)
+  const broker = await brokerOn(t, `${directory}/data`)
+  await using client = new Client({ bootstrap: broker.bootstrap })
+  const [topic] = await client.admin().createTopics([{ name: 'orders' }])
+  for (const value of ['desk', 'lamp']) await client.producer().send({ topic: 'orders', value })
+  await broker.stop()
+  const segment = `${directory}/data/partitions/${topic?.topicId}-0/00000000000000000000.log`
+  writeFileSync(segment, readFileSync(segment, 'latin1').replace('desk', 'DESK'), 'latin1')
+  const example = `~~~sh\ncd ${quote(directory)}\n~~~\n${sectionOf('docs/recovery.md', '### Repair the only')}`
+  t.equal(await runPage(t, example, { lograft: lograftCommand }, patienceMs), 4)
+})
