@@ -11,12 +11,30 @@ export interface Scenario {
   readonly name: string
   /** Labels its rows in tables. */
   readonly title: string
+  /** `--only` also accepts this name, for all scenarios that share it. */
+  readonly part?: string
+  /** Runs only when `--only` has its own name. */
+  readonly isOptional?: boolean
+  readonly targets?: readonly Target[]
+}
+
+/** The worst acceptable ratio to Kafka. */
+export interface Target {
+  readonly kind: 'requirement' | 'aim'
+  readonly metric: string
+  readonly ratio: number
 }
 
 /** The flags that only some benchmarks accept. */
 export interface Flags {
   /** A built checkout of lograft that replaces Kafka as the peer. */
   readonly build?: string | undefined
+  /** Keeps Kafka as a peer next to `build`. */
+  readonly kafka?: boolean | undefined
+  /** The Node that runs lograft's brokers. */
+  readonly node?: string | undefined
+  /** Replaces the length of a turn. */
+  readonly seconds?: number
   /** Runs without a peer. */
   readonly alone?: boolean | undefined
   /** For the Node processes of lograft's brokers. */
@@ -37,9 +55,19 @@ export interface Options extends Flags {
 export interface Benchmark<S extends Scenario = Scenario> {
   readonly summary: string
   readonly flags: readonly (keyof Flags)[]
+  /** Whether the default of `--node` is the Node of the container image. */
+  readonly usesImageNode?: boolean
   readonly scenarios: readonly S[]
   /** One run. It starts its own processes, and stops them. */
   run(scenarios: readonly S[], options: Options): AsyncIterable<[S, Samples]>
+}
+
+/** The scenarios that `--only` selects. Without it, these are all but the optional ones. */
+export function select(scenarios: readonly Scenario[], only: readonly string[] | undefined): Scenario[] {
+  const isNamed = (name: string | undefined) => only?.some((one) => one === name) ?? false
+  return scenarios.filter(
+    ({ name, part, isOptional }) => isNamed(name) || (!isOptional && (only === undefined || isNamed(part))),
+  )
 }
 
 /** The `run` of a benchmark whose scenarios share nothing. */

@@ -1,4 +1,5 @@
 /** All benchmarks, by the name that `npm run bench` takes. */
+import { batch } from './batch/batch.ts'
 import type { Benchmark } from './benchmark.ts'
 import { brokers } from './brokers/brokers.ts'
 import { client } from './client/client.ts'
@@ -15,6 +16,7 @@ import { tiered } from './tiered/tiered.ts'
 const all = {
   defaults,
   load,
+  batch,
   failover,
   start,
   restart,

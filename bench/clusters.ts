@@ -1,13 +1,15 @@
-/** The clusters that a benchmark compares: this build, and Apache Kafka or a different build. */
-import { resolve } from 'node:path'
+/** The clusters that a benchmark compares: this build, and Apache Kafka, a different build or both. */
+import { setTimeout as sleep } from 'node:timers/promises'
 import { Client } from '../client/client.ts'
 import type { Settings } from '../test/support/broker-process.ts'
 import { kafkaJars } from '../test/support/java.ts'
 import { productionFlags, startKafka } from '../test/support/kafka.ts'
 import { type ProcessCluster, startProcessCluster } from '../test/support/process-cluster.ts'
 import type { Options } from './benchmark.ts'
+import { buildsOf } from './builds.ts'
 import { executable } from './lograft-bench.ts'
 import type { Contestant } from './turns.ts'
+import { untilSettled } from './usage.ts'
 
 export interface Cluster {
   readonly bootstrap: string
@@ -26,16 +28,20 @@ export interface Running extends Contestant {
 }
 
 /** The flags that `productsOf` honours. */
-export const peerFlags = ['build', 'alone', 'node-flag'] as const
+export const peerFlags = ['build', 'kafka', 'alone', 'node', 'node-flag'] as const
 
 /** A broker may have thousands of partitions to open or create, on a busy machine. */
 const readyWithinMs = 180_000
+const slowRequestMs = 90_000
+/** By default, Kafka would remove the files of a deleted topic a minute later, during some other turn. */
+const deleteDelayMs = 200
 
-export const executableIn = (checkout: string) => resolve(checkout, 'build/bundle/cli/lograft.js')
+/** For clients whose brokers are expected to be slow or silent. */
+export const quietLogger = { debug() {}, info() {}, warn() {}, error() {} }
 
 export function startLograft(count: number, options: Options, program = executable): Promise<ProcessCluster> {
-  const nodeFlags = options['node-flag'] ?? []
-  return startProcessCluster({ count, executable: program, nodeFlags, readyWithinMs })
+  const { node = process.execPath, 'node-flag': nodeFlags = [] } = options
+  return startProcessCluster({ count, executable: program, node, nodeFlags, readyWithinMs })
 }
 
 /** @throws when Kafka is not installed */
@@ -45,20 +51,27 @@ export function kafkaClassPath(): string {
 }
 
 export function startProductionKafka(count: number, more: Settings = {}): Promise<Cluster> {
-  const settings = { 'group.initial.rebalance.delay.ms': 0, ...more }
-  return startKafka({ count, classPath: kafkaClassPath(), jvmFlags: productionFlags, settings })
+  const settings = {
+    'group.initial.rebalance.delay.ms': 0,
+    'log.segment.delete.delay.ms': deleteDelayMs,
+    ...more,
+  }
+  // The CPU time of a compiler thread can only be read while the thread exists.
+  const jvmFlags = [...productionFlags, '-XX:-UseDynamicNumberOfCompilerThreads']
+  return startKafka({ count, classPath: kafkaClassPath(), jvmFlags, settings })
 }
 
 export function productsOf(options: Options): Product[] {
-  const { alone, build } = options
-  const lograft: Product = { name: 'lograft', start: (brokers) => startLograft(brokers, options) }
-  if (alone) return [lograft]
-  if (build === undefined)
-    return [lograft, { name: 'Kafka', start: (brokers) => startProductionKafka(brokers) }]
-  return [
-    lograft,
-    { name: 'other build', start: (brokers) => startLograft(brokers, options, executableIn(build)) },
-  ]
+  const { alone, build, kafka = !alone && build === undefined } = options
+  const products = buildsOf(options).map(
+    (one): Product => ({
+      name: one.name,
+      start: (brokers) => startLograft(brokers, options, one.executable),
+    }),
+  )
+  return kafka
+    ? [...products, { name: 'Kafka', start: (brokers) => startProductionKafka(brokers) }]
+    : products
 }
 
 /** Starts one cluster of each product. They run side by side until they are disposed of. */
@@ -82,11 +95,26 @@ export async function createTopic(
   partitions: number,
   configs: Readonly<Record<string, string>> = {},
 ): Promise<void> {
-  await using client = new Client({ bootstrap })
+  await using client = new Client({ bootstrap, requestTimeoutMs: slowRequestMs, logger: quietLogger })
   const admin = client.admin({ timeoutMs: readyWithinMs })
   await admin.createTopics([{ name: topic, partitions, replicationFactor: pids.length, configs }])
   const all = Array.from({ length: partitions }, (_, partition) => ({ topic, partition }))
   // Kafka names a leader before it has created the log. This call waits for that more cheaply than a producer's retries.
   await admin.listOffsets(all.map((one) => ({ ...one, at: 'end' })))
   await client.producer({ createTopics: false }).sendAll(all.map((one) => ({ ...one, value: '' })))
+}
+
+/** Resolves when the brokers have removed the files. */
+export async function deleteTopic({ bootstrap, pids }: Cluster, topic: string): Promise<void> {
+  await using client = new Client({ bootstrap })
+  await client.admin({ timeoutMs: readyWithinMs }).deleteTopics([topic])
+  await sleep(2 * deleteDelayMs)
+  await untilSettled(pids)
+}
+
+/** The id of each partition's leader. */
+export async function leadersOf({ bootstrap }: Cluster, topic: string): Promise<number[]> {
+  await using client = new Client({ bootstrap })
+  const [description] = await client.admin().describeTopics([topic])
+  return description?.partitions.map(({ leader }) => leader ?? -1) ?? []
 }

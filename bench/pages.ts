@@ -1,18 +1,15 @@
 /** The parts of the manual that are generated from bench/results. */
 import { type BenchmarkName, benchmarks } from './benchmarks.ts'
-import { readResults } from './results.ts'
+import { readResults, seriesOf } from './results.ts'
+import { diagnostics } from './samples.ts'
 import { markdownTable, type Row, rowsOf, worstOf } from './tables.ts'
+import { caveats, caveatsOf, judgedMetrics } from './verdicts.ts'
 
-/** The saved rows with a matching metric and scenario name. */
-function ifSaved(benchmark: BenchmarkName, metrics = /./, scenarios = /./): Row[] {
-  return rowsOf(benchmarks[benchmark].scenarios, readResults(benchmark)).filter(
+/** The saved rows with a matching metric and scenario name. @throws when there is none */
+function saved(benchmark: BenchmarkName, metrics = /./, scenarios = /./): Row[] {
+  const rows = rowsOf(benchmarks[benchmark].scenarios, readResults(benchmark)).filter(
     ({ metric, scenario }) => metrics.test(metric) && scenarios.test(scenario.name),
   )
-}
-
-/** As `ifSaved`. @throws when there is no such row */
-function saved(benchmark: BenchmarkName, metrics = /./, scenarios = /./): Row[] {
-  const rows = ifSaved(benchmark, metrics, scenarios)
   if (rows.length === 0) throw new Error(`${benchmark} has no saved result for ${metrics} of ${scenarios}`)
   return rows
 }
@@ -31,12 +28,28 @@ function table(commands: readonly string[], rows: readonly Row[]): string {
 const tableOf = (benchmark: BenchmarkName, metrics?: RegExp, scenarios?: RegExp) =>
   table([benchmark], saved(benchmark, metrics, scenarios))
 
+/** The paragraph that explains the marks on rows of `defaults`, if there are any. */
+function notesOn(rows: readonly Row[]): string[] {
+  const marks = new Set(rows.flatMap(({ runs }) => caveatsOf(runs)))
+  const notes = [...marks].map((mark) => `*${mark}:* ${caveats[mark]}.`)
+  if (runsOf(rows).some(({ values }) => !(diagnostics.compilerPercent in values)))
+    notes.push(
+      'These results come from turns of about three seconds after a fixed warm-up. Kafka may still have been compiling, which favors lograft.',
+    )
+  return notes.length === 0 ? [] : [notes.join('\n')]
+}
+
+function defaultsTable(metrics: RegExp): string {
+  const rows = saved('defaults', metrics)
+  return [table(['defaults'], rows), ...notesOn(rows)].join('\n\n')
+}
+
 function headlines(): string {
   const chosen = [
     ...saved('defaults', /^(MB\/s|CPU s\/GB|peak MB)$/, /^java-100$/),
     ...saved('defaults', /^MB\/s$/, /^(backlog|three-100)$/),
   ]
-  const worst = worstOf(saved('defaults', /MB\/s$| ms$|^CPU/), 'Kafka')
+  const worst = worstOf(saved('defaults', judgedMetrics), 'Kafka')
   if (worst === undefined) throw new Error('defaults has no saved result')
   const rows = [
     ...chosen.filter(({ scenario, metric }) => scenario !== worst.scenario || metric !== worst.metric),
@@ -44,9 +57,9 @@ function headlines(): string {
   ]
   return [
     '`npm run bench -- defaults` compares lograft with Apache Kafka 4.3.1 (1 GB heap), both with default settings, so only lograft syncs before it acknowledges.\n' +
-      `Brokers and clients share one machine (${machinesOf(rows)}). These are medians of ${worst.runs.length} runs, with the range of the ratios.`,
+      `Brokers and clients share one machine (${machinesOf(rows)}). These are medians of ${seriesOf(worst.runs, worst.metric, 'Kafka').length} turns each, with the range of the ratios.`,
     markdownTable(rows),
-    'Kafka had a fixed warm-up, and its JVM may still have been compiling, which favors lograft.',
+    ...notesOn(rows),
   ].join('\n\n')
 }
 
@@ -54,7 +67,7 @@ function headlines(): string {
 const blocksByPage: Readonly<Record<string, Readonly<Record<string, () => string>>>> = {
   'README.md': { table: headlines },
   'docs/performance.md': {
-    defaults: () => tableOf('defaults', /MB\/s|p99/),
+    defaults: () => defaultsTable(/MB\/s|p99/),
     failover: () => table(['failover', 'start'], [...saved('failover'), ...saved('start', /./, /one/)]),
     client: () => tableOf('client', /records\/s/),
     brokers: () => tableOf('brokers', /memory|connections/, /overhead/),
@@ -66,7 +79,7 @@ const blocksByPage: Readonly<Record<string, Readonly<Record<string, () => string
       `Values are medians of three rounds, and ratios show their range (\`npm run bench -- kafkajs\`).\n\n${markdownTable(saved('kafkajs'))}`,
   },
   'docs/internals/benchmarks.md': {
-    costs: () => tableOf('defaults', /^CPU|p50|peak/),
+    costs: () => defaultsTable(/CPU|p50|peak|client|stored/),
     syscalls: () => tableOf('defaults', /request/, /^(java-1|java-100|keyed|three-100)$/),
     start: () =>
       table(['start', 'restart'], [...saved('start', /./, /three/), ...saved('restart', /./, /log/)]),

@@ -20,7 +20,7 @@ export interface Spread {
   readonly max: number
 }
 
-export function runOf(samples: Samples): Run {
+export function runOf(samples: Samples, nodeVersion: string = process.version): Run {
   const values: Run['values'] = {}
   for (const [contestant, turns] of Object.entries(samples)) {
     for (const [metric, value] of turns.flatMap((sample) => Object.entries(sample))) {
@@ -29,7 +29,7 @@ export function runOf(samples: Samples): Run {
     }
   }
   const memory = `${Math.round(totalmem() / 2 ** 30)} GiB`
-  const machine = `${cpus()[0]?.model}, ${cpus().length} cores, ${memory}, Node ${process.version}`
+  const machine = `${cpus()[0]?.model}, ${cpus().length} cores, ${memory}, Node ${nodeVersion}`
   return { date: new Date().toISOString().slice(0, 10), machine, values }
 }
 
@@ -70,7 +70,7 @@ export const disadvantageOf = (metric: string, ratio: number): number =>
   metric.endsWith('/s') ? 1 / ratio : ratio
 
 /** The rounds of a single run, or else the medians of the runs. */
-function seriesOf(runs: readonly Run[], metric: string, contestant: string): number[] {
+export function seriesOf(runs: readonly Run[], metric: string, contestant: string): number[] {
   const roundsByRun = runs
     .map(({ values }) => values[metric]?.[contestant] ?? [])
     .filter((rounds) => rounds.length > 0)

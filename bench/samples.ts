@@ -2,6 +2,13 @@
 import type { Sample } from './benchmark.ts'
 import type { Usage } from './usage.ts'
 
+/** The metrics that tell whether a turn was a fair comparison. */
+export const diagnostics = {
+  brokerCores: 'cores of the brokers',
+  clientCores: 'cores of the client',
+  compilerPercent: 'compiler, % of CPU',
+} as const
+
 export interface Transfer {
   readonly seconds: number
   /** Before compression. */

@@ -1,7 +1,9 @@
 /** Results as tables, for the terminal and for the manual. */
 import Table from 'cli-table3'
 import type { Scenario } from './benchmark.ts'
+import { otherBuild } from './builds.ts'
 import { disadvantageOf, type Results, type Run, ratioIn, type Spread, valueIn } from './results.ts'
+import { caveatsOf } from './verdicts.ts'
 
 /** One metric of one scenario. */
 export interface Row {
@@ -57,10 +59,15 @@ function contestantsOf(rows: readonly Row[]): string[] {
   return [...new Set(rows.flatMap(({ runs, metric }) => Object.keys(runs[0]?.values[metric] ?? {})))]
 }
 
+function titleOf({ scenario, runs }: Row): string {
+  const found = caveatsOf(runs)
+  return found.length === 0 ? scenario.title : `${scenario.title} (${found.join(', ')})`
+}
+
 /** Returns the head and the rows, without empty columns. */
 function cellsOf(rows: readonly Row[], values: readonly Column[]): string[][] {
   const columns: Column[] = [
-    ['workload', (row) => (rows[rows.indexOf(row) - 1]?.scenario === row.scenario ? '' : row.scenario.title)],
+    ['workload', (row) => (rows[rows.indexOf(row) - 1]?.scenario === row.scenario ? '' : titleOf(row))],
     ['metric', ({ metric }) => metric],
     ...values.filter(([, cell]) => rows.some((row) => cell(row) !== '')),
   ]
@@ -85,7 +92,8 @@ export function fullTable(scenarios: readonly Scenario[], results: Results, save
 
 /** Two contestants get their medians, and the ratio with its range. Otherwise each median has its range. */
 export function markdownTable(rows: readonly Row[]): string {
-  const contestants = contestantsOf(rows)
+  // The manual describes one release.
+  const contestants = contestantsOf(rows).filter((name) => name !== otherBuild)
   const [head = [], ...body] = cellsOf(
     rows,
     contestants.length === 2

@@ -11,13 +11,13 @@ export interface Contestant {
 interface Schedule extends Pick<Options, 'quick'> {
   readonly rounds: number
   readonly run?: number
-  /** False if every turn starts its own processes, so that there is nothing to warm up. */
+  /** False if the contestants are warm already, or if every turn starts its own processes. */
   readonly warmsUp?: boolean
 }
 
 /**
- * Gives each contestant one turn in each round. The order is A B, B A, A B, so that a machine whose speed drifts
- * treats all alike. Every other run begins with B. An additional first round warms up, and is discarded.
+ * Gives each contestant one turn in each round. The order rotates with each round and run (A B, B A, A B), so that a
+ * machine whose speed drifts treats all alike. An additional first round warms up, and is discarded.
  */
 export async function inTurns<C extends Contestant>(
   contestants: readonly C[],
@@ -27,7 +27,8 @@ export async function inTurns<C extends Contestant>(
   const samples = Object.fromEntries(contestants.map(({ name }): [string, Sample[]] => [name, []]))
   const [first, last] = quick ? [1, 1] : [warmsUp ? 0 : 1, rounds]
   for (let round = first; round <= last; round++) {
-    for (const contestant of (round + run) % 2 === 1 ? contestants : contestants.toReversed()) {
+    const shift = (round + run - 1) % contestants.length
+    for (const contestant of [...contestants.slice(shift), ...contestants.slice(0, shift)]) {
       // Otherwise a turn would pay for writing back the dirty pages of the one before.
       if (!quick) execFileSync('sync')
       refillPageCache()

@@ -1,5 +1,5 @@
 /** The CPU time and memory of processes, as Linux reports them. All values are sums over the processes. */
-import { readFileSync, writeFileSync } from 'node:fs'
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 
 export interface Usage {
@@ -9,17 +9,73 @@ export interface Usage {
 }
 
 const ticksPerSecond = 100
-const idleCheck = { ms: 200, cpuSecondsMax: 0.03, attempts: 3 }
+const idleCheck = { ms: 200, cpuSecondsMax: 0.03 }
+/** The parent of all kernel threads. */
+const kthreadd = 2
 
 const sum = (pids: readonly number[], of: (pid: number) => number) =>
   pids.reduce((total, pid) => total + of(pid), 0)
 
-function cpuSecondsOf(pids: readonly number[]): number {
-  return sum(pids, (pid) => {
-    const fields = readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ')[1]?.split(' ') ?? []
-    return (Number(fields[11]) + Number(fields[12])) / ticksPerSecond
-  })
+/** A process or a thread. */
+interface Task {
+  readonly name: string
+  readonly parent: number
+  readonly cpuSeconds: number
 }
+
+function readTask(directory: string): Task {
+  const [, name = '', rest = ''] = /\((.*)\) (.*)/s.exec(readFileSync(`${directory}/stat`, 'utf8')) ?? []
+  const fields = rest.split(' ')
+  return {
+    name,
+    parent: Number(fields[1]),
+    cpuSeconds: (Number(fields[11]) + Number(fields[12])) / ticksPerSecond,
+  }
+}
+
+export const cpuSecondsOf = (pids: readonly number[]) =>
+  sum(pids, (pid) => readTask(`/proc/${pid}`).cpuSeconds)
+
+/** The CPU time of the matching tasks in these directories, by id. */
+function cpuSecondsByTask(
+  directories: readonly string[],
+  matches: (task: Task) => boolean,
+): Map<number, number> {
+  const found = new Map<number, number>()
+  for (const directory of directories) {
+    for (const id of readdirSync(directory).map(Number).filter(Number.isInteger)) {
+      try {
+        const task = readTask(`${directory}/${id}`)
+        if (matches(task)) found.set(id, task.cpuSeconds)
+      } catch {
+        // The task has ended since it was listed.
+      }
+    }
+  }
+  return found
+}
+
+/** Returns the CPU time of some tasks since the meter was created. */
+type Meter = () => number
+
+function meterOf(read: () => Map<number, number>): Meter {
+  const before = read()
+  return () => [...read()].reduce((total, [id, seconds]) => total + seconds - (before.get(id) ?? 0), 0)
+}
+
+/** Meters the JIT compilers of JVMs. There is no meter for other processes. */
+export function meterCompiler(pids: readonly number[]): Meter | undefined {
+  const read = () =>
+    cpuSecondsByTask(
+      pids.map((pid) => `/proc/${pid}/task`),
+      ({ name }) => /^C[12] Compiler/.test(name),
+    )
+  return read().size === 0 ? undefined : meterOf(read)
+}
+
+/** Meters the kernel's threads, which write back dirty pages for all processes. A container does not see them. */
+export const meterKernel = (): Meter =>
+  meterOf(() => cpuSecondsByTask(['/proc'], ({ parent }) => parent === kthreadd))
 
 /** Resident memory: VmRSS is the current size, and VmHWM the peak. */
 export function megabytesOf(pids: readonly number[], field: 'VmRSS' | 'VmHWM'): number {
@@ -33,12 +89,15 @@ export async function withUsage<T>(pids: readonly number[], work: () => Promise<
   for (const pid of pids) writeFileSync(`/proc/${pid}/clear_refs`, '5')
   const before = cpuSecondsOf(pids)
   const result = await work()
-  await untilIdle(pids)
+  await untilIdle(pids, 600)
   return { ...result, cpuSeconds: cpuSecondsOf(pids) - before, peakMegabytes: megabytesOf(pids, 'VmHWM') }
 }
 
-async function untilIdle(pids: readonly number[]): Promise<void> {
-  for (let attempt = 0; attempt < idleCheck.attempts; attempt++) {
+/** Waits for work that belongs to no turn, such as creating or deleting a topic. */
+export const untilSettled = (pids: readonly number[]) => untilIdle(pids, 10_000)
+
+async function untilIdle(pids: readonly number[], msMax: number): Promise<void> {
+  for (let waitedMs = 0; waitedMs < msMax; waitedMs += idleCheck.ms) {
     const before = cpuSecondsOf(pids)
     await sleep(idleCheck.ms)
     if (cpuSecondsOf(pids) - before < idleCheck.cpuSecondsMax * pids.length) return

@@ -17,7 +17,7 @@ const worker = fileURLToPath(new URL('./worker.js', import.meta.url))
 
 export const client: Benchmark<Task> = {
   summary: 'the client compared with kafkajs, @platformatic/kafka and node-rdkafka',
-  flags: ['native', 'node-flag'],
+  flags: ['native', 'node-flag', 'rounds'],
   scenarios: [
     { name: 'single', title: 'single sends, 100 B', kind: 'single', valueBytes: 100, count: 5000 },
     {
@@ -58,7 +58,7 @@ export const client: Benchmark<Task> = {
         topic,
         flags: { records: count, 'record-size': valueBytes },
       })
-    const samples = await inTurns(contestants, { rounds: 3, quick }, ({ name }) =>
+    const samples = await inTurns(contestants, { rounds: 5, ...options }, ({ name }) =>
       inWorker({ library: name, bootstrap, topic, kind, valueBytes, count, native: native ?? '' }),
     )
     await cluster.close()

@@ -27,13 +27,18 @@ public class DefaultLoad {
   static String execute(String[] words) throws Exception {
     String bootstrap = words[1], topic = words[2], key = bootstrap + "/" + topic;
     switch (words[0]) {
-      case "flood" -> loads.put(key, new Flood(bootstrap, topic, Integer.parseInt(words[3]), words[4]));
+      case "flood" -> {
+        int recordBytes = Integer.parseInt(words[3]);
+        String codec = words[4], acks = words[5];
+        loads.put(key, acks.equals("all") ? new Flood(bootstrap, topic, recordBytes, codec, acks) : new Unconfirmed(bootstrap, topic, recordBytes, codec, acks));
+      }
+      case "follow" -> loads.put(key, new Followed(bootstrap, topic, Integer.parseInt(words[3]), Long.parseLong(words[4])));
       case "tail" -> {
         int[] n = Arrays.stream(words).skip(3).mapToInt(Integer::parseInt).toArray();
         loads.put(key, new Tail(bootstrap, topic, n[0], n[1], n[2], n[3]));
       }
       case "fill" -> {
-        var flood = new Flood(bootstrap, topic, Integer.parseInt(words[3]), "none");
+        var flood = new Flood(bootstrap, topic, Integer.parseInt(words[3]), "none", "all");
         flood.send(0, Long.parseLong(words[4]));
         flood.close();
       }
@@ -64,10 +69,10 @@ public class DefaultLoad {
       acknowledged.incrementAndGet();
     };
 
-    Producing(String bootstrap, String topic, int recordBytes, String codec) {
+    Producing(String bootstrap, String topic, int recordBytes, String codec, String acks) {
       this.topic = topic;
       this.recordBytes = recordBytes;
-      Map<String, Object> settings = Map.of("bootstrap.servers", bootstrap, "compression.type", codec);
+      Map<String, Object> settings = Map.of("bootstrap.servers", bootstrap, "compression.type", codec, "acks", acks);
       producer = new KafkaProducer<>(settings, new ByteArraySerializer(), new ByteArraySerializer());
     }
 
@@ -103,10 +108,13 @@ public class DefaultLoad {
   static class Flood extends Producing {
     final byte[][] values = new byte[1024][];
 
-    Flood(String bootstrap, String topic, int recordBytes, String codec) {
-      super(bootstrap, topic, recordBytes, codec);
+    Flood(String bootstrap, String topic, int recordBytes, String codec, String acks) {
+      super(bootstrap, topic, recordBytes, codec, acks);
       var random = new Random(1);
       for (int i = 0; i < values.length; i++) values[i] = events(random, recordBytes);
+      // Connecting and getting a producer id are not part of a turn.
+      send(0, 1);
+      producer.flush();
     }
 
     long[] run(long nanos) {
@@ -135,6 +143,84 @@ public class DefaultLoad {
     }
   }
 
+  /** With acks 0 and 1, an acknowledgement does not prove that a record is stored. A turn lasts until the log has it. */
+  static class Unconfirmed extends Flood {
+    static final long LOST_AFTER_NANOS = TimeUnit.SECONDS.toNanos(5);
+    final KafkaConsumer<byte[], byte[]> consumer;
+
+    Unconfirmed(String bootstrap, String topic, int recordBytes, String codec, String acks) {
+      super(bootstrap, topic, recordBytes, codec, acks);
+      consumer = consumerOfAll(bootstrap, topic);
+      // A new topic has one record in each partition.
+      until("the first record is stored", () -> stored() > consumer.assignment().size());
+    }
+
+    long stored() {
+      return consumer.endOffsets(consumer.assignment()).values().stream().mapToLong(Long::longValue).sum();
+    }
+
+    public String turn(double seconds) {
+      acknowledged.set(0);
+      long before = stored(), start = System.nanoTime(), records = 0;
+      run((long) (seconds * 1e9));
+      producer.flush();
+      long end = System.nanoTime();
+      for (; records < acknowledged.get() && System.nanoTime() - end < LOST_AFTER_NANOS; LockSupport.parkNanos(10_000_000)) {
+        long now = stored() - before;
+        if (now > records) end = System.nanoTime();
+        records = now;
+      }
+      return String.format(Locale.ROOT, "{\"seconds\":%f,\"records\":%d,\"bytes\":%d,\"storedShare\":%f}",
+          (end - start) / 1e9, records, records * recordBytes, (double) records / acknowledged.get());
+    }
+
+    public void close() throws Exception {
+      consumer.close();
+      super.close();
+    }
+  }
+
+  /** A consumer starts some records behind the producer, and reads one for each that is acknowledged. A turn waits for both. */
+  static class Followed extends Flood {
+    final KafkaConsumer<byte[], byte[]> consumer;
+
+    Followed(String bootstrap, String topic, int recordBytes, long lagRecords) {
+      super(bootstrap, topic, recordBytes, "none", "all");
+      consumer = consumerOfAll(bootstrap, topic);
+      consumer.assignment().forEach(consumer::position);
+      send(0, lagRecords);
+      producer.flush();
+    }
+
+    long[] run(long nanos) {
+      var sending = CompletableFuture.runAsync(() -> {
+        super.run(nanos);
+        producer.flush();
+      });
+      long deadline = System.nanoTime() + nanos + TIMEOUT_NANOS;
+      for (long consumed = 0; !sending.isDone() || consumed < acknowledged.get(); ) {
+        if (System.nanoTime() > deadline) throw new IllegalStateException("timeout while following the producer");
+        if (consumed < acknowledged.get()) consumed += consumer.poll(Duration.ofMillis(100)).count();
+        else LockSupport.parkNanos(1_000_000);
+      }
+      sending.join();
+      return new long[0];
+    }
+
+    public void close() throws Exception {
+      consumer.close();
+      super.close();
+    }
+  }
+
+  /** Returns a consumer without a group, at the end of all partitions. */
+  static KafkaConsumer<byte[], byte[]> consumerOfAll(String bootstrap, String topic) {
+    Map<String, Object> settings = Map.of("bootstrap.servers", bootstrap);
+    var consumer = new KafkaConsumer<>(settings, new ByteArrayDeserializer(), new ByteArrayDeserializer());
+    consumer.assign(consumer.partitionsFor(topic).stream().map(info -> new TopicPartition(topic, info.partition())).toList());
+    return consumer;
+  }
+
   /** A consumer group reads all partitions, of which a few receive records at a fixed rate. */
   static class Tail extends Producing {
     final List<Member> members = new ArrayList<>();
@@ -142,7 +228,7 @@ public class DefaultLoad {
     final int partitions, active, perSecond;
 
     Tail(String bootstrap, String topic, int recordBytes, int consumers, int active, int perSecond) {
-      super(bootstrap, topic, recordBytes, "none");
+      super(bootstrap, topic, recordBytes, "none", "all");
       this.active = active;
       this.perSecond = perSecond;
       partitions = producer.partitionsFor(topic).size();
@@ -236,7 +322,7 @@ public class DefaultLoad {
     }
   }
 
-  /** In each turn, however long it takes, every group reads the same share of the topic up to its end. */
+  /** In each pass, every group reads the same share of the topic up to its end. A turn has one pass or more. */
   static class Backlog implements Load {
     /** A consumer at the end has a fetch waiting for fetch.max.wait.ms, and cannot send the next one before. */
     static final long PENDING_FETCH_MS = 600;
@@ -253,14 +339,18 @@ public class DefaultLoad {
       endedMs = System.currentTimeMillis();
     }
 
-    public String turn(double ignored) throws Exception {
-      Thread.sleep(Math.max(0, endedMs + PENDING_FETCH_MS - System.currentTimeMillis()));
-      long start = System.nanoTime(), deadline = start + TIMEOUT_NANOS, bytes = 0;
-      var reads = readers.stream().<Callable<Long>>map(reader -> () -> reader.read(reader.rewind(share), deadline)).toList();
-      for (var read : threads.invokeAll(reads)) bytes += read.get();
-      if (System.nanoTime() >= deadline) throw new IllegalStateException("timeout while reading the backlog");
-      endedMs = System.currentTimeMillis();
-      return transfer(start, bytes);
+    public String turn(double seconds) throws Exception {
+      long nanos = 0, bytes = 0;
+      do {
+        Thread.sleep(Math.max(0, endedMs + PENDING_FETCH_MS - System.currentTimeMillis()));
+        long start = System.nanoTime(), deadline = start + TIMEOUT_NANOS;
+        var reads = readers.stream().<Callable<Long>>map(reader -> () -> reader.read(reader.rewind(share), deadline)).toList();
+        for (var read : threads.invokeAll(reads)) bytes += read.get();
+        if (System.nanoTime() >= deadline) throw new IllegalStateException("timeout while reading the backlog");
+        nanos += System.nanoTime() - start;
+        endedMs = System.currentTimeMillis();
+      } while (nanos < seconds * 1e9);
+      return transfer(nanos, bytes);
     }
 
     public void close() throws Exception {
@@ -280,7 +370,7 @@ public class DefaultLoad {
     public String turn(double seconds) {
       long start = System.nanoTime(), deadline = start + (long) (seconds * 1e9), bytes = 0;
       while (System.nanoTime() < deadline) bytes += reader.read(reader.rewind(1) / 2, deadline);
-      return transfer(start, bytes);
+      return transfer(System.nanoTime() - start, bytes);
     }
 
     public void close() {
@@ -288,8 +378,8 @@ public class DefaultLoad {
     }
   }
 
-  static String transfer(long startNanos, long bytes) {
-    return String.format(Locale.ROOT, "{\"seconds\":%f,\"bytes\":%d}", (System.nanoTime() - startNanos) / 1e9, bytes);
+  static String transfer(long nanos, long bytes) {
+    return String.format(Locale.ROOT, "{\"seconds\":%f,\"bytes\":%d}", nanos / 1e9, bytes);
   }
 
   static double percentileMs(long[] sortedNanos, int percent) {

@@ -13,12 +13,16 @@ import { notInstalled, toolsDirectory } from '../../test/install/cache.ts'
 import { stop } from '../../test/support/processes.ts'
 import { kafkaClassPath } from '../clusters.ts'
 import type { Latency, Transfer } from '../samples.ts'
+import { cpuSecondsOf } from '../usage.ts'
 import type { ClientLoad, Program } from './workloads.ts'
 
 /** What a client reports about one turn. Only workloads with a fixed rate measure latency. */
 export interface ClientReport extends Transfer, Latency {
   /** Produce requests. Valid after `Load.count`. */
   readonly requests: number
+  /** With acks 0 and 1: the share of the sent records that reached the log. Only those count in `records` and `bytes`. */
+  readonly storedShare?: number
+  readonly clientCpuSeconds: number
 }
 
 /** A workload's clients, connected to one topic. */
@@ -61,8 +65,12 @@ export class Clients implements AsyncDisposable {
     const program = this.#program(client)
     await program.request(command, bootstrap, topic, ...args)
     return {
-      run: async (seconds) =>
-        JSON.parse(await program.request('run', bootstrap, topic, seconds)) as ClientReport,
+      async run(seconds) {
+        const pids = [program.child.pid ?? -1]
+        const before = cpuSecondsOf(pids)
+        const report = JSON.parse(await program.request('run', bootstrap, topic, seconds)) as ClientReport
+        return { ...report, clientCpuSeconds: cpuSecondsOf(pids) - before }
+      },
       count: () => program.request('count', bootstrap, topic),
       close: () => program.request('close', bootstrap, topic),
     }

@@ -1,64 +1,52 @@
 /** Kafka's Java clients and librdkafka, with their default settings, on each cluster in turns. */
+import { execFileSync } from 'node:child_process'
 import type { Benchmark, Options, Sample, Samples } from '../benchmark.ts'
-import { createTopic, peerFlags, type Running, startAll } from '../clusters.ts'
+import { type Cluster, createTopic, peerFlags, type Running, startAll } from '../clusters.ts'
 import { evictLogs } from '../page-cache.ts'
-import { latencySample, throughputSample } from '../samples.ts'
+import { diagnostics, latencySample, throughputSample } from '../samples.ts'
 import { inTurns } from '../turns.ts'
-import { withUsage } from '../usage.ts'
-import { Clients, type Load } from './clients.ts'
+import { meterCompiler, meterKernel, withUsage } from '../usage.ts'
+import { type ClientReport, Clients } from './clients.ts'
+import { type Loads, openSession, type Session } from './session.ts'
 import { canCountSyscalls, countSyscalls } from './syscalls.ts'
-import { backlog, javaProducer, type Workload, workloads } from './workloads.ts'
+import { warmUp } from './warm-up.ts'
+import { backlog, usualTurnSeconds, type Workload, workloads } from './workloads.ts'
 
 export const defaults: Benchmark<Workload> = {
-  summary: 'real clients, with default settings on both sides and at equal durability; about 10 minutes',
-  flags: [...peerFlags, 'rounds'],
+  summary: 'real clients, with default settings on both sides; about an hour, or 10 to 25 minutes for a part',
+  flags: [...peerFlags, 'rounds', 'seconds'],
+  usesImageNode: true,
   scenarios: workloads,
   run,
 }
 
-interface Loaded extends Running {
-  readonly load: Load
-  readonly background: Load | undefined
+interface Connected extends Running {
+  readonly session: Session
 }
 
-/** For Kafka, by its number of brokers. Three JVMs take longer, because they share the cores while they compile. */
-const kafkaWarmUpSeconds = { 1: 20, 3: 45 }
-/** V8 compiles sooner. A shorter warm-up can only put lograft at a disadvantage. */
-const lograftWarmUpSeconds = { 1: 6, 3: 12 }
-const countedTurnSeconds = 1
+/** By the number of brokers. Three JVMs take longer, because they share the cores and the requests. */
+const warmUpTurnsMax = { 1: 20, 3: 50 }
+const countedTurnSeconds = 2
 const quickTurnSeconds = 0.3
 const quickBacklogRecords = 20_000
 
-/** Workloads share their clusters and client processes, because a JVM takes long to warm up. */
+const readsBacklog = ({ topic, background }: Workload) => (background?.topic ?? topic) === backlog.topic
+
+/** Workloads and rounds share their clusters and client processes, because a JVM takes long to warm up. */
 async function* run(chosen: readonly Workload[], options: Options): AsyncIterable<[Workload, Samples]> {
   await using clients = new Clients()
   for (const brokers of [1, 3] as const) {
     const sharing = chosen.filter((workload) => workload.brokers === brokers)
     if (sharing.length === 0) continue
     await using running = await startAll(brokers, options)
-    const needsBacklog = sharing.some(
-      ({ topic, background }) => (background?.topic ?? topic) === backlog.topic,
-    )
-    // Writing the backlog takes as long as the warm-up on 100 partitions, and replaces it.
-    const warmUps = needsBacklog ? [1] : [1, 100]
-    for (const partitions of options.quick ? [] : warmUps) await warmUp(clients, running, brokers, partitions)
-    if (needsBacklog) await writeBacklog(clients, running, options)
-    for (const workload of sharing)
-      yield [workload, await measure(await connect(clients, running, workload), workload, options)]
-  }
-}
-
-/** Kafka goes first, so that its longer warm-up also warms the client. */
-async function warmUp(
-  clients: Clients,
-  running: readonly Running[],
-  brokers: 1 | 3,
-  partitions: number,
-): Promise<void> {
-  const workload = javaProducer(`warm-up-${partitions}`, brokers, partitions)
-  for (const { name, load } of await connect(clients, running.toReversed(), workload)) {
-    await load.run((name === 'Kafka' ? kafkaWarmUpSeconds : lograftWarmUpSeconds)[brokers] / 2)
-    await load.close()
+    for (const workload of sharing) {
+      if (workload === sharing.find(readsBacklog)) await writeBacklog(clients, running, options)
+      const connected: Connected[] = []
+      for (const one of running)
+        connected.push({ ...one, session: await openSession(clients, one.cluster, workload) })
+      yield [workload, await measure(connected, workload, options)]
+      for (const { session } of connected) await session.close()
+    }
   }
 }
 
@@ -73,50 +61,79 @@ async function writeBacklog(
   }
 }
 
-async function connect(clients: Clients, running: readonly Running[], workload: Workload): Promise<Loaded[]> {
-  const loaded: Loaded[] = []
-  const { topic, partitions, topicConfigs } = workload
-  for (const { name, cluster } of running) {
-    if (topic !== backlog.topic) await createTopic(cluster, topic, partitions, topicConfigs)
-    const load = await clients.open(workload, cluster.bootstrap)
-    const background = workload.background && (await clients.open(workload.background, cluster.bootstrap))
-    loaded.push({ name, cluster, load, background })
-  }
-  return loaded
-}
+async function measure(
+  connected: readonly Connected[],
+  workload: Workload,
+  options: Options,
+): Promise<Samples> {
+  const { quick, seconds = quick ? quickTurnSeconds : (workload.turnSeconds ?? usualTurnSeconds) } = options
+  const turn = ({ cluster, session }: Connected, length: number) =>
+    session.turn((loads) => timedTurn(cluster, loads, workload, length))
 
-async function measure(loaded: readonly Loaded[], workload: Workload, options: Options): Promise<Samples> {
-  const timed = await inTurns(loaded, { rounds: 3, ...options }, (contestant, isWarmUp) => {
-    const seconds = isWarmUp ? workload.warmUpSeconds : workload.turnSeconds
-    return timedTurn(contestant, workload, options.quick ? quickTurnSeconds : seconds)
-  })
-  const samples: Record<string, readonly Sample[]> = {}
-  for (const contestant of loaded) {
-    const counted = workload.countsSyscalls && canCountSyscalls() ? [await countedTurn(contestant)] : []
-    samples[contestant.name] = [...(timed[contestant.name] ?? []), ...counted]
-    await contestant.load.close()
-    await contestant.background?.close()
+  // lograft comes last, so that Kafka's long warm-up has also warmed the client.
+  for (const one of quick ? [] : connected.toReversed()) {
+    const percents = await warmUp(warmUpTurnsMax[workload.brokers], () =>
+      turn(one, Math.min(seconds, usualTurnSeconds)),
+    )
+    if (percents.length > 0)
+      process.stderr.write(
+        `${workload.name}: ${one.name}'s compiler in the warm-up, %: ${percents.map(Math.round).join(' ')}\n`,
+      )
   }
+  const timed = await inTurns(connected, { rounds: 5, warmsUp: false, ...options }, (one) =>
+    turn(one, seconds),
+  )
+  if (!workload.countsSyscalls || !canCountSyscalls()) return timed
+  const samples: Record<string, readonly Sample[]> = {}
+  for (const { name, cluster, session } of connected)
+    samples[name] = [...(timed[name] ?? []), await session.turn((loads) => countedTurn(cluster, loads))]
   return samples
 }
 
-async function timedTurn(loaded: Loaded, { kind, isCold }: Workload, seconds: number): Promise<Sample> {
-  const { cluster, load, background } = loaded
-  if (isCold) evictLogs(cluster.pids)
-  if (background !== undefined) {
-    const [{ p50, p99 }, read] = await Promise.all([load.run(seconds), background.run(seconds)])
-    return { 'p50 ms': p50, 'p99 ms': p99, 'backlog MB/s': read.bytes / 1e6 / read.seconds }
+async function timedTurn(
+  { pids }: Cluster,
+  loads: Loads,
+  workload: Workload,
+  seconds: number,
+): Promise<Sample> {
+  const { load, background } = loads
+  const { kind, isCold, countsWriteBack } = workload
+  if (isCold) evictLogs(pids)
+  const [compilerSeconds, kernelSeconds] = [meterCompiler(pids), meterKernel()]
+  const report = await withUsage(pids, async () => {
+    // Only the first pass over a backlog is cold.
+    const [own, read] = await Promise.all([load.run(isCold ? 0 : seconds), background?.run(seconds)])
+    return { ...(countsWriteBack ? withSync(own) : own), read }
+  })
+  const { p50, p99, read, cpuSeconds, clientCpuSeconds, storedShare } = report
+  const conditions = {
+    [diagnostics.brokerCores]: cpuSeconds / report.seconds,
+    [diagnostics.clientCores]: (clientCpuSeconds + (read?.clientCpuSeconds ?? 0)) / report.seconds,
+    ...(compilerSeconds && { [diagnostics.compilerPercent]: (100 * compilerSeconds()) / cpuSeconds }),
   }
-  const report = await withUsage(cluster.pids, () => load.run(seconds))
-  return kind === 'throughput' ? throughputSample(report) : latencySample(report)
+  if (read !== undefined)
+    return { 'p50 ms': p50, 'p99 ms': p99, 'backlog MB/s': read.bytes / 1e6 / read.seconds, ...conditions }
+  if (kind === 'latency') return { ...latencySample(report), ...conditions }
+  const writeBackSeconds = countsWriteBack ? kernelSeconds() : 0
+  return {
+    ...throughputSample({ ...report, cpuSeconds: cpuSeconds + writeBackSeconds }),
+    ...(countsWriteBack && { 'kernel threads, CPU s/GB': writeBackSeconds / (report.bytes / 1e9) }),
+    ...(storedShare !== undefined && { 'stored, %': 100 * storedShare }),
+    ...conditions,
+  }
+}
+
+/** Extends a turn until all that it has written is on the disk. */
+function withSync(report: ClientReport): ClientReport {
+  const startMs = performance.now()
+  execFileSync('sync')
+  return { ...report, seconds: report.seconds + (performance.now() - startMs) / 1000 }
 }
 
 /** Counting has its own turn, because tracepoints add a little to every system call on the machine. */
-async function countedTurn({ cluster, load }: Loaded): Promise<Sample> {
+async function countedTurn({ pids }: Cluster, { load }: Loads): Promise<Sample> {
   await load.count()
-  const [{ records, requests }, counts] = await countSyscalls(cluster.pids, () =>
-    load.run(countedTurnSeconds),
-  )
+  const [{ records, requests }, counts] = await countSyscalls(pids, () => load.run(countedTurnSeconds))
   return Object.fromEntries(
     Object.entries({ records, ...counts }).map(([name, count]) => [`${name}/request`, count / requests]),
   )

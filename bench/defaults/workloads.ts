@@ -1,5 +1,5 @@
 /** The workloads that run real clients with default settings against brokers with default settings. */
-import type { Scenario } from '../benchmark.ts'
+import type { Scenario, Target } from '../benchmark.ts'
 
 /** Readers of a backlog have a JVM of their own, so that their garbage does not pause other clients. */
 export type Program = 'java' | 'java-readers' | 'librdkafka'
@@ -24,20 +24,35 @@ export interface Workload extends Scenario, ClientLoad {
   readonly isCold?: boolean
   /** Whether an additional turn counts the system calls per produce request. */
   readonly countsSyscalls?: boolean
-  readonly turnSeconds: number
-  /** The length of its discarded first turn. */
-  readonly warmUpSeconds: number
+  /** Whether it writes so much that its topic must be deleted after each turn. */
+  readonly fillsDisk?: boolean
+  /** Whether a turn includes a final `sync`, and the CPU time of the kernel's threads. */
+  readonly countsWriteBack?: boolean
+  readonly turnSeconds?: number
 }
+
+export const usualTurnSeconds = 8
 
 /** The topic that all readers of a backlog share. It is written once, with records of 1 kB. */
 export const backlog = { topic: 'backlog', partitions: 100, records: 2_000_000 }
 
-export function javaProducer(name: string, brokers: 1 | 3, partitions: number, codec = 'none'): Workload {
+const producerAims: readonly Target[] = [
+  { kind: 'aim', metric: 'MB/s', ratio: 1 },
+  { kind: 'aim', metric: 'CPU s/GB', ratio: 1.25 },
+]
+
+function javaProducer(
+  name: string,
+  brokers: 1 | 3,
+  partitions: number,
+  { codec = 'none', acks = 'all' } = {},
+): Workload {
   const title = [
     'Java producer',
     partitions === 1 ? '1 partition' : `${partitions.toLocaleString('en-US')} partitions`,
     ...(brokers === 1 ? [] : ['three brokers']),
     ...(codec === 'none' ? [] : [codec]),
+    ...(acks === 'all' ? [] : [`acks=${acks}`]),
   ].join(', ')
   return {
     name,
@@ -47,10 +62,25 @@ export function javaProducer(name: string, brokers: 1 | 3, partitions: number, c
     partitions,
     client: 'java',
     topic: name,
-    command: ['flood', 1000, codec],
-    countsSyscalls: codec === 'none' && partitions <= 100,
-    turnSeconds: 3,
-    warmUpSeconds: 2,
+    command: ['flood', 1000, codec, acks],
+    countsSyscalls: codec === 'none' && acks === 'all' && partitions <= 100,
+    fillsDisk: true,
+    targets: producerAims,
+  }
+}
+
+/** A producer at full speed, and a consumer that stays this far behind it. */
+function followed(name: string, title: string, lagMegabytes: number): Workload {
+  return {
+    name,
+    title,
+    kind: 'throughput',
+    brokers: 1,
+    partitions: 100,
+    client: 'java-readers',
+    topic: name,
+    command: ['follow', 1000, lagMegabytes * 1000],
+    fillsDisk: true,
   }
 }
 
@@ -68,7 +98,7 @@ function bothSync(workload: Workload): Workload {
   }
 }
 
-/** Each group reads the last `share` of the backlog, so the amount and not the time ends a turn. */
+/** Each group reads the last `share` of the backlog, again and again. */
 function backlogReaders(name: string, title: string, groups: number, share: number): Workload {
   const { topic, partitions } = backlog
   return {
@@ -80,8 +110,6 @@ function backlogReaders(name: string, title: string, groups: number, share: numb
     client: 'java-readers',
     topic,
     command: ['backlog', groups, share],
-    turnSeconds: 0,
-    warmUpSeconds: 0,
   }
 }
 
@@ -96,59 +124,76 @@ function live(name: string, title: string): Workload {
     client: 'java',
     topic: name,
     command: ['tail', tail.recordBytes, 1, 10, tail.perSecond],
-    turnSeconds: 3,
-    warmUpSeconds: 4,
   }
 }
 
 const keyed = { recordBytes: 500, perSecond: 3000 }
 const tail = { recordBytes: 100, consumers: 4, activePartitions: 10, perSecond: 500 }
 
-/** In the order in which they run. Topics are not deleted, so those with 1,000 partitions come last. */
+const inPart = (part: string, list: readonly Workload[]) => list.map((workload) => ({ ...workload, part }))
+const optional = (list: readonly Workload[]) => list.map((workload) => ({ ...workload, isOptional: true }))
+
 export const workloads: readonly Workload[] = [
-  javaProducer('java-1', 1, 1),
-  javaProducer('java-100', 1, 100),
-  bothSync(javaProducer('java-1', 1, 1)),
-  bothSync(javaProducer('java-100', 1, 100)),
-  javaProducer('java-lz4', 1, 100, 'lz4'),
-  javaProducer('java-zstd', 1, 100, 'zstd'),
-  {
-    name: 'keyed',
-    title: 'librdkafka, 3,000 keyed records/s, 100 partitions',
-    kind: 'latency',
-    brokers: 1,
-    partitions: 100,
-    client: 'librdkafka',
-    topic: 'keyed',
-    command: ['keyed', keyed.recordBytes, keyed.perSecond],
-    countsSyscalls: true,
-    turnSeconds: 3,
-    warmUpSeconds: 5,
-  },
-  backlogReaders('backlog', 'Java consumer, backlog on 100 partitions', 1, 1),
-  backlogReaders('backlog-4', 'Java consumers, backlog, 4 groups', 4, 0.25),
-  backlogReaders('backlog-20', 'Java consumers, backlog, 20 groups', 20, 0.05),
-  live('live', 'producer to tailing consumer'),
-  {
-    ...live('live-backlog', 'producer to tailing consumer, while a backlog is read'),
-    background: { client: 'java-readers', topic: backlog.topic, command: ['replay'] },
-  },
-  { ...backlogReaders('backlog-cold', 'Java consumer, backlog, cold page cache', 1, 0.5), isCold: true },
-  javaProducer('java-1000', 1, 1000),
-  {
-    name: 'tail',
-    title: 'consumer group, 1,000 mostly idle partitions',
-    kind: 'latency',
-    brokers: 1,
-    partitions: 1000,
-    client: 'java',
-    topic: 'tail',
-    command: ['tail', tail.recordBytes, tail.consumers, tail.activePartitions, tail.perSecond],
-    // Each turn contains one automatic offset commit of every consumer.
-    turnSeconds: 5,
-    warmUpSeconds: 8,
-  },
-  javaProducer('three-1', 3, 1),
-  javaProducer('three-100', 3, 100),
-  bothSync(javaProducer('three-100', 3, 100)),
+  ...inPart('producers', [
+    javaProducer('java-1', 1, 1),
+    javaProducer('java-100', 1, 100),
+    javaProducer('acks-1', 1, 100, { acks: '1' }),
+    javaProducer('acks-0', 1, 100, { acks: '0' }),
+    javaProducer('java-lz4', 1, 100, { codec: 'lz4' }),
+    {
+      ...javaProducer('java-zstd', 1, 100, { codec: 'zstd' }),
+      targets: [{ kind: 'requirement', metric: 'CPU s/GB', ratio: 1.2 }, ...producerAims],
+    },
+  ]),
+  ...inPart('sustained', [
+    {
+      ...javaProducer('minute', 1, 100),
+      title: 'Java producer, 100 partitions, for a minute and until all is on disk',
+      turnSeconds: 60,
+      countsWriteBack: true,
+      countsSyscalls: false,
+    },
+  ]),
+  ...inPart('consumers', [
+    live('live', 'producer to tailing consumer'),
+    followed('lagging', 'Java producer, and a consumer 300 MB behind', 300),
+    backlogReaders('backlog', 'Java consumer, backlog on 100 partitions', 1, 1),
+  ]),
+  ...inPart('replicated', [javaProducer('three-100', 3, 100)]),
+  ...optional([
+    bothSync(javaProducer('java-1', 1, 1)),
+    bothSync(javaProducer('java-100', 1, 100)),
+    {
+      name: 'keyed',
+      title: 'librdkafka, 3,000 keyed records/s, 100 partitions',
+      kind: 'latency',
+      brokers: 1,
+      partitions: 100,
+      client: 'librdkafka',
+      topic: 'keyed',
+      command: ['keyed', keyed.recordBytes, keyed.perSecond],
+      countsSyscalls: true,
+    },
+    followed('tailing', 'Java producer, and a consumer that keeps up', 0),
+    backlogReaders('backlog-4', 'Java consumers, backlog, 4 groups', 4, 0.25),
+    backlogReaders('backlog-20', 'Java consumers, backlog, 20 groups', 20, 0.05),
+    {
+      ...live('live-backlog', 'producer to tailing consumer, while a backlog is read'),
+      background: { client: 'java-readers', topic: backlog.topic, command: ['replay'] },
+    },
+    { ...backlogReaders('backlog-cold', 'Java consumer, backlog, cold page cache', 1, 0.5), isCold: true },
+    javaProducer('java-1000', 1, 1000),
+    {
+      name: 'tail',
+      title: 'consumer group, 1,000 mostly idle partitions',
+      kind: 'latency',
+      brokers: 1,
+      partitions: 1000,
+      client: 'java',
+      topic: 'tail',
+      command: ['tail', tail.recordBytes, tail.consumers, tail.activePartitions, tail.perSecond],
+    },
+    javaProducer('three-1', 3, 1),
+    bothSync(javaProducer('three-100', 3, 100)),
+  ]),
 ]

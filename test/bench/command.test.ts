@@ -27,6 +27,9 @@ t.test('what it cannot honour is refused', async (t) => {
     'defaults --rounds 1.5': /--rounds takes a positive integer/,
     'load --build /nonexistent': /lograft.js does not exist/,
     'load --quick --save': /--save excludes --quick/,
+    'defaults --build . --save': /--build without --kafka/,
+    'defaults --kafka --alone': /exclude each other/,
+    'batch --node /nonexistent': /--node takes a path/,
     'micro --alone': /micro does not accept --alone/,
   }
   for (const [line, message] of Object.entries(refusals))
@@ -45,7 +48,7 @@ const skipPython = !existsSync(join(toolsDirectory, 'python')) && notInstalled('
 
 const cases: readonly Case[] = [
   {
-    args: ['defaults', '--alone', '--only', 'java-1,live-backlog,backlog-cold'],
+    args: ['defaults', '--alone', '--only', 'java-1,acks-0,minute,tailing,live-backlog,backlog-cold'],
     metric: 'MB/s',
     columns: 1,
     skip: kafkaJars.skip,
@@ -53,6 +56,7 @@ const cases: readonly Case[] = [
   { args: ['defaults', '--alone', '--only', 'keyed'], metric: 'p99 ms', columns: 1, skip: skipPython },
   { args: ['load', '--build', root, '--only', 'produce-1'], metric: 'MB/s', columns: 3 },
   { args: ['load', '--alone', '--only', 'consume,latency'], metric: 'p99 ms', columns: 1 },
+  { args: ['batch', '--build', root, '--only', 'allocations'], metric: 'heap bytes/batch', columns: 3 },
   { args: ['failover', '--alone'], metric: 'interruption, ms', columns: 1 },
   { args: ['brokers', '--only', 'two'], metric: 'requests/s', columns: 3 },
   { args: ['start', '--only', 'one'], metric: 'start, ms', columns: 3, skip: kafkaJars.skip },

@@ -24,6 +24,21 @@ t.test('every other run reverses the order, so that single rounds favour nobody'
   t.strictSame(samples, { a: samplesOf([2]), b: samplesOf([3]) })
 })
 
+t.test('each of three contestants gets each place in the order', async (t) => {
+  let order = ''
+  for (const run of [1, 2, 3]) {
+    await inTurns(
+      [{ name: 'a' }, { name: 'b' }, { name: 'c' }],
+      { rounds: 1, run, quick: true },
+      async ({ name }) => {
+        order += name
+        return {}
+      },
+    )
+  }
+  t.equal(order, 'bcacababc')
+})
+
 t.test('a ratio divides the medians, and its range compares turns of the same round', async (t) => {
   const runs = [run([100, 120, 80], [50, 160, 100])]
   t.strictSame(valueIn(runs, 'rate', 'lograft'), { median: 100, min: 80, max: 120 })

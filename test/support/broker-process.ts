@@ -19,6 +19,8 @@ export interface BrokerOptions {
   readonly settings?: Settings
   /** The `lograft.js` of a different build. */
   readonly executable?: string
+  /** Default: the Node of this process. */
+  readonly node?: string
   readonly nodeFlags?: readonly string[]
   /** The command that runs Node, such as `ip netns exec NAME`. */
   readonly prefix?: readonly string[]
@@ -173,7 +175,11 @@ export class BrokerProcess {
 function commandOf(options: BrokerOptions): string[] {
   const { id, dataDir, host, port = 0, peerPort, httpPort, voters, join, settings = {} } = options
   const flag = (name: string, value?: string | number) => (value === undefined ? [] : [name, `${value}`])
-  const lograft = [process.execPath, ...(options.nodeFlags ?? []), options.executable ?? executable]
+  const lograft = [
+    options.node ?? process.execPath,
+    ...(options.nodeFlags ?? []),
+    options.executable ?? executable,
+  ]
   return [
     options.prefix ?? [],
     substitute ?? lograft,

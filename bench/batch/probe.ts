@@ -1,0 +1,65 @@
+/**
+ * Loaded into a broker before its own code. It counts allocations, and keeps the machine's load from changing what the
+ * broker does. Each connection to its socket receives the bytes allocated so far; the first one also slows the clock.
+ */
+import fs from 'node:fs'
+import { syncBuiltinESMExports } from 'node:module'
+import { createServer } from 'node:net'
+import timers from 'node:timers'
+import { GCProfiler, getHeapStatistics } from 'node:v8'
+import { isMainThread } from 'node:worker_threads'
+import { probeSocketOf } from './counters.ts'
+
+/** With this, no write seems slow, no follower starts an election, and periodic work all but stops. */
+const measuredSlowdown = 1000
+/** A request may wait for a timer that is shorter than this. */
+const slowedDelayMsMin = 20
+const delayMsMax = 2 ** 31 - 1
+
+/** Returns a function that sets by how much the monotonic clock and the timers are slower than real time. */
+function replaceClock(): (slowdown: number) => void {
+  const realNow = performance.now.bind(performance)
+  const { setTimeout } = timers
+  let since = { realMs: 0, slowedMs: 0, slowdown: 1 }
+  performance.now = () => since.slowedMs + (realNow() - since.realMs) / since.slowdown
+  Object.assign(timers, {
+    setTimeout: (callback: (...args: unknown[]) => void, ms: number, ...args: unknown[]) =>
+      setTimeout(callback, ms < slowedDelayMsMin ? ms : Math.min(ms * since.slowdown, delayMsMax), ...args),
+  })
+  return (slowdown) => {
+    since = { slowedMs: performance.now(), realMs: realNow(), slowdown }
+  }
+}
+
+/** The dirty pages of other programs would move the broker's writes to the thread pool. */
+function hideWriteBack(): void {
+  const { openSync } = fs
+  fs.openSync = (path, ...rest) => openSync(path === '/proc/vmstat' ? '/dev/null' : path, ...rest)
+}
+
+/** What has been allocated on the heap is either still there, or has been collected. */
+function countAllocations(): () => number {
+  const profiler = new GCProfiler()
+  let collectedBytes = 0
+  profiler.start()
+  return () => {
+    const usedBytes = getHeapStatistics().used_heap_size
+    const { statistics } = profiler.stop()
+    profiler.start()
+    for (const { beforeGC, afterGC } of statistics)
+      collectedBytes += beforeGC.heapStatistics.usedHeapSize - afterGC.heapStatistics.usedHeapSize
+    return collectedBytes + usedBytes
+  }
+}
+
+if (isMainThread) {
+  const setSlowdown = replaceClock()
+  setSlowdown(Number(process.env.BENCH_START_SLOWDOWN ?? 1))
+  hideWriteBack()
+  syncBuiltinESMExports()
+  const allocatedBytes = countAllocations()
+  createServer((socket) => socket.end(`${allocatedBytes()}`))
+    .once('connection', () => setSlowdown(measuredSlowdown))
+    .listen(probeSocketOf(process.pid))
+    .unref()
+}

@@ -1,0 +1,48 @@
+/** The topic and the clients of one workload on one cluster. */
+import type { Sample } from '../benchmark.ts'
+import { type Cluster, createTopic, deleteTopic } from '../clusters.ts'
+import { untilSettled } from '../usage.ts'
+import type { Clients, Load } from './clients.ts'
+import { backlog, type Workload } from './workloads.ts'
+
+export interface Loads {
+  readonly load: Load
+  readonly background: Load | undefined
+}
+
+export interface Session {
+  turn(measure: (loads: Loads) => Promise<Sample>): Promise<Sample>
+  close(): Promise<void>
+}
+
+/** A producer at full speed would fill the disk, so each of its turns has its own topic. */
+export async function openSession(clients: Clients, cluster: Cluster, workload: Workload): Promise<Session> {
+  if (!workload.fillsDisk) return await connect(clients, cluster, workload)
+  let turns = 0
+  return {
+    async turn(measure) {
+      const session = await connect(clients, cluster, { ...workload, topic: `${workload.topic}-${++turns}` })
+      const sample = await session.turn(measure)
+      await session.close()
+      return sample
+    },
+    close: () => Promise.resolve(),
+  }
+}
+
+async function connect(clients: Clients, cluster: Cluster, workload: Workload): Promise<Session> {
+  const { topic, partitions, topicConfigs } = workload
+  const ownsTopic = topic !== backlog.topic
+  if (ownsTopic) await createTopic(cluster, topic, partitions, topicConfigs)
+  const load = await clients.open(workload, cluster.bootstrap)
+  const background = workload.background && (await clients.open(workload.background, cluster.bootstrap))
+  await untilSettled(cluster.pids)
+  return {
+    turn: (measure) => measure({ load, background }),
+    async close() {
+      await load.close()
+      await background?.close()
+      if (ownsTopic) await deleteTopic(cluster, topic)
+    },
+  }
+}

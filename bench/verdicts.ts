@@ -1,0 +1,65 @@
+/** Judges results: against the other build, against a scenario's targets, and whether a row is a fair comparison. */
+import type { Scenario, Target } from './benchmark.ts'
+import { otherBuild } from './builds.ts'
+import { disadvantageOf, type Results, type Run, ratioIn, valueIn } from './results.ts'
+import { diagnostics } from './samples.ts'
+
+/** Rates, times and costs. The other metrics explain these. */
+export const judgedMetrics = /\/s$| ms$|^CPU|\/batch$/
+
+/** Kafka counts as warm while its compiler threads use less than this share of its CPU time. */
+export const compilerPercentMax = 5
+const busyClientCoresMin = 0.8
+
+export const caveats = {
+  'client-limited':
+    'the client needed more CPU time than the brokers of at least one product, so the rate is not their capacity',
+  'Kafka compiling': `Kafka's compiler threads still used ${compilerPercentMax}% of its CPU time or more, which favors lograft`,
+}
+
+export type Caveat = keyof typeof caveats
+
+export function caveatsOf(runs: readonly Run[]): Caveat[] {
+  const median = (metric: string, contestant: string) => valueIn(runs, metric, contestant)?.median ?? 0
+  const isLimited = (name: string) =>
+    median(diagnostics.clientCores, name) >
+    Math.max(busyClientCoresMin, median(diagnostics.brokerCores, name))
+  const found: Caveat[] = []
+  if (['lograft', 'Kafka'].some(isLimited)) found.push('client-limited')
+  if (median(diagnostics.compilerPercent, 'Kafka') >= compilerPercentMax) found.push('Kafka compiling')
+  return found
+}
+
+/** The lines that follow the table. A scenario with nothing to judge has none. */
+export function verdictsOf(scenarios: readonly Scenario[], results: Results): string[] {
+  return scenarios.flatMap(({ name, targets = [] }) => {
+    const runs = results[name] ?? []
+    const metrics = Object.keys(runs[0]?.values ?? {}).filter((metric) => judgedMetrics.test(metric))
+    return [
+      ...metrics.flatMap((metric) => againstOtherBuild(runs, metric)),
+      ...targets.flatMap((target) => againstKafka(runs, target)),
+      ...caveatsOf(runs),
+    ].map((verdict) => `${name}: ${verdict}`)
+  })
+}
+
+/** Of two equal builds, each has the worse median half of the time. So only a loss in every round is a clear one. */
+function againstOtherBuild(runs: readonly Run[], metric: string): string[] {
+  const ratio = ratioIn(runs, metric, otherBuild)
+  if (ratio === undefined) return []
+  const isWorse = (value: number) => disadvantageOf(metric, value) > 1
+  const loss =
+    isWorse(ratio.min) && isWorse(ratio.max) ? 'WORSE in every round' : 'worse, but not in every round'
+  return [
+    `${metric} is ${ratio.median.toFixed(2)} of the other build's: ${isWorse(ratio.median) ? loss : 'no worse'}`,
+  ]
+}
+
+function againstKafka(runs: readonly Run[], { kind, metric, ratio: bound }: Target): string[] {
+  const ratio = ratioIn(runs, metric, 'Kafka')?.median
+  if (ratio === undefined) return []
+  const isMet = disadvantageOf(metric, ratio) <= disadvantageOf(metric, bound)
+  return [
+    `${metric} is ${ratio.toFixed(2)} of Kafka's: the ${kind} of ${bound.toFixed(2)} is ${isMet ? 'met' : 'MISSED'}`,
+  ]
+}

@@ -1,0 +1,67 @@
+import t from 'tap'
+import { type Sample, select } from '../../bench/benchmark.ts'
+import { otherBuild } from '../../bench/builds.ts'
+import { warmUp } from '../../bench/defaults/warm-up.ts'
+import { workloads } from '../../bench/defaults/workloads.ts'
+import { runOf } from '../../bench/results.ts'
+import { diagnostics } from '../../bench/samples.ts'
+import { markdownTable, rowsOf } from '../../bench/tables.ts'
+import { caveatsOf, verdictsOf } from '../../bench/verdicts.ts'
+
+const { brokerCores, clientCores, compilerPercent } = diagnostics
+
+t.test('the warm-up ends after two quiet turns in a row, or at its limit', async (t) => {
+  const warmUpWith = (...percents: number[]) =>
+    warmUp(6, async () => ({ [compilerPercent]: percents.shift() ?? 9 }))
+  t.strictSame(await warmUpWith(50, 4, 5, 3, 2, 1), [50, 4, 5, 3, 2])
+  t.strictSame(await warmUpWith(), [9, 9, 9, 9, 9, 9])
+  let turns = 0
+  await warmUp(6, async () => ({ 'MB/s': ++turns }))
+  t.equal(turns, 1, 'without a JVM')
+})
+
+t.test('a row is marked if the client limits either product, or if Kafka compiles', async (t) => {
+  const marksWith = (sample: Sample) => caveatsOf([runOf({ lograft: [{}], Kafka: [sample] })])
+  t.strictSame(marksWith({ [clientCores]: 1.1, [brokerCores]: 0.7 }), ['client-limited'])
+  t.strictSame(marksWith({ [clientCores]: 0.9, [brokerCores]: 1 }), [])
+  t.strictSame(marksWith({ [clientCores]: 0.3, [brokerCores]: 0.2, [compilerPercent]: 4.9 }), [])
+  t.strictSame(marksWith({ [compilerPercent]: 5 }), ['Kafka compiling'])
+})
+
+const turn = (rate: number, cpu: number) => ({ 'MB/s': rate, 'CPU s/GB': cpu })
+const resultsWith = (other: Sample[]) => ({
+  'java-zstd': [
+    runOf({
+      lograft: [turn(100, 5), turn(100, 5)],
+      [otherBuild]: other,
+      Kafka: [turn(80, 4), { ...turn(80, 4), [compilerPercent]: 7 }],
+    }),
+  ],
+})
+
+t.test('a verdict compares with the other build, and with the targets', async (t) => {
+  t.strictSame(verdictsOf(workloads, resultsWith([turn(125, 5), turn(125, 5)])), [
+    "java-zstd: MB/s is 0.80 of the other build's: WORSE in every round",
+    "java-zstd: CPU s/GB is 1.00 of the other build's: no worse",
+    "java-zstd: CPU s/GB is 1.25 of Kafka's: the requirement of 1.20 is MISSED",
+    "java-zstd: MB/s is 1.25 of Kafka's: the aim of 1.00 is met",
+    "java-zstd: CPU s/GB is 1.25 of Kafka's: the aim of 1.25 is met",
+    'java-zstd: Kafka compiling',
+  ])
+  t.match(verdictsOf(workloads, resultsWith([turn(50, 2), turn(50, 6)])), [
+    /no worse/,
+    /but not in every round/,
+  ])
+})
+
+t.test('a published table has the marks, and omits the other build', async (t) => {
+  const [head, , first] = markdownTable(rowsOf(workloads, resultsWith([turn(1, 1)]))).split('\n')
+  t.equal(head, '| workload | metric | lograft | Kafka | ratio to Kafka |')
+  t.equal(first, '| Java producer, 100 partitions, zstd (Kafka compiling) | MB/s | 100 | 80 | 1.25 |')
+})
+
+t.test('the parts make up a whole run, and an optional row runs only by name', async (t) => {
+  const namesOf = (only?: string[]) => select(workloads, only).map(({ name }) => name)
+  t.strictSame(namesOf(['producers', 'sustained', 'consumers', 'replicated']), namesOf())
+  t.strictSame(namesOf(['sustained', 'keyed']), ['minute', 'keyed'])
+})
