@@ -26,7 +26,7 @@ import {
   UnsupportedVersion,
 } from '../base/errors.ts'
 import type { Clock, RequestObserver, Stream, Timer } from '../base/transport.ts'
-import { describeProtocol, FrameDecoder, FrameTooLarge } from './frame-decoder.ts'
+import { ClientFrameDecoder, describeProtocol, FrameTooLarge } from './frame-decoder.ts'
 
 export interface ConnectionOptions {
   readonly address: string
@@ -91,7 +91,7 @@ export class Connection {
   wasTurnedAway = false
   readonly #stream: Stream
   readonly #options: ConnectionOptions
-  readonly #frames: FrameDecoder
+  readonly #frames: ClientFrameDecoder
   /** Sent and awaiting a response, oldest first. */
   #inFlight: PendingRequest[] = []
   /** Not sent yet, because `inFlightMax` requests are in flight, or during throttling or re-authentication. */
@@ -122,7 +122,7 @@ export class Connection {
     this.#stream = stream
     this.#options = options
     this.#usedAt = options.clock.monotonic()
-    this.#frames = new FrameDecoder(options.responseBytesMax)
+    this.#frames = new ClientFrameDecoder(options.responseBytesMax)
     stream.onData = (chunk) => this.#handleData(chunk)
     stream.onClose = (fault) => this.#handleClose(fault)
     stream.onDrain = () => this.#handleDrain()
@@ -339,7 +339,7 @@ export class Connection {
   #handleData(chunk: Buffer): void {
     if (this.#closed !== null) return
     try {
-      this.#frames.push(chunk, (frame) => this.#handleResponse(frame))
+      this.#frames.decode(chunk, (frame) => this.#handleResponse(frame))
     } catch (cause) {
       if (!(cause instanceof FrameTooLarge)) throw cause
       this.close(new NotKafka(this.address, describeProtocol(cause, this.hasResponded), { cause }))
@@ -466,7 +466,7 @@ export class Connection {
     if (this.#closed !== null) return
     this.wasTurnedAway = this.#lastResponseKey === ApiVersions.key && this.#inFlight.length > 0
     if (fault instanceof KafkaError) this.close(fault)
-    else if (this.#frames.isMidFrame)
+    else if (this.#frames.partialBytes > 0)
       this.close(new ConnectionLost(this.address, 'it ended in the middle of a response'))
     else this.close(new ConnectionLost(this.address, fault?.message ?? 'the broker closed it'))
   }

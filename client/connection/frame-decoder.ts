@@ -1,4 +1,6 @@
 /** Splits a stream of bytes into frames. A frame is an int32 size followed by that many bytes. */
+import { unpooledBuffers } from '../../src/base/buffer-pool.ts'
+import { FrameDecoder } from '../../src/base/frame-decoder.ts'
 
 export class FrameTooLarge extends Error {
   override name = 'FrameTooLarge'
@@ -11,65 +13,26 @@ export class FrameTooLarge extends Error {
   }
 }
 
-const noBytes = Buffer.alloc(0)
-
-export class FrameDecoder {
-  readonly #sizeMax: number
-  /** The received parts of an incomplete frame, starting with its size. */
-  #parts: Buffer[] = []
-  #partsBytes = 0
-  /** The length of the incomplete frame including its size; 4 until the size is known. */
-  #neededBytes = 4
-
-  constructor(sizeMax: number) {
-    this.#sizeMax = sizeMax
+export class ClientFrameDecoder extends FrameDecoder {
+  constructor(readonly sizeMax: number) {
+    super({ prefixBytes: 4, firstBytes: Infinity, buffers: unpooledBuffers })
   }
 
-  /** True when a part of a frame has been received. */
-  get isMidFrame(): boolean {
-    return this.#partsBytes > 0
+  /** Calls back with every frame that `chunk` completes. @throws FrameTooLarge, also for a negative size */
+  decode(chunk: Buffer, onFrame: (frame: Buffer) => void): void {
+    this.push(chunk)
+    for (let frame = this.nextFrame(); frame !== null; frame = this.nextFrame()) onFrame(frame)
   }
 
-  /**
-   * Calls back with every frame that `chunk` completes. A frame that lies in one chunk is a slice of it, any
-   * other a copy.
-   * @throws FrameTooLarge when a size is negative or above the maximum
-   */
-  push(chunk: Buffer, onFrame: (frame: Buffer) => void): void {
-    if (this.#partsBytes === 0) {
-      this.#keep(this.#decode(chunk, onFrame))
-      return
-    }
-    this.#keep(chunk)
-    if (this.#partsBytes < this.#neededBytes) return
-    const joined = Buffer.concat(this.#parts, this.#partsBytes)
-    this.#parts = []
-    this.#partsBytes = 0
-    this.#keep(this.#decode(joined, onFrame))
+  protected frameSize(bytes: Buffer): number {
+    const size = bytes.readInt32BE(0)
+    if (size < 0 || size > this.sizeMax) throw new FrameTooLarge(size, bytes.subarray(0, 4))
+    return size
   }
 
-  #keep(part: Buffer): void {
-    if (part.length === 0) return
-    this.#parts.push(part)
-    this.#partsBytes += part.length
-  }
-
-  /** Calls back with every complete frame and returns the bytes after the last one. */
-  #decode(bytes: Buffer, onFrame: (frame: Buffer) => void): Buffer {
-    let at = 0
-    while (bytes.length - at >= 4) {
-      const size = bytes.readInt32BE(at)
-      if (size < 0 || size > this.#sizeMax) throw new FrameTooLarge(size, bytes.subarray(at, at + 4))
-      const end = at + 4 + size
-      if (end > bytes.length) {
-        this.#neededBytes = 4 + size
-        return bytes.subarray(at)
-      }
-      onFrame(bytes.subarray(at + 4, end))
-      at = end
-    }
-    this.#neededBytes = 4
-    return at === bytes.length ? noBytes : bytes.subarray(at)
+  /** The client owns its chunks, so it needs no copy. */
+  protected override extract(chunk: Buffer, start: number, end: number): Buffer {
+    return chunk.subarray(start, end)
   }
 }
 

@@ -82,8 +82,13 @@ export abstract class FrameDecoder {
       return this.#assemble(this.#assembler)
     }
     this.#remainder = end === rest.length ? nothing : rest.subarray(end)
-    const frame = this.#buffers.take(size)
-    rest.copy(frame, 0, this.#prefixBytes, end)
+    return this.extract(rest, this.#prefixBytes, end)
+  }
+
+  /** Copies a frame that has arrived in one chunk, because the socket will read into that memory again. */
+  protected extract(chunk: Buffer, start: number, end: number): Buffer {
+    const frame = this.#buffers.take(end - start)
+    chunk.copy(frame, 0, start, end)
     return frame
   }
 

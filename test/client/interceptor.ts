@@ -1,6 +1,6 @@
 /** A transport with which a test refuses requests, and changes or loses the responses of any real broker. */
 import { defaultTransport, type Stream, type Transport } from '../../client/base/transport.ts'
-import { FrameDecoder } from '../../client/connection/frame-decoder.ts'
+import { ClientFrameDecoder } from '../../client/connection/frame-decoder.ts'
 import { Reader } from '../../src/base/bytes.ts'
 import { type ErrorName, errorCode } from '../../src/base/error-codes.ts'
 import { Writer } from '../../src/base/writer.ts'
@@ -62,8 +62,8 @@ export class Interceptor {
   }
 
   #wrap(far: Stream): Stream {
-    const requests = new FrameDecoder(2 ** 30)
-    const responses = new FrameDecoder(2 ** 30)
+    const requests = new ClientFrameDecoder(2 ** 30)
+    const responses = new ClientFrameDecoder(2 ** 30)
     const forwarded: ((frame: Buffer) => void)[] = []
     let replies = Promise.resolve()
     let isOpen = true
@@ -90,7 +90,7 @@ export class Interceptor {
       onClose() {},
       onDrain() {},
       write(buffers) {
-        requests.push(Buffer.concat(buffers), onRequest)
+        requests.decode(Buffer.concat(buffers), onRequest)
         return true
       },
       destroy() {
@@ -98,7 +98,7 @@ export class Interceptor {
         far.destroy()
       },
     }
-    far.onData = (chunk) => responses.push(chunk, (frame) => forwarded.shift()?.(frame))
+    far.onData = (chunk) => responses.decode(chunk, (frame) => forwarded.shift()?.(frame))
     far.onClose = close
     return near
   }

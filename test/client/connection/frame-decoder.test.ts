@@ -1,6 +1,6 @@
 /** Frames in a stream of bytes. */
 import t from 'tap'
-import { FrameDecoder } from '../../../client/connection/frame-decoder.ts'
+import { ClientFrameDecoder } from '../../../client/connection/frame-decoder.ts'
 
 t.test('frames are decoded however the stream is split', async (t) => {
   const frame = (text: string): Buffer => {
@@ -11,16 +11,16 @@ t.test('frames are decoded however the stream is split', async (t) => {
   }
   const stream = Buffer.concat([frame('one'), frame(''), frame('three'), frame('x'.repeat(100))])
   for (let size = 1; size <= stream.length; size++) {
-    const frames = new FrameDecoder(1000)
+    const frames = new ClientFrameDecoder(1000)
     const got: string[] = []
     for (let at = 0; at < stream.length; at += size) {
-      frames.push(stream.subarray(at, at + size), (bytes) => got.push(bytes.toString()))
+      frames.decode(stream.subarray(at, at + size), (bytes) => got.push(bytes.toString()))
     }
     t.same(got, ['one', '', 'three', 'x'.repeat(100)])
-    t.notOk(frames.isMidFrame)
+    t.equal(frames.partialBytes, 0)
   }
-  t.throws(() => new FrameDecoder(99).push(stream, () => {}), { message: 'a frame of 100 bytes' })
-  t.throws(() => new FrameDecoder(99).push(Buffer.alloc(4, 0xff), () => {}), {
+  t.throws(() => new ClientFrameDecoder(99).decode(stream, () => {}), { message: 'a frame of 100 bytes' })
+  t.throws(() => new ClientFrameDecoder(99).decode(Buffer.alloc(4, 0xff), () => {}), {
     message: 'a frame of -1 bytes',
   })
 })
