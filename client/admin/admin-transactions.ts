@@ -1,11 +1,12 @@
 /** Calls about transactions: their states at the coordinators, and what partitions know of them (KIP-664). */
+import { addTo } from '../../src/base/maps.ts'
 import { DescribeProducers } from '../../src/protocol/apis/describe-producers.ts'
 import { DescribeTransactions } from '../../src/protocol/apis/describe-transactions.ts'
 import { InitProducerId } from '../../src/protocol/apis/init-producer-id.ts'
 import { ListTransactions } from '../../src/protocol/apis/list-transactions.ts'
 import { WriteTxnMarkers } from '../../src/protocol/apis/write-txn-markers.ts'
 import { BrokerRefused, expectNoError, KafkaError, missingFromResponse } from '../base/errors.ts'
-import { addTo, groupByTopic, partitionName, type TopicPartition } from '../base/partition.ts'
+import { groupByTopic, partitionName, type TopicPartition } from '../base/partition.ts'
 import type { Cluster } from '../connection/cluster.ts'
 import { listTopics } from './admin-topics.ts'
 import { checkReadOptions } from './lenient-options.ts'

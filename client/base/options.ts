@@ -2,6 +2,7 @@
  * Refuses options that do not exist. Plain JavaScript, and options that are built elsewhere, get no error from a
  * compiler, and an ignored option may mean records in plain text or in the wrong place.
  */
+import { editDistance } from '../../src/base/edit-distance.ts'
 import { describeValue } from './describe-value.ts'
 import { InvalidArgument } from './errors.ts'
 
@@ -81,7 +82,7 @@ function nearestName(name: string, known: readonly string[]): string | undefined
   const other = otherNames[plain]?.find((option) => known.includes(option))
   if (other !== undefined) return other
   const [nearest] = known
-    .map((option) => ({ option, distance: distanceOf(plain, simplify(option)) }))
+    .map((option) => ({ option, distance: editDistance(plain, simplify(option)) }))
     .filter(({ distance }) => distance <= Math.max(2, plain.length / 3))
     .sort((a, b) => a.distance - b.distance)
   return nearest?.option
@@ -90,18 +91,4 @@ function nearestName(name: string, known: readonly string[]): string | undefined
 /** Kafka's name 'group.id' and 'groupId' are the same. */
 function simplify(name: string): string {
   return name.toLowerCase().replace(/[._-]|ms$/g, '')
-}
-
-/** The number of characters to change, add or remove (Levenshtein). */
-function distanceOf(a: string, b: string): number {
-  let row = Array.from({ length: b.length + 1 }, (_, i) => i)
-  for (let i = 1; i <= a.length; i++) {
-    const next = [i]
-    for (let j = 1; j <= b.length; j++) {
-      const replaced = (row[j - 1] ?? 0) + (a[i - 1] === b[j - 1] ? 0 : 1)
-      next.push(Math.min(replaced, (row[j] ?? 0) + 1, (next[j - 1] ?? 0) + 1))
-    }
-    row = next
-  }
-  return row[b.length] ?? 0
 }

@@ -1,4 +1,5 @@
 /** A partition by topic and number. */
+import { groupBy } from '../../src/base/maps.ts'
 import { describeValue } from './describe-value.ts'
 import { InvalidArgument } from './errors.ts'
 
@@ -19,16 +20,7 @@ export function toTopicPartition({ topic, partition }: TopicPartition): TopicPar
 
 /** Groups items by topic, which is how most requests list partitions. */
 export function groupByTopic<T extends TopicPartition>(items: Iterable<T>): Map<string, T[]> {
-  const topics = new Map<string, T[]>()
-  for (const item of items) addTo(topics, item.topic, item)
-  return topics
-}
-
-/** Appends to the list under `key`, which is created when it is absent. */
-export function addTo<K, V>(lists: Map<K, V[]>, key: K, value: V): void {
-  const list = lists.get(key)
-  if (list === undefined) lists.set(key, [value])
-  else list.push(value)
+  return groupBy(items, ({ topic }) => topic)
 }
 
 /** @throws InvalidArgument */

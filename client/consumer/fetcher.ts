@@ -5,10 +5,10 @@
  */
 
 import { messageOf } from '../../src/base/errors.ts'
+import { addTo } from '../../src/base/maps.ts'
 import type { CancellationScope } from '../base/cancellation-scope.ts'
 import { channels } from '../base/diagnostics.ts'
 import { asKafkaError, KafkaError, NoOffset, readError, refused } from '../base/errors.ts'
-import { addTo } from '../base/partition.ts'
 import { ScheduledTask } from '../base/scheduled-task.ts'
 import type { ConnectionPurpose } from '../connection/broker-pool.ts'
 import type { Cluster } from '../connection/cluster.ts'

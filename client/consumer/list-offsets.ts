@@ -1,9 +1,10 @@
 /** Looks up the offsets of positions with ListOffsets, which only the leader of a partition serves. */
+import { addTo } from '../../src/base/maps.ts'
 import { ListOffsets } from '../../src/protocol/apis/list-offsets.ts'
 import { type KafkaError, readError } from '../base/errors.ts'
 import { checkPosition, type Isolation, type PartitionOffset, type Position } from '../base/offsets.ts'
 import { checkList, checkWholeNumber } from '../base/options.ts'
-import { addTo, groupByTopic, partitionName, type TopicPartition } from '../base/partition.ts'
+import { groupByTopic, partitionName, type TopicPartition } from '../base/partition.ts'
 import type { Cluster } from '../connection/cluster.ts'
 
 /** ListOffsets takes the end and the beginning as special timestamps. */

@@ -1,7 +1,8 @@
 /** Heartbeats assign partitions by topic id. This finds their names. */
+import { addTo } from '../../src/base/maps.ts'
 import { Metadata } from '../../src/protocol/apis/metadata.ts'
 import { asKafkaError } from '../base/errors.ts'
-import { addTo, type TopicPartition } from '../base/partition.ts'
+import type { TopicPartition } from '../base/partition.ts'
 import type { Cluster } from '../connection/cluster.ts'
 import type { PartitionId } from './member-session.ts'
 

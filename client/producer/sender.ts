@@ -4,10 +4,10 @@
  * requests at a time. Batches keep growing while those are in flight, so a slow broker causes larger batches
  * instead of more requests.
  */
+import { addTo } from '../../src/base/maps.ts'
 import { Produce } from '../../src/protocol/apis/produce.ts'
 import type { CancellationScope } from '../base/cancellation-scope.ts'
 import { asKafkaError, type KafkaError, UnsupportedVersion } from '../base/errors.ts'
-import { addTo } from '../base/partition.ts'
 import { ScheduledTask } from '../base/scheduled-task.ts'
 import { type Cluster, isMissingTopic } from '../connection/cluster.ts'
 import type { Connection } from '../connection/connection.ts'

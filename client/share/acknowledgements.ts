@@ -1,6 +1,6 @@
 /** Acknowledgements as ShareFetch and ShareAcknowledge carry them. */
+import { addTo } from '../../src/base/maps.ts'
 import { acknowledgeType } from '../../src/protocol/apis/share-acknowledge.ts'
-import { addTo } from '../base/partition.ts'
 import type { PartitionId } from '../consumer/member-session.ts'
 import type { OffsetRange } from './acquired-records.ts'
 import type { RecordLock } from './record-lock.ts'

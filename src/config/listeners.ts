@@ -42,6 +42,7 @@ const reservedNames = ['HTTP', 'REGISTRY']
 
 export const usesTls = ({ protocol }: Pick<Listener, 'protocol'>): boolean => protocol.endsWith('SSL')
 export const usesSasl = ({ protocol }: Pick<Listener, 'protocol'>): boolean => protocol.startsWith('SASL')
+/** Whether the host means "all interfaces", which can be listened on but not connected to. */
 export const isWildcard = (host: string): boolean => host === '0.0.0.0' || host === '::' || host === ''
 
 export const formatHostPort = ({ host, port }: HostPort): string =>

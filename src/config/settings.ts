@@ -2,6 +2,7 @@
  * The settings in force. Values come as text from the configuration file, the environment, flags and
  * AlterConfigs, and are checked against table.ts. Reading the file and the environment is up to the caller.
  */
+import { editDistance } from '../base/edit-distance.ts'
 import { heapShares, type StateKind } from './heap-shares.ts'
 import { isKafkaOnly, kafkaOnlyFault, kafkaOnlyTlsFault } from './kafka-settings.ts'
 import { defaultKnobs, type Knobs } from './knobs.ts'
@@ -288,25 +289,12 @@ export function mostSimilar(name: string, names: Iterable<string>): string | nul
   let best: string | null = null
   let bestDistance = 4
   for (const known of names) {
-    const distance = editDistance(name, known, bestDistance)
+    if (Math.abs(name.length - known.length) >= bestDistance) continue
+    const distance = editDistance(name, known)
     if (distance < bestDistance) {
       best = known
       bestDistance = distance
     }
   }
   return best
-}
-
-function editDistance(a: string, b: string, bound: number): number {
-  if (Math.abs(a.length - b.length) >= bound) return bound
-  let previous = Array.from({ length: b.length + 1 }, (_, i) => i)
-  for (let i = 1; i <= a.length; i++) {
-    const current = [i]
-    for (let j = 1; j <= b.length; j++) {
-      const substitution = (previous[j - 1] ?? 0) + (a[i - 1] === b[j - 1] ? 0 : 1)
-      current.push(Math.min(substitution, (previous[j] ?? 0) + 1, (current[j - 1] ?? 0) + 1))
-    }
-    previous = current
-  }
-  return previous[b.length] ?? bound
 }

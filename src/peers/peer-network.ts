@@ -35,6 +35,7 @@
 import { assert } from '../base/assert.ts'
 import { Faulted, Refused } from '../base/errors.ts'
 import type { RequestOrigin } from '../base/request-origin.ts'
+import { isWildcard } from '../config/listeners.ts'
 import { EventLimiter } from '../io/event-limiter.ts'
 import type { PeerSecret } from '../io/secret-file.ts'
 import type { Connection, Timer, World } from '../io/world.ts'
@@ -343,6 +344,3 @@ export class PeerNetwork implements Outbox, Forwarding, PeerConnectionsOwner, Pe
     this.#scheduleCheck()
   }
 }
-
-/** Whether the host means "all interfaces", which can be listened on but not connected to. */
-const isWildcard = (host: string) => host === '0.0.0.0' || host === '::' || host === ''

@@ -17,7 +17,7 @@ import {
 } from '../../protocol/notation.ts'
 import { changeCodec } from '../change-codec.ts'
 import { type ShareChange, shareChangeKinds } from '../share-state/changes.ts'
-import type { TopicPartitions } from './commands.ts'
+import type { CommitOffsetsCommand, TopicPartitions } from './commands.ts'
 import type { GroupMembership, StoredMember } from './group.ts'
 import { type ModernChange, modernChangeKinds } from './modern/changes.ts'
 
@@ -33,16 +33,7 @@ export type GroupChange =
       readonly groupId: string
       readonly committedMs: number
       readonly expireMs: number
-      readonly topics: readonly {
-        readonly name: string
-        readonly topicId: string
-        readonly partitions: readonly {
-          readonly index: number
-          readonly offset: number
-          readonly leaderEpoch: number
-          readonly metadata: string
-        }[]
-      }[]
+      readonly topics: CommitOffsetsCommand['topics']
     }
   | { readonly type: 'offsetsDeleted'; readonly groupId: string; readonly topics: TopicPartitions }
   /** Offsets that are pending until the transaction ends. */

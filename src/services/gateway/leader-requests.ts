@@ -1,10 +1,12 @@
 /** Sends requests for the partitions of one topic to their leaders, and follows them through elections. */
+
 import type { CancellationScope } from '../../../client/base/cancellation-scope.ts'
 import { KafkaError, refused } from '../../../client/base/errors.ts'
 import type { ClientSettings } from '../../../client/base/settings.ts'
 import { BrokerPool } from '../../../client/connection/broker-pool.ts'
 import type { Connection } from '../../../client/connection/connection.ts'
 import { errorName } from '../../base/error-codes.ts'
+import { addTo } from '../../base/maps.ts'
 import { zeroUuid } from '../../base/uuid.ts'
 import { Metadata } from '../../protocol/apis/metadata.ts'
 import { type Gateway, type KnownTopic, localAddress } from './gateway.ts'
@@ -70,9 +72,7 @@ export class LeaderRequests {
     const groups = new Map<number, Part[]>()
     for (const part of parts) {
       const leader = this.#gateway.topics.leaderOf(topic.id, part.partition).leaderId
-      const group = groups.get(leader) ?? []
-      group.push(part)
-      groups.set(leader, group)
+      addTo(groups, leader, part)
     }
     return groups
   }

@@ -1,5 +1,5 @@
 /** The option `security` of `startCluster`: a short way to what `settings` and an admin client can set up, too. */
-import type { AclOperation } from '../../../protocol/acl.ts'
+import { type AclOperation, supportedOperations } from '../../../protocol/acl.ts'
 import { type Check, is, ofType, required } from '../check-options.ts'
 
 export const passwordMechanisms = ['PLAIN', 'SCRAM-SHA-256', 'SCRAM-SHA-512'] as const
@@ -56,19 +56,7 @@ export const quotaNames = {
 } as const
 
 const operations = is.listOf(
-  is.oneOf([
-    'All',
-    'Read',
-    'Write',
-    'Create',
-    'Delete',
-    'Alter',
-    'Describe',
-    'ClusterAction',
-    'DescribeConfigs',
-    'AlterConfigs',
-    'IdempotentWrite',
-  ]),
+  is.oneOf([...new Set(['All', ...supportedOperations.Topic, ...supportedOperations.Cluster])]),
 )
 
 /** Adds to `check` that of each list of options at least one is set. */
