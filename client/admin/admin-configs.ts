@@ -112,6 +112,16 @@ export async function alterConfigs(
 }
 
 /** Only the broker itself knows its own configs. */
+/** Returns a positive number from the configs; null if the brokers lack that config, or do not tell it. */
+export async function numericConfig(
+  cluster: Cluster,
+  resource: ConfigResource,
+  name: string,
+): Promise<number | null> {
+  const entries = await cluster.bestEffort((brief) => describeConfigs(brief, resource, [name]))
+  return Number(entries?.[0]?.value) || null
+}
+
 function targetOf(resource: ConfigResource): RequestTarget {
   checkOptions('resource', resource, ['type', 'name'])
   if (!Object.hasOwn(resourceTypes, resource.type))

@@ -5,8 +5,6 @@
  */
 
 import type { Acl, AclFilter } from '../../src/protocol/acl.ts'
-import { DescribeLogDirs } from '../../src/protocol/apis/describe-log-dirs.ts'
-import { expectNoError } from '../base/errors.ts'
 import type { CommittedOffset, PartitionOffset, Position } from '../base/offsets.ts'
 import { checkOptions } from '../base/options.ts'
 import type { TopicPartition } from '../base/partition.ts'
@@ -20,6 +18,7 @@ import { alterConfigs, type ConfigEntry, type ConfigResource, describeConfigs } 
 import * as features from './admin-features.ts'
 import * as groups from './admin-groups.ts'
 import { type ElectionType, electLeaders, transferLeadership } from './admin-leaders.ts'
+import { type LogDir, logDirsOf } from './admin-log-dirs.ts'
 import {
   describeQuorum,
   describeQuorums,
@@ -47,14 +46,7 @@ export interface ClusterDescription {
   readonly brokers: readonly BrokerMetadata[]
 }
 
-export interface LogDir {
-  readonly nodeId: number
-  readonly path: string
-  readonly partitions: readonly (TopicPartition & { readonly bytes: number })[]
-  /** The size of the volume; -1 when the broker does not send it. */
-  readonly totalBytes: number
-  readonly usableBytes: number
-}
+export type { LogDir }
 
 /**
  * Options for all calls of an `Admin`. A single call can have its own: `client.admin({ timeoutMs: 500
@@ -442,28 +434,12 @@ export class Admin {
     })
   }
 
+  /** @internal For `lograft cluster rebalance`, which plans and starts moves with the code of `decommission`. */
+  withCluster<T>(call: (cluster: Cluster) => Promise<T>): Promise<T> {
+    return this.#run('rebalance', call)
+  }
+
   get #waitOptions(): { timeoutMs: number | undefined } {
     return { timeoutMs: this.#options.timeoutMs }
   }
-}
-
-function logDirsOf(cluster: Cluster, nodeId: number): Promise<LogDir[]> {
-  return cluster.retry(`log dirs of broker ${nodeId}`, async () => {
-    const response = await cluster.request(nodeId, DescribeLogDirs, { topics: null })
-    expectNoError(response.errorCode, `log dirs of broker ${nodeId}`)
-    return response.results.map((row) => {
-      expectNoError(row.errorCode, `log dir ${row.logDir} of broker ${nodeId}`)
-      return {
-        nodeId,
-        path: row.logDir,
-        partitions: row.topics.flatMap(({ name, partitions }) =>
-          partitions
-            .filter(({ isFutureKey }) => !isFutureKey)
-            .map((p) => ({ topic: name, partition: p.partitionIndex, bytes: p.partitionSize })),
-        ),
-        totalBytes: row.totalBytes,
-        usableBytes: row.usableBytes,
-      }
-    })
-  })
 }

@@ -1,12 +1,20 @@
 /** Decommissions a broker: moves its replicas to other brokers, a few at a time, and then unregisters it. */
-import { KafkaError, PartialFailure } from '../base/errors.ts'
+import { addedBy, type Move } from '../../src/planner/plan.ts'
+import { KafkaError } from '../base/errors.ts'
 import { partitionName } from '../base/partition.ts'
 import type { Cluster } from '../connection/cluster.ts'
-import { partitionsOf } from '../connection/metadata.ts'
 import { describeBalancer, nullWithoutBalancer } from './admin-balancer.ts'
 import { unregisterBroker } from './admin-quorum.ts'
-import { alterPartitionReassignments, listPartitionReassignments } from './admin-reassignments.ts'
-import { type PlacedPartition, type PlannedMove, planDecommission } from './decommission-plan.ts'
+import {
+  type ClusterLayout,
+  type LaidOutPartition,
+  readLayout,
+  replicasAfter,
+  replicasBefore,
+} from './cluster-layout.ts'
+import { planDecommission } from './decommission-plan.ts'
+import { failuresOf, MoveExecutor } from './move-executor.ts'
+import { planBrokers, readDisks, unknownDisks } from './move-planning.ts'
 import { partitionNames, pollUntilNone, type WaitOptions } from './polling.ts'
 
 export interface DecommissionOptions extends WaitOptions {
@@ -23,7 +31,7 @@ export interface DecommissionOptions extends WaitOptions {
  * Resolves when the broker has no replicas and is unregistered. A call after an interruption continues the
  * work.
  * @throws KafkaError BROKER_ID_NOT_REGISTERED; INVALID_REPLICATION_FACTOR before anything has moved, when too
- * few other brokers are left; LEADER_NOT_AVAILABLE when partitions without a leader are left;
+ * few other brokers are left or have disk space; LEADER_NOT_AVAILABLE when partitions without a leader are left;
  * REASSIGNMENT_IN_PROGRESS when something else keeps moving a partition back; REQUEST_TIMED_OUT when the moves make no
  * progress
  */
@@ -32,83 +40,58 @@ export async function decommission(
   nodeId: number,
   options: DecommissionOptions,
 ): Promise<void> {
-  const what = `decommission of broker ${nodeId}`
   const drain = new Drain(cluster, nodeId, options.concurrentMoves ?? options.waveSize ?? 20)
-  do {
-    const leaderless = new LeaderlessCheck(cluster, what)
-    await pollUntilNone(cluster, what, options, async () => {
-      const held = await drain.moveReplicas()
-      leaderless.check(held)
-      return held
-    })
-  } while (!(await drain.tryUnregister()))
+  do await pollUntilNone(cluster, drain.what, options, () => drain.moveReplicas())
+  while (!(await drain.tryUnregister()))
 }
 
-interface HeldPartition extends PlacedPartition {
-  /** -1 when the partition has no leader. */
-  readonly leader: number
-}
-
-interface StartedMoves {
-  /** The replicas of each move, the latest last. */
-  readonly targets: readonly (readonly number[])[]
-  readonly lastAtMs: number
-}
-
-/** How long a broker's metadata may lag behind the controller: usually, and at most. */
-const usualLagMs = 2_000
-const lagMaxMs = 20_000
+/** How long a broker's metadata may usually lag behind the controller. */
+const lagMs = 2_000
+const disksMaxAgeMs = 30_000
 /** The number of requests that may be refused because another command has changed the cluster in the meantime. */
 const conflictsMax = 5
 
-/** Empties one broker. Nothing marks it as leaving, so other commands may place replicas on it meanwhile. */
+/** Empties one broker. Other commands may place replicas on it meanwhile, so every poll makes a new plan. */
 class Drain {
+  readonly what: string
   readonly #cluster: Cluster
   readonly #nodeId: number
-  readonly #concurrentMoves: number
-  readonly #started = new Map<string, StartedMoves>()
-  /** The replicas of the broker's partitions at the previous poll. */
-  #previous = new Map<string, string>()
+  readonly #executor: MoveExecutor
+  /** The targets of each partition's earlier moves. If it has returned, they are probably being decommissioned too. */
+  readonly #tried = new Map<string, number[]>()
+  #disks = { ...unknownDisks, atMs: -Infinity }
+  #leaderlessSince = Infinity
   #conflicts = 0
 
   constructor(cluster: Cluster, nodeId: number, concurrentMoves: number) {
+    this.what = `decommission of broker ${nodeId}`
     this.#cluster = cluster
     this.#nodeId = nodeId
-    this.#concurrentMoves = concurrentMoves
+    this.#executor = new MoveExecutor(cluster, concurrentMoves)
   }
 
-  /**
-   * Starts as many moves as `concurrentMoves` permits. Returns the partitions of which the broker still has a replica.
-   */
-  async moveReplicas(): Promise<HeldPartition[]> {
-    const balancer = await nullWithoutBalancer(describeBalancer(this.#cluster))
-    const ongoing = new Map(
-      (await listPartitionReassignments(this.#cluster, null)).map((move) => [partitionName(move), move]),
-    )
-    const { brokers, topics } = await this.#metadata()
-    // The replicas that each partition will have. A move to the broker is reversed by the plan.
-    const placed = partitionsOf(topics.values()).map(({ topic, partition, leader, replicas }) => {
-      const name = partitionName({ topic, partition })
-      const move = ongoing.get(name)
-      return {
-        ...{ topic, partition, name },
-        leader: brokers.some(({ nodeId }) => nodeId === leader) ? leader : -1,
-        isHeld: replicas.includes(this.#nodeId) || move?.replicas.includes(this.#nodeId) === true,
-        replicas: move?.replicas.filter((id) => !move.removing.includes(id)) ?? replicas,
-        tried: this.#started.get(name)?.targets ?? [],
-      }
-    })
-    const held = placed.filter(({ isHeld }) => isHeld)
-    const stale = new Set(held.filter((one) => !ongoing.has(one.name) && this.#mayBeStale(one)))
-    this.#previous = new Map(held.map(({ name, replicas }) => [name, replicas.join()]))
-    const current = placed.filter((one) => !stale.has(one))
-    // Skip leaderless partitions: their move could be neither completed nor cancelled, and would block `log repair`.
-    const led = new Map(held.filter(({ leader }) => leader >= 0).map((one) => [one.name, one]))
-    const moves = planDecommission(this.#nodeId, brokers, current, balancer?.brokers).filter((move) =>
-      led.has(partitionName(move)),
-    )
-    const movingCount = [...led.values()].filter(({ replicas }) => !replicas.includes(this.#nodeId)).length
-    await this.#start(moves.slice(0, Math.max(0, this.#concurrentMoves - movingCount)), brokers.length)
+  /** Starts as many moves as it may. Returns the partitions of which the broker still has a replica. */
+  async moveReplicas(): Promise<LaidOutPartition[]> {
+    const [cluster, executor] = [this.#cluster, this.#executor]
+    if (cluster.clock.monotonic() - this.#disks.atMs >= disksMaxAgeMs)
+      this.#disks = { ...(await readDisks(cluster)), atMs: cluster.clock.monotonic() }
+    const balancer = await nullWithoutBalancer(describeBalancer(cluster))
+    const layout = await executor.refresh()
+    // The plan starts from the replicas that each partition will have, and so reverses a move to the broker.
+    const partitions = [...layout.partitions].map(([name, one]) => ({
+      ...one,
+      replicas: replicasAfter(one),
+      bytes: this.#disks.sizes.get(name) ?? 0,
+      isPinned: executor.mayBeStale(one, lagMs),
+      avoided: this.#tried.get(name) ?? [],
+    }))
+    const brokers = planBrokers(layout, balancer?.brokers ?? [], this.#disks)
+    const held = this.#heldIn(layout)
+    const running = held
+      .map((one) => ({ ...one, from: replicasBefore(one), to: replicasAfter(one) }))
+      .filter((move) => executor.hasLeader(move) && !move.to.includes(this.#nodeId))
+    await this.#start(executor.choose(planDecommission(this.#nodeId, brokers, partitions), running))
+    this.#checkLeaders(held)
     return held
   }
 
@@ -118,94 +101,52 @@ class Drain {
       await unregisterBroker(this.#cluster, this.#nodeId)
       return true
     } catch (cause) {
-      const partitions = partitionsOf((await this.#metadata()).topics.values())
-      if (partitions.some(({ replicas }) => replicas.includes(this.#nodeId))) return false
-      if (hasCode(cause, 'INVALID_REQUEST') && ++this.#conflicts <= conflictsMax) return false
+      if (this.#heldIn(await readLayout(this.#cluster)).length > 0) return false
+      if (this.#toleratesConflict(failuresOf(cause), 'INVALID_REQUEST')) return false
       throw cause
     }
   }
 
-  #metadata() {
-    return this.#cluster.retry('topics', () => this.#cluster.metadata.fetch(null, false))
-  }
-
-  /**
-   * The metadata may show a move that the controller does not list, because it has just begun or ended. A plan from
-   * those replicas would raise the replication factor, so they must be the same in two polls.
-   */
-  #mayBeStale(partition: PlacedPartition): boolean {
-    const name = partitionName(partition)
-    if (this.#previous.get(name) !== partition.replicas.join()) return true
-    const started = this.#started.get(name)
-    if (started === undefined) return false
-    const lagMs = partition.replicas.length === started.targets.at(-1)?.length ? usualLagMs : lagMaxMs
-    return this.#cluster.clock.monotonic() - started.lastAtMs < lagMs
+  #heldIn({ partitions }: ClusterLayout): LaidOutPartition[] {
+    return [...partitions.values()].filter(
+      (one) => one.replicas.includes(this.#nodeId) || one.reassignment?.replicas.includes(this.#nodeId),
+    )
   }
 
   /** Ignores topics that were deleted in the meantime. After a target was removed, a later poll chooses another one. */
-  async #start(moves: readonly PlannedMove[], brokerCount: number): Promise<void> {
-    if (moves.length === 0) return
+  async #start(moves: readonly Move[]): Promise<void> {
     for (const move of moves) {
-      const targets = [...(this.#started.get(partitionName(move))?.targets ?? []), move.to]
-      if (targets.length > brokerCount) throw keepsReturning(this.#nodeId, move)
-      this.#started.set(partitionName(move), { targets, lastAtMs: this.#cluster.clock.monotonic() })
-    }
-    try {
-      await alterPartitionReassignments(
-        this.#cluster,
-        moves.map(({ topic, partition, to }) => ({ topic, partition, replicas: to })),
+      const tried = [...(this.#tried.get(partitionName(move)) ?? []), ...addedBy(move)]
+      this.#tried.set(partitionName(move), tried)
+      if (tried.length <= this.#executor.layout.brokers.size) continue
+      throw new KafkaError(
+        'REASSIGNMENT_IN_PROGRESS',
+        `${this.what}: another command keeps moving ${partitionName(move)} back to it`,
+        { advice: 'let that command finish; if it is a decommission too, check that enough brokers remain' },
       )
-    } catch (cause) {
-      const errors = (cause instanceof PartialFailure ? cause.errors : [cause]).filter(
-        (error) => !hasCode(error, 'UNKNOWN_TOPIC_OR_PARTITION'),
-      )
-      if (errors.length === 0) return
-      const isConflict = errors.every((error) => hasCode(error, 'INVALID_REPLICA_ASSIGNMENT'))
-      if (!isConflict || ++this.#conflicts > conflictsMax) throw cause
     }
-  }
-}
-
-const hasCode = (error: unknown, code: string): boolean => error instanceof KafkaError && error.code === code
-
-function keepsReturning(nodeId: number, move: PlannedMove): KafkaError {
-  return new KafkaError(
-    'REASSIGNMENT_IN_PROGRESS',
-    `decommission of broker ${nodeId}: another command keeps moving ${partitionName(move)} back to it`,
-    { advice: 'let that command finish; if it is a decommission too, check that enough brokers remain' },
-  )
-}
-
-/** A partition without a leader cannot move, because there is no replica to copy it from. */
-class LeaderlessCheck {
-  readonly #cluster: Cluster
-  readonly #what: string
-  #since = Infinity
-
-  constructor(cluster: Cluster, what: string) {
-    this.#cluster = cluster
-    this.#what = what
+    await this.#executor.start(moves).catch((cause: unknown) => {
+      const errors = failuresOf(cause).filter(({ code }) => code !== 'UNKNOWN_TOPIC_OR_PARTITION')
+      if (errors.length > 0 && !this.#toleratesConflict(errors, 'INVALID_REPLICA_ASSIGNMENT')) throw cause
+    })
   }
 
-  /**
-   * @throws KafkaError LEADER_NOT_AVAILABLE when only leaderless partitions have been left for half of
-   * `callTimeoutMs`
-   */
-  check(held: readonly HeldPartition[]): void {
-    const { clock, settings } = this.#cluster
-    const now = clock.monotonic()
-    if (held.length === 0 || held.some(({ leader }) => leader >= 0)) this.#since = Infinity
-    else this.#since = Math.min(this.#since, now)
-    if (now - this.#since < settings.callTimeoutMs / 2) return
-    throw new KafkaError(
-      'LEADER_NOT_AVAILABLE',
-      `${this.#what}: the remaining partitions have no leader (${partitionNames(held)})`,
-      {
-        retriable: true,
-        advice:
-          'start the brokers that have replicas of these partitions, or delete their topics. If the replicas are ' +
-          'lost, restore the partitions first (docs/recovery.md)',
-      },
-    )
+  #toleratesConflict(errors: readonly KafkaError[], conflictCode: string): boolean {
+    return errors.every(({ code }) => code === conflictCode) && ++this.#conflicts <= conflictsMax
+  }
+
+  /** @throws KafkaError when only partitions without a leader to copy from have been left for half of `callTimeoutMs` */
+  #checkLeaders(held: readonly LaidOutPartition[]): void {
+    const now = this.#cluster.clock.monotonic()
+    const isStuck = held.length > 0 && !held.some((one) => this.#executor.hasLeader(one))
+    this.#leaderlessSince = isStuck ? Math.min(this.#leaderlessSince, now) : Infinity
+    if (now - this.#leaderlessSince < this.#cluster.settings.callTimeoutMs / 2) return
+    const message = `${this.what}: the remaining partitions have no leader (${partitionNames(held)})`
+    throw new KafkaError('LEADER_NOT_AVAILABLE', message, {
+      retriable: true,
+      advice:
+        'start the brokers that have replicas of these partitions, or delete their topics. If the replicas are ' +
+        'lost, restore the partitions first (docs/recovery.md)',
+    })
   }
 }

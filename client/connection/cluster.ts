@@ -93,6 +93,15 @@ export class Cluster {
     return new Cluster(this.settings, this, scope)
   }
 
+  /** Runs a call whose result the caller can do without. Resolves with null if it is refused, or does not succeed soon. */
+  bestEffort<T>(call: (cluster: Cluster) => Promise<T>): Promise<T | null> {
+    const timeoutMs = Math.min(5_000, this.settings.callTimeoutMs / 4)
+    return this.runInScope('call', { timeoutMs }, call).catch((cause: unknown) => {
+      this.settings.logger.debug({}, `continuing after an error: ${asKafkaError(cause).message}`)
+      return null
+    })
+  }
+
   /** Runs a call that `signal` can abort and whose retries end after `timeoutMs`. */
   async runInScope<T>(
     what: string,

@@ -1,10 +1,14 @@
 /** The planner's working copy of a cluster: where each replica will be, and where one may go. Pure. */
+
 import { hostOf } from '../base/hosts.ts'
+import { addTo } from '../base/maps.ts'
 import type { Steps } from '../base/steps.ts'
+import type { DiskBudget } from './disk-budget.ts'
 
 export interface PlanBroker {
   readonly nodeId: number
-  readonly rack: string | null
+  /** undefined when it is not known, as a client does not know it of a broker that is down. */
+  readonly rack: string | null | undefined
   readonly hostName?: string | undefined
   /** Whether the plan moves all replicas off this broker. A broker that the layout does not list counts as leaving. */
   readonly isLeaving?: boolean
@@ -12,16 +16,6 @@ export interface PlanBroker {
   readonly isDown?: boolean
   /** Absent: it has space for everything. */
   readonly space?: DiskBudget
-}
-
-/** In bytes. A negative limit refuses even an empty partition. */
-export interface DiskBudget {
-  /** What the broker may receive. */
-  readonly softLimit: number
-  /** What it may receive of replicas that have to move and fit nowhere else. */
-  readonly hardLimit: number
-  /** What it should give away. */
-  readonly excess: number
 }
 
 export interface PlanPartition {
@@ -35,16 +29,13 @@ export interface PlanPartition {
   readonly traffic?: number
   /** It stays as it is, and counts for the load of its brokers. */
   readonly isPinned?: boolean
+  /** An evacuation chooses these brokers last. */
+  readonly avoided?: readonly number[]
 }
 
-export interface PartitionDraft {
-  readonly topic: string
-  readonly partition: number
+export interface PartitionDraft extends Required<Omit<PlanPartition, 'replicas'>> {
   readonly from: readonly number[]
   to: readonly number[]
-  readonly bytes: number
-  readonly traffic: number
-  readonly isPinned: boolean
 }
 
 export type Limit = 'softLimit' | 'hardLimit'
@@ -76,16 +67,15 @@ export class PlannedLayout {
     this.brokers = staying.map(({ nodeId }) => nodeId).sort((a, b) => a - b)
     this.#staying = new Set(this.brokers)
     this.#down = new Set(brokers.filter(({ isDown }) => isDown === true).map(({ nodeId }) => nodeId))
-    for (const { nodeId: id, rack, hostName, space } of brokers)
+    for (const { nodeId: id, rack = null, hostName, space } of brokers)
       this.#sites.set(id, { host: hostOf({ id, hostName }), rack: isRacked ? rack : null, space })
   }
 
   *add(partitions: readonly PlanPartition[]): Steps<void> {
-    for (const { topic, partition, replicas, bytes = 0, traffic = 0, isPinned = false } of partitions) {
-      const draft = { topic, partition, from: replicas, to: replicas, bytes, traffic, isPinned }
-      const ofTopic = this.topics.get(topic) ?? []
-      ofTopic.push(draft)
-      this.topics.set(topic, ofTopic)
+    for (const one of partitions) {
+      const { topic, partition, replicas, bytes = 0, traffic = 0, isPinned = false, avoided = [] } = one
+      const draft = { topic, partition, from: replicas, to: replicas, bytes, traffic, isPinned, avoided }
+      addTo(this.topics, topic, draft)
       this.drafts.push(draft)
       this.#count(draft, 1)
       yield
@@ -143,10 +133,14 @@ export class PlannedLayout {
     )
   }
 
-  /** Orders two brokers as holders of a replica: the one with fewer of its topic, and then of all topics, is first. */
-  compareLoad({ topic }: PartitionDraft, a: number, b: number): number {
-    const inTopic = this.#inTopic.get(topic)
-    return (inTopic?.of(a) ?? 0) - (inTopic?.of(b) ?? 0) || this.#overall.of(a) - this.#overall.of(b)
+  /** Orders two brokers as holders of a replica: by disk space, then by the replicas of its topic, then of all topics. */
+  compareLoad(draft: PartitionDraft, a: number, b: number): number {
+    const inTopic = this.#inTopic.get(draft.topic)
+    return (
+      Number(this.fits(draft, b, 'softLimit')) - Number(this.fits(draft, a, 'softLimit')) ||
+      (inTopic?.of(a) ?? 0) - (inTopic?.of(b) ?? 0) ||
+      this.#overall.of(a) - this.#overall.of(b)
+    )
   }
 
   move(draft: PartitionDraft, from: number, to: number): void {

@@ -1,5 +1,5 @@
 /**
- * Plans where replicas move, for `lograft cluster rebalance` and for the balancer. Pure. No move puts two replicas of a
+ * Plans where replicas move, for the balancer, `rebalance` and `decommission`. Pure. No move puts two replicas of a
  * partition on one host, or leaves it with fewer replicas. docs/internals/balancer.md has the reasons.
  */
 
@@ -15,9 +15,10 @@ import { evenOutTraffic, preferLeader } from './leader-traffic.ts'
  *     disks      moves the largest replicas off the brokers that have an excess
  *     replicas   evacuates too; spreads each partition over hosts and racks, each topic over brokers, and all replicas
  *     leaders    spreads the preferred leaders of each topic, and of all topics, which copies nothing
+ *     successors does so only for the partitions whose preferred leader is leaving
  *     traffic    spreads the preferred leaders by what producers write
  */
-export type Aim = 'evacuate' | 'disks' | 'replicas' | 'leaders' | 'traffic'
+export type Aim = 'evacuate' | 'disks' | 'replicas' | 'leaders' | 'successors' | 'traffic'
 
 export interface Goal {
   readonly brokers: readonly PlanBroker[]
@@ -50,7 +51,9 @@ export function* planMoves(partitions: readonly PlanPartition[], goal: Goal): St
     yield* placeEach(layout, unplaced, (draft) => spreadOverDomains(layout, draft, replicationFactor))
     yield* evenOutReplicas(layout, unplaced)
   }
-  if (aims.includes('leaders')) yield* evenOutLeaders(layout)
+  if (aims.includes('leaders')) yield* evenOutLeaders(layout, () => true)
+  if (aims.includes('successors'))
+    yield* evenOutLeaders(layout, ({ from }) => !layout.isStaying(from[0] ?? -1))
   if (aims.includes('traffic')) yield* evenOutTraffic(layout)
   const plan = { moves: [] as Move[], unplaced: [] as Move[] }
   for (const draft of layout.drafts) {
@@ -89,12 +92,12 @@ function* placeEach(
 function evacuate(layout: PlannedLayout, draft: PartitionDraft): boolean {
   for (const leaving of layout.leaving(draft.to)) {
     const others = draft.to.filter((id) => id !== leaving)
-    const isTight = (id: number): number => Number(!layout.fits(draft, id, 'softLimit'))
+    const isAvoided = (id: number): number => Number(draft.avoided.includes(id))
     const target = lowest(
       layout.brokers.filter((id) => layout.onHost(others, id) === 0 && layout.fits(draft, id, 'hardLimit')),
       (a, b) =>
+        isAvoided(a) - isAvoided(b) ||
         layout.inRack(others, a) - layout.inRack(others, b) ||
-        isTight(a) - isTight(b) ||
         layout.compareLoad(draft, a, b),
     )
     if (target !== undefined) layout.move(draft, leaving, target)
@@ -125,18 +128,20 @@ function* relieveDisks(layout: PlannedLayout): Steps<void> {
 
 /**
  * Replaces replicas that are on leaving brokers, on a shared host or in a crowded rack, and adds those of a higher
- * factor. Returns false, and changes nothing, when there are too few hosts.
+ * factor. Returns false, and changes nothing, when too few hosts have disk space.
  */
 function spreadOverDomains(layout: PlannedLayout, draft: PartitionDraft, factor: number): boolean {
   const before = draft.to
-  const isAlone = (id: number): boolean => layout.onHost(before, id) === 1 && layout.inRack(before, id) <= 1
-  if (before.length >= factor && before.every((id) => layout.isStaying(id) && isAlone(id))) return true
+  const mustMove =
+    before.length < factor || before.some((id) => !layout.isStaying(id) || layout.onHost(before, id) > 1)
+  if (!mustMove && before.every((id) => layout.inRack(before, id) <= 1)) return true
+  const limit = mustMove ? 'hardLimit' : 'softLimit'
   const chosen: number[] = []
   const isNew = (id: number): number => Number(!before.includes(id))
   layout.place(draft, [])
   while (chosen.length < Math.max(factor, before.length)) {
     const next = lowest(
-      layout.brokers.filter((id) => layout.onHost(chosen, id) === 0 && layout.fits(draft, id, 'softLimit')),
+      layout.brokers.filter((id) => layout.onHost(chosen, id) === 0 && layout.fits(draft, id, limit)),
       (a, b) =>
         layout.inRack(chosen, a) - layout.inRack(chosen, b) ||
         isNew(a) - isNew(b) ||
@@ -169,10 +174,10 @@ function* evenOutReplicas(layout: PlannedLayout, unplaced: ReadonlySet<Partition
   }
 }
 
-function evenOutLeaders(layout: PlannedLayout): Steps<void> {
+function evenOutLeaders(layout: PlannedLayout, mayChange: (draft: PartitionDraft) => boolean): Steps<void> {
   return evenOut(layout.topics, layout.brokers, {
     holders: ({ to }) => to.slice(0, 1),
-    canMove: (draft, from, to) => !draft.isPinned && to !== from && draft.to.includes(to),
+    canMove: (draft, from, to) => !draft.isPinned && mayChange(draft) && to !== from && draft.to.includes(to),
     move: (draft, _from, to) => preferLeader(draft, to),
     isPlanned: (draft) => !isSameOrder(draft.from, draft.to),
   })

@@ -1,5 +1,4 @@
 import t from 'tap'
-import type { PlacedPartition } from '../../client/admin/decommission-plan.ts'
 import { partitionName } from '../../client/base/partition.ts'
 import { groupBy } from '../../src/base/maps.ts'
 import { runSteps } from '../../src/base/steps.ts'
@@ -28,13 +27,13 @@ const rotated = (topic: string, partitions: number, factor: number, brokers: num
     replicas: Array.from({ length: factor }, (_, at) => ((start + partition + at) % brokers) + 1),
   }))
 
-function rebalance(before: readonly PlacedPartition[], goal: RebalanceGoal) {
+function rebalance(before: readonly PlanPartition[], goal: RebalanceGoal) {
   const moves = planRebalance(before, goal)
   const targets = new Map(moves.map((move) => [partitionName(move), move.to]))
   const after = before.map((one) => ({ ...one, replicas: targets.get(partitionName(one)) ?? one.replicas }))
-  const replicas = (of: readonly PlacedPartition[]) =>
+  const replicas = (of: readonly PlanPartition[]) =>
     goal.brokers.map(({ nodeId }) => of.filter((one) => one.replicas.includes(nodeId)).length)
-  const leaders = (of: readonly PlacedPartition[]) =>
+  const leaders = (of: readonly PlanPartition[]) =>
     goal.brokers.map(({ nodeId }) => of.filter((one) => one.replicas[0] === nodeId).length)
   const topics = [...groupBy(after, ({ topic }) => topic).values()]
   return { moves, after, topics, replicas, leaders, copies: moves.flatMap(addedBy).length }

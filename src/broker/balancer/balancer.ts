@@ -4,6 +4,7 @@
  * cache. It runs no timer while it is off and has no drain or move to finish.
  * @see docs/internals/balancer.md
  */
+
 import { Refused } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'
 import type { Steps } from '../../base/steps.ts'
@@ -11,6 +12,7 @@ import { TaskScope } from '../../io/task-scope.ts'
 import type { MoveReplicas } from '../../machines/cluster/commands.ts'
 import { featureLevels, isEnabled, levelTooLow } from '../../machines/cluster/features.ts'
 import { balancerMoves, type ClusterState, historyOf, type Topic } from '../../machines/cluster/state.ts'
+import { headroomOf } from '../../planner/disk-budget.ts'
 import { addedBy } from '../../planner/plan.ts'
 import { balancerCalls } from '../../protocol/peer/balancer-calls.ts'
 import type { Leaders } from '../cluster/leaders.ts'
@@ -23,7 +25,6 @@ import {
   type BalancerDecision,
   type BrokerView,
   decide,
-  headroomOf,
   type PartitionView,
   type ReasonedMove,
 } from './policy.ts'

@@ -1,15 +1,12 @@
 /** Decides what the balancer does next, and why it does nothing. Pure. docs/internals/balancer.md has the reasons. */
+
 import { countHosts, hostOf, sharingHost } from '../../base/hosts.ts'
 import type { Steps } from '../../base/steps.ts'
 import type { MoveReason } from '../../machines/cluster/state.ts'
-import { type DiskBudget, type PlanBroker, type PlanPartition, Tally } from '../../planner/layout.ts'
+import { type DiskBudget, type DiskUsage, diskBudget, noSpace } from '../../planner/disk-budget.ts'
+import { type PlanBroker, type PlanPartition, Tally } from '../../planner/layout.ts'
 import { type Aim, addedBy, type Move, planMoves } from '../../planner/plan.ts'
 import { type BrokerPresence, isConnected } from './presence.ts'
-
-export interface DiskUsage {
-  readonly totalBytes: number
-  readonly freeBytes: number
-}
 
 export interface BrokerView {
   readonly id: number
@@ -21,7 +18,7 @@ export interface BrokerView {
   readonly disk: DiskUsage | null
 }
 
-export interface PartitionView extends Required<Omit<PlanPartition, 'isPinned'>> {
+export interface PartitionView extends Required<Omit<PlanPartition, 'isPinned' | 'avoided'>> {
   /** The reassignment in progress. `replicas` is its target. */
   readonly reassignment: {
     readonly by: 'operator' | 'balancer' | 'repair'
@@ -55,15 +52,6 @@ export interface BalancerDecision {
   readonly obstacles: readonly string[]
   /** So many hosts are down that their replicas and controllers are not replaced. */
   readonly isMassOutage: boolean
-}
-
-/** A disk is relieved to this many percentage points below the threshold, and is not filled beyond that. */
-const marginPercent = 5
-const headroomBytesMax = 16 * 2 ** 30
-
-/** The free space that no move uses, however urgent. */
-export function headroomOf({ totalBytes }: DiskUsage): number {
-  return Math.min(totalBytes / 10, headroomBytesMax)
 }
 
 /** Plans for the most urgent aim that has something to do. */
@@ -226,19 +214,10 @@ class Planner {
 
 function budgetOf(broker: BrokerView, percent: number, { incoming, outgoing }: Census): DiskBudget {
   const { disk, presence, isDraining } = broker
-  if (disk === null || !isConnected(presence) || isDraining)
-    return { softLimit: -1, hardLimit: -1, excess: 0 }
-  const used = disk.totalBytes - disk.freeBytes
-  const lowMark = (disk.totalBytes * (percent - marginPercent)) / 100
-  const hardLimit = disk.freeBytes - headroomOf(disk) - incoming.of(hostOf(broker))
-  const softLimit = Math.min(hardLimit, lowMark - used - incoming.of(hostOf(broker)))
-  const remaining = used - outgoing.of(hostOf(broker))
-  return {
-    // A broker that may be flapping gets only what no other can take.
-    softLimit: presence === 'up' ? softLimit : -1,
-    hardLimit,
-    excess: remaining > (disk.totalBytes * percent) / 100 ? remaining - lowMark : 0,
-  }
+  if (disk === null || !isConnected(presence) || isDraining) return noSpace
+  const budget = diskBudget(disk, percent, incoming.of(hostOf(broker)), outgoing.of(hostOf(broker)))
+  // A broker that may be flapping gets only what no other can take.
+  return presence === 'up' ? budget : { ...budget, softLimit: -1 }
 }
 
 function describeUnsteady({ id, presence }: BrokerView): string {

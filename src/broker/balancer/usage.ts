@@ -4,12 +4,12 @@ import { Faulted, Refused } from '../../base/errors.ts'
 import type { LoopBudget } from '../../io/loop-budget.ts'
 import { usedBytesOf } from '../../io/used-bytes.ts'
 import type { World } from '../../io/world.ts'
+import type { DiskUsage } from '../../planner/disk-budget.ts'
 import { Tally } from '../../planner/layout.ts'
 import { balancerCalls } from '../../protocol/peer/balancer-calls.ts'
 import type { PeerCalls } from '../cluster/peer-calls.ts'
 import type { HostedPartitions } from '../partitions/hosted-partitions.ts'
 import { keyOf } from '../partitions/partition-table.ts'
-import type { DiskUsage } from './policy.ts'
 
 export interface UsageReportsOptions {
   readonly world: Pick<World, 'clock' | 'disk'>

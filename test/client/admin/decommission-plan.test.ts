@@ -1,25 +1,23 @@
 /** Where the replicas of a decommissioned broker move. */
 import t from 'tap'
-import {
-  type PlacedPartition,
-  type PlannedMove,
-  planDecommission,
-} from '../../../client/admin/decommission-plan.ts'
+import { planDecommission } from '../../../client/admin/decommission-plan.ts'
 import { KafkaError } from '../../../client/base/errors.ts'
+import type { PlanPartition } from '../../../src/planner/layout.ts'
+import type { Move } from '../../../src/planner/plan.ts'
 
 const broker = (nodeId: number, rack: string | null = null) => ({ nodeId, rack })
-const placed = (topic: string, ...placements: number[][]): PlacedPartition[] =>
+const placed = (topic: string, ...placements: number[][]): PlanPartition[] =>
   placements.map((replicas, partition) => ({ topic, partition, replicas }))
 
 /** Applies the moves to the partitions. */
-function after(partitions: readonly PlacedPartition[], moves: readonly PlannedMove[]): PlacedPartition[] {
+function after(partitions: readonly PlanPartition[], moves: readonly Move[]): PlanPartition[] {
   return partitions.map((place) => {
     const move = moves.find(({ topic, partition }) => topic === place.topic && partition === place.partition)
     return move === undefined ? place : { ...place, replicas: move.to }
   })
 }
 
-function count(partitions: readonly PlacedPartition[], counts: (replicas: readonly number[]) => number[]) {
+function count(partitions: readonly PlanPartition[], counts: (replicas: readonly number[]) => number[]) {
   const tally: Record<number, number> = {}
   for (const { replicas } of partitions) {
     for (const id of counts(replicas)) tally[id] = (tally[id] ?? 0) + 1
@@ -27,7 +25,7 @@ function count(partitions: readonly PlacedPartition[], counts: (replicas: readon
   return tally
 }
 
-t.test('replicas move to the broker with the fewest replicas and none of the partition', async (t) => {
+t.test('replicas move to the broker with the fewest of their topic and none of the partition', async (t) => {
   const partitions = [...placed('a', [1, 2], [2, 3], [3, 1]), ...placed('b', [4])]
   const moves = planDecommission(
     1,
@@ -35,10 +33,18 @@ t.test('replicas move to the broker with the fewest replicas and none of the par
     partitions,
   )
   t.strictSame(moves, [
-    { topic: 'a', partition: 0, from: [1, 2], to: [2, 4] },
-    { topic: 'a', partition: 2, from: [3, 1], to: [3, 2] },
+    { topic: 'a', partition: 0, from: [1, 2], to: [4, 2] },
+    { topic: 'a', partition: 2, from: [3, 1], to: [3, 4] },
   ])
-  t.strictSame(planDecommission(9, [broker(1), broker(2)], partitions), [], 'a broker without replicas')
+  t.strictSame(
+    planDecommission(
+      9,
+      [1, 2, 3, 4].map((id) => broker(id)),
+      partitions,
+    ),
+    [],
+    'a broker without replicas',
+  )
 })
 
 t.test('replicas and preferred leaders stay balanced', async (t) => {
@@ -67,7 +73,7 @@ t.test('replicas and preferred leaders stay balanced', async (t) => {
 t.test('replicas of a partition are placed in different racks if all brokers have one', async (t) => {
   const racked = [broker(1, 'a'), broker(2, 'a'), broker(3, 'b'), broker(4, 'b'), broker(5, 'c')]
   const partitions = placed('t', [1, 3], [3, 1], [4, 5, 1])
-  const newcomers = (moves: readonly PlannedMove[]) =>
+  const newcomers = (moves: readonly Move[]) =>
     moves.flatMap(({ from, to }) => to.filter((id) => !from.includes(id)))
   t.strictSame(
     newcomers(planDecommission(1, racked, partitions)),
@@ -111,6 +117,6 @@ t.test('too few brokers', async (t) => {
 
 t.test('a partition that has returned moves to a broker that was not tried', async (t) => {
   const brokers = [1, 2, 3, 4, 5].map((id) => broker(id))
-  const returned = { topic: 'orders', partition: 0, replicas: [1, 2, 4], tried: [[1, 2, 5]] }
+  const returned = { topic: 'orders', partition: 0, replicas: [1, 2, 4], avoided: [5] }
   t.match(planDecommission(4, brokers, [returned, ...placed('other', [3], [3])]), [{ to: [1, 2, 3] }])
 })

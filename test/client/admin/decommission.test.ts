@@ -1,8 +1,15 @@
 // @integration waits for real reassignments
 /** A decommission that meets other commands and partitions that cannot move. */
+
 import t from 'tap'
+import { Client } from '../../../client/client.ts'
 import { partitionsOf } from '../../../client/connection/metadata.ts'
+import { errorCode } from '../../../src/base/error-codes.ts'
+import { DescribeLogDirs } from '../../../src/protocol/apis/describe-log-dirs.ts'
+import { rebalance } from '../../../src/tools/cli/rebalance/rebalance.ts'
 import { RealTimeCluster } from '../../support/real-time-cluster.ts'
+import { clusterFor } from '../../testkit/embedded/fixture.ts'
+import { Interceptor } from '../interceptor.ts'
 
 for (const leaving of [
   [4, 5],
@@ -45,3 +52,44 @@ t.test('a partition without a leader is left as it is, so that it can be repaire
   })
   t.strictSame(await admin.listPartitionReassignments(), [])
 })
+
+const withoutDisks = {
+  'is denied': { errorCode: errorCode('CLUSTER_AUTHORIZATION_FAILED'), results: [] },
+  'has no sizes of disks': { errorCode: 0, results: [{ errorCode: 0, logDir: '/data', topics: [] }] },
+}
+for (const [name, response] of Object.entries(withoutDisks)) {
+  t.test(`rebalance and decommission work when DescribeLogDirs ${name}`, async (t) => {
+    const { bootstrap } = await clusterFor(t, { nodes: 4 })
+    const interceptor = new Interceptor()
+    interceptor.on(DescribeLogDirs, async () => response)
+    await using client = new Client({ bootstrap, transport: interceptor.transport })
+    const admin = client.admin()
+    await admin.createTopics([{ name: 'orders', partitions: 4, replicationFactor: 1 }])
+    const observer = {
+      planned: async () => {},
+      progressed: async () => {},
+      warn: (text: string) => t.fail(text),
+    }
+    const context = {
+      client,
+      clock: interceptor.transport.clock,
+      signal: new AbortController().signal,
+      observer,
+    }
+    t.match(
+      await rebalance(context, {
+        topic: ['orders'],
+        replicationFactor: 3,
+        concurrentMoves: 4,
+        stallTimeout: 60,
+      }),
+      { moved: 4 },
+    )
+    await admin.decommission(4)
+    for (const { replicas } of partitionsOf(await admin.describeTopics(['orders'])))
+      t.strictSame(
+        replicas.toSorted((a, b) => a - b),
+        [1, 2, 3],
+      )
+  })
+}

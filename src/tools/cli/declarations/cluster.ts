@@ -85,10 +85,10 @@ cluster would otherwise soon transfer the leadership back.`,
     .addHelpText(
       'after',
       `
-Each replica moves to a broker with few replicas, on a host and if possible in a rack without
-another replica of the partition. If too few hosts are left, the command fails before anything
-moves. The broker may be up or down. After an interruption, the same command continues the work. A
-lograft cluster never accepts the broker's id again.
+Each replica moves where a drain would put it: to a broker with disk space and few replicas, on a
+host and if possible in a rack without another replica of the partition. If too few hosts are left
+or have space, the command fails before anything moves. The broker may be up or down. After an
+interruption, the same command continues the work. A lograft cluster never accepts its id again.
 
 A partition without a leader stays, and the command fails when the others have moved: restore it, or
 delete its topic. Until the command completes, new topics and other commands may still place
@@ -186,9 +186,9 @@ rebalance that was killed.
 In order of priority, the plan puts the replicas of each partition on different hosts and in as many
 racks as possible (if every broker has broker.rack), spreads each topic evenly, and spreads all
 replicas evenly. Without hosts and racks, brokers then differ by at most one replica, per topic and
-in total. Leaders are spread as evenly as the replicas allow. Draining brokers are excluded. The
-plan is refused if a broker would grow by more than its free disk space, or if a broker with
-replicas is down and not excluded.
+in total. Leaders are spread as evenly as the replicas allow. Draining brokers are excluded, and a
+nearly full disk receives only replicas that have to move. The plan is refused if these fit nowhere,
+or if a broker with replicas is down and not excluded.
 
 If a broker fails during the run, the moves that need it wait and the others continue. SIGTERM, an
 error, or a reassignment or decommission that starts meanwhile stops the command as Ctrl-C does.

@@ -1,14 +1,14 @@
-/** Decides which moves of a plan start next, from the layout of the cluster. Pure. */
+/** Follows the moves of a fixed plan, and notices when another command invalidates it. */
+
+import type { ClusterLayout, LaidOutPartition } from '../../../../client/admin/cluster-layout.ts'
+import type { MoveExecutor } from '../../../../client/admin/move-executor.ts'
 import { partitionNames } from '../../../../client/admin/polling.ts'
 import { partitionName } from '../../../../client/base/partition.ts'
 import { addedBy, isSameOrder } from '../../../planner/plan.ts'
 import { CommandError } from '../errors.ts'
 import { brokerNames } from '../format.ts'
-import type { ClusterLayout, LaidOutPartition } from './layout.ts'
 import type { SizedMove } from './proposal.ts'
 
-/** The limit on moves that only change the preferred leader. They complete at once, so it only bounds a request. */
-const reordersMax = 200
 /** A broker's metadata may lag behind the controller for this long. */
 const laggingMs = 10_000
 
@@ -16,18 +16,17 @@ export class MoveQueue {
   readonly done: SizedMove[] = []
   /** The moves that were dropped because their topics were deleted. */
   readonly dropped: SizedMove[] = []
-  readonly #concurrentMoves: number
+  readonly #executor: MoveExecutor
   #waiting: readonly SizedMove[]
-  /** The running moves, each with the deadline by which the metadata must show it; Infinity until it is accepted. */
-  readonly #running = new Map<SizedMove, number>()
+  readonly #running = new Map<SizedMove, 'due' | 'accepted'>()
   /** The partitions that nobody should have moved so far, as they were when the plan was made. */
   readonly #untouched: Map<string, LaidOutPartition>
 
-  constructor(moves: readonly SizedMove[], concurrentMoves: number, layout: ClusterLayout) {
-    this.#concurrentMoves = concurrentMoves
+  constructor(moves: readonly SizedMove[], executor: MoveExecutor) {
+    this.#executor = executor
     this.#waiting = moves.filter(({ isResumed }) => !isResumed)
-    for (const move of moves) if (move.isResumed) this.#running.set(move, Infinity)
-    this.#untouched = new Map([...layout.partitions].filter(([, one]) => one.reassignment === undefined))
+    for (const move of moves) if (move.isResumed) this.#running.set(move, 'due')
+    this.#untouched = new Map([...executor.layout.partitions].filter(([, one]) => !one.reassignment))
   }
 
   get running(): SizedMove[] {
@@ -39,32 +38,33 @@ export class MoveQueue {
   }
 
   /**
-   * Returns the moves to request now. They are returned again until `accepted` is called.
+   * Starts the next moves after `prepare`. If that fails, the next call requests them again.
    * @throws CommandError when something else moves partitions, which invalidates the plan
    */
-  advance(layout: ClusterLayout, nowMs: number): SizedMove[] {
+  async advance(prepare: (running: readonly SizedMove[]) => Promise<void>): Promise<void> {
+    const layout = await this.#executor.refresh()
     for (const [name, before] of this.#untouched) {
       const now = layout.partitions.get(name)
       if (now?.topicId !== before.topicId) continue
       if (now.reassignment !== undefined || !isSameOrder(now.replicas, before.replicas))
         throw interference(now)
     }
-    for (const [move, dueMs] of this.#running) {
+    for (const [move, state] of this.#running) {
       const now = this.#find(move, layout)
       if (now === undefined) this.#running.delete(move)
-      else if (now.reassignment !== undefined) this.#running.set(move, Math.max(dueMs, nowMs + laggingMs))
+      else if (now.reassignment !== undefined) continue
       else if (isSameOrder(now.replicas, move.to)) {
         this.#running.delete(move)
         this.done.push(move)
-      } else if (nowMs > dueMs) throw interference(move)
+      } else if (state === 'accepted' && !this.#executor.mayBeStale(now, laggingMs)) throw interference(move)
     }
     // Start nothing while resumed moves run. They may belong to a decommission, whose next moves then reveal it.
     if (!this.running.some(({ isResumed }) => isResumed)) this.#startWaiting(layout)
-    return this.running.filter((move) => this.#running.get(move) === Infinity)
-  }
-
-  accepted(moves: readonly SizedMove[], nowMs: number): void {
-    for (const move of moves) this.#running.set(move, nowMs + laggingMs)
+    const due = this.running.filter((move) => this.#running.get(move) === 'due')
+    if (due.length === 0) return
+    await prepare(this.running)
+    await this.#executor.start(due)
+    for (const move of due) this.#running.set(move, 'accepted')
   }
 
   /** Names what is left, and what it may wait for. */
@@ -73,7 +73,7 @@ export class MoveQueue {
     const down = new Set(
       rest.flatMap(({ from, to }) => [...from, ...to]).filter((id) => !layout.brokers.has(id)),
     )
-    const leaderless = rest.filter((move) => layout.partitions.get(partitionName(move))?.leader === -1)
+    const leaderless = rest.filter((move) => !this.#executor.hasLeader(move))
     return [
       `waiting for ${partitionNames(rest)}`,
       ...(down.size > 0 ? [`down: ${brokerNames([...down])}`] : []),
@@ -82,22 +82,15 @@ export class MoveQueue {
   }
 
   #startWaiting(layout: ClusterLayout): void {
-    const copying = this.running.filter((move) => addedBy(move).length > 0).length
-    const free = {
-      copies: this.#concurrentMoves - copying,
-      reorders: reordersMax - (this.#running.size - copying),
-    }
-    this.#waiting = this.#waiting.filter((move) => {
-      const now = this.#find(move, layout)
-      if (now === undefined) return false
-      const kind = addedBy(move).length > 0 ? 'copies' : 'reorders'
-      const needed = kind === 'copies' ? move.to : []
-      if (free[kind] <= 0 || now.leader < 0 || !needed.every((id) => layout.brokers.has(id))) return true
-      free[kind]--
-      this.#running.set(move, Infinity)
+    const waiting = this.#waiting.filter((move) => this.#find(move, layout) !== undefined)
+    const ready = waiting.filter(
+      (move) => addedBy(move).length === 0 || move.to.every((id) => layout.brokers.has(id)),
+    )
+    for (const move of this.#executor.choose(ready, this.running)) {
+      this.#running.set(move, 'due')
       this.#untouched.delete(partitionName(move))
-      return false
-    })
+    }
+    this.#waiting = waiting.filter((move) => !this.#running.has(move))
   }
 
   /** Drops the move when its topic is gone, even if another one has its name. */

@@ -6,10 +6,9 @@
  * a marker, the rates are set after the first list, and they are removed before the last.
  */
 import type { Admin } from '../../../../client/admin/admin.ts'
-import type { PlannedMove } from '../../../../client/admin/decommission-plan.ts'
 import { KafkaError } from '../../../../client/base/errors.ts'
 import { groupBy } from '../../../base/maps.ts'
-import { addedBy } from '../../../planner/plan.ts'
+import { addedBy, type Move } from '../../../planner/plan.ts'
 import { CommandError } from '../errors.ts'
 
 const rates = ['leader.replication.throttled.rate', 'follower.replication.throttled.rate'] as const
@@ -65,7 +64,7 @@ export class MoveThrottle {
   }
 
   /** Throttles exactly these moves. */
-  async cover(moves: readonly PlannedMove[]): Promise<void> {
+  async cover(moves: readonly Move[]): Promise<void> {
     const copying = groupBy(
       moves.filter((move) => addedBy(move).length > 0),
       ({ topic }) => topic,
@@ -84,8 +83,8 @@ export class MoveThrottle {
     this.#wasRemoved = true
   }
 
-  async #list(topic: string, moves: readonly PlannedMove[]): Promise<void> {
-    const listOf = (brokers: (move: PlannedMove) => readonly number[]): string =>
+  async #list(topic: string, moves: readonly Move[]): Promise<void> {
+    const listOf = (brokers: (move: Move) => readonly number[]): string =>
       [...moves.flatMap((move) => brokers(move).map((id) => `${move.partition}:${id}`)), marker].join(',')
     const configs = { [lists[0]]: listOf(({ from }) => from), [lists[1]]: listOf(addedBy) }
     if (this.#listed.get(topic) === JSON.stringify(configs)) return

@@ -1,17 +1,21 @@
 /** Checks what an operator asks for against the cluster, plans it, and describes the outcome. Pure. */
-import type { LogDir } from '../../../../client/admin/admin.ts'
+
 import type { BalancedBroker } from '../../../../client/admin/admin-balancer.ts'
-import type { PlannedMove } from '../../../../client/admin/decommission-plan.ts'
+import {
+  type ClusterLayout,
+  type LaidOutPartition,
+  replicasAfter,
+  replicasBefore,
+} from '../../../../client/admin/cluster-layout.ts'
+import { countTargets, type Disks, planBrokers } from '../../../../client/admin/move-planning.ts'
 import { partitionNames } from '../../../../client/admin/polling.ts'
 import { partitionName } from '../../../../client/base/partition.ts'
-import { countHosts } from '../../../base/hosts.ts'
 import { runSteps } from '../../../base/steps.ts'
-import type { PlanBroker } from '../../../planner/layout.ts'
+import type { PlanBroker, PlanPartition } from '../../../planner/layout.ts'
 import { addedBy, type Move, planMoves } from '../../../planner/plan.ts'
 import { snapshotsTopicOf } from '../../../protocol/snapshot-format.ts'
 import { CommandError } from '../errors.ts'
-import { brokerNames, byteSize, count } from '../format.ts'
-import { type ClusterLayout, type LaidOutPartition, replicasAfter, replicasBefore } from './layout.ts'
+import { brokerNames, count } from '../format.ts'
 
 export interface RebalanceRequest {
   readonly topic?: readonly string[]
@@ -19,7 +23,7 @@ export interface RebalanceRequest {
   readonly replicationFactor?: number
 }
 
-export interface SizedMove extends PlannedMove {
+export interface SizedMove extends Move {
   readonly topicId: string
   /** The size of one replica. */
   readonly bytes: number
@@ -49,7 +53,7 @@ export interface Proposal {
 /** @param registered the hosts and drains of the brokers, if the cluster knows them @throws CommandError */
 export function propose(
   layout: ClusterLayout,
-  logDirs: readonly LogDir[],
+  disks: Disks,
   request: RebalanceRequest,
   registered: readonly BalancedBroker[] = [],
 ): Proposal {
@@ -63,29 +67,24 @@ export function propose(
     selected.flatMap(replicasAfter).filter((id) => !layout.brokers.has(id) && !exclude.includes(id)),
   )
   if (down.size > 0) throw brokersDown([...down].sort((a, b) => a - b))
-  const brokers = [...layout.brokers.values()]
-    .filter(({ nodeId }) => !exclude.includes(nodeId))
-    .map((broker) => ({
-      ...broker,
-      hostName: registered.find(({ nodeId }) => nodeId === broker.nodeId)?.hostName ?? '',
-    }))
+  const isStaying = ({ nodeId }: PlanBroker) => layout.brokers.has(nodeId) && !exclude.includes(nodeId)
+  const brokers = planBrokers(layout, registered, disks).filter(isStaying)
   const placed = partitions.map((one) => ({
     ...one,
     replicas: replicasAfter(one),
+    bytes: disks.sizes.get(partitionName(one)) ?? 0,
     isPinned: !topics.has(one.topic),
   }))
   const plan = runSteps(planMoves(placed, { brokers, replicationFactor, aims: ['replicas', 'leaders'] }))
   checkPlaced(plan.unplaced, brokers, replicationFactor ?? 1)
   const targets = new Map(plan.moves.map((move) => [partitionName(move), move.to]))
-  const sizes = sizesOf(logDirs)
   const outcomes = partitions.map((one): Outcome => {
     const name = partitionName(one)
     const to = targets.get(name) ?? replicasAfter(one)
     const leaderAfter = topics.has(one.topic) ? (to[0] ?? -1) : one.leader
-    return { ...one, from: replicasBefore(one), to, leaderAfter, bytes: sizes.get(name) ?? 0 }
+    return { ...one, from: replicasBefore(one), to, leaderAfter, bytes: disks.sizes.get(name) ?? 0 }
   })
   const loads = loadsOf(layout, outcomes)
-  checkDiskSpace(loads, logDirs)
   const unknown = (request.exclude ?? []).filter((id) => !loads.some(({ nodeId }) => nodeId === id))
   const unracked = brokers.filter(({ rack }) => rack === null).map(({ nodeId }) => nodeId)
   const warnings = unknown.map(
@@ -95,21 +94,17 @@ export function propose(
     warnings.push(`racks are ignored, because broker.rack is not set on ${brokerNames(unracked)}`)
   if (plan.unplaced.length > 0)
     warnings.push(`there are too few hosts to give each replica its own: ${partitionNames(plan.unplaced)}`)
+  const planned = placed.map((one) => ({ ...one, replicas: targets.get(partitionName(one)) ?? one.replicas }))
+  const full = shortOfSpace(planned, brokers)
+  if (full.length > 0)
+    warnings.push(`the replicas stay uneven, because disk space is short or unknown on ${brokerNames(full)}`)
   return {
     topics,
     moves: outcomes
       .filter(
         (one) => targets.has(partitionName(one)) || (one.reassignment !== undefined && topics.has(one.topic)),
       )
-      .map(({ topic, topicId, partition, from, to, bytes, reassignment }) => ({
-        topic,
-        topicId,
-        partition,
-        from,
-        to,
-        bytes,
-        isResumed: reassignment !== undefined,
-      })),
+      .map((one) => ({ ...one, isResumed: one.reassignment !== undefined })),
     elections: outcomes.filter(({ leader, leaderAfter }) => leader !== leaderAfter).length,
     brokers: loads,
     warnings,
@@ -120,7 +115,7 @@ export function bytesToCopy(moves: readonly SizedMove[]): number {
   return moves.reduce((sum, move) => sum + move.bytes * addedBy(move).length, 0)
 }
 
-interface Outcome extends LaidOutPartition, PlannedMove {
+interface Outcome extends LaidOutPartition, Move {
   readonly leaderAfter: number
   readonly bytes: number
 }
@@ -138,26 +133,26 @@ function selectTopics(
     : new Set([...named, ...named.map(snapshotsTopicOf).filter((name) => all.has(name))])
 }
 
+/** Returns the brokers that would receive further replicas after a plan, if disk space did not count. */
+function shortOfSpace(planned: readonly PlanPartition[], limited: readonly PlanBroker[]): number[] {
+  const brokers = limited.map(({ nodeId, rack, hostName }) => ({ nodeId, rack, hostName }))
+  return [...new Set(runSteps(planMoves(planned, { brokers, aims: ['replicas'] })).moves.flatMap(addedBy))]
+}
+
 /** Accepts only partitions that an operator has put on a shared host, and that need no other change. */
 function checkPlaced(unplaced: readonly Move[], brokers: readonly PlanBroker[], factor: number): void {
   const staying = new Set(brokers.map(({ nodeId }) => nodeId))
   const short = unplaced.find(({ from }) => from.length < factor || from.some((id) => !staying.has(id)))
   if (short === undefined) return
-  const hosts = countHosts(brokers.map(({ nodeId: id, hostName }) => ({ id, hostName })))
-  const unit = hosts === brokers.length ? 'broker' : 'host'
+  const { hosts, unit } = countTargets(brokers)
+  const needed = Math.max(factor, short.from.length)
   throw new CommandError(
-    `topic ${short.topic} needs ${count(Math.max(factor, short.from.length), 'replica')} of each partition, but only ` +
-      `${count(hosts, unit)} can hold them: start more ${unit}s first. Nothing was moved`,
+    hosts < needed
+      ? `topic ${short.topic} needs ${count(needed, 'replica')} of each partition, but only ` +
+          `${count(hosts, unit)} can hold them: start more ${unit}s first. Nothing was moved`
+      : `too few ${unit}s have free disk space for ${partitionName(short)}: enlarge their disks, or move fewer topics ` +
+          'with --topic. Nothing was moved',
   )
-}
-
-function sizesOf(logDirs: readonly LogDir[]): Map<string, number> {
-  const sizes = new Map<string, number>()
-  for (const replica of logDirs.flatMap(({ partitions }) => partitions)) {
-    const name = partitionName(replica)
-    sizes.set(name, Math.max(replica.bytes, sizes.get(name) ?? 0))
-  }
-  return sizes
 }
 
 function loadsOf({ brokers }: ClusterLayout, outcomes: readonly Outcome[]): BrokerLoad[] {
@@ -180,19 +175,6 @@ function loadsOf({ brokers }: ClusterLayout, outcomes: readonly Outcome[]): Brok
         bytesOut: bytesOf(before.filter(({ to }) => !to.includes(nodeId))),
       }
     })
-}
-
-function checkDiskSpace(loads: readonly BrokerLoad[], logDirs: readonly LogDir[]): void {
-  for (const { nodeId, bytesIn, bytesOut } of loads) {
-    const own = logDirs.filter((dir) => dir.nodeId === nodeId)
-    if (own.length === 0 || own.some(({ usableBytes }) => usableBytes < 0)) continue
-    const free = own.reduce((sum, { usableBytes }) => sum + usableBytes, 0)
-    if (bytesIn - bytesOut <= free) continue
-    throw new CommandError(
-      `broker ${nodeId} would grow by ${byteSize(bytesIn - bytesOut)}, but has ${byteSize(free)} of free disk space: ` +
-        'enlarge its disk, or move fewer topics with --topic. Nothing was moved',
-    )
-  }
 }
 
 /**

@@ -5,8 +5,12 @@
 
 import type { Admin } from '../../../../client/admin/admin.ts'
 import { nullWithoutBalancer } from '../../../../client/admin/admin-balancer.ts'
+import { availableLogDirs } from '../../../../client/admin/admin-log-dirs.ts'
+import { readLayout, replicasAfter } from '../../../../client/admin/cluster-layout.ts'
+import { failuresOf, MoveExecutor } from '../../../../client/admin/move-executor.ts'
+import { readDisks } from '../../../../client/admin/move-planning.ts'
 import { partitionNames } from '../../../../client/admin/polling.ts'
-import { KafkaError, PartialFailure } from '../../../../client/base/errors.ts'
+import { KafkaError } from '../../../../client/base/errors.ts'
 import { partitionName } from '../../../../client/base/partition.ts'
 import type { Client } from '../../../../client/client.ts'
 import { messageOf } from '../../../base/errors.ts'
@@ -15,7 +19,6 @@ import type { Clock } from '../../../io/world.ts'
 import { addedBy, isSameOrder } from '../../../planner/plan.ts'
 import { CommandError } from '../errors.ts'
 import { duration } from '../format.ts'
-import { type ClusterLayout, readLayout, replicasAfter } from './layout.ts'
 import { MoveQueue } from './move-queue.ts'
 import { MoveThrottle } from './move-throttle.ts'
 import { bytesToCopy, type Proposal, propose, type RebalanceRequest, type SizedMove } from './proposal.ts'
@@ -70,16 +73,19 @@ export async function rebalance(
 ): Promise<RebalanceResult | null> {
   const { client, signal, observer } = context
   const reader = client.admin({ signal })
-  const layout = await readLayout(reader)
+  const layout = await reader.withCluster(readLayout)
   const brokers = [...layout.brokers.keys()]
   const balancer = await nullWithoutBalancer(reader.describeBalancer())
-  const proposal = propose(layout, await reader.describeLogDirs(brokers), options, balancer?.brokers)
+  const proposal = propose(layout, await reader.withCluster(readDisks), options, balancer?.brokers)
   const throttle = new MoveThrottle(client.admin(), options.throttle)
   await throttle.inspect([...new Set([...layout.partitions.values()].map(({ topic }) => topic))], brokers)
   for (const warning of proposal.warnings) observer.warn(warning)
   await observer.planned(proposal)
   if (options.dryRun === true) return null
-  return await new Run(context, options, proposal, throttle, layout).complete()
+  return await client.admin().withCluster((cluster) => {
+    const executor = new MoveExecutor(cluster, options.concurrentMoves, layout)
+    return new Run(context, options, proposal, throttle, executor).complete()
+  })
 }
 
 class Run {
@@ -91,7 +97,7 @@ class Run {
   /** An admin client that the signal does not abort, as an abandoned move could start after it has been cancelled. */
   readonly #admin: Admin
   readonly #scope: TaskScope
-  #layout: ClusterLayout
+  readonly #executor: MoveExecutor
   /** What the new replicas of running moves hold, by partition. */
   #partial = { atMs: -Infinity, bytes: new Map<string, number>() }
 
@@ -100,14 +106,14 @@ class Run {
     options: ClusterRebalanceOptions,
     proposal: Proposal,
     throttle: MoveThrottle,
-    layout: ClusterLayout,
+    executor: MoveExecutor,
   ) {
     this.#context = context
     this.#options = options
     this.#proposal = proposal
     this.#throttle = throttle
-    this.#layout = layout
-    this.#queue = new MoveQueue(proposal.moves, options.concurrentMoves, layout)
+    this.#executor = executor
+    this.#queue = new MoveQueue(proposal.moves, executor)
     this.#admin = context.client.admin()
     this.#scope = new TaskScope(context.clock)
   }
@@ -139,7 +145,7 @@ class Run {
     let last = { atMs: clock.monotonic(), movesDone: -1, bytesCopied: 0 }
     for (let delayMs = pollMs.min; !queue.isEmpty; ) {
       this.#throwIfInterrupted()
-      const failure = await transientFailureOf(this.#advance())
+      const failure = await transientFailureOf(queue.advance((running) => this.#throttle.cover(running)))
       const progress = await this.#progress()
       await observer.progressed(progress)
       const atMs = clock.monotonic()
@@ -148,7 +154,7 @@ class Run {
       if (hasCompleted || progress.bytesCopied !== last.bytesCopied) last = { ...progress, atMs }
       if (atMs - last.atMs >= this.#options.stallTimeout * 1000) {
         throw new CommandError(
-          `no progress for ${duration(atMs - last.atMs)} (${failure?.message ?? queue.describeRest(this.#layout)}): ` +
+          `no progress for ${duration(atMs - last.atMs)} (${failure?.message ?? queue.describeRest(this.#executor.layout)}): ` +
             'check the brokers with lograft cluster status, and run this command again',
         )
       }
@@ -156,23 +162,10 @@ class Run {
     }
   }
 
-  async #advance(): Promise<void> {
-    const { clock } = this.#context
-    this.#layout = await readLayout(this.#admin)
-    const moves = this.#queue.advance(this.#layout, clock.monotonic())
-    if (moves.length === 0) return
-    await this.#throttle.cover(this.#queue.running)
-    await this.#admin.alterPartitionReassignments(
-      moves.map(({ topic, partition, to }) => ({ topic, partition, replicas: to })),
-    )
-    this.#queue.accepted(moves, clock.monotonic())
-  }
-
   async #progress(): Promise<RebalanceProgress> {
     const { done, dropped, running } = this.#queue
     const { moves } = this.#proposal
-    if (this.#context.clock.monotonic() - this.#partial.atMs >= pollMs.max)
-      await transientFailureOf(this.#measure(running))
+    if (this.#context.clock.monotonic() - this.#partial.atMs >= pollMs.max) await this.#measure(running)
     const partial = running.reduce(
       (sum, move) => sum + (this.#partial.bytes.get(partitionName(move)) ?? 0),
       0,
@@ -187,17 +180,17 @@ class Run {
   }
 
   async #measure(moves: readonly SizedMove[]): Promise<void> {
-    const { client, clock } = this.#context
+    const { cluster, layout } = this.#executor
     const added = new Map(moves.map((move) => [partitionName(move), addedBy(move)]))
-    const targets = [...added.values()].flat().filter((id) => this.#layout.brokers.has(id))
+    const targets = [...added.values()].flat().filter((id) => layout.brokers.has(id))
     const bytes = new Map<string, number>()
-    for (const { nodeId, partitions } of await client.admin({ timeoutMs: 3000 }).describeLogDirs(targets)) {
+    for (const { nodeId, partitions } of await availableLogDirs(cluster, targets)) {
       for (const replica of partitions) {
         const name = partitionName(replica)
         if (added.get(name)?.includes(nodeId)) bytes.set(name, (bytes.get(name) ?? 0) + replica.bytes)
       }
     }
-    this.#partial = { atMs: clock.monotonic(), bytes }
+    this.#partial = { atMs: this.#context.clock.monotonic(), bytes }
   }
 
   /** Elects the preferred leaders now. Brokers would do so only every leader.imbalance.check.interval.seconds. */
@@ -206,7 +199,7 @@ class Run {
     let best = { atMs: clock.monotonic(), left: Infinity }
     for (;;) {
       this.#throwIfInterrupted()
-      const { partitions, brokers } = await readLayout(this.#admin)
+      const { partitions, brokers } = await this.#executor.refresh()
       const misled = [...partitions.values()].filter(
         ({ topic, leader, replicas }) => this.#proposal.topics.has(topic) && leader !== replicas[0],
       )
@@ -232,7 +225,7 @@ class Run {
   /** Cancels this run's moves and then removes the throttle, in that order, so that none continues at full speed. */
   async #cleanUp(): Promise<void> {
     try {
-      const { partitions } = await readLayout(this.#admin)
+      const { partitions } = await this.#executor.refresh()
       const ongoing = this.#queue.running.filter((move) => {
         const now = partitions.get(partitionName(move))
         return now?.reassignment !== undefined && (move.isResumed || isSameOrder(replicasAfter(now), move.to))
@@ -278,12 +271,6 @@ class Run {
     const done = `${this.#queue.done.length} of ${this.#proposal.moves.length}`
     throw new CommandError(`interrupted after ${done} moves: run the same command to continue`)
   }
-}
-
-/** @throws `error` unless it is a KafkaError */
-function failuresOf(error: unknown): readonly KafkaError[] {
-  if (!(error instanceof KafkaError)) throw error
-  return error instanceof PartialFailure ? error.errors : [error]
 }
 
 /** Resolves with an error that an election or a deleted topic may have caused. @throws any other */
