@@ -62,7 +62,7 @@ export class CommitHistory {
     const { reader, target } = commit
     commit.state = 'stored'
     if (reader === null || !isSameTopic(commit, reader)) return
-    reader.committed = target.offset
+    reader.markCommitted(target.offset)
     markProcessed(commit)
   }
 
@@ -74,7 +74,7 @@ export class CommitHistory {
   resolve(commit: Commit, offset: number): void {
     const { reader, target } = commit
     if (reader === null || this.floorOf(reader) !== commit) return
-    reader.committed = offset
+    reader.markCommitted(offset)
     // A higher offset was committed before the application sought back, so it must not hold back later commits.
     if (offset > target.offset) this.#lastBegun.delete(reader.name)
     else this.#lastBegun.set(reader.name, { ...commit, target: { ...target, offset }, state: 'stored' })

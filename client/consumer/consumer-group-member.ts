@@ -4,8 +4,10 @@
  * and joins again with the same id.
  * @source KIP-848
  */
+
 import { ConsumerGroupDescribe } from '../../src/protocol/apis/consumer-group-describe.ts'
 import { ConsumerGroupHeartbeat } from '../../src/protocol/apis/consumer-group-heartbeat.ts'
+import { numericConfig } from '../admin/admin-configs.ts'
 import { asKafkaError, expectNoError, InvalidArgument } from '../base/errors.ts'
 import type { ConnectionPurpose } from '../connection/broker-pool.ts'
 import type { Cluster } from '../connection/cluster.ts'
@@ -36,6 +38,8 @@ export class ConsumerGroupMember implements Member, HeartbeatSender {
   readonly #session: MemberSession
   readonly #reconciler: Reconciler
   readonly #pollWatch: PollWatch
+  /** The group's settings as far as they are known; at first Kafka's defaults. */
+  readonly #timing = { intervalMs: 5_000, sessionMs: 45_000 }
   #reportedVersion = -1
   /** The member epoch in which the coordinator had nothing more to assign to this member. */
   #completeEpoch = -1
@@ -124,11 +128,29 @@ export class ConsumerGroupMember implements Member, HeartbeatSender {
       this.#membership.generationId = this.#session.epoch
       const { version } = this.#reconciler
       if (outcome.assignment !== null) this.#reconciler.assign(outcome.assignment)
+      this.#renewSession()
       this.#settings.extension?.heartbeatSucceeded?.()
       if (this.#reconciler.version !== version) this.#settings.extension?.rebalancing?.()
     }
     for (const resolve of this.#epochWaiters.splice(0, waiters)) resolve()
     if (outcome.type === 'fenced') await this.#losePartitions()
+  }
+
+  /**
+   * Heartbeats report their interval, but not the session timeout. The member looks that up only when the interval
+   * shows that the settings have changed, because few consumers may describe configs, and brokers log each denial.
+   */
+  #renewSession(): void {
+    const timing = this.#timing
+    if (timing.intervalMs !== this.#session.intervalMs) {
+      timing.intervalMs = this.#session.intervalMs
+      timing.sessionMs = Math.max(timing.sessionMs, 3 * timing.intervalMs)
+      const group = { type: 'group', name: this.#membership.groupId } as const
+      void numericConfig(this.#cluster, group, 'consumer.session.timeout.ms').then((sessionMs) => {
+        timing.sessionMs = sessionMs ?? timing.sessionMs
+      })
+    }
+    this.#listener.sessionRenewed(timing.sessionMs)
   }
 
   #losePartitions(): Promise<void> {

@@ -69,7 +69,8 @@ export interface ConsumerOptions extends HandlerOptions {
    * group.protocol: with 'consumer' (KIP-848) the coordinator assigns the partitions, and a rebalance interrupts only
    * those that move. `sessionTimeoutMs`, `heartbeatIntervalMs` and `assignors` belong to 'classic'. It is an error to
    * pass an option of the other protocol. 'consumer' needs Kafka 4.0; the group configs `consumer.session.timeout.ms`
-   * and `consumer.heartbeat.interval.ms` then apply.
+   * and `consumer.heartbeat.interval.ms` then apply. A member that is cut off stops after 45 s, or after the configured
+   * session timeout if the interval is not the default and the member has DescribeConfigs on its group.
    */
   readonly groupProtocol?: 'classic' | 'consumer'
   /** group.remote.assignor: the coordinator's assignor with groupProtocol 'consumer', 'uniform' or 'range'. */

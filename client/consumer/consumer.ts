@@ -334,8 +334,8 @@ export class Consumer implements AsyncIterable<ConsumerRecord> {
    * @throws InvalidArgument when a partition is not assigned to this consumer
    */
   pause(partitions: readonly TopicPartition[]): void {
-    for (const reader of partitions.map((partition) => this.#reader(partition))) reader.isPaused = true
-    this.#delivery.fetcher.wake()
+    const readers = partitions.map((partition) => this.#reader(partition))
+    this.#delivery.setPaused(readers, () => true)
   }
 
   /**
@@ -343,14 +343,12 @@ export class Consumer implements AsyncIterable<ConsumerRecord> {
    * @throws InvalidArgument when a partition was never assigned to this consumer
    */
   resume(partitions: readonly TopicPartition[]): void {
-    const readers = partitions.map((partition) =>
+    const readers = partitions.flatMap((partition) =>
       this.#delivery.revoked.wasRevoked(partitionName(partition))
-        ? this.#findReader(partition)
+        ? (this.#findReader(partition) ?? [])
         : this.#reader(partition),
     )
-    for (const reader of readers) if (reader !== undefined) reader.isPaused = false
-    this.#delivery.fetcher.wake()
-    this.#delivery.wake()
+    this.#delivery.setPaused(readers, () => false)
   }
 
   /**

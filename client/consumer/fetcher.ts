@@ -459,7 +459,7 @@ export class Fetcher {
       for (const found of await findStartPositions(this.#cluster, this.#settings, readers)) {
         const { reader, offset, leaderEpoch, isCommitted, isBeyondEnd } = found
         if (reader.version !== versions.get(reader)) continue
-        if (isCommitted) reader.committed = offset
+        if (isCommitted) reader.markCommitted(offset)
         if (isBeyondEnd) this.#resets.outOfRange(reader, offset, 'OFFSET_OUT_OF_RANGE')
         else reader.startAt(offset, leaderEpoch)
       }

@@ -39,6 +39,9 @@ const protocolType = 'consumer'
 /** After these errors the coordinator does not consider this client a member. */
 const membershipLost = new Set<string>(['UNKNOWN_MEMBER_ID', 'ILLEGAL_GENERATION'])
 
+/** The connection of a request: the shared one without a `purpose`. */
+type Route = { readonly purpose?: ConnectionPurpose }
+
 export class GroupMember implements Member {
   readonly #cluster: Cluster
   readonly #settings: ConsumerSettings
@@ -176,11 +179,12 @@ export class GroupMember implements Member {
   async #join(): Promise<void> {
     for (;;) {
       try {
-        const joined = await this.#requestJoin()
+        const joined = await this.#keepingSession(this.#requestJoin())
         this.#membership.memberId = joined.memberId
         this.#membership.generationId = joined.generationId
         const assignments = await this.#assignAsLeader(joined)
-        const assignment = await this.#requestSync(joined, assignments)
+        const assignment = await this.#keepingSession(this.#requestSync(joined, assignments))
+        this.#listener.sessionRenewed(this.#settings.sessionTimeoutMs)
         const { extension } = this.#settings
         const partitions = decodeAssignedPartitions(assignment).filter(
           (one) => extension?.accepts?.(one) ?? true,
@@ -328,7 +332,8 @@ export class GroupMember implements Member {
       if (this.#havePartitionCountsChanged() || this.#topics.names !== this.#joinedTopics) return false
       // Update the topics in the background, so that heartbeats do not wait for it.
       void this.#topics.tryUpdate()
-      const code = await this.#sendHeartbeat()
+      // Use the consumer's own connection: on the shared one, a throttled producer would delay heartbeats.
+      const code = await this.#sendHeartbeat({ purpose: this.#purpose })
       if (code === 'REBALANCE_IN_PROGRESS') return false
       if (membershipLost.has(code)) return true
     }
@@ -349,7 +354,7 @@ export class GroupMember implements Member {
    * Returns the code of the response, or of a retriable error: a coordinator that cannot be reached does not
    * end the membership, only the session timeout does.
    */
-  async #sendHeartbeat(): Promise<string> {
+  async #sendHeartbeat(route: Route): Promise<string> {
     try {
       const { groupInstanceId } = this.#settings
       const request = (version: number) => ({
@@ -358,11 +363,10 @@ export class GroupMember implements Member {
         memberId: this.#membership.memberId,
         ...(version >= 3 && { groupInstanceId }),
       })
-      // Use the consumer's own connection: on the shared one, a throttled producer would delay heartbeats.
-      const responded = this.#cluster.requestCoordinator(this.#groupId, Heartbeat, request, {
-        purpose: this.#purpose,
-      })
+      const responded = this.#cluster.requestCoordinator(this.#groupId, Heartbeat, request, route)
       const response = await this.#scope.race(responded)
+      if (response.errorCode === 0 || errorName(response.errorCode) === 'REBALANCE_IN_PROGRESS')
+        this.#listener.sessionRenewed(this.#settings.sessionTimeoutMs)
       if (response.errorCode !== 0) throw refused(response.errorCode, `group ${this.#groupId}`)
       this.#settings.extension?.heartbeatSucceeded?.()
       return 'NONE'
@@ -381,21 +385,27 @@ export class GroupMember implements Member {
     return isLost ? revoked : this.#withHeartbeats(revoked)
   }
 
-  /** Sends heartbeats while the application works. */
-  async #withHeartbeats(work: Promise<void>): Promise<void> {
-    let timer: Timer | null = null
-    const schedule = (): void => {
-      timer = this.#scope.setTimer(this.#settings.heartbeatIntervalMs, () => {
+  /**
+   * A cooperative member reads on while it waits for the others, which may take longer than a session. Its heartbeats
+   * use the shared connection then, because the pending request blocks its own.
+   */
+  #keepingSession<T>(response: Promise<T>): Promise<T> {
+    return this.#isCooperative && this.#owned.length > 0 ? this.#withHeartbeats(response, {}) : response
+  }
+
+  /** Sends heartbeats until the work is done. */
+  async #withHeartbeats<T>(work: Promise<T>, route: Route = { purpose: this.#purpose }): Promise<T> {
+    const schedule = (): Timer =>
+      this.#scope.setTimer(this.#settings.heartbeatIntervalMs, () => {
         // The next JoinGroup reports the same error.
-        this.#sendHeartbeat().catch(() => {})
-        schedule()
+        this.#sendHeartbeat(route).catch(() => {})
+        timer = schedule()
       })
-    }
-    schedule()
+    let timer = schedule()
     try {
-      await work
+      return await work
     } finally {
-      ;(timer as Timer | null)?.cancel()
+      timer.cancel()
     }
   }
 

@@ -38,10 +38,11 @@ const fencingCodes = new Set<string>(['FENCED_MEMBER_EPOCH', 'UNKNOWN_MEMBER_ID'
 export class MemberSession {
   memberId: string
   epoch: number = memberEpochs.join
+  /** The time from one heartbeat to the next. */
+  intervalMs = 0
   readonly #cluster: Cluster
   readonly #groupId: string
   readonly #sender: HeartbeatSender
-  #intervalMs = 0
   #needsFull = true
   #failures = 0
   /** The coordinator may count this client as a member. */
@@ -77,7 +78,7 @@ export class MemberSession {
       this.#failures = 0
       this.memberId = response.memberId ?? this.memberId
       this.epoch = response.memberEpoch
-      this.#intervalMs = response.heartbeatIntervalMs
+      this.intervalMs = response.heartbeatIntervalMs
       const assignment = response.assignment?.topicPartitions.flatMap(({ topicId, partitions }) =>
         partitions.map((partition) => ({ topicId, partition })),
       )
@@ -86,7 +87,7 @@ export class MemberSession {
       this.#cluster.scope.throwIfCancelled()
       if (this.#isClosed) return { type: 'noResponse' }
       const error = asKafkaError(cause)
-      this.#intervalMs = this.#cluster.retryDelayMs(error, this.#failures++)
+      this.intervalMs = this.#cluster.retryDelayMs(error, this.#failures++)
       if (error.retriable && this.#cluster.brokers.hasConnected) return { type: 'noResponse' }
       this.epoch = memberEpochs.join
       // For a member that joins, a missing group is an id that belongs to a group of a different type.
@@ -119,7 +120,7 @@ export class MemberSession {
   pause(maxMs = Infinity): Promise<void> {
     if (this.#isWoken) return Promise.resolve()
     return this.#cluster.scope.wait((resolve) => {
-      const timer = this.#cluster.clock.setTimer(Math.min(this.#intervalMs, maxMs), resolve)
+      const timer = this.#cluster.clock.setTimer(Math.min(this.intervalMs, maxMs), resolve)
       this.#endPause = resolve
       return () => {
         this.#endPause = null

@@ -22,6 +22,8 @@ export interface MemberListener extends RecordLoop {
   partitionsRevoked(partitions: readonly TopicPartition[], isLost: boolean): Promise<void>
   /** Stops the delivery of all partitions at once. `partitionsRevoked` follows when no hook is running any more. */
   partitionsLost(): void
+  /** The coordinator has confirmed the membership. Delivery is suspended unless it does so again within `timeoutMs`. */
+  sessionRenewed(timeoutMs: number): void
   /** `isStable` may have become true. */
   reconciled(): void
   failed(error: KafkaError): void

@@ -184,7 +184,7 @@ export class PartitionJobs {
   }
 
   #isHeld(): boolean {
-    return this.isStale || this.reader.isPaused || this.reader.isLost
+    return this.isStale || this.reader.isPaused || this.reader.isLost || this.reader.isSuspended
   }
 
   #startOnlyBelow(offset: number): void {
@@ -205,7 +205,7 @@ export class PartitionJobs {
         this.#markProcessed()
         break
       }
-      reader.soughtTo = null
+      reader.endSeek()
       this.topicId = reader.topicId
       const job = this.#append(record, delivered, deliveredEpoch)
       if (job.lane === null) return job

@@ -37,6 +37,13 @@ export interface TakenBatch {
   decode(): RecordView[]
 }
 
+interface ReaderOptions {
+  readonly isReadCommitted: boolean
+  readonly expandedBytesMax: number
+  readonly restored?: RestoredState | undefined
+  readonly session?: { readonly isExpired: boolean }
+}
+
 interface Chunk {
   readonly bytes: Buffer
   readonly batches: readonly number[]
@@ -115,18 +122,13 @@ export class PartitionReader {
   jumps = 0
   /** The state that the application continues with these records, if it has restored one. */
   readonly restored: RestoredState | undefined
-  readonly #isReadCommitted: boolean
-  readonly #expandedBytesMax: number
+  readonly #options: ReaderOptions
   #chunks: Chunk[] = []
   #records: ConsumerRecord[] = []
   #nextRecord = 0
   #recordsEpoch = -1
 
-  constructor(
-    partition: TopicPartition,
-    start: Position | 'committed',
-    options: { isReadCommitted: boolean; expandedBytesMax: number; restored?: RestoredState | undefined },
-  ) {
+  constructor(partition: TopicPartition, start: Position | 'committed', options: ReaderOptions) {
     this.topic = partition.topic
     this.partition = partition.partition
     this.name = partitionName(partition)
@@ -134,16 +136,20 @@ export class PartitionReader {
     this.start = start
     this.restored = options.restored
     this.topicId = options.restored?.topicId ?? null
-    this.#isReadCommitted = options.isReadCommitted
-    this.#expandedBytesMax = options.expandedBytesMax
+    this.#options = options
   }
 
   get hasPosition(): boolean {
     return this.position >= 0
   }
 
+  /** The member's session has expired by its own clock, so the partition may have another owner. */
+  get isSuspended(): boolean {
+    return this.#options.session?.isExpired === true
+  }
+
   get wantsData(): boolean {
-    return !this.isPaused && !this.isStalled && !this.isRevoked
+    return !this.isPaused && !this.isStalled && !this.isRevoked && !this.isSuspended
   }
 
   get hasData(): boolean {
@@ -205,6 +211,24 @@ export class PartitionReader {
     this.soughtTo = position
   }
 
+  /** A record was delivered, so a rebalance no longer returns to the target of the application's seek. */
+  endSeek(): void {
+    this.soughtTo = null
+  }
+
+  /**
+   * Replaces the consumer's `from` and `offsetReset` for this partition.
+   * @param knownEnd where 'end' was when the application first asked for it
+   */
+  defaultTo(from: 'beginning' | 'end', knownEnd: Position | null): void {
+    this.offsetReset = from === 'beginning' ? 'earliest' : 'latest'
+    this.uncommittedStart = from === 'beginning' ? from : (this.uncommittedStart ?? knownEnd)
+  }
+
+  markCommitted(offset: number): void {
+    this.committed = offset
+  }
+
   /** Returns to the committed offset, or to `offset` without one. */
   rewind(offset: number): void {
     const { topicId } = this
@@ -232,7 +256,8 @@ export class PartitionReader {
   addFetched(fetched: FetchedRecords): void {
     const { highWatermark, lastStableOffset } = fetched
     this.highWatermark = highWatermark
-    this.readableEnd = this.#isReadCommitted && lastStableOffset >= 0 ? lastStableOffset : highWatermark
+    this.readableEnd =
+      this.#options.isReadCommitted && lastStableOffset >= 0 ? lastStableOffset : highWatermark
     const batches = [...batchPositions(fetched.bytes)]
     const last = batches[batches.length - 1]
     if (last === undefined) return
@@ -352,7 +377,7 @@ export class PartitionReader {
   }
 
   #isHidden({ bytes, aborted }: Chunk, at: number): boolean {
-    if (this.#isReadCommitted && aborted.includes(bytes, at)) return true
+    if (this.#options.isReadCommitted && aborted.includes(bytes, at)) return true
     return batch.isControl(bytes, at) || batch.recordCount(bytes, at) === 0
   }
 
@@ -430,7 +455,7 @@ export class PartitionReader {
 
   #readRecords(bytes: Buffer, at: number): RecordView[] {
     try {
-      return readRecords(bytes, at, { maxExpandedBytes: this.#expandedBytesMax })
+      return readRecords(bytes, at, { maxExpandedBytes: this.#options.expandedBytesMax })
     } catch (cause) {
       throw this.#unreadable(bytes, at, cause)
     }

@@ -2,11 +2,13 @@
  * Delivers the records of the assigned partitions to the application's loop, or to the dispatcher of its handlers, and
  * takes part in rebalances: a partition is revoked only after the records in progress have been processed.
  */
+
 import type { CancellationScope } from '../base/cancellation-scope.ts'
 import { channels } from '../base/diagnostics.ts'
 import { asKafkaError, type KafkaError } from '../base/errors.ts'
 import type { Position } from '../base/offsets.ts'
 import { partitionName, type TopicPartition, toTopicPartition } from '../base/partition.ts'
+import type { Timer } from '../base/transport.ts'
 import type { ConnectionPurpose } from '../connection/broker-pool.ts'
 import type { Cluster } from '../connection/cluster.ts'
 import { drainTimeOf } from '../handlers/handler-settings.ts'
@@ -37,6 +39,9 @@ export class RecordDelivery implements FetcherListener, MemberListener, Progress
   readonly committer: OffsetCommitter
   readonly revoked: RevokedReaders
   isClosing = false
+  /** Shared with the readers. */
+  readonly #session = { isExpired: false }
+  #sessionEnd: Timer | null = null
   #polls = 0
   #isWaiting = false
   readonly #cluster: Cluster
@@ -130,6 +135,32 @@ export class RecordDelivery implements FetcherListener, MemberListener, Progress
 
   reconciled(): void {
     this.#settings.extension?.joined?.(null)
+    this.wake()
+  }
+
+  sessionRenewed(timeoutMs: number): void {
+    this.#sessionEnd?.cancel()
+    this.#sessionEnd = this.#scope.setTimer(timeoutMs, () => this.#expireSession(timeoutMs))
+    this.#sessionEnd.setAwaited?.(false)
+    if (!this.#session.isExpired) return
+    this.#session.isExpired = false
+    this.fetcher.wake()
+    this.wake()
+  }
+
+  /** An isolated member cannot learn that its partitions have a new owner, and both would process the same records. */
+  #expireSession(timeoutMs: number): void {
+    this.#session.isExpired = true
+    if (this.readers.every(({ isRevoked }) => isRevoked)) return
+    this.#cluster.delays.warn(
+      { groupId: this.#settings.groupId },
+      `consumer: no heartbeat has succeeded for ${timeoutMs} ms, so it delivers no records until its coordinator responds`,
+    )
+  }
+
+  setPaused(readers: readonly PartitionReader[], isPaused: (reader: PartitionReader) => boolean): void {
+    for (const reader of readers) reader.isPaused = isPaused(reader)
+    this.fetcher.wake()
     this.wake()
   }
 
@@ -266,6 +297,7 @@ export class RecordDelivery implements FetcherListener, MemberListener, Progress
           before.get(partitionName(partition)) ??
           new PartitionReader(partition, partition.from ?? start, {
             ...options,
+            session: this.#session,
             restored: restored?.get(partitionName(partition)),
           }),
       ),
@@ -408,7 +440,7 @@ export class RecordDelivery implements FetcherListener, MemberListener, Progress
     this.#before.seeks = reader.seeks
     this.#before.topicId = reader.topicId
     this.#itemsInTurn++
-    reader.soughtTo = null
+    reader.endSeek()
     return item
   }
 

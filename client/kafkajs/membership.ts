@@ -9,7 +9,6 @@ import type { CancellationScope } from '../base/cancellation-scope.ts'
 import type { OffsetToCommit, Position } from '../base/offsets.ts'
 import { partitionName, type TopicPartition } from '../base/partition.ts'
 import { withoutUndefined } from '../base/settings.ts'
-import type { Timer } from '../base/transport.ts'
 import { Consumer } from '../consumer/consumer.ts'
 import { type ConsumerOptions, consumerSettingsOf } from '../consumer/consumer-settings.ts'
 import type { ConsumerExtension, CustomAssignor, Generation } from '../consumer/extension.ts'
@@ -65,13 +64,6 @@ const positionsMs = 2_000
 /** Limits `maxWaitTimeInMs`, because a resume or seek takes effect only when the pending fetch has returned. */
 const fetchWaitMsMax = 500
 
-/** Kafka's default session timeout for the consumer protocol, in which brokers do not report the real one. */
-const remoteSessionMs = 45_000
-
-function sessionMsOf({ groupProtocol, sessionTimeout }: ConsumerConfig): number {
-  return groupProtocol === 'consumer' ? remoteSessionMs : int32Or(sessionTimeout, 30_000, 1)
-}
-
 function rebalanceMsOf({ rebalanceTimeout }: ConsumerConfig): number {
   return int32Or(rebalanceTimeout, 60_000)
 }
@@ -82,7 +74,7 @@ export function toConsumerOptions(config: ConsumerConfig): ConsumerOptions {
   const minBytes = int32Or(config.minBytes, 1)
   const maxWaitMs = int32Or(config.maxWaitTimeInMs, 5_000)
   const classic = groupProtocol !== 'consumer' && {
-    sessionTimeoutMs: sessionMsOf(config),
+    sessionTimeoutMs: int32Or(config.sessionTimeout, 30_000, 1),
     heartbeatIntervalMs: Math.max(1, int32Or(config.heartbeatInterval, 3_000)),
   }
   const options = {
@@ -90,7 +82,9 @@ export function toConsumerOptions(config: ConsumerConfig): ConsumerOptions {
     ...withoutUndefined({ groupInstanceId, groupProtocol, remoteAssignor, assignors }),
     ...classic,
     rebalanceTimeoutMs: rebalanceMsOf(config),
-    maxPollIntervalMs: Number(config.maxPollInterval ?? Math.max(300_000, sessionMsOf(config))),
+    maxPollIntervalMs: Number(
+      config.maxPollInterval ?? Math.max(300_000, classic ? classic.sessionTimeoutMs : 0),
+    ),
     autoCommit: false,
     // For re-created topics, whose messages are all newer than the subscription. `fromBeginning` decides other resets.
     offsetReset: 'earliest',
@@ -133,7 +127,6 @@ export class Membership implements ConsumerExtension, RunnerOwner {
   /** The start time of the last fetch, by node id. */
   readonly #fetches = new Map<number, number>()
   #started: Started | null = null
-  #sessionEnd: Timer | null = null
   #topics: ReadonlyMap<string, Start> = new Map()
   #ending: Ending | null = null
   #hasJoined = false
@@ -334,7 +327,7 @@ export class Membership implements ConsumerExtension, RunnerOwner {
     for (const offset of offsets) {
       const reader = this.#findReader(offset)
       if (reader === undefined) continue
-      reader.committed = offset.offset
+      reader.markCommitted(offset.offset)
       this.#started?.runner.progressOf(reader).endReplay()
     }
   }
@@ -355,9 +348,7 @@ export class Membership implements ConsumerExtension, RunnerOwner {
 
   setPaused(topics: readonly { topic: string; partitions?: readonly number[] }[], isPaused: boolean): void {
     for (const { topic, partitions } of topics) this.#paused.set(topic, partitions, isPaused)
-    for (const reader of this.#readers) reader.isPaused = this.#paused.has(reader)
-    this.#started?.delivery.fetcher.wake()
-    this.#started?.delivery.wake()
+    this.#started?.delivery.setPaused(this.#readers, (reader) => this.#paused.has(reader))
   }
 
   pausePartition({ topic, partition }: PartitionReader): () => void {
@@ -427,7 +418,6 @@ export class Membership implements ConsumerExtension, RunnerOwner {
     this.#hasJoined = true
     // With the consumer protocol, an empty assignment often precedes the return of the partitions.
     if (generation !== null || this.#readers.length > 0) this.#dropMovedRewinds()
-    this.#renewSession(this.#started)
     runner.retryCount = 0
     this.session.events.emit('GROUP_JOIN', payload)
     this.#options.logger.namespace('ConsumerGroup').info('Consumer has joined the group', payload)
@@ -443,7 +433,6 @@ export class Membership implements ConsumerExtension, RunnerOwner {
 
   heartbeatSucceeded(): void {
     if (this.#started === null) return
-    this.#renewSession(this.#started)
     const { groupId, memberId, generationId: groupGenerationId } = this.#started.membership
     this.session.events.emit('HEARTBEAT', { groupId, memberId, groupGenerationId })
   }
@@ -458,21 +447,6 @@ export class Membership implements ConsumerExtension, RunnerOwner {
     this.session.events.emit('FETCH', { numberOfBatches, duration, nodeId })
   }
 
-  /**
-   * Restarts the local session timer. When it expires, delivery stalls until the coordinator responds again: an isolated
-   * member cannot learn that its partitions have a new owner, and both would process the same messages.
-   */
-  #renewSession({ scope, delivery }: Started): void {
-    this.#sessionEnd?.cancel()
-    this.#sessionEnd = scope.setTimer(sessionMsOf(this.#options.config), () => {
-      for (const reader of delivery.readers) reader.isStalled = true
-    })
-    if (!delivery.readers.some(({ isStalled }) => isStalled)) return
-    for (const reader of delivery.readers) reader.isStalled = false
-    delivery.fetcher.wake()
-    delivery.wake()
-  }
-
   #becomeReady(): void {
     this.#resolveReady?.()
     this.#resolveReady = null
@@ -485,13 +459,10 @@ export class Membership implements ConsumerExtension, RunnerOwner {
   /** Applies `fromBeginning`, pauses and pending seeks to newly assigned partitions, before their first request. */
   #prepare(added: readonly TopicPartition[]): void {
     const names = new Set(added.map(partitionName))
+    this.#started?.delivery.setPaused(this.#readers, (reader) => this.#paused.has(reader))
     for (const reader of this.#readers.filter(({ name }) => names.has(name))) {
       this.#options.everAssigned.add(reader.name)
-      const from = this.#topics.get(reader.topic) ?? 'end'
-      reader.offsetReset = from === 'beginning' ? 'earliest' : 'latest'
-      if (from === 'beginning') reader.uncommittedStart = from
-      else reader.uncommittedStart ??= this.#earlierStart(reader)
-      reader.isPaused = this.#paused.has(reader)
+      reader.defaultTo(this.#topics.get(reader.topic) ?? 'end', this.#earlierStart(reader))
       const position = this.#seeks.get(reader.name)
       this.#seeks.delete(reader.name)
       if (position !== undefined) reader.seekForApplication(this.#positionOf(reader, position))

@@ -111,7 +111,7 @@ export class Progress {
     this.#batch = fetched
 
     this.topicId = reader.topicId
-    reader.soughtTo = null
+    reader.endSeek()
     return fetched
   }
 

@@ -374,7 +374,7 @@ export class Runner implements Dispatch {
         },
         heartbeat: () =>
           this.#heartbeat(reader).catch((error: unknown) => {
-            isInterrupted ||= reader.isStalled
+            isInterrupted ||= reader.isSuspended
             throw error
           }),
         pause: () => this.#owner.pausePartition(reader),
@@ -405,7 +405,7 @@ export class Runner implements Dispatch {
   async #heartbeat(reader: PartitionReader): Promise<void> {
     this.steps++
     if (this.#slice.shouldYield()) await this.#slice.yieldToEventLoop()
-    if (reader.isRevoked || reader.isStalled || this.#state.name === 'abandoned')
+    if (reader.isRevoked || reader.isSuspended || this.#state.name === 'abandoned')
       rethrow(new BrokerRefused('REBALANCE_IN_PROGRESS', `group ${this.#membership.groupId}`))
   }
 
