@@ -37,7 +37,7 @@ export function parseAvro(text: string, references: readonly AvroSchema[] = [], 
     const json = parseWithBigints(source)
     const root = parseType(json, named)
     if (isNew) validateType(root)
-    // Compute both forms that earlier releases may have stored: release 68264e8 also rewrote 2.0 as 2.
+    // Compute both forms that earlier releases may have stored: release 0.2 also rewrote 2.0 as 2.
     const earlierTexts = [rewriteExactly, rewriteJson].map((rewrite) => rewrite(source, earlierForm))
     const own = { text: avroText(parseMarked(source), named), earlierTexts }
     const texts = [...new Set(references.flatMap((reference) => reference.texts)), own]
@@ -64,7 +64,7 @@ const typeOrder = [
 const fieldOrder = ['name', 'type', 'doc', 'default', 'order', 'aliases']
 const nested = new Set(['type', 'fields', 'items', 'values'])
 
-/** The form that releases up to 82d36b2c stored. */
+/** The form that releases up to 0.3 stored. */
 function earlierForm(json: Json, order: readonly string[] = typeOrder): Json {
   if (Array.isArray(json)) return json.map((item: Json) => earlierForm(item, order))
   if (typeof json !== 'object' || json === null) return json

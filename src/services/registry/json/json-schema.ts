@@ -58,7 +58,7 @@ export function parseJsonSchema(
         if (isNew) throw error
       }
     }
-    // Release 68264e8 rewrote 2.0 as 2.
+    // Release 0.2 rewrote 2.0 as 2.
     const earlierTexts = [rewriteJson(text, (same) => same)]
     return { root, documents, targets, text: normalizeJson(text), earlierTexts }
   } catch (error) {

@@ -1,5 +1,5 @@
 /**
- * The layout in which releases up to 82d36b2c stored Protobuf schemas. A repeated registration finds them by this text.
+ * The layout in which releases up to 0.3 stored Protobuf schemas. A repeated registration finds them by this text.
  */
 import { protobufTokens } from '../../../../client/protobuf/protobuf-tokens.ts'
 
