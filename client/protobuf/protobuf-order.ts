@@ -6,7 +6,7 @@
  */
 import protobuf from 'protobufjs'
 import { SerdeFailed } from '../base/errors.ts'
-import { protobufTokens } from './protobuf-tokens.ts'
+import { isMap, nameOf, type Statement } from './protobuf-statements.ts'
 
 /** The names of nested messages, by the name of their outer message within its package; '' for the file. */
 type NestedMessages = ReadonlyMap<string, readonly string[]>
@@ -16,41 +16,21 @@ export interface MessageOrder {
   readonly declared: NestedMessages
 }
 
-export function messageOrder(source: string): MessageOrder {
+export function messageOrder(statements: readonly Statement[]): MessageOrder {
   const withMaps = new Map<string, string[]>()
   const declared = new Map<string, string[]>()
-  /** The names of the enclosing blocks; '' for one that is not a message. */
-  const blocks: string[] = []
-  let statement: string[] = []
-  let brackets = 0
-  const add = (name: string, ...orders: Map<string, string[]>[]): void => {
-    const outer = blocks.filter((block) => block !== '').join('.')
-    for (const order of orders) {
-      const messages = order.get(outer) ?? []
-      order.set(outer, messages)
-      messages.push(name)
+  const visit = (one: Statement, outer: string): void => {
+    // In proto2 a group is a field and a message in one: `optional group Line = 1 {`.
+    const isMessage = one.kind === 'group' || (one.kind === 'message' && one.words.at(-2) === 'message')
+    const name = isMap(one) ? mapEntryName(nameOf(one)) : nameOf(one)
+    for (const order of isMessage ? [withMaps, declared] : isMap(one) ? [withMaps] : []) {
+      if (!order.has(outer)) order.set(outer, [])
+      order.get(outer)?.push(name)
     }
+    const scope = isMessage ? `${outer}.${name}`.replace(/^\./, '') : outer
+    for (const inner of one.body ?? []) visit(inner, scope)
   }
-  for (const [, , token = ''] of source.matchAll(protobufTokens)) {
-    if (/^\/[/*]/.test(token)) continue
-    if (token === '[') brackets++
-    else if (token === ']') brackets--
-    else if (brackets > 0) continue
-    else if (token === '{') {
-      // In proto2 a group is a field and a message in one: `optional group Line = 1 {`.
-      const [, name = ''] = /\b(?:message|group) (\w+)(?: = \w+)?$/.exec(statement.join(' ')) ?? []
-      if (name !== '') add(name, withMaps, declared)
-      blocks.push(name)
-      statement = []
-    } else if (token === '}') {
-      blocks.pop()
-      statement = []
-    } else if (token === ';') {
-      if (statement[0] === 'map' && statement[1] === '<')
-        add(mapEntryName(statement[statement.indexOf('=') - 1] ?? ''), withMaps)
-      statement = []
-    } else statement.push(token)
-  }
+  for (const one of statements) visit(one, '')
   return { withMaps, declared }
 }
 

@@ -30,7 +30,7 @@ import {
   writeIndexes,
 } from './protobuf-order.ts'
 import { rootOf } from './protobuf-root.ts'
-import { withoutCustomOptions } from './protobuf-tokens.ts'
+import { StatementTree } from './protobuf-statements.ts'
 
 /** Generated code for one message, such as that of protobuf-es or ts-proto. */
 export interface ProtobufCodec<T> {
@@ -159,11 +159,11 @@ function textOf(schema: unknown): string {
 }
 
 function parseFile(text: string): ParsedFile {
-  const source = withoutCustomOptions(text.trim())
-  const { package: packageName = '', root } = protobufjs.parse(source, { keepCase: true })
+  const { statements, plainSource } = new StatementTree(text.trim())
+  const { package: packageName = '', root } = protobufjs.parse(plainSource, { keepCase: true })
   const space = packageName === '' ? root : root.lookup(packageName)
   const { nested: declarations = {} } = (space?.toJSON() ?? {}) as protobufjs.INamespace
-  return { packageName, declarations, order: messageOrder(source) }
+  return { packageName, declarations, order: messageOrder(statements) }
 }
 
 const fullName = ({ packageName }: ProtobufFile, name: string): string =>

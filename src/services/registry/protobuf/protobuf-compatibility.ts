@@ -5,6 +5,7 @@
  * @source io.confluent.kafka.schemaregistry.protobuf.diff, SchemaDiff and its like
  */
 import type protobuf from 'protobufjs'
+import { StatementTree } from '../../../../client/protobuf/protobuf-statements.ts'
 import type { SchemaType } from '../schema-type.ts'
 import { unimportedType } from './protobuf-imports.ts'
 import { protobufMeaning } from './protobuf-meaning.ts'
@@ -35,14 +36,16 @@ export const protobufSchema: SchemaType<ProtobufSchema> = {
   parse: parseProtobuf,
   meaning: protobufMeaning,
   normalize: (schema) =>
-    protobufText(schema.text, schema.packageName, {
+    protobufText(new StatementTree(schema.text).statements, schema.packageName, {
       qualify: (type, scope) => fullName(schema, type, scope),
     }),
   strictProblem: unimportedType,
   format: (schema, format) =>
     format === 'serialized'
       ? descriptorOf(schema)
-      : protobufText(schema.text, schema.packageName, { ignoresExtensions: true }),
+      : protobufText(new StatementTree(schema.text).statements, schema.packageName, {
+          ignoresExtensions: true,
+        }),
   codec: protobufCodec,
   fieldNames: ({ order, own }) =>
     (order.declared.get('') ?? []).flatMap((name) => Object.keys(own.get(name)?.message?.fields ?? {})),

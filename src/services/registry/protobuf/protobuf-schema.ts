@@ -4,13 +4,14 @@
  */
 import protobuf from 'protobufjs'
 import { type MessageOrder, messageOrder } from '../../../../client/protobuf/protobuf-order.ts'
+import { type Statement, StatementTree } from '../../../../client/protobuf/protobuf-statements.ts'
 import { messageOf } from '../../../base/errors.ts'
 import { invalidSchema } from '../errors.ts'
 import type { ParsedSchema, ReferencedSchema } from '../schema-type.ts'
 import { builtinFileOf } from './protobuf-builtin-paths.ts'
 import { textOfDescriptor } from './protobuf-descriptor.ts'
 import { formatProtobuf } from './protobuf-format.ts'
-import { CustomOptions } from './protobuf-options.ts'
+import { restoreOptions } from './protobuf-options.ts'
 import { protobufText } from './protobuf-text.ts'
 
 /**
@@ -77,21 +78,20 @@ export function parseProtobuf(
   try {
     if (text.trim() === '') throw new Error('it is empty')
     const given = /^[\w+/=\s]+$/.test(text) ? textOfDescriptor(text) : text
-    const custom = new CustomOptions(given)
-    const {
-      package: packageName = '',
-      imports = [],
-      root,
-    } = protobuf.parse(custom.source, { keepCase: true })
-    const source = formatProtobuf(given)
-    const [, syntax = 'proto2'] = /^(?:syntax|edition) = ["'](\w+)["'];/m.exec(source) ?? []
+    const { statements, plainSource, hiddenOptions, optionError } = new StatementTree(given)
+    if (optionError !== null) throw optionError
+    const { package: packageName = '', imports = [], root } = protobuf.parse(plainSource, { keepCase: true })
+    const [syntax = 'proto2'] = stringsAfter(/^(syntax|edition) =/, statements)
     if (!/^(proto[23]|\d{4})$/.test(syntax)) throw new Error(`the syntax ${syntax} is not known`)
     for (const file of imports) {
       if (knownFiles.test(file) || references.some(({ name }) => name === file)) continue
       throw new Error(`the import '${file}' is missing in 'references'`)
     }
     const space = packageName === '' ? root : root.lookup(packageName)
-    const { nested: declarations = {} } = custom.restore(space?.toJSON() ?? {}) as protobuf.INamespace
+    const { nested: declarations = {} } = restoreOptions<protobuf.INamespace>(
+      space?.toJSON() ?? {},
+      hiddenOptions,
+    )
     const definitions = new Map(references.flatMap(({ schema }) => [...schema.definitions]))
     const own = new Map<string, Definition>()
     define(declarations, '', packageName, own)
@@ -106,18 +106,18 @@ export function parseProtobuf(
     const schema = {
       // The text is computed on demand, because only a new schema needs it.
       get text() {
-        return protobufText(given, packageName)
+        return protobufText(statements, packageName)
       },
       source: given,
-      earlierTexts: [source],
+      earlierTexts: [formatProtobuf(given)],
       packageName,
       syntax,
       imports,
-      publicImports: [...source.matchAll(/^import public ["'](.*?)["'];/gm)].map(([, name = '']) => name),
+      publicImports: stringsAfter(/^import public/, statements),
       references,
-      options: custom.restore({ ...root.options, ...space?.options }),
+      options: restoreOptions({ ...root.options, ...space?.options }, hiddenOptions),
       declarations,
-      order: messageOrder(custom.source.trimEnd()),
+      order: messageOrder(statements),
       files,
       own,
       definitions,
@@ -128,6 +128,9 @@ export function parseProtobuf(
     throw invalidSchema(messageOf(error))
   }
 }
+
+const stringsAfter = (head: RegExp, statements: readonly Statement[]): string[] =>
+  statements.flatMap(({ words }) => (head.test(words.join(' ')) ? (words[2]?.slice(1, -1) ?? []) : []))
 
 /** Adds the messages and enums to `own`, recursively. `scope` is the message that declares them. */
 function define(

@@ -5,33 +5,21 @@
  */
 
 import { mapEntryName } from '../../../../client/protobuf/protobuf-order.ts'
+import {
+  isMap,
+  type Kind,
+  nameOf,
+  type Option,
+  type OptionValue,
+  type Statement,
+} from '../../../../client/protobuf/protobuf-statements.ts'
 import { joinTokens } from './protobuf-format.ts'
-import { OptionParser } from './protobuf-options.ts'
 
 export interface TextOptions {
   /** If set, the normal form is written. It returns a type's full name with a leading dot, or the type unchanged. */
   readonly qualify?: (type: string, scope: string) => string
   /** Leaves out extensions, and custom options other than Confluent's. */
   readonly ignoresExtensions?: boolean
-}
-
-const blockKinds = ['message', 'enum', 'oneof', 'extend', 'service', 'rpc'] as const
-const lineKinds = ['syntax', 'edition', 'package', 'import', 'reserved', 'extensions', 'rpc'] as const
-/** The value of an enum counts as a field. */
-type Kind = (typeof blockKinds)[number] | (typeof lineKinds)[number] | 'option' | 'group' | 'field'
-
-interface Option {
-  readonly name: string
-  readonly value: string
-}
-
-interface Statement {
-  readonly kind: Kind
-  /** The tokens before its options or its block. */
-  readonly words: readonly string[]
-  /** The options in its brackets, or the one that an `option` statement sets. */
-  readonly options: readonly Option[]
-  readonly body: readonly Statement[] | null
 }
 
 /** A blank line separates the sections of a block. */
@@ -45,23 +33,25 @@ const blockLayout: Layout = [
   ...[['message', 'enum'], ['rpc']],
 ] as Layout
 
-const fieldNumberMax = 2 ** 29 - 1
-
-/** @param source a schema that protobufjs has accepted */
-export function protobufText(source: string, packageName: string, options: TextOptions = {}): string {
+/** @param statements of a schema that protobufjs has accepted */
+export function protobufText(
+  statements: readonly Statement[],
+  packageName: string,
+  options: TextOptions = {},
+): string {
   const { qualify, ignoresExtensions = false } = options
-  let file = new StatementParser(source, qualify !== undefined).block()
-  if (ignoresExtensions) file = withoutExtensions(file)
+  let file = ignoresExtensions ? withoutExtensions(statements) : statements
+  const normalizes = qualify !== undefined
   const importRank = ({ kind, words }: Statement) => (kind === 'import' ? words.length : 0)
   const order = (a: Statement, b: Statement) =>
-    importRank(a) - importRank(b) || (qualify === undefined ? 0 : compareNormalized(a, b))
-  if (qualify !== undefined) file = normalized(file, packageName, qualify)
+    importRank(a) - importRank(b) || (normalizes ? compareNormalized(a, b) : 0)
+  if (normalizes) file = normalized(file, packageName, qualify)
 
   const sectionsOf = (body: readonly Statement[], layout: Layout): string[] =>
     arrange(body, layout, order).map((section) => section.map(textOf).join(''))
 
   const textOf = ({ kind, words, options, body }: Statement): string => {
-    const written = options.map(({ name, value }) => `${name} = ${value}`)
+    const written = options.toSorted(normalizes ? byName : byRank).map((one) => optionText(one, normalizes))
     if (kind === 'option') return `option ${written.join()};\n`
     const head = joinTokens(words) + (written.length === 0 ? '' : ` ${inlineList(written)}`)
     if (body === null || (kind === 'rpc' && body.length === 0)) return `${head};\n`
@@ -79,10 +69,8 @@ const inlineList = (items: readonly string[]): string =>
   items.length === 1 ? `[${items.join()}]` : enclose('[', items, ']')
 const compare = <Key>(a: Key, b: Key): number => (a < b ? -1 : a > b ? 1 : 0)
 const byName = (a: Option, b: Option): number => compare(a.name, b.name)
-
-const nameOf = ({ words }: Statement): string =>
-  (words.includes('=') ? words[words.indexOf('=') - 1] : words.at(-1)) ?? ''
-const isMap = ({ kind, words }: Statement): boolean => kind === 'field' && words[1] === '<'
+const lastOptions = ['default', 'json_name']
+const byRank = (a: Option, b: Option): number => lastOptions.indexOf(a.name) - lastOptions.indexOf(b.name)
 
 /**
  * Records name their message by its index, and protoc counts maps and groups as messages. Where the layout would change
@@ -135,9 +123,8 @@ function normalized(body: readonly Statement[], scope: string, qualify: Qualify)
     const inner =
       kind === 'message' || kind === 'group' ? `${scope}.${nameOf(one)}`.replace(/^\./, '') : scope
     return {
-      kind,
+      ...one,
       words: words.map((word, at) => (isTypeAt(one, at) ? qualify(word, scope) : word)),
-      options: one.options.toSorted(byName),
       body: one.body && normalized(one.body, inner, qualify),
     }
   })
@@ -197,106 +184,21 @@ function sortNameOf(one: Statement): string {
   return ['import', 'reserved', 'field'].includes(one.kind) ? nameOf(one) : ''
 }
 
-class StatementParser {
-  readonly #tokens: OptionParser
-  readonly #normalizes: boolean
-
-  constructor(source: string, normalizes: boolean) {
-    this.#tokens = new OptionParser(source)
-    this.#normalizes = normalizes
+function optionText({ name, value, literal }: Option, normalizes: boolean): string {
+  const textOf = (one: OptionValue): string => {
+    if (typeof one === 'string') return one.replaceAll("'", "\\'")
+    if (Array.isArray(one)) return enclose('[', one.map(textOf), ']')
+    const fields = normalizes ? [...one].sort(([a], [b]) => compare(a, b)) : [...one]
+    return enclose('{', fields.flatMap(fieldText), '}')
   }
-
-  /** Reads up to the end of a block or of the source. */
-  block(): Statement[] {
-    const tokens = this.#tokens
-    const body: Statement[] = []
-    while (tokens.peek() !== '' && !tokens.accept('}')) if (!tokens.accept(';')) body.push(this.#statement())
-    return body
-  }
-
-  #statement(): Statement {
-    const tokens = this.#tokens
-    const words = [tokens.next()]
-    if (words[0] === 'option' && tokens.isAtOption())
-      return { kind: 'option', words: [], options: [this.#option()], body: null }
-    while (!['', ';', '[', '{', '}'].includes(tokens.peek()))
-      words.push(/^["']/.test(tokens.peek()) ? tokens.scalar() : plainNumber(tokens.next(), words.at(-1)))
-    const options: Option[] = []
-    while (tokens.accept('[') || tokens.accept(',')) options.push(this.#option())
-    tokens.accept(']')
-    const body = tokens.accept('{') ? this.block() : null
-    const rank = ({ name }: Option) => ['default', 'json_name'].indexOf(name)
-    return {
-      kind: kindOf(words, body !== null),
-      words,
-      options: options.sort((a, b) => rank(a) - rank(b)),
-      body,
-    }
-  }
-
-  #option(): Option {
-    const tokens = this.#tokens
-    let name = ''
-    while (tokens.peek() !== '' && !tokens.accept('=')) name += tokens.next()
-    // protobufjs reads the standard options, and drops an escaped quote from them.
-    if (!name.includes('(') && /^["']/.test(tokens.peek()))
-      return { name, value: /^'.*"/.test(tokens.peek()) ? tokens.next() : tokens.scalar() }
-    return { name, value: tokens.accept('[') ? inlineList(this.#items()) : this.#value() }
-  }
-
-  #value(): string {
-    const tokens = this.#tokens
-    if (tokens.accept('{')) return this.#message('}')
-    if (tokens.accept('<')) return this.#message('>')
-    return tokens.accept('[') ? enclose('[', this.#items(), ']') : tokens.scalar().replaceAll("'", "\\'")
-  }
-
-  #items(): string[] {
-    const items: string[] = []
-    while (!this.#tokens.accept(']')) if (!this.#tokens.accept(',')) items.push(this.#value())
-    return items
-  }
-
   /** The values of a field that is repeated become one list. */
-  #message(end: string): string {
-    const tokens = this.#tokens
-    const fields = new Map<string, { values: string[]; isList: boolean }>()
-    while (!tokens.accept(end)) {
-      const name = tokens.fieldName()
-      tokens.accept(':')
-      const field = fields.get(name) ?? { values: [], isList: !this.#normalizes && tokens.peek() === '[' }
-      for (const value of tokens.accept('[') ? this.#items() : [this.#value()]) field.values.push(value)
-      fields.set(name, field)
-      if (!tokens.accept(',')) tokens.accept(';')
-    }
-    const written = [...fields]
-      .filter(([, { values, isList }]) => isList || values.length > 0)
-      .map(([name, { values, isList }]) => ({
-        name,
-        value: isList || values.length > 1 ? enclose('[', values, ']') : values.join(),
-      }))
-    if (this.#normalizes) written.sort(byName)
-    return enclose(
-      '{',
-      written.map(({ name, value }) => `${name}: ${value}`),
-      '}',
-    )
+  const fieldText = ([field, given]: [string, OptionValue[]]): string[] => {
+    const values = given.flat()
+    const isList = values.length > 1 || (!normalizes && Array.isArray(given[0]))
+    return (isList ? [values] : values).map((one) => `${field}: ${textOf(one)}`)
   }
-}
-
-function kindOf(words: readonly string[], hasBody: boolean): Kind {
-  // A block may start with its visibility, as in `export message`.
-  if (hasBody && !words.includes('='))
-    return blockKinds.find((kind) => words.slice(0, 2).includes(kind)) ?? 'field'
-  if (hasBody) return words.includes('group') ? 'group' : 'field'
-  // The value of an enum may be named like a keyword.
-  const isNumbered = words.includes('=') && /^\d/.test(words.at(-1) ?? '')
-  return lineKinds.find((kind) => kind === words[0] && !isNumbered) ?? 'field'
-}
-
-/** Writes a hexadecimal or octal number in decimal, and the highest field number at the end of a range as `max`. */
-function plainNumber(word: string, previous: string | undefined): string {
-  if (!/^(0x[\da-f]+|\d+)$/i.test(word)) return word
-  const number = /^0\d/.test(word) ? Number.parseInt(word, 8) : Number(word)
-  return previous === 'to' && number === fieldNumberMax ? 'max' : String(number)
+  // protobufjs reads the standard options, and drops an escaped quote from them.
+  if (!name.includes('(') && typeof value === 'string')
+    return `${name} = ${/^'.*"/.test(literal) ? literal : value}`
+  return `${name} = ${Array.isArray(value) ? inlineList(value.map(textOf)) : textOf(value)}`
 }
