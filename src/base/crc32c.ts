@@ -15,8 +15,10 @@ const foldedBytesMin = 1024
  */
 const tables = sliceTables()
 
-/** `powers[k]` is x to the power of 8 * 2^k, modulo the polynomial: the factor that appends 2^k zero bytes. */
-const powers = squares()
+/** The factors that append zero bytes, by their number. Each is computed at its first use. */
+const factors = new Int32Array(1 << 16)
+const xToThe0 = 1 << 31
+const xToThe8 = 1 << 23
 
 /** Compiled at first use; null where Node cannot run it. */
 let folding: Crc32cFold | null | undefined
@@ -29,13 +31,11 @@ export function crc32c(bytes: Buffer, initial = 0): number {
   if (bytes.length < foldedBytesMin) return crc32cByTables(bytes, initial)
   if (folding === undefined) folding = startFolding()
   if (folding === null) return crc32cByTables(bytes, initial)
+  if (bytes.length <= foldedBytesMax) return ~folding.update(~initial, bytes) >>> 0
   let crc = initial
-  let at = 0
-  for (; bytes.length - at >= foldedBytesMin; at += foldedBytesMax) {
-    const rest = folding.fold(bytes.subarray(at, at + foldedBytesMax), ~crc)
-    crc = crc32cByTables(rest, ~0)
-  }
-  return at < bytes.length ? crc32cByTables(bytes.subarray(at), crc) : crc
+  for (let at = 0; at < bytes.length; at += foldedBytesMax)
+    crc = crc32c(bytes.subarray(at, at + foldedBytesMax), crc)
+  return crc
 }
 
 /**
@@ -43,19 +43,26 @@ export function crc32c(bytes: Buffer, initial = 0): number {
  * @source crc32_combine in zlib
  */
 export function crc32cCombine(first: number, second: number, secondBytes: number): number {
-  let shifted = first
-  for (let k = 0, rest = secondBytes; rest > 0; k++, rest >>>= 1) {
-    if (rest & 1) shifted = multiply(shifted, powers[k]!)
-  }
-  return (shifted ^ second) >>> 0
+  return (multiply(first, factorFor(secondBytes)) ^ second) >>> 0
+}
+
+/** x to the power of 8 * `bytes`, modulo the polynomial. It is never 0. */
+function factorFor(bytes: number): number {
+  if (bytes === 0) return xToThe0
+  const isCached = bytes < factors.length
+  if (isCached && factors[bytes] !== 0) return factors[bytes]!
+  const half = factorFor(bytes >>> 1)
+  const factor = multiply(half, bytes & 1 ? multiply(half, xToThe8) : half)
+  if (isCached) factors[bytes] = factor
+  return factor
 }
 
 /** Slicing by 16: 1.1 GB/s, where one byte at a time gives 0.3. */
-export function crc32cByTables(bytes: Buffer, initial = 0): number {
+export function crc32cByTables(bytes: Buffer, initial = 0, from = 0, to = bytes.length): number {
   const t = tables
   let crc = ~initial
-  let i = 0
-  for (const end = bytes.length - 15; i < end; i += 16) {
+  let i = from
+  for (const end = to - 15; i < end; i += 16) {
     crc ^= bytes[i]! | (bytes[i + 1]! << 8) | (bytes[i + 2]! << 16) | (bytes[i + 3]! << 24)
     crc =
       t[3840 + (crc & 0xff)]! ^
@@ -75,13 +82,13 @@ export function crc32cByTables(bytes: Buffer, initial = 0): number {
       t[256 + bytes[i + 14]!]! ^
       t[bytes[i + 15]!]!
   }
-  for (; i < bytes.length; i++) crc = t[(crc ^ bytes[i]!) & 0xff]! ^ (crc >>> 8)
+  for (; i < to; i++) crc = t[(crc ^ bytes[i]!) & 0xff]! ^ (crc >>> 8)
   return ~crc >>> 0
 }
 
 function startFolding(): Crc32cFold | null {
   try {
-    return new Crc32cFold()
+    return new Crc32cFold(tables)
   } catch {
     // The processor has no vectors, or WebAssembly is turned off. The tables give the same checksums.
     return null
@@ -97,13 +104,6 @@ function multiply(one: number, other: number): number {
     term = (term >>> 1) ^ (polynomial & -(term & 1))
   }
   return product
-}
-
-function squares(): Int32Array {
-  const xToThe8 = 1 << 23
-  const all = new Int32Array(32).fill(xToThe8)
-  for (let k = 1; k < all.length; k++) all[k] = multiply(all[k - 1]!, all[k - 1]!)
-  return all
 }
 
 function sliceTables(): Int32Array {

@@ -1,5 +1,6 @@
 import t from 'tap'
 import { crc32c, crc32cByTables, crc32cCombine } from '../../src/base/crc32c.ts'
+import { Crc32cFold } from '../../src/base/crc32c-fold.ts'
 import fc from '../support/fast-check.ts'
 
 t.test('crc32c has the values of RFC 3720', async (t) => {
@@ -47,4 +48,8 @@ t.test('crc32c continues from the checksum of the bytes before', async () => {
     return crc32c(b, crc32c(a)) === whole && crc32cByTables(b, crc32cByTables(a)) === whole
   }
   fc.assert(fc.property(part, part, isContinued), { examples: [[Buffer.alloc(0), Buffer.alloc(0)]] })
+})
+
+t.test('the WebAssembly module compiles, so the tests above do not fall back to the tables', async (t) => {
+  t.doesNotThrow(() => new Crc32cFold(new Int32Array(16 * 256)))
 })

@@ -11,7 +11,7 @@
  */
 import { int64At, putInt32, putInt64, uint32At } from '../../base/big-endian.ts'
 import { sizeOf } from '../../base/bytes.ts'
-import { crc32c, crc32cCombine } from '../../base/crc32c.ts'
+import { crc32c, crc32cByTables, crc32cCombine } from '../../base/crc32c.ts'
 import { Faulted } from '../../base/errors.ts'
 import * as batch from '../../records/batch.ts'
 
@@ -65,7 +65,7 @@ export class FrameBuilder {
     let at = header + recordHeaderBytes
     for (const one of batches) {
       buffer.set(one, at)
-      const upToCovered = crc32c(buffer.subarray(this.#size, at + batch.checksummedFrom), this.#recordsCrc)
+      const upToCovered = crc32cByTables(buffer, this.#recordsCrc, this.#size, at + batch.checksummedFrom)
       this.#recordsCrc = crc32cCombine(upToCovered, batch.crc(one, 0), one.length - batch.checksummedFrom)
       at += one.length
       this.#size = at
