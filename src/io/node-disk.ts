@@ -176,7 +176,7 @@ class NodeFile implements File {
   }
 
   write(buffers: readonly Buffer[], position: number): void {
-    attempt(`write ${this.path}`, () => {
+    try {
       this.#checkOpen()
       for (const left = new Unwritten(buffers, position); !left.isEmpty; ) {
         const { rest, at } = left
@@ -184,7 +184,9 @@ class NodeFile implements File {
         if (written === 0) throw nothingWritten()
         left.wrote(written)
       }
-    })
+    } catch (cause) {
+      throw diskFault(`write ${this.path}`, cause)
+    }
   }
 
   writeAsync(buffers: readonly Buffer[], position: number): Promise<void> {

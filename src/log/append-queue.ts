@@ -5,13 +5,15 @@
  * The queue decides at append time which batch begins a new segment. A snapshot of the producer states goes
  * with each new segment, and at the time of the write those states already cover later batches.
  */
+
 import { assert } from '../base/assert.ts'
 import { releaseAll, retain } from '../base/buffer-pool.ts'
 import { sizeOf } from '../base/bytes.ts'
+import { Deque } from '../base/deque.ts'
 import * as batch from '../records/batch.ts'
 import type { LogSettings } from './log.ts'
 import type { Segment } from './segment/segment.ts'
-import type { ProducerEntry } from './state/producers.ts'
+import type { ProducerEntry, Producers } from './state/producers.ts'
 
 export interface PendingWrite {
   readonly baseOffset: number
@@ -32,7 +34,7 @@ const relativeOffsetMax = 0x7fffffff
 const indexEntryBytes = 16
 
 export class AppendQueue {
-  readonly #writes: PendingWrite[] = []
+  readonly #writes = new Deque<PendingWrite>()
   /**
    * The segment of the last appended batch as it will be once the queue is written; null if the next batch
    * begins one.
@@ -47,7 +49,7 @@ export class AppendQueue {
   } | null = null
 
   get isEmpty(): boolean {
-    return this.#writes.length === 0
+    return this.#writes.size === 0
   }
 
   /** The size of all queued batches, those in flight included. */
@@ -59,7 +61,7 @@ export class AppendQueue {
 
   /** The oldest write that has not completed, in flight or not. */
   get first(): PendingWrite | undefined {
-    return this.#writes[0]
+    return this.#writes.first
   }
 
   /**
@@ -75,23 +77,28 @@ export class AppendQueue {
     this.#isAfterNonEpochMark = true
   }
 
-  push(bytes: Buffer, settings: LogSettings, nowMs: number, producers: () => readonly ProducerEntry[]): void {
+  push(bytes: Buffer, settings: LogSettings, nowMs: number, producers: Pick<Producers, 'entries'>): void {
     const baseOffset = batch.baseOffset(bytes, 0)
     const isAfterNonEpochMark = this.#isAfterNonEpochMark
     this.#isAfterNonEpochMark = false
-    let write = this.#writes.at(-1)
+    const last = this.#writes.last
     if (this.#target === null || this.#mustRoll(bytes, settings, nowMs)) {
       this.#target = { baseOffset, bytes: 0, firstAppendMs: nowMs, indexBytes: 0 }
-      const newSegment = { producers: producers() }
-      write = { baseOffset, newSegment, isAfterNonEpochMark, batches: [], appendedMs: nowMs }
-      this.#writes.push(write)
-    } else if (write === undefined || isAfterNonEpochMark || write === this.#inFlight?.write) {
-      write = { baseOffset, newSegment: null, isAfterNonEpochMark, batches: [], appendedMs: nowMs }
-      this.#writes.push(write)
+      const newSegment = { producers: [...producers.entries()] }
+      this.#writes.push({ baseOffset, newSegment, isAfterNonEpochMark, batches: [bytes], appendedMs: nowMs })
+    } else if (last === undefined || isAfterNonEpochMark || last === this.#inFlight?.write) {
+      this.#writes.push({
+        baseOffset,
+        newSegment: null,
+        isAfterNonEpochMark,
+        batches: [bytes],
+        appendedMs: nowMs,
+      })
+    } else {
+      last.batches.push(bytes)
+      last.appendedMs = nowMs
     }
     retain(bytes)
-    write.batches.push(bytes)
-    write.appendedMs = nowMs
     this.#target.bytes += bytes.length
     // The index gets at most one entry per batch and one per interval.
     this.#target.indexBytes += indexEntryBytes * Math.min(1, bytes.length / settings.indexIntervalBytes)
@@ -99,7 +106,7 @@ export class AppendQueue {
 
   /** Returns the oldest write; undefined if it follows a mark and `isBlocked` says that such batches must wait. */
   next(isBlocked: boolean): PendingWrite | undefined {
-    const write = this.#writes[0]
+    const write = this.#writes.first
     return isBlocked && write?.isAfterNonEpochMark ? undefined : write
   }
 
@@ -115,7 +122,7 @@ export class AppendQueue {
    * buffers stay retained until `endWrite`.
    */
   beginWrite(): readonly Buffer[] {
-    const write = this.#writes[0]
+    const write = this.#writes.first
     assert(write !== undefined && this.#inFlight === null, 'one write is in flight at a time')
     const batches = [...write.batches]
     this.#inFlight = { write, batches, end: batch.nextOffset(batches.at(-1) as Buffer, 0) }
@@ -132,7 +139,7 @@ export class AppendQueue {
     const inFlight = this.#inFlight
     assert(inFlight !== null, 'a completed write was in flight')
     this.#inFlight = null
-    if (this.#writes[0] === inFlight.write) this.#writes.shift()
+    if (this.#writes.first === inFlight.write) this.#writes.shift()
     releaseAll(inFlight.batches)
   }
 
@@ -153,7 +160,7 @@ export class AppendQueue {
 
   /** Drops all writes, because the log has a fault or closes. */
   clear(): void {
-    this.#writes.length = 0
+    this.#writes.clear()
   }
 
   /** All queued batches in order, those in flight included. */
@@ -177,8 +184,7 @@ export class AppendQueue {
   truncate(offset: number): void {
     let droppedBytes = 0
     let dropsSegment = false
-    while (this.#writes.length > 0) {
-      const write = this.#writes[this.#writes.length - 1] as PendingWrite
+    for (let write = this.#writes.last; write !== undefined; write = this.#writes.last) {
       while (write.batches.length > 0 && batch.baseOffset(write.batches.at(-1) as Buffer, 0) >= offset) {
         droppedBytes += write.batches.pop()?.length ?? 0
       }

@@ -151,7 +151,7 @@ export class LogWriter {
     )
     const count = batch.lastOffsetDelta(bytes, 0) + 1
     assert(count > 0, 'a batch has a record')
-    this.queue.push(bytes, this.#context.settings(), appendedMs, () => [...this.producers.entries()])
+    this.queue.push(bytes, this.#context.settings(), appendedMs, this.producers)
     this.producers.append(bytes, 0)
     this.#context.space?.take(bytes.length)
     this.#end += count

@@ -3,6 +3,7 @@
  * number at the same time. More would not make the disk faster, and would fill the thread pool,
  * which reads need too (R-42).
  */
+import { Deque } from '../base/deque.ts'
 import type { Clock } from '../io/world.ts'
 import type { BackgroundWork } from './background-work.ts'
 import type { RequiredFiles } from './required-files.ts'
@@ -31,8 +32,7 @@ interface Request {
 export class SyncQueue {
   readonly #inFlightMax: number
   readonly #clock: Pick<Clock, 'monotonic'>
-  #waiting: Request[] = []
-  #first = 0
+  readonly #waiting = new Deque<Request>()
   #inFlight = 0
 
   constructor(inFlightMax: number, clock: Pick<Clock, 'monotonic'>) {
@@ -42,7 +42,7 @@ export class SyncQueue {
 
   /** For how long the next task has been waiting; 0 when none is. */
   get delayMs(): number {
-    const next = this.#waiting[this.#first]
+    const next = this.#waiting.first
     return next === undefined ? 0 : this.#clock.monotonic() - next.sinceMs
   }
 
@@ -56,18 +56,13 @@ export class SyncQueue {
   }
 
   #startNext(): void {
-    while (this.#inFlight < this.#inFlightMax && this.#first < this.#waiting.length) {
-      const { task } = this.#waiting[this.#first++] as Request
+    while (this.#inFlight < this.#inFlightMax && this.#waiting.size > 0) {
+      const { task } = this.#waiting.shift() as Request
       this.#inFlight++
       void task.sync().finally(() => {
         this.#inFlight--
         this.#startNext()
       })
-    }
-    // Compact the array only when half of it is used up, so that each task is copied once on average.
-    if (this.#first * 2 >= this.#waiting.length) {
-      this.#waiting = this.#waiting.slice(this.#first)
-      this.#first = 0
     }
   }
 }

@@ -3,6 +3,7 @@
  * That is nearly always the order of arrival: only the response to a repeated batch of an idempotent producer
  * may wait for an older offset than the last.
  */
+import { Deque } from '../base/deque.ts'
 import type { Refused } from '../base/errors.ts'
 
 export type OnSettled = (refused: Refused | null) => void
@@ -13,46 +14,30 @@ interface Waiter {
 }
 
 export class Waiters {
-  #waiting: Waiter[] = []
-  #first = 0
+  readonly #waiting = new Deque<Waiter>()
 
   get size(): number {
-    return this.#waiting.length - this.#first
+    return this.#waiting.size
   }
 
   add(endOffset: number, callback: OnSettled): void {
     const waiting = this.#waiting
-    let at = waiting.length
-    while (at > this.#first && (waiting[at - 1]?.endOffset ?? 0) > endOffset) at--
-    if (at === waiting.length) waiting.push({ endOffset, callback })
-    else waiting.splice(at, 0, { endOffset, callback })
+    const later: Waiter[] = []
+    while ((waiting.last?.endOffset ?? -1) > endOffset) later.push(waiting.pop() as Waiter)
+    waiting.push({ endOffset, callback })
+    while (later.length > 0) waiting.push(later.pop() as Waiter)
   }
 
   /** Calls, with null, the callbacks that wait for an offset up to `end`. */
   release(end: number): void {
-    while (this.#first < this.#waiting.length) {
-      const waiter = this.#waiting[this.#first] as Waiter
-      if (waiter.endOffset > end) break
-      this.#first++
-      waiter.callback(null)
-    }
-    // Usually nothing is left. Otherwise compact the array only when half of it is used up, so that each waiter is
-    // copied once on average.
-    if (this.#first === this.#waiting.length) {
-      this.#waiting.length = 0
-      this.#first = 0
-    } else if (this.#first * 2 > this.#waiting.length) {
-      this.#waiting = this.#waiting.slice(this.#first)
-      this.#first = 0
-    }
+    const waiting = this.#waiting
+    while (waiting.first !== undefined && waiting.first.endOffset <= end) waiting.shift()?.callback(null)
   }
 
   /** Calls all waiting callbacks with the refusal. */
   rejectAll(refused: Refused): void {
-    if (this.size === 0) return
-    const waiting = this.#waiting.slice(this.#first)
-    this.#waiting = []
-    this.#first = 0
+    const waiting = [...this.#waiting]
+    this.#waiting.clear()
     for (const { callback } of waiting) callback(refused)
   }
 }

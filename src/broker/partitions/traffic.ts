@@ -2,6 +2,7 @@
  * Counts what producers have written through this broker, by topic. A batch counts once, on the leader that accepted
  * it, when it is committed. So no count changes with an election, a reassignment, retention or a producer's retry.
  */
+import { Deque } from '../../base/deque.ts'
 import type { Clock } from '../../io/world.ts'
 import type { Proposed, Replica } from '../../replica/replica.ts'
 
@@ -93,7 +94,7 @@ export class UncommittedBatches {
   countedBytes = 0
   readonly #meter: TrafficMeter
   /** The batches, in the order of their offsets. */
-  readonly #batches: { readonly proposed: Proposed; readonly bytes: number }[] = []
+  readonly #batches = new Deque<{ readonly proposed: Proposed; readonly bytes: number }>()
 
   constructor(meter: TrafficMeter) {
     this.#meter = meter
@@ -101,23 +102,22 @@ export class UncommittedBatches {
 
   add(proposed: Proposed, bytes: number): void {
     // Drop the batches at or above this offset: they were truncated while a different broker led.
-    while ((this.#batches.at(-1)?.proposed.endOffset ?? -1) > proposed.baseOffset) this.#batches.pop()
+    while ((this.#batches.last?.proposed.endOffset ?? -1) > proposed.baseOffset) this.#batches.pop()
     this.#batches.push({ proposed, bytes })
   }
 
   countCommitted(
     replica: Pick<Replica, 'highWatermark' | 'epoch'> & { log: Pick<Replica['log'], 'epochOf'> },
   ): void {
-    let count = 0
-    for (const { proposed, bytes } of this.#batches) {
+    while (this.#batches.first !== undefined) {
+      const { proposed, bytes } = this.#batches.first
       const { baseOffset, endOffset, epoch } = proposed
       if (endOffset > replica.highWatermark) break
-      count++
+      this.#batches.shift()
       // Count the batch only if it survived: after an election, its offsets may hold the new leader's records.
       if (epoch !== replica.epoch && replica.log.epochOf(endOffset - 1) !== epoch) continue
       this.#meter.add(endOffset - baseOffset, bytes)
       this.countedBytes += bytes
     }
-    if (count > 0) this.#batches.splice(0, count)
   }
 }

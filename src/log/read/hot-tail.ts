@@ -110,7 +110,7 @@ export class HotTail {
   }
 
   clear(): void {
-    for (const batch of this.#batches.splice(0)) this.#memory.remove(batch)
+    if (this.#batches.length > 0) for (const batch of this.#batches.splice(0)) this.#memory.remove(batch)
   }
 
   /** Drops the oldest batch. `HotMemory` calls it when it is full. */

@@ -142,8 +142,8 @@ export class Marks {
 
   /** The marks in [fromPosition, toPosition), in order. */
   between(fromPosition: number, toPosition: number): readonly PlacedMark[] {
-    const from = lowerBound(this.#list, 0, (placed) => placed.position < fromPosition)
-    const to = lowerBound(this.#list, from, (placed) => placed.position < toPosition)
+    const from = lowerBound(this.#list, 0, 'position', fromPosition)
+    const to = lowerBound(this.#list, from, 'position', toPosition)
     return this.#list.slice(from, to)
   }
 
@@ -224,11 +224,11 @@ export class Marks {
   }
 
   #firstAtOffset(offset: number): number {
-    return lowerBound(this.#list, this.#below, (placed) => placed.offset < offset)
+    return lowerBound(this.#list, this.#below, 'offset', offset)
   }
 
   #firstAtPosition(position: number): number {
-    return lowerBound(this.#list, this.#below, (placed) => placed.position < position)
+    return lowerBound(this.#list, this.#below, 'position', position)
   }
 }
 
@@ -240,17 +240,19 @@ function startAnnouncedBy(mark: Mark): number {
   return change.type === 'localStart' ? change.offset : 0
 }
 
-/** The first index from `from` on for which `isBelow` is false. */
+/** The first index from `from` on of a mark whose offset or position is at least `value`. */
 function lowerBound(
   list: readonly PlacedMark[],
   from: number,
-  isBelow: (placed: PlacedMark) => boolean,
+  field: 'offset' | 'position',
+  value: number,
 ): number {
   let low = from
   let high = list.length
   while (low < high) {
     const middle = (low + high) >> 1
-    if (isBelow(list[middle] as PlacedMark)) low = middle + 1
+    const { offset, position } = list[middle] as PlacedMark
+    if ((field === 'offset' ? offset : position) < value) low = middle + 1
     else high = middle
   }
   return low

@@ -10,6 +10,7 @@
  * ProducerStateManager (4.3.1)
  */
 
+import { Deque } from '../../base/deque.ts'
 import type { Clock } from '../../io/world.ts'
 import * as batch from '../../records/batch.ts'
 import { type EndTransactionMarker, readEndTransactionMarker } from '../../records/end-transaction-marker.ts'
@@ -59,6 +60,9 @@ export interface ProducersOptions {
   readonly producersMax: number
 }
 
+/** For a batch that is sent again, the verdict is its original. */
+type SequenceVerdict = 'append' | SequencedBatch | RefusedProducer
+
 interface Change {
   readonly offset: number
   readonly producerId: number
@@ -75,7 +79,7 @@ export class Producers implements ProducerStates {
    * neither a jump of the wall clock nor the broker's downtime expires a producer.
    */
   #timeZeroMs: number
-  readonly #undo: Change[] = []
+  readonly #undo = new Deque<Change>()
   /** `#undo` covers all changes at and above this offset. */
   #undoFrom = 0
   readonly transactions = new Transactions()
@@ -116,39 +120,12 @@ export class Producers implements ProducerStates {
     this.#options = options
   }
 
-  check(
-    bytes: Buffer,
-  ): 'append' | { baseOffset: number; lastOffset: number; timestamp: number } | RefusedProducer {
-    const producerId = batch.producerId(bytes, 0)
-    if (producerId < 0) return 'append'
-    const entry = this.#entries.get(producerId)
+  check(bytes: Buffer): SequenceVerdict {
+    const entry = this.#entries.get(batch.producerId(bytes, 0))
     // Accept any sequence from a producer that is new, or whose state has expired or was deleted.
-    if (entry === undefined || this.#isExpired(entry, this.#nowMs())) return 'append'
-    const epoch = batch.producerEpoch(bytes, 0)
-    const first = batch.baseSequence(bytes, 0)
-    if (epoch < entry.producerEpoch) {
-      return {
-        refused: 'INVALID_PRODUCER_EPOCH',
-        detail: `producer ${producerId} sent epoch ${epoch}, but its current epoch is ${entry.producerEpoch}`,
-      }
-    }
-    if (entry.transactionStart >= 0 && !batch.isTransactional(bytes, 0)) {
-      return {
-        refused: 'INVALID_TXN_STATE',
-        detail: `producer ${producerId} has a transaction open, and this batch is not part of it`,
-      }
-    }
-    if (epoch > entry.producerEpoch) {
-      if (first === 0) return 'append'
-      return outOfOrder(producerId, `epoch ${epoch} is new and begins with sequence ${first}, not with 0`)
-    }
-    // The usual case comes first: the batch that follows the last one cannot be a duplicate.
-    const previous = entry.batches.at(-1)?.lastSequence ?? -1
-    if (first === (previous === 0x7fffffff ? 0 : previous + 1)) return 'append'
-    const last = batch.lastSequence(bytes, 0)
-    const same = entry.batches.find((one) => one.firstSequence === first && one.lastSequence === last)
-    if (same !== undefined) return same
-    return outOfOrder(producerId, `sequence ${first} does not follow ${previous}`)
+    if (entry === undefined) return 'append'
+    const verdict = checkSequence(entry, bytes)
+    return verdict !== 'append' && this.#isExpired(entry, this.#nowMs()) ? 'append' : verdict
   }
 
   checkMarker(
@@ -195,7 +172,7 @@ export class Producers implements ProducerStates {
     this.transactions.highWatermarkAdvanced(highWatermark)
     // Committed batches are truncated only after a power failure with `flush.messages` above 1. Keeping their changes
     // would take some 50 kB for each partition, and make every entry live long enough to need a full garbage collection.
-    this.#forgetChanges(this.#undo.findLastIndex(({ offset }) => offset < highWatermark) + 1)
+    while ((this.#undo.first?.offset ?? Infinity) < highWatermark) this.#forgetOldestChange()
   }
 
   list(): readonly ProducerSummary[] {
@@ -253,7 +230,7 @@ export class Producers implements ProducerStates {
       newestMs = Math.max(newestMs, entry.usedMs)
     }
     if (newestMs >= 0) this.#timeZeroMs = newestMs - this.#clock.monotonic()
-    this.#undo.length = 0
+    this.#undo.clear()
     this.#undoFrom = offset
     this.transactions.restore(this.#openTransactions(), aborted)
     this.#onAdded(this.#entries.size)
@@ -270,7 +247,8 @@ export class Producers implements ProducerStates {
     const before = this.#entries.get(producerId)
     const baseOffset = batch.baseOffset(bytes, at)
     this.#recordChange({ offset: baseOffset, producerId, before })
-    this.#entries.delete(producerId)
+    // Move the entry to the end, unless the previous batch has put it there.
+    if (before?.lastOffset !== baseOffset - 1) this.#entries.delete(producerId)
     const nowMs = this.#nowMs()
     const known = before === undefined || this.#isExpired(before, nowMs) ? undefined : before
     const entry =
@@ -295,12 +273,8 @@ export class Producers implements ProducerStates {
    */
   rollBack(offset: number): boolean {
     if (offset < this.#undoFrom || !this.transactions.reachesBackTo(offset)) return false
-    if ((this.#undo.at(-1)?.offset ?? -1) < offset) return true
-    for (
-      let last = this.#undo.at(-1);
-      last !== undefined && last.offset >= offset;
-      last = this.#undo.at(-1)
-    ) {
+    if ((this.#undo.last?.offset ?? -1) < offset) return true
+    for (let last = this.#undo.last; last !== undefined && last.offset >= offset; last = this.#undo.last) {
       if (last.before === undefined) this.#entries.delete(last.producerId)
       else this.#entries.set(last.producerId, last.before)
       this.#undo.pop()
@@ -319,15 +293,12 @@ export class Producers implements ProducerStates {
   }
 
   #recordChange(change: Change): void {
-    if (this.#undo.length >= undoMax) this.#forgetChanges(undoMax / 2)
+    if (this.#undo.size >= undoMax) this.#forgetOldestChange()
     this.#undo.push(change)
   }
 
-  /** Drops the oldest changes, which `rollBack` can then no longer undo. */
-  #forgetChanges(count: number): void {
-    if (count === 0) return
-    this.#undoFrom = (this.#undo[count - 1] as Change).offset + 1
-    this.#undo.splice(0, count)
+  #forgetOldestChange(): void {
+    this.#undoFrom = (this.#undo.shift() as Change).offset + 1
   }
 
   /**
@@ -350,6 +321,35 @@ export class Producers implements ProducerStates {
   }
 }
 
+function checkSequence(entry: ProducerEntry, bytes: Buffer): SequenceVerdict {
+  const { producerId } = entry
+  const epoch = batch.producerEpoch(bytes, 0)
+  const first = batch.baseSequence(bytes, 0)
+  if (epoch < entry.producerEpoch) {
+    return {
+      refused: 'INVALID_PRODUCER_EPOCH',
+      detail: `producer ${producerId} sent epoch ${epoch}, but its current epoch is ${entry.producerEpoch}`,
+    }
+  }
+  if (entry.transactionStart >= 0 && !batch.isTransactional(bytes, 0)) {
+    return {
+      refused: 'INVALID_TXN_STATE',
+      detail: `producer ${producerId} has a transaction open, and this batch is not part of it`,
+    }
+  }
+  if (epoch > entry.producerEpoch) {
+    if (first === 0) return 'append'
+    return outOfOrder(producerId, `epoch ${epoch} is new and begins with sequence ${first}, not with 0`)
+  }
+  // The usual case comes first: the batch that follows the last one cannot be a duplicate.
+  const previous = entry.batches.at(-1)?.lastSequence ?? -1
+  if (first === (previous === 0x7fffffff ? 0 : previous + 1)) return 'append'
+  const last = batch.lastSequence(bytes, 0)
+  const same = entry.batches.find((one) => one.firstSequence === first && one.lastSequence === last)
+  if (same !== undefined) return same
+  return outOfOrder(producerId, `sequence ${first} does not follow ${previous}`)
+}
+
 /**
  * The entry that follows from the previous one and a batch. It depends on nothing else but the clock, so a
  * replay of the log gives the same.
@@ -362,7 +362,7 @@ function nextEntry(
 ): ProducerEntry {
   const producerEpoch = batch.producerEpoch(bytes, at)
   const baseOffset = batch.baseOffset(bytes, at)
-  const lastOffset = batch.lastOffset(bytes, at)
+  const lastOffset = baseOffset + batch.lastOffsetDelta(bytes, at)
   const window = before !== undefined && before.producerEpoch === producerEpoch ? before.batches : []
   const own: SequencedBatch = {
     firstSequence: batch.baseSequence(bytes, at),
@@ -375,7 +375,7 @@ function nextEntry(
   // A batch that compaction has emptied begins no transaction, because compaction removes its marker too.
   const begins = open < 0 && batch.isTransactional(bytes, at) && batch.recordCount(bytes, at) > 0
   return {
-    producerId: batch.producerId(bytes, at),
+    producerId: before?.producerId ?? batch.producerId(bytes, at),
     producerEpoch,
     batches: lastOf(window, own),
     lastOffset,
@@ -397,11 +397,10 @@ function entryAfterMarker(
 
 /** Appends `own` to the last four batches of `window`. A loop is five times as fast as `slice` and `concat`. */
 function lastOf(window: readonly SequencedBatch[], own: SequencedBatch): SequencedBatch[] {
-  const batches: SequencedBatch[] = []
-  for (let i = Math.max(0, window.length - windowSize + 1); i < window.length; i++) {
-    batches.push(window[i] as SequencedBatch)
-  }
-  batches.push(own)
+  const kept = Math.min(window.length, windowSize - 1)
+  const batches = new Array<SequencedBatch>(kept + 1)
+  for (let i = 0; i < kept; i++) batches[i] = window[window.length - kept + i] as SequencedBatch
+  batches[kept] = own
   return batches
 }
 

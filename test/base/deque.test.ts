@@ -1,0 +1,26 @@
+import { deepStrictEqual } from 'node:assert'
+import t from 'tap'
+import { Deque } from '../../src/base/deque.ts'
+import fc from '../support/fast-check.ts'
+
+t.test('a deque behaves like an array', async (t) => {
+  const operations = fc.array(fc.constantFrom('push', 'push', 'push', 'shift', 'pop', 'clear'), {
+    size: 'medium',
+  })
+  const property = fc.property(operations, (all) => {
+    const deque = new Deque<number>()
+    const array: number[] = []
+    for (const [item, operation] of all.entries()) {
+      if (operation === 'push') for (const queue of [deque, array]) queue.push(item)
+      else if (operation === 'clear') {
+        deque.clear()
+        array.length = 0
+      } else deepStrictEqual(deque[operation](), array[operation]())
+      deepStrictEqual(
+        [deque.size, deque.first, deque.last, [...deque]],
+        [array.length, array[0], array.at(-1), array],
+      )
+    }
+  })
+  t.doesNotThrow(() => fc.assert(property))
+})
