@@ -4,7 +4,7 @@
  * so each encoded frame must be sent, or the connection closed.
  */
 import { Malformed, Reader } from '../base/bytes.ts'
-import { crc32c } from '../base/crc32c.ts'
+import { crc32cByTables } from '../base/crc32c.ts'
 import type { Writer } from '../base/writer.ts'
 import { frameKinds } from '../protocol/peer/frame.ts'
 import { names, replicaNumbers, sectionKinds } from '../protocol/peer/messages.ts'
@@ -172,7 +172,7 @@ export function batchHeaderChecksum(batches: readonly Buffer[]): number {
   for (const buffer of batches) {
     for (let at = 0; at < buffer.length; ) {
       if (buffer.length - at < batchHeaderSize) return ~checksum >>> 0
-      checksum = crc32c(buffer.subarray(at, at + checksummedFrom), checksum)
+      checksum = crc32cByTables(buffer, checksum, at, at + checksummedFrom)
       const size = batchSize(buffer, at)
       if (size < batchHeaderSize || size > buffer.length - at) return ~checksum >>> 0
       at += size

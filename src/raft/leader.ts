@@ -119,9 +119,7 @@ export class Leader<Entries> implements Role<Entries> {
   /** The position below which `count` voters hold the log durably. */
   durableOn(count: number): number {
     const { membership } = this.#state
-    const positions = membership.voters
-      .map((voter) => this.#replication.durableOf(voter))
-      .sort((a, b) => b - a)
+    const positions = membership.voters.map(this.durableOf).sort((a, b) => b - a)
     return positions[Math.min(count, positions.length) - 1] ?? 0
   }
   /**
@@ -131,6 +129,8 @@ export class Leader<Entries> implements Role<Entries> {
   inSyncVoters(nowMs: number): readonly number[] {
     return this.#state.membership.voters.filter((voter) => this.#isInSync(voter, nowMs))
   }
+
+  readonly durableOf = (voter: number): number => this.#replication.durableOf(voter)
 
   isAhead(follower: number): boolean {
     return this.#replication.followers.get(follower)?.isAhead === true
@@ -324,7 +324,7 @@ export class Leader<Entries> implements Role<Entries> {
    * @source Raft 5.4.2
    */
   #maybeCommit(): void {
-    const position = reachedByMajority(this.#state.membership, (voter) => this.#replication.durableOf(voter))
+    const position = reachedByMajority(this.#state.membership, this.durableOf)
     if (position > this.#epochStart) this.#state.maybeCommit(position)
   }
 

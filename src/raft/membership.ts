@@ -86,11 +86,8 @@ export class MembershipHistory {
    * @source thesis 4.2.2
    */
   mayCampaign(id: number, highWatermark: number): boolean {
-    for (const one of this.#list.toReversed()) {
-      if (isVoter(one, id)) return true
-      if (one.position < highWatermark) return false
-    }
-    return false
+    const deciding = this.#list.findLast((one) => isVoter(one, id) || one.position < highWatermark)
+    return deciding !== undefined && isVoter(deciding, id)
   }
 
   append(membership: PlacedMembership): void {

@@ -22,15 +22,15 @@ export function reachedByMajority({ voters, outgoing }: Membership, of: (voter: 
 function reachedBy(voters: readonly number[], of: (voter: number) => number): number {
   const only = voters[0]
   if (voters.length === 1 && only !== undefined) return of(only)
-  // Counting is several times as fast as sorting so few values.
-  const values = voters.map(of)
-  let reached = voters.length === 0 ? 0 : -Infinity
-  for (const value of values) {
-    let count = 0
-    for (const other of values) if (other >= value) count++
-    if (count >= majority(voters.length) && value > reached) reached = value
-  }
-  return reached
+  if (voters.length === 3)
+    return medianOf(of(voters[0] as number), of(voters[1] as number), of(voters[2] as number))
+  const values = voters.map(of).sort((a, b) => b - a)
+  return values[majority(voters.length) - 1] ?? 0
+}
+
+/** Three voters are the usual case, and a sort would cost more than the rest of a reply. */
+function medianOf(a: number, b: number, c: number): number {
+  return Math.max(Math.min(a, b), Math.min(Math.max(a, b), c))
 }
 
 /** 'pending': the result depends on voters that have not replied yet. */

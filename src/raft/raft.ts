@@ -131,6 +131,10 @@ export class Raft<Entries> implements Transitions {
   durableOn(count: number): number {
     return this.#role instanceof Leader ? this.#role.durableOn(count) : this.highWatermark
   }
+  /** On the leader: the position up to which a voter counts for a majority. */
+  durableOf(voter: number): number {
+    return this.#role instanceof Leader ? this.#role.durableOf(voter) : 0
+  }
   /** On the leader: the voters that keep up with it, itself included. */
   inSyncVoters(nowMs: number): readonly number[] {
     return this.#role instanceof Leader ? this.#role.inSyncVoters(nowMs) : []

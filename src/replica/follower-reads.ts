@@ -1,4 +1,5 @@
 /** Reads a leader's log for its followers, within their throttle, and passes the entries to the core. */
+import { retainAll } from '../base/buffer-pool.ts'
 import { OutOfResources, Refused } from '../base/errors.ts'
 import { brokerOf } from '../base/member.ts'
 import type { Log } from '../log/log.ts'
@@ -17,6 +18,10 @@ interface Leader extends HostedMember {
   step(event: Event<LogEntries>): void
 }
 
+interface StartedRead extends Omit<LogRead, 'to'> {
+  readonly result: ReturnType<typeof readLogEntries>
+}
+
 /** The delay before a read is repeated when no file descriptor was free. */
 const shortageRetryMs = 100
 
@@ -27,6 +32,8 @@ export class FollowerReads {
   readonly #context: SyncContext
   /** The reads that wait for the log to be written, for their throttle, or for a file descriptor. */
   readonly #due: LogRead[] = []
+  /** The last read that this turn has started. Followers that keep up need the same entries, and share it. */
+  #latest: StartedRead | null = null
 
   constructor(member: Leader, raft: Raft<LogEntries>, host: MemberHost, context: SyncContext) {
     this.#member = member
@@ -35,8 +42,9 @@ export class FollowerReads {
     this.#context = context
   }
 
-  retryWaiting(): void {
+  endTurn(): void {
     if (this.#due.length > 0) for (const read of this.#due.splice(0)) this.request(read)
+    this.#latest = null
   }
 
   /** Reads for a follower now, or when the first of the entries is written and its throttle allows it. */
@@ -71,8 +79,15 @@ export class FollowerReads {
     throttle?.sent(name, broker, bytesMax)
     const isCurrent = (): boolean => member.isOpen && raft.epoch === epoch && raft.role === 'leader'
     try {
-      const boundPosition = log.writtenPosition
-      const read = await readLogEntries(log, { from, boundPosition, bytesMax }, isCurrent)
+      const latest = this.#latest
+      const isShared = latest?.from === from && latest.bytesMax === bytesMax && latest.epoch === epoch
+      const result = isShared
+        ? latest.result
+        : readLogEntries(log, { from, boundPosition: log.writtenPosition, bytesMax }, isCurrent)
+      this.#latest = { from, bytesMax, epoch, result }
+      const read = await result
+      // Each follower's connection releases the batches when it has sent them.
+      if (isShared && read !== null) retainAll(read.entries.batches)
       throttle?.sent(name, broker, (read?.bytes ?? 0) - bytesMax)
       if (read !== null) member.step({ type: 'read', to, from, epoch, ...read })
       else if (isCurrent()) member.step({ type: 'connectionLost', peer: to })

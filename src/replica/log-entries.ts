@@ -62,11 +62,12 @@ export async function readLogEntries(
  */
 export function appendLogEntries(log: Log, entries: LogEntries): boolean {
   const batches = batchesOf(entries)
-  let batch = batches.next()
+  let next = 0
   const appendBatchesBelow = (position: number): boolean => {
-    for (; batch.done !== true && log.endPosition < position; batch = batches.next()) {
-      if (nextOffset(batch.value, 0) <= log.end) continue
-      const rest = restOf(batch.value, log.end)
+    for (; next < batches.length && log.endPosition < position; next++) {
+      const batch = batches[next] as Buffer
+      if (nextOffset(batch, 0) <= log.end) continue
+      const rest = restOf(batch, log.end)
       if (rest === null || leaderEpoch(rest, 0) !== log.lastEpoch) return false
       const time = entries.appendTimes?.find(({ endOffset }) => log.end < endOffset)
       log.append(rest, time?.appendedMs)
@@ -110,8 +111,10 @@ export function areBatchesIntact(entries: LogEntries): boolean {
   return true
 }
 
-function* batchesOf({ batches }: LogEntries): Generator<Buffer, void> {
-  for (const run of batches) {
-    for (const at of batchPositions(run)) yield run.subarray(at, at + batchSize(run, at))
-  }
+/** Each batch in a buffer of its own. `areBatchesIntact` has checked their sizes. */
+function batchesOf({ batches }: LogEntries): readonly Buffer[] {
+  if (batches.every((run) => batchSize(run, 0) === run.length)) return batches
+  return batches.flatMap((run) =>
+    Array.from(batchPositions(run), (at) => run.subarray(at, at + batchSize(run, at))),
+  )
 }

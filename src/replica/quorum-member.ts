@@ -530,7 +530,7 @@ export class QuorumMember implements Replica, HostedMember {
     }
     do this.#apply(this.#raft.ready())
     while (this.#maybeCountWritten())
-    this.#followerReads.retryWaiting()
+    this.#followerReads.endTurn()
     if (this.#storesWatermark) {
       this.#options.watermarkFile.maybeStore(this.#raft.highWatermark, this.#host.nowMs())
     }

@@ -82,11 +82,10 @@ export class SlowLeader {
     const raft = this.#raft
     const afterMs = nowMs - sample.sinceMs
     if (sample.first === null) {
-      const { voters } = raft.membership
-      const other = raft
-        .followerStatuses(nowMs)
-        .find(({ id, durable }) => durable >= sample.position && voters.includes(id))
-      if (other !== undefined) sample.first = { voter: other.id, afterMs }
+      const voter = raft.membership.voters.find(
+        (id) => id !== raft.id && raft.durableOf(id) >= sample.position,
+      )
+      if (voter !== undefined) sample.first = { voter, afterMs }
     }
     if (raft.durablePosition < sample.position) return
     this.#addSample(afterMs, sample.first)

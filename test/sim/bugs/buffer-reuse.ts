@@ -33,6 +33,12 @@ export const bufferReuseBugs: readonly Bug[] = [
     ],
   },
   {
+    name: 'a buffer is reused before the second follower has been sent it',
+    caughtBy: violations.releasedBuffer,
+    seed: 0,
+    edits: [edit('replica/follower-reads', 'retainAll(read.entries.batches);', 'void 0;')],
+  },
+  {
     name: 'a buffer is reused while a consumer reads it',
     caughtBy: violations.releasedBuffer,
     seed: 0,

@@ -17,7 +17,7 @@ export const compactionBugs: readonly Bug[] = [
     caughtBy: /must hold: a batch begins at the end of the log/,
     seed: 1,
     scenario: missedTombstones,
-    edits: [edit('replica/log-entries', 'restOf(batch.value, log.end)', 'batch.value')],
+    edits: [edit('replica/log-entries', 'restOf(batch, log.end)', 'batch')],
   },
   {
     name: 'compaction removes tombstones that an offline replica lacks',
