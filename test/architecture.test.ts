@@ -132,6 +132,7 @@ const mayImport: { readonly [directory: string]: readonly string[] } = {
     'src/server',
     'src/records',
     'src/services/gateway',
+    'src/services/notation',
     'src/services/registry',
     'src/protocol',
     'src/machines',
@@ -139,6 +140,8 @@ const mayImport: { readonly [directory: string]: readonly string[] } = {
     'src/remote/remote-metrics.ts',
   ],
   'src/services/registry': ['src/base', 'src/protocol', 'src/io', 'src/services/gateway', 'client'],
+  // Records in JSON, for HTTP, the command line and the test kit.
+  'src/services/notation': ['src/base', 'src/services/registry', 'client'],
   // The browser application uses only the HTTP API and the parser of units. Its types come from the declared operations.
   'src/services/console': ['src/services/http/operations', 'src/base/units.ts'],
   'src/testkit/world': ['src/base', 'src/io'],
@@ -163,6 +166,7 @@ const mayImport: { readonly [directory: string]: readonly string[] } = {
     'src/testkit/embedded',
     'src/tools/recovery',
     'src/tools/backup',
+    'src/services/notation',
     'src/services/registry',
     'client',
   ],
@@ -360,6 +364,7 @@ t.test('HTTP and the registry reach a partition only through the handlers', asyn
   const entrances = ['src/services/http', 'src/services/registry', 'src/services/gateway']
   const harmless = [
     ...entrances,
+    'src/services/notation',
     'src/planner',
     'client',
     'src/base',

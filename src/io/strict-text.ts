@@ -1,4 +1,4 @@
-import { decodeText } from './text-encoding.ts'
+import { decodeText, isWellEncoded } from './text-encoding.ts'
 
 const replacement = '\uFFFD'
 
@@ -8,7 +8,7 @@ const replacement = '\uFFFD'
  */
 export function decodeStrictText(bytes: Buffer): string {
   const text = decodeText(bytes).replace(/\r\n?/g, '\n')
-  const at = bytes.includes(replacement) ? -1 : text.indexOf(replacement)
-  if (at < 0) return text
+  if (isWellEncoded(bytes)) return text
+  const at = text.indexOf(replacement)
   throw new SyntaxError(`line ${text.slice(0, at).split('\n').length} is not UTF-8; save the file as UTF-8`)
 }

@@ -35,6 +35,16 @@ export function decodeText(bytes: Buffer): string {
   return new TextDecoder(markOf(bytes)?.encoding ?? unmarkedEncoding(bytes)).decode(bytes)
 }
 
+/** Whether `decodeText` replaces nothing. */
+export function isWellEncoded(bytes: Buffer): boolean {
+  try {
+    new TextDecoder(markOf(bytes)?.encoding ?? unmarkedEncoding(bytes), { fatal: true }).decode(bytes)
+    return true
+  } catch {
+    return false
+  }
+}
+
 /** The encoding of text that begins with a byte-order mark or with an ASCII character in UTF-16. */
 export function encodingOf(bytes: Buffer): string | undefined {
   const encoding = unmarkedEncoding(bytes.subarray(0, 2))

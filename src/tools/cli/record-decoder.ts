@@ -2,10 +2,11 @@
 
 import type { ConsumerRecord } from '../../../client/base/record.ts'
 import { framingOf } from '../../../client/registry/wire-format.ts'
+import type { Part } from '../../services/notation/members.ts'
 import { normalizeJson } from '../../services/registry/json-text.ts'
 import { InvalidValue, type ValueCodec } from '../../services/registry/value-codec.ts'
 import type { RegistrySettings } from './command-config/registry-options.ts'
-import type { DecodedPart, Part, ShownRecord } from './record-format.ts'
+import type { DecodedPart, ShownRecord } from './record-format.ts'
 import { RegistryCodecs, UnusableSchema } from './registry-codecs.ts'
 import { printMessage } from './terminal.ts'
 

@@ -1,15 +1,18 @@
 /** Converts the input of `produce` where it is JSON: whole records, or keys and values with a schema. */
-import { InvalidValue } from '../../services/registry/value-codec.ts'
+import { isUtf8 } from 'node:buffer'
+import type { ProducerRecord } from '../../../client/base/record.ts'
+import { InvalidRecord, type Part } from '../../services/notation/members.ts'
+import {
+  type DecodedContent,
+  needsSchema,
+  parseJsonRecord,
+  serializeContent,
+} from '../../services/notation/parse-record.ts'
+import { RecordLines } from '../../services/notation/split-records.ts'
+import type { Json } from '../../services/registry/json-text.ts'
+import { encodingFailure, type ValueCodec } from '../../services/registry/value-codec.ts'
 import type { RegistrySettings } from './command-config/registry-options.ts'
 import { InvalidLine } from './errors.ts'
-import {
-  type ChosenSchemas,
-  type InputRecord,
-  invalidPart,
-  parseJsonRecord,
-  utf8Text,
-} from './json-records.ts'
-import type { Part } from './record-format.ts'
 import { RegistryCodecs, UnusableSchema } from './registry-codecs.ts'
 
 export interface SchemaFlags {
@@ -20,7 +23,17 @@ export interface SchemaFlags {
   readonly valueMessage?: string
 }
 
+export type InputRecord = Omit<ProducerRecord, 'topic' | 'headers'> & {
+  readonly headers?: readonly (readonly [name: string, value: Buffer | null])[]
+}
+
+/** The schemas that flags have chosen for all keys and all values. */
+type ChosenSchemas = Readonly<
+  Record<Part, { readonly codec: ValueCodec; readonly message: string | undefined } | null>
+>
+
 export class RecordEncoder {
+  readonly #lines = new RecordLines()
   readonly #topic: string
   readonly #codecs: RegistryCodecs
   readonly #schemas: ChosenSchemas
@@ -48,16 +61,46 @@ export class RecordEncoder {
   }
 
   /**
-   * Returns null for a blank line.
+   * Returns the records that a line completes.
+   * @param line null at the end of the input
    * @throws InvalidLine
    */
-  async fromJson(line: Buffer): Promise<InputRecord | null> {
+  async fromJson(line: Buffer | null): Promise<InputRecord[]> {
+    const records: InputRecord[] = []
     try {
-      return await parseJsonRecord(line, this.#topic, this.#schemas, this.#codecs)
+      for (const json of line === null ? this.#lines.end() : this.#lines.push(utf8Text(line)))
+        records.push(await this.#recordOf(json))
+      return records
     } catch (error) {
-      throw error instanceof InvalidValue || error instanceof UnusableSchema
-        ? new InvalidLine(error.message)
-        : error
+      if (!(error instanceof InvalidRecord || error instanceof UnusableSchema)) throw error
+      const place = records.length === 0 ? '' : `record ${records.length + 1} of the list: `
+      throw new InvalidLine(place + error.message)
+    }
+  }
+
+  async #recordOf(json: Json): Promise<InputRecord> {
+    const defaultsOf = (part: Part) => ({ schema: this.#schemas[part] ?? undefined })
+    const {
+      key,
+      value,
+      headers,
+      partition,
+      timestamp,
+      topic = this.#topic,
+    } = parseJsonRecord(json, { key: defaultsOf('key'), value: defaultsOf('value') })
+    const serialize = async (content: DecodedContent): Promise<Buffer> => {
+      const { part, schema = 0 } = content
+      return serializeContent(
+        content,
+        this.#schemas[part]?.codec ?? (await this.#codecs.byId(schema, `${topic}-${part}`)),
+      )
+    }
+    return {
+      key: needsSchema(key) ? await serialize(key) : key,
+      value: needsSchema(value) ? await serialize(value) : value,
+      headers: headers.map((header) => [header.key, header.value]),
+      partition,
+      timestamp,
     }
   }
 
@@ -76,7 +119,12 @@ export class RecordEncoder {
     try {
       return schema.codec.encode(utf8Text(text).trim(), schema.message)
     } catch (error) {
-      throw new InvalidLine(invalidPart(part, error).message)
+      throw new InvalidLine(encodingFailure(part, error))
     }
   }
+}
+
+function utf8Text(bytes: Buffer): string {
+  if (!isUtf8(bytes)) throw new InvalidRecord('it is not UTF-8: convert the input with iconv')
+  return bytes.toString()
 }

@@ -1,9 +1,8 @@
 /** The output formats of `consume`: JSON, and text with the %-placeholders of kcat. */
 import type { ConsumerRecord } from '../../../client/base/record.ts'
+import type { Part } from '../../services/notation/members.ts'
 import { UsageError } from './errors.ts'
 import { decodeEscapes } from './escapes.ts'
-
-export type Part = 'key' | 'value'
 
 /** A key or a value as its registered schema reads it. */
 export interface DecodedPart {

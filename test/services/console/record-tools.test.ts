@@ -44,7 +44,8 @@ t.test('a record that is shown shortened and as text is sent again exactly', opt
   await tab.button('Send').click()
   await tab.sees('Stored in partition 0 at offset 1.')
   t.strictSame((await contentsOf(client, 'blobs'))[1], { partition: 0, ...binaryContent })
-  t.equal((await download(tab, 'JSON lines')).name, 'blobs-partial.jsonl')
+  t.equal((await download(tab, 'JSON lines')).name, 'blobs.jsonl')
+  t.equal((await download(tab, 'CSV')).name, 'blobs-partial.csv')
   await tab.sees('Binary data of 2 records was lost as text')
 })
 
@@ -139,7 +140,7 @@ t.test('a filter selects what is listed and exported, and a limit is reported', 
     [name, lines.length, new Set(lines.map((line) => JSON.parse(line).value.n)).size],
     ['orders.jsonl', 4500, 4500],
   )
-  t.match(lines[0], jsonOf(4999))
+  t.match(lines[0], jsonOf(500))
   t.match(await download(tab, 'CSV', '10'), { name: 'orders-partial.csv', lines: { length: 11 } })
   await tab.sees('The limit of 10 records was reached')
 })

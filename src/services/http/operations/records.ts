@@ -45,7 +45,7 @@ const message = Type.Optional(
 const ProduceQuery = strict({
   ...encodingParameters(
     encodings,
-    'of keys, values and headers: UTF-8 text, base64, or any JSON value of up to 500 levels, whose numbers keep their digits',
+    'of keys, values and headers that state none: UTF-8 text, base64, or any JSON value of up to 500 levels, whose numbers keep their digits',
   ),
   keySchemaId: schemaId,
   keySubject: subject,
@@ -53,21 +53,50 @@ const ProduceQuery = strict({
   valueSchemaId: schemaId,
   valueSubject: subject,
   valueMessage: message,
+  repartition: Type.Optional(Type.Boolean({ description: 'ignores the partitions that the records name' })),
 })
 export type ProduceQuery = Static<typeof ProduceQuery>
+
+const usedEncodings = [...encodings, 'hex', 'integer', 'schema'] as const
+const statedEncoding = Type.Optional(oneOfStrings(usedEncodings))
+const exactBytes = Type.Optional(
+  Type.String({ description: 'the bytes; ignored once the content next to them has been edited' }),
+)
+const isTruncated = Type.Optional(Type.Boolean({ description: 'such a record cannot be produced' }))
+/** With these members, a record that was read can be produced byte for byte. */
+const valueNotation = { valueEncoding: statedEncoding, valueBase64: exactBytes, valueTruncated: isTruncated }
+const recordNotation = {
+  keyEncoding: statedEncoding,
+  keyBase64: exactBytes,
+  keyTruncated: isTruncated,
+  keySchemaId: schemaId,
+  keyMessage: message,
+  ...valueNotation,
+  valueSchemaId: schemaId,
+  valueMessage: message,
+  headerEncoding: statedEncoding,
+}
+const notStored = Type.Optional(Type.Unknown({ description: 'of a record that was read; not stored' }))
+const NewHeader = strict({
+  key: Type.Optional(Type.String()),
+  name: Type.Optional(Type.String({ description: 'in place of `key`' })),
+  value: Type.Optional(Type.Unknown()),
+  ...valueNotation,
+})
 
 const NewRecord = strict({
   partition: Type.Optional(nullableInteger({ minimum: 0, description: 'by default, chosen by the key' })),
   key: Type.Optional(Type.Unknown()),
-  value: Type.Unknown({ description: 'null is a tombstone' }),
+  value: Type.Optional(Type.Unknown({ description: 'required without `valueBase64`; null is a tombstone' })),
   headers: Type.Optional(
-    Type.Union([
-      Type.Record(Type.String(), Type.Unknown()),
-      Type.Array(strict({ key: Type.String(), value: Type.Optional(Type.Unknown()) })),
-      Type.Null(),
-    ]),
+    Type.Union([Type.Record(Type.String(), Type.Unknown()), Type.Array(NewHeader), Type.Null()]),
   ),
   timestamp: Type.Optional(nullableInteger({ description: 'milliseconds since 1970; by default, now' })),
+  ...recordNotation,
+  topic: notStored,
+  offset: notStored,
+  details: notStored,
+  deadLetter: notStored,
 })
 
 const place = { partition: Type.Integer(), offset: Type.Integer(), timestamp: Type.Integer() }
@@ -151,7 +180,7 @@ const ReadQuery = strict({
 export type ReadQuery = Static<typeof ReadQuery>
 
 const FieldDetails = Type.Object({
-  encoding: oneOfStrings([...encodings, 'hex', 'integer', 'schema'], {
+  encoding: oneOfStrings(usedEncodings, {
     description: 'the one that was used',
   }),
   bytes: Type.Integer({ description: 'as stored' }),
@@ -187,7 +216,8 @@ const StoredRecord = Type.Object({
   ...place,
   key: Type.Unknown(),
   value: Type.Unknown(),
-  headers: Type.Array(Type.Object({ key: Type.String(), value: Type.Unknown() })),
+  headers: Type.Array(Type.Object({ key: Type.String(), value: Type.Unknown(), ...valueNotation })),
+  ...recordNotation,
   details: Type.Optional(
     Type.Object(
       {

@@ -31,24 +31,30 @@ export async function produceRoute(
   topics: TopicDirectory,
 ): Promise<void> {
   /** Encodes a body as batches. With `mayMove` its buffer may be transferred to the worker, and is then unusable. */
-  function toBatches(task: EncodeTask, mayMove: boolean): Promise<Encoded> {
+  async function toBatches(task: EncodeTask, schemas: CallerSchemas, mayMove: boolean): Promise<Encoded> {
     const { body, fields } = task
-    const hasSchema = fields.key.schema !== undefined || fields.value.schema !== undefined
-    if (body.length <= inlineBytesMax && !hasSchema) return encode(task)
+    const hasSchema = (task.schemas ?? fields.key.schema ?? fields.value.schema) !== undefined
     const isOwn = mayMove && body.byteLength === body.buffer.byteLength
-    return context.workers.run(recordProgram, 'encode', task, isOwn ? [body.buffer as ArrayBuffer] : [])
+    const outcome =
+      body.length <= inlineBytesMax && !hasSchema
+        ? await encode(task)
+        : await context.workers.run(recordProgram, 'encode', task, isOwn ? [body.buffer as ArrayBuffer] : [])
+    if (!('missingSchemas' in outcome)) return outcome
+    const found = await schemas.toDecode(outcome.missingSchemas, true)
+    return await toBatches({ ...task, body: outcome.body, schemas: found }, schemas, mayMove)
   }
 
   async function findTopic(
     caller: HttpCaller,
     name: string,
     source: Source,
+    schemas: CallerSchemas,
     mayCreate: boolean,
   ): Promise<KnownTopic> {
     const known = topics.find(name)
     if (known !== undefined) return known
     // Validate the body first, so that an invalid request creates no topic.
-    await toBatches({ ...source, target: null }, false)
+    await toBatches({ ...source, target: null }, schemas, false)
     return await caller.client.batches.leaders.findTopic(name, mayCreate).catch((error: unknown) => {
       if (!(error instanceof KafkaError) || error.code !== 'TOPIC_AUTHORIZATION_FAILED') throw error
       const needed = permissionText(onTopicOrCluster('Create', name))
@@ -70,18 +76,22 @@ export async function produceRoute(
       const { batches, conditional } = caller.client
       const expectedEnd = expectedEndOf(headers['if-match'])
       const schemas = new CallerSchemas(context.schemas, caller, params.topic)
-      const source = { ...bodyOf(request), fields: await fieldsOf(query, schemas) }
+      const source = {
+        ...bodyOf(request),
+        fields: await fieldsOf(query, schemas),
+        repartition: query.repartition === true,
+      }
       const isSingleBatch = expectedEnd !== undefined
-      const topic = await findTopic(caller, params.topic, source, !isSingleBatch)
+      const topic = await findTopic(caller, params.topic, source, schemas, !isSingleBatch)
       const rules = topics.rulesOf(topic.id)
       if (rules === undefined) throw unknownTopic(topic.name, 'was deleted during the request')
       const stickyPartition = batches.stickyPartition(topic, source.body.length)
       const target = { partitionCount: topic.partitionCount, rules, stickyPartition, isSingleBatch }
-      const encoded = await toBatches({ ...source, target }, !rules.needsSchemaIds)
+      const encoded = await toBatches({ ...source, target }, schemas, !rules.needsSchemaIds)
       const refusedSchemaIds = await schemas.unregistered(encoded.schemaIds)
       // Encode again only to throw the error that names the first record with such an id.
       if (refusedSchemaIds.length > 0)
-        await toBatches({ ...source, target: { ...target, refusedSchemaIds } }, true)
+        await toBatches({ ...source, target: { ...target, refusedSchemaIds } }, schemas, true)
       const { buffer, byteOffset } = encoded.bytes
       const outgoing = encoded.batches.map(({ partition, start, end }) => ({
         partition,
@@ -98,7 +108,7 @@ export async function produceRoute(
   })
 }
 
-function bodyOf({ body, headers }: FastifyRequest): Omit<Source, 'fields'> {
+function bodyOf({ body, headers }: FastifyRequest): Omit<Source, 'fields' | 'repartition'> {
   const { 'content-type': type = '', 'content-encoding': compression = 'identity' } = headers
   if (compression.toLowerCase() !== 'identity')
     throw new HttpProblem(

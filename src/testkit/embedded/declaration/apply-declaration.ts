@@ -12,8 +12,8 @@ import { DeclarationError } from './declaration-error.ts'
 import { type EncodedSeed, encodeSeed } from './seed-records.ts'
 
 const seedsInFlightMax = 1000
-/** Above any record of a file, so that only max.message.bytes limits their size. */
-const requestBytesMax = 16 * 1024 * 1024
+/** Above any record that a broker accepts, so that only max.message.bytes limits their size. */
+const requestBytesMax = 128 * 1024 * 1024
 
 /**
  * @param isFirstStart whether the brokers have started without data. A topic that exists then has just been created by
@@ -30,9 +30,9 @@ export async function applyDeclaration(
   await whenBrokersRegistered(context)
   await replicated()
   const { broker, instance } = view.informed
-  const codecs = await applySchemas(instance.services, declaration, clock.now())
+  const schemas = await applySchemas(instance.services, declaration, clock.now())
   const seeds = declaration.topics.flatMap(({ name, records }) =>
-    records.map((seed) => encodeSeed(name, seed, codecs)),
+    records.map((seed) => encodeSeed(name, seed, schemas)),
   )
   const client = new GatewayClient(instance.services.gateway, {
     origin: { listener: 'TESTKIT', principal: brokerPrincipal(broker.nodeId), address: '127.0.0.1' },

@@ -10,40 +10,39 @@ import { parseLevel } from '../../../services/registry/setting-values.ts'
 import { changeConfig } from '../../../services/registry/settings.ts'
 import type { StoredSchema } from '../../../services/registry/stored-schema.ts'
 import { defaultContext } from '../../../services/registry/subject-names.ts'
-import { loadCodec, type ValueCodec } from '../../../services/registry/value-codec.ts'
+import { loadCodec } from '../../../services/registry/value-codec.ts'
 import type { ClusterDeclaration, DeclaredSchema } from './declaration.ts'
 import { DeclarationError } from './declaration-error.ts'
-import { seedSubjects } from './seed-records.ts'
+import { type SeedSchema, seedSchemaNames } from './seed-records.ts'
 
 const access: SubjectAccess = { mayDescribe: () => true, mayRead: () => true, requireReferenced: () => {} }
 
-/** Returns the codecs that the seed records need, by subject. @throws DeclarationError */
+/** Returns the schemas that the seed records need. @throws DeclarationError */
 export async function applySchemas(
   services: BrokerServices,
   { schemas, topics }: ClusterDeclaration,
   nowMs: number,
-): Promise<Map<string, ValueCodec>> {
-  const needed = new Set(topics.flatMap(({ records }) => records.flatMap(seedSubjects)))
+): Promise<SeedSchema[]> {
+  const needed = new Set(topics.flatMap(({ records }) => records.flatMap(seedSchemaNames)))
   const versions = new Map<string, number>()
-  const codecs = new Map<string, ValueCodec>()
+  const registered: SeedSchema[] = []
   for (const declared of schemas) {
     const { at, subject } = declared
     try {
       const stored = await registerDeclared(services, declared, versions, nowMs)
       versions.set(subject, stored.version)
-      if (!needed.has(subject)) continue
+      const { id, guid } = stored
+      if (![subject, id, guid].some((name) => needed.has(name))) continue
       const source = sourceOf(await services.schemas.read(), stored)
-      codecs.set(
-        subject,
-        await loadCodec(stored.id, { ...source, encryptionRule: encryptionRuleOf(stored.ruleSet) }),
-      )
+      const codec = await loadCodec(id, { ...source, encryptionRule: encryptionRuleOf(stored.ruleSet) })
+      registered.push({ subject, id, guid, codec })
     } catch (cause) {
       throw new DeclarationError(at, `the schema of '${subject}' was rejected: ${messageOf(cause)}`, {
         cause,
       })
     }
   }
-  return codecs
+  return registered
 }
 
 /** @param versions the version that each subject's last declaration has got */

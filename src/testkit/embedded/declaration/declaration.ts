@@ -1,16 +1,15 @@
 /** Reads and checks a declaration file (docs/testing/declaration-file.md). This needs no broker. */
 import type { SchemaType } from '../../../../client/registry/schema-registry.ts'
 import { parseChoice } from '../../../base/choices.ts'
-import { messageOf, Refused } from '../../../base/errors.ts'
+import { Refused } from '../../../base/errors.ts'
 import { hasMachine } from '../../../broker/partitions/internal-topics.ts'
 import { plainValue } from '../../../config/plain-values.ts'
-import { decodeStrictText } from '../../../io/strict-text.ts'
 import type { Disk } from '../../../io/world.ts'
-import { readWholeFile } from '../../../log/files/whole-file.ts'
 import { schemasTopicName } from '../../../protocol/schemas-topic.ts'
 import { detectSchemaType, schemaTypeNames } from '../../../services/registry/type-detection.ts'
 import type { TopicOptions } from '../options.ts'
 import { DeclarationError, type FileLine } from './declaration-error.ts'
+import { besideFile, readDeclaredFile } from './declared-files.ts'
 import { type SeedRecord, schemaChoiceKeys, seedRecordsOf } from './seed-records.ts'
 import { scalarText, YamlFields } from './yaml-fields.ts'
 import { parseYamlTree, type YamlValue, yamlToJson } from './yaml-tree.ts'
@@ -42,9 +41,6 @@ export interface DeclaredTopic extends TopicOptions {
   readonly records: readonly SeedRecord[]
 }
 
-/** The parser takes about a hundred times a file's size in memory. */
-const fileBytesMax = 8 * 1024 * 1024
-
 /**
  * @param otherTopics those that the options of the cluster name
  * @throws DeclarationError
@@ -54,7 +50,7 @@ export function readDeclaration(
   path: string,
   otherTopics: readonly TopicOptions[],
 ): ClusterDeclaration {
-  const root = parseYamlTree(readText(disk, path, { path, line: null }), path)
+  const root = parseYamlTree(readDeclaredFile(disk, path, { path, line: null }), path)
   if (root.kind === 'null') return { schemas: [], topics: [] }
   const fields = new YamlFields(root, 'the file', ['topics', 'schemas'])
   const schemas = fields.list('schemas').map((value) => schemaOf(value, disk))
@@ -65,7 +61,7 @@ export function readDeclaration(
       throw new DeclarationError(at, `declare '${early.subject}' before '${subject}', which refers to it`)
     subjects.add(subject)
   }
-  const topics = fields.list('topics').map((value) => topicOf(value, subjects))
+  const topics = fields.list('topics').map((value) => topicOf(value, subjects, disk))
   const names = new Set(otherTopics.map(({ name }) => name))
   for (const { at, name } of topics) {
     if (hasMachine(name) || name === schemasTopicName)
@@ -74,21 +70,6 @@ export function readDeclaration(
     names.add(name)
   }
   return { schemas, topics }
-}
-
-function readText(disk: Disk, path: string, namedAt: FileLine): string {
-  try {
-    const stat = disk.stat(path)
-    if (stat === null) throw new Error('the file does not exist')
-    if (stat.isFolder) throw new Error('it is a directory')
-    if (stat.size === 0) throw new Error('it is empty, or not a regular file')
-    if (stat.size > fileBytesMax) throw new Error('the file is larger than 8 MiB')
-    return decodeStrictText(readWholeFile({ disk, files: disk }, path))
-  } catch (cause) {
-    throw new DeclarationError(namedAt, `${path === namedAt.path ? '' : `${path}: `}${messageOf(cause)}`, {
-      cause,
-    })
-  }
 }
 
 function schemaOf(at: YamlValue, disk: Disk): DeclaredSchema {
@@ -104,7 +85,7 @@ function schemaOf(at: YamlValue, disk: Disk): DeclaredSchema {
   const [file, inline] = [fields.text('file'), fields.get('schema')]
   let schema: string
   if (file !== undefined && inline === undefined)
-    schema = readText(disk, besideFile(at.path, file), fields.get('file') ?? at)
+    schema = readDeclaredFile(disk, besideFile(at.path, file), fields.get('file') ?? at)
   else if (inline !== undefined && file === undefined) schema = inlineSchema(inline)
   else throw new DeclarationError(at, "a schema needs either the key 'file' or the key 'schema'")
   const type = fields.text('type') ?? detectSchemaType(schema, file)
@@ -128,10 +109,6 @@ function inlineSchema(value: YamlValue): string {
   return value.kind === 'string' && !/^[\w.]+$/.test(value.text) ? value.text : yamlToJson(value)
 }
 
-function besideFile(file: string, path: string): string {
-  return /^([a-z]:)?[\\/]/i.test(path) ? path : file.replace(/[^\\/]*$/, '') + path
-}
-
 function referenceOf(at: YamlValue): DeclaredReference {
   const fields = new YamlFields(at, 'a reference', ['name', 'subject', 'version'])
   return {
@@ -141,7 +118,7 @@ function referenceOf(at: YamlValue): DeclaredReference {
   }
 }
 
-function topicOf(at: YamlValue, subjects: ReadonlySet<string>): DeclaredTopic {
+function topicOf(at: YamlValue, subjects: ReadonlySet<string>, disk: Disk): DeclaredTopic {
   if ('text' in at)
     return { at, name: scalarText(at, 'a topic'), configs: {}, configLines: new Map(), records: [] }
   const fields = new YamlFields(at, 'a topic', [
@@ -157,7 +134,7 @@ function topicOf(at: YamlValue, subjects: ReadonlySet<string>): DeclaredTopic {
   const configs = Object.fromEntries(
     entries.map(([config, { value }]) => [config, configText(value, config)]),
   )
-  const records = seedRecordsOf(name, fields, subjects)
+  const records = seedRecordsOf(name, fields, subjects, disk)
   // The broker would reject the whole batch, which would not tell the line.
   const keyless = configs['cleanup.policy']?.includes('compact') && records.find(({ key }) => key === null)
   if (keyless) throw new DeclarationError(keyless.at, 'a record of a compacted topic needs a key')

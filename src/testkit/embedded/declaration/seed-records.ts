@@ -1,14 +1,25 @@
 /** The records of a declaration file, and their serialization. */
 import type { ProducerRecord } from '../../../../client/client.ts'
-import { assert } from '../../../base/assert.ts'
-import { bytesOfJson, msOfJson } from '../../../services/registry/json-scalars.ts'
-import { encodingFailure, type ValueCodec } from '../../../services/registry/value-codec.ts'
+import { parseChoice } from '../../../base/choices.ts'
+import type { Disk } from '../../../io/world.ts'
+import { InvalidRecord, isJsonRecord, type Part, recordMembers } from '../../../services/notation/members.ts'
+import {
+  type ContentDefaults,
+  type DecodedContent,
+  needsSchema,
+  type ParsedRecord,
+  parseJsonRecord,
+  serializeContent,
+} from '../../../services/notation/parse-record.ts'
+import { RecordLines } from '../../../services/notation/split-records.ts'
+import type { Json } from '../../../services/registry/json-text.ts'
+import type { ValueCodec } from '../../../services/registry/value-codec.ts'
 import { hintFor } from '../check-options.ts'
 import { DeclarationError, type FileLine } from './declaration-error.ts'
+import { besideFile, readDeclaredFile } from './declared-files.ts'
 import { YamlFields } from './yaml-fields.ts'
-import { type YamlValue, yamlToJson } from './yaml-tree.ts'
-
-type Part = 'key' | 'value'
+import { recordOfYaml } from './yaml-record.ts'
+import type { YamlValue } from './yaml-tree.ts'
 
 export const schemaChoiceKeys = ['keySubject', 'valueSubject', 'keyMessage', 'valueMessage'] as const
 type SchemaChoiceKey = (typeof schemaChoiceKeys)[number]
@@ -19,53 +30,92 @@ interface SchemaChoice {
   readonly message: string | undefined
 }
 
-/** Bytes, or JSON that is serialized once its schema has an id. */
-type SeedData = Buffer | null | (SchemaChoice & { readonly at: FileLine; readonly json: string })
+type SchemaChoices = Readonly<Record<Part, SchemaChoice | null>>
 
-export interface SeedRecord {
-  readonly at: FileLine
-  readonly key: SeedData
-  readonly value: SeedData
-  readonly headers: readonly (readonly [string, Buffer | null])[]
-  readonly partition: number | undefined
-  readonly timestamp: number | undefined
+export interface SeedRecord extends ParsedRecord {
+  readonly at: FileLine | YamlValue
+  readonly schemas: SchemaChoices
 }
+
+/** Twice the size of the console's largest export. */
+const recordFileMiBMax = 256
 
 /** @param subjects those that the file declares @throws DeclarationError */
 export function seedRecordsOf(
   name: string,
   topic: YamlFields<SchemaChoiceKey | 'records'>,
   subjects: ReadonlySet<string>,
+  disk: Disk,
 ): SeedRecord[] {
   const ofTopic = (part: Part) => {
     const subject = `${name}-${part}`
     return chooseSchema(part, topic, subjects.has(subject) ? { subject, message: undefined } : null, subjects)
   }
   const defaults = { key: ofTopic('key'), value: ofTopic('value') }
-  return topic.list('records').map((at) => {
-    const fields = new YamlFields(at, 'a record', [
-      'key',
-      'value',
-      'headers',
-      'partition',
-      'timestamp',
-      ...schemaChoiceKeys,
-    ])
+  return topic.list('records').flatMap((at) => {
+    const isFile = at.kind === 'map' && at.entries.has('file')
+    const names = new Set([...(isFile ? ['file', 'repartition'] : recordMembers), ...schemaChoiceKeys])
+    const fields = new YamlFields(at, isFile ? 'a file of records' : 'a record', [...names])
     const schemaOf = (part: Part) => chooseSchema(part, fields, defaults[part], subjects)
-    return {
-      at,
-      key: dataOf(fields.get('key'), schemaOf('key')),
-      value: dataOf(fields.get('value') ?? fields.missing('value'), schemaOf('value')),
-      headers: fields.entries('headers').map(([header, { value }]) => [header, bytesOf(value)] as const),
-      partition: fields.integer('partition', 0),
-      timestamp: timestampOf(fields),
-    }
+    const schemas = { key: schemaOf('key'), value: schemaOf('value') }
+    if (isFile) return seedsOfFile(at, fields, schemas, disk)
+    const json = recordOfYaml(fields, (part) => schemas[part] !== null)
+    return located(at, () => seedOf(at, json, schemas, { encoding: 'text' }))
   })
+}
+
+function seedsOfFile(
+  namedAt: FileLine,
+  fields: YamlFields<string>,
+  schemas: SchemaChoices,
+  disk: Disk,
+): SeedRecord[] {
+  const path = besideFile(namedAt.path, fields.text('file') ?? fields.missing('file'))
+  const repartition =
+    parseChoice(fields.text('repartition') ?? 'false', ['true', 'false']) ??
+    fields.invalid('repartition', 'true or false')
+  const lines = readDeclaredFile(disk, path, namedAt, recordFileMiBMax).split('\n')
+  const reader = new RecordLines()
+  const seedsAt = (at: FileLine, read: () => readonly Json[]) =>
+    located(at, () => read().map((json) => seedOf(at, json, schemas)))
+  const seeds = [
+    ...lines.flatMap((text, index) => seedsAt({ path, line: index + 1 }, () => reader.push(text))),
+    ...seedsAt({ path, line: lines.length }, () => reader.end()),
+  ]
+  return repartition === 'true' ? seeds.map((seed) => ({ ...seed, partition: undefined })) : seeds
+}
+
+function seedOf(
+  at: FileLine,
+  json: Json,
+  schemas: SchemaChoices,
+  defaults: ContentDefaults = {},
+): SeedRecord {
+  // A record with an offset was read from a topic, so whatever it shows without a schema has to stay as it is.
+  const isCopy = isJsonRecord(json) && json.offset !== undefined
+  const defaultsOf = (part: Part) => ({ ...defaults, schema: schemas[part] ?? undefined })
+  return {
+    ...parseJsonRecord(json, isCopy ? {} : { key: defaultsOf('key'), value: defaultsOf('value') }),
+    at,
+    schemas,
+  }
+}
+
+/** Gives an InvalidRecord the line of its member, or else that of its record. */
+function located<T>(at: SeedRecord['at'], convert: () => T): T {
+  try {
+    return convert()
+  } catch (cause) {
+    if (!(cause instanceof InvalidRecord)) throw cause
+    const [name = ''] = cause.field?.split('.') ?? []
+    const member = 'entries' in at ? at.entries.get(name)?.value : undefined
+    throw new DeclarationError(member ?? at, cause.message, { cause })
+  }
 }
 
 function chooseSchema(
   part: Part,
-  fields: YamlFields<SchemaChoiceKey>,
+  fields: YamlFields<string>,
   inherited: SchemaChoice | null,
   subjects: ReadonlySet<string>,
 ): SchemaChoice | null {
@@ -73,7 +123,7 @@ function chooseSchema(
   const subject = named?.kind === 'null' ? undefined : (fields.text(`${part}Subject`) ?? inherited?.subject)
   const message = fields.text(`${part}Message`)
   if (subject === undefined)
-    return message === undefined
+    return message === undefined || fields.get(`${part}SchemaId`) !== undefined
       ? null
       : fields.invalid(`${part}Message`, `omitted for a ${part} without a schema`)
   if (named !== undefined && !subjects.has(subject))
@@ -84,27 +134,12 @@ function chooseSchema(
   return { subject, message: message ?? (subject === inherited?.subject ? inherited.message : undefined) }
 }
 
-function dataOf(value: YamlValue | undefined, schema: SchemaChoice | null): SeedData {
-  if (value === undefined) return null
-  if (schema === null || value.kind === 'null' || value.kind === 'binary') return bytesOf(value)
-  return { ...schema, at: value, json: yamlToJson(value) }
-}
-
-function bytesOf(value: YamlValue): Buffer | null {
-  if (value.kind === 'null') return null
-  if (value.kind !== 'binary') return Buffer.from('text' in value ? value.text : yamlToJson(value))
-  const bytes = bytesOfJson(value.text)
-  if (bytes === undefined) throw new DeclarationError(value, '!!binary must be followed by base64')
-  return bytes
-}
-
-function timestampOf(fields: YamlFields<'timestamp'>): number | undefined {
-  const text = fields.text('timestamp')
-  if (text === undefined) return undefined
-  const ms = /^\d{1,15}$/.test(text) ? Number(text) : (msOfJson(text) ?? -1)
-  return ms >= 0
-    ? ms
-    : fields.invalid('timestamp', 'milliseconds since 1970, or a time like 2026-11-21T18:05:04Z')
+/** A schema that the file has registered. */
+export interface SeedSchema {
+  readonly subject: string
+  readonly id: number
+  readonly guid: string
+  readonly codec: ValueCodec
 }
 
 export interface EncodedSeed {
@@ -112,29 +147,38 @@ export interface EncodedSeed {
   readonly record: ProducerRecord
 }
 
-/** @param codecs by subject @throws DeclarationError */
-export function encodeSeed(
-  topic: string,
-  seed: SeedRecord,
-  codecs: ReadonlyMap<string, ValueCodec>,
-): EncodedSeed {
+/** @param registered in the order of the file @throws DeclarationError */
+export function encodeSeed(topic: string, seed: SeedRecord, registered: readonly SeedSchema[]): EncodedSeed {
   const encode = (part: Part): Buffer | null => {
-    const data = seed[part]
-    if (data === null || !('json' in data)) return data
-    const codec = codecs.get(data.subject)
-    assert(codec !== undefined, 'the subject of a seed is declared')
-    try {
-      return codec.encode(data.json, data.message)
-    } catch (cause) {
-      throw new DeclarationError(data.at, encodingFailure(part, cause), { cause })
-    }
+    const content = seed[part]
+    if (!needsSchema(content)) return content
+    return located(seed.at, () => serializeContent(content, codecOf(content, seed.schemas[part], registered)))
   }
   // The producer would pick a random partition for a record without a key, and two runs would differ.
   const { at, headers, timestamp, partition = seed.key === null ? 0 : undefined } = seed
   return { at, record: { topic, partition, key: encode('key'), value: encode('value'), headers, timestamp } }
 }
 
-/** The subjects whose codecs `encodeSeed` needs. */
-export function seedSubjects({ key, value }: SeedRecord): string[] {
-  return [key, value].flatMap((data) => (data !== null && 'json' in data ? data.subject : []))
+/**
+ * An id may come from a different registry, so the subject's last schema replaces one that is not among its versions.
+ * It cannot replace a schema that a header keeps naming.
+ */
+function codecOf(
+  { part, schema, framing }: DecodedContent,
+  choice: SchemaChoice | null,
+  registered: readonly SeedSchema[],
+): ValueCodec {
+  const isNamed = ({ id, guid }: SeedSchema) => schema === id || schema === guid
+  const versions = framing === null ? registered.filter(({ subject }) => subject === choice?.subject) : []
+  const found = versions.find(isNamed) ?? versions.at(-1) ?? registered.find(isNamed)
+  if (found !== undefined) return found.codec
+  throw new InvalidRecord(
+    `the ${part} needs schema ${schema}: declare it as the topic's ${part} subject`,
+    part,
+  )
+}
+
+/** The subjects, ids and GUIDs whose codecs `encodeSeed` may need. */
+export function seedSchemaNames({ key, value, schemas }: SeedRecord): (string | number | undefined)[] {
+  return [key, value].filter(needsSchema).flatMap(({ part, schema }) => [schemas[part]?.subject, schema])
 }

@@ -10,9 +10,8 @@ import { toUtf8 } from '../../../io/text-encoding.ts'
 import { CommandError, InvalidLine, UsageError } from '../errors.ts'
 import { decodeEscapes } from '../escapes.ts'
 import { count } from '../format.ts'
-import type { InputRecord } from '../json-records.ts'
 import { lineBytesMax, readLines } from '../line-reader.ts'
-import type { RecordEncoder, SchemaFlags } from '../record-encoder.ts'
+import type { InputRecord, RecordEncoder, SchemaFlags } from '../record-encoder.ts'
 import { interruptSignal, isInteractive, printJson, printMessage, startProgressBar } from '../terminal.ts'
 import { type ClientFlags, toCommandError, withClient } from '../with-client.ts'
 
@@ -135,10 +134,10 @@ function checkFlags(flags: ProduceFlags): void {
 }
 
 /**
- * Returns null for a line without a record.
+ * Returns the records that a line completes. null stands for the end of the input.
  * @throws InvalidLine
  */
-type LineParser = (line: Buffer) => InputRecord | null | Promise<InputRecord | null>
+type LineParser = (line: Buffer | null) => InputRecord[] | Promise<InputRecord[]>
 
 function lineParser(
   flags: ProduceFlags,
@@ -150,13 +149,14 @@ function lineParser(
   const nullText = flags.null === undefined ? null : Buffer.from(flags.null)
   const orNull = (bytes: Buffer): Buffer | null => (nullText?.equals(bytes) === true ? null : bytes)
   return (line) => {
+    if (line === null) return []
     const split = separator === null ? -1 : line.indexOf(separator)
     const key = split < 0 ? null : orNull(line.subarray(0, split))
     const value = orNull(split < 0 || separator === null ? line : line.subarray(split + separator.length))
     const record = encoder === null ? { key, value } : encoder.fromText(key, value)
     if (report.firstNotUtf8 === 0 && !isUtf8(line)) report.firstNotUtf8 = report.lines
     if (split < 0 && separator !== null && record !== null) report.withoutSeparator++
-    return record
+    return record === null ? [] : [record]
   }
 }
 
@@ -170,6 +170,12 @@ async function sendLines(
   interrupted: AbortSignal,
 ): Promise<void> {
   const { header = [], repartition = false } = flags
+  const enqueue = (record: InputRecord) => {
+    const { key, value, timestamp } = record
+    const partition = flags.partition ?? (repartition ? undefined : record.partition)
+    const headers = record.headers === undefined ? flags.header : [...record.headers, ...header]
+    return producer.enqueue({ topic, partition, key, value, headers, timestamp }, report.add)
+  }
   const bar = await startProgressBar(`produce ${topic}`, input.bytes)
   try {
     for await (const lines of readLines(toUtf8(input.stream as AsyncIterable<Buffer>), flags.keepCr)) {
@@ -177,21 +183,16 @@ async function sendLines(
         report.lines++
         report.bytes += line.length + 1
         const parsed = parse(line)
-        const record = parsed instanceof Promise ? await parsed : parsed
-        if (record === null) continue
-        const { key, value, timestamp } = record
-        const partition = flags.partition ?? (repartition ? undefined : record.partition)
-        const headers = record.headers === undefined ? flags.header : [...record.headers, ...header]
-        const backPressure = producer.enqueue(
-          { topic, partition, key, value, headers, timestamp },
-          report.add,
-        )
-        if (backPressure !== undefined) await backPressure
+        for (const record of parsed instanceof Promise ? await parsed : parsed) {
+          const backPressure = enqueue(record)
+          if (backPressure !== undefined) await backPressure
+        }
       }
       bar.update(report.bytes)
       // Stop after a failure, because later records would most likely fail for the same reason.
       if (report.failed > 0) return
     }
+    for (const record of await parse(null)) await enqueue(record)
   } catch (error) {
     // The records before that line are still delivered and reported.
     if (error instanceof InvalidLine) report.invalidLine = error.message

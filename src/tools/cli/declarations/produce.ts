@@ -65,20 +65,9 @@ function addInputFlags(command: Command): Command {
       `
 SCHEMA is SUBJECT for its latest version, SUBJECT@VERSION, or a schema id.
 With --input json a line is like {"key":"a","value":"b","headers":[{"name":"c","value":"d"}]}.
-The lines of consume --json are restored byte for byte, with or without --registry:
-  key, value        text or null. With a schema, the decoded value; without, other JSON as its text
-  keyBase64, valueBase64
-                    binary data. Next to a decoded value, its original bytes where the JSON would not
-                    restore them; they are ignored once the JSON has been edited
-  keySchemaId, valueSchemaId
-                    the schema. --key-schema and --value-schema override it, as a copy to a different
-                    registry needs, and replace a __key_schema_id or __value_schema_id header
-  keyMessage, valueMessage
-                    the Protobuf message, unless it is the first
-  headers           a list, with valueBase64 for binary values, or an object such as {"c":"d"}
-  partition, timestamp
-                    are kept, unless --partition or --repartition is given
-  topic, offset     where the record came from. Only topic is used, to find the context of the ids
+The output of consume --json, of the HTTP API and of the console's export is restored byte for byte,
+with its partitions and timestamps. docs/records.md describes the notation. --key-schema and
+--value-schema override the schemas of the lines, as a copy to a different registry needs.
 The command stops at the first invalid line, and reports it and how many records were stored.`,
     )
 }

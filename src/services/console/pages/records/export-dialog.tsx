@@ -37,6 +37,7 @@ export function ExportDialog({ topic, onClose }: { topic: string; onClose: () =>
     const { file, records, omissions } = await exportRecords({
       format: exportFormats[extension],
       limit: Number(limit),
+      order: start.order,
       readPage: async (cursor, count) => {
         const query = {
           ...selection,
@@ -66,7 +67,7 @@ export function ExportDialog({ topic, onClose }: { topic: string; onClose: () =>
         hint={
           extension === 'csv'
             ? 'Text that a spreadsheet could run as a formula gets an apostrophe.'
-            : undefined
+            : 'The oldest record comes first. lograft produce --input json loads the file.'
         }
         choices={choices}
         value={extension}

@@ -4,15 +4,23 @@ import type { Content, ShownRecord } from './shown-record.ts'
 export interface ExportFormat {
   readonly mediaType: string
   readonly head: string
+  /** The file can be produced again (docs/records.md), so it has every byte, and the oldest record first. */
+  readonly isLoadable: boolean
   line(record: ShownRecord): string
 }
 
 /** Decoded JSON is inserted as text, so that its numbers keep their digits. */
 function members(name: string, content: Content | null): string {
   if (content === null) return `"${name}":null`
-  const { isJson, text, encoding, schemaId } = content
-  const schema = schemaId === undefined ? '' : `,"${name}SchemaId":${schemaId}`
-  return `"${name}":${isJson ? text : JSON.stringify(text)},"${name}Encoding":"${encoding}"${schema}`
+  const { isJson, text, encoding, schemaId, message, base64, truncated } = content
+  const more = {
+    [`${name}Encoding`]: encoding,
+    [`${name}SchemaId`]: schemaId,
+    [`${name}Message`]: message,
+    [`${name}Base64`]: base64,
+    [`${name}Truncated`]: truncated,
+  }
+  return `"${name}":${isJson && !truncated ? text : JSON.stringify(text)},${JSON.stringify(more).slice(1, -1)}`
 }
 
 const headersJson = ({ headers }: ShownRecord): string =>
@@ -53,11 +61,12 @@ function csvLine(record: ShownRecord): string {
 
 /** By file extension. */
 export const exportFormats = {
-  jsonl: { mediaType: 'application/x-ndjson', head: '', line: jsonLine },
+  jsonl: { mediaType: 'application/x-ndjson', head: '', isLoadable: true, line: jsonLine },
   csv: {
     mediaType: 'text/csv',
     // Excel needs the byte order mark to read UTF-8.
     head: '\ufeffpartition,offset,time,key,keyEncoding,value,valueEncoding,headers\r\n',
+    isLoadable: false,
     line: csvLine,
   },
 } as const satisfies Record<string, ExportFormat>

@@ -9,6 +9,8 @@ const pageSize = 2000
 export interface ExportTask {
   readonly format: ExportFormat
   readonly limit: number
+  /** The order in which `readPage` returns records. */
+  readonly order: 'oldest' | 'newest'
   readonly readPage: (cursor: string | null, limit: number) => Promise<ShownPage>
   readonly onProgress: (records: number, scanned: number) => void
 }
@@ -25,27 +27,34 @@ const isLossy = ({ key, value }: ShownRecord): boolean =>
   [key, value].some((content) => content?.error !== undefined && content.text.includes('\ufffd'))
 
 /** Rejects when a page cannot be read, so that no file passes for complete. */
-export async function exportRecords({ format, limit, readPage, onProgress }: ExportTask): Promise<Exported> {
-  let file = new Blob([format.head])
+export async function exportRecords({
+  format,
+  limit,
+  order,
+  readPage,
+  onProgress,
+}: ExportTask): Promise<Exported> {
+  const isReversed = format.isLoadable && order === 'newest'
+  let body = new Blob()
   let [records, scanned, deleted, lossy] = [0, 0, 0, 0]
   let cursor: string | null = null
   do {
     const page = await readPage(cursor, Math.min(pageSize, limit - records))
-    file = new Blob([file, page.records.map((record) => format.line(record)).join('')], {
-      type: format.mediaType,
-    })
+    const lines = page.records.map((record) => format.line(record))
+    body = new Blob(isReversed ? [lines.reverse().join(''), body] : [body, lines.join('')])
     records += page.records.length
     scanned += page.scanned
     deleted += sum(page.gaps.map(({ from, to }) => to - from))
-    lossy += page.records.filter(isLossy).length
+    if (!format.isLoadable) lossy += page.records.filter(isLossy).length
     cursor = page.more ? page.next : null
     onProgress(records, scanned)
-  } while (cursor !== null && records < limit && file.size < exportBytesMax)
+  } while (cursor !== null && records < limit && body.size < exportBytesMax)
   const reached = records < limit ? formatSize(exportBytesMax) : plural(limit, 'record')
   const omissions = [
     cursor !== null && `The limit of ${reached} was reached before the end of the topic.`,
     deleted > 0 && `${plural(deleted, 'offset')} had been deleted.`,
     lossy > 0 && `Binary data of ${plural(lossy, 'record')} was lost as text: decode as Automatic or Base64.`,
   ]
+  const file = new Blob([format.head, body], { type: format.mediaType })
   return { file, records, omissions: omissions.filter((sentence) => sentence !== false) }
 }

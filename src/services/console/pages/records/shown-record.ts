@@ -15,6 +15,10 @@ export type DeadLetter = NonNullable<NonNullable<SentRecord['details']>['deadLet
 export interface Content extends Details {
   readonly text: string
   readonly isJson: boolean
+  /** The bytes, where the text may not restore them. */
+  readonly base64?: string | undefined
+  /** The Protobuf message, unless it is the first. */
+  readonly message?: string | undefined
 }
 
 export interface ShownRecord extends Pick<SentRecord, 'partition' | 'offset' | 'timestamp'> {
@@ -29,25 +33,30 @@ export interface ShownPage extends Omit<SentPage, 'records'> {
 }
 
 function shown(record: SentRecord, source: string, root: Node | undefined): ShownRecord {
-  const contentAt = (path: JSONPath, details: Details | null | undefined): Content | null => {
+  const contentAt = (
+    path: JSONPath,
+    details: Details | null | undefined,
+    base64?: string,
+    message?: string,
+  ): Content | null => {
     const node = root && findNodeAtLocation(root, path)
     if (node === undefined || details === null || details === undefined) return null
     const isJson = details.encoding === 'json' || details.encoding === 'schema'
     // A truncated value is a string with the start of its text.
     const text =
       isJson && !details.truncated ? source.slice(node.offset, node.offset + node.length) : String(node.value)
-    return { ...details, text, isJson }
+    return { ...details, text, isJson, base64, message }
   }
   const { partition, offset, timestamp, headers, details } = record
   return {
     partition,
     offset,
     timestamp,
-    key: contentAt(['key'], details?.key),
-    value: contentAt(['value'], details?.value),
-    headers: headers.map(({ key }, at) => ({
+    key: contentAt(['key'], details?.key, record.keyBase64, record.keyMessage),
+    value: contentAt(['value'], details?.value, record.valueBase64, record.valueMessage),
+    headers: headers.map(({ key, valueBase64 }, at) => ({
       key,
-      value: contentAt(['headers', at, 'value'], details?.headers[at]),
+      value: contentAt(['headers', at, 'value'], details?.headers[at], valueBase64),
     })),
     deadLetter: details?.deadLetter ?? null,
   }

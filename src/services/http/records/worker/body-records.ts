@@ -1,79 +1,63 @@
 /** Splits a JSON or NDJSON body into its records, and finds their lines for error messages. */
+
 import { messageOf } from '../../../../base/errors.ts'
-import { markAllNumbers } from '../../../registry/json-text.ts'
+import { RecordLines, splitRecords } from '../../../notation/split-records.ts'
+import type { Json } from '../../../registry/json-text.ts'
 import { RecordFault } from '../record-fault.ts'
 
 const recordsMax = 10_000
 
-export interface BodyRecord {
-  readonly json: unknown
-  /** The record with its numbers kept exact (json-text.ts) if that was asked for; otherwise the same as `json`. */
-  readonly exact: unknown
-}
-
 export interface BodyRecords {
-  readonly records: readonly BodyRecord[]
+  readonly records: readonly Json[]
   /** The line on which a record begins. */
   lineOf(index: number): Promise<number | undefined>
 }
 
 /** @throws RecordFault */
-export async function bodyRecords(
-  text: string,
-  isNdjson: boolean,
-  keepsNumbers: boolean,
-): Promise<BodyRecords> {
-  const parse = (source: string): BodyRecord => {
-    const json: unknown = JSON.parse(source)
-    const marked = keepsNumbers ? markAllNumbers(source) : source
-    return { json, exact: marked === source ? json : JSON.parse(marked) }
-  }
-  const body = isNdjson || text.trim() === '' ? ofLines(text, parse) : await ofDocument(text, parse)
+export async function bodyRecords(text: string, isNdjson: boolean): Promise<BodyRecords> {
+  const body = isNdjson || text.trim() === '' ? ofLines(text) : await ofDocument(text)
   if (body.records.length === 0) throw new RecordFault('the body has no record')
   if (body.records.length > recordsMax)
     throw new RecordFault(`the body has more than ${recordsMax} records: send them in several requests`)
   return body
 }
 
-function ofLines(text: string, parse: (source: string) => BodyRecord): BodyRecords {
-  const records: BodyRecord[] = []
-  const lines: number[] = []
-  for (const [at, source] of text.split(text.includes('\n') ? '\n' : '\r').entries()) {
-    // This also removes the byte-order mark of a file that was appended to another.
-    const trimmed = source.trim()
-    if (trimmed === '') continue
-    try {
-      records.push(parse(trimmed))
-    } catch (error) {
-      throw notJson(at + 1, error)
-    }
-    if (lines.push(at + 1) > recordsMax) break
+function ofLines(text: string): BodyRecords {
+  const found: { json: Json; line: number }[] = []
+  const reader = new RecordLines()
+  let line = 0
+  const add = (records: readonly Json[]): void => {
+    for (const json of records.slice(0, recordsMax + 1)) found.push({ json, line })
   }
-  return { records, lineOf: async (index) => lines[index] }
+  try {
+    for (const source of text.split(text.includes('\n') ? '\n' : '\r')) {
+      line++
+      add(reader.push(source))
+      if (found.length > recordsMax) break
+    }
+    add(reader.end())
+  } catch (error) {
+    throw notJson(line, error)
+  }
+  return { records: found.map(({ json }) => json), lineOf: async (index) => found[index]?.line }
 }
 
-async function ofDocument(text: string, parse: (source: string) => BodyRecord): Promise<BodyRecords> {
-  let document: BodyRecord
+async function ofDocument(text: string): Promise<BodyRecords> {
   try {
-    document = parse(text)
+    return {
+      records: splitRecords(text),
+      lineOf: async (index) => (await outline(text, /^\s*\[/.test(text) ? 1 : 0)).lines[index],
+    }
   } catch (error) {
     const isNdjson = /^\s*\{.*\}\s*\n\s*\{/.test(text)
     const advice = isNdjson ? '; for one record per line, send Content-Type: application/x-ndjson' : ''
     throw notJson((await outline(text, 0)).errorLine, error, advice)
   }
-  const [json, exact] = [document.json, document.exact].map((one): unknown[] =>
-    Array.isArray(one) ? one : [one],
-  )
-  return {
-    records: (json ?? []).slice(0, recordsMax + 1).map((one, at) => ({ json: one, exact: exact?.[at] })),
-    lineOf: async (index) => (await outline(text, Array.isArray(document.json) ? 1 : 0)).lines[index],
-  }
 }
 
 function notJson(line: number | undefined, error: unknown, advice = ''): RecordFault {
-  const reason = messageOf(error).replace(/ \(line \d+ column \d+\)/, '')
   const what = line === undefined ? 'the body' : `line ${line}`
-  return new RecordFault(`${what} is not valid JSON: ${reason}${advice}`, { line })
+  return new RecordFault(messageOf(error).replace(/^it\b/, what) + advice, { line })
 }
 
 /** The lines of the values at `depth`, and that of the first error. JSON.parse tells neither. */

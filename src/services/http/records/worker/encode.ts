@@ -3,17 +3,26 @@
  * with a bad record is refused before any of its records is stored.
  */
 import { partitionOfKey } from '../../../../../client/producer/partitioner.ts'
-import { BatchBuilder } from '../../../../records/records.ts'
+import { BatchBuilder, type RecordContent } from '../../../../records/records.ts'
 import type { ProduceRules } from '../../../../records/validate.ts'
 import { validateRecords } from '../../../../records/validate-records.ts'
-import { schemaIdOf } from '../../../registry/value-codec.ts'
+import { InvalidRecord, isJsonRecord } from '../../../notation/members.ts'
+import {
+  type ContentDefaults,
+  type DecodedContent,
+  needsSchema,
+  parseJsonRecord,
+  serializeContent,
+} from '../../../notation/parse-record.ts'
+import type { Json } from '../../../registry/json-text.ts'
+import { schemaIdOf, type ValueCodec } from '../../../registry/value-codec.ts'
 import type { Encoding } from '../../operations/records.ts'
 import { RecordFault } from '../record-fault.ts'
-import type { UsableSchema } from '../scan-results.ts'
+import { type SchemaName, schemaNameOf, type UsableSchema } from '../scan-results.ts'
 import { type BodyRecords, bodyRecords } from './body-records.ts'
 import { bodyText } from './body-text.ts'
 import { cachedCodec } from './codec-cache.ts'
-import { type FieldFormat, type NewRecord, newRecord } from './new-record.ts'
+import { depthMax, isTooDeep } from './json-depth.ts'
 
 export interface FieldOptions {
   readonly encoding: Encoding
@@ -37,6 +46,10 @@ export interface EncodeTask {
   readonly charset: string | undefined
   readonly isNdjson: boolean
   readonly fields: Readonly<Record<'key' | 'value' | 'header', FieldOptions>>
+  /** Ignores the partitions that the records name. */
+  readonly repartition: boolean
+  /** The schemas that the records name, once they have been looked up. A string says why one cannot be used. */
+  readonly schemas?: ReadonlyMap<SchemaName, UsableSchema | string>
   /** null only checks the body, before its topic is created. */
   readonly target: EncodeTarget | null
 }
@@ -59,6 +72,16 @@ export interface Encoded {
   readonly schemaIds: readonly number[]
 }
 
+/** The task has to be repeated with these schemas. It returns its body, which may have been moved to the worker. */
+export interface SchemasNeeded {
+  readonly missingSchemas: readonly SchemaName[]
+  readonly body: Uint8Array
+}
+
+interface NewRecord extends RecordContent {
+  readonly partition: number | undefined
+}
+
 interface OpenBatch {
   readonly partition: number
   readonly builder: BatchBuilder
@@ -67,28 +90,47 @@ interface OpenBatch {
 
 /** The size up to which batches are filled: what consumers fetch by default. Only a single record may exceed it. */
 const batchBytesMax = 1024 * 1024
+/** The codecs of one body must fit in the cache together. */
+const schemasMax = 100
 
 /** @throws RecordFault */
-export async function encode({ body, charset, isNdjson, fields, target }: EncodeTask): Promise<Encoded> {
-  const formats = {
-    key: await formatOf(fields.key),
-    value: await formatOf(fields.value),
-    header: await formatOf(fields.header),
-  }
+export async function encode(task: EncodeTask): Promise<Encoded | SchemasNeeded> {
+  const { body, charset, isNdjson, fields, schemas, target } = task
   const text = bodyText(Buffer.from(body.buffer, body.byteOffset, body.byteLength), charset)
-  const keepsNumbers = Object.values(fields).some(
-    ({ encoding, schema }) => encoding === 'json' || schema !== undefined,
-  )
-  const parsed = await bodyRecords(text, isNdjson, keepsNumbers)
+  const parsed = await bodyRecords(text, isNdjson)
+  const defaults = {
+    key: defaultsOf(fields.key),
+    value: defaultsOf(fields.value),
+    header: defaultsOf(fields.header),
+  }
   const batches = target === null ? null : new Batches(target)
-  for (const [index, source] of parsed.records.entries()) {
+  const missing = new Set<SchemaName>()
+  const serialize = async (content: DecodedContent): Promise<Buffer | null> => {
+    const name = schemaNameOf(content.part, content.schema ?? 0)
+    const schema = fields[content.part].schema ?? schemas?.get(name)
+    if (schema !== undefined) return serializeContent(content, await codecOf(schema, content.part))
+    if (missing.add(name).size <= schemasMax) return null
+    throw new RecordFault(`the body names more than ${schemasMax} schemas: send it in several requests`)
+  }
+  for (const [index, json] of parsed.records.entries()) {
     try {
-      const record = newRecord(source, formats, target?.rules.nowMs ?? 0)
-      batches?.add(record)
+      checkDepth(json, fields)
+      const { key, value, headers, partition, timestamp } = parseJsonRecord(json, defaults)
+      const record = {
+        key: needsSchema(key) ? await serialize(key) : key,
+        value: needsSchema(value) ? await serialize(value) : value,
+        headers,
+        partition: task.repartition ? undefined : partition,
+        timestamp: timestamp ?? target?.rules.nowMs ?? 0,
+      }
+      if (missing.size === 0) batches?.add(record)
     } catch (error) {
-      throw error instanceof RecordFault ? await located(error, parsed, index) : error
+      const fault =
+        error instanceof InvalidRecord ? new RecordFault(error.message, { field: error.field }) : error
+      throw fault instanceof RecordFault ? await located(fault, parsed, index) : fault
     }
   }
+  if (missing.size > 0) return { missingSchemas: [...missing], body }
   try {
     return batches?.build() ?? { bytes: new Uint8Array(), batches: [], timestamps: [], schemaIds: [] }
   } catch (error) {
@@ -96,11 +138,27 @@ export async function encode({ body, charset, isNdjson, fields, target }: Encode
   }
 }
 
-async function formatOf({ encoding, schema, message }: FieldOptions): Promise<FieldFormat> {
-  if (schema === undefined) return { encoding }
+const defaultsOf = ({ encoding, schema, message }: FieldOptions): ContentDefaults => ({
+  encoding,
+  schema: schema && { message },
+})
+
+/** A key or value that is written with encoding=json must be readable with it. */
+function checkDepth(record: Json, fields: EncodeTask['fields']): void {
+  for (const field of ['key', 'value'] as const) {
+    if (fields[field].encoding === 'json' && isJsonRecord(record) && isTooDeep(record[field]))
+      throw new RecordFault(
+        `the ${field} is nested deeper than ${depthMax} levels; send it as a string with encoding=text`,
+        { field },
+      )
+  }
+}
+
+async function codecOf(schema: UsableSchema | string, field: string): Promise<ValueCodec> {
+  if (typeof schema === 'string') throw new RecordFault(schema, { status: 404, field })
   const codec = await cachedCodec(schema)
   if (typeof codec === 'string') throw new RecordFault(`schema ${schema.id} cannot be used: ${codec}`)
-  return { encoding, schema: { codec, message } }
+  return codec
 }
 
 async function located(fault: RecordFault, body: BodyRecords, index: number): Promise<RecordFault> {

@@ -8,6 +8,8 @@ import { deadLetterErrorOf, deadLetterOf } from '../../../../../client/handlers/
 import { framingOf } from '../../../../../client/registry/wire-format.ts'
 import { messageOf } from '../../../../base/errors.ts'
 import type { RecordView } from '../../../../records/records.ts'
+import { isUnedited } from '../../../notation/content.ts'
+import type { Part } from '../../../notation/members.ts'
 import type { ValueCodec } from '../../../registry/value-codec.ts'
 import type { FieldDetails, ReadEncoding } from '../../operations/records.ts'
 import { type RecordFormat, type SchemaName, schemaNameOf, type TopicSubjects } from '../scan-results.ts'
@@ -23,7 +25,7 @@ export interface Decoder {
 }
 
 /** `text` is JSON for the encodings json and schema. */
-type Field = FieldDetails & { readonly text: string }
+type Field = FieldDetails & { readonly text: string; readonly message?: string | undefined }
 type Searchable = Pick<Field, 'encoding' | 'text'>
 
 /** Characters that text does not have, but binary data that is valid UTF-8 usually does. */
@@ -106,9 +108,17 @@ export class RecordRenderer {
     }
     const [key, value] = [side('key'), side('value')]
     const fields = record.headers.map((header) => this.#truncated(plain(header.value, format.header)))
-    const headers = record.headers.map(
-      (header, at) => `{"key":${JSON.stringify(header.key)},"value":${jsonOf(fields[at] ?? null)}}`,
-    )
+    // An encoding that all headers share is stated once, so that they keep the shape that every broker accepts.
+    const shared =
+      fields.length > 0 && (format.header === 'base64' || format.header === 'hex') ? format.header : null
+    const headers = record.headers.map((header, at) => {
+      const field = fields[at] ?? null
+      const more =
+        shared === null || field?.truncated
+          ? restoringMembers('value', field, header.value, format.header)
+          : ''
+      return `{"key":${JSON.stringify(header.key)},"value":${jsonOf(field)}${more}}`
+    })
     const details = format.details
       ? `,"details":${JSON.stringify({
           key: detailsOf(key),
@@ -119,7 +129,10 @@ export class RecordRenderer {
       : ''
     return (
       `{"partition":${partition},"offset":${record.offset},"timestamp":${record.timestamp},` +
-      `"key":${jsonOf(key)},"value":${jsonOf(value)},"headers":[${headers.join(',')}]${details}}`
+      `"key":${jsonOf(key)},"value":${jsonOf(value)},"headers":[${headers.join(',')}]${details}` +
+      restoringMembers('key', key, record.key, format.key) +
+      restoringMembers('value', value, record.value, format.value) +
+      (shared === null ? '}' : `,"headerEncoding":"${shared}"}`)
     )
   }
 
@@ -139,7 +152,14 @@ export class RecordRenderer {
     try {
       const text = codec.decode(named.framed)
       if (text.length > 2 * depthMax && isTooDeep(JSON.parse(text))) return failed(tooDeep)
-      return { encoding: 'schema', bytes: bytes.length, schemaId, schemaType, text }
+      return {
+        encoding: 'schema',
+        bytes: bytes.length,
+        schemaId,
+        schemaType,
+        text,
+        message: codec.messageOf(named.framed),
+      }
     } catch (error) {
       // The bytes may not be serialized with a schema at all, and only happen to begin with a zero.
       return failed(`schema ${schemaId} does not fit: ${messageOf(error)}`)
@@ -219,6 +239,35 @@ function decoded(bytes: Buffer, encoding: ReadEncoding): Field {
   return encoding === 'auto' && controlCharacter.test(text) ? base64() : field('text', text)
 }
 
+/** The further members that a reader needs to restore the bytes (docs/records.md), each after a comma. */
+function restoringMembers(
+  part: Part,
+  field: Field | null,
+  bytes: Buffer | null,
+  asked: ReadEncoding,
+): string {
+  if (field === null || bytes === null) return ''
+  if (field.truncated === true) return `,"${part}Truncated":true`
+  const { encoding, text, schemaId, message } = field
+  const isExact = restoresBytes(field, bytes)
+  const isEvident = encoding === 'text' ? asked !== 'json' : encoding === 'json' && !/^("|null)/.test(text)
+  if (isExact && isEvident) return ''
+  const more = {
+    [`${part}Encoding`]: encoding,
+    [`${part}SchemaId`]: schemaId,
+    [`${part}Message`]: message,
+    [`${part}Base64`]: isExact ? undefined : bytes.toString('base64'),
+  }
+  return `,${JSON.stringify(more).slice(1, -1)}`
+}
+
+/** A value with a schema is not serialized again to find out, because its validation may take long. */
+function restoresBytes({ encoding, text }: Field, bytes: Buffer): boolean {
+  if (encoding === 'text') return !text.includes('\ufffd') || isUtf8(bytes)
+  if (encoding === 'json') return isUnedited(bytes.toString(), () => text)
+  return encoding === 'base64' || encoding === 'hex'
+}
+
 function jsonOf(field: Field | null): string {
   if (field === null) return 'null'
   const isJson = (field.encoding === 'json' || field.encoding === 'schema') && field.truncated !== true
@@ -227,7 +276,7 @@ function jsonOf(field: Field | null): string {
 
 function detailsOf(field: Field | null): FieldDetails | null {
   if (field === null) return null
-  const { text: _, ...details } = field
+  const { text: _text, message: _message, ...details } = field
   return details
 }
 

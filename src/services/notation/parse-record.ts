@@ -1,0 +1,166 @@
+/**
+ * The parser of records in JSON (docs/records.md), for the command line, HTTP and the declaration file. Each of them
+ * finds schemas in its own way, between `parseJsonRecord` and `serializeContent`.
+ */
+import {
+  type Framing,
+  framingOf,
+  type HeaderBytes,
+  schemaHeaderOf,
+} from '../../../client/registry/wire-format.ts'
+import { parseTime } from '../../base/times.ts'
+import { describeJson, isText } from '../registry/json-scalars.ts'
+import type { Json } from '../registry/json-text.ts'
+import { encodingFailure, type ValueCodec } from '../registry/value-codec.ts'
+import { compactJsonOf, contentBytes, isUnedited, type WrittenContent, writtenContent } from './content.ts'
+import {
+  type ContentEncoding,
+  headerMembers,
+  InvalidRecord,
+  isJsonRecord,
+  Members,
+  type Part,
+  recordMembers,
+  safeIntegerOf,
+  shortName,
+} from './members.ts'
+
+/** What flags, parameters or a topic's declaration say about all keys, values or headers. */
+export interface ContentDefaults {
+  /** With a schema and any encoding but json, a string holds JSON text. */
+  readonly encoding?: ContentEncoding
+  /** Present if the reader has a schema, which overrides that of a record. */
+  readonly schema?: { readonly message: string | undefined } | undefined
+}
+
+export type RecordDefaults = Readonly<Partial<Record<Part | 'header', ContentDefaults>>>
+
+/** JSON that becomes bytes once its schema is known. */
+export interface DecodedContent {
+  readonly part: Part
+  readonly json: string
+  /** The id or GUID that the record names. Without one, the reader has a schema. */
+  readonly schema: number | string | undefined
+  readonly message: string | undefined
+  readonly original: Buffer | undefined
+  /** Not null if a header keeps naming the schema. */
+  readonly framing: Framing | null
+}
+
+export type ParsedContent = Buffer | null | DecodedContent
+
+export interface ParsedRecord {
+  readonly key: ParsedContent
+  readonly value: ParsedContent
+  readonly headers: readonly HeaderBytes[]
+  readonly partition: number | undefined
+  readonly timestamp: number | undefined
+  /** The topic that the record was read from. */
+  readonly topic: string | undefined
+}
+
+export const needsSchema = (content: ParsedContent): content is DecodedContent =>
+  content !== null && 'json' in content
+
+/** @param json with its numbers marked, as by `splitRecords` @throws InvalidRecord */
+export function parseJsonRecord(json: Json, defaults: RecordDefaults = {}): ParsedRecord {
+  const record = new Members(json, recordMembers)
+  const { value: shown, valueBase64 = null, topic } = record.json
+  if (shown === undefined && valueBase64 === null)
+    record.fail('value', 'is missing: a tombstone needs "value":null')
+  const details = isJsonRecord(record.json.details) ? record.json.details : {}
+  const headers = headersOf(
+    record,
+    details.headers,
+    record.encoding('headerEncoding') ?? defaults.header?.encoding,
+  )
+  const key = partOf(writtenContent(record, 'key', details.key), headers, defaults.key)
+  const value = partOf(writtenContent(record, 'value', details.value), headers, defaults.value)
+  // Deserializers would prefer the header of an overridden schema to the id in the new bytes.
+  const outdated = [key, value].filter(needsSchema).filter(({ part }) => defaults[part]?.schema !== undefined)
+  return {
+    key,
+    value,
+    headers: headers.filter((header) => !outdated.some(({ part }) => header.key === schemaHeaderOf(part))),
+    partition: record.natural('partition'),
+    timestamp: record.optional(
+      'timestamp',
+      'milliseconds since 1970, or a time like 2026-11-21T18:05:04Z',
+      timestampOf,
+    ),
+    topic: isText(topic) ? topic : undefined,
+  }
+}
+
+const timestampOf = (json: Json): number | null =>
+  safeIntegerOf((isText(json) ? parseTime(json) : null) ?? json)
+
+function partOf(
+  content: WrittenContent,
+  headers: readonly HeaderBytes[],
+  defaults: ContentDefaults = {},
+): ParsedContent {
+  const { members, part, shown, original, encoding } = content
+  const id = members.natural(`${part}SchemaId`)
+  const message = defaults.schema?.message ?? members.text(`${part}Message`)
+  const hasSchema = defaults.schema !== undefined
+  if (message !== undefined && id === undefined && !hasSchema)
+    members.fail(`${part}Message`, `needs ${part}SchemaId`)
+  if (shown === undefined || isBinary(content)) return contentBytes(content)
+  const isDecoded =
+    encoding === 'schema' || (encoding === undefined && id === undefined && original !== undefined)
+  const named = isDecoded ? framingOf(part, original ?? Buffer.alloc(0), headers) : null
+  const framing = named !== null && named.addedBytes > 0 ? named : null
+  const schema = framing?.schema ?? id
+  // A null is a tombstone, unless the record itself names a schema to serialize it with.
+  if (schema === undefined && (!hasSchema || shown === null)) return contentBytes(content, defaults.encoding)
+  const isJsonText = schema === undefined && isText(shown) && (encoding ?? 'text') === 'text'
+  const json = isJsonText
+    ? String(contentBytes({ ...content, original: undefined, encoding: defaults.encoding ?? 'json' }))
+    : compactJsonOf(content)
+  return { part, json, schema, message, original, framing: hasSchema ? null : framing }
+}
+
+/** Whether the record says that the content stands for its bytes, to which no schema applies. */
+const isBinary = ({ encoding, original }: WrittenContent): boolean =>
+  encoding === 'base64' ||
+  encoding === 'hex' ||
+  encoding === 'integer' ||
+  (encoding === 'text' && original !== undefined)
+
+function headersOf(
+  record: Members,
+  details: Json | undefined,
+  encoding: ContentEncoding | undefined,
+): HeaderBytes[] {
+  const headerOf = (json: Json, place: string | number, ownDetails?: Json): HeaderBytes => {
+    const header = new Members(json, headerMembers, `headers.${place}`)
+    return {
+      key: header.text('name') ?? header.text('key') ?? header.fail('name', 'is missing'),
+      value: contentBytes(writtenContent(header, 'value', ownDetails), encoding),
+    }
+  }
+  const headers = record.json.headers ?? []
+  if (isJsonRecord(headers))
+    return Object.entries(headers).map(([name, value]) => headerOf({ name, value }, shortName(name)))
+  if (typeof headers !== 'object')
+    return record.fail('headers', `must be an object or a list, not ${describeJson(headers)}`)
+  // Details are matched by position, which means nothing once a header has been added or removed.
+  const all: readonly Json[] = Array.isArray(details) && details.length === headers.length ? details : []
+  return headers.map((item, at) => headerOf(item, at, all[at]))
+}
+
+/** Reuses the original bytes, unless the JSON was edited or the schema differs. @throws InvalidRecord */
+export function serializeContent(
+  { part, json, message, original, framing }: DecodedContent,
+  codec: ValueCodec,
+): Buffer {
+  const isSameSchema = original !== undefined && (framing !== null || codec.owns(original))
+  if (isSameSchema && isUnedited(json, () => codec.decode(framing?.framed ?? original))) return original
+  try {
+    if (framing === null) return codec.encode(json, message)
+    return codec.encode(json, codec.messageOf(framing.framed)).subarray(framing.addedBytes)
+  } catch (error) {
+    throw new InvalidRecord(encodingFailure(part, error), part)
+  }
+}
