@@ -1,5 +1,6 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import t from 'tap'
+import { moveLeadingFlags } from '../../src/tools/cli/leading-flags.ts'
 import { program } from '../../src/tools/cli/program.ts'
 
 const root = new URL('../../../', import.meta.url)
@@ -10,7 +11,7 @@ const lograft = program([])
 
 /** Returns the subcommand and the flags of a command line that do not exist. */
 function unknownIn(line: string): string[] {
-  const words = line.split(' -- ')[0]?.split(/\s+/) ?? []
+  const words = moveLeadingFlags(lograft, line.split(' -- ')[0]?.split(/\s+/) ?? [])
   let command = lograft
   for (const word of words) {
     if (command.commands.length === 0 || !/^[a-z-]+$/.test(word) || word.startsWith('-')) break

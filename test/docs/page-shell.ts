@@ -16,7 +16,7 @@ export const lograftCommand = `${quote(process.execPath)} ${quote(executable)} "
 
 /** The shell command for a `lograft` that connects to these brokers. */
 export const lograftFor = (bootstrap: readonly string[]): string =>
-  `env KAFKA_BROKERS=${bootstrap.join(',')} ${lograftCommand}`
+  `${lograftCommand} --bootstrap ${bootstrap.join(',')}`
 
 /**
  * `expect COMMAND PATTERN` repeats a command until its output matches, because the pages show the results of

@@ -35,8 +35,11 @@ t.test('README.md: a snapshot replaces its records, without waiting for a retent
 
 t.test('backup.md: the second backup copies one record, and restores both', async (t) => {
   await using cluster = await startCluster()
-  const example = sectionOf('docs/backup.md', '# Backup')
-  t.equal(await runPage(t, example, { lograft: lograftFor(cluster.bootstrap) }, patienceMs), 6)
+  const example = sectionOf('docs/backup.md', '# Backup').replace(
+    /produce orders|create backups/g,
+    `$& --bootstrap ${cluster.bootstrap.join(',')}`,
+  )
+  t.equal(await runPage(t, example, { lograft: lograftCommand }, patienceMs), 6)
   const { bootstrap } = await brokerOn(t, `${t.testdirName}/restored`)
   t.match(await lograft(['consume', 'orders', '--exit-at-end', '--bootstrap', bootstrap]), {
     stdout: 'desk\nlamp\n',
