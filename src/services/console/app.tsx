@@ -1,7 +1,9 @@
 /** The console: one document, whose address after # names the page that it shows. */
+
 import { type ComponentChildren, render } from 'preact'
 import { useEffect, useErrorBoundary, useRef } from 'preact/hooks'
 import { type Address, linkTo, useAddress } from './address.ts'
+import { PageRights, useRightsAt } from './api/rights.ts'
 import { BrokerPage } from './pages/broker.tsx'
 import { ClusterPage } from './pages/cluster.tsx'
 import { GroupPage } from './pages/groups/group.tsx'
@@ -14,8 +16,8 @@ import { TopicPage } from './pages/topics/topic.tsx'
 import { TopicList } from './pages/topics/topic-list.tsx'
 import { Account, SignIn, useSession } from './session.tsx'
 import { Icon } from './ui/icon.tsx'
-import { Page } from './ui/page.tsx'
-import { Empty, Message, Notice } from './ui/states.tsx'
+import { GuardedLink, Page } from './ui/page.tsx'
+import { Empty, Message, Notice, Skeleton } from './ui/states.tsx'
 import { startTheme, ThemeButton } from './ui/theme.tsx'
 import { Toasts } from './ui/toast.tsx'
 
@@ -24,8 +26,8 @@ const sections = [
   ['topics', 'Topics'],
   ['groups', 'Groups'],
   ['schemas', 'Schemas'],
-  ['cluster', 'Cluster'],
-  ['security', 'Security'],
+  ['cluster', 'Cluster', 'GET /api/cluster'],
+  ['security', 'Security', 'GET /api/users', 'GET /api/quotas'],
 ] as const
 
 function pageOf({ section, name }: Address) {
@@ -72,17 +74,8 @@ const brand = (
 )
 
 function App() {
-  const address = useAddress()
   const controls = useSession()
   const { session } = controls
-  const main = useRef<HTMLElement>(null)
-  const page = linkTo(address.section, address.name)
-  // A screen reader starts at the new page, as it does after a real navigation.
-  useEffect(() => {
-    if (!main.current?.contains(document.activeElement)) main.current?.focus({ preventScroll: true })
-    scrollTo(0, 0)
-  }, [page])
-
   if (session.state === 'loading') return null
   if (session.state === 'signed out') {
     return (
@@ -92,31 +85,49 @@ function App() {
       </main>
     )
   }
+  return <Shell account={<Account identity={session.identity} controls={controls} />} />
+}
+
+function Shell({ account }: { account: ComponentChildren }) {
+  const address = useAddress()
+  const rights = useRightsAt(address)
+  // Without an authorizer, the rights are the same on every page.
+  const isReady = !rights.isLoading || rights.value?.hasAuthorizer === false
+  const main = useRef<HTMLElement>(null)
+  const page = linkTo(address.section, address.name)
+  // A screen reader starts at the new page, as it does after a real navigation.
+  useEffect(() => {
+    if (!main.current?.contains(document.activeElement)) main.current?.focus({ preventScroll: true })
+    scrollTo(0, 0)
+  }, [page])
+
   return (
-    <div class="shell">
-      <header class="sidebar">
-        <button type="button" class="skip" onClick={() => main.current?.focus()}>
-          Skip to content
-        </button>
-        {brand}
-        <nav class="sections" aria-label="Sections">
-          {sections.map(([id, title]) => (
-            <a key={id} href={linkTo(id)} aria-current={id === address.section ? 'page' : undefined}>
-              <Icon name={id} />
-              {title}
-            </a>
-          ))}
-        </nav>
-        <div class="sidebar-foot">
-          <ThemeButton />
-          <Account identity={session.identity} controls={controls} />
-        </div>
-      </header>
-      <main ref={main} tabIndex={-1}>
-        <ErrorBoundary key={page}>{pageOf(address)}</ErrorBoundary>
-      </main>
-      <Toasts />
-    </div>
+    <PageRights.Provider value={rights.value}>
+      <div class="shell">
+        <header class="sidebar">
+          <button type="button" class="skip" onClick={() => main.current?.focus()}>
+            Skip to content
+          </button>
+          {brand}
+          <nav class="sections" aria-label="Sections">
+            {sections.map(([id, title, ...routes]) => (
+              <GuardedLink key={id} href={linkTo(id)} routes={routes} isCurrent={id === address.section}>
+                <Icon name={id} />
+                {title}
+              </GuardedLink>
+            ))}
+          </nav>
+          <div class="sidebar-foot">
+            <ThemeButton />
+            {account}
+          </div>
+        </header>
+        <main ref={main} tabIndex={-1}>
+          <ErrorBoundary key={page}>{isReady ? pageOf(address) : <Skeleton />}</ErrorBoundary>
+        </main>
+        <Toasts />
+      </div>
+    </PageRights.Provider>
   )
 }
 

@@ -11,6 +11,7 @@ import type { Gateway } from '../gateway/gateway.ts'
 import { HttpAuthentication } from './access/authentication.ts'
 import { HttpConnections } from './access/connections.ts'
 import { guard } from './access/guard.ts'
+import { rightsRoute } from './access/rights-route.ts'
 import { needsCluster } from './access/route-access.ts'
 import type { HttpSecurity } from './access/security.ts'
 import { sessionRoutes } from './access/session-routes.ts'
@@ -90,6 +91,7 @@ export async function httpApplication(
   serve(app, monitoringApi['GET /api/openapi.json'], 'authenticated', async () => app.swagger())
   healthRoutes(app, context)
   sessionRoutes(app, policy, authentication.sessions)
+  rightsRoute(app, security.exposure, authorizer !== null)
   const { host } = context
   const scrape = host
     ? async () => hostExposition(await host.scrape())

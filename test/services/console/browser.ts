@@ -98,6 +98,11 @@ export class ConsoleTab {
     await this.#scope.getByText(text).filter({ visible: true }).first().waitFor()
   }
 
+  /** Waits until a control is disabled, and names this missing right. */
+  async denies(control: Locator, right: string): Promise<void> {
+    await control.and(this.page.locator(`:is(:disabled, [aria-disabled])[title*="needs ${right}"]`)).waitFor()
+  }
+
   /** Waits until nothing is loading. */
   async settled(): Promise<void> {
     await this.page.locator('main:has(h1):not(:has(.skeleton, [aria-busy=true]))').waitFor()

@@ -3,7 +3,7 @@ import { linkTo } from '../address.ts'
 import { type ResponseFrom, useRoute } from '../api/call.ts'
 import { defaultPollMs } from '../api/use-query.ts'
 import { formatCount, unknownValue } from '../text/format.ts'
-import { Card, Page } from '../ui/page.tsx'
+import { Card, GuardedLink, Page } from '../ui/page.tsx'
 import { Badge, Loaded, Message, Notice, type Tone } from '../ui/states.tsx'
 import { Table } from '../ui/table.tsx'
 import { Count, Size, Text } from '../ui/text.tsx'
@@ -46,7 +46,14 @@ export function ClusterPage() {
                 columns={[
                   {
                     title: 'Broker',
-                    cell: ({ nodeId }) => <a href={linkTo('cluster', String(nodeId))}>Broker {nodeId}</a>,
+                    cell: ({ nodeId }) => (
+                      <GuardedLink
+                        href={linkTo('cluster', String(nodeId))}
+                        routes={['GET /api/brokers/:id/configs']}
+                      >
+                        Broker {nodeId}
+                      </GuardedLink>
+                    ),
                   },
                   {
                     title: 'State',

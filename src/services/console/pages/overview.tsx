@@ -1,11 +1,13 @@
 /** The health of the cluster, its throughput, latency and lag, and what contributes most to them. */
+
 import { linkTo } from '../address.ts'
 import { type ResponseFrom, useRoute } from '../api/call.ts'
+import { useDenial } from '../api/rights.ts'
 import { defaultPollMs } from '../api/use-query.ts'
 import { formatCompact, formatCount, formatDuration, formatRate, formatSize, plural } from '../text/format.ts'
 import { Chart } from '../ui/chart.tsx'
 import { Card, Page, Stat, Stats } from '../ui/page.tsx'
-import { Badge, Empty, Loaded, Notice, Unreported } from '../ui/states.tsx'
+import { Badge, Loaded, NoneListed, Notice, Unreported } from '../ui/states.tsx'
 import { Table } from '../ui/table.tsx'
 import { Count, NameLink, Size } from '../ui/text.tsx'
 import { GroupState } from './groups/group-badges.tsx'
@@ -17,6 +19,24 @@ const chartPollMs = 2000
 const topRows = 5
 
 export function OverviewPage() {
+  const denial = useDenial('GET /api/stats/cluster')
+  if (denial === undefined) return <ClusterOverview />
+  return (
+    <Page title="Overview">
+      <TopLists />
+      <p class="muted">The cluster’s health and throughput are not shown. {denial}</p>
+    </Page>
+  )
+}
+
+const TopLists = () => (
+  <div class="columns">
+    <BusiestTopics />
+    <SlowestGroups />
+  </div>
+)
+
+function ClusterOverview() {
   const stats = useRoute('GET /api/stats/cluster', {}, { pollMs: chartPollMs })
   const health = stats.value === null ? null : healthOf(stats.value)
   const badge = stats.error === null ? health && <Badge tone={health.tone}>{health.title}</Badge> : null
@@ -40,10 +60,7 @@ export function OverviewPage() {
           </>
         )}
       </Loaded>
-      <div class="columns">
-        <BusiestTopics />
-        <SlowestGroups />
-      </div>
+      <TopLists />
     </Page>
   )
 }
@@ -158,7 +175,7 @@ function BusiestTopics() {
             label="Busiest topics"
             rows={items}
             keyOf={({ name }) => name}
-            empty={<Empty title="No topics yet" />}
+            empty={<NoneListed what="topics" />}
             columns={[
               {
                 title: 'Topic',
@@ -189,7 +206,7 @@ function SlowestGroups() {
             label="Groups with the most lag"
             rows={items}
             keyOf={({ groupId }) => groupId}
-            empty={<Empty title="No groups yet" />}
+            empty={<NoneListed what="groups" />}
             columns={[
               {
                 title: 'Group',

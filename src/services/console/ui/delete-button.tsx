@@ -1,5 +1,6 @@
 import type { ComponentChildren } from 'preact'
 import { useState } from 'preact/hooks'
+import type { HttpRoute } from '../api/rights.ts'
 import { DialogButton, FormDialog } from './dialog.tsx'
 import { TextField } from './fields.tsx'
 
@@ -13,10 +14,15 @@ interface DeleteProps {
   readonly children: ComponentChildren
 }
 
-export function DeleteButton({ isSmall, ...props }: DeleteProps & { isSmall?: boolean }) {
+export function DeleteButton({
+  route,
+  isSmall,
+  ...props
+}: DeleteProps & { route: HttpRoute; isSmall?: boolean }) {
   return (
     <DialogButton
       label={`Delete ${props.kind}`}
+      route={route}
       icon="trash"
       class={isSmall ? 'destructive small' : 'destructive'}
     >
@@ -26,9 +32,14 @@ export function DeleteButton({ isSmall, ...props }: DeleteProps & { isSmall?: bo
 }
 
 /** For a row of a table, whose `name` tells the buttons apart for screen readers. */
-export function DeleteRowButton({ name, ...props }: DeleteProps & { name: string }) {
+export function DeleteRowButton({ route, name, ...props }: DeleteProps & { route: HttpRoute; name: string }) {
   return (
-    <DialogButton label="Delete" description={`Delete ${props.kind}: ${name}`} class="destructive small">
+    <DialogButton
+      label="Delete"
+      route={route}
+      description={`Delete ${props.kind}: ${name}`}
+      class="destructive small"
+    >
       {(close) => <DeleteDialog {...props} onClose={close} />}
     </DialogButton>
   )

@@ -1,6 +1,8 @@
 /** Modal dialogs. The browser's own element traps the focus, closes on Escape, and returns the focus. */
+
 import type { ComponentChildren } from 'preact'
 import { useId, useLayoutEffect, useRef, useState } from 'preact/hooks'
+import { type HttpRoute, useDenial } from '../api/rights.ts'
 import { useAction } from '../api/use-query.ts'
 import { Icon, type IconName } from './icon.tsx'
 import { ErrorNotice } from './states.tsx'
@@ -104,11 +106,22 @@ interface DialogButtonProps {
   readonly icon?: IconName
   readonly class?: string
   readonly disabled?: boolean
+  /** The request that the dialog sends. The button is disabled for a user who has no right to it. */
+  readonly route: HttpRoute
   readonly children: (close: () => void) => ComponentChildren
 }
 
 /** A button that opens a dialog, which starts with fresh state each time. */
-export function DialogButton({ label, description, icon, children, ...button }: DialogButtonProps) {
+export function DialogButton({
+  label,
+  description,
+  icon,
+  route,
+  disabled,
+  children,
+  ...button
+}: DialogButtonProps) {
+  const denial = useDenial(route)
   const [opening, setOpening] = useState<symbol | null>(null)
   // The request of a dismissed form may complete after the button has opened the next one.
   const close = (): void => setOpening((current) => (current === opening ? null : current))
@@ -119,6 +132,8 @@ export function DialogButton({ label, description, icon, children, ...button }: 
         aria-haspopup="dialog"
         aria-label={description}
         {...button}
+        disabled={disabled || denial !== undefined}
+        title={denial}
         onClick={() => setOpening(Symbol())}
       >
         {icon !== undefined && <Icon name={icon} />}

@@ -1,6 +1,8 @@
 /** What a part of a page shows while it loads, when it is empty, and when it has failed. */
+
 import type { ComponentChildren } from 'preact'
 import type { ApiError } from '../api/request.ts'
+import { useHasAuthorizer } from '../api/rights.ts'
 import type { Query } from '../api/use-query.ts'
 import { asSentence } from '../text/format.ts'
 import { Icon, type IconName } from './icon.tsx'
@@ -43,7 +45,24 @@ export function Empty(props: { title: string; icon?: IconName; children?: Compon
   )
 }
 
-function Skeleton() {
+/** An empty list of what ACLs can hide. The broker does not tell whether any are hidden. */
+export function NoneListed({
+  what,
+  ...props
+}: {
+  what: string
+  icon?: IconName
+  children?: ComponentChildren
+}) {
+  if (!useHasAuthorizer()) return <Empty title={`No ${what} yet`} {...props} />
+  return (
+    <Empty title={`No ${what} that you may see`} icon="lock">
+      Only those that you have the right to describe appear here.
+    </Empty>
+  )
+}
+
+export function Skeleton() {
   return (
     <div class="skeleton" role="status" aria-label="Loading">
       <span />

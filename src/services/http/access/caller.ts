@@ -3,7 +3,7 @@
 import type { FastifyReply, FastifyRequest } from 'fastify'
 import type { RequestOrigin } from '../../../base/request-origin.ts'
 import type { Permissions } from '../../../machines/security/authorizer.ts'
-import type { Permission } from '../../../protocol/acl.ts'
+import type { AclOperation, Permission } from '../../../protocol/acl.ts'
 import type { GatewayClient } from '../../gateway/gateway-client.ts'
 import type { CallerClients, ClientLease } from '../caller-clients.ts'
 import type { HttpContext } from '../context.ts'
@@ -46,6 +46,11 @@ export class HttpCaller {
   /** Whether the caller has a permission. It is meant for filtering lists, so a denial is not audited. */
   may(permission: Permission): boolean {
     return this.#permissions?.has(permission) ?? true
+  }
+
+  /** Whether there can be a topic on which the caller may do this. */
+  mayOnSomeTopic(operation: AclOperation): boolean {
+    return this.#permissions?.hasOnAny(operation, 'Topic') ?? true
   }
 
   /**

@@ -34,11 +34,7 @@ export function accessTasks(t: Test, context: TaskContext): void {
     t.match(stored, /^lograft-session-[\w-]+$/, 'the browser has no password')
     t.strictSame(await page.context().cookies(), [])
 
-    await tab.button('Produce').click()
-    await tab.fill({ Value: 'forged' })
-    await tab.button('Produce').click()
-    await tab.sees("needs Write on topic 'orders'")
-    await tab.button('Cancel').click()
+    await tab.denies(tab.button('Produce'), "Write on topic 'orders'")
     const views = {
       'topics/orders?tab=configs': "needs DescribeConfigs on topic 'orders'",
       'topics/orders?tab=partitions': 'Broker 1: leader',
@@ -46,9 +42,9 @@ export function accessTasks(t: Test, context: TaskContext): void {
       'topics/orders?tab=consumers': 'No group reads this topic',
       'topics/payroll': "needs Describe on topic 'payroll'",
       cluster: 'needs Describe on the cluster',
-      groups: 'No groups yet',
+      groups: 'No groups that you may see',
       'groups/billing': "needs Describe on group 'billing'",
-      schemas: 'No schemas yet',
+      schemas: 'No schemas that you may see',
       'schemas/payroll-value': 'You do not have access',
       overview: 'needs Describe on the cluster',
     }

@@ -131,24 +131,16 @@ export function administrationTasks(t: Test, { browser }: Pick<TaskContext, 'bro
       onCluster('Describe'),
       onCluster('DescribeConfigs'),
     ])
-    const attempts: [string, string | RegExp, Record<string, string>, string, string][] = [
-      ['topics/orders', 'Empty topic', confirmation, 'Empty', 'Delete on topic'],
-      ['topics/orders?tab=partitions', 'Add partitions', {}, 'Add', 'Alter on topic'],
-      ['security', 'Create user', { Name: 'x', Password: 'x' }, 'Create', 'Alter on the cluster'],
-      ['security?tab=acls', /^Delete ACL.* Read /, {}, 'Delete', 'Alter on the cluster'],
-      [
-        'security?tab=quotas',
-        'Set quota',
-        { User: 'x', 'Request time in percent': '1' },
-        'Save',
-        'AlterConfigs on the cluster',
-      ],
+    const buttons: [string, string | RegExp, string][] = [
+      ['topics/orders', 'Empty topic', 'Delete on topic'],
+      ['topics/orders?tab=partitions', 'Add partitions', 'Alter on topic'],
+      ['security', 'Create user', 'Alter on the cluster'],
+      ['security?tab=acls', /^Delete ACL.* Read /, 'Alter on the cluster'],
+      ['security?tab=quotas', 'Set quota', 'AlterConfigs on the cluster'],
     ]
-    for (const [address, opener, fields, button, needed] of attempts) {
+    for (const [address, button, needed] of buttons) {
       await tab.go(address)
-      await submit(tab, opener, fields, button)
-      await tab.sees(`needs ${needed}`)
-      await tab.button('Cancel').click()
+      await tab.denies(tab.button(button), needed)
     }
     t.equal((await kafka.describeAcls()).length, 3)
     await tab.go('topics')

@@ -1,7 +1,9 @@
 /** Calls every route that the router has, so a new route is covered without being listed here. */
+
 import { subscribe } from 'node:diagnostics_channel'
 import type { FastifyInstance } from 'fastify'
 import t from 'tap'
+import { onCluster, onTopic } from '../../../../src/protocol/acl.ts'
 import { guidOf } from '../../../../src/services/registry/stored-schema.ts'
 import { startHttp } from '../fixture.ts'
 import { basic, send } from '../send.ts'
@@ -30,6 +32,7 @@ const withoutRights: Readonly<Record<string, unknown>> = {
 }
 const aboutNothing = [
   '/api/session',
+  '/api/session/rights',
   '/api/openapi.json',
   '/dek-registry/*',
   '/v1/metadata/version',
@@ -167,6 +170,26 @@ t.test(
     t.match(secured.brokers.eventsOf(1, 'audit.denied')[0], { principal: 'User:mallory', listener: 'HTTP' })
   },
 )
+
+t.test('the rights of a session name exactly the routes that refuse it', async (t) => {
+  await secured.allow('alice', [onTopic('Read', 'payroll'), onCluster('Describe')])
+  const alice = secured.as('alice')
+  const path = '/api/session/rights?topic=payroll&group=auditors&subject=payroll-value'
+  const { denied } = JSON.parse((await alice('GET', path)).text) as { denied: Record<string, string> }
+  t.equal(denied['DELETE /api/topics/:topic'], "Delete on topic 'payroll'")
+  t.notMatch(JSON.stringify(secured.brokers.eventsOf(1, 'audit.denied')), 'alice', 'asking is not audited')
+  // To send a record again, the caller also needs the right to produce to its destination.
+  for (const route of [...routes].filter((one) => !/^HEAD|\/(resend|replay)$/.test(one)))
+    t.equal((await alice(...requestOf(route, existing))).status === 403, route in denied, route)
+  t.strictSame((await admin('GET', path)).body, { hasAuthorizer: true, denied: {} })
+  await secured.allow('alice', [onTopic('Create', 'new'), onTopic('Write', 'new')])
+  t.notMatch((await alice('GET', '/api/session/rights')).text, /\/api\/topics|\/subjects/)
+  for (const subject of [':.:', ':.a b:c', '%00', ':*:'])
+    t.ok(
+      (await alice('GET', `/api/session/rights?subject=${subject.replace(' ', '+')}`)).status < 500,
+      subject,
+    )
+})
 
 t.test('the same requests are valid for a super user', async (t) => {
   const isRead = (route: string): boolean => /^(GET|HEAD)/.test(route)

@@ -5,7 +5,7 @@ import { defaultPollMs } from '../../api/use-query.ts'
 import { formatCount, plural } from '../../text/format.ts'
 import { currentFilter, Filter, SelectField } from '../../ui/fields.tsx'
 import { Page } from '../../ui/page.tsx'
-import { Empty, Loaded, Unreported } from '../../ui/states.tsx'
+import { Empty, Loaded, NoneListed, Unreported } from '../../ui/states.tsx'
 import { type Column, currentPaging, TablePage } from '../../ui/table.tsx'
 import { Count, NameLink } from '../../ui/text.tsx'
 import { GroupState, groupTypes } from './group-badges.tsx'
@@ -83,9 +83,9 @@ export function GroupList() {
                 isStale={groups.isLoading}
                 empty={
                   search === '' && type === '' ? (
-                    <Empty title="No groups yet" icon="groups">
-                      A group that you may describe appears here when a consumer joins it.
-                    </Empty>
+                    <NoneListed what="groups" icon="groups">
+                      A group appears here when a consumer joins it.
+                    </NoneListed>
                   ) : (
                     <Empty title="No group matches the filter" icon="search" />
                   )

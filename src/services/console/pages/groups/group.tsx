@@ -110,7 +110,7 @@ function Actions({ group }: { group: Group }) {
   }
   return (
     <>
-      <DeleteButton kind="group" onDelete={remove}>
+      <DeleteButton kind="group" route="DELETE /api/groups/:group" onDelete={remove}>
         This deletes{' '}
         <b>
           <Text value={group.groupId} />
@@ -119,7 +119,7 @@ function Actions({ group }: { group: Group }) {
         later start where their reset policy says. It cannot be undone, and works only while the group has no
         members.
       </DeleteButton>
-      <DialogButton label="Reset offsets" icon="refresh">
+      <DialogButton label="Reset offsets" route="POST /api/groups/:group/reset-offsets" icon="refresh">
         {(close) => <ResetOffsets group={group} onClose={close} />}
       </DialogButton>
     </>

@@ -1,6 +1,8 @@
 /** Dead letters: why they failed, and which of them to replay. */
+
 import { useState } from 'preact/hooks'
 import { linkTo } from '../../address.ts'
+import { useWriteDenials } from '../../api/rights.ts'
 import { formatTime } from '../../text/format.ts'
 import { CopyButton } from '../../ui/copy-button.tsx'
 import { DialogButton } from '../../ui/dialog.tsx'
@@ -9,7 +11,7 @@ import { Badge, Notice } from '../../ui/states.tsx'
 import { type Column, Table } from '../../ui/table.tsx'
 import { CodeBlock, Text } from '../../ui/text.tsx'
 import { keyColumn, offsetColumn, partitionColumn, valueColumn } from './record-table.tsx'
-import { ReplayDialog } from './replay-dialog.tsx'
+import { originOf, ReplayDialog } from './replay-dialog.tsx'
 import { type DeadLetter, recordId, type ShownRecord } from './shown-record.ts'
 
 const isReplayable = ({ deadLetter }: ShownRecord): boolean => deadLetter?.refusal === null
@@ -75,7 +77,11 @@ export function DeadLetterTable({ topic, records }: { topic: string; records: re
   const markOf = (record: ShownRecord): Mark => marks[recordId(record)] ?? 'none'
   const mark = (some: readonly ShownRecord[], as: Mark): void =>
     setMarks((before) => ({ ...before, ...Object.fromEntries(some.map((record) => [recordId(record), as])) }))
-  const open = records.filter((record) => isReplayable(record) && markOf(record) !== 'replayed')
+  const replayable = records.filter(isReplayable)
+  const denials = useWriteDenials(replayable.map(originOf))
+  const open = replayable.filter(
+    (record) => denials.get(originOf(record)) === undefined && markOf(record) !== 'replayed',
+  )
   const selected = open.filter((record) => markOf(record) === 'selected')
   const columns: Column<ShownRecord>[] = [
     {
@@ -85,6 +91,7 @@ export function DeadLetterTable({ topic, records }: { topic: string; records: re
           type="checkbox"
           aria-label={`Select offset ${record.offset} of partition ${record.partition}`}
           disabled={!open.includes(record)}
+          title={denials.get(originOf(record))}
           checked={selected.includes(record)}
           onChange={(event) => mark([record], event.currentTarget.checked ? 'selected' : 'none')}
         />
@@ -104,7 +111,13 @@ export function DeadLetterTable({ topic, records }: { topic: string; records: re
           value={open.length > 0 && selected.length === open.length}
           onChange={(isOn) => mark(open, isOn ? 'selected' : 'none')}
         />
-        <DialogButton label="Replay selected" icon="refresh" class="small" disabled={selected.length === 0}>
+        <DialogButton
+          label="Replay selected"
+          route="POST /api/topics/:topic/partitions/:partition/records/:offset/replay"
+          icon="refresh"
+          class="small"
+          disabled={selected.length === 0}
+        >
           {(close) => (
             <ReplayDialog
               topic={topic}

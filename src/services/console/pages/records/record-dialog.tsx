@@ -1,7 +1,9 @@
 /** One whole record. Its address is the link that can be shared. */
+
 import { useState } from 'preact/hooks'
 import { linkTo, linkWith, navigate, parameter } from '../../address.ts'
 import { callForText } from '../../api/call.ts'
+import { useWriteDenials } from '../../api/rights.ts'
 import { useQuery } from '../../api/use-query.ts'
 import { formatCount, formatTime, plural } from '../../text/format.ts'
 import { CopyButton } from '../../ui/copy-button.tsx'
@@ -32,6 +34,8 @@ export function RecordDialog(params: { topic: string; partition: number; offset:
   })
   const close = (): void => navigate(linkWith({ record: null, 'header-page': null }))
   const [sending, setSending] = useState<ShownRecord | null>(null)
+  const destination = record.value?.deadLetter?.topic || topic
+  const denial = useWriteDenials([destination]).get(destination)
   if (sending?.deadLetter === null) return <ResendDialog topic={topic} record={sending} onClose={close} />
   if (sending !== null) return <ReplayDialog topic={topic} records={[sending]} onClose={close} />
   return (
@@ -63,7 +67,8 @@ export function RecordDialog(params: { topic: string; partition: number; offset:
                   <button
                     type="button"
                     class="small"
-                    disabled={deadLetter !== null && deadLetter.refusal !== null}
+                    disabled={denial !== undefined || (deadLetter !== null && deadLetter.refusal !== null)}
+                    title={denial}
                     onClick={() => setSending(record.value)}
                   >
                     {deadLetter === null ? 'Send again' : 'Replay'}

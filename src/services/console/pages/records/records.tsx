@@ -74,7 +74,7 @@ function RecordPages({ topic }: { topic: string }) {
   const [back, onward] = query.order === 'newest' ? ['Newer', 'Older'] : ['Older', 'Newer']
   const actions = (
     <>
-      <DialogButton label="Export" icon="down" class="small">
+      <DialogButton label="Export" route="GET /api/topics/:topic/records/page" icon="down" class="small">
         {(close) => <ExportDialog topic={topic} onClose={close} />}
       </DialogButton>
       <button type="button" class="small" onClick={cursor === '' ? page.reload : () => turnTo('')}>

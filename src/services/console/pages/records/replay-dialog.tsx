@@ -19,7 +19,7 @@ interface ReplayProps {
   readonly onClose: () => void
 }
 
-const originOf = ({ deadLetter }: ShownRecord): string => deadLetter?.topic ?? ''
+export const originOf = ({ deadLetter }: ShownRecord): string => deadLetter?.topic ?? ''
 
 /** Records are sent one by one, in the order of their offsets. After a failure, the button continues with the rest. */
 export function ReplayDialog({ topic, records, onReplayed, onClose }: ReplayProps) {

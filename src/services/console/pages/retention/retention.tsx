@@ -48,7 +48,7 @@ function Retention({ topic, current }: { topic: string; current: Policy }) {
               <>
                 <Consequences timeline={previewed} changes={changes} />
                 <div class="actions">
-                  <DialogButton label="Apply policy" class="primary">
+                  <DialogButton label="Apply policy" route="PATCH /api/topics/:topic/configs" class="primary">
                     {(close) => (
                       <ApplyPolicy
                         topic={topic}

@@ -35,7 +35,12 @@ export function Compatibility({ subject }: { subject: string }) {
   return (
     <span class="actions">
       {titleOf(level)}
-      <DialogButton label="Change" description="Change compatibility" class="small">
+      <DialogButton
+        label="Change"
+        route="PUT /config/:subject"
+        description="Change compatibility"
+        class="small"
+      >
         {(close) => <ChangeLevel subject={subject} current={level} onClose={close} />}
       </DialogButton>
     </span>

@@ -4,7 +4,7 @@ import { formatCount, plural, unknownValue } from '../../text/format.ts'
 import { DialogButton } from '../../ui/dialog.tsx'
 import { Filter, filtered } from '../../ui/fields.tsx'
 import { Page } from '../../ui/page.tsx'
-import { Empty, Loaded } from '../../ui/states.tsx'
+import { Empty, Loaded, NoneListed } from '../../ui/states.tsx'
 import { currentPaging, PagedTable } from '../../ui/table.tsx'
 import { NameLink } from '../../ui/text.tsx'
 import { RegisterDialog } from './register.tsx'
@@ -25,7 +25,12 @@ export function SubjectList() {
     }
   })
   const register = (
-    <DialogButton label="Register schema" icon="plus" class="primary">
+    <DialogButton
+      label="Register schema"
+      route="POST /subjects/:subject/versions"
+      icon="plus"
+      class="primary"
+    >
       {(close) => <RegisterDialog latest={null} onClose={close} />}
     </DialogButton>
   )
@@ -45,9 +50,9 @@ export function SubjectList() {
               paging={currentPaging({ defaultSort: 'subject' })}
               empty={
                 all.length === 0 ? (
-                  <Empty title="No schemas yet" icon="schemas">
+                  <NoneListed what="schemas" icon="schemas">
                     Register one here, or point a serializer at {location.origin}.
-                  </Empty>
+                  </NoneListed>
                 ) : (
                   <Empty title="No subject matches the filter" icon="search" />
                 )

@@ -45,7 +45,7 @@ export function SubjectPage({ subject }: { subject: string }) {
   }
   const actions = latest && versions.value && (
     <>
-      <DeleteButton kind="subject" onDelete={remove}>
+      <DeleteButton kind="subject" route="DELETE /subjects/:subject" onDelete={remove}>
         This deletes{' '}
         <b>
           <Text value={subject} />
@@ -53,7 +53,7 @@ export function SubjectPage({ subject }: { subject: string }) {
         and its {plural(versions.value.length, 'version')}. Producers that look their schema up in it will
         fail. Stored records can still be decoded.
       </DeleteButton>
-      <DialogButton label="New version" icon="plus" class="primary">
+      <DialogButton label="New version" route="POST /subjects/:subject/versions" icon="plus" class="primary">
         {(close) => <RegisterDialog latest={latest} onClose={close} />}
       </DialogButton>
     </>
@@ -127,7 +127,12 @@ function SchemaTab({ subject, versions }: SubjectProps) {
       {schema.value !== null && (
         <>
           <CopyButton label="Copy" text={readableSchema(schema.value)} />
-          <DeleteButton kind="version" isSmall onDelete={remove}>
+          <DeleteButton
+            kind="version"
+            route="DELETE /subjects/:subject/versions/:version"
+            isSmall
+            onDelete={remove}
+          >
             This deletes version {version}. Producers that look it up will fail. Stored records can still be
             decoded.
           </DeleteButton>

@@ -76,7 +76,7 @@ export function AclsTab() {
       list={list}
       columns={columns}
       addButton={
-        <DialogButton label="Add ACLs" icon="plus" class="primary">
+        <DialogButton label="Add ACLs" route="POST /api/acls" icon="plus" class="primary">
           {(close) => <AddAcls onClose={close} />}
         </DialogButton>
       }
@@ -93,7 +93,7 @@ function DeleteAcl({ acl }: { acl: Acl }) {
     reloadQueries()
   }
   return (
-    <DeleteRowButton kind="ACL" name={text} onDelete={remove}>
+    <DeleteRowButton kind="ACL" route="DELETE /api/acls" name={text} onDelete={remove}>
       <b>
         <Text value={text} lengthMax={1000} />
       </b>

@@ -95,7 +95,7 @@ export function QuotasTab() {
       list={list}
       columns={columns}
       addButton={
-        <DialogButton label="Set quota" icon="plus" class="primary">
+        <DialogButton label="Set quota" route="PATCH /api/quotas" icon="plus" class="primary">
           {(close) => <QuotaDialog onClose={close} />}
         </DialogButton>
       }
@@ -115,10 +115,10 @@ function Actions({ row }: { row: EntityQuotas }) {
   }
   return (
     <div class="row-actions">
-      <DialogButton label="Edit" description={`Edit quota: ${name}`} class="small">
+      <DialogButton label="Edit" route="PATCH /api/quotas" description={`Edit quota: ${name}`} class="small">
         {(close) => <QuotaDialog existing={row} onClose={close} />}
       </DialogButton>
-      <DeleteRowButton kind="quota" name={name} onDelete={remove}>
+      <DeleteRowButton kind="quota" route="PATCH /api/quotas" name={name} onDelete={remove}>
         This removes the limits of the{' '}
         <b>
           <Text value={name} />

@@ -1,17 +1,17 @@
 /** Users, ACLs and quotas, each on a tab. */
-import { choiceParameter } from '../../address.ts'
-import { Page, Tabs } from '../../ui/page.tsx'
+import { Page, Tabs, useTab } from '../../ui/page.tsx'
 import { AclsTab } from './acls.tsx'
 import { QuotasTab } from './quotas.tsx'
 import { UsersTab } from './users.tsx'
 
 const tabs = ['users', 'acls', 'quotas'] as const
+const tabRoutes = { users: ['GET /api/users'], acls: ['GET /api/acls'], quotas: ['GET /api/quotas'] } as const
 
 export function SecurityPage() {
-  const tab = choiceParameter('tab', tabs)
+  const tab = useTab(tabs, tabRoutes)
   return (
     <Page title="Security">
-      <Tabs ids={tabs} current={tab} titles={{ acls: 'ACLs' }} />
+      <Tabs ids={tabs} current={tab} routes={tabRoutes} titles={{ acls: 'ACLs' }} />
       {tab === 'users' && <UsersTab />}
       {tab === 'acls' && <AclsTab />}
       {tab === 'quotas' && <QuotasTab />}

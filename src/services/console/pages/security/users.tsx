@@ -40,7 +40,7 @@ export function UsersTab() {
       list={list}
       columns={columns}
       addButton={
-        <DialogButton label="Create user" icon="plus" class="primary">
+        <DialogButton label="Create user" route="POST /api/users" icon="plus" class="primary">
           {(close) => <CreateUser onClose={close} />}
         </DialogButton>
       }
@@ -59,10 +59,15 @@ function Actions({ user }: { user: string }) {
   }
   return (
     <div class="row-actions">
-      <DialogButton label="Password" description={`Change the password of ${user}`} class="small">
+      <DialogButton
+        label="Password"
+        route="PUT /api/users/:user"
+        description={`Change the password of ${user}`}
+        class="small"
+      >
         {(close) => <ChangePassword user={user} onClose={close} />}
       </DialogButton>
-      <DeleteRowButton kind="user" name={user} onDelete={remove}>
+      <DeleteRowButton kind="user" route="DELETE /api/users/:user" name={user} onDelete={remove}>
         <b>
           <Text value={user} />
         </b>{' '}

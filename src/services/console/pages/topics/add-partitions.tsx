@@ -16,7 +16,7 @@ interface AddPartitionsProps {
 export function AddPartitions(props: AddPartitionsProps) {
   return (
     <div class="toolbar">
-      <DialogButton label="Add partitions" icon="plus">
+      <DialogButton label="Add partitions" route="PATCH /api/topics/:topic" icon="plus">
         {(close) => <PartitionsDialog {...props} onClose={close} />}
       </DialogButton>
     </div>

@@ -18,7 +18,12 @@ export function ConfigsTab({ topic }: { topic: string }) {
         <ConfigTable
           configs={all}
           actionOf={(config) => (
-            <DialogButton label="Edit" description={`Edit ${config.name}`} class="small">
+            <DialogButton
+              label="Edit"
+              route="PATCH /api/topics/:topic/configs"
+              description={`Edit ${config.name}`}
+              class="small"
+            >
               {(close) => <EditConfig topic={topic} config={config} onClose={close} />}
             </DialogButton>
           )}

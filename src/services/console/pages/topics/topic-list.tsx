@@ -7,7 +7,7 @@ import { formatCount, plural, unknownValue } from '../../text/format.ts'
 import { DialogButton, FormDialog } from '../../ui/dialog.tsx'
 import { Checkbox, currentFilter, Filter, NumberField, SelectField, TextField } from '../../ui/fields.tsx'
 import { Page } from '../../ui/page.tsx'
-import { Badge, Empty, Loaded, Unreported } from '../../ui/states.tsx'
+import { Badge, Empty, Loaded, NoneListed, Unreported } from '../../ui/states.tsx'
 import { type Column, currentPaging, TablePage } from '../../ui/table.tsx'
 import { Count, NameLink, Rate, TieredSize } from '../../ui/text.tsx'
 import { showToast } from '../../ui/toast.tsx'
@@ -69,7 +69,7 @@ export function TopicList() {
   } as const
   const topics = useRoute('GET /api/stats/topics', { query }, { pollMs: defaultPollMs, keepsValue: true })
   const create = (
-    <DialogButton label="Create topic" icon="plus" class="primary">
+    <DialogButton label="Create topic" route="POST /api/topics" icon="plus" class="primary">
       {(close) => <CreateTopic onClose={close} />}
     </DialogButton>
   )
@@ -99,7 +99,7 @@ export function TopicList() {
                 isStale={topics.isLoading}
                 empty={
                   search === '' ? (
-                    <Empty title="No topics yet">Topics that you may describe appear here.</Empty>
+                    <NoneListed what="topics" />
                   ) : (
                     <Empty title="No topic matches the filter" icon="search" />
                   )

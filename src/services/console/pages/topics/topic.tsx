@@ -1,11 +1,11 @@
 /** One topic: its key numbers, and a tab for each of its aspects. */
-import { choiceParameter, linkTo, navigate } from '../../address.ts'
+import { linkTo, navigate } from '../../address.ts'
 import { call, type ResponseFrom, useRoute } from '../../api/call.ts'
 import { defaultPollMs, reloadQueries } from '../../api/use-query.ts'
 import { formatCount, formatRate, isKnown, plural, sum } from '../../text/format.ts'
 import { DeleteButton } from '../../ui/delete-button.tsx'
 import { DialogButton } from '../../ui/dialog.tsx'
-import { Page, Stat, Stats, Tabs } from '../../ui/page.tsx'
+import { Page, Stat, Stats, Tabs, useTab } from '../../ui/page.tsx'
 import { Badge, Loaded } from '../../ui/states.tsx'
 import { Size } from '../../ui/text.tsx'
 import { showToast } from '../../ui/toast.tsx'
@@ -22,10 +22,15 @@ import { PartitionProblems } from './topic-list.tsx'
 type Topic = ResponseFrom<'GET /api/topics/:topic'>
 
 const tabs = ['records', 'partitions', 'consumers', 'configs', 'retention'] as const
+const tabRoutes = {
+  records: ['GET /api/topics/:topic/records/page'],
+  configs: ['GET /api/topics/:topic/configs'],
+  retention: ['GET /api/topics/:topic/timeline'],
+} as const
 
 export function TopicPage({ topic }: { topic: string }) {
   const details = useRoute('GET /api/topics/:topic', { params: { topic } }, { pollMs: defaultPollMs })
-  const tab = choiceParameter('tab', tabs)
+  const tab = useTab(tabs, tabRoutes)
   const { value } = details
   return (
     <Page
@@ -38,7 +43,7 @@ export function TopicPage({ topic }: { topic: string }) {
         {(loaded) => (
           <>
             <Totals topic={loaded} />
-            <Tabs ids={tabs} current={tab} />
+            <Tabs ids={tabs} current={tab} routes={tabRoutes} />
             {tab === 'records' && (
               <RecordsTab key={loaded.topicId} topic={topic} partitions={loaded.partitions.length} />
             )}
@@ -120,7 +125,7 @@ function Actions({ topic: { name, topicId, partitions } }: { topic: Topic }) {
   const records = totalOf(partitions.map(recordsIn))
   return (
     <>
-      <DialogButton label="Empty topic" class="destructive">
+      <DialogButton label="Empty topic" route="DELETE /api/topics/:topic/records" class="destructive">
         {(close) => (
           <EmptyDialog topic={name} onEmpty={empty} onClose={close}>
             This deletes all records of <b class="text">{name}</b>
@@ -129,11 +134,11 @@ function Actions({ topic: { name, topicId, partitions } }: { topic: Topic }) {
           </EmptyDialog>
         )}
       </DialogButton>
-      <DeleteButton kind="topic" typedName={name} onDelete={remove}>
+      <DeleteButton kind="topic" route="DELETE /api/topics/:topic" typedName={name} onDelete={remove}>
         This deletes <b class="text">{name}</b> and{' '}
         {records === null ? 'all its records' : `its ${plural(records, 'record')}`}. It cannot be undone.
       </DeleteButton>
-      <DialogButton label="Produce" icon="plus" class="primary">
+      <DialogButton label="Produce" route="POST /api/topics/:topic/records" icon="plus" class="primary">
         {(close) => <ProduceDialog topic={name} partitions={partitions.length} onClose={close} />}
       </DialogButton>
     </>
