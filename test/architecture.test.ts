@@ -168,6 +168,11 @@ const mayImport: { readonly [directory: string]: readonly string[] } = {
     'src/tools/backup',
     'src/services/notation',
     'src/services/registry',
+    // The rules that the command line shares with the console.
+    'src/services/http/operations/emptying-obstacle.ts',
+    'src/services/http/records/field-filter.ts',
+    'src/services/http/records/record-fault.ts',
+    'src/services/http/records/worker/render.ts',
     'client',
   ],
   'src/testkit/embedded': ['src', 'client'],

@@ -100,6 +100,7 @@ t.test('the other destructive commands ask before they change anything', options
   const questions = {
     'group reset-offsets billing --to end': /orders +0 +1 +3\n.*reset these offsets of group billing/s,
     'group delete-offsets billing orders': /offsets of group billing in topic orders/,
+    'topic empty orders': /0 +0 +3 +3\n.*delete the records of topic orders/s,
     'group delete billing': /delete group billing/,
     'user delete ann': /password of user ann/,
     [`acl remove ${rule}`]: /User:ann.*remove these ACLs/s,

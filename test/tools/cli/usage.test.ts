@@ -121,7 +121,7 @@ t.test('invalid command lines', async (t) => {
     [['consume', 'x', '--format', '%q'], /--format: '%q' is unknown/],
     [['consume', 'x', '--json', '--format', '%v'], /--format cannot be used with --json/],
     [['consume', 'x', '--group', 'g', '--partition', '0'], /--partition cannot be used with --group/],
-    [['group', 'reset-offsets', 'g'], /required option '--to <POSITION>' not specified/],
+    [['group', 'reset-offsets', 'g'], /needs --to or --shift-by/],
     [['cluster', 'reassign'], /needs --topic and --replicas, or --file, or --list, or --cancel/],
     [['cluster', 'reassign', '--topic', 't'], /needs --topic and --replicas/],
     [['cluster', 'reassign', '--topic', 't', '--replicas', '1,1'], /'--replicas <ID,...>'.*twice/],

@@ -11,10 +11,11 @@ import { visibleBytes, visibleJson } from '../format.ts'
 import { findLastRecords } from '../last-records.ts'
 import type { ReadStart } from '../option-values.ts'
 import { jsonLine, type RecordFormatter, recordFormatter, type ShownRecord } from '../record-format.ts'
+import type { RecordQueryFlags } from '../record-selection.ts'
 import { interruptSignal, isOutputClosed, print, printMessage, startProgressBar } from '../terminal.ts'
 import { type ClientFlags, withClient } from '../with-client.ts'
 
-export interface ConsumeFlags extends ClientFlags {
+export interface ConsumeFlags extends ClientFlags, RecordQueryFlags {
   readonly from: ReadStart
   readonly group?: string
   readonly groupProtocol?: 'classic' | 'consumer' | 'share'
@@ -44,7 +45,7 @@ export async function runConsume(topic: string, flags: ConsumeFlags): Promise<vo
   const format = formatterOf(flags)
   const interrupted = interruptSignal()
   await withClient(flags, async (client, registry) => {
-    const render = await renderer(flags, format, registry)
+    const show = await presenter(flags, registry)
     const options = await consumerOptions(client, topic, flags, interrupted).catch((error: unknown) => {
       if (interrupted.aborted) return null
       throw error
@@ -58,12 +59,14 @@ export async function runConsume(topic: string, flags: ConsumeFlags): Promise<vo
         count: flags.count,
         signal: interrupted,
       }
-      return (await import('./consume-shared.ts')).printShared(client, read, render)
+      return (await import('./consume-shared.ts')).printShared(client, read, async (records) =>
+        formatAll(await show(records), format),
+      )
     }
     const consumer = client.consumer(options)
     const stop = (): void => void consumer.close()
     interrupted.addEventListener('abort', stop)
-    await printRecords(consumer, flags, render)
+    await printRecords(consumer, flags, show, format)
     interrupted.removeEventListener('abort', stop)
   })
 }
@@ -144,15 +147,20 @@ async function consumerOptions(
   }
 }
 
-async function printRecords(consumer: Consumer, flags: ConsumeFlags, render: Renderer): Promise<void> {
+async function printRecords(
+  consumer: Consumer,
+  flags: ConsumeFlags,
+  show: Presenter,
+  format: RecordFormatter,
+): Promise<void> {
   const countMax = flags.count ?? Number.POSITIVE_INFINITY
   // No bar when the records themselves go to the terminal.
   const bar = await startProgressBar('consume', process.stdout.isTTY ? 0 : (flags.count ?? 0))
   let count = 0
   try {
     for await (const batch of consumer.batches()) {
-      const records = batch.records.slice(0, countMax - count)
-      await print(await render(records))
+      const records = await show(batch.records, countMax - count)
+      await print(formatAll(records, format))
       // The output is closed, so stop before these records count as processed.
       if (isOutputClosed()) return
       count += records.length
@@ -168,18 +176,19 @@ async function printRecords(consumer: Consumer, flags: ConsumeFlags, render: Ren
   }
 }
 
-type Renderer = (records: ConsumerBatch['records']) => Promise<Buffer>
+/** Decodes and selects the records to print. */
+type Presenter = (records: ConsumerBatch['records'], countMax?: number) => Promise<readonly ShownRecord[]>
 
-async function renderer(
-  flags: ConsumeFlags,
-  format: RecordFormatter,
-  config: RegistrySettings | undefined,
-): Promise<Renderer> {
-  if (flags.decode !== true && flags.registry === undefined)
-    return async (records) => formatAll(records, format)
-  const { RecordDecoder } = await import('../record-decoder.ts')
-  const decoder = new RecordDecoder(flags.registry, config)
-  return async (records) => formatAll(await decoder.decodeAll(records), format)
+async function presenter(flags: ConsumeFlags, config: RegistrySettings | undefined): Promise<Presenter> {
+  const decoder =
+    (flags.decode ?? flags.registry) === undefined
+      ? null
+      : new (await import('../record-decoder.ts')).RecordDecoder(flags.registry, config)
+  const decode: Presenter = async (records) => (await decoder?.decodeAll(records)) ?? records
+  if ((flags.search ?? flags.filter) === undefined)
+    return (records, countMax) => decode(records.slice(0, countMax))
+  const isSelected = (await import('../record-selection.ts')).recordSelector(flags)
+  return async (records, countMax) => (await decode(records)).filter(isSelected).slice(0, countMax)
 }
 
 function formatAll(records: readonly ShownRecord[], format: RecordFormatter): Buffer {
@@ -189,7 +198,7 @@ function formatAll(records: readonly ShownRecord[], format: RecordFormatter): Bu
 }
 
 /** Commits only the printed part of a batch. */
-async function commitPrinted(consumer: Consumer, printed: ConsumerBatch['records']): Promise<void> {
+async function commitPrinted(consumer: Consumer, printed: readonly ShownRecord[]): Promise<void> {
   const last = printed.at(-1)
   if (last === undefined) return
   await consumer.commit([{ topic: last.topic, partition: last.partition, offset: last.offset + 1 }])

@@ -8,7 +8,7 @@ import type { Client } from '../../../../client/client.ts'
 import { partitionsOf } from '../../../../client/connection/metadata.ts'
 import { type ConfirmFlags, confirmOnCluster, willAsk } from '../confirm.ts'
 import { deleteEach } from '../delete-each.ts'
-import { CommandError } from '../errors.ts'
+import { CommandError, UsageError } from '../errors.ts'
 import { count, dashIfUnknown, named, nullIfUnknown } from '../format.ts'
 import { totalLags } from '../group-lags.ts'
 import type { TopicSelection } from '../option-values.ts'
@@ -132,15 +132,18 @@ function toJson({ topic, partition, committed, end, lag, member }: GroupOffset) 
 }
 
 interface ResetOffsetsFlags extends ClientFlags, ConfirmFlags {
-  readonly to: Position
+  readonly to?: Position
+  readonly shiftBy?: number
   readonly topic?: readonly TopicSelection[]
   readonly type?: GroupType
   readonly dryRun?: boolean
 }
 
 export function runGroupResetOffsets(group: string, flags: ResetOffsetsFlags): Promise<void> {
+  const to = flags.shiftBy === undefined ? flags.to : { shiftBy: flags.shiftBy }
+  if (to === undefined) throw new UsageError('group reset-offsets needs --to or --shift-by')
   return withClient(flags, async (client) => {
-    const { to, topic: topics, type, dryRun = false } = flags
+    const { topic: topics, type, dryRun = false } = flags
     const options = {
       to,
       ...(topics !== undefined && { partitions: await selectedPartitions(client, topics) }),

@@ -215,6 +215,21 @@ async function versionNumber(
   return version === 'latest' ? (await registry.version(subject, version)).version : version
 }
 
+export function runSchemaCompatibility(
+  name: string | undefined,
+  flags: ClientFlags & { readonly default?: boolean; readonly set?: string },
+): Promise<void> {
+  // A forgotten subject must not change all subjects.
+  if ((name === undefined) !== (flags.default === true))
+    throw new UsageError('name either a subject or --default')
+  const subject = name ?? null
+  return withRegistry(flags, async (registry) => {
+    if (flags.set !== undefined) await registry.setCompatibility(subject, flags.set)
+    const compatibility = flags.set ?? (await registry.compatibility(subject))
+    await (flags.json === true ? printJson({ subject, compatibility }) : print(`${compatibility}\n`))
+  })
+}
+
 export function deleteSchemas(
   subject: string,
   choice: VersionChoice | undefined,

@@ -23,6 +23,7 @@ nor does min.insync.replicas of a topic whose configs you may not describe.
 --check also asks each leader, and counts a partition as without a leader unless that one confirms.`,
     )
     .action(async (options) => (await import('../commands/cluster-status.ts')).runClusterStatus(options))
+  addClusterBrokers(cluster)
   addClientFlags(cluster.command('reassign'), ({ list }) => list !== true)
     .description('Move partitions to other brokers.')
     .option('--topic <NAME>', 'move partitions of this topic', values.once(String))
@@ -111,6 +112,20 @@ previous release. Afterwards, older releases refuse the data directories; this c
     .action(async (options) => (await import('../commands/cluster-upgrade.ts')).runClusterUpgrade(options))
   addClusterRecover(cluster)
   addClusterFork(cluster)
+}
+
+/** The commands that describe single brokers. */
+function addClusterBrokers(cluster: Command): void {
+  const load = () => import('../commands/cluster-brokers.ts')
+  addClientFlags(cluster.command('config'), 'reads')
+    .description('Show the configs of a broker, by default all, and where each value comes from.')
+    .argument('<ID>', '', values.integer('A broker id', 0, values.int32Max))
+    .argument('[NAME...]')
+    .option('--changed', 'leave out the configs that have their default')
+    .action(async (nodeId, names, options) => (await load()).runClusterConfig(nodeId, names, options))
+  addClientFlags(cluster.command('disks'), 'reads')
+    .description('Show the used and free disk space of the running brokers.')
+    .action(async (options) => (await load()).runClusterDisks(options))
 }
 
 /** The commands that leave the moves to the controller. */

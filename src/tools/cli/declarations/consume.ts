@@ -25,6 +25,10 @@ export function addConsume(root: Command): void {
       ).choices(['classic', 'consumer', 'share']),
     )
     .option('--partition <N>', 'read only this partition', values.once(values.integer('A partition', 0)))
+    .addOption(
+      selection('--search <TEXT>', 'only records with this text in the key, value or headers, in any case'),
+    )
+    .addOption(selection('--filter <TERMS>', "only records whose fields match, such as 'value.cents > 500'"))
     .option('--count <N>', 'stop after this number of records', values.integer('The count', 1))
     .option('--format <FORMAT>', 'the format of a record, see below (default: %v\\n)')
     .option('--exit-at-end', 'stop at the end offsets that the partitions had when the command started')
@@ -42,6 +46,10 @@ On a terminal, binary data and control characters appear as \\xHH. A pipe gets t
     )
     .action(async (topic, options) => (await import('../commands/consume.ts')).runConsume(topic, options))
 }
+
+/** A group would commit the records that are left out. */
+const selection = (flags: string, help: string): Option =>
+  new Option(flags, help).argParser(values.once(values.notEmpty)).conflicts('group')
 
 function addOutputFlags(command: Command): Command {
   return command

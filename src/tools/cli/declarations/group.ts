@@ -1,6 +1,6 @@
 /** Declares `lograft group`. */
 
-import { type Command, Option } from 'commander'
+import { type Command, InvalidArgumentError, Option } from 'commander'
 import * as values from '../option-values.ts'
 import { addClientFlags, yesOption } from './client-flags.ts'
 import { changesWith } from './effect.ts'
@@ -34,7 +34,12 @@ export function addGroup(root: Command): void {
   addClientFlags(group.command('reset-offsets <GROUP>'), 'changes')
     .description('Change the offsets of a group without members.')
     .addOption(
-      new Option('--to <POSITION>', positionHelp).argParser(values.parsePosition).makeOptionMandatory(),
+      new Option('--to <POSITION>', positionHelp).argParser(values.parsePosition).conflicts('shiftBy'),
+    )
+    .option(
+      '--shift-by <N>',
+      'instead of --to, add this number to each offset; a negative one goes back',
+      parseShift,
     )
     .option(
       '--topic <NAME>',
@@ -58,4 +63,9 @@ A share group then delivers all records from the new offset again, also those th
     .description('Delete groups without members, and their offsets.')
     .addOption(yesOption())
     .action(async (names, options) => (await command()).runGroupDelete(names, options))
+}
+
+function parseShift(text: string): number {
+  if (/^[-+]?\d{1,15}$/.test(text)) return Number(text)
+  throw new InvalidArgumentError('It must be a whole number, such as 1 or -100.')
 }

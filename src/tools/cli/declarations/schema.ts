@@ -5,9 +5,19 @@ import { parseChoice } from '../../../base/choices.ts'
 import type { ReferenceFlag, VersionChoice } from '../commands/schema.ts'
 import * as values from '../option-values.ts'
 import { contextOption, yesOption } from './client-flags.ts'
-import { type CommandEffect, declareEffect } from './effect.ts'
+import { type CommandEffect, changesWith, declareEffect } from './effect.ts'
 
 const load = () => import('../commands/schema.ts')
+
+const levels = [
+  'BACKWARD',
+  'BACKWARD_TRANSITIVE',
+  'FORWARD',
+  'FORWARD_TRANSITIVE',
+  'FULL',
+  'FULL_TRANSITIVE',
+  'NONE',
+]
 
 export function addSchema(root: Command): void {
   const schema = root
@@ -37,6 +47,12 @@ export function addSchema(root: Command): void {
       parseVersion,
     )
     .action(async (subject, file, options) => (await load()).checkSchemaFile(subject, file, options))
+  add('compatibility', changesWith('set'))
+    .description("Show or set the compatibility level of a subject, or the registry's default.")
+    .argument('[SUBJECT]', 'the subject, which need not exist yet', parseSubject)
+    .option('--default', 'instead of a subject, all that have no level of their own')
+    .addOption(new Option('--set <LEVEL>', 'the new level').choices(levels))
+    .action(async (subject, options) => (await load()).runSchemaCompatibility(subject, options))
   add('delete', 'changes')
     .description('Soft-delete a subject or one version. Records that use it can still be decoded.')
     .argument('<SUBJECT>', 'the subject, such as orders-value', parseSubject)

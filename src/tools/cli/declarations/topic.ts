@@ -1,10 +1,12 @@
 /** Declares `lograft topic`. */
+
 import type { Command } from 'commander'
 import * as values from '../option-values.ts'
 import { addClientFlags, yesOption } from './client-flags.ts'
+import { positionHelp } from './record-flags.ts'
 
 export function addTopic(root: Command): void {
-  const topic = root.command('topic').description('Create, list, describe, alter and delete topics.')
+  const topic = root.command('topic').description('Create, list, describe, alter, empty and delete topics.')
   const partitions = values.integer('The number of partitions', 1, values.int32Max)
   addClientFlags(topic.command('create <NAME>'), 'changes')
     .description('Create a topic.')
@@ -83,8 +85,35 @@ is run again, unless the topic has several histories: then delete it first.`,
     .action(async (name, options) =>
       (await import('../commands/topic-restore.ts')).runTopicRestore(name, options),
     )
+  addTrimming(topic)
   addClientFlags(topic.command('delete <NAME...>'), 'changes')
     .description('Delete topics and all their records.')
     .addOption(yesOption())
     .action(async (names, options) => (await import('../commands/topic.ts')).runTopicDelete(names, options))
+}
+
+function addTrimming(topic: Command): void {
+  const load = () => import('../commands/topic-trim.ts')
+  const partition = values.integer('A partition', 0)
+  const add = (name: string) =>
+    addClientFlags(topic.command(`${name} <NAME>`), 'changes')
+      .option('--partition <N>', 'only this partition; may be repeated', (text, previous: number[] = []) => [
+        ...previous,
+        partition(text),
+      ])
+      .option('--dry-run', 'only show what would change')
+      .addOption(yesOption())
+      .addHelpText(
+        'after',
+        `
+Partitions, configs and offsets stay, and so do the records from the first open transaction on.
+Internal topics are refused, as are those with the cleanup policy snapshot, or compact alone.`,
+      )
+  add('trim')
+    .description('Delete the records before an offset or a time.')
+    .requiredOption('--before <POSITION>', positionHelp, values.parsePosition)
+    .action(async (name, options) => (await load()).runTopicTrim(name, options.before, options))
+  add('empty')
+    .description('Delete all records, and keep the topic.')
+    .action(async (name, options) => (await load()).runTopicTrim(name, 'end', options))
 }

@@ -171,7 +171,7 @@ t.test(
   },
 )
 
-t.test('the rights of a session name exactly the routes that refuse it', async (t) => {
+t.test('the rights of a session name the routes that refuse it', async (t) => {
   await secured.allow('alice', [onTopic('Read', 'payroll'), onCluster('Describe')])
   const alice = secured.as('alice')
   const path = '/api/session/rights?topic=payroll&group=auditors&subject=payroll-value'

@@ -10,7 +10,7 @@ t.test('every command that connects declares whether it changes something', asyn
   const local =
     /^(lograft (start|run|completion)|(log|context) .*|cluster (recover|fork)|backup (verify|restore)|.* help)$/
   const reading =
-    / (list|describe|get|check|status|retention|find-hanging)$|^(bench consume|backup create|snapshot restore)$/
+    / (list|describe|get|check|status|retention|find-hanging)$|^(bench consume|cluster (config|disks)|backup create|snapshot restore)$/
   for (const command of leavesOf(program([]))) {
     const name = `${command.parent?.name()} ${command.name()}`
     const effect = effectOf(command)
@@ -31,7 +31,7 @@ t.test('the action learns what its flags and arguments change', async (t) => {
       'cluster balancer --disable',
       'cluster reassign --cancel',
     ],
-    registry: ['schema register a -', 'schema delete a'],
+    registry: ['schema register a -', 'schema delete a', 'schema compatibility a --set FULL'],
     nothing: [
       'consume a',
       'dead-letter replay a --dry-run',
@@ -41,6 +41,7 @@ t.test('the action learns what its flags and arguments change', async (t) => {
       'cluster balancer',
       'cluster reassign --list',
       'schema check a -',
+      'schema compatibility a',
     ],
   }
   t.plan(Object.values(lines).flat().length)

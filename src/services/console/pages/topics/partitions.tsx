@@ -1,7 +1,9 @@
 /** The offsets and the quorum of each partition of a topic. */
+
 import { linkTo } from '../../address.ts'
-import { type ResponseFrom, useRoute } from '../../api/call.ts'
-import { defaultPollMs } from '../../api/use-query.ts'
+import { call, type ResponseFrom } from '../../api/call.ts'
+import { useDenial } from '../../api/rights.ts'
+import { defaultPollMs, useQuery } from '../../api/use-query.ts'
 import { formatCount, isKnown } from '../../text/format.ts'
 import { Badge } from '../../ui/states.tsx'
 import { currentPaging, PagedTable } from '../../ui/table.tsx'
@@ -14,9 +16,12 @@ export const recordsIn = ({ logStart, highWatermark }: Partition): number | null
   isKnown(logStart) && isKnown(highWatermark) ? highWatermark - logStart : null
 
 export function PartitionsTab({ topic, partitions }: { topic: string; partitions: readonly Partition[] }) {
-  const { value } = useRoute(
-    'GET /api/topics/:topic/quorums',
-    { params: { topic } },
+  // The state of any quorum needs the same right as that of the controllers.
+  const isAllowed = useDenial('GET /api/cluster/quorum') === undefined
+  const { value } = useQuery(
+    async (signal) =>
+      isAllowed ? call('GET /api/topics/:topic/quorums', { params: { topic } }, signal) : [],
+    [topic, isAllowed],
     { pollMs: defaultPollMs },
   )
   const quorums = new Map(value?.map((quorum) => [quorum.partition, quorum]))

@@ -1,0 +1,123 @@
+/** `lograft topic trim` and `empty`: delete records, and keep the topic with its configs and offsets. */
+import { Admin } from '../../../../client/admin/admin.ts'
+import { KafkaError } from '../../../../client/base/errors.ts'
+import { settingsOf } from '../../../../client/base/settings.ts'
+import type { Position, TopicPartition } from '../../../../client/client.ts'
+import { Cluster } from '../../../../client/connection/cluster.ts'
+import { listOffsets } from '../../../../client/consumer/list-offsets.ts'
+import { schemasTopicName } from '../../../protocol/schemas-topic.ts'
+import { emptyingObstacle } from '../../../services/http/operations/emptying-obstacle.ts'
+import { type ConfirmFlags, confirmOnCluster, willAsk } from '../confirm.ts'
+import { CommandError, UsageError } from '../errors.ts'
+import { print, printJson, printTable, printWarning } from '../terminal.ts'
+import { type ClientFlags, withClientOptions } from '../with-client.ts'
+
+interface TrimFlags extends ClientFlags, ConfirmFlags {
+  readonly partition?: readonly number[]
+  readonly dryRun?: boolean
+}
+
+/** The log start offset of a partition moves `from` one offset `to` another. */
+interface Trim extends TopicPartition {
+  readonly from: number
+  readonly to: number
+  readonly end: number
+}
+
+export function runTopicTrim(topic: string, before: Position, flags: TrimFlags): Promise<void> {
+  return withClientOptions(flags, async (options) => {
+    const cluster = new Cluster(settingsOf(options))
+    try {
+      await trimTopic(cluster, topic, before, flags)
+    } finally {
+      cluster.close()
+    }
+  })
+}
+
+async function trimTopic(cluster: Cluster, topic: string, before: Position, flags: TrimFlags): Promise<void> {
+  const admin = new Admin(cluster)
+  const [described] = await admin.describeTopics([topic])
+  const obstacle =
+    described?.isInternal || topic === schemasTopicName
+      ? 'the brokers or the schema registry maintain it'
+      : emptyingObstacle(await cleanupPolicies(admin, topic))
+  if (obstacle !== null) throw new CommandError(`no records of topic ${topic} were deleted: ${obstacle}`)
+  const all = described?.partitions.map(({ index }) => index) ?? []
+  const missing = flags.partition?.find((partition) => !all.includes(partition))
+  if (missing !== undefined) throw new UsageError(`topic ${topic} has no partition ${missing}`)
+  const partitions = [...new Set(flags.partition ?? all)].map((partition) => ({ topic, partition }))
+  const trims = await planTrims(cluster, partitions, before)
+  const moved = trims.filter(({ from, to }) => to > from)
+  if (flags.dryRun === true || moved.length === 0) return printTrims(trims, flags)
+  if (willAsk(flags)) {
+    await printTrims(moved, {})
+    await confirmOnCluster(`delete the records of topic ${topic} before the new start?`, flags)
+    if ((await admin.describeTopics([topic]))[0]?.topicId !== described?.topicId)
+      throw new CommandError(`nothing was changed: topic ${topic} has been deleted and created again`)
+  }
+  await admin.deleteRecords(moved.map(({ partition, to }) => ({ topic, partition, before: to })))
+  await printTrims(trims, flags)
+}
+
+/** Deleting records needs no right to read the configs. Without it, the broker alone applies the policy. */
+async function cleanupPolicies(admin: Admin, name: string): Promise<string[]> {
+  try {
+    const [policy] = await admin.describeConfigs({ type: 'topic', name }, ['cleanup.policy'])
+    return policy?.value?.match(/\w+/g) ?? []
+  } catch (error) {
+    if (!(error instanceof KafkaError) || error.code !== 'TOPIC_AUTHORIZATION_FAILED') throw error
+    printWarning(`without DescribeConfigs on topic ${name}, it is not checked whether it has snapshots`)
+    return []
+  }
+}
+
+/** Stops at the last stable offset: beyond it, an open transaction would lose its first records and commit the rest. */
+async function planTrims(
+  cluster: Cluster,
+  partitions: readonly TopicPartition[],
+  before: Position,
+): Promise<Trim[]> {
+  const list = async (
+    at: Position,
+    isolation: 'read_committed' | 'read_uncommitted' = 'read_uncommitted',
+  ) => {
+    const found = await listOffsets(
+      cluster,
+      partitions.map((one) => ({ ...one, at })),
+      { isolation },
+    )
+    return new Map(found.map(({ partition, offset }) => [partition, offset]))
+  }
+  // In this order, records that arrive meanwhile cannot put the wanted offset above the later two.
+  const lists = [
+    await list('beginning'),
+    await list(before),
+    await list('end'),
+    await list('end', 'read_committed'),
+  ]
+  return partitions.map(({ topic, partition }) => {
+    const [from = 0, wanted = 0, end = 0, stable = 0] = lists.map((offsets) => offsets.get(partition))
+    if (wanted > end)
+      throw new UsageError(
+        `nothing was changed: partition ${partition} ends at offset ${end}, before ${wanted}`,
+      )
+    if (wanted > stable)
+      printWarning(
+        `partition ${partition} keeps its records from offset ${stable}, where a transaction is open`,
+      )
+    return { topic, partition, from, to: Math.max(from, Math.min(wanted, stable)), end }
+  })
+}
+
+async function printTrims(trims: readonly Trim[], { json, dryRun = false }: TrimFlags): Promise<void> {
+  if (json === true) {
+    for (const trim of trims) await printJson({ ...trim, dryRun })
+    return
+  }
+  if (dryRun) await print('dry run: nothing was changed\n')
+  await printTable(
+    ['PARTITION', 'OLD START', 'NEW START', 'END'],
+    trims.map(({ partition, from, to, end }) => [partition, from, to, end]),
+  )
+}

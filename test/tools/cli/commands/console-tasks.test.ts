@@ -1,0 +1,100 @@
+// @integration starts the executable many times
+/** The tasks that the command line shares with the console. */
+import t from 'tap'
+import { clientFor, clusterFor } from '../../../testkit/embedded/fixture.ts'
+import { jsonLines, lograft } from '../executable.ts'
+
+const cluster = await clusterFor(t, { http: true, settings: { 'num.partitions': 2 } })
+const client = clientFor(t, cluster)
+const admin = client.admin()
+const producer = client.producer()
+const registry = `--registry ${cluster.brokers[0]?.http}`
+const run = (line: string, stdin = '') =>
+  lograft(['-b', cluster.bootstrap.join(), ...line.split(' ')], { stdin })
+const json = async (line: string) => jsonLines(await run(`${line} --json`))
+const schema = (line: string, stdin = '') => lograft(`schema ${line} ${registry}`.split(' '), { stdin })
+const now = Date.now()
+
+/** Creates a topic with three records in each partition, a millisecond apart. */
+async function fill(topic: string): Promise<void> {
+  await admin.createTopics([{ name: topic }])
+  for (const partition of [0, 1])
+    for (const n of [0, 1, 2])
+      await producer.send({ topic, partition, value: `{"n":${n},"city":"Oslo${n}"}`, timestamp: now + n })
+}
+
+async function startsOf(topic: string): Promise<number[]> {
+  const found = await admin.listOffsets([0, 1].map((partition) => ({ topic, partition, at: 'beginning' })))
+  return found.map(({ offset }) => offset)
+}
+
+t.test('a topic is trimmed by offset and by time', async (t) => {
+  await fill('trimmed')
+  t.match(await run('topic empty trimmed --dry-run'), { stdout: /^dry run.*\n1 +0 +3 +3\n/s })
+  t.match(await run('topic trim trimmed --before 4'), { code: 2, stderr: /ends at offset 3/ })
+  t.match(await run('topic empty trimmed --partition 0 --partition 2'), { code: 2, stderr: /no partition 2/ })
+  await run('topic trim trimmed --before 2 --partition 1')
+  t.match(await json(`topic trim trimmed --before @${now + 1}`), [
+    { from: 0, to: 1 },
+    { from: 2, to: 2 },
+  ])
+  t.strictSame(await startsOf('trimmed'), [1, 2])
+})
+
+t.test('emptying stops at an open transaction, and spares topics that hold state', async (t) => {
+  await fill('emptied')
+  const transaction = await client.producer({ transactionalId: 'open' }).transaction()
+  await transaction.send({ topic: 'emptied', partition: 0, value: 'first' })
+  t.match(await run('topic empty emptied'), {
+    code: 0,
+    stderr: /partition 0 keeps its records from offset 3/,
+  })
+  await transaction.commit()
+  t.strictSame(await startsOf('emptied'), [3, 3])
+  for (const policy of ['compact', 'snapshot']) {
+    await admin.createTopics([{ name: policy, configs: { 'cleanup.policy': policy } }])
+    t.match(await run(`topic empty ${policy}`), { code: 1, stderr: /no records of topic/ })
+  }
+  t.match(await run('topic empty __transaction_state'), { code: 1, stderr: /maintain it/ })
+})
+
+t.test('the compatibility level is shown and set', async (t) => {
+  await schema('compatibility a/b --set none')
+  await schema('compatibility --default --set FULL')
+  t.equal((await schema('compatibility a/b')).stdout, 'NONE\n')
+  t.strictSame(jsonLines(await schema('compatibility other --json')), [
+    { subject: 'other', compatibility: 'FULL' },
+  ])
+  t.match(await schema('compatibility --set NONE'), { code: 2, stderr: /either a subject or --default/ })
+})
+
+t.test("a broker's configs and disk are shown", async (t) => {
+  const { stdout } = await run('cluster config 1 --changed')
+  t.match(stdout, /^num.partitions +static +2$/m)
+  t.notMatch(stdout, / default /)
+  t.match(await run('cluster config 1 ssl.key.password'), { stdout: /^CONFIG.*\n.*\[hidden]\n$/ })
+  t.match(await run('cluster config 1 misspelt'), { code: 1, stderr: /no config 'misspelt'/ })
+  t.match(await run('cluster config 9'), { code: 1, stderr: /these are running: 1/ })
+  t.match(await run('cluster disks'), { stdout: /^1 +[1-9]\d* +[1-9].*B +- +- /m })
+})
+
+t.test('offsets are shifted', async (t) => {
+  await fill('shifted')
+  await admin.resetOffsets('billing', { topics: ['shifted'], to: 'end' })
+  await run('group reset-offsets billing --shift-by -2')
+  t.match(await admin.committedOffsets('billing'), [{ offset: 1 }, { offset: 1 }])
+  t.match(await run('group reset-offsets billing'), { code: 2, stderr: /--to or --shift-by/ })
+})
+
+t.test('records are searched and filtered, also by their decoded fields', async (t) => {
+  await fill('searched')
+  const offsets = async (flags: string) =>
+    (await run(`consume searched --partition 0 --exit-at-end --format %o ${flags}`)).stdout
+  t.equal(await offsets('--search OSLO2'), '2')
+  t.equal(await offsets('--filter value.n>0 --count 1'), '1')
+  await schema('register n -', '{"type":"record","name":"N","fields":[{"name":"n","type":"int"}]}')
+  await run(`produce searched --partition 0 --value-schema n ${registry}`, '{"n":0}\n{"n":7}')
+  t.equal(await offsets(`--filter value.n>1 ${registry}`), '24')
+  t.match(await run('consume searched --filter n'), { code: 2, stderr: /filter is invalid/ })
+  t.match(await run('consume searched --search a --group g'), { code: 2, stderr: /cannot be used with/ })
+})
