@@ -16,6 +16,9 @@ RUN roles=@aws-sdk/credential-provider-node \
   && npm pkg set "dependencies.$roles=*" \
   && npm pkg delete "devDependencies.$roles" "peerDependencies.$roles" "peerDependenciesMeta.$roles" \
   && npm prune --omit=dev --no-audit --no-fund
+# The code cache halves the time of a start. It needs the same version of Node in both stages.
+COPY docker/write-code-cache.js docker/
+RUN node docker/write-code-cache.js && ls build/bundle/chunks/*.cache
 
 FROM node:26-slim
 WORKDIR /lograft

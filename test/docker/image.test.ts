@@ -1,7 +1,7 @@
 // @integration builds the image's stages in namespaces
 /** docker/Dockerfile, step by step from empty directories, and single containers of the result. */
 import { execFileSync } from 'node:child_process'
-import { existsSync, writeFileSync } from 'node:fs'
+import { existsSync, readdirSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import t from 'tap'
 import { Container, type ContainerOptions } from './container.ts'
@@ -57,6 +57,24 @@ t.test('the image', { skip, timeout }, async (t) => {
       await second.stop()
     },
   )
+
+  await t.test('it contains a code cache that its Node accepts', async (t) => {
+    const chunks = join(image.root, 'lograft/build/bundle/chunks')
+    const caches = () =>
+      readdirSync(chunks).flatMap((name) => (name.endsWith('.cache') ? statSync(join(chunks, name)).ino : []))
+    const built = caches()
+    t.equal(built.length, 1)
+    // A broker that may write to the installation replaces a cache that V8 has rejected.
+    const mounts = [{ source: host.directory(), target: '/data', isWritable: true }]
+    const container = new Container(
+      host,
+      { ...image, user: '0:0' },
+      { hostname: 'broker', address, mounts, isWritable: true },
+    )
+    await container.until('it serves', () => container.output.includes('is ready'))
+    await container.stop()
+    t.strictSame(caches(), built)
+  })
 
   await t.test(
     "Kafka's variables override its defaults, and the health check finds HTTP off loopback",
