@@ -8,9 +8,10 @@ import { failover } from './failover.ts'
 import { kafkajs } from './kafkajs/kafkajs.ts'
 import { kit } from './kit/kit.ts'
 import { limits } from './limits/limits.ts'
+import { restart } from './limits/restart.ts'
 import { load } from './load.ts'
 import { micro } from './micro/micro.ts'
-import { restart, start } from './start.ts'
+import { start } from './start.ts'
 import { tiered } from './tiered/tiered.ts'
 
 const all = {
