@@ -31,6 +31,7 @@ import type { FeatureLevels } from './features/feature-levels.ts'
 import { Finalization } from './features/finalization.ts'
 import { LeadershipBroadcast } from './leaders/leadership-broadcast.ts'
 import { LeadershipTransfers } from './leaders/leadership-transfers.ts'
+import { Checkpointer } from './partitions/checkpointer.ts'
 import type { HostedPartitions } from './partitions/hosted-partitions.ts'
 import { Scrubber } from './partitions/scrubber.ts'
 import { UpgradeCheck } from './partitions/upgrade-check.ts'
@@ -87,6 +88,7 @@ export class ClusterMembership {
   readonly #registration: Registration
   readonly #quorum: ClusterQuorum
   readonly #broadcast: LeadershipBroadcast
+  readonly #checkpointer: Checkpointer
   readonly #scrubber: Scrubber
   readonly #upgradeCheck: UpgradeCheck
   readonly #scope: TaskScope
@@ -153,6 +155,10 @@ export class ClusterMembership {
       leadership: this.leadership, onEvent,
     })
     this.#upgradeCheck = new UpgradeCheck({ nodeId, clock, partitions, calls })
+    this.#checkpointer = new Checkpointer({
+      clock, loopBudget, intervalMs: settings.knobs.checkpointIntervalMs, partitions,
+      checkpointIdleWal: () => replicas.checkpointIdleWal(),
+    })
     this.#scrubber = new Scrubber({ clock, loopBudget, settings, partitions })
 
     this.peers = peers
@@ -187,6 +193,7 @@ export class ClusterMembership {
     this.readiness.start()
     this.balancer.start()
     this.#scrubber.start()
+    this.#checkpointer.start()
     this.#upgradeCheck.start()
   }
 
@@ -295,6 +302,7 @@ export class ClusterMembership {
     this.#options.leaders.close()
     this.commands.close()
     await this.#scrubber.stop()
+    await this.#checkpointer.stop()
   }
 
   async close(): Promise<void> {

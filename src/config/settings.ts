@@ -95,6 +95,7 @@ export class Settings {
   readonly #held = new Map<string, readonly Held[]>()
   readonly #ignored = new Map<string, Ignored>()
 
+  #revision = 0
   #heapBytes = Number.POSITIVE_INFINITY
 
   /** @param knobs the knobs whose defaults a test replaces */
@@ -107,6 +108,11 @@ export class Settings {
     for (const [name, values] of held) settings.#held.set(name, values)
     for (const [name, value] of ignored) settings.#ignored.set(name, value)
     return settings
+  }
+
+  /** Rises with each change of a value, so that what is derived from the values can be cached. */
+  get revision(): number {
+    return this.#revision
   }
 
   snapshot(): SettingsSnapshot {
@@ -142,6 +148,7 @@ export class Settings {
     }
     const key = scoped?.name ?? setting
     const others = this.#held.get(key) ?? []
+    this.#revision++
     this.#held.set(key, [
       ...others.filter((other) => other.source !== source || other.coarseness !== coarseness),
       held,
@@ -184,6 +191,7 @@ export class Settings {
 
   /** Removes all values from one source. */
   forget(source: Exclude<SettingSource, 'default'>): void {
+    this.#revision++
     for (const [name, held] of this.#held) {
       this.#held.set(
         name,

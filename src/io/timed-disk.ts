@@ -15,6 +15,7 @@ export class TimedDisk extends ForwardingDisk {
 
   override open(path: string, mode: 'read' | 'write' | 'create'): File {
     const file = super.open(path, mode)
+    if (mode === 'read') return file
     const sync = file.sync.bind(file)
     file.sync = async () => {
       const beganMs = this.#clock.monotonic()

@@ -41,11 +41,8 @@ export class Durability implements WalTailListener {
   #position: number
   /** The exclusive position up to which the log's own files are durable. */
   #filePosition: number
-  /**
-   * Segments written since the last sync. The index of a sealed one is synced too: recovery never checks it
-   * as a whole.
-   */
-  readonly #dirtySegments = new Map<Segment, { isSealed: boolean }>()
+  /** Segments written since the last sync. An index is synced only when it is sealed, truncated or at a recovery point. */
+  readonly #dirtySegments = new Map<Segment, { withIndex: boolean }>()
   /**
    * Whether the directory has entries that may not be durable. It starts as true for a new log, so that a power loss
    * never leaves a barrier without a journal.
@@ -104,10 +101,10 @@ export class Durability implements WalTailListener {
     return this.#segments.list.findLast(({ bytes }) => bytes > 0)?.lastAppendMs ?? 0
   }
 
-  markSegmentDirty(segment: Segment, isSealed: boolean): void {
+  markSegmentDirty(segment: Segment, withIndex: boolean): void {
     const known = this.#dirtySegments.get(segment)
-    if (known === undefined) this.#dirtySegments.set(segment, { isSealed })
-    else known.isSealed ||= isSealed
+    if (known === undefined) this.#dirtySegments.set(segment, { withIndex })
+    else known.withIndex ||= withIndex
   }
 
   /** A file was created in the directory, or removed from it. */
@@ -160,12 +157,17 @@ export class Durability implements WalTailListener {
   /**
    * Whether the barrier must be synced too. Recovery notices a lost segment only if the synced barrier lies above both
    * the segment's base and the log start. An announced start counts, because it may be durable once it is written.
+   * A recovery point survives a power loss only if the synced barrier has reached it.
    */
   get #needsBarrierSync(): boolean {
     const { offset } = this.#barrier.durable
     const last = this.#segments.list.findLast(({ baseOffset }) => baseOffset < offset)
     return this.#barrier.needsSyncFor(
-      Math.max(last?.baseOffset ?? Infinity, this.#journal.marks.announcedStart),
+      Math.max(
+        last?.baseOffset ?? Infinity,
+        this.#journal.marks.announcedStart,
+        this.#snapshots.lastOffset - 1,
+      ),
     )
   }
 
@@ -196,20 +198,20 @@ export class Durability implements WalTailListener {
 
   #segmentSyncs(): Promise<void>[] {
     const work: Promise<void>[] = []
-    for (const [segment, { isSealed }] of this.#dirtySegments) {
+    for (const [segment, { withIndex }] of this.#dirtySegments) {
       if (segment.isRemoved) continue
-      work.push(this.#syncSegment(segment, isSealed))
+      work.push(this.#syncSegment(segment, withIndex))
     }
     this.#dirtySegments.clear()
     return work
   }
 
-  async #syncSegment(segment: Segment, isSealed: boolean): Promise<void> {
+  async #syncSegment(segment: Segment, withIndex: boolean): Promise<void> {
     try {
-      await allOf([segment.file.sync(), ...(isSealed ? [segment.indexFile.sync()] : [])])
+      await allOf([segment.file.sync(), ...(withIndex ? [segment.indexFile.sync()] : [])])
     } catch (error) {
       if (segment.isRemoved) return // a file was removed while its sync waited for a descriptor
-      this.markSegmentDirty(segment, isSealed)
+      this.markSegmentDirty(segment, withIndex)
       throw error
     }
   }

@@ -30,6 +30,7 @@ import type { Journal } from './state/journal.ts'
 import type { Marks } from './state/marks.ts'
 import { rebuildProducers } from './state/producer-replay.ts'
 import type { Producers } from './state/producers.ts'
+import { RecoveryPoints, type SyncKind } from './state/recovery-points.ts'
 import { forgetFailedSync, logFaulted } from './state/sync-failed.ts'
 import type { WriteOffload } from './write-offload.ts'
 
@@ -48,6 +49,7 @@ export class LogWriter {
   #writtenEnd: number
   #writtenPosition: number
   readonly #cleanMarker: CleanMarker
+  readonly #recoveryPoints: RecoveryPoints
   #truncations = 0
   readonly #fileTruncations: FileTruncations
   readonly #obsolete: ObsoleteSegments
@@ -73,22 +75,47 @@ export class LogWriter {
     this.#endPosition = this.marks.positionOf(this.#end)
     this.#writtenEnd = this.#end
     this.#writtenPosition = this.#endPosition
-    this.durability = new Durability({ ...context, ...recovered }, recovered.isClean ? this.#endPosition : 0)
-    this.#cleanMarker = new CleanMarker(context, this.durability, recovered.isClean)
-    for (const segment of recovered.scanned) this.durability.markSegmentDirty(segment, segment !== active)
-    this.writer = new SegmentWriter({
+    // Name each dependency: spreading objects would take a tenth of the time that a log needs to open.
+    const { disk, clock, directory, settings, space, wal } = context
+    const { journal, segments, producers, snapshots, barrier, isClean } = recovered
+    const diskQueue = this.#diskQueue
+    const durability = new Durability(
+      { disk, directory, journal, segments, snapshots, barrier, wal },
+      isClean ? this.#endPosition : 0,
+    )
+    for (const segment of recovered.scanned)
+      durability.markSegmentDirty(segment, segment !== active || recovered.isIndexResumed)
+    const cleanMarker = new CleanMarker(context, durability, isClean)
+    const writer = new SegmentWriter({
+      clock,
+      directory,
+      settings,
+      space,
       recovered,
-      durability: this.durability,
-      diskQueue: this.#diskQueue,
+      durability,
+      diskQueue,
       writeOffload,
       onWriteCompleted: (shortage) => this.#onWriteCompleted(shortage),
-      ...context, // last, so that all logs share one hidden class (docs/internals/io.md)
     })
-    this.queue = this.writer.queue
-    const parts = { recovered, diskQueue: this.#diskQueue, durability: this.durability, writer: this.writer }
-    this.#fileTruncations = new FileTruncations(this.#diskQueue, this.durability, this.writer)
-    this.#obsolete = new ObsoleteSegments({ ...parts, fileTruncations: this.#fileTruncations })
-    this.swap = new SegmentSwap({ ...context, ...recovered, ...parts, cleanMarker: this.#cleanMarker })
+    const fileTruncations = new FileTruncations(diskQueue, durability, writer)
+    this.durability = durability
+    this.writer = writer
+    this.queue = writer.queue
+    this.#cleanMarker = cleanMarker
+    this.#fileTruncations = fileTruncations
+    this.#recoveryPoints = new RecoveryPoints(context, recovered, durability)
+    this.#obsolete = new ObsoleteSegments({ recovered, diskQueue, durability, writer, fileTruncations })
+    this.swap = new SegmentSwap({
+      disk,
+      directory,
+      segments,
+      journal,
+      producers,
+      snapshots,
+      diskQueue,
+      durability,
+      cleanMarker,
+    })
   }
 
   /**
@@ -100,7 +127,7 @@ export class LogWriter {
     if ((this.#cleanMarker.exists && this.#recovered.barrier.exists) || this.#journal.bytes === 0) return
     this.durability.markDirectoryDirty()
     if (obsolete.length > 0) this.writer.takeSnapshot(this.#end)
-    await this.sync()
+    await this.sync('background')
     if (this.shortage !== null) throw this.shortage
     forgetFailedSync(this.#context)
     for (const baseOffset of obsolete) this.segments.removeFiles(baseOffset)
@@ -154,6 +181,7 @@ export class LogWriter {
     this.queue.push(bytes, this.#context.settings(), appendedMs, this.producers)
     this.producers.append(bytes, 0)
     this.#context.space?.take(bytes.length)
+    this.#recoveryPoints.appended(bytes.length)
     this.#end += count
     this.#endPosition += count
   }
@@ -258,21 +286,42 @@ export class LogWriter {
     }
   }
 
-  sync(): Promise<number> {
-    return this.#diskQueue.enqueue(() => this.#syncOnce())
+  sync(kind: SyncKind = 'foreground'): Promise<number> {
+    return this.#diskQueue.enqueue(() => this.#syncOnce(kind))
   }
 
-  async #syncOnce(): Promise<number> {
+  async #syncOnce(kind: SyncKind): Promise<number> {
     this.#diskQueue.throwIfFaulted()
     await this.#shortage.guard(async () => {
       await this.#fileTruncations.apply()
-      await this.#writeBlocked()
+      if (this.#recoveryPoints.isDue(this.writer.active, kind)) await this.#writeRecoveryPoint()
+      else await this.#writeBlocked()
       const written = { position: this.#writtenPosition, offset: this.#writtenEnd }
       await this.#diskQueue.guard(() => this.durability.sync(written))
       if (this.#obsolete.isDue) await this.#deleteObsolete()
     })
     this.#shortage.endSync()
     return this.durablePosition
+  }
+
+  /** Writes all batches that were appended so far, and a recovery point after them. */
+  async #writeRecoveryPoint(): Promise<void> {
+    const snapshot = this.#recoveryPoints.capture(this.#end)
+    const truncations = this.#truncations
+    this.#hasBlocked = true
+    await this.#writeBlocked()
+    if (truncations !== this.#truncations || this.shortage !== null) return
+    this.#diskQueue.guardSync(() => this.#recoveryPoints.write(this.writer.active, snapshot))
+  }
+
+  /** See `Log.shortenRecovery`. @throws Faulted */
+  protected async syncInBackground(isIdle: boolean): Promise<void> {
+    if (isIdle) await this.#diskQueue.enqueue(() => this.#markClean('background'))
+    else if (this.#recoveryPoints.isDue(this.writer.active, 'background')) await this.sync('background')
+  }
+
+  get needsRecovery(): boolean {
+    return !this.#cleanMarker.exists && this.#journal.bytes > 0
   }
 
   truncate(position: number): void {
@@ -301,6 +350,7 @@ export class LogWriter {
       let truncateFiles: (() => void) | null = null
       if (offset < this.#writtenEnd || offset < this.queue.inFlightEnd) {
         this.#cleanMarker.remove()
+        this.#recoveryPoints.invalidate()
         truncateFiles = this.writer.truncate(offset)
         this.#writtenEnd = Math.min(this.#writtenEnd, offset)
       }
@@ -360,7 +410,7 @@ export class LogWriter {
 
   async close(): Promise<void> {
     try {
-      await this.#diskQueue.enqueue(() => this.#closeCleanly())
+      await this.#diskQueue.enqueue(() => this.#markClean('foreground'))
     } catch (error) {
       if (!(error instanceof OutOfResources)) throw error // without the marker, the next opening checks the log
     } finally {
@@ -382,15 +432,22 @@ export class LogWriter {
     })
   }
 
-  async #closeCleanly(): Promise<void> {
+  /** Syncs everything and writes the clean marker, unless the log changes meanwhile. */
+  async #markClean(kind: SyncKind): Promise<void> {
     if (this.fault !== null) return
+    const { endPosition, truncations, start } = this
+    const isAtRest = (): boolean =>
+      this.shortage === null &&
+      this.#endPosition === endPosition &&
+      this.truncations === truncations &&
+      this.start === start
     this.#hasBlocked = true
     await this.#writeBlocked()
-    if (this.shortage !== null || this.#cleanMarker.exists || this.#journal.bytes === 0) return
+    if (this.shortage !== null || !this.needsRecovery) return
     // Seal the active segment without syncing its index: the next opening checks that index.
-    this.#diskQueue.guardSync(() => this.writer.active?.seal())
-    await this.#syncOnce()
-    if (this.shortage !== null) return
+    if (isAtRest()) this.#diskQueue.guardSync(() => this.writer.active?.seal())
+    await this.#syncOnce(kind)
+    if (!isAtRest()) return
     this.#diskQueue.guardSync(() =>
       this.#cleanMarker.write({
         offset: this.#end,

@@ -244,6 +244,13 @@ export interface Log {
   configure(settings: LogSettings): void
   /** Rolls the active segment if `segment.ms` has passed since its first append. Returns whether it did. */
   maybeRoll(): boolean
+  /** Whether an opening after a crash would have to check the log, because it has entries and no clean marker. */
+  readonly needsRecovery: boolean
+  /**
+   * Reduces what an opening after a crash would read: syncs the log with a recovery point if it has grown enough, and
+   * leaves the clean marker if it `isIdle`. A failure is reported by `fault`.
+   */
+  shortenRecovery(isIdle: boolean): Promise<void>
   /** Writes and syncs everything, and leaves the clean marker, with which the next opening needs no check. */
   close(): Promise<void>
   /** Closes a log whose files are to be deleted. What was not synced may be lost, as in a crash. */
@@ -400,6 +407,8 @@ export interface LogSettings {
   readonly preallocatedBytesMin: number
   /** Whether every write must become durable at once. Small ones are then copied to the write-ahead log. */
   readonly syncsEveryWrite?: boolean
+  /** A sync leaves a recovery point after this many bytes (recovery-points.ts). Without it there are none. */
+  readonly recoveryPointBytes?: number
   readonly indexIntervalBytes: number
   readonly indexBytesMax: number
   readonly expandedBytesMax: number

@@ -65,7 +65,8 @@ export class ObsoleteSegments {
     while (!fileTruncations.isEmpty) await fileTruncations.apply()
     diskQueue.guardSync(() => {
       for (const segment of segments.takeBelow(offset, writer.active)) segments.remove(segment)
-      snapshots.removeBelow(offset)
+      // Keep the snapshot at the start of the first segment, which compaction and the index of aborted transactions need.
+      snapshots.removeBelow(Math.min(offset, segments.list[0]?.baseOffset ?? offset))
     })
   }
 }

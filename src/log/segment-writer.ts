@@ -20,7 +20,7 @@ import type { Segment } from './segment/segment.ts'
 import type { ProducerEntry } from './state/producers.ts'
 import type { WriteOffload } from './write-offload.ts'
 
-export interface SegmentWriterOptions extends LogContext {
+export interface SegmentWriterOptions extends Pick<LogContext, 'clock' | 'directory' | 'settings' | 'space'> {
   readonly recovered: Recovered
   readonly durability: Durability
   readonly diskQueue: DiskQueue
@@ -84,7 +84,7 @@ export class SegmentWriter {
       for (const segment of removed) segments.remove(segment)
       if (active !== null && (truncatesActive || truncatesInFlight)) {
         active.file.truncate(active.bytes)
-        durability.markSegmentDirty(active, false)
+        durability.markSegmentDirty(active, active.trimIndex())
       }
       snapshots.removeAbove(offset)
       durability.markDirectoryDirty()

@@ -84,7 +84,6 @@ export async function openLog(options: OpenLogOptions): Promise<face.Log> {
     wal: options.wal,
     producerMemory: options.memory?.producers,
   }
-  disk.mkdir(directory)
   try {
     const recovered = await recover(context, options.wasSynced, walFiles?.isHeldBy(logNameOf(directory)))
     const log = new SegmentedLog(context, recovered, current, options)
@@ -119,19 +118,33 @@ class SegmentedLog extends LogWriter implements face.Log, CheckpointedLog {
     { world, memory, writeOffload }: OpenLogOptions,
   ) {
     super(context, recovered, writeOffload ?? new WriteOffload({ ...world, bytesMin: Infinity }))
-    this.directory = context.directory
+    const { disk, clock, files, directory, settings, onEvent, space } = context
+    const { producers, snapshots, segments } = recovered
+    this.directory = directory
     this.images = new ImageFiles(context)
     this.#current = current
     this.#producerMemory = memory?.producers
-    this.#aborted = new AbortedIndex({ ...recovered, marks: () => this.marks })
+    this.#aborted = new AbortedIndex({ producers, snapshots, segments, marks: () => this.marks })
     const pageCache = memory?.pageCache ?? new PageCache(cachedBytesAlone)
     this.#reader = new LogReader(this, {
-      ...context,
+      clock,
+      files,
+      settings,
       hot: memory?.hot ?? new HotMemory({ bytesMax: 0, batchBytesMin: 0 }),
       pageCache,
       buffers: world.buffers ?? unpooledBuffers,
     })
-    this.#compaction = new LogCompaction(this, { ...context, pageCache, random: world.random })
+    this.#compaction = new LogCompaction(this, {
+      disk,
+      clock,
+      files,
+      directory,
+      settings,
+      onEvent,
+      space,
+      pageCache,
+      random: world.random,
+    })
     this.durability.onChanged = () => this.onWritten()
   }
 
@@ -148,7 +161,7 @@ class SegmentedLog extends LogWriter implements face.Log, CheckpointedLog {
     }
     if (this.end > end) {
       this.write()
-      await this.sync()
+      await this.sync('background')
       if (this.shortage !== null) throw this.shortage
       const message = `${directory}: restored offsets ${end} to ${this.end - 1} from the write-ahead log`
       onEvent({
@@ -176,6 +189,16 @@ class SegmentedLog extends LogWriter implements face.Log, CheckpointedLog {
     } finally {
       this.onWritten()
     }
+  }
+
+  async shortenRecovery(isIdle: boolean): Promise<void> {
+    if (this.#closing !== null || this.shortage !== null) return
+    try {
+      await this.syncInBackground(isIdle)
+    } catch (error) {
+      if (!(error instanceof Faulted)) throw error
+    }
+    this.onWritten()
   }
 
   get needsSync(): boolean {

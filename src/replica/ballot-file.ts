@@ -36,7 +36,11 @@ export class BallotFile {
 
   /** @throws Faulted when the file is damaged: without the ballot this member could vote twice in an epoch */
   constructor(options: BallotFileOptions) {
-    this.#slots = new TwoSlotFile({ ...options, path: `${options.directory}/vote` })
+    this.#slots = new TwoSlotFile({
+      disk: options.disk,
+      files: options.files,
+      path: `${options.directory}/vote`,
+    })
   }
 
   /** Returns the newest ballot, with epoch 0 when none was ever stored. */

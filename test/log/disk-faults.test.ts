@@ -164,7 +164,7 @@ t.test('an image that does not fit on the disk leaves the log and the older imag
 })
 
 t.test('a sync that is in progress during a truncation acknowledges only what is left (R-11)', async (t) => {
-  const { bench, trouble } = troubled()
+  const { bench, trouble } = troubled({ settings: { recoveryPointBytes: Infinity } })
   const log = await bench.open()
   await filled(log, 3)
   let release = (): void => {}

@@ -23,6 +23,7 @@ export const smallSettings: LogSettings = {
   segmentMs: Number.POSITIVE_INFINITY,
   preallocatedBytesMax: 4096,
   preallocatedBytesMin: 0,
+  recoveryPointBytes: 400,
   indexIntervalBytes: 150,
   indexBytesMax: 1 << 20,
   expandedBytesMax: 1 << 20,

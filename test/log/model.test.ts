@@ -26,6 +26,14 @@ const operation = fc.oneof(
     weight: 4,
     arbitrary: fc.record({ op: fc.constantFrom('write' as const, 'sync' as const, 'syncLater' as const) }),
   },
+  {
+    weight: 2,
+    arbitrary: fc.record({
+      op: fc.constant('shorten' as const),
+      isIdle: fc.boolean(),
+      isAwaited: fc.boolean(),
+    }),
+  },
   { weight: 2, arbitrary: fc.record({ op: fc.constant('truncate' as const), part }) },
   { weight: 2, arbitrary: fc.record({ op: fc.constant('commit' as const), part }) },
   { weight: 2, arbitrary: fc.record({ op: fc.constantFrom('raise' as const, 'raiseLater' as const), part }) },
@@ -117,6 +125,11 @@ class Run {
           // A truncation may come between the end of the sync and this callback.
           model.durable = Math.min(position, log.durablePosition)
         })
+        return
+      }
+      case 'shorten': {
+        const shortened = this.#doLater(log.shortenRecovery(operation.isIdle), () => {})
+        if (operation.isAwaited) await shortened
         return
       }
       case 'commit':

@@ -287,6 +287,29 @@ const scripts: Record<string, (s: Script) => Promise<void>> = {
     for (let i = 0; i < 6; i++) s.append(2, 40)
     await s.sync()
   },
+  'truncate below recovery points, and pass them again with other timestamps': async (s) => {
+    s.log.configure({ ...s.bench.settings, segmentBytesMax: 1 << 20 })
+    for (const truncated of [0, 7, 4]) {
+      s.truncate(truncated)
+      s.epoch()
+      for (let i = 1; i <= 8; i++) {
+        s.append(2, 40)
+        if (i % 4 === 0) await s.sync()
+      }
+    }
+  },
+  'change a log that is marked as clean while it is open': async (s) => {
+    s.epoch()
+    for (const change of [() => s.append(2), () => s.truncate(2), () => s.mark('voters')]) {
+      for (let i = 0; i < 3; i++) s.append(2, 40)
+      await s.log.shortenRecovery(true)
+      if (s.isOff) return
+      s.model.durable = s.log.durablePosition
+      change()
+      s.epoch()
+      await s.sync()
+    }
+  },
   'compact the journal': async (s) => {
     s.epoch()
     for (let i = 0; i < 150; i++) {

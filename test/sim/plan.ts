@@ -101,6 +101,7 @@ export function planOf(seed: number, random: SeededRandom): Plan {
       ...tailSettings(seed),
       ...threadPoolSettings(seed),
       ...walSettings(seed),
+      ...checkpointSettings(seed),
     },
     topics,
     net: {
@@ -154,6 +155,14 @@ function walSettings(seed: number): Plan['settings'] {
   return {
     walRecordBytesMax: [131_072, 131_072, 400, 131_072, 0][seed % 5] ?? 0,
     walFileBytes: [12_288, 65_536, 1_048_576][(seed % 7) % 3] ?? 0,
+  }
+}
+
+/** Most seeds reach recovery points within a segment, and mark idle logs as clean. */
+function checkpointSettings(seed: number): Plan['settings'] {
+  return {
+    recoveryPointBytes: [600, 4000, 8_388_608][(seed % 11) % 3] ?? 0,
+    checkpointIntervalMs: [30_000, 40, 400][(seed % 13) % 3] ?? 0,
   }
 }
 

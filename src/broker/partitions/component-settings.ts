@@ -1,8 +1,9 @@
 /** Translates the settings of the broker and of a topic into those of logs, replicas, machines and batch validation. */
 import type { Settings } from '../../config/settings.ts'
-import type { TopicSettings } from '../../config/topic-settings.ts'
+import { type TopicSettings, topicSettings } from '../../config/topic-settings.ts'
 import type { ExecutorSettings } from '../../executor/executor.ts'
 import type { LogSettings } from '../../log/log.ts'
+import type { Topic } from '../../machines/cluster/state.ts'
 import type { Compression } from '../../records/recompress.ts'
 import type { ProduceRules } from '../../records/validate.ts'
 import type { ReplicaSettings } from '../../replica/replica.ts'
@@ -18,6 +19,18 @@ const imageEveryBytes = 4_194_304
 /** How many commands of one machine may wait for their replies. */
 const commandsPendingMax = 10_000
 
+/** By the configs of a topic, which the image replaces and never changes. */
+const shared = new WeakMap<Topic['configs'], { settings: Settings; revision: number; value: TopicSettings }>()
+
+/** The settings in force for a topic, computed once for all of its partitions. */
+export function sharedTopicSettings(settings: Settings, { configs }: Topic): TopicSettings {
+  const known = shared.get(configs)
+  if (known?.settings === settings && known.revision === settings.revision) return known.value
+  const value = topicSettings(settings, configs)
+  shared.set(configs, { settings, revision: settings.revision, value })
+  return value
+}
+
 export function expandedBytesMaxOf(topic: TopicSettings): number {
   return Math.max(expandedBytesMax, topic.maxMessageBytes)
 }
@@ -30,6 +43,7 @@ export function logSettings(topic: TopicSettings, settings: Settings, reservedBy
     preallocatedBytesMax: topic.flushMessages === 1 ? settings.get('lograft.preallocate.bytes.max') : 0,
     preallocatedBytesMin: reservedBytes,
     syncsEveryWrite: topic.flushMessages === 1,
+    recoveryPointBytes: settings.knobs.recoveryPointBytes,
     indexIntervalBytes: topic.indexIntervalBytes,
     indexBytesMax: topic.indexBytesMax,
     expandedBytesMax: expandedBytesMaxOf(topic),

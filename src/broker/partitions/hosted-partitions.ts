@@ -4,9 +4,8 @@
  */
 import type { Faulted } from '../../base/errors.ts'
 import type { Settings } from '../../config/settings.ts'
-import { topicSettings } from '../../config/topic-settings.ts'
 import type { Topic } from '../../machines/cluster/state.ts'
-import { logSettings, replicaSettings } from './component-settings.ts'
+import { logSettings, replicaSettings, sharedTopicSettings } from './component-settings.ts'
 import type { Partition } from './partition.ts'
 import { PartitionTable } from './partition-table.ts'
 
@@ -68,7 +67,7 @@ export class HostedPartitions {
   }
 
   #configure(partition: Partition): void {
-    const effective = topicSettings(this.#settings, partition.topic.configs)
+    const effective = sharedTopicSettings(this.#settings, partition.topic)
     partition.configure(effective)
     partition.replica.configure(replicaSettings(effective, this.#settings))
     partition.replica.log.configure(logSettings(effective, this.#settings))

@@ -409,6 +409,11 @@ export class LocalReplicas {
     return this.#wal.metrics
   }
 
+  /** See `WriteAheadLog.checkpointIfIdle`. */
+  checkpointIdleWal(): Promise<void> {
+    return this.#wal.checkpointIfIdle()
+  }
+
   /** Closes the write-ahead log. To be called when all replicas are closed. */
   async closeWal(): Promise<void> {
     await this.#wal.idle()

@@ -4,7 +4,6 @@ import { Faulted, Refused } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'
 import { brokerOf } from '../../base/member.ts'
 import type { Settings } from '../../config/settings.ts'
-import { topicSettings } from '../../config/topic-settings.ts'
 import type { LoopBudget } from '../../io/loop-budget.ts'
 import type { TaskScope } from '../../io/task-scope.ts'
 import { Semaphore } from '../../io/waiting.ts'
@@ -12,6 +11,7 @@ import type { RemoteLogs } from '../../log/remote-log.ts'
 import { historyOf, moveOf, type Topic } from '../../machines/cluster/state.ts'
 import { haveSameMembers } from '../../raft/membership.ts'
 import type { ForcedVoters } from '../../replica/force-voters.ts'
+import { sharedTopicSettings } from '../partitions/component-settings.ts'
 import { hasMachine } from '../partitions/internal-topics.ts'
 import { Partition } from '../partitions/partition.ts'
 import { keyOf } from '../partitions/partition-table.ts'
@@ -77,7 +77,7 @@ export class PartitionOpener {
   /** See `LocalReplicas.inspect`. Resolves with null for a damaged log. @throws Refused when the disk fails */
   async inspect(topic: Topic, index: number, member: number, path?: string): Promise<LogCopy | null> {
     const { replicas, settings } = this.#options
-    const log = { name: keyOf(topic.id, index), member, settings: topicSettings(settings, topic.configs) }
+    const log = { name: keyOf(topic.id, index), member, settings: sharedTopicSettings(settings, topic) }
     try {
       return await this.#permits.run(() => replicas.inspect(log, path))
     } catch (error) {
@@ -103,7 +103,7 @@ export class PartitionOpener {
 
   async #open({ topic, index, member, forced, onDamaged }: OpenRequest): Promise<Partition> {
     const { space, schemas, traffic, remoteReader, replicas, onEvent } = this.#options
-    const settings = topicSettings(this.#options.settings, topic.configs)
+    const settings = sharedTopicSettings(this.#options.settings, topic)
     const { founders, kept, members, revision } = historyOf(topic, index)
     const replica = await replicas.open({
       name: keyOf(topic.id, index),

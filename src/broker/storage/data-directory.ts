@@ -234,13 +234,11 @@ export class DataDirectory {
 
   /** The replicas that have a directory here, or should have one. @throws Faulted */
   replicaNames(): string[] {
-    const isDirectory = (name: string) => this.#disk.stat(this.partitionDirectory(name))?.isFolder === true
-    return [
-      ...new Set([
-        ...this.#disk.list(`${this.path}/partitions`).filter(isDirectory),
-        ...this.inventory.names(),
-      ]),
-    ].sort()
+    const names = this.inventory.names()
+    for (const name of this.#disk.list(`${this.path}/partitions`))
+      if (!names.has(name) && this.#disk.stat(this.partitionDirectory(name))?.isFolder === true)
+        names.add(name)
+    return [...names].sort()
   }
 
   hasPartition(name: string): boolean {

@@ -84,6 +84,8 @@ export class SegmentSwap {
       if (!this.#mayReplace(sources, cleaned.segment)) return false
       this.isUnderWay = true
       try {
+        // The log may have been marked as clean during the round.
+        diskQueue.guardSync(() => this.#options.cleanMarker.remove())
         const { baseOffset, endOffset } = cleaned.segment
         if (this.openProducersAt(baseOffset) !== null) {
           const markers = { from: baseOffset, end: endOffset, aborted, removed: removedMarkers }

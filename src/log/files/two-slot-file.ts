@@ -20,6 +20,10 @@ const headerSize = 14
 /** The maximum size of a value in bytes. */
 const slotValueMax = slotSize - headerSize
 
+/** The memory into which every file is loaded. */
+const loaded = Buffer.allocUnsafeSlow(2 * slotSize)
+const loadedSlots = [loaded.subarray(0, slotSize), loaded.subarray(slotSize)] as const
+
 export class TwoSlotFile {
   readonly #disk: Disk
   readonly #files: FilePool
@@ -30,11 +34,14 @@ export class TwoSlotFile {
   #isSynced = true
 
   /** @throws Faulted 'bytes' when the file exists and both slots are damaged */
-  constructor(options: { disk: Disk; files: FilePool; path: string }) {
+  constructor(
+    options: { disk: Disk; files: FilePool; path: string },
+    exists = options.disk.stat(options.path) !== null,
+  ) {
     this.#disk = options.disk
     this.#files = options.files
     this.#path = options.path
-    if (this.#disk.stat(this.#path) !== null) this.#load()
+    if (exists) this.#load()
   }
 
   /** The last value that was written; null if there is none. */
@@ -104,16 +111,13 @@ export class TwoSlotFile {
 
   #load(): void {
     const file = this.#files.open(this.#path, 'write')
-    const bytes = Buffer.alloc(2 * slotSize)
-    file.read(bytes, 0)
-    for (const slot of [bytes.subarray(0, slotSize), bytes.subarray(slotSize)]) {
-      if (slot.readUInt32BE(0) !== crc32c(slot.subarray(4))) continue
-      const sequence = int64At(slot, 4)
-      if (sequence <= this.#sequence) continue
-      this.#sequence = sequence
-      this.#value = slot.subarray(headerSize, headerSize + slot.readUInt16BE(12))
-    }
-    if (this.#value === null) throw new Faulted('bytes', `${this.#path}: both slots are damaged`)
+    loaded.fill(0, file.read(loaded, 0))
+    const [first, second] = loadedSlots
+    const newestFirst = int64At(first, 4) >= int64At(second, 4) ? [first, second] : [second, first]
+    const slot = newestFirst.find((one) => one.readUInt32BE(0) === crc32c(one.subarray(4)))
+    if (slot === undefined) throw new Faulted('bytes', `${this.#path}: both slots are damaged`)
+    this.#sequence = int64At(slot, 4)
+    this.#value = Buffer.from(slot.subarray(headerSize, headerSize + slot.readUInt16BE(12)))
     this.#file = file
   }
 }

@@ -22,6 +22,20 @@ export function readWholeFile({ disk, files }: Files, path: string): Buffer {
   }
 }
 
+const smallFile = Buffer.allocUnsafeSlow(4096)
+
+/** As `readWholeFile`, for a file that is known to exist. A small one needs no `stat`, which costs more than its read. */
+export function readExistingFile(options: Files, path: string): Buffer {
+  const file = options.files.open(path, 'read')
+  try {
+    const size = file.read(smallFile, 0)
+    if (size < smallFile.length) return Buffer.from(smallFile.subarray(0, size))
+  } finally {
+    file.close()
+  }
+  return readWholeFile(options, path)
+}
+
 /**
  * Replaces the file atomically: after a crash it is the old one or the new one, whole. The new content is durable once
  * the caller has synced the directory.

@@ -7,16 +7,18 @@
  *     intact bytes ... | bad bytes     at or above the barrier: torn by a crash, truncated
  *                                      below the barrier: durable bytes are damaged, the log does not open
  *
- * After a clean close recovery checks the sizes of the files and the batches after the last index entry.
- * Otherwise it checks every batch of the last segment and of all that reach the barrier, and in older
- * segments the batches after the last index entry. A batch is intact only in its place: offsets are
- * consecutive, and its epoch is the one in the journal. So batches that a truncation has left behind do not
- * count as part of the log.
+ * With a clean marker recovery checks the sizes of the files and the batches after the last index entry.
+ * Otherwise it checks every batch after the last producer snapshot below the barrier, which lies at the start of a
+ * segment or at a recovery point, and in older segments the batches after the last index entry. The others are checked
+ * when they are first read (Segment#verify).
+ *
+ * A batch is intact only in its place: offsets are consecutive, and its epoch is the one in the journal. So batches
+ * that a truncation has left behind do not count as part of the log.
  */
 import { Faulted } from '../../base/errors.ts'
 import { completeSwaps } from '../compaction/segment-swap.ts'
 import * as names from '../files/names.ts'
-import { readWholeFile } from '../files/whole-file.ts'
+import { readExistingFile } from '../files/whole-file.ts'
 import type { LogContext } from '../log-context.ts'
 import type { Segment } from '../segment/segment.ts'
 import { Segments } from '../segment/segments.ts'
@@ -34,10 +36,12 @@ export interface Recovered {
   readonly producers: Producers
   readonly snapshots: ProducerSnapshots
   readonly barrier: Barrier
-  /** Whether the log was closed cleanly, so that its files needed no repair. */
+  /** Whether the log had its clean marker, so that its files needed no repair. */
   readonly isClean: boolean
-  /** Segments of which every batch was read. They may not be durable yet. */
+  /** Segments that were searched for their end. They may not be durable yet. */
   readonly scanned: readonly Segment[]
+  /** Whether a scan has continued an index file, whose truncation may not be durable yet. */
+  readonly isIndexResumed: boolean
   /**
    * Base offsets of segments below the log's base, which can be deleted once a snapshot has their producer
    * states.
@@ -52,25 +56,26 @@ export interface Recovered {
  *   segment swap is completed
  */
 export async function recover(context: LogContext, wasSynced = false, isInWal = false): Promise<Recovered> {
-  const { disk, clock, directory, settings } = context
-  const fileNames = await completeSwaps(context, disk.list(directory))
-  const journal = Journal.load(context)
+  const { disk, files, directory, settings } = context
+  const fileNames = await completeSwaps(context, listOrCreate(context))
+  const journal = Journal.load(context, fileNames)
   const { marks } = journal
   const { base } = marks
   const baseOffsets = names.offsetsIn(fileNames, names.segmentSuffixes.batches)
   // An interrupted advance of the log start leaves segments that lie wholly below the base.
   const kept = endingAbove(baseOffsets, base.offset)
 
-  const clean = readCleanMarker(context, fileNames, journal, kept)
+  const marker = readCleanMarker(context, fileNames, journal, kept)
   // The marker of a clean close proves that the log is complete, as the barrier does.
-  if (wasSynced && clean === null) requireBarrier(context)
-  const barrier = readBarrier(context)
-  if (barrier === null || barrier.durable.position > 0) requireJournal(context)
+  if (wasSynced && marker === null) requireBarrier(context)
+  const barrier = readBarrier(context, fileNames)
+  // A barrier above the marker shows that the marker and the segments are older copies.
+  const clean = marker !== null && marker.position >= (barrier?.durable.position ?? 0) ? marker : null
+  const syncedOffset = barrier?.durable.offset ?? 0
+  if (journal.bytes === 0 && (barrier === null || barrier.durable.position > 0)) requireJournal(context)
   const durableEnd = higherOf(clean ?? barrier?.durable ?? null, base)
 
-  const producers: Producers = new Producers(settings(), clock, (states) =>
-    context.producerMemory?.added(directory, producers, states),
-  )
+  const producers = newProducers(context)
   const snapshots = new ProducerSnapshots(context, producers.transactions, fileNames, base.offset)
   const snapshot =
     clean !== null
@@ -79,10 +84,14 @@ export async function recover(context: LogContext, wasSynced = false, isInWal = 
   if (snapshot !== null) producers.restore(snapshot.entries, snapshot.offset, snapshot.aborted)
 
   const checker = new SegmentChecker({
-    ...context,
+    disk,
+    files,
+    directory,
+    settings,
     fileNames,
     marks,
     durableEnd,
+    syncedOffset,
     storedAppendMs: barrier?.storedAppendMs ?? null,
     clean,
     producers,
@@ -101,24 +110,54 @@ export async function recover(context: LogContext, wasSynced = false, isInWal = 
   }
 
   const isClean = clean !== null && checked.segments.every(({ isScanned }) => !isScanned)
-  const recovered = { journal, producers, snapshots, isClean, barrier: barrier ?? newBarrier(context) }
-  const segments = new Segments({ indexIntervalBytes: () => settings().indexIntervalBytes, ...context })
+  const segments = new Segments(context)
+  const recovered: Recovered = {
+    journal,
+    segments,
+    producers,
+    snapshots,
+    barrier: barrier ?? newBarrier(context),
+    isClean,
+    scanned: [],
+    isIndexResumed: checked.segments.some(({ isScanned, index }) => isScanned && index !== null),
+    obsolete: [],
+  }
   if (isClean) {
     journal.markDurable()
     recovered.barrier.markDurable()
     for (const segment of checked.segments) segments.add(segment.baseOffset, segment)
-    return { segments, scanned: [], obsolete: [], ...recovered }
+    return recovered
   }
+  if (journal.loadedEnd <= (barrier?.durable.position ?? 0)) journal.markDurable()
   const scanned = repair(context, { fileNames, end, checked, journal, snapshots, segments })
   const isAlways = isInWal || fileNames.includes(names.syncFailedName)
-  for (const segment of scanned) rewriteInPlace(segment, barrier?.durable.offset ?? 0, isAlways)
-  if (fileNames.length > 0) journal.rewriteInPlace()
-  snapshots.rewriteInPlace(barrier?.durable.offset ?? 0)
+  for (const segment of scanned) rewriteInPlace(segment, syncedOffset, isAlways)
+  if (journal.isDirty) journal.rewriteInPlace()
+  snapshots.rewriteInPlace(syncedOffset)
   for (const { offset, entries, lastAppendMs } of checked.boundaries)
     snapshots.write({ offset, epoch: marks.epochAt(offset - 1), entries, lastAppendMs })
   const first = segments.list[0]?.baseOffset ?? Infinity
   const obsolete = baseOffsets.filter((offset) => offset < first && !checked.detached.includes(offset))
-  return { segments, scanned, obsolete, ...recovered }
+  return Object.assign(recovered, { scanned, obsolete })
+}
+
+/** Lists the log's directory, which it creates if necessary. @throws Faulted */
+function listOrCreate({ disk, directory }: LogContext): string[] {
+  try {
+    return disk.list(directory)
+  } catch (error) {
+    if (!(error instanceof Faulted)) throw error
+    disk.mkdir(directory)
+    return disk.list(directory)
+  }
+}
+
+/** A function of its own, so that the callback does not keep the variables of `recover` in memory. */
+function newProducers({ settings, clock, directory, producerMemory }: LogContext): Producers {
+  const producers: Producers = new Producers(settings(), clock, (states) =>
+    producerMemory?.added(directory, producers, states),
+  )
+  return producers
 }
 
 /** The base offsets of the segments that end above `offset`. The last one, whose end is unknown, always counts. */
@@ -135,10 +174,7 @@ function higherOf(durable: DurableEnd | null, base: DurableEnd): DurableEnd | nu
   }
 }
 
-/**
- * Brings the files in line with the intact part of the log. Returns the segments of which every batch was
- * read.
- */
+/** Brings the files in line with the intact part of the log. Returns the segments that were scanned. */
 function repair(
   context: LogContext,
   state: {
@@ -172,6 +208,7 @@ function repair(
   for (const found of checked.segments) {
     const isEmpty = found.totals.bytes === 0
     if (isEmpty || found.totals.endOffset <= journal.marks.base.offset) {
+      found.index?.file.close()
       const path = segments.path(found.baseOffset, 'batches')
       if (found.problem !== null)
         reportTornTail(path, 0, found.fileBytes, found.baseOffset, `: ${found.problem}`)
@@ -180,6 +217,7 @@ function repair(
       continue
     }
     const segment = segments.add(found.baseOffset, found)
+    segment.trimIndex()
     if (found.isScanned) scanned.push(segment)
     if (found.fileBytes === segment.bytes) continue
     const { bytes, endOffset, file } = segment
@@ -226,6 +264,7 @@ const inDoubtBytesMax = 16 * chunkBytes
  * or when the write-ahead log has made it durable.
  */
 function rewriteInPlace(segment: Segment, fromOffset: number, isAlways: boolean): void {
+  if (fromOffset >= segment.endOffset) return
   let position = fromOffset <= segment.baseOffset ? 0 : segment.floorOfOffset(fromOffset).position
   if (!isAlways && segment.bytes - position > inDoubtBytesMax) return
   const chunk = Buffer.allocUnsafe(Math.min(chunkBytes, segment.bytes - position))
@@ -266,7 +305,7 @@ function readCleanMarker(
 ): CleanState | null {
   if (!fileNames.includes(names.cleanName)) return null
   const { disk, directory } = context
-  const state = decodeCleanMarker(readWholeFile(context, `${directory}/${names.cleanName}`))
+  const state = decodeCleanMarker(readExistingFile(context, `${directory}/${names.cleanName}`))
   if (state === null || state.journalBytes !== journal.bytes || journal.tornBytes > 0) return null
   const isSame =
     baseOffsets.length === state.segments.length &&
@@ -278,9 +317,9 @@ function readCleanMarker(
 }
 
 /** Opens the barrier. Returns null if it is damaged; the log then opens only if all its bytes are intact. */
-function readBarrier(context: LogContext): Barrier | null {
+function readBarrier(context: LogContext, fileNames: readonly string[]): Barrier | null {
   try {
-    return new Barrier(context)
+    return new Barrier(context, fileNames)
   } catch (error) {
     if (!(error instanceof Faulted) || error.source !== 'bytes') throw error
     const { directory, onEvent } = context

@@ -3,6 +3,7 @@
  * changes no file.
  */
 import { Faulted } from '../../base/errors.ts'
+import type { File } from '../../io/world.ts'
 import * as batch from '../../records/batch.ts'
 import { offsetName, segmentSuffixes } from '../files/names.ts'
 import type { LogContext } from '../log-context.ts'
@@ -13,7 +14,7 @@ import { damaged, headerProblem, type SegmentContent } from '../segment/segment.
 import { SegmentIndex } from '../segment/segment-index.ts'
 import { EntryList, SegmentTotals } from '../segment/segment-totals.ts'
 import type { DurableEnd } from '../state/barrier.ts'
-import type { CleanState } from '../state/clean-marker.ts'
+import type { CleanSegment, CleanState } from '../state/clean-marker.ts'
 import type { Marks } from '../state/marks.ts'
 import type { ProducerSnapshots } from '../state/producer-snapshots.ts'
 import type { ProducerEntry, Producers } from '../state/producers.ts'
@@ -21,7 +22,7 @@ import type { ProducerEntry, Producers } from '../state/producers.ts'
 export interface CheckedSegment extends SegmentContent {
   readonly baseOffset: number
   readonly fileBytes: number
-  /** Whether every batch was read. */
+  /** Whether the segment was searched for its end, from its start or from a recovery point. */
   readonly isScanned: boolean
   /**
    * What is wrong with the bytes after the last intact batch; null if there are none, or only preallocated
@@ -44,12 +45,14 @@ export interface CheckResult {
   }[]
 }
 
-export interface SegmentCheckerOptions extends LogContext {
+export interface SegmentCheckerOptions extends Pick<LogContext, 'disk' | 'files' | 'directory' | 'settings'> {
   /** The names of all files in the directory. */
   readonly fileNames: readonly string[]
   readonly marks: Marks
   /** The end that the intact part must reach; null if it is not known. */
   readonly durableEnd: DurableEnd | null
+  /** The offset below which the segments are known to be synced. */
+  readonly syncedOffset: number
   /** When the broker last appended to the log, as of `durableEnd`; null if it is not known. */
   readonly storedAppendMs: number | null
   readonly clean: CleanState | null
@@ -129,20 +132,19 @@ export class SegmentChecker {
   }
 
   async #checkSegment(baseOffset: number, nextBase: number | undefined): Promise<CheckedSegment> {
-    const { clean, durableEnd } = this.#options
+    const { clean, durableEnd, syncedOffset } = this.#options
     const known = clean?.segments.find((segment) => segment.baseOffset === baseOffset)
     const expectedEnd = known?.endOffset ?? nextBase
     const isDurable =
       known !== undefined || (nextBase !== undefined && durableEnd !== null && nextBase <= durableEnd.offset)
     if (isDurable && expectedEnd !== undefined && expectedEnd <= this.#producersOffset) {
-      const checked = await this.#checkEnd(
-        baseOffset,
-        expectedEnd,
-        known !== undefined && nextBase !== undefined,
-      )
+      const checked = await this.#checkEnd(baseOffset, expectedEnd, known, nextBase === undefined)
+      if (checked !== null) return checked
+    } else if (baseOffset < this.#producersOffset && this.#producersOffset <= syncedOffset) {
+      const checked = await this.#checkFrom(baseOffset, this.#producersOffset)
       if (checked !== null) return checked
     }
-    return await this.#checkAll(baseOffset)
+    return await this.#scan(baseOffset, null)
   }
 
   /**
@@ -152,40 +154,34 @@ export class SegmentChecker {
   async #checkEnd(
     baseOffset: number,
     expectedEnd: number,
-    isSealedClean: boolean,
+    known: CleanSegment | undefined,
+    isLast: boolean,
   ): Promise<CheckedSegment | null> {
-    const { clean, files, fileNames } = this.#options
-    const known = clean?.segments.find((segment) => segment.baseOffset === baseOffset)
     const { bytes: fileBytes, firstAppendMs, lastAppendMs } = known ?? this.#stat(baseOffset)
-    const same = {
+    const intact = (totals: SegmentTotals, index: SegmentIndex | null): CheckedSegment => ({
       baseOffset,
       fileBytes,
+      totals,
+      index,
+      entries: null,
       firstAppendMs,
       lastAppendMs,
-      entries: null,
       isScanned: false,
       problem: null,
-    }
-    if (known !== undefined && isSealedClean) {
-      return { ...same, totals: new SegmentTotals(known.endOffset, known.bytes, known.maxTimestamp) }
-    }
-    if (!fileNames.includes(offsetName(baseOffset, segmentSuffixes.index))) return null
-    const file = files.open(this.#path(baseOffset), 'read')
-    const indexFile = files.open(this.#path(baseOffset, 'index'), 'read')
-    try {
-      const index = new SegmentIndex(indexFile, baseOffset, false)
+    })
+    if (known !== undefined && !isLast)
+      return intact(new SegmentTotals(known.endOffset, known.bytes, known.maxTimestamp), null)
+    return await this.#withIndex(baseOffset, async (file, index) => {
       const last = index.count - 1
       if (last < 0 || index.position(last) > fileBytes) return null
-      const header = Buffer.alloc(batch.batchHeaderSize)
-      if (file.read(header, 0) < header.length || headerProblem(header, 0, baseOffset) !== null) return null
       // The last entry of a sealed segment points to its end, where there is no batch to compare. Then the
       // one before is used.
-      const entry = index.position(last) === fileBytes ? last - 1 : last
-      const position = entry < 0 ? 0 : index.position(entry)
-      let maxTimestamp = entry < 0 ? -1 : index.timestampBefore(entry)
+      const from = totalsAt(baseOffset, index, index.position(last) === fileBytes ? last - 1 : last)
+      if (from.bytes > 0 && !beginsAt(file, baseOffset)) return null
+      let { maxTimestamp } = from
       const { problem, nextOffset } = await scanFile(file, {
-        position,
-        offset: baseOffset + (entry < 0 ? 0 : index.relativeOffset(entry)),
+        position: from.bytes,
+        offset: from.endOffset,
         fileSize: fileBytes,
         misplaced: (buffer, at) => this.#misplaced(buffer, at),
         onBatch: (buffer, at) => {
@@ -193,29 +189,57 @@ export class SegmentChecker {
         },
       })
       if (problem !== null || nextOffset !== expectedEnd) return null
-      return {
-        ...same,
-        totals: new SegmentTotals(nextOffset, fileBytes, maxTimestamp, fileBytes - index.position(last)),
-      }
-    } catch (error) {
-      if (error instanceof IndexDamaged) return null
-      throw error
-    } finally {
-      file.close()
-      indexFile.close()
-    }
+      const totals = new SegmentTotals(nextOffset, fileBytes, maxTimestamp, fileBytes - index.position(last))
+      return intact(totals, isLast ? index : null)
+    })
   }
 
-  async #checkAll(baseOffset: number): Promise<CheckedSegment> {
+  /**
+   * Relies on the index below a recovery point. The scan begins at least one batch before the point, which tells a wrong
+   * index from a torn tail. Returns null if it does not get there, so that every batch has to be read.
+   */
+  #checkFrom(baseOffset: number, recoveryPoint: number): Promise<CheckedSegment | null> {
+    return this.#withIndex(baseOffset, async (file, index) => {
+      if (!beginsAt(file, baseOffset)) return null
+      index.loadIntact(recoveryPoint - 1 - baseOffset)
+      const checked = await this.#scan(baseOffset, index)
+      return checked.totals.endOffset >= recoveryPoint ? checked : null
+    })
+  }
+
+  /** Opens a segment and its index for `check`, whose result may keep the index. Returns null if that is unusable. */
+  async #withIndex(
+    baseOffset: number,
+    check: (file: File, index: SegmentIndex) => Promise<CheckedSegment | null>,
+  ): Promise<CheckedSegment | null> {
+    const { files, fileNames } = this.#options
+    if (!fileNames.includes(offsetName(baseOffset, segmentSuffixes.index))) return null
+    const file = files.open(this.#path(baseOffset), 'read')
+    const index = new SegmentIndex(files.open(this.#path(baseOffset, 'index'), 'create'), baseOffset, false)
+    let checked: CheckedSegment | null = null
+    try {
+      checked = await check(file, index)
+    } catch (error) {
+      if (!(error instanceof IndexDamaged)) throw error
+    } finally {
+      file.close()
+      if (checked?.index !== index) index.file.close()
+    }
+    return checked
+  }
+
+  /** Checks the batches after the last entry of `index`, or all without one. */
+  async #scan(baseOffset: number, index: SegmentIndex | null): Promise<CheckedSegment> {
     const { files, settings, producers } = this.#options
     const { bytes: fileBytes, firstAppendMs, lastAppendMs } = this.#stat(baseOffset)
     const interval = settings().indexIntervalBytes
-    const totals = new SegmentTotals(baseOffset)
+    const totals =
+      index === null ? new SegmentTotals(baseOffset) : totalsAt(baseOffset, index, index.count - 1)
     const entries = new EntryList()
     const file = files.open(this.#path(baseOffset), 'read')
     const { problem, position } = await scanFile(file, {
-      position: 0,
-      offset: baseOffset,
+      position: totals.bytes,
+      offset: totals.endOffset,
       fileSize: fileBytes,
       misplaced: (buffer, at) => this.#misplaced(buffer, at),
       onBatch: (buffer, at) => {
@@ -230,7 +254,8 @@ export class SegmentChecker {
     return {
       baseOffset,
       fileBytes,
-      totals: totals,
+      totals,
+      index,
       entries,
       firstAppendMs,
       lastAppendMs,
@@ -280,6 +305,22 @@ export class SegmentChecker {
   #path(baseOffset: number, kind: keyof typeof segmentSuffixes = 'batches'): string {
     return `${this.#options.directory}/${offsetName(baseOffset, segmentSuffixes[kind])}`
   }
+}
+
+/** The totals of the batches before an entry of the index; of none for entry -1. @throws IndexDamaged */
+function totalsAt(baseOffset: number, index: SegmentIndex, entry: number): SegmentTotals {
+  if (entry < 0) return new SegmentTotals(baseOffset)
+  return new SegmentTotals(
+    baseOffset + index.relativeOffset(entry),
+    index.position(entry),
+    index.timestampBefore(entry),
+  )
+}
+
+/** Whether the file begins with the header of a batch at `offset`. */
+function beginsAt(file: File, offset: number): boolean {
+  const header = Buffer.allocUnsafe(batch.batchHeaderSize)
+  return file.read(header, 0) === header.length && headerProblem(header, 0, offset) === null
 }
 
 export function damagedBelowBarrier(directory: string, what: string): Faulted {

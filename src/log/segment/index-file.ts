@@ -15,6 +15,7 @@ import type { File } from '../../io/world.ts'
 
 const blockEntries = 512
 const crcSize = 4
+const noEntries = Buffer.alloc(0)
 
 /** An index is damaged or incomplete, and is rebuilt. Never leaves src/log. */
 export class IndexDamaged extends Error {
@@ -33,13 +34,13 @@ export class IndexFile {
   /** Number of full blocks, which are in the file. */
   #blocks = 0
   /** The entries after the full blocks. */
-  #tail: Buffer = Buffer.alloc(0)
+  #tail: Buffer = noEntries
   #tailCount = 0
   /** How many entries of `#tail` the file holds as its last block; -1 if it may hold truncated entries there. */
   #tailFlushed = 0
   /** The first entry of each full block. */
-  #firstEntries: Buffer = Buffer.alloc(0)
-  #cached: Buffer = Buffer.alloc(0)
+  #firstEntries: Buffer = noEntries
+  #cached: Buffer = noEntries
   #cachedBlock = -1
 
   /**
@@ -137,9 +138,41 @@ export class IndexFile {
       this.#tail = Buffer.from(this.blockOf(block * blockEntries))
       this.#blocks = block
       this.#cachedBlock = -1
+      this.#tailFlushed = -1
     }
     this.#tailCount = count - this.#blocks * blockEntries
-    this.#tailFlushed = -1
+    if (this.#tailCount < this.#tailFlushed) this.#tailFlushed = -1
+  }
+
+  /** Removes truncated entries from the file, which needs no disk space. Returns whether it had any. @throws Faulted */
+  trim(): boolean {
+    if (this.#tailFlushed >= 0) return false
+    this.#file.truncate(this.#blocks * this.#blockSize)
+    this.#tailFlushed = 0
+    return true
+  }
+
+  /**
+   * Loads a file whose end a crash may have torn: keeps the entries before the first damaged block, as far as their
+   * value in `column` is at most `most`. The file does not change before `trim`. @throws Faulted
+   */
+  loadIntact(column: Column, most: number): void {
+    const size = this.#file.size()
+    this.#isLoaded = true
+    for (let at = 0; at < size; at += this.#blockSize) {
+      const count = Math.floor((Math.min(this.#blockSize, size - at) - crcSize) / this.#width)
+      const entries = count > 0 ? this.#readIfIntact(this.#blocks, count) : null
+      if (entries === null) break
+      const kept = this.#lastAmong(entries, count, column, most) + 1
+      if (kept < blockEntries) {
+        this.#tail = entries
+        this.#tailCount = kept
+        break
+      }
+      this.#addFirstEntry(this.#blocks++, entries)
+    }
+    const tailBytes = this.#tailCount === 0 ? 0 : this.#tailCount * this.#width + crcSize
+    this.#tailFlushed = this.#blocks * this.#blockSize + tailBytes === size ? this.#tailCount : -1
   }
 
   /** Writes the entries that are only in memory. @throws Faulted */
@@ -152,10 +185,11 @@ export class IndexFile {
   #write(entries: Buffer): void {
     const at = this.#blocks * this.#blockSize
     // Remove truncated entries from the file first, so that they are not read as part of the last block.
-    if (this.#tailFlushed < 0) this.#file.truncate(at)
+    this.trim()
     if (entries.length === 0) return
     const crc = Buffer.allocUnsafe(crcSize)
     crc.writeUInt32BE(this.#crc(entries, this.#blocks), 0)
+    this.#tailFlushed = -1 // until the write has succeeded, because a full disk may leave a part of it
     this.#file.write([entries, crc], at)
   }
 
@@ -163,8 +197,8 @@ export class IndexFile {
     if (this.#isLoaded) return
     const size = this.#file.size()
     this.#blocks = Math.floor(size / this.#blockSize)
-    const head = Buffer.allocUnsafe(this.#width)
     for (let block = 0; block < this.#blocks; block++) {
+      const head = Buffer.allocUnsafe(this.#width)
       this.#file.read(head, block * this.#blockSize)
       this.#addFirstEntry(block, head)
     }
@@ -189,13 +223,18 @@ export class IndexFile {
     entries.copy(this.#firstEntries, at, 0, this.#width)
   }
 
-  #read(block: number, count: number): Buffer {
+  #readIfIntact(block: number, count: number): Buffer | null {
     const bytes = Buffer.allocUnsafe(count * this.#width + crcSize)
     const got = this.#file.read(bytes, block * this.#blockSize)
     const entries = bytes.subarray(0, count * this.#width)
-    if (got !== bytes.length || bytes.readUInt32BE(entries.length) !== this.#crc(entries, block)) {
-      throw new IndexDamaged(`${this.#file.path}: block ${block} fails its checksum`)
-    }
+    return got === bytes.length && bytes.readUInt32BE(entries.length) === this.#crc(entries, block)
+      ? entries
+      : null
+  }
+
+  #read(block: number, count: number): Buffer {
+    const entries = this.#readIfIntact(block, count)
+    if (entries === null) throw new IndexDamaged(`${this.#file.path}: block ${block} fails its checksum`)
     // Check the block's entry in `#firstEntries`, which was read without a checksum and may have misled the search.
     const isFirstRight =
       block >= this.#blocks ||

@@ -83,6 +83,16 @@ export class SegmentIndex {
     if (keep < this.#entries.count) this.#entries.truncate(keep)
   }
 
+  /** See `IndexFile.trim`. */
+  trim(): boolean {
+    return this.#entries.trim()
+  }
+
+  /** Loads the intact entries at or below an offset, after a crash. @throws Faulted */
+  loadIntact(relativeOffset: number): void {
+    this.#entries.loadIntact(offsetOf, relativeOffset)
+  }
+
   /** Writes the entries that are only in memory. @throws Faulted */
   flush(): void {
     this.#entries.flush()

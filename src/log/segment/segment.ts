@@ -32,7 +32,9 @@ export interface SegmentContent {
   readonly totals: SegmentTotals
   readonly firstAppendMs: number
   readonly lastAppendMs: number
-  /** The entries of a rebuilt index; null if the index on disk is valid. */
+  /** The index, if recovery has loaded it. */
+  readonly index: SegmentIndex | null
+  /** The entries that follow those of `index`, or without it all entries; null if the index on disk is complete. */
   readonly entries: EntryList | null
 }
 
@@ -94,7 +96,7 @@ export class Segment implements SegmentSummary {
     this.#store = store
     this.file = store.openBatches(baseOffset)
     this.#preallocation = new Preallocation(this.file)
-    this.#index = store.openIndex(baseOffset, content === null || content.entries !== null)
+    this.#index = content?.index ?? store.openIndex(baseOffset, content === null || content.entries !== null)
     this.#totals = content?.totals ?? new SegmentTotals(baseOffset)
     this.recoveredBytes = this.#totals.bytes
     this.#recoveredEndOffset = this.#totals.endOffset
@@ -182,6 +184,19 @@ export class Segment implements SegmentSummary {
     this.trim()
     if (this.#totals.unindexedBytes > 0) this.#totals.addEntry(this.#addEntry)
     this.#index.flush()
+  }
+
+  /** Writes the entries of the index that are only in memory. @throws Faulted */
+  flushIndex(): void {
+    this.#index.flush()
+  }
+
+  /**
+   * Removes the entries of truncated batches from the index file. Returns whether it had any; it must then be synced with
+   * the segment, because recovery relies on the entries below the barrier. @throws Faulted
+   */
+  trimIndex(): boolean {
+    return this.#index.trim()
   }
 
   /** The last indexed batch at or before the one that holds `offset`. It is not checked against the file. */

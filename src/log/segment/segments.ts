@@ -1,19 +1,12 @@
 /** The segments of one log, oldest first, and their files. */
 import { assert } from '../../base/assert.ts'
-import type { Disk, File } from '../../io/world.ts'
-import type { OnLogEvent } from '../events.ts'
-import type { FilePool } from '../files/file-pool.ts'
+import type { File } from '../../io/world.ts'
 import { offsetName, segmentSuffixes } from '../files/names.ts'
+import type { LogContext } from '../log-context.ts'
 import { Segment, type SegmentContent, type SegmentStore } from './segment.ts'
 import { SegmentIndex } from './segment-index.ts'
 
-export interface SegmentsOptions {
-  readonly disk: Disk
-  readonly files: FilePool
-  readonly directory: string
-  readonly indexIntervalBytes: () => number
-  readonly onEvent: OnLogEvent
-}
+export type SegmentsOptions = Pick<LogContext, 'disk' | 'files' | 'directory' | 'settings' | 'onEvent'>
 
 export class Segments implements SegmentStore {
   readonly #options: SegmentsOptions
@@ -44,7 +37,7 @@ export class Segments implements SegmentStore {
   }
 
   get indexIntervalBytes(): number {
-    return this.#options.indexIntervalBytes()
+    return this.#options.settings().indexIntervalBytes
   }
 
   openBatches(baseOffset: number): File {

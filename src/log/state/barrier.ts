@@ -3,8 +3,8 @@
  * barrier as a write that was torn by a crash, and truncates them. Bad bytes below it are damage: the log does not
  * open.
  *
- * The barrier is written after each sync, but synced itself only once for each segment and before the log start
- * passes it, so that the loss of a whole segment is always noticed. If it is too low after a crash, damage of the
+ * The barrier is written after each sync, but synced itself only once for each segment and recovery point, and
+ * before the log start passes it, so that the loss of a whole segment is always noticed. If it is too low after a crash, damage of the
  * last writes is taken for a torn tail.
  * It must never be too high, so it is lowered, durably, before a truncation below it changes a file.
  *
@@ -38,10 +38,16 @@ export class Barrier {
   /** When the broker last appended to the log, as of the last `write`; null if the file does not say it. */
   readonly storedAppendMs: number | null
 
-  /** @throws Faulted 'bytes' when the file is damaged */
-  constructor(options: BarrierOptions) {
+  /**
+   * @param fileNames the files in the directory, if the caller has listed them
+   * @throws Faulted 'bytes' when the file is damaged
+   */
+  constructor(options: BarrierOptions, fileNames?: readonly string[]) {
     const path = `${options.directory}/${barrierName}`
-    this.#slots = new TwoSlotFile({ disk: options.disk, files: options.files, path })
+    this.#slots = new TwoSlotFile(
+      { disk: options.disk, files: options.files, path },
+      fileNames?.includes(barrierName),
+    )
     const { value } = this.#slots
     if (value !== null && value.length !== level1Bytes && value.length !== 24)
       throw new Faulted('bytes', `${path}: a value of ${value.length} bytes`)

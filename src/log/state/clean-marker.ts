@@ -1,7 +1,7 @@
 /**
- * The file `clean` says that a log was closed cleanly: its files are as described here, so the next opening
- * checks only their sizes. Closing a log writes the marker, and the first change after the next opening
- * deletes it. Kafka's counterpart is `.kafka_cleanshutdown`.
+ * The file `clean` says that the files of a log are durable and as described here, so the next opening checks only
+ * their sizes. It is written when a log is closed or has been idle for a while, and the next change deletes it. Kafka's
+ * counterpart is `.kafka_cleanshutdown`.
  *
  * The marker is not synced, so that a broker with thousands of logs stops in time. Everything it describes is
  * durable before it is written, and a power loss that destroys it only makes the next opening check the log.
@@ -47,7 +47,7 @@ export interface CleanState {
   readonly aborted: AbortedTransactions
 }
 
-interface CleanSegment {
+export interface CleanSegment {
   readonly baseOffset: number
   readonly endOffset: number
   readonly bytes: number
@@ -60,7 +60,7 @@ interface CleanSegment {
 export class CleanMarker {
   readonly #context: Pick<LogContext, 'disk' | 'files' | 'directory'>
   readonly #durability: Pick<Durability, 'markDirectoryDirty'>
-  /** The marker of the last clean close is still there, because nothing has changed since. */
+  /** Whether the marker is there, so that nothing has changed since it was written. */
   exists: boolean
 
   constructor(
@@ -84,6 +84,7 @@ export class CleanMarker {
   /** Writes the marker. All other files of the log must be durable. @throws Faulted */
   write(state: CleanState): void {
     writeCleanMarker(this.#context, state)
+    this.exists = true
   }
 }
 

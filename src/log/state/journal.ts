@@ -11,7 +11,7 @@ import { Faulted } from '../../base/errors.ts'
 import type { Disk, File } from '../../io/world.ts'
 import type { FilePool } from '../files/file-pool.ts'
 import { journalName, temporarySuffix } from '../files/names.ts'
-import { readWholeFile } from '../files/whole-file.ts'
+import { readExistingFile, readWholeFile } from '../files/whole-file.ts'
 import type { NewStart, PlacedMark } from '../log.ts'
 import { decodeEntry, encodeEntry, type JournalEntry } from './journal-format.ts'
 import type { ManifestState } from './manifest.ts'
@@ -48,6 +48,8 @@ export class Journal {
     marks: Marks,
     bytes: number,
     readonly tornBytes: number,
+    /** A barrier at this position or above proves that the loaded entries were synced. Only marks have positions. */
+    readonly loadedEnd: number,
   ) {
     this.#options = options
     this.#path = `${options.directory}/${journalName}`
@@ -57,13 +59,19 @@ export class Journal {
     this.#isDirty = bytes > 0 // a crash may have come between the write and the sync
   }
 
-  /** Reads the journal in a directory without changing it. Without a file the journal is empty. @throws Faulted */
-  static load(options: JournalOptions): Journal {
+  /**
+   * Reads the journal in a directory without changing it. Without a file the journal is empty.
+   * @param fileNames the files in the directory, if the caller has listed them
+   * @throws Faulted
+   */
+  static load(options: JournalOptions, fileNames: readonly string[] = []): Journal {
     const path = `${options.directory}/${journalName}`
-    const bytes = readWholeFile(options, path)
+    const bytes = fileNames.includes(journalName)
+      ? readExistingFile(options, path)
+      : readWholeFile(options, path)
     try {
-      const { marks, at } = replayAll(bytes)
-      return new Journal(options, marks, at, bytes.length - at)
+      const { marks, at, end } = replayAll(bytes)
+      return new Journal(options, marks, at, bytes.length - at, end)
     } catch (cause) {
       // `Marks` asserts what must hold between entries. Here they come from a file, so a violation is damage.
       if (!(cause instanceof Malformed || cause instanceof AssertionFailed)) throw cause
@@ -136,7 +144,7 @@ export class Journal {
     this.#durableNonEpochMarks = Math.max(this.#durableNonEpochMarks, nonEpochMarks)
   }
 
-  /** Counts the file as synced, which it is after a clean close. */
+  /** Counts the file as synced, because the clean marker or the barrier shows that it is. */
   markDurable(): void {
     this.#isDirty = false
   }
@@ -271,10 +279,11 @@ function manifestEntries(manifest: ManifestState | undefined): Buffer[] {
     : [encodeEntry({ kind: 'committed', manifest })]
 }
 
-/** Builds the marks from the bytes of a journal. `at` is the end of the last complete entry. */
-function replayAll(bytes: Buffer): { marks: Marks; at: number } {
+/** Builds the marks from the bytes of a journal. `at` is the end of the last complete entry; `end` is `loadedEnd`. */
+function replayAll(bytes: Buffer): { marks: Marks; at: number; end: number } {
   let marks = new Marks({ offset: 0, position: 0, epoch: 0, start: 0 })
   let at = 0
+  let end = 0
   let kept: PlacedMark[] = []
   for (let next = decodeEntry(bytes, at); next !== null; next = decodeEntry(bytes, at)) {
     const { entry } = next
@@ -288,8 +297,9 @@ function replayAll(bytes: Buffer): { marks: Marks; at: number } {
       replay(marks, entry)
     }
     at = next.next
+    end = entry.kind === 'mark' ? entry.placed.position + 1 : Infinity
   }
-  return { marks, at }
+  return { marks, at, end }
 }
 
 function checkLogStart({ mark, offset }: PlacedMark): void {

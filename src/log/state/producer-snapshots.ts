@@ -1,7 +1,7 @@
 /**
  * Snapshots of the producer states, so that a restart reads only the batches after the last one.
- * `<offset>.producers` holds the states at that offset and is written when a segment is sealed there. (A log
- * that is closed cleanly has them in clean-marker.ts instead.)
+ * `<offset>.producers` holds the states at that offset and is written when a segment is sealed there, and at a
+ * recovery point (recovery-points.ts). The clean marker has the states at the end of the log.
  *
  * The last two are kept, and the one at the start of each segment: if the log start advances to that segment,
  * nothing else tells what the deleted batches said of producers, and a later snapshot may be useless after a
@@ -128,24 +128,39 @@ export class ProducerSnapshots {
     return null
   }
 
-  /** Writes a snapshot with the aborted transactions below it, which `sync` makes durable. @throws Faulted */
+  /** The offset of the last snapshot; 0 if there is none. */
+  get lastOffset(): number {
+    return this.#offsets.at(-1) ?? 0
+  }
+
+  /** Writes the snapshot at the end of a segment, which takes over the aborted transactions below it. @throws Faulted */
   write(snapshot: ProducerSnapshot): void {
+    this.add(snapshot)
+    this.#transactions.forgetAbortedBelow(snapshot.offset)
+  }
+
+  /** Writes a snapshot with a copy of the aborted transactions below it. `sync` makes it durable. @throws Faulted */
+  add(snapshot: ProducerSnapshot): void {
     const { offset } = snapshot
     const from = Math.min(this.#transactions.aborted.from, offset)
     const list = this.#transactions.abortedBetween(from, offset)
     // Keep an existing snapshot: it has the same content and may be durable already, which writing it again would undo.
     if (!this.has(offset, snapshot.epoch)) this.replace({ ...snapshot, aborted: { from, list } })
-    this.#transactions.forgetAbortedBelow(offset)
   }
 
   /** Writes a snapshot in the place of another one. @throws Faulted */
   replace(snapshot: ProducerSnapshot): void {
     const { offset } = snapshot
     this.#remove(offset)
-    this.#write(offset, encodeSnapshot(snapshot))
     this.#mayPrune = true
     const above = this.#offsets.findIndex((other) => other > offset)
     this.#offsets.splice(above < 0 ? this.#offsets.length : above, 0, offset)
+    try {
+      this.#write(offset, encodeSnapshot(snapshot))
+    } catch (error) {
+      if (error instanceof OutOfResources) this.#remove(offset)
+      throw error
+    }
   }
 
   /**
@@ -356,15 +371,19 @@ export function decodeProducers(reader: Reader): ProducerEntry[] {
 }
 
 function decodeProducer(reader: Reader): ProducerEntry {
+  const producerId = reader.int64('producer id')
+  const producerEpoch = reader.int16('producer epoch')
+  const batches: SequencedBatch[] = []
+  // The properties are in the order of producers.ts, so that all entries share one hidden class.
   const entry = {
-    producerId: reader.int64('producer id'),
-    producerEpoch: reader.int16('producer epoch'),
+    producerId,
+    producerEpoch,
+    batches,
     lastOffset: reader.int64('last offset'),
     usedMs: reader.nearest64('used'),
     coordinatorEpoch: reader.int32('coordinator epoch'),
     transactionStart: reader.int64('transaction start'),
   }
-  const batches: SequencedBatch[] = []
   for (let left = reader.int8('batches'); left > 0; left--) {
     batches.push({
       firstSequence: reader.int32('first sequence'),
@@ -374,5 +393,5 @@ function decodeProducer(reader: Reader): ProducerEntry {
       timestamp: reader.nearest64('timestamp'),
     })
   }
-  return { ...entry, batches }
+  return entry
 }

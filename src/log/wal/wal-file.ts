@@ -3,11 +3,14 @@ import type { File } from '../../io/world.ts'
 import type { FilePool } from '../files/file-pool.ts'
 import { offsetName } from '../files/names.ts'
 import { Preallocation } from '../segment/preallocation.ts'
-import { StoredRecords, type WalBatch } from './frames.ts'
+import { fileIdBytes, StoredRecords, type WalBatch } from './frames.ts'
 
 const namePattern = /^(\d{20})-([0-9a-f]{16})\.wal$/
 /** The limits for preallocating zeros ahead of the frames, in a file that is used for the first time. */
 const zerosAhead = { bytesMin: 0, bytesMax: 1_048_576 }
+
+/** The id of a file that waits for its next use. No frame has it. */
+const spareId = Buffer.alloc(fileIdBytes)
 
 export interface WalFileName {
   /** A sequence number that orders the files. */
@@ -28,7 +31,7 @@ export class WalFile {
   readonly #directory: string
   readonly #file: File
   readonly #preallocation: Preallocation
-  #id: Buffer
+  #name: WalFileName
   /** Where the durable frames end. */
   #end = 0
   /** The furthest end of frames in this or an earlier use of the file. Writes below it need no new disk blocks. */
@@ -41,7 +44,7 @@ export class WalFile {
   constructor(files: FilePool, directory: string, name: WalFileName, mode: 'create' | 'read') {
     this.#files = files
     this.#directory = directory
-    this.#id = name.id
+    this.#name = name
     this.#file = files.open(this.#pathOf(name), mode)
     this.#preallocation = new Preallocation(this.#file)
     this.isReusable = mode === 'create'
@@ -56,7 +59,7 @@ export class WalFile {
   }
 
   get id(): Buffer {
-    return this.#id
+    return this.#name.id
   }
 
   get end(): number {
@@ -65,6 +68,7 @@ export class WalFile {
 
   /** Reads the file of an earlier process, and keeps its batches in memory until `unload`. @throws Faulted */
   async load(): Promise<void> {
+    if (this.id.equals(spareId)) return
     this.#end = this.#file.size()
     this.#loaded = await this.#read()
     for (const name of this.#loaded.names) this.holders.add(name)
@@ -87,9 +91,14 @@ export class WalFile {
   /** Renames the file for a new use. The caller must sync the directory before the first write. @throws Faulted */
   reuse(name: WalFileName): void {
     this.#files.rename(this.#file, this.#pathOf(name))
-    this.#id = name.id
+    this.#name = name
     this.#end = 0
     this.holders = new Set()
+  }
+
+  /** Renames a file that no log needs, so that `load` skips it. It does no harm if a power loss undoes that. @throws Faulted */
+  markAsSpare(): void {
+    this.reuse({ generation: this.#name.generation, id: spareId })
   }
 
   /** Writes and syncs a frame. @throws Faulted */
@@ -113,7 +122,7 @@ export class WalFile {
 
   async #read(): Promise<StoredRecords> {
     const bytes = Buffer.allocUnsafeSlow(this.#end)
-    return new StoredRecords(bytes.subarray(0, await this.#file.readAsync(bytes, 0)), this.#id, this.path)
+    return new StoredRecords(bytes.subarray(0, await this.#file.readAsync(bytes, 0)), this.id, this.path)
   }
 
   #pathOf({ generation, id }: WalFileName): string {

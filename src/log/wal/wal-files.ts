@@ -166,15 +166,21 @@ export class WalFiles {
 
   /** Releases this log's hold on all files, because all its records are durable in its segments. */
   release(name: string): void {
+    if (this.#inUse.length === 0) return
     for (const { holders } of this.#inUse) holders.delete(name)
     this.#freeing = this.#freeUnheld()
   }
 
-  /** Removes the files that no log needs. No commit round may be in progress. */
-  async close(): Promise<void> {
+  /** Closes the active file, and frees all files whose logs can be synced. No commit round may be in progress. */
+  async checkpoint(): Promise<void> {
     this.#active = null
     this.#startCheckpoint()
     await this.#checkpoint
+  }
+
+  /** Removes the files that no log needs. No commit round may be in progress. */
+  async close(): Promise<void> {
+    await this.checkpoint()
     if (this.#spare !== null) this.#remove(this.#spare)
     this.closeFiles()
   }
@@ -254,8 +260,18 @@ export class WalFiles {
     }
     if (this.#isClosed) return
     this.#inUse = this.#inUse.filter((other) => other !== file)
-    if (file.isReusable && this.#spare === null) this.#spare = file
+    if (file.isReusable && this.#spare === null) this.#keepAsSpare(file)
     else this.#remove(file)
+  }
+
+  #keepAsSpare(file: WalFile): void {
+    try {
+      file.markAsSpare()
+      this.#spare = file
+    } catch (error) {
+      if (!(error instanceof Faulted)) throw error
+      this.#remove(file)
+    }
   }
 
   /** Deletes a file and ignores faults. A file that stays does no harm, because replay skips what the logs have. */

@@ -59,6 +59,8 @@ export class WriteAheadLog {
   #running: Promise<void> | null = null
   #backOffEndMs: number | null = null
   #hasFailed = false
+  /** The number of rounds at the last call of `checkpointIfIdle`. */
+  #seenRounds = 0
 
   constructor(options: WriteAheadLogOptions) {
     this.#options = options
@@ -84,6 +86,13 @@ export class WriteAheadLog {
   /** Resolves when no commit round is in progress. */
   async idle(): Promise<void> {
     await this.#running
+  }
+
+  /** Frees the files if nothing was written since the last call, so that a start after a crash need not read them. */
+  async checkpointIfIdle(): Promise<void> {
+    const isIdle = this.#running === null && this.#seenRounds === this.#metrics.rounds
+    this.#seenRounds = this.#metrics.rounds
+    if (isIdle) await this.#options.files.checkpoint()
   }
 
   async #runRounds(): Promise<void> {

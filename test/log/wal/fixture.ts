@@ -74,6 +74,7 @@ export interface StoreOptions {
   readonly partitions?: number
   readonly fileBytes?: number
   readonly segmentBytesMax?: number
+  readonly recoveryPointBytes?: number
   readonly threadPoolWriteBytesMin?: number
 }
 
@@ -92,12 +93,17 @@ export class Store {
   #wal!: WriteAheadLog
 
   constructor(options: StoreOptions = {}) {
-    const { partitions = 2, fileBytes = 1 << 20, segmentBytesMax = 1 << 20 } = options
+    const {
+      partitions = 2,
+      fileBytes = 1 << 20,
+      segmentBytesMax = 1 << 20,
+      recoveryPointBytes = Infinity,
+    } = options
     this.#fileBytes = fileBytes
     this.partitions = Array.from({ length: partitions }, (_, index) => new Partition(`t-${index}`))
     this.bench = new Bench({
       ...options,
-      settings: { segmentBytesMax, syncsEveryWrite: true },
+      settings: { segmentBytesMax, recoveryPointBytes, syncsEveryWrite: true },
       onOperation: (operation) => {
         if (operation.kind === 'read' && operation.path.endsWith('.wal')) this.walReads++
         if (operation.kind === 'read') return undefined
@@ -176,6 +182,13 @@ export class Store {
   async settle(): Promise<void> {
     await this.#wal.idle()
     await nextTurn({ soon: setImmediate })
+  }
+
+  /** Does what the checkpointer does on an idle broker. */
+  async rest(): Promise<void> {
+    for (const { log } of this.partitions) await log.shortenRecovery(true)
+    await this.#wal.idle()
+    for (let pass = 0; pass < 2; pass++) await this.#wal.checkpointIfIdle()
   }
 
   /** Deletes a log as the broker does, and creates another with its name. */

@@ -11,6 +11,11 @@ interface Script extends StoreOptions {
 
 const scripts: Record<string, Script> = {
   'checkpoints and reused files': { fileBytes: 8192, run: (store) => store.rounds(8) },
+  'checkpoints with recovery points': {
+    fileBytes: 8192,
+    recoveryPointBytes: 250,
+    run: (store) => store.rounds(7),
+  },
   'segment rolls': { segmentBytesMax: 450, run: (store) => store.rounds(6) },
   'writes in the thread pool': {
     fileBytes: 8192,
@@ -81,6 +86,14 @@ const scripts: Record<string, Script> = {
       store.first.epoch()
       store.first.append({ size: 20 })
       await store.first.commit()
+    },
+  },
+  'writes after an idle time': {
+    async run(store) {
+      const { mount } = store.bench
+      await store.rounds(2)
+      await store.rest()
+      if (store.bench.mount === mount) await store.rounds(3)
     },
   },
   'a clean stop and another start': {

@@ -13,6 +13,7 @@ import { groupBugs } from './groups.ts'
 import { lifeCycleBugs } from './life-cycle.ts'
 import { lostStateBugs } from './lost-state.ts'
 import { partialCopyBugs } from './partial-copies.ts'
+import { recoveryPointBugs } from './recovery-points.ts'
 import { recreationBugs } from './recreation.ts'
 import { replacedDiskBugs } from './replaced-disks.ts'
 import { snapshotBugs } from './snapshots.ts'
@@ -37,6 +38,7 @@ export const editedBugs: readonly Bug[] = [
   ...disasterBugs,
   ...fetchBugs,
   ...writeAheadLogBugs,
+  ...recoveryPointBugs,
   ...tieringBugs,
   ...balancerBugs,
   ...accidentBugs,

@@ -20,7 +20,7 @@ export const lostStateBugs: readonly Bug[] = [
     scenario: lostFiles('directory'),
     edits: [
       edit('broker/replicas/local-replicas', 'inventory.check(directoryName)', 'void 0'),
-      edit('log/recovery/recovery', 'wasSynced && clean === null', 'false'),
+      edit('log/recovery/recovery', 'wasSynced && marker === null', 'false'),
     ],
   },
   {

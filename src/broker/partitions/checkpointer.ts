@@ -1,0 +1,69 @@
+/**
+ * Keeps the start after a crash short. It visits one log after the other, so that logs which grow slowly or are never
+ * synced get recovery points, and idle ones get the clean marker. @see docs/internals/durability.md
+ */
+import type { LoopBudget } from '../../io/loop-budget.ts'
+import { TaskScope } from '../../io/task-scope.ts'
+import type { Clock } from '../../io/world.ts'
+import type { Log } from '../../log/log.ts'
+import type { HostedPartitions } from './hosted-partitions.ts'
+
+export interface CheckpointerOptions {
+  readonly clock: Clock
+  readonly loopBudget: LoopBudget
+  readonly intervalMs: number
+  readonly partitions: Pick<HostedPartitions, 'all'>
+  readonly checkpointIdleWal: () => Promise<void>
+}
+
+interface Activity {
+  endPosition: number
+  /** The number of passes in a row that have found the log unchanged. */
+  idlePasses: number
+  /** How many make the log idle. It doubles each time, so that a log with occasional writes does not pay a marker for each. */
+  idlePassesMin: number
+}
+
+const idlePassesMax = 16
+
+export class Checkpointer {
+  readonly #options: CheckpointerOptions
+  readonly #scope: TaskScope
+  readonly #activities = new WeakMap<Log, Activity>()
+
+  constructor(options: CheckpointerOptions) {
+    this.#options = options
+    this.#scope = new TaskScope(options.clock)
+  }
+
+  start(): void {
+    this.#scope.repeat(() => this.#run())
+  }
+
+  async stop(): Promise<void> {
+    await this.#scope.close()
+  }
+
+  async #run(): Promise<void> {
+    const { loopBudget, intervalMs, partitions, checkpointIdleWal } = this.#options
+    await this.#scope.sleep(intervalMs)
+    for (const { replica } of partitions.all()) {
+      if (!replica.log.needsRecovery || replica.fault !== null) continue
+      await loopBudget.yieldIfSpent()
+      if (this.#scope.isCancelled) return
+      await replica.log.shortenRecovery(this.#visit(replica.log))
+    }
+    if (!this.#scope.isCancelled) await checkpointIdleWal()
+  }
+
+  /** Counts a pass for the log, and returns whether it is idle. */
+  #visit(log: Log): boolean {
+    const activity = this.#activities.get(log) ?? { endPosition: -1, idlePasses: 0, idlePassesMin: 1 }
+    this.#activities.set(log, activity)
+    activity.idlePasses = activity.endPosition === log.endPosition ? activity.idlePasses + 1 : 0
+    activity.endPosition = log.endPosition
+    if (activity.idlePasses < activity.idlePassesMin) return false
+    activity.idlePassesMin = Math.min(2 * activity.idlePassesMin, idlePassesMax)
+    return true
+  }
+}

@@ -1,0 +1,82 @@
+/**
+ * A recovery point is an offset inside the active segment from which recovery can continue without the batches before
+ * it. It consists of what the end of a sealed segment has: a producer snapshot, and an index that reaches that far.
+ * It counts once the barrier has reached it. Both files are caches, so without them recovery only reads more.
+ * @see docs/internals/durability.md
+ */
+import { OutOfResources } from '../../base/errors.ts'
+import type { Durability } from '../durability.ts'
+import type { LogContext } from '../log-context.ts'
+import type { Recovered } from '../recovery/recovery.ts'
+import type { Segment } from '../segment/segment.ts'
+import type { ProducerSnapshot } from './producer-snapshots.ts'
+
+/** The share of `recoveryPointBytes` after which a point is due. It is lower when no acknowledgement waits for it. */
+const shares = { foreground: 1, background: 1 / 8 }
+export type SyncKind = keyof typeof shares
+
+/** With more producers and aborted transactions than this, snapshots are large, and points are further apart in proportion. */
+const statesPerInterval = 512
+
+export class RecoveryPoints {
+  readonly #context: LogContext
+  readonly #recovered: Recovered
+  readonly #durability: Durability
+  /** The bytes that were appended since the last point. */
+  #bytes = 0
+
+  constructor(context: LogContext, recovered: Recovered, durability: Durability) {
+    this.#context = context
+    this.#recovered = recovered
+    this.#durability = durability
+    const { segments, snapshots, isClean } = recovered
+    const { last } = segments
+    if (!isClean) this.invalidate()
+    else if (last !== undefined) {
+      // Estimate the bytes from the offsets, which saves a read of the index.
+      const share = (last.endOffset - snapshots.lastOffset) / (last.endOffset - last.baseOffset)
+      this.#bytes = Math.round(share * last.bytes)
+    }
+  }
+
+  appended(bytes: number): void {
+    this.#bytes += bytes
+  }
+
+  /** Stops counting on the last point, because a truncation or a repair may have removed a part of it. */
+  invalidate(): void {
+    this.#bytes = Infinity
+  }
+
+  isDue(active: Segment | null, kind: SyncKind): boolean {
+    const { settings, space } = this.#context
+    const { producers } = this.#recovered
+    const states = producers.size + producers.transactions.aborted.list.length
+    const interval = (settings().recoveryPointBytes ?? Infinity) * Math.max(1, states / statesPerInterval)
+    return (
+      Math.min(this.#bytes, active?.bytes ?? 0) >= interval * shares[kind] &&
+      (space?.spareBytes ?? Infinity) >= interval
+    )
+  }
+
+  /** The producer states at `end`, the end of the log. */
+  capture(end: number): ProducerSnapshot {
+    const { journal, producers } = this.#recovered
+    return { offset: end, epoch: journal.marks.epochAt(end - 1), entries: [...producers.entries()] }
+  }
+
+  /** Writes a point for the next sync, unless it lies outside the active segment or the disk is full. @throws Faulted */
+  write(active: Segment | null, { offset, epoch, entries }: ProducerSnapshot): void {
+    if (active === null || offset <= active.baseOffset || offset > active.endOffset) return
+    this.#bytes = 0
+    try {
+      active.flushIndex()
+      this.#recovered.snapshots.add({ offset, epoch, entries, lastAppendMs: active.lastAppendMs })
+    } catch (error) {
+      if (error instanceof OutOfResources) return
+      throw error
+    }
+    this.#durability.markSegmentDirty(active, true)
+    this.#durability.markDirectoryDirty()
+  }
+}
