@@ -4,7 +4,13 @@ import { startProcessCluster } from '../../test/support/process-cluster.ts'
 import { type Benchmark, type Options, oneByOne, type Sample, type Scenario } from '../benchmark.ts'
 import { type Build, buildsOf } from '../builds.ts'
 import { createTopic, leadersOf } from '../clusters.ts'
-import { allocatedBytesOf, callgrindCommand, countInstructions, startCounting } from './counters.ts'
+import {
+  allocatedBytesOf,
+  callgrindCommand,
+  callgrindEnvironment,
+  countInstructions,
+  startCounting,
+} from './counters.ts'
 import { openReplay } from './replay.ts'
 
 interface Count extends Scenario {
@@ -59,8 +65,7 @@ async function measure(
     node,
     nodeFlags: ['--import', probe, ...(options['node-flag'] ?? [])],
     readyWithinMs: 600_000,
-    // At the real pace, brokers in valgrind would miss each other's heartbeats.
-    ...(usesValgrind && { prefix: callgrindCommand(), env: { BENCH_START_SLOWDOWN: '10' } }),
+    ...(usesValgrind && { prefix: callgrindCommand(), env: callgrindEnvironment }),
   })
   try {
     const { bootstrap, pids } = cluster

@@ -26,6 +26,12 @@ export const callgrindCommand = () => [
   `--callgrind-out-file=${join(tmpdir(), 'callgrind-%p')}`,
 ]
 
+export const callgrindEnvironment = {
+  BENCH_IN_VALGRIND: '1',
+  // Callgrind counts `rep movsb` and `rep stosb` once for each byte, so glibc has to copy and fill with vectors.
+  GLIBC_TUNABLES: 'glibc.cpu.x86_rep_movsb_threshold=0x7fffffff:glibc.cpu.x86_rep_stosb_threshold=0x7fffffff',
+}
+
 const tellCallgrind = (pids: readonly number[], ...command: string[]) =>
   Promise.all(
     pids.map((pid) => promisify(execFile)('vgdb', [`--pid=${pid}`, ...command], { timeout: 300_000 })),

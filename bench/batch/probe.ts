@@ -54,10 +54,13 @@ function countAllocations(): () => number {
 
 if (isMainThread) {
   const setSlowdown = replaceClock()
-  setSlowdown(Number(process.env.BENCH_START_SLOWDOWN ?? 1))
+  const isInValgrind = process.env.BENCH_IN_VALGRIND !== undefined
+  // At the real pace, brokers that start in valgrind would miss each other's heartbeats.
+  if (isInValgrind) setSlowdown(10)
   hideWriteBack()
   syncBuiltinESMExports()
-  const allocatedBytes = countAllocations()
+  // Counting allocations would add to the instructions.
+  const allocatedBytes = isInValgrind ? () => Number.NaN : countAllocations()
   createServer((socket) => socket.end(`${allocatedBytes()}`))
     .once('connection', () => setSlowdown(measuredSlowdown))
     .listen(probeSocketOf(process.pid))
