@@ -16,8 +16,8 @@ export interface Example {
   readonly bug: { readonly failure: readonly string[]; readonly fixed: Files } | null
 }
 
-export function examplesOf(page: string): Example[] {
-  const sections = readFileSync(join(root, page), 'utf8').split(/^## /m).slice(1)
+export function examplesOf(page: string, checkout = root): Example[] {
+  const sections = readFileSync(join(checkout, page), 'utf8').split(/^## /m).slice(1)
   return sections.flatMap((section) => {
     const blocks = (language: string): string[] =>
       [...section.matchAll(new RegExp(`^\`\`\`(?:${language})\n([^]*?)^\`\`\`$`, 'gm'))].map(
@@ -30,7 +30,7 @@ export function examplesOf(page: string): Example[] {
       }),
     )
     const linked = [...section.matchAll(/\(\.\.\/\.\.\/(examples\/bugs\/([\w.]+))\)/g)]
-    for (const [, path = '', name = ''] of linked) files[name] = readFileSync(join(root, path), 'utf8')
+    for (const [, path = '', name = ''] of linked) files[name] = readFileSync(join(checkout, path), 'utf8')
     for (const quote of linked.length > 0 ? blocks('js') : []) {
       if (!Object.values(files).some((code) => code.includes(quote)))
         throw new Error(`no file has:\n${quote}`)

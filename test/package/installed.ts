@@ -124,7 +124,7 @@ export class Installation {
   }
 }
 
-function writeFiles(directory: string, files: Files): void {
+export function writeFiles(directory: string, files: Files): void {
   for (const [name, text] of Object.entries(files)) {
     mkdirSync(dirname(join(directory, name)), { recursive: true })
     writeFileSync(join(directory, name), text)

@@ -1,0 +1,52 @@
+/** Type-checks the programs of a release's manual, its examples and its type tests. */
+import { spawnSync } from 'node:child_process'
+import { cpSync, existsSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { root } from '../../runner/tiers.ts'
+import type { Block } from './manual.ts'
+import type { EntryPoints } from './type-breaks.ts'
+
+/** What the fragments of the manual take from the text around them. */
+const context = `
+declare const client: import('lograft/client').Client
+declare const cluster: import('lograft').Cluster
+declare const startCluster: typeof import('lograft').startCluster
+declare const simulate: typeof import('lograft/testing').simulate
+`
+
+export function writePrograms(directory: string, checkout: string, blocks: readonly Block[]): void {
+  const write = (name: string, text: string) => writeFileSync(join(directory, name), text)
+  symlinkSync(join(root, 'node_modules'), join(directory, 'node_modules'))
+  write('package.json', '{ "type": "module" }')
+  write('context.d.ts', context)
+  for (const { place, language, code } of blocks) write(`${place.replace(/\W/g, '-')}.${language}`, code)
+  if (existsSync(join(checkout, 'examples')))
+    cpSync(join(checkout, 'examples'), join(directory, 'examples'), { recursive: true })
+  for (const name of readdirSync(join(checkout, 'test/types'))) {
+    const code = readFileSync(join(checkout, 'test/types', name), 'utf8')
+    write(name, code.replace(/'[./]+client\/(?:client|[\w-]+(\/[\w-]+))\.ts'/g, "'lograft/client$1'"))
+  }
+}
+
+/** Returns the compiler's messages by their position. */
+export function compile(directory: string, entryPoints: EntryPoints): Map<string, string> {
+  const compilerOptions = {
+    strict: true,
+    checkJs: true,
+    noEmit: true,
+    skipLibCheck: true,
+    experimentalDecorators: true,
+    module: 'nodenext',
+    lib: ['esnext'],
+    types: ['node'],
+    paths: Object.fromEntries(Object.entries(entryPoints).map(([name, file]) => [name, [file]])),
+  }
+  writeFileSync(join(directory, 'tsconfig.json'), JSON.stringify({ compilerOptions }))
+  const { stdout } = spawnSync(join(root, 'node_modules/.bin/tsc'), ['--singleThreaded'], {
+    cwd: directory,
+    encoding: 'utf8',
+  })
+  return new Map(
+    [...stdout.matchAll(/^(\S*) ?error .*/gm)].map(([message, position = '']) => [position, message]),
+  )
+}

@@ -1,0 +1,40 @@
+/** The pages for users in a checkout, and their code blocks. */
+import { readdirSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
+
+export interface Block {
+  /** PAGE:LINE */
+  readonly place: string
+  readonly language: string
+  readonly code: string
+  /** The content of a `text` block that comes next. */
+  readonly output: string | null
+}
+
+export interface Page {
+  readonly path: string
+  readonly text: string
+  /** Those with a program or with commands. */
+  readonly blocks: readonly Block[]
+}
+
+export const isProgram = ({ language }: Block): boolean => language === 'js' || language === 'ts'
+
+export function manualOf(checkout: string): Page[] {
+  const docs = readdirSync(join(checkout, 'docs'), { recursive: true, encoding: 'utf8' })
+    .filter((name) => name.endsWith('.md') && !/^(internals|decisions|contributing)/.test(name))
+    .map((name) => `docs/${name}`)
+  return ['README.md', 'docker/README.md', ...docs.sort()].map((path) =>
+    pageOf(path, readFileSync(join(checkout, path), 'utf8')),
+  )
+}
+
+export function pageOf(path: string, text: string): Page {
+  const matches = [...text.matchAll(/^```(\w*)\n(.*?)^```$/gms)]
+  const blocks = matches.map(({ 1: language = '', 2: code = '', index }, at): Block => {
+    const [, nextLanguage, nextCode = ''] = matches[at + 1] ?? []
+    const place = `${path}:${text.slice(0, index).split('\n').length}`
+    return { place, language, code, output: nextLanguage === 'text' ? nextCode : null }
+  })
+  return { path, text, blocks: blocks.filter(({ language }) => /^(js|ts|sh|console)$/.test(language)) }
+}

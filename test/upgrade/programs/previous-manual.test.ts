@@ -1,0 +1,7 @@
+// @smoke needs the build of the previous release, and runs its manual as processes
+import t from 'tap'
+import { previousRelease } from '../releases.ts'
+import { runManual } from './run-manual.ts'
+import { isSlow } from './sessions.ts'
+
+runManual(t, previousRelease, isSlow)

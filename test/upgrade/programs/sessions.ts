@@ -1,0 +1,160 @@
+/** Turns the manual and the examples of a release into shell sessions, and says why a block is in none. */
+import { existsSync, readdirSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { transformSync } from 'esbuild'
+import { quote } from '../../docs/page-shell.ts'
+import { type Example, examplesOf } from '../../package/examples.ts'
+import type { Files } from '../../package/installed.ts'
+import { type Block, isProgram, type Page } from './manual.ts'
+
+export interface Session {
+  readonly title: string
+  readonly files: Files
+  /** Blocks in the notation of `runPage`. They may call the shell functions of run-manual.ts. */
+  readonly script: string
+  /** The blocks of the manual that it runs. */
+  readonly blocks: readonly Block[]
+}
+
+const broker = 'serve lograft start --data-dir first'
+const strictCurl = `echo fail > .curlrc; export CURL_HOME=$PWD; ${broker}`
+
+/**
+ * The pages whose blocks run from top to bottom, each after the commands that stand for its prose. A page has to be
+ * listed, because the commands of others change the machine.
+ */
+const setups: Readonly<Record<string, string>> = {
+  'README.md': broker,
+  'docs/backup.md': `${broker}; echo paid | lograft produce orders`,
+  'docs/balancer.md': broker,
+  'docs/client.md': broker,
+  'docs/command-line.md': broker,
+  'docs/cores.md': '',
+  'docs/event-sourcing.md': broker,
+  'docs/http.md': `${strictCurl}; echo paid | lograft produce orders; lograft consume orders --group billing --from beginning --count 1`,
+  'docs/opentelemetry.md': broker,
+  'docs/queues.md': broker,
+  'docs/registry.md': strictCurl,
+  'docs/retention.md': `${broker} --set log.retention.check.interval.ms=200 --set log.cleaner.backoff.ms=200`,
+  'docs/security.md': '',
+  'docs/security/quotas.md': broker,
+  'docs/serdes.md': broker,
+  'docs/tiered-storage.md': `${broker} --set remote.log.storage.system.enable=true --set lograft.remote.url=file://$PWD/remote --set remote.log.manager.task.interval.ms=200 --set log.retention.check.interval.ms=200`,
+  'docs/tutorial.md': '',
+}
+
+const obstacles: readonly (readonly [reason: string, pattern: RegExp])[] = [
+  ['needs Docker, Kubernetes or systemd', /^(\w+=\w+ )?(docker|kubectl|systemctl) /m],
+  ['needs other hosts or a cloud', /kafka\.example\.com|cloud:|aws-|--host broker|@broker|lograft:9092/],
+  ['needs other tools', /mirror-maker|^kafka-[a-z]|pytest|^bun |@nestjs|ts-jest/m],
+  [
+    "needs a checkout, a registry or the reader's own code",
+    /^[^#\n]*npm (ci|run|test|start|install kafkajs)|^esbuild /m,
+  ],
+  ['is a benchmark', /lograft bench/],
+]
+
+export const obstacleOf = (code: string): string | undefined =>
+  obstacles.find(([, pattern]) => pattern.test(code))?.[0]
+
+export function sessionsOf(checkout: string, pages: readonly Page[]): Session[] {
+  return [
+    ...pages.flatMap((page) => (page.path in setups ? [pageSession(page)] : [])),
+    ...pages.flatMap((page) => testSessions(checkout, page)),
+    ...exampleSessions(checkout),
+  ]
+}
+
+/** Whether the session takes too much CPU time for the smoke tier. */
+export const isSlow = ({ title }: Session): boolean => /^docs\/(security|testing\/five-bugs)\.md/.test(title)
+
+export const shell = (commands: string): string => `~~~sh\n${commands}\n~~~\n`
+const prints = (command: string, output: string): string => `~~~console\n$ ${command}\n${output}~~~\n`
+const fileOf = ({ place }: Block): string => `${place.replace(/\W/g, '-')}.mjs`
+
+function pageSession(page: Page): Session {
+  const blocks = page.blocks.filter(({ code }) => obstacleOf(code) === undefined)
+  return {
+    title: page.path,
+    files: Object.fromEntries(blocks.filter(isProgram).map((block) => [fileOf(block), moduleOf(block)])),
+    script:
+      shell(setups[page.path] ?? '') +
+      blocks.map((block) => (isProgram(block) ? programStep(block) : commandStep(block))).join(''),
+    blocks,
+  }
+}
+
+/** The later programs of a page continue with the client of its first. */
+function moduleOf({ language, code }: Block): string {
+  if (language === 'js') return code
+  const client =
+    "import { Client } from 'lograft/client'\nawait using client = new Client({ bootstrap: '127.0.0.1:9092' })\n"
+  return transformSync(code.includes('new Client(') ? code : client + code, {
+    loader: 'ts',
+    target: 'node20',
+  }).code
+}
+
+function programStep(block: Block): string {
+  const { code, output } = block
+  const command = `node ${fileOf(block)} > output`
+  if (output === null) return shell(code.includes('console.log') ? `${command}; test -s output` : command)
+  if (!code.includes('SIGINT')) return shell(command) + prints('cat output', output)
+  // A worker handles its jobs in any order, until it is interrupted.
+  const sorted = `${output.trimEnd().split('\n').sort().join('\n')}\n`
+  return shell(`${command} &`) + prints('LC_ALL=C sort output', sorted) + shell('kill -INT $!; wait $!')
+}
+
+/** A reader gives a command that does not end a terminal of its own. */
+function commandStep({ language, code }: Block): string {
+  if (language === 'console') return `~~~console\n${code}~~~\n`
+  const startsCluster = /lograft start.*--voters/.test(code)
+  return shell(
+    (startsCluster ? `stop_serving\n${code}` : code)
+      .replace(/^(npx )?lograft start[^&\n]*$/gm, 'serve $&')
+      .replace(/^(lograft consume(?!.*--(count|exit-at-end))|curl .*event-stream)/gm, 'follow $&'),
+  )
+}
+
+/** The test of a bug has to pass with the page's fix. A simulation runs only its first seed. */
+function testSessions(checkout: string, page: Page): Session[] {
+  return testsOf(checkout, page).map(({ title, command, files, bug }) => {
+    const texts = [command, ...Object.values(files)]
+    return {
+      title: `${page.path}: ${title}`,
+      files: bug?.fixed ?? files,
+      script: shell(`export LOGRAFT_SEED=1\n${command}`),
+      blocks: page.blocks.filter(({ code }) => texts.some((text) => text.includes(code))),
+    }
+  })
+}
+
+/** Without the fix, the test of a bug has to fail with the page's message. */
+export function bugSessions(checkout: string, page: Page): Session[] {
+  return testsOf(checkout, page).flatMap(({ title, command, files, bug }) => {
+    if (bug === null) return []
+    const messages = bug.failure.map((line) => `grep -F -- ${quote(line.trim())} output`)
+    const script = shell(
+      [`if ${command.trim()} > output; then exit 1; fi`, 'cat output', ...messages].join('\n'),
+    )
+    return [{ title: `${page.path}: ${title}, before the fix`, files, script, blocks: [] }]
+  })
+}
+
+function testsOf(checkout: string, { path }: Page): Example[] {
+  if (!path.startsWith('docs/testing')) return []
+  return examplesOf(path, checkout).filter(
+    ({ command, files }) => obstacleOf([command, ...Object.values(files)].join('\n')) === undefined,
+  )
+}
+
+function exampleSessions(checkout: string): Session[] {
+  const directory = join(checkout, 'examples')
+  const names = existsSync(directory) ? readdirSync(directory).filter((name) => name.endsWith('.js')) : []
+  return names.map((name) => ({
+    title: `examples/${name}`,
+    files: { [name]: readFileSync(join(directory, name), 'utf8'), 'package.json': '{ "type": "module" }' },
+    script: shell(`node ${name} > output; test -s output`),
+    blocks: [],
+  }))
+}
