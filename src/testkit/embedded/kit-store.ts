@@ -22,8 +22,6 @@ interface Rule {
   readonly match: StoreMatch
   readonly effect: StoreEffect
   readonly state: FaultState
-  /** The ends of the delays in progress. */
-  readonly delays: Set<() => void>
 }
 
 export class KitStore {
@@ -42,12 +40,9 @@ export class KitStore {
   }
 
   addFault(match: StoreMatch, effect: StoreEffect, state: FaultState): void {
-    const rule: Rule = { match, effect, state, delays: new Set() }
+    const rule: Rule = { match, effect, state }
     this.#rules.add(rule)
-    state.onUndo(() => {
-      this.#rules.delete(rule)
-      for (const end of rule.delays) end()
-    })
+    state.onUndo(() => this.#rules.delete(rule))
   }
 
   /** The store as one process of a broker sees it. The delayed calls of a process that has ended have no effect. */
@@ -92,14 +87,6 @@ export class KitStore {
   #delay(rule: Rule | undefined): Promise<void> {
     if (rule?.effect.type !== 'delay') return Promise.resolve()
     const { ms } = rule.effect
-    return new Promise((resolve) => {
-      const end = (): void => {
-        timer?.cancel()
-        rule.delays.delete(end)
-        resolve()
-      }
-      const timer = ms === Infinity ? null : this.#clock.setTimer(ms, end)
-      rule.delays.add(end)
-    })
+    return new Promise((resolve) => rule.state.delay(this.#clock, ms, resolve))
   }
 }

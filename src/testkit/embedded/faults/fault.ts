@@ -1,3 +1,4 @@
+import type { Clock } from '../../../io/world.ts'
 import { checkArguments, is } from '../check-options.ts'
 import { type TimeoutOptions, timeoutChecks, type Waits } from '../waits.ts'
 
@@ -17,7 +18,7 @@ export interface Fault {
 export class FaultState {
   fired = 0
   readonly #times: number
-  #cleanups: (() => void)[] | null = []
+  #cleanups: Set<() => void> | null = new Set()
 
   constructor(
     readonly method: string,
@@ -31,7 +32,18 @@ export class FaultState {
   }
 
   onUndo(cleanup: () => void): void {
-    this.#cleanups?.push(cleanup)
+    this.#cleanups?.add(cleanup)
+  }
+
+  /** Calls back after `ms`, or when the fault is undone. */
+  delay(clock: Clock, ms: number, callback: () => void): void {
+    const end = (): void => {
+      timer?.cancel()
+      this.#cleanups?.delete(end)
+      callback()
+    }
+    const timer = ms === Infinity ? null : clock.setTimer(ms, end)
+    this.onUndo(end)
   }
 
   undo(): void {

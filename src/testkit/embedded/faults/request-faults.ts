@@ -36,8 +36,6 @@ interface Rule {
   readonly match: RequestMatch
   readonly effect: RequestEffect
   readonly state: FaultState
-  /** The ends of the delays in progress. */
-  readonly delays: Set<() => void>
 }
 
 /** One request on its way through the rules. */
@@ -52,12 +50,9 @@ export class RequestFaults {
   readonly #rules = new Set<Rule>()
 
   add(match: RequestMatch, effect: RequestEffect, state: FaultState): void {
-    const rule: Rule = { match, effect, state, delays: new Set() }
+    const rule: Rule = { match, effect, state }
     this.#rules.add(rule)
-    state.onUndo(() => {
-      this.#rules.delete(rule)
-      for (const end of rule.delays) end()
-    })
+    state.onUndo(() => this.#rules.delete(rule))
   }
 
   intercept(handler: ApiHandler, instance: BrokerProcess): ApiHandler {
@@ -132,15 +127,9 @@ export class RequestFaults {
     if (rule === undefined || !('ms' in rule.effect)) return null
     const { ms } = rule.effect
     const { instance } = exchange
-    return new Promise((resolve) => {
-      const end = (): void => {
-        timer?.cancel()
-        rule.delays.delete(end)
-        if (!instance.hasEnded) resolve()
-      }
-      const timer = ms === Infinity ? null : instance.clock.setTimer(ms, end)
-      rule.delays.add(end)
-    })
+    return new Promise((resolve) =>
+      rule.state.delay(instance.clock, ms, () => instance.hasEnded || resolve()),
+    )
   }
 
   /** Finds the oldest active rule of a type that selects the request, and counts it. */
