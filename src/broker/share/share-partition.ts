@@ -11,6 +11,7 @@
  * and were never delivered; all others are finished.
  * @source KIP-932
  */
+import { partitionPoint } from '../../base/binary-search.ts'
 import { Refused } from '../../base/errors.ts'
 import type { DeliveryRange, ShareProgress } from '../../machines/share-state/state.ts'
 import type { Acknowledgement } from './acknowledgements.ts'
@@ -266,14 +267,7 @@ export class SharePartition {
 
   /** The index of the first span that ends after `offset`. */
   #indexOf(offset: number): number {
-    let low = 0
-    let high = this.#spans.length
-    while (low < high) {
-      const middle = (low + high) >>> 1
-      if ((this.#spans[middle]?.end ?? Infinity) > offset) high = middle
-      else low = middle + 1
-    }
-    return low
+    return partitionPoint(this.#spans.length, (at) => (this.#spans[at]?.end ?? Infinity) <= offset)
   }
 }
 

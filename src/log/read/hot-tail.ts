@@ -2,7 +2,9 @@
  * The batches that were appended to a log last, in memory. Followers and consumers that keep up are served
  * from here, without a read and without new memory.
  */
+
 import { assert } from '../../base/assert.ts'
+import { partitionPoint } from '../../base/binary-search.ts'
 import { release, retain } from '../../base/buffer-pool.ts'
 import { baseOffset, nextOffset } from '../../records/batch.ts'
 import type { FetchLimits, ReadBatches } from '../log.ts'
@@ -142,13 +144,6 @@ export class HotTail {
     const batches = this.#batches
     if (offset < (batches[0]?.baseOffset ?? Infinity) || offset >= (batches.at(-1)?.nextOffset ?? 0))
       return -1
-    let low = 0
-    let high = batches.length - 1
-    while (low < high) {
-      const middle = (low + high) >>> 1
-      if ((batches[middle]?.nextOffset ?? 0) <= offset) low = middle + 1
-      else high = middle
-    }
-    return low
+    return partitionPoint(batches.length, (at) => (batches[at]?.nextOffset ?? 0) <= offset)
   }
 }

@@ -10,6 +10,7 @@
  * first entries of all blocks, which are in memory, and then through one block, which stays in memory until
  * the next one is read. So a segment of 1 GiB has 16 KiB of index in memory, and a small one next to nothing.
  */
+import { partitionPoint } from '../../base/binary-search.ts'
 import { crc32c } from '../../base/crc32c.ts'
 import type { File } from '../../io/world.ts'
 
@@ -93,14 +94,7 @@ export class IndexFile {
   }
 
   #lastAmong(entries: Buffer, count: number, column: Column, most: number): number {
-    let low = -1
-    let high = count - 1
-    while (low < high) {
-      const middle = (low + high + 1) >> 1
-      if (column(entries, middle * this.#width) <= most) low = middle
-      else high = middle - 1
-    }
-    return low
+    return partitionPoint(count, (at) => column(entries, at * this.#width) <= most) - 1
   }
 
   /**

@@ -1,5 +1,7 @@
 /** The segments of one log, oldest first, and their files. */
+
 import { assert } from '../../base/assert.ts'
+import { partitionPoint } from '../../base/binary-search.ts'
 import type { File } from '../../io/world.ts'
 import { offsetName, segmentSuffixes } from '../files/names.ts'
 import type { LogContext } from '../log-context.ts'
@@ -74,14 +76,7 @@ export class Segments implements SegmentStore {
 
   /** Index in `list` of the segment that `holding` returns, or -1. */
   indexOf(offset: number): number {
-    let low = -1
-    let high = this.#list.length - 1
-    while (low < high) {
-      const middle = (low + high + 1) >> 1
-      if ((this.#list[middle] as Segment).baseOffset <= offset) low = middle
-      else high = middle - 1
-    }
-    return low
+    return partitionPoint(this.#list.length, (at) => (this.#list[at] as Segment).baseOffset <= offset) - 1
   }
 
   /** The segment that holds `offset`: the last one for an offset above all, undefined for one below all. */

@@ -2,6 +2,7 @@
  * What a schema registry knows, as its topic `_schemas` says: an object that only `apply` changes, record by record.
  * It is indexed so that no lookup visits other subjects.
  */
+import { partitionPoint } from '../../base/binary-search.ts'
 import { heapBytesOf } from '../../base/heap-bytes.ts'
 import type { RecordValue, RegistryRecord } from './records.ts'
 import { type Mode, type RegistryConfig, storedConfigOf, storedModeOf } from './setting-values.ts'
@@ -286,11 +287,5 @@ export class RegistryState {
 
 /** The position of the first version that is not below this one. */
 function positionOf(versions: readonly StoredSchema[], version: number): number {
-  let [low, high] = [0, versions.length]
-  while (low < high) {
-    const middle = (low + high) >>> 1
-    if ((versions[middle]?.version ?? 0) < version) low = middle + 1
-    else high = middle
-  }
-  return low
+  return partitionPoint(versions.length, (at) => (versions[at]?.version ?? 0) < version)
 }
