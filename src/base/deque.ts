@@ -5,7 +5,7 @@ interface Link<Item> {
 }
 
 /**
- * A queue that can also be shortened from its end, as a linked list. Most of a partition's queues alternate between one
+ * A double-ended queue, as a linked list. Most of a partition's queues alternate between one
  * item and none. An array would allocate 17 slots each time, and call into V8's runtime to free them.
  */
 export class Deque<Item> {
@@ -28,6 +28,14 @@ export class Deque<Item> {
     if (this.#last === null) this.#first = link
     else this.#last.next = link
     this.#last = link
+    this.#size++
+  }
+
+  unshift(item: Item): void {
+    const link = { item, previous: null, next: this.#first }
+    if (this.#first === null) this.#last = link
+    else this.#first.previous = link
+    this.#first = link
     this.#size++
   }
 

@@ -1,6 +1,7 @@
-import { type BufferPool, releaseAll, unpooledBuffers } from '../base/buffer-pool.ts'
+import { type BufferPool, unpooledBuffers } from '../base/buffer-pool.ts'
+import { Deque } from '../base/deque.ts'
 import { Faulted, isError } from '../base/errors.ts'
-import { UnsentBuffers } from '../base/unsent-buffers.ts'
+import { SendQueue } from '../io/send-queue.ts'
 import type { Clock, Connection } from '../io/world.ts'
 import { type Frame, PeerFrameDecoder, type ReceivedFrame } from './frames.ts'
 
@@ -11,10 +12,6 @@ export const handshakeFrameBytesMax = 4096
  * completes a write within the idle timeout, and so is not taken for dead.
  */
 const pieceBytes = 256 * 1024
-/** Up to this size the buffers of a frame are copied into one, which costs less than a list of buffers. */
-const joinedBytesMax = 16 * 1024
-/** Replaces frames in the queue that have been sent, so that their memory can be freed. */
-const sentFrame: Frame = { pieces: [], bytes: 0, payload: [] }
 
 /** Receives the events of a channel. `InboundConnection` and `OutboundConnection` implement it. */
 export interface ChannelOwner {
@@ -46,20 +43,11 @@ export class Channel {
   readonly #connection: Connection
   readonly #options: ChannelOptions
   readonly #decoder: PeerFrameDecoder
-  readonly #queue: Frame[] = []
-  /**
-   * The index of the first frame that was not sent. An index is used because shifting a queue of thousands would be
-   * slow.
-   */
-  #head = 0
-  /** What is left of the frame that is being written. */
-  #rest: Buffer[] = []
-  readonly #unsent = new UnsentBuffers()
-  /** The number of bytes that the socket has been given. */
-  #writtenBytes = 0
-  /** The number of bytes that the socket has not been given yet. */
+  /** The frames that have not begun, and their size. */
+  readonly #queue = new Deque<Frame>()
   #queuedBytes = 0
-  #isSocketFull = false
+  /** What is left of the frame that is being written. */
+  readonly #rest: SendQueue
   #wasFull = false
   #state: 'open' | 'ending' | 'closed' = 'open'
   #closeReason: { reason: string; fault: Faulted | null } | null = null
@@ -72,6 +60,7 @@ export class Channel {
     this.remote = connection.remote
     this.#connection = connection
     this.#options = options
+    this.#rest = new SendQueue(connection, Buffer.allocUnsafe)
     this.#decoder = new PeerFrameDecoder(handshakeFrameBytesMax, options.buffers ?? unpooledBuffers)
     this.heardMs = this.drainedMs = options.clock.monotonic()
     connection.onData = (chunk) => this.#received(chunk)
@@ -87,7 +76,7 @@ export class Channel {
 
   /** Bytes that wait to be sent. */
   get waitingBytes(): number {
-    return this.#queuedBytes + (this.#isSocketFull ? this.#connection.pendingBytes : 0)
+    return this.#queuedBytes + this.#rest.waitingBytes
   }
 
   get hasCapacity(): boolean {
@@ -107,8 +96,7 @@ export class Channel {
   /** Queues the frame before all others. */
   sendFirst(frame: Frame): void {
     if (this.#state !== 'open') return
-    if (this.#head > 0) this.#queue[--this.#head] = frame
-    else this.#queue.unshift(frame)
+    this.#queue.unshift(frame)
     this.#queuedBytes += frame.bytes
     this.#write()
   }
@@ -158,61 +146,20 @@ export class Channel {
   }
 
   #write(): void {
-    while (!this.#isSocketFull && (this.#rest.length > 0 || this.#maybeBeginFrame())) {
-      const piece = this.#takePiece()
-      for (const { length } of piece) {
-        this.#queuedBytes -= length
-        this.#writtenBytes += length
-      }
-      this.#isSocketFull = !this.#connection.write(piece)
+    this.#rest.flush(pieceBytes)
+    while (!this.#rest.isSocketFull && this.#queue.size > 0) {
+      const { pieces, payload, bytes } = this.#queue.shift() as Frame
+      this.#queuedBytes -= bytes
+      this.#rest.add(pieces, payload)
+      this.#rest.flush(pieceBytes)
     }
-    this.#releaseSent()
-  }
-
-  #releaseSent(): void {
-    this.#unsent.releaseSent(this.#writtenBytes - this.#connection.pendingBytes)
-  }
-
-  /** Moves the next queued frame into `#rest`. Returns whether there was one. */
-  #maybeBeginFrame(): boolean {
-    const next = this.#queue[this.#head]
-    if (next === undefined) {
-      this.#queue.length = this.#head = 0
-      return false
-    }
-    this.#queue[this.#head++] = sentFrame
-    if (next.pieces.length > 1 && next.bytes <= joinedBytesMax) {
-      this.#rest = [Buffer.concat(next.pieces)]
-      releaseAll(next.payload)
-    } else {
-      this.#rest = [...next.pieces]
-      this.#unsent.add(next.payload, this.#writtenBytes + next.bytes)
-    }
-    return true
-  }
-
-  #takePiece(): Buffer[] {
-    let bytes = 0
-    for (const [index, buffer] of this.#rest.entries()) {
-      const left = pieceBytes - bytes
-      if (buffer.length > left) {
-        const piece = [...this.#rest.slice(0, index), buffer.subarray(0, left)]
-        this.#rest = [buffer.subarray(left), ...this.#rest.slice(index + 1)]
-        return piece
-      }
-      bytes += buffer.length
-    }
-    const piece = this.#rest
-    this.#rest = []
-    return piece
   }
 
   #drained(): void {
     this.drainedMs = this.#options.clock.monotonic()
-    this.#isSocketFull = false
-    this.#releaseSent()
+    this.#rest.drained()
     this.#write()
-    if (this.#wasFull && this.#queuedBytes === 0 && this.#state === 'open') {
+    if (this.#wasFull && this.#queuedBytes + this.#rest.queuedBytes === 0 && this.#state === 'open') {
       this.#wasFull = false
       this.#options.owner.queueDrained?.()
     }
@@ -220,9 +167,9 @@ export class Channel {
 
   #closed(socketFault: Faulted | null): void {
     this.#state = 'closed'
-    this.#queue.length = this.#head = this.#queuedBytes = 0
-    this.#rest = []
-    this.#unsent.forget()
+    this.#queue.clear()
+    this.#queuedBytes = 0
+    this.#rest.close()
     const cause = socketFault?.cause
     const socketReason = isError(cause) ? cause.message : 'the other side closed it'
     const { reason, fault } = this.#closeReason ?? { reason: socketReason, fault: null }

@@ -4,14 +4,15 @@ import { Deque } from '../../src/base/deque.ts'
 import fc from '../support/fast-check.ts'
 
 t.test('a deque behaves like an array', async (t) => {
-  const operations = fc.array(fc.constantFrom('push', 'push', 'push', 'shift', 'pop', 'clear'), {
+  const operations = fc.array(fc.constantFrom('push', 'push', 'unshift', 'shift', 'pop', 'clear'), {
     size: 'medium',
   })
   const property = fc.property(operations, (all) => {
     const deque = new Deque<number>()
     const array: number[] = []
     for (const [item, operation] of all.entries()) {
-      if (operation === 'push') for (const queue of [deque, array]) queue.push(item)
+      if (operation === 'push' || operation === 'unshift')
+        for (const queue of [deque, array]) queue[operation](item)
       else if (operation === 'clear') {
         deque.clear()
         array.length = 0

@@ -1,0 +1,85 @@
+import { releaseAll } from '../base/buffer-pool.ts'
+import { Deque } from '../base/deque.ts'
+import type { Connection } from './world.ts'
+
+/** Buffers up to this total size are copied into one, which is cheaper than a call and a vector entry for each. */
+const joinedBytesMax = 16 * 1024
+
+/**
+ * The bytes that wait for a socket. They are written in parts, each when the socket has taken the one before, so that
+ * the progress of a slow reader can be seen. Pooled memory is released when the socket has sent it.
+ */
+export class SendQueue {
+  /** Whether the socket's buffer is full. The owner calls `drained` when it has emptied. */
+  isSocketFull = false
+  /** The bytes that the socket has not been given yet. */
+  queuedBytes = 0
+  #writtenBytes = 0
+  readonly #buffers = new Deque<Buffer>()
+  /** References to pooled memory, each with the value of `#writtenBytes` after its last byte. */
+  readonly #unsent = new Deque<{ readonly references: readonly Buffer[]; readonly until: number }>()
+
+  constructor(
+    readonly connection: Connection,
+    readonly allocate: (bytes: number) => Buffer,
+  ) {}
+
+  /** Bytes that wait for the reader, or for `flush`; 0 while the reader keeps up. */
+  get waitingBytes(): number {
+    return this.queuedBytes + (this.isSocketFull ? this.connection.pendingBytes : 0)
+  }
+
+  /** @param references the pooled memory in `buffers` */
+  add(buffers: readonly Buffer[], references: readonly Buffer[]): void {
+    for (const buffer of buffers) {
+      this.#buffers.push(buffer)
+      this.queuedBytes += buffer.length
+    }
+    if (references.length > 0) this.#unsent.push({ references, until: this.#writtenBytes + this.queuedBytes })
+  }
+
+  /** Writes as much as the socket accepts. */
+  flush(partBytes: number): void {
+    while (!this.isSocketFull && this.queuedBytes > 0)
+      this.isSocketFull = !this.connection.write(this.#take(Math.min(partBytes, this.queuedBytes)))
+    this.#releaseSent()
+  }
+
+  drained(): void {
+    this.isSocketFull = false
+    this.#releaseSent()
+  }
+
+  /** Releases nothing, because a broken socket may still read the buffers. They are garbage-collected instead. */
+  close(): void {
+    this.#buffers.clear()
+    this.#unsent.clear()
+    this.queuedBytes = 0
+    this.isSocketFull = false
+  }
+
+  /** Counts the bytes sent instead of waiting for an idle socket: with TLS, the last write is always still pending. */
+  #releaseSent(): void {
+    const [unsent, sentBytes] = [this.#unsent, this.#writtenBytes - this.connection.pendingBytes]
+    for (; unsent.first !== undefined && unsent.first.until <= sentBytes; unsent.shift())
+      releaseAll(unsent.first.references)
+  }
+
+  #take(bytes: number): Buffer[] {
+    this.queuedBytes -= bytes
+    this.#writtenBytes += bytes
+    const part: Buffer[] = []
+    for (let left = bytes; left > 0; ) {
+      const next = this.#buffers.shift() as Buffer
+      if (next.length > left) this.#buffers.unshift(next.subarray(left))
+      part.push(next.length > left ? next.subarray(0, left) : next)
+      left -= next.length
+    }
+    if (part.length === 1 || bytes > joinedBytesMax) return part
+    const joined = this.allocate(bytes)
+    let at = 0
+    for (const buffer of part) at += buffer.copy(joined, at)
+    this.#unsent.push({ references: [joined], until: this.#writtenBytes })
+    return [joined]
+  }
+}
