@@ -1,4 +1,4 @@
-// @integration simulates 32 clusters, which takes about ten seconds
+// @smoke the table of guarantees in docs/concepts.md
 /**
  * What a failure can lose: one test for each cell of the table in docs/concepts.md.
  *
