@@ -18,7 +18,7 @@ import type { LogEntries } from './log-entries.ts'
 import type { ReplicaSettings } from './replica.ts'
 import type { SyncContext, SyncTask } from './sync-queue.ts'
 
-/** Called when a sync has finished. `truncations` is `Raft.truncations` from when the sync began. */
+/** Called when a sync has finished. `truncations` counts those that the log had carried out when it began. */
 type OnDurable = (position: number, truncations: number) => void
 
 const shortageRetryMs = 500
@@ -35,6 +35,8 @@ export class LogSync implements SyncTask {
   #markEnd = 0
   /** The offset up to which the last sync has reached. */
   #syncedEnd: number
+  /** `Raft.truncations`, as far as the log has carried them out. The core is ahead of it until the end of a turn. */
+  #truncations: number
   #isFlushScheduled = false
   #isFlushDue = false
   #isRetryScheduled = false
@@ -53,6 +55,7 @@ export class LogSync implements SyncTask {
     this.#isRequired = context.requiredFiles.has('barrier')
     this.#settings = settings
     this.#syncedEnd = log.offsetAt(log.durablePosition)
+    this.#truncations = raft.truncations
   }
 
   configure(settings: ReplicaSettings): void {
@@ -76,7 +79,9 @@ export class LogSync implements SyncTask {
     this.#markEnd = end
   }
 
+  /** Both the core and the log were truncated or reset to `position`. */
   truncated(position: number): void {
+    this.#truncations = this.#raft.truncations
     this.#markEnd = Math.min(this.#markEnd, position)
     this.#syncedEnd = Math.min(this.#syncedEnd, this.#log.end)
   }
@@ -143,7 +148,7 @@ export class LogSync implements SyncTask {
 
   async #run(): Promise<void> {
     const log = this.#log
-    const { truncations } = this.#raft
+    const truncations = this.#truncations
     this.#isFlushDue = false
     try {
       const position = await log.sync()

@@ -795,10 +795,10 @@ export class QuorumMember implements Replica, HostedMember {
       this.#fail(error)
       return
     }
-    this.#sync.truncated(position)
     this.#startAdvances.reset()
     this.#report('info', 'replica.installed', `the log was replaced and begins at offset ${this.log.start}`)
     this.step({ type: 'reset', position, positionEpoch, membership })
+    this.#sync.truncated(position)
   }
 
   // Failing and closing

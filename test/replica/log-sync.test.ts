@@ -1,5 +1,8 @@
 /** When a log is synced: group commit, flush.messages and flush.ms. */
 import t from 'tap'
+import { nextTurn } from '../../src/io/waiting.ts'
+import type { LogEntries } from '../../src/replica/log-entries.ts'
+import { batchAt } from '../log/fixture.ts'
 import { Broker, holdSyncs, propose, synced } from './fixture.ts'
 
 t.test('what arrives during a sync shares the next: group commit', async (t) => {
@@ -136,3 +139,42 @@ t.test(
     t.ok(required.has('barrier'))
   },
 )
+
+t.test('a sync between the arrival of a truncation and the end of that turn does not count', async (t) => {
+  const durable: number[] = []
+  const broker = new Broker({
+    settings: { syncsInFlightMax: 1 },
+    send(_from, _to, messages) {
+      for (const { message } of messages) if (message.type === 'appendReply') durable.push(message.durable)
+    },
+  })
+  const follower = await broker.open('t-0', [1, 2, 3])
+  const receive = (epoch: number, from: number, until: number, entries: LogEntries) =>
+    follower.receive(epoch, {
+      ...{ type: 'appendRequest', epoch, from, fromEpoch: from === 0 ? 0 : 2, entries },
+      ...{ epochRanges: [{ epoch, until }], highWatermark: 0, attempt: 0 },
+    })
+  // Each leader's id equals its epoch.
+  const epochStart = (epoch: number, position: number) =>
+    ({ mark: { kind: 'epochStart', leaderId: epoch }, position, offset: 0, epoch }) as const
+  receive(2, 0, 1, { marks: [epochStart(2, 0)], batches: [] })
+  await broker.clock.advance(0)
+
+  // The follower's sync waits behind that of another log, while a checkpoint leaves it nothing to do.
+  let endOtherSync = (): void => {}
+  broker.host.syncs.request({ sync: () => new Promise((resolve) => (endOtherSync = resolve)) })
+  receive(2, 1, 3, { marks: [], batches: [batchAt(0, 2), batchAt(1, 2)] })
+  await broker.clock.advance(0)
+  await follower.log.shortenRecovery(true)
+  await broker.clock.advance(0)
+
+  durable.length = 0
+  const disk = holdSyncs(broker)
+  receive(3, 1, 3, { marks: [epochStart(3, 1)], batches: [batchAt(0, 3)] })
+  endOtherSync()
+  await nextTurn({ soon: setImmediate })
+  await broker.clock.advance(0)
+  t.notOk(durable.includes(3), 'the new entries are not reported as durable before their sync')
+  await disk.release()
+  t.equal(durable.at(-1), 3)
+})
