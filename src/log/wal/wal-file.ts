@@ -1,5 +1,5 @@
 /** One file of the write-ahead log: `<generation, 20 digits>-<id in hex>.wal`. */
-import type { File } from '../../io/world.ts'
+import type { File, Random } from '../../io/world.ts'
 import type { FilePool } from '../files/file-pool.ts'
 import { offsetName } from '../files/names.ts'
 import { Preallocation } from '../segment/preallocation.ts'
@@ -9,8 +9,16 @@ const namePattern = /^(\d{20})-([0-9a-f]{16})\.wal$/
 /** The limits for preallocating zeros ahead of the frames, in a file that is used for the first time. */
 const zerosAhead = { bytesMin: 0, bytesMax: 1_048_576 }
 
-/** The id of a file that waits for its next use. No frame has it. */
-const spareId = Buffer.alloc(fileIdBytes)
+/**
+ * The id of a file that waits for its next use begins with this many zero bytes. The rest stays random: 0.4 reads such a
+ * file, and with a predictable id the bytes of a record could pass for a frame.
+ */
+const spareZeros = 4
+
+/** A random id that is not that of a spare file. */
+export function newFileId(random: Random): Buffer {
+  return random.bytes(fileIdBytes).fill(1, 0, 1)
+}
 
 export interface WalFileName {
   /** A sequence number that orders the files. */
@@ -68,7 +76,7 @@ export class WalFile {
 
   /** Reads the file of an earlier process, and keeps its batches in memory until `unload`. @throws Faulted */
   async load(): Promise<void> {
-    if (this.id.equals(spareId)) return
+    if (this.id.readUIntBE(0, spareZeros) === 0) return
     this.#end = this.#file.size()
     this.#loaded = await this.#read()
     for (const name of this.#loaded.names) this.holders.add(name)
@@ -98,7 +106,7 @@ export class WalFile {
 
   /** Renames a file that no log needs, so that `load` skips it. It does no harm if a power loss undoes that. @throws Faulted */
   markAsSpare(): void {
-    this.reuse({ generation: this.#name.generation, id: spareId })
+    this.reuse({ generation: this.#name.generation, id: Buffer.from(this.id).fill(0, 0, spareZeros) })
   }
 
   /** Writes and syncs a frame. @throws Faulted */

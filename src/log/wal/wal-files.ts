@@ -6,8 +6,8 @@ import { Faulted } from '../../base/errors.ts'
 import type { Disk, Random } from '../../io/world.ts'
 import type { FilePool } from '../files/file-pool.ts'
 import type { SharedSpace } from '../shared-space.ts'
-import { fileIdBytes, type WalBatch } from './frames.ts'
-import { parseWalFileName, WalFile } from './wal-file.ts'
+import type { WalBatch } from './frames.ts'
+import { newFileId, parseWalFileName, WalFile } from './wal-file.ts'
 import { WalMarkers } from './wal-markers.ts'
 
 /** With this many files in use, logs sync their own segments until a checkpoint has freed one. */
@@ -128,7 +128,7 @@ export class WalFiles {
     const hasSpace = Math.min(space?.spareBytes ?? Infinity, disk.freeBytes(dataDir)) >= filesMax * fileBytes
     if (spare === null && (this.#inUse.length >= filesMax || !hasSpace)) return null
 
-    const name = { generation: this.#nextGeneration++, id: random.bytes(fileIdBytes) }
+    const name = { generation: this.#nextGeneration++, id: newFileId(random) }
     const file = spare ?? new WalFile(files, this.#directory, name, 'create')
     this.#spare = null
     this.#active = file

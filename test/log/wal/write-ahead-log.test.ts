@@ -314,3 +314,20 @@ t.test('a file that cannot be removed fails neither the stop nor the next start'
     t.same(await store.problemsAfterPowerLoss(), [])
   }),
 )
+
+t.test(
+  'the id of a spare file is not predictable, because 0.4 searches its records for frames',
+  async (t) => {
+    const ids = new Set<string | undefined>()
+    for (const seed of [1, 2]) {
+      await withStore({ seed }, async (store) => {
+        await store.rest()
+        ids.add(store.walPaths[0]?.split('-')[1])
+        store.bench.kill()
+        await store.start()
+        t.equal(store.walReads, 0)
+      })
+    }
+    t.equal(ids.size, 2)
+  },
+)
