@@ -111,7 +111,6 @@ export async function alterConfigs(
   })
 }
 
-/** Only the broker itself knows its own configs. */
 /** Returns a positive number from the configs; null if the brokers lack that config, or do not tell it. */
 export async function numericConfig(
   cluster: Cluster,
@@ -122,6 +121,7 @@ export async function numericConfig(
   return Number(entries?.[0]?.value) || null
 }
 
+/** Only the broker itself knows its own configs. */
 function targetOf(resource: ConfigResource): RequestTarget {
   checkOptions('resource', resource, ['type', 'name'])
   if (!Object.hasOwn(resourceTypes, resource.type))

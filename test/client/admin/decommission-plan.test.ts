@@ -120,3 +120,20 @@ t.test('a partition that has returned moves to a broker that was not tried', asy
   const returned = { topic: 'orders', partition: 0, replicas: [1, 2, 4], avoided: [5] }
   t.match(planDecommission(4, brokers, [returned, ...placed('other', [3], [3])]), [{ to: [1, 2, 3] }])
 })
+
+t.test('a replica waits for the disk space that moves within its host will free', async (t) => {
+  const plan = (hostName: string, hardLimit: number, partitions: PlanPartition[]) =>
+    planDecommission(
+      1,
+      [
+        { ...broker(1), hostName: 'a' },
+        { ...broker(2), hostName, space: { softLimit: -1, hardLimit, excess: 0 } },
+      ],
+      partitions.map((one) => ({ ...one, bytes: 100 })),
+    )
+  const three = placed('a', [1], [1], [1])
+  t.equal(plan('a', 250, three).length, 2)
+  t.strictSame(plan('a', 50, [...three, { topic: 'moved', partition: 0, replicas: [2], avoided: [2] }]), [])
+  t.throws(() => plan('a', 50, three), /disk space/, 'no move can begin')
+  t.throws(() => plan('b', 250, three), /disk space/, 'a move to another host frees nothing there')
+})
