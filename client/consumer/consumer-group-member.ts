@@ -28,6 +28,9 @@ import { byTopicId } from './topic-names.ts'
 const unsettledIntervalMs = 500
 const int32Max = 2 ** 31 - 1
 
+/** Kafka's defaults for a group. */
+const defaultTiming = { intervalMs: 5_000, sessionMs: 45_000 }
+
 export class ConsumerGroupMember implements Member, HeartbeatSender {
   readonly #cluster: Cluster
   readonly #settings: ConsumerSettings
@@ -38,8 +41,8 @@ export class ConsumerGroupMember implements Member, HeartbeatSender {
   readonly #session: MemberSession
   readonly #reconciler: Reconciler
   readonly #pollWatch: PollWatch
-  /** The group's settings as far as they are known; at first Kafka's defaults. */
-  readonly #timing = { intervalMs: 5_000, sessionMs: 45_000 }
+  /** The group's settings as far as they are known. `intervalMs` is the longest so far, and 0 before the first. */
+  readonly #timing = { intervalMs: 0, sessionMs: defaultTiming.sessionMs }
   #reportedVersion = -1
   /** The member epoch in which the coordinator had nothing more to assign to this member. */
   #completeEpoch = -1
@@ -128,7 +131,8 @@ export class ConsumerGroupMember implements Member, HeartbeatSender {
       this.#membership.generationId = this.#session.epoch
       const { version } = this.#reconciler
       if (outcome.assignment !== null) this.#reconciler.assign(outcome.assignment)
-      this.#renewSession()
+      this.#learnTiming(outcome.assignment === null && this.#reconciler.owned.length > 0)
+      this.#listener.sessionRenewed(this.#timing.sessionMs)
       this.#settings.extension?.heartbeatSucceeded?.()
       if (this.#reconciler.version !== version) this.#settings.extension?.rebalancing?.()
     }
@@ -139,18 +143,19 @@ export class ConsumerGroupMember implements Member, HeartbeatSender {
   /**
    * Heartbeats report their interval, but not the session timeout. The member looks that up only when the interval
    * shows that the settings have changed, because few consumers may describe configs, and brokers log each denial.
+   * @param isSettled whether it has partitions and got no new ones. Until then, a coordinator may shorten the interval
    */
-  #renewSession(): void {
+  #learnTiming(isSettled: boolean): void {
     const timing = this.#timing
-    if (timing.intervalMs !== this.#session.intervalMs) {
-      timing.intervalMs = this.#session.intervalMs
-      timing.sessionMs = Math.max(timing.sessionMs, 3 * timing.intervalMs)
-      const group = { type: 'group', name: this.#membership.groupId } as const
-      void numericConfig(this.#cluster, group, 'consumer.session.timeout.ms').then((sessionMs) => {
-        timing.sessionMs = sessionMs ?? timing.sessionMs
-      })
-    }
-    this.#listener.sessionRenewed(timing.sessionMs)
+    const { intervalMs } = this.#session
+    if (intervalMs <= timing.intervalMs || (intervalMs < defaultTiming.intervalMs && !isSettled)) return
+    timing.intervalMs = intervalMs
+    if (intervalMs === defaultTiming.intervalMs) return
+    timing.sessionMs = Math.max(timing.sessionMs, 3 * timing.intervalMs)
+    const group = { type: 'group', name: this.#membership.groupId } as const
+    void numericConfig(this.#cluster, group, 'consumer.session.timeout.ms').then((sessionMs) => {
+      timing.sessionMs = sessionMs ?? timing.sessionMs
+    })
   }
 
   #losePartitions(): Promise<void> {

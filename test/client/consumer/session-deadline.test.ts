@@ -1,6 +1,8 @@
 /** Members that cannot reach their coordinator, while they still have fetched records. */
 import t from 'tap'
 import type { Client, Consumer, ConsumerOptions } from '../../../client/client.ts'
+import { Cluster } from '../../../client/connection/cluster.ts'
+import { DescribeConfigs } from '../../../src/protocol/apis/describe-configs.ts'
 import { hostOf } from '../../support/machine.ts'
 import { SimulatedCluster, values } from '../../support/simulated-cluster.ts'
 
@@ -101,3 +103,19 @@ t.test('a cooperative member continues during a rebalance that lasts longer than
     t.ok(handled.length > before)
   })
 })
+
+t.test('with default settings, members do not describe the configs of their group', (t) =>
+  SimulatedCluster.run({ brokers: 1, settings: { 'offsets.topic.num.partitions': 1 } }, async (cluster) => {
+    await cluster.start()
+    const { request } = Cluster.prototype
+    const requests = t.capture(Cluster.prototype, 'request', request)
+    await cluster.withClient(async (client) => {
+      await client.admin().createTopics([{ name: 'jobs', partitions: 2 }])
+      for (let members = 0; members < 2; members++) {
+        void client.consumer({ ...group, ...protocols.consumer }).run(() => {})
+        await cluster.pass(12_000)
+      }
+    })
+    t.equal(requests().filter(({ args }) => args[1] === DescribeConfigs).length, 0)
+  }),
+)
