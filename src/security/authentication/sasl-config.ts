@@ -115,13 +115,16 @@ function loginOptions({ settings, disk, listener, view }: JaasSources, module: s
       )
   } else if (path !== '') {
     const section = serverSection(disk, path, listener)
-    if (section === undefined && text === '')
+    // The general setting is no fallback: it may be meant for a client, or hold passwords that the file has replaced.
+    const hasFallback = text !== '' && setting !== 'sasl.jaas.config'
+    if (section === undefined && !hasFallback)
       throw invalidSetting(
         jaasFileSetting,
         `names ${path}, which has no section KafkaServer or ${sectionNameOf(listener)}`,
       )
     modules = section ?? []
-    if (text.includes(module) && !modules.some(({ name }) => name === module)) modules = inline()
+    if (hasFallback && text.includes(module) && !modules.some(({ name }) => name === module))
+      modules = inline()
   }
   // Of several modules with the same option, Kafka takes the first.
   return new Map(

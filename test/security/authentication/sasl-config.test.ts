@@ -64,14 +64,28 @@ t.test(
   },
 )
 
-t.test('a setting without a mechanism applies where the JAAS file lacks the login module', async (t) => {
-  const inline = `${plainModule} required user_cät="pw";`
+t.test("only a listener's own setting applies where the JAAS file lacks the login module", async (t) => {
   const scramOnly = `KafkaServer { ${kafkaSecurity}.scram.ScramLoginModule required; };`
-  for (const name of [`${own}.sasl.jaas.config`, 'sasl.jaas.config']) {
-    const settings = { ...jaasFile, 'sasl.enabled.mechanisms': 'PLAIN,SCRAM-SHA-256', [name]: inline }
-    t.same(await usersOf('SASL_PLAINTEXT', settings, section('KafkaServer', 'ann')), ['ann'])
-    for (const file of [scramOnly, section('Client', 'ann')])
-      t.same(await usersOf('SASL_PLAINTEXT', settings, file), ['cät'])
+  const usersWith = (name: string, file: string) =>
+    usersOf(
+      'SASL_PLAINTEXT',
+      {
+        ...jaasFile,
+        'sasl.enabled.mechanisms': 'PLAIN,SCRAM-SHA-256',
+        [name]: `${plainModule} required user_cät="pw";`,
+      },
+      file,
+    )
+  const unsignedTokens = {
+    ...jaasFile,
+    'sasl.enabled.mechanisms': 'OAUTHBEARER',
+    'sasl.jaas.config': `${kafkaSecurity}.oauthbearer.OAuthBearerLoginModule required unsecuredLoginStringClaim_sub="a";`,
+  }
+  t.same(await usersWith(`${own}.sasl.jaas.config`, section('KafkaServer', 'ann')), ['ann'])
+  for (const file of [scramOnly, section('Client', 'ann')]) {
+    t.same(await usersWith(`${own}.sasl.jaas.config`, file), ['cät'])
+    await t.rejects(usersWith('sasl.jaas.config', file), { code: 'INVALID_CONFIG' })
+    await t.rejects(usersOf('SASL_PLAINTEXT', unsignedTokens, file), { code: 'INVALID_CONFIG' })
   }
 })
 
