@@ -51,9 +51,9 @@ export function contentBytes(content: WrittenContent, fallback: ContentEncoding 
   }
 }
 
-/** Whether null stands for its JSON text. Where it has replaced other content, it is a tombstone. */
+/** Whether null stands for its JSON text. Only the original bytes tell that from content that was set to null. */
 const isJsonNull = ({ members, part, original }: WrittenContent): boolean =>
-  members.encoding(`${part}Encoding`) === 'json' && String(original ?? 'null').trim() === 'null'
+  members.encoding(`${part}Encoding`) === 'json' && original?.toString().trim() === 'null'
 
 /** Returns the JSON without whitespace, and with its numbers as they were written. @throws InvalidRecord */
 export function compactJsonOf({ members, part, shown }: WrittenContent): string {

@@ -35,6 +35,9 @@ export interface ContentDefaults {
 
 export type RecordDefaults = Readonly<Partial<Record<Part | 'header', ContentDefaults>>>
 
+/** A record that still has its offset is a copy. Without it, a program has derived a new record from one that it read. */
+type DecodedUse = 'copy' | 'derived'
+
 /** JSON that becomes bytes once its schema is known. */
 export interface DecodedContent {
   readonly part: Part
@@ -45,6 +48,8 @@ export interface DecodedContent {
   readonly original: Buffer | undefined
   /** Not null if a header keeps naming the schema. */
   readonly framing: Framing | null
+  /** Of content that HTTP or the console has decoded. */
+  readonly use: DecodedUse | null
 }
 
 export type ParsedContent = Buffer | null | DecodedContent
@@ -107,6 +112,9 @@ function partOf(
   if (message !== undefined && id === undefined && !hasSchema)
     members.fail(`${part}Message`, `needs ${part}SchemaId`)
   if (shown === undefined || isBinary(content)) return contentBytes(content)
+  const use = useOf(content)
+  if (use === 'derived' && defaults.encoding === 'json' && !hasSchema)
+    return contentBytes({ ...content, encoding: 'json', original: undefined })
   const isDecoded =
     encoding === 'schema' || (encoding === undefined && id === undefined && original !== undefined)
   const named = isDecoded ? framingOf(part, original ?? Buffer.alloc(0), headers) : null
@@ -118,7 +126,12 @@ function partOf(
   const json = isJsonText
     ? String(contentBytes({ ...content, original: undefined, encoding: defaults.encoding ?? 'json' }))
     : compactJsonOf(content)
-  return { part, json, schema, message, original, framing: hasSchema ? null : framing }
+  return { part, json, schema, message, original, framing: hasSchema ? null : framing, use }
+}
+
+function useOf({ members, encoding, original }: WrittenContent): DecodedUse | null {
+  if (encoding !== 'schema' || original === undefined) return null
+  return (members.json.offset ?? null) === null ? 'derived' : 'copy'
 }
 
 /** Whether the record says that the content stands for its bytes, to which no schema applies. */
@@ -152,11 +165,13 @@ function headersOf(
 
 /** Reuses the original bytes, unless the JSON was edited or the schema differs. @throws InvalidRecord */
 export function serializeContent(
-  { part, json, message, original, framing }: DecodedContent,
+  { part, json, message, original, framing, use }: DecodedContent,
   codec: ValueCodec,
-): Buffer {
+): Buffer | null {
   const isSameSchema = original !== undefined && (framing !== null || codec.owns(original))
   if (isSameSchema && isUnedited(json, () => codec.decode(framing?.framed ?? original))) return original
+  // Content that was set to null is a tombstone. A different schema cannot detect the edit, so a copy keeps its null.
+  if (json === 'null' && (use === 'derived' || (use === 'copy' && isSameSchema))) return null
   try {
     if (framing === null) return codec.encode(json, message)
     return codec.encode(json, codec.messageOf(framing.framed)).subarray(framing.addedBytes)

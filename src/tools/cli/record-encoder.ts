@@ -88,7 +88,7 @@ export class RecordEncoder {
       timestamp,
       topic = this.#topic,
     } = parseJsonRecord(json, { key: defaultsOf('key'), value: defaultsOf('value') })
-    const serialize = async (content: DecodedContent): Promise<Buffer> => {
+    const serialize = async (content: DecodedContent): Promise<Buffer | null> => {
       const { part, schema = 0 } = content
       return serializeContent(
         content,

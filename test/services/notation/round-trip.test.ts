@@ -261,3 +261,34 @@ t.test('records of a different cluster get the declared subject and partitions',
   await post('foreign', lines[0] ?? '', '?repartition=true&valueSubject=avro')
   t.hasStrict(await stored('foreign'), [{ value: hex('0000000001040261') }])
 })
+
+/** Reads a record over HTTP, and posts it without its offset. Resolves with the stored value. */
+async function reposted(value: Buffer, encoding: string, edit: object, query: string) {
+  const { offset } = await producer.send({ topic: 'edited', partition: 0, value })
+  const read = JSON.parse(await get(`/api/topics/edited/records?encoding=${encoding}`)) as {
+    offset: number
+  }[]
+  const found = read.find((one) => one.offset === offset)
+  await post('edited', JSON.stringify({ ...found, offset: undefined, ...edit }), query)
+  return (await stored('edited')).at(-1)?.value
+}
+
+t.test('a value that was read and then set to null is a tombstone', async (t) => {
+  const cleared = { value: null }
+  t.equal(await reposted(Buffer.from('"a"'), 'json', cleared, '?encoding=json'), null)
+  for (const query of ['', '?encoding=json', '?valueSubject=avro', '?valueSubject=json'])
+    t.equal(await reposted(hex('0000000001040261'), 'schema', cleared, query), null, query)
+  for (const value of [Buffer.from('null'), hex('000000000100')])
+    t.strictSame(
+      await reposted(value, value[0] === 0 ? 'schema' : 'json', {}, ''),
+      value,
+      'unless it was null',
+    )
+})
+
+t.test('encoding=json stores the decoded value of a new record as JSON', async (t) => {
+  const avro = hex('0000000001040261')
+  t.strictSame(await reposted(avro, 'schema', {}, '?encoding=json'), Buffer.from('"a"'))
+  t.strictSame(await reposted(avro, 'schema', {}, '?encoding=json&valueSubject=avro'), avro)
+  t.strictSame(await reposted(avro, 'schema', { offset: 0 }, '?encoding=json'), avro)
+})

@@ -250,7 +250,7 @@ function restoringMembers(
   if (field.truncated === true) return `,"${part}Truncated":true`
   const { encoding, text, schemaId, message } = field
   const isExact = restoresBytes(field, bytes)
-  const isEvident = encoding === 'text' ? asked !== 'json' : encoding === 'json' && !/^("|null)/.test(text)
+  const isEvident = encoding === 'text' ? asked !== 'json' : encoding === 'json' && !text.startsWith('"')
   if (isExact && isEvident) return ''
   const more = {
     [`${part}Encoding`]: encoding,
@@ -264,7 +264,7 @@ function restoringMembers(
 /** A value with a schema is not serialized again to find out, because its validation may take long. */
 function restoresBytes({ encoding, text }: Field, bytes: Buffer): boolean {
   if (encoding === 'text') return !text.includes('\ufffd') || isUtf8(bytes)
-  if (encoding === 'json') return isUnedited(bytes.toString(), () => text)
+  if (encoding === 'json') return text !== 'null' && isUnedited(bytes.toString(), () => text)
   return encoding === 'base64' || encoding === 'hex'
 }
 
