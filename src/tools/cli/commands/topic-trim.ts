@@ -41,7 +41,7 @@ async function trimTopic(cluster: Cluster, topic: string, before: Position, flag
   const obstacle =
     described?.isInternal || topic === schemasTopicName
       ? 'the brokers or the schema registry maintain it'
-      : emptyingObstacle(await cleanupPolicies(admin, topic))
+      : await policyObstacle(admin, topic)
   if (obstacle !== null) throw new CommandError(`no records of topic ${topic} were deleted: ${obstacle}`)
   const all = described?.partitions.map(({ index }) => index) ?? []
   const missing = flags.partition?.find((partition) => !all.includes(partition))
@@ -60,15 +60,14 @@ async function trimTopic(cluster: Cluster, topic: string, before: Position, flag
   await printTrims(trims, flags)
 }
 
-/** Deleting records needs no right to read the configs. Without it, the broker alone applies the policy. */
-async function cleanupPolicies(admin: Admin, name: string): Promise<string[]> {
+/** The policy must be known, because a broker lets DeleteRecords remove records that no snapshot covers. */
+async function policyObstacle(admin: Admin, name: string): Promise<string | null> {
   try {
     const [policy] = await admin.describeConfigs({ type: 'topic', name }, ['cleanup.policy'])
-    return policy?.value?.match(/\w+/g) ?? []
+    return emptyingObstacle(policy?.value?.match(/\w+/g) ?? [])
   } catch (error) {
     if (!(error instanceof KafkaError) || error.code !== 'TOPIC_AUTHORIZATION_FAILED') throw error
-    printWarning(`without DescribeConfigs on topic ${name}, it is not checked whether it has snapshots`)
-    return []
+    return 'its cleanup policy may forbid that, and you may not read it. Ask for DescribeConfigs on the topic'
   }
 }
 

@@ -1,0 +1,24 @@
+import t from 'tap'
+import { runTopicTrim } from '../../../../src/tools/cli/commands/topic-trim.ts'
+import { clientFor, clusterFor } from '../../../testkit/embedded/fixture.ts'
+
+t.test('a snapshot topic keeps its records when its policy may not be read', async (t) => {
+  const cluster = await clusterFor(t, {
+    topics: [{ name: 'state', configs: { 'cleanup.policy': 'snapshot' } }],
+    settings: {
+      'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+      'allow.everyone.if.no.acl.found': true,
+    },
+  })
+  const client = clientFor(t, cluster)
+  const admin = client.admin()
+  await client.producer().send({ topic: 'state', key: 'a', value: 'b' })
+  await admin.createAcls([
+    { resourceType: 'Topic', resourceName: 'state', principal: 'User:*', operation: 'Delete' },
+  ])
+  await t.rejects(
+    runTopicTrim('state', 'end', { bootstrap: cluster.bootstrap.join(), yes: true }),
+    /no records .* were deleted: .*DescribeConfigs/,
+  )
+  t.match(await admin.listOffsets([{ topic: 'state', partition: 0, at: 'beginning' }]), [{ offset: 0 }])
+})
