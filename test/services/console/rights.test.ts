@@ -15,15 +15,13 @@ t.test('a user with few rights is offered only what the broker would allow', { s
   for (const name of ['orders', 'mails', 'failed']) await admin('POST', '/api/topics', { name })
   await admin('POST', '/subjects/orders-value/versions', { schema: '"string"' })
   await admin('POST', '/api/groups/billing/reset-offsets', { to: 'end', topics: ['orders'] })
-  await secured.client
-    .producer()
-    .sendAll(
-      ['orders', 'mails'].map((topic) => ({
-        topic: 'failed',
-        value: 'a',
-        headers: failureHeaders({ topic }),
-      })),
-    )
+  await secured.client.producer().sendAll(
+    ['orders', 'mails'].map((topic) => ({
+      topic: 'failed',
+      value: 'a',
+      headers: failureHeaders({ topic }),
+    })),
+  )
   await secured.allow('alice', [
     onTopic('Read', 'orders'),
     onTopic('Read', 'failed'),
