@@ -2,6 +2,7 @@
  * KAFKA_BROKERS and SCHEMA_REGISTRY_URL are often exported for an application, not for the command line. So a change is
  * refused when the user could also mean a different target: that of the context, or one at the default address.
  */
+import type { ClusterMetadata, TopicMetadata } from '../../../../client/connection/metadata.ts'
 import { messageOf } from '../../../base/errors.ts'
 import type { Environment } from '../../../config/properties.ts'
 import type { CommandConfig } from '../command-config/command-config.ts'
@@ -10,11 +11,10 @@ import { addressesIn, isStartedByRun, standingContext } from './cluster-choice.t
 import { ContextDirectory } from './directory.ts'
 import { readContext } from './read-context.ts'
 
-export interface TargetIdentity {
+/** The id alone is not enough: many container images and compose files have a fixed one, and a copied disk keeps it. */
+export interface TargetIdentity extends Partial<Pick<ClusterMetadata, 'brokers' | 'topics'>> {
   /** Null when the target does not tell. */
   readonly clusterId: string | null
-  /** By name. They tell clusters with the same id apart: many container images and compose files have a fixed one. */
-  readonly topicIds?: ReadonlyMap<string, string>
 }
 
 /** Clusters, or registries. */
@@ -90,7 +90,21 @@ async function ofContext(
 const overlap = (one: string, other: string): boolean =>
   addressesIn(one).some((address) => addressesIn(other).includes(address))
 
-function isSameTarget(one: TargetIdentity | null, other: TargetIdentity | null): boolean {
-  if (!one?.clusterId || one.clusterId !== other?.clusterId) return false
-  return [...(one.topicIds ?? [])].every(([name, id]) => id === (other.topicIds?.get(name) ?? id))
+/** Each listener advertises its own addresses. Where they differ, the topics must show that the cluster is the same. */
+function isSameTarget(chosen: TargetIdentity | null, other: TargetIdentity | null): boolean {
+  if (!chosen?.clusterId || chosen.clusterId !== other?.clusterId) return false
+  const topics = [...(chosen.topics?.values() ?? [])]
+  const shared = topics.filter(({ name }) => other.topics?.has(name))
+  if (shared.some(({ name, topicId }) => topicId !== other.topics?.get(name)?.topicId)) return false
+  if (topics.length === 0 || overlap(brokersOf(chosen), brokersOf(other))) return true
+  return (
+    shared.length > 0 && shared.every((topic) => epochsOf(topic) === epochsOf(other.topics?.get(topic.name)))
+  )
 }
+
+const brokersOf = ({ brokers = [] }: TargetIdentity): string =>
+  brokers.map(({ host, port }) => `${host}:${port}`).join()
+
+/** A copy of a cluster has the same topic ids, but holds its own elections. */
+const epochsOf = (topic: TopicMetadata | undefined) =>
+  topic?.partitions.map(({ leaderEpoch }) => leaderEpoch).join()

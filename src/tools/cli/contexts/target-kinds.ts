@@ -27,8 +27,7 @@ export function clusterTargets(defaultAddress = defaultBootstrap, timeoutMs = id
       try {
         const isFinal = () => !cluster.brokers.hasConnected
         const fetching = cluster.retry('metadata', () => cluster.metadata.fetch(null, false), { isFinal })
-        const { clusterId, topics } = await cluster.scope.withTimeout(fetching, timeoutMs, 'metadata')
-        return { clusterId, topicIds: new Map([...topics].map(([name, { topicId }]) => [name, topicId])) }
+        return await cluster.scope.withTimeout(fetching, timeoutMs, 'metadata')
       } catch (error) {
         if (!(error instanceof KafkaError)) throw error
         // After a handshake, it is a broker that is busy or starting, unless it demands credentials.

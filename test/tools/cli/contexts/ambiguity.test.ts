@@ -1,6 +1,8 @@
 import { once } from 'node:events'
+import { cpSync } from 'node:fs'
 import { createServer as createHttpServer } from 'node:http'
 import { type AddressInfo, connect, createServer, type Server } from 'node:net'
+import { basename } from 'node:path'
 import { pipeline } from 'node:stream'
 import { createServer as createTlsServer } from 'node:tls'
 import t from 'tap'
@@ -10,7 +12,7 @@ import { ContextDirectory } from '../../../../src/tools/cli/contexts/directory.t
 import { clusterTargets, registryTargets } from '../../../../src/tools/cli/contexts/target-kinds.ts'
 import { newDirectory } from '../../../support/directory.ts'
 import { freePort } from '../../../support/ports.ts'
-import { clusterFor } from '../../../testkit/embedded/fixture.ts'
+import { clientFor, clusterFor } from '../../../testkit/embedded/fixture.ts'
 
 async function startOne() {
   const cluster = await clusterFor(t, { http: true, topics: [{ name: 'orders' }] })
@@ -68,12 +70,42 @@ t.test('one target under two addresses is accepted', async (t) => {
 })
 
 t.test('clusters with the same id differ by their topics', async (t) => {
-  const kind = clusterTargets(local.brokers, 60_000)
-  const identify = async (address: string) => ({
-    ...(await kind.identify(address, null)),
-    clusterId: 'fixed',
+  const empty = await clusterFor(t, { http: false })
+  for (const atDefault of [local.brokers, empty.bootstrap.join()]) {
+    const kind = clusterTargets(atDefault, 60_000)
+    const identify = async (address: string) => ({
+      ...(await kind.identify(address, null)),
+      clusterId: 'fixed',
+    })
+    await t.rejects(refuseAmbiguous({ ...kind, identify }, exported), /is a different cluster/)
+  }
+})
+
+t.test('a copy of a running cluster is a different one', async (t) => {
+  const [dataDir, copied] = [newDirectory(t), newDirectory(t)]
+  await using original = await clusterFor(t, { dataDir, http: false, topics: [{ name: 'orders' }] })
+  await clientFor(t, original).producer().send({ topic: 'payments', value: 'a' })
+  cpSync(dataDir, copied, { recursive: true, filter: (path) => !/lock|\.tmp$/.test(basename(path)) })
+  await using copy = await clusterFor(t, { dataDir: copied, http: false })
+  await t.rejects(
+    checkCluster(copy.bootstrap.join(), { KAFKA_BROKERS: original.bootstrap.join() }),
+    /is a different cluster/,
+  )
+})
+
+t.test('one cluster with two listeners is accepted', async (t) => {
+  const [inner, outer] = [`127.0.0.1:${await freePort()}`, `127.0.0.1:${await freePort()}`]
+  const cluster = await clusterFor(t, {
+    http: false,
+    settings: {
+      listeners: `IN://${inner},OUT://${outer}`,
+      'listener.security.protocol.map': 'IN:PLAINTEXT,OUT:PLAINTEXT',
+    },
   })
-  await t.rejects(refuseAmbiguous({ ...kind, identify }, exported), /is a different cluster/)
+  const check = () => checkCluster(cluster.bootstrap.join(), { KAFKA_BROKERS: outer })
+  await t.resolves(check())
+  await clientFor(t, cluster).producer().send({ topic: 'orders', value: 'a' })
+  await t.resolves(check())
 })
 
 t.test('what a command could not use at the default address does not count', async (t) => {
