@@ -29,13 +29,15 @@ export async function confirmOnCluster(question: string, flags: ConfirmFlags & C
     await confirm(`On ${describeChoice(chooseCluster(flags, process.env))}: ${question}`, flags)
 }
 
+/** No person sits at a terminal under CI, but a program such as expect may respond. */
+const ciResponseMs = 5_000
+
 /** Asks before something that cannot be undone. @throws CommandError unless the response is yes */
 export async function confirm(question: string, flags: ConfirmFlags): Promise<void> {
   if (flags.yes === true) return
-  if (process.stdin.isTTY && isCi(process.env))
-    throw new UsageError('nothing was changed: CI is set, so nobody is asked; pass --yes')
+  const signal = process.stdin.isTTY && isCi(process.env) ? AbortSignal.timeout(ciResponseMs) : undefined
   process.stderr.write(`${visible(question)} Type yes to continue: `)
-  for await (const line of createInterface({ input: process.stdin })) {
+  for await (const line of createInterface({ input: process.stdin, signal })) {
     process.stdin.destroy()
     if (line.trim().toLowerCase() === 'yes') return
     throw new CommandError('not confirmed, so nothing was changed')

@@ -13,6 +13,7 @@ import { parseAmount, type Unit, unitAdvice } from '../../base/units.ts'
 import type { HostPort } from '../../config/listeners.ts'
 import { plainValues } from '../../config/plain-values.ts'
 import { brokersPerHostMax } from '../supervisor/layout.ts'
+import { CommandError } from './errors.ts'
 
 export const int32Max = 0x7fffffff
 
@@ -143,7 +144,8 @@ export function collectConfig(
   try {
     return plainValues(collectNameValue(text, previous))
   } catch (error) {
-    throw error instanceof Refused ? new InvalidArgumentError(`The ${error.detail}.`) : error
+    // An invalid config has the same exit code whether the command or the broker rejects it.
+    throw error instanceof Refused ? new CommandError(error.message) : error
   }
 }
 

@@ -71,7 +71,7 @@ t.test('configs have units', async (t) => {
   await run('topic', 'alter', 'kept', '--config', 'retention.bytes=10GiB')
   await t.rejects(
     run('topic', 'alter', 'kept', '--config', 'retention.ms=1M'),
-    /retention.ms.*'1M'.*units: ms, s/,
+    /exit 1: .*INVALID_CONFIG.*retention.ms.*'1M'.*units: ms, s/,
   )
   await t.rejects(run('topic', 'create', 'u', '--config', 'retention.bytes=1G'), /'1G'.*units: B, kB/)
   t.hasStrict(await json('topic', 'describe', 'kept'), [
