@@ -19,6 +19,15 @@ export class UsageError extends CommandError {
   override readonly exitCode = exitCodes.usage
 }
 
+/** A command needs a schema registry, and has no address for one. */
+export class NoRegistry extends UsageError {
+  constructor(reason = 'no registry is configured') {
+    super(
+      `${reason}: schemas need --registry URL, SCHEMA_REGISTRY_URL, or a registry in the settings of --context or --command-config`,
+    )
+  }
+}
+
 /** A line of the input cannot become a record. The message does not have its number yet. */
 export class InvalidLine extends CommandError {}
 

@@ -7,7 +7,7 @@ import { encryptionRuleOf, parseRuleSet } from '../../services/registry/contract
 import { RegistryError } from '../../services/registry/errors.ts'
 import { loadCodec, type SchemaSource, type ValueCodec } from '../../services/registry/value-codec.ts'
 import type { RegistrySettings } from './command-config/registry-options.ts'
-import { CommandError, UsageError } from './errors.ts'
+import { CommandError, NoRegistry, UsageError } from './errors.ts'
 
 /** A schema does not exist or cannot be used. Other records may still have a usable one. */
 export class UnusableSchema extends CommandError {}
@@ -32,10 +32,7 @@ export class RegistryCodecs {
     try {
       const options = this.#config?.() ?? {}
       const url = this.#url ?? options.url
-      if (url === undefined)
-        throw new UsageError(
-          'schemas need --registry URL, or schema.registry.url in a file for --command-config',
-        )
+      if (url === undefined) throw new NoRegistry()
       this.#registry = new SchemaRegistry({ ...options, url })
       return this.#registry
     } catch (error) {

@@ -19,9 +19,10 @@ import {
   chooseRegistry,
   defaultBootstrap,
   describeChoice,
+  whyNoRegistry,
 } from './contexts/cluster-choice.ts'
 import { ContextDirectory } from './contexts/directory.ts'
-import { CommandError, systemErrorCode, UsageError } from './errors.ts'
+import { CommandError, NoRegistry, systemErrorCode, UsageError } from './errors.ts'
 import { checkAddresses } from './option-values.ts'
 import { printMessage, printWarning } from './terminal.ts'
 
@@ -64,7 +65,7 @@ export async function withClientOptions(
     if (flags.changes === 'cluster') await announceCluster(choice, String(options.bootstrap))
     await command(options, registry)
   } catch (error) {
-    throw toCommandError(error, choice)
+    throw error instanceof NoRegistry ? new NoRegistry(whyNoRegistry(choice)) : toCommandError(error, choice)
   }
 }
 

@@ -226,8 +226,25 @@ export function runSchemaCompatibility(
   return withRegistry(flags, async (registry) => {
     if (flags.set !== undefined) await registry.setCompatibility(subject, flags.set)
     const compatibility = flags.set ?? (await registry.compatibility(subject))
+    if (subject !== null) await warnIfEmpty(registry, subject)
     await (flags.json === true ? printJson({ subject, compatibility }) : print(`${compatibility}\n`))
   })
+}
+
+/** A level may precede a subject's first version, so a registry accepts a misspelled name. */
+async function warnIfEmpty(registry: SchemaRegistry, subject: string): Promise<void> {
+  // A name like :.staging: stands for all subjects of a context.
+  if (/^:\.[^:]*:$/.test(subject)) return
+  try {
+    await registry.versions(subject)
+  } catch (error) {
+    // The command has succeeded, even if its user may not list the versions.
+    if (!(error instanceof RegistryFailed)) throw error
+    if (error.errorCode === errorCodes.noSubject)
+      printMessage(
+        `lograft: warning: ${visible(subject)} has no versions; check its name with lograft schema list`,
+      )
+  }
 }
 
 export function deleteSchemas(

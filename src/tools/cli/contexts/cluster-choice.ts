@@ -60,6 +60,17 @@ export function chooseRegistry(
   return url ? () => ({ url }) : own
 }
 
+/** Says why `chooseRegistry` has found no address; undefined if the user has chosen nothing. */
+export function whyNoRegistry(choice: ClusterChoice): string | undefined {
+  if (choice.by === 'default') return undefined
+  if (choice.by === '--command-config')
+    return `${choice.path} has no schema.registry.url, and --command-config overrides the environment`
+  if (choice.by === '--context')
+    return `context ${choice.context} has no registry, and --context overrides the environment`
+  if ('context' in choice) return `context ${choice.context} has no registry`
+  return `${choice.by} selects the cluster, so no context applies`
+}
+
 export function describeChoice(choice: ClusterChoice): string {
   if (choice.by === 'KAFKA_BROKERS') return `${choice.bootstrap} (KAFKA_BROKERS)`
   if ('context' in choice) return choice.bootstrap ?? `context ${choice.context}`

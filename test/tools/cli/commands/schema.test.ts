@@ -100,3 +100,19 @@ t.test('a registry that responds with the id alone, and compares with one versio
   t.strictSame(await json('check a -', '"int"'), [{ subject: 'a', compatible: false, messages: [] }])
   t.match(await json('check new -', '"int"'), [{ compatible: true }])
 })
+
+t.test('a level for a subject without versions gets a warning', async (t) => {
+  const { run } = commandFor((await clusterFor(t, { http: true })).brokers[0]?.http)
+  t.match(await run('compatibility a --set FULL'), { code: 0, stderr: /warning: a has no versions/ })
+  await run('register a -', order(id))
+  t.notMatch((await run('compatibility a --set FULL')).stderr, /warning/)
+})
+
+t.test('the error for a missing registry says why the context does not apply', async (t) => {
+  const { bootstrap } = await clusterFor(t)
+  const env = { KAFKA_BROKERS: bootstrap.join(), LOGRAFT_CONTEXT: 'prod' }
+  t.match(await lograft(['schema', 'list'], { env }), {
+    code: 2,
+    stderr: /KAFKA_BROKERS .* no context applies.*SCHEMA_REGISTRY_URL.*--context/,
+  })
+})
