@@ -34,6 +34,8 @@ export interface Notation {
   /** Returns null when the type has none, or when the notation ignores it. */
   logicalType(type: ScalarType): LogicalType | null
   scalar(type: ScalarType): Scalar
+  /** Whether a scalar that is being written equals one that `fromBase` has returned. */
+  isSame(read: unknown, given: unknown): boolean
   /** Describes an invalid value in an error message. */
   describe(value: unknown): string
 }
@@ -44,6 +46,7 @@ export function javaScriptNotation(logicalTypes: LogicalTypes, longs: Longs): No
     rejectsUnknownFields: false,
     logicalType,
     describe,
+    isSame: Object.is,
     scalar(type) {
       const logical = logicalType(type)
       if (logical?.codec !== undefined) return logicalScalar(logical.codec)

@@ -15,8 +15,8 @@ import {
 } from './avro-model.ts'
 import { type Notation, type Scalar, wellFormed, wrappers } from './avro-notation.ts'
 
-/** Converts a value to its base value. @throws Mismatch */
-type Convert = (value: unknown) => unknown
+/** Converts a value to its base value. @param original the base value before an edit @throws Mismatch */
+type Convert = (value: unknown, original: unknown) => unknown
 
 class Mismatch extends Error {
   /** Filled while the error propagates, so that valid values do not pay for it. */
@@ -25,13 +25,17 @@ class Mismatch extends Error {
 
 /**
  * Returns a function that encodes one value after `start` free bytes. It throws an Error that names the invalid field.
+ * Given the `original` bytes of an edited value, it keeps the union branches of the scalars that have not changed.
  */
-export function avroWriter(type: AvroType, notation: Notation): (value: unknown, start: number) => Buffer {
+export function avroWriter(
+  type: AvroType,
+  notation: Notation,
+): (value: unknown, start: number, original?: Buffer) => Buffer {
   const binary = new BinaryEncoding(type)
   const convert = new Compiler(notation).compile(type)
-  return (value, start) => {
+  return (value, start, original) => {
     try {
-      return binary.encode(convert(value), start)
+      return binary.encode(convert(value, original && binary.decode(original)), start)
     } catch (error) {
       if (!(error instanceof Mismatch)) throw error
       throw new Error(`${error.path.length === 0 ? 'the value' : error.path.join('.')} ${error.message}`)
@@ -39,9 +43,12 @@ export function avroWriter(type: AvroType, notation: Notation): (value: unknown,
   }
 }
 
-function convertAt(key: string | number, convert: Convert, value: unknown): unknown {
+const memberOf = (base: unknown, key: string | number): unknown =>
+  base !== undefined && Object.hasOwn(base as object, key) ? (base as Attributes)[key] : undefined
+
+function convertAt(key: string | number, convert: Convert, value: unknown, original: unknown): unknown {
   try {
-    return convert(value)
+    return convert(value, original)
   } catch (error) {
     if (error instanceof Mismatch) error.path.unshift(key)
     throw error
@@ -85,19 +92,20 @@ class Compiler {
     }
     const item = this.compile(type.items)
     if (type.kind === 'array') {
-      return (value) => {
+      return (value, original) => {
         if (!Array.isArray(value)) throw this.#mismatch('an array', value)
         // Unlike `map`, the loop does not skip holes.
         const items: unknown[] = []
-        for (let index = 0; index < value.length; index++) items.push(convertAt(index, item, value[index]))
+        for (let index = 0; index < value.length; index++)
+          items.push(convertAt(index, item, value[index], memberOf(original, index)))
         return items
       }
     }
-    return (value) => {
+    return (value, original) => {
       if (!isObject(value)) throw this.#mismatch('a plain object', value)
       const map = {}
       for (const key of Object.keys(value))
-        setProperty(map, wellFormed(key) ?? key, convertAt(key, item, value[key]))
+        setProperty(map, wellFormed(key) ?? key, convertAt(key, item, value[key], memberOf(original, key)))
       return map
     }
   }
@@ -106,7 +114,7 @@ class Compiler {
     const fields: { name: string; key: string; convert: Convert; fallback: unknown; isInherited: boolean }[] =
       []
     const names = new Set(type.fields.map(({ name }) => name))
-    const convertRecord: Convert = (value) => {
+    const convertRecord: Convert = (value, original) => {
       if (!isAttributes(value) || hasHiddenContent(value))
         throw this.#mismatch(`a record ${type.name}`, value)
       const unknown = this.#notation.rejectsUnknownFields && Object.keys(value).find((key) => !names.has(key))
@@ -117,7 +125,10 @@ class Compiler {
       const base: Record<string, unknown> = {}
       for (const { name, key, convert, fallback, isInherited } of fields) {
         const given = isInherited ? propertyOf(value, name) : value[name]
-        base[key] = given === undefined && fallback !== undefined ? fallback : convertAt(name, convert, given)
+        base[key] =
+          given === undefined && fallback !== undefined
+            ? fallback
+            : convertAt(name, convert, given, memberOf(original, key))
       }
       return base
     }
@@ -151,18 +162,27 @@ class Compiler {
         return isScalar(branch) ? this.#notation.scalar(branch).expected : branchName(branch)
       })
       .join(' or ')
-    return (value): Branch => {
+    const isUnchanged = (before: Branch, value: unknown): boolean => {
+      const plain = plainScalars.find(({ index }) => index === before.index)
+      return plain !== undefined && this.#notation.isSame(plain.scalar.fromBase(before.value as never), value)
+    }
+    return (value, original): Branch => {
+      const before = original as Branch | undefined
       if (typeof value === 'object' && value !== null) {
         const { index, key } = isObject(value)
           ? objects.choose(value)
           : { index: Array.isArray(value) ? array : -1 }
         const convert = converts[index]
         if (convert !== undefined) {
+          const inner = before?.index === index ? before.value : undefined
           const base =
-            key === undefined ? convert(value) : convertAt(key, convert, (value as Attributes)[key])
+            key === undefined
+              ? convert(value, inner)
+              : convertAt(key, convert, (value as Attributes)[key], inner)
           return { index, value: base }
         }
       }
+      if (before !== undefined && isUnchanged(before, value)) return before
       const branch = scalarBranch(plainScalars, value) ?? scalarBranch(scalars, value)
       if (branch === null) throw this.#mismatch(expected, value)
       return branch

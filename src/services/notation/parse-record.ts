@@ -11,7 +11,7 @@ import {
 import { parseTime } from '../../base/times.ts'
 import { describeJson, isText } from '../registry/json-scalars.ts'
 import type { Json } from '../registry/json-text.ts'
-import { encodingFailure, type ValueCodec } from '../registry/value-codec.ts'
+import { EncryptionRequired, encodingFailure, type ValueCodec } from '../registry/value-codec.ts'
 import { compactJsonOf, contentBytes, isUnedited, type WrittenContent, writtenContent } from './content.ts'
 import {
   type ContentEncoding,
@@ -45,7 +45,10 @@ export interface DecodedContent {
   /** The id or GUID that the record names. Without one, the reader has a schema. */
   readonly schema: number | string | undefined
   readonly message: string | undefined
+  /** The bytes that were decoded. They begin with a schema id, also where a header has named the schema. */
   readonly original: Buffer | undefined
+  /** The bytes to store if the schema rejects the JSON. */
+  readonly fallback: Buffer | null
   /** Not null if a header keeps naming the schema. */
   readonly framing: Framing | null
   /** Of content that HTTP or the console has decoded. */
@@ -122,16 +125,49 @@ function partOf(
   const schema = framing?.schema ?? id
   // A null is a tombstone, unless the record itself names a schema to serialize it with.
   if (schema === undefined && (!hasSchema || shown === null)) return contentBytes(content, defaults.encoding)
+  const fallback = schema === undefined ? copiedText(content, defaults) : null
+  // Such text is already serialized, and only happens to be valid UTF-8.
+  if (fallback !== null && framingOf(part, fallback, headers) !== null) return fallback
   const isJsonText = schema === undefined && isText(shown) && (encoding ?? 'text') === 'text'
   const json = isJsonText
     ? String(contentBytes({ ...content, original: undefined, encoding: defaults.encoding ?? 'json' }))
     : compactJsonOf(content)
-  return { part, json, schema, message, original, framing: hasSchema ? null : framing, use }
+  return {
+    part,
+    json,
+    schema,
+    message,
+    original: named?.framed ?? original,
+    fallback,
+    framing: hasSchema ? null : framing,
+    use,
+  }
 }
+
+const isCopy = (record: Members): boolean => (record.json.offset ?? null) !== null
 
 function useOf({ members, encoding, original }: WrittenContent): DecodedUse | null {
   if (encoding !== 'schema' || original === undefined) return null
-  return (members.json.offset ?? null) === null ? 'derived' : 'copy'
+  return isCopy(members) ? 'copy' : 'derived'
+}
+
+/**
+ * Returns the bytes of text that was read from a topic. It may be a poison record, which a copy has to keep. A JSON
+ * object or list does not count, so that converting a topic of JSON to a schema reports every mismatch.
+ */
+function copiedText(content: WrittenContent, defaults: ContentDefaults): Buffer | null {
+  const { members, shown, encoding = defaults.encoding ?? 'text' } = content
+  return isCopy(members) && encoding === 'text' && isText(shown) && !isJsonDocument(shown)
+    ? contentBytes(content)
+    : null
+}
+
+function isJsonDocument(text: string): boolean {
+  try {
+    return JSON.parse(text) instanceof Object
+  } catch {
+    return false
+  }
 }
 
 /** Whether the record says that the content stands for its bytes, to which no schema applies. */
@@ -163,19 +199,21 @@ function headersOf(
   return headers.map((item, at) => headerOf(item, at, all[at]))
 }
 
-/** Reuses the original bytes, unless the JSON was edited or the schema differs. @throws InvalidRecord */
+/** Reuses the original bytes as far as the JSON and the schema allow. @throws InvalidRecord */
 export function serializeContent(
-  { part, json, message, original, framing, use }: DecodedContent,
+  { part, json, message, original, fallback, framing, use }: DecodedContent,
   codec: ValueCodec,
 ): Buffer | null {
   const isSameSchema = original !== undefined && (framing !== null || codec.owns(original))
-  if (isSameSchema && isUnedited(json, () => codec.decode(framing?.framed ?? original))) return original
+  if (isSameSchema && isUnedited(json, () => codec.decode(original)))
+    return original.subarray(framing?.addedBytes)
   // Content that was set to null is a tombstone. A different schema cannot detect the edit, so a copy keeps its null.
   if (json === 'null' && (use === 'derived' || (use === 'copy' && isSameSchema))) return null
   try {
-    if (framing === null) return codec.encode(json, message)
-    return codec.encode(json, codec.messageOf(framing.framed)).subarray(framing.addedBytes)
+    if (framing === null) return codec.encode(json, message, original)
+    return codec.encode(json, codec.messageOf(framing.framed), original).subarray(framing.addedBytes)
   } catch (error) {
+    if (fallback !== null && !(error instanceof EncryptionRequired)) return fallback
     throw new InvalidRecord(encodingFailure(part, error), part)
   }
 }

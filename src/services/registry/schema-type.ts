@@ -12,8 +12,11 @@ export interface ParsedSchema {
 /** Converts between JSON text and the bytes after the id of the schema. Both throw an Error that names the cause. */
 export interface PayloadCodec {
   decode(payload: Buffer): string
-  /** @param message the name of a Protobuf message; defaults to the first one */
-  encode(json: string, message?: string): Buffer
+  /**
+   * @param message the name of a Protobuf message; defaults to the first one
+   * @param original the payload before the JSON was edited, which `decode` accepts
+   */
+  encode(json: string, message?: string, original?: Buffer): Buffer
   /** Returns the name of the Protobuf message in the payload; undefined for the first one. */
   messageOf?(payload: Buffer): string | undefined
   /** Returns a value for `JSON.stringify` that shows the schema's fields. Its timestamps are `nowMs`. */

@@ -5,6 +5,7 @@
 import { headerBytes, schemaIdOf, writeHeader } from '../../../client/registry/wire-format.ts'
 import { messageOf } from '../../base/errors.ts'
 import { invalidSchema } from './errors.ts'
+import { normalizeJson } from './json-text.ts'
 import type { ParsedSchema, PayloadCodec, SchemaType } from './schema-type.ts'
 import { loadSchemaType } from './supported-types.ts'
 
@@ -24,7 +25,7 @@ export class InvalidValue extends Error {
   override name = 'InvalidValue'
 }
 
-class EncryptionRequired extends InvalidValue {}
+export class EncryptionRequired extends InvalidValue {}
 
 /** Says why `encode` has failed for a key or a value. */
 export const encodingFailure = (what: string, error: unknown): string =>
@@ -76,16 +77,32 @@ export class ValueCodec {
 
   /**
    * @param message the name of a Protobuf message; defaults to the first one
+   * @param original the bytes that the JSON was decoded from, with any schema id. If this schema can read them, they
+   * supply what JSON does not show: the whole payload if it reads the same, or else the branches of Avro unions.
    * @throws InvalidValue
    */
-  encode(json: string, message?: string): Buffer {
+  encode(json: string, message?: string, original?: Buffer): Buffer {
     if (this.#encryptionRule !== undefined)
       throw new EncryptionRequired(
         `its schema has the encryption rule '${this.#encryptionRule}', and lograft does not encrypt; use a serializer that does`,
       )
     this.#checkMessage(message)
-    const payload = orInvalid(() => this.#payload.encode(json, message))
-    return writeHeader(Buffer.concat([emptyHeader, payload]), this.#id)
+    const before = original && this.#tryDecode(original)
+    // An unchanged value is encoded too, because decoding checks no constraints.
+    const payload = orInvalid(() => this.#payload.encode(json, message, before?.payload))
+    const isUnchanged =
+      before?.json === json &&
+      this.#payload.messageOf?.(before.payload) === this.#payload.messageOf?.(payload)
+    return writeHeader(Buffer.concat([emptyHeader, isUnchanged ? before.payload : payload]), this.#id)
+  }
+
+  #tryDecode(bytes: Buffer): { readonly payload: Buffer; readonly json: string } | null {
+    if (schemaIdOf(bytes) === null) return null
+    try {
+      return { payload: bytes.subarray(headerBytes), json: normalizeJson(this.decode(bytes)) }
+    } catch {
+      return null
+    }
   }
 
   #checkMessage(message: string | undefined): void {

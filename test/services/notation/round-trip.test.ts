@@ -145,8 +145,12 @@ async function outputsOf(topic: string): Promise<Map<string, string>> {
   return outputs
 }
 
-async function produce(topic: string, input: string): Promise<void> {
-  const encoder = await RecordEncoder.open(topic, { registry: url }, undefined)
+async function produce(topic: string, input: string, valueSchema?: string): Promise<void> {
+  const encoder = await RecordEncoder.open(
+    topic,
+    { registry: url, ...(valueSchema && { valueSchema }) },
+    undefined,
+  )
   const records = []
   for await (const lines of readLines(toUtf8(Readable.from([Buffer.from(input)]))))
     for (const line of lines) records.push(...(await encoder.fromJson(line)))
@@ -291,4 +295,18 @@ t.test('encoding=json stores the decoded value of a new record as JSON', async (
   t.strictSame(await reposted(avro, 'schema', {}, '?encoding=json'), Buffer.from('"a"'))
   t.strictSame(await reposted(avro, 'schema', {}, '?encoding=json&valueSubject=avro'), avro)
   t.strictSame(await reposted(avro, 'schema', { offset: 0 }, '?encoding=json'), avro)
+})
+
+t.test('every reader keeps poison records when it replaces the schema', async (t) => {
+  const poison = [hex('ff'), Buffer.from('poison'), hex('000000000108'), hex('000000006361')]
+  await producer.sendAll(poison.map((value) => ({ topic: 'poison', partition: 0, value })))
+  const expected = await stored('poison')
+  const lines = await consumed('poison', true)
+  await produce('poison-cli', lines, 'proto')
+  t.strictSame(await stored('poison-cli'), expected)
+  await post('poison-http', lines, '?valueSubject=proto')
+  t.strictSame(await stored('poison-http'), expected)
+  save('poison.jsonl', lines)
+  await using seeded = await declare([topicWith('a', '{file: poison.jsonl, valueSubject: proto}')])
+  t.strictSame(await stored('a', seeded), expected)
 })

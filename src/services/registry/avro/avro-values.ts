@@ -35,9 +35,9 @@ export function avroCodec({ root }: AvroSchema): PayloadCodec {
   return {
     decode: (payload) => withNumbers(JSON.stringify(read(payload))),
     sample: (nowMs) => avroSample(root, jsonNotation, nowMs),
-    encode(json) {
+    encode(json, _message, original) {
       write ??= avroWriter(root, jsonNotation)
-      return write(parseValue(json), 0)
+      return write(parseValue(json), 0, original)
     },
   }
 }
@@ -46,6 +46,7 @@ const jsonNotation: Notation = {
   rejectsUnknownFields: true,
   logicalType: logicalTypeOf,
   describe: describeJson,
+  isSame: (read, given) => JSON.stringify(read) === JSON.stringify(given),
   scalar(type) {
     const logical = logicalTypeOf(type)
     if (logical === null) return jsonScalar(type)
