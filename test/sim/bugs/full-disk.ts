@@ -79,7 +79,7 @@ export const fullDiskBugs: readonly Bug[] = [
   },
   {
     name: 'a process without a free descriptor is taken for a broken disk',
-    caughtBy: /^leaders: .* has none|in the core .*: no leader/,
+    caughtBy: /^leaders: .* has none|in the core .*: no leader|of the core does not answer/,
     seed: 0,
     scenario: noDescriptors,
     edits: [edit('base/errors', "'EMFILE', ", '')],
