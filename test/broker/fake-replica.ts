@@ -179,7 +179,7 @@ export class FakeReplica implements Replica {
         expireIdle: () => {},
       } satisfies ProducerStates,
       read: (offset: number, limits: Parameters<Log['read']>[1]) => this.#read(offset, limits),
-      extent: () => null,
+      pinExtent: () => null,
       bytesBetween: (from: number, to: number) =>
         this.#between(from, to).reduce((sum, { length }) => sum + length, 0),
       abortedTransactions: () => [],
