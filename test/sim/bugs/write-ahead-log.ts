@@ -31,8 +31,9 @@ export const writeAheadLogBugs: readonly Bug[] = [
   {
     name: 'a commit round is not synced',
     caughtBy: /were durable, and after a restart the log ends|write-ahead log .* (corrupt|missing)/,
-    seed: 4,
-    scenario: busyBroker(3),
+    seed: 0,
+    // A file that is reused is written through, without this sync.
+    scenario: busyBroker(256),
     edits: [edit('log/wal/wal-file', 'await this.#file.sync();', '')],
   },
   {
