@@ -166,7 +166,7 @@ t.test('CSV has no formulas, and tells null from empty', options, async (t) => {
   ])
 })
 
-t.test('each task names the right that its user lacks', options, async (t) => {
+t.test('each task names a right that was revoked after its page had loaded', options, async (t) => {
   const secured = await SecuredBrokers.start(t)
   const admin = secured.as('admin')
   for (const name of ['mails', 'payroll', 'failed']) await admin('POST', '/api/topics', { name })
@@ -178,6 +178,11 @@ t.test('each task names the right that its user lacks', options, async (t) => {
   await admin('POST', '/subjects/failed-value/versions', { schema: schemas.AVRO })
   await secured.allow('alice', [onTopic('Read', 'failed'), onTopic('Write', 'mails')])
   const tab = await open(t, 'topics/failed?record=0-2', secured.url())
+  // With the user's present rights, the console would disable these tasks (rights.test.ts).
+  const { text: body } = await admin('GET', '/api/session/rights')
+  await tab.page.route(/\/api\/session\/rights/, (route) =>
+    route.fulfill({ body, contentType: 'application/json' }),
+  )
   await tab.fill({ User: 'alice', Password: passwordOf('alice') })
   await tab.button('Sign in').click()
   const isRefused = async (button: string, right: string): Promise<void> => {
