@@ -21,9 +21,11 @@ export class UsageError extends CommandError {
 
 /** A command needs a schema registry, and has no address for one. */
 export class NoRegistry extends UsageError {
-  constructor(reason = 'no registry is configured') {
+  constructor(reason?: string) {
     super(
-      `${reason}: schemas need --registry URL, SCHEMA_REGISTRY_URL, or a registry in the settings of --context or --command-config`,
+      reason === undefined
+        ? 'schemas need --registry URL, or schema.registry.url in a file for --command-config'
+        : `${reason}: schemas need --registry URL, SCHEMA_REGISTRY_URL, or a registry in the settings of --context or --command-config`,
     )
   }
 }

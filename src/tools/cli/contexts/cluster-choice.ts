@@ -60,9 +60,9 @@ export function chooseRegistry(
   return url ? () => ({ url }) : own
 }
 
-/** Says why `chooseRegistry` has found no address; undefined if the user has chosen nothing. */
+/** Says why `chooseRegistry` has found no address; undefined unless a variable, context or file has a part in it. */
 export function whyNoRegistry(choice: ClusterChoice): string | undefined {
-  if (choice.by === 'default') return undefined
+  if (choice.by === 'default' || choice.by === '--bootstrap') return undefined
   if (choice.by === '--command-config')
     return `${choice.path} has no schema.registry.url, and --command-config overrides the environment`
   if (choice.by === '--context')
