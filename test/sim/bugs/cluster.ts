@@ -24,7 +24,7 @@ export const clusterBugs: readonly Bug[] = [
   {
     name: 'a vote is not stored',
     caughtBy: violations.twoLeaders,
-    seed: 2,
+    seed: 3,
     scenario: threeBrokers(...votersCrash),
     edits: [
       edit(
@@ -37,7 +37,7 @@ export const clusterBugs: readonly Bug[] = [
   {
     name: 'a vote is sent before it is durable',
     caughtBy: violations.twoLeaders,
-    seed: 6,
+    seed: 7,
     scenario: (plan) => ({
       ...threeBrokers(...attackNewLeaders('isolateAndCrashVoters'))(plan),
       syncMaxMs: 60,

@@ -108,7 +108,7 @@ export const groupBugs: readonly Bug[] = [
   {
     name: 'a stored range of unfinished records includes the finished ones in between',
     caughtBy: /^queue-redelivered:/,
-    seed: 1,
+    seed: 2,
     scenario: withQueue({}, attacks(jobsTopic, 'kill')),
     edits: [edit(sharePartition, 'previous?.lastOffset === first - 1 && ', 'previous !== undefined && ')],
   },

@@ -208,7 +208,7 @@ export const multiStepBugs: readonly Bug[] = [
   {
     name: 'a reply to an earlier leadership counts',
     caughtBy: /a follower holds no more than its leader|: counts on \d+ of/,
-    seed: 3,
+    seed: 7,
     scenario: delayedReplies,
     edits: [
       edit(

@@ -162,7 +162,7 @@ export const singleBrokerBugs: readonly Bug[] = [
   {
     name: 'a failed sync is retried',
     caughtBy: violations.lostAtRestart,
-    seed: 3,
+    seed: 4,
     faults: failedSyncs,
     plant: method(
       FilePool.prototype,
@@ -194,7 +194,7 @@ export const singleBrokerBugs: readonly Bug[] = [
   {
     name: 'records are removed before the decision is durable',
     caughtBy: /^final reading: .* no leader/,
-    seed: 10,
+    seed: 12,
     faults: powerFailures,
     scenario: withConfigs({ 'retention.bytes': '3000' }),
     plant: () => {
@@ -235,7 +235,7 @@ export const singleBrokerBugs: readonly Bug[] = [
   {
     name: 'the index points one batch too far',
     caughtBy: /^(int-)?poll-skip /,
-    seed: 0,
+    seed: 1,
     faults: powerFailures,
     plant: method(
       Segment.prototype,

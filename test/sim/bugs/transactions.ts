@@ -103,7 +103,7 @@ export const transactionBugs: readonly Bug[] = [
   {
     name: 'a marker is tried once',
     caughtBy: /^(aborted-read|torn|lost):|is decided up to/,
-    seed: 5,
+    seed: 13,
     scenario: kills,
     edits: [
       edit('broker/transactions/completions', 'partitions.filter((_, at) => !isFinal(errors[at]))', '[]'),
@@ -112,7 +112,7 @@ export const transactionBugs: readonly Bug[] = [
   {
     name: 'a new coordinator does not complete transactions',
     caughtBy: /is decided up to|is in state Prepare/,
-    seed: 4,
+    seed: 5,
     scenario: slowRestarts,
     edits: [edit('broker/transactions/transactions-topic', 'of listed', 'of []')],
   },
