@@ -19,7 +19,7 @@ export const defaultKnobs = {
   /** Larger writes bypass the write-ahead log; with 0 all do. */
   walRecordBytesMax: 131_072,
   /** A sync leaves a recovery point when a log has grown by this much since the last one. */
-  recoveryPointBytes: 8_388_608,
+  recoveryPointBytes: 67_108_864,
   /** The pause between two passes of the checkpointer. Linux writes dirty pages back after the same time. */
   checkpointIntervalMs: 30_000,
   /** The memory for records that were downloaded from the object store. */
