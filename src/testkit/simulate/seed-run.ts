@@ -19,6 +19,8 @@ import { fixedSchedule, randomSchedule } from './faults/schedule.ts'
 import { faultKinds } from './faults/scheduled-fault.ts'
 import { Instances } from './instances.ts'
 import { clusterOptionsOf, faultsEndMsOf, isExact, type SimulateOptions, timeLimitMsOf } from './options.ts'
+import { installHttp } from './runtime/http/http.ts'
+import { VirtualNetwork } from './runtime/http/network.ts'
 import { confineLeftovers } from './runtime/leftovers.ts'
 import { nodeProcess } from './runtime/node-process.ts'
 import { Overrides } from './runtime/overrides.ts'
@@ -27,7 +29,6 @@ import { RealWorkWatch } from './runtime/real-work.ts'
 import { TickTurns } from './runtime/tick-turns.ts'
 import { catchUncaughtErrors } from './runtime/uncaught-errors.ts'
 import { installGlobals } from './runtime/virtual-globals.ts'
-import { installHttp } from './runtime/virtual-http.ts'
 import { VirtualTimers } from './runtime/virtual-timers.ts'
 import type { Scenario, Simulation } from './simulation.ts'
 
@@ -135,6 +136,7 @@ class SeedRun<T> {
   readonly #limitMs: number
   readonly #startMs: number
   readonly #processes: Processes
+  readonly #network: VirtualNetwork
   readonly #instances: Instances
   readonly #injector: FaultInjector
   readonly #watch = new RealWorkWatch()
@@ -154,6 +156,10 @@ class SeedRun<T> {
     this.#startMs = clock.monotonic()
     // The application's wall clock follows `cluster.clock.advance`.
     this.#processes = new Processes({ clock: context.clock, net, random, brokers, isHealthy }, onError)
+    this.#network = new VirtualNetwork(
+      this.#processes,
+      cluster.brokers.flatMap(({ http }) => http ?? []),
+    )
     this.#instances = new Instances({
       processes: this.#processes,
       hasFaultFired: () => this.#injector.injected.some(({ fired }) => fired > 0),
@@ -163,6 +169,7 @@ class SeedRun<T> {
       cluster,
       view: context.view,
       instances: this.#instances,
+      network: this.#network,
       clock,
       onError,
     })
@@ -198,12 +205,9 @@ class SeedRun<T> {
 
   #virtualize(overrides: Overrides): void {
     const processes = this.#processes
-    const registries = this.#launched.cluster.brokers
-      .flatMap(({ http }) => (http === null ? [] : new URL(http)))
-      .map(({ hostname, port }) => ({ host: hostname, port: Number(port) }))
     installGlobals(overrides, processes)
     catchUncaughtErrors(overrides, (cause) => this.#end(thrown(cause)))
-    installHttp(overrides, processes, registries)
+    installHttp(overrides, this.#network, this.#watch)
     new VirtualTimers(processes, this.#watch).install(overrides)
     this.#watch.install(overrides)
     overrides.publish()

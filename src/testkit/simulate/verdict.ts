@@ -1,7 +1,7 @@
 /** Turns the run of a seed into its result, or into an error with the fewest faults that cause it. */
 import type { Failure } from './failure.ts'
 import type { InjectedFault } from './faults/injector.ts'
-import { requestKinds, type ScheduledFault } from './faults/scheduled-fault.ts'
+import { httpKinds, requestKinds, type ScheduledFault } from './faults/scheduled-fault.ts'
 import { shrink } from './faults/shrink.ts'
 import { isExact, type SimulateOptions } from './options.ts'
 import {
@@ -73,7 +73,7 @@ function reportOf(seed: number, { elapsedMs, injected, traceHash }: RunOutcome<u
 
 /** Of a fault of requests, the report says how often it has fired rather than how often and how long it could have. */
 function firedFaultOf({ fault: { kind, atMs, ...all }, fired }: InjectedFault): FiredFault {
-  const isArmed = kind === 'forceRebalance' || requestKinds.some((other) => other === kind)
+  const isArmed = kind === 'forceRebalance' || [...requestKinds, ...httpKinds].some((other) => other === kind)
   const shown = Object.entries(all).filter(([name]) => !isArmed || (name !== 'times' && name !== 'forMs'))
   return { kind, atMs, options: Object.fromEntries(shown) as FiredFault['options'], fired }
 }

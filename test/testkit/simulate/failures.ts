@@ -1,3 +1,4 @@
+import assert from 'node:assert/strict'
 import {
   type Scenario,
   type SimulateOptions,
@@ -16,4 +17,11 @@ export async function failureOf(options: SimulateOptions, scenario: Scenario): P
     throw error
   }
   throw new Error('no seed has failed')
+}
+
+/** Runs a seed twice, checks that both runs went the same way, and returns the scenario's result. */
+export async function replayed<T>(scenario: Scenario<T>): Promise<T> {
+  const first = await simulate(quiet, scenario)
+  assert.deepEqual(await simulate(quiet, scenario), first)
+  return first.value
 }

@@ -44,7 +44,14 @@ t.test('a random schedule overlaps faults, also of two brokers, and ignores the 
     const found: ScheduledFault[] = []
     for (const { atMs, aim } of randomSchedule(new SeededRandom(1), kinds, 3)) {
       if (atMs > 300_000) break
-      found.push(aim({ groups: ['g'], instances: ['a', 'b'], allowsBrokerFaults: true }) as ScheduledFault)
+      found.push(
+        aim({
+          groups: ['g'],
+          instances: ['a', 'b'],
+          httpHosts: ['a'],
+          allowsBrokerFaults: true,
+        }) as ScheduledFault,
+      )
     }
     return found
   }

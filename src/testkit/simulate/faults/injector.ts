@@ -7,6 +7,8 @@ import type { ClusterView } from '../../embedded/cluster-view.ts'
 import type { Fault } from '../../embedded/faults/fault.ts'
 import { groupIds } from '../../embedded/pending-work.ts'
 import type { Instances } from '../instances.ts'
+import type { VirtualNetwork } from '../runtime/http/network.ts'
+import { injectHttpFault } from './http-faults.ts'
 import type { PlannedFault, Targets } from './schedule.ts'
 import { type CrashOptions, crashPoints, type ScheduledFault } from './scheduled-fault.ts'
 
@@ -14,6 +16,7 @@ export interface InjectorOptions {
   readonly cluster: Cluster
   readonly view: ClusterView
   readonly instances: Instances
+  readonly network: VirtualNetwork
   readonly clock: Clock
   /** Called when a fault is invalid, or a broker does not start again. */
   readonly onError: (error: unknown) => void
@@ -69,7 +72,7 @@ export class FaultInjector {
   }
 
   #targets(): Targets {
-    const { view, instances } = this.#options
+    const { view, instances, network } = this.#options
     return {
       get groups() {
         try {
@@ -80,6 +83,7 @@ export class FaultInjector {
         }
       },
       instances: instances.all.map(({ name }) => name),
+      httpHosts: network.hosts,
       allowsBrokerFaults: view.nodes.every(
         ({ nodeId, instance }) => instance?.isAlive === true || this.#outages.has(nodeId),
       ),
@@ -94,7 +98,9 @@ export class FaultInjector {
       this.#spawn(() => this.#outage(kind, fault.broker, over))
       return { fired: 1 }
     }
-    const effect = this.#options.cluster.faults[kind](options as never)
+    const { cluster, network, clock } = this.#options
+    const isHttp = kind === 'dropHttpResponses' || kind === 'delayHttpResponses'
+    const effect = isHttp ? injectHttpFault(fault, network, clock) : cluster.faults[kind](options as never)
     this.#spawn(() => over.then(() => effect.undo()))
     return effect
   }

@@ -12,6 +12,7 @@ import {
   type CrashPoint,
   crashPoints,
   type FaultKind,
+  httpKinds,
   requestKinds,
   type ScheduledFault,
 } from './scheduled-fault.ts'
@@ -20,6 +21,7 @@ import {
 export interface Targets {
   readonly groups: readonly string[]
   readonly instances: readonly string[]
+  readonly httpHosts: readonly string[]
   /** False while the scenario has ended a broker itself, because a second outage could take the majority for good. */
   readonly allowsBrokerFaults: boolean
 }
@@ -75,6 +77,7 @@ export function* randomSchedule(
     ...(Object.keys(transientErrors) as Api[]).map(
       (api): Lane => ({ name: api, kinds: requestKinds, calmMs: [1, 20_000], draw: requestFault(api) }),
     ),
+    { name: 'http', kinds: httpKinds, calmMs: [1, 10_000], draw: httpFault },
   ]
   const heads = lanes
     .map((lane) => ({ ...lane, kinds: lane.kinds.filter((kind) => kinds.includes(kind)) }))
@@ -117,6 +120,20 @@ function requestFault(api: Api): Lane['draw'] {
     } as ScheduledFault
     return { aim: () => fault, busyMs: forMs + ms }
   }
+}
+
+function httpFault(kind: FaultKind, atMs: number, random: SeededRandom): Drawn {
+  const [choice, times] = [random.float(), 1 + random.below(3)]
+  const ms = kind === 'delayHttpResponses' ? duration(1, longMs, random) : 0
+  const forMs = duration(500, 5000, random) + ms
+  const aim: Drawn['aim'] = ({ httpHosts }) => {
+    const host = httpHosts[Math.floor(choice * httpHosts.length)]
+    if (host === undefined) return null
+    return kind === 'delayHttpResponses'
+      ? { kind, atMs, host, times, ms, forMs }
+      : { kind: 'dropHttpResponses', atMs, host, times, forMs }
+  }
+  return { aim, busyMs: forMs }
 }
 
 function groupFault(_: FaultKind, atMs: number, random: SeededRandom): Drawn {

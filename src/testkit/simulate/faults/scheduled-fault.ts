@@ -16,7 +16,8 @@ export const requestKinds = [
   'delayRequests',
   'delayResponses',
 ] as const
-export const faultKinds = [...brokerKinds, ...requestKinds, 'forceRebalance', 'crash'] as const
+export const httpKinds = ['dropHttpResponses', 'delayHttpResponses'] as const
+export const faultKinds = [...brokerKinds, ...requestKinds, 'forceRebalance', 'crash', ...httpKinds] as const
 export type FaultKind = (typeof faultKinds)[number]
 
 /** The requests that make an application's work durable, with their API keys. A crash is most harmful just before one. */
@@ -43,6 +44,20 @@ export interface CrashOptions {
   readonly before?: CrashPoint | undefined
 }
 
+/** Selects responses of the servers that the scenario and its instances have started; all by default. */
+export interface HttpMatch {
+  /** The host name that was passed to `listen`; without one, the name of the instance, or 'scenario'. */
+  readonly host?: string | undefined
+  readonly method?: string | undefined
+  /** The whole path, without the query string. */
+  readonly path?: string | undefined
+  /** How many responses it affects at most. */
+  readonly times?: number | undefined
+}
+
+export type HttpFault = HttpMatch &
+  ({ readonly kind: 'dropHttpResponses' } | { readonly kind: 'delayHttpResponses'; readonly ms: number })
+
 /** Apart from its timing, a fault has the options of the method of `cluster.faults` with its name. */
 export type ScheduledFault = Timing &
   (
@@ -54,6 +69,7 @@ export type ScheduledFault = Timing &
     | ({ readonly kind: 'delayRequests' | 'delayResponses'; readonly ms: number } & RequestMatch)
     | ({ readonly kind: 'forceRebalance' } & RebalanceOptions)
     | ({ readonly kind: 'crash' } & CrashOptions)
+    | HttpFault
   )
 
 /** `cluster.faults` checks the names of APIs and errors when the fault is injected. */
@@ -69,6 +85,7 @@ export function checkScheduledFault(nodes: number): Check {
     times: is.integer(1, Infinity),
   }
   const delay = { ...match, ms: required(is.integer(0, Infinity)) }
+  const httpMatch = { host: is.text, method: is.text, path: is.text, times: match.times }
   const checks: Record<FaultKind, Record<string, Check>> = {
     kill: { broker: required(broker) },
     restart: { broker: required(broker) },
@@ -79,6 +96,8 @@ export function checkScheduledFault(nodes: number): Check {
     disconnect: match,
     delayRequests: delay,
     delayResponses: delay,
+    dropHttpResponses: httpMatch,
+    delayHttpResponses: { ...httpMatch, ms: delay.ms },
     forceRebalance: { group: required(is.text), evict: is.flag },
     crash: { instance: required(is.text), before: is.oneOf(Object.keys(crashPoints)) },
   }

@@ -26,8 +26,28 @@ export function framesOf(stack: string): string[] {
 
 export const isNodeFrame = (frame: string): boolean => /[( ]node:/.test(frame)
 
+/** The directory of this file as stack traces show it, which depends on the bundle and on source maps. */
+const runtimeDirectory = /^at (?:.*? \()?(?:file:\/\/)?(.*[\\/])/.exec(
+  callerFrames(callerFrames, 1)[0] ?? '',
+)?.[1]
+
+/** Whether it belongs to a wrapper of the simulation. */
+export const isRuntimeFrame = (frame: string): boolean =>
+  runtimeDirectory !== undefined && frame.includes(runtimeDirectory)
+
+/** A linked lograft is not under node_modules. */
+const ownRoot = /^(.+?\/)(?:build\/bundle|(?:build\/)?src\/testkit)\//.exec(runtimeDirectory ?? '')?.[1]
+const ownDirectories = [
+  'src',
+  'client',
+  'build/src',
+  'build/client',
+  'build/bundle',
+  'build/kafkajs',
+].flatMap((name) => (ownRoot === undefined ? [] : `${ownRoot}${name}/`))
+
 export const isApplicationFrame = (frame: string): boolean =>
-  !isNodeFrame(frame) && !frame.includes('node_modules')
+  !isNodeFrame(frame) && !['node_modules', ...ownDirectories].some((directory) => frame.includes(directory))
 
 /** The npm package that a file belongs to; null for the application's own files. */
 export function packageOf(file: string): string | null {

@@ -42,6 +42,8 @@ export const processStorage = new AsyncLocalStorage<SimulatedProcess>()
 
 export class Processes {
   readonly world: ProcessWorld
+  /** The machines on which a process has run. */
+  readonly hosts = new Set<string>()
   readonly scenario: SimulatedProcess
   readonly #trace = createHash('sha256')
   readonly #alive = new Set<SimulatedProcess>()
@@ -64,6 +66,7 @@ export class Processes {
 
   spawn(options: ProcessOptions): SimulatedProcess {
     const spawned = new SimulatedProcess(this, options)
+    this.hosts.add(options.host)
     this.#alive.add(spawned)
     spawned.onEnd(() => this.#alive.delete(spawned))
     return spawned
@@ -112,6 +115,10 @@ export class SimulatedProcess {
     })
   }
 
+  get host(): string {
+    return this.#options.host
+  }
+
   get isAlive(): boolean {
     return this.#cleanups !== null
   }
@@ -134,7 +141,19 @@ export class SimulatedProcess {
   }
 
   async connect(to: Address & { readonly timeoutMs: number }): Promise<Connection> {
-    const inner = await this.#net.connect(to)
+    return this.#adopt(await this.#net.connect(to), to.host)
+  }
+
+  /** Returns a function that stops listening. The port must be free. */
+  listen(port: number, accept: (connection: Connection) => void): () => void {
+    const listening = this.#net.listen({ host: this.host, port }, (inner) =>
+      this.#dispatch(() => accept(this.#adopt(inner, inner.remote))),
+    )
+    return () => void listening.then((listener) => listener.close())
+  }
+
+  /** Returns a connection that calls back on behalf of this process, and whose writes are traced. */
+  #adopt(inner: Connection, peer: string): Connection {
     const outer: Connection = {
       remote: inner.remote,
       onData: () => {},
@@ -145,7 +164,7 @@ export class SimulatedProcess {
         return inner.pendingBytes
       },
       write: (buffers) => {
-        if (this.isAlive) this.#processes.trace(this.#options.host, to.host, buffers)
+        if (this.isAlive) this.#processes.trace(this.#options.host, peer, buffers)
         return inner.write(buffers)
       },
       pause: () => inner.pause(),

@@ -1,7 +1,7 @@
 /** Notices when code in a simulation starts something that only the real event loop can complete. */
 import { createHook } from 'node:async_hooks'
 import { Socket } from 'node:net'
-import { callerFrames, isApplicationFrame, isNodeFrame } from './call-stack.ts'
+import { callerFrames, isApplicationFrame, isNodeFrame, isRuntimeFrame } from './call-stack.ts'
 import type { Overrides } from './overrides.ts'
 
 export interface RealWork {
@@ -29,13 +29,20 @@ const fileIo: Kind = {
 const connection: Kind = {
   name: 'a real network connection',
   advice:
-    "A simulation serves lograft's client and lograft-kafkajs, if they are created inside the scenario, and the " +
-    'schema registry, at cluster.brokers[i].http or on port 8081 of any host. Replace other services by fakes in memory.',
+    "A simulation serves lograft's client and lograft-kafkajs, if they are created inside the scenario, and HTTP " +
+    'through fetch, node:http and node:https. Replace other services by fakes in memory.',
   certainFor: 'anybody',
 }
-const server: Kind = {
-  name: 'a real network connection',
-  advice: 'Start the application without its server, and call its handlers.',
+export const unservedRequest: Kind = {
+  name: connection.name,
+  advice:
+    'No server of the simulation has listened at that address. Start one in the scenario with listen(port, host), ' +
+    'or use fakes in memory. The schema registry is at cluster.brokers[i].http, and on port 8081 of any host.',
+  certainFor: 'anybody',
+}
+export const localServer: Kind = {
+  name: 'a server on a Unix socket or a file descriptor',
+  advice: 'Listen on a port.',
   certainFor: 'anybody',
 }
 const openConnection: Kind = {
@@ -52,7 +59,7 @@ const kinds: Readonly<Record<string, Kind>> = {
   FSREQPROMISE: fileIo,
   TCPWRAP: connection,
   UDPWRAP: connection,
-  TCPSERVERWRAP: server,
+  TCPSERVERWRAP: connection,
   GETADDRINFOREQWRAP: lookup,
   QUERYWRAP: lookup,
   PROCESSWRAP: { name: 'a child process', advice: useFakes, certainFor: 'application' },
@@ -70,7 +77,7 @@ const installDropIn =
   'The original kafkajs cannot be simulated. Install the drop-in replacement, which needs no change to your code: ' +
   'see lograft-kafkajs in docs/kafkajs.md'
 
-const framesMax = 30
+const framesMax = 100
 const keptMax = 5
 
 export class RealWorkWatch {
@@ -108,19 +115,31 @@ export class RealWorkWatch {
   /** @param callee the function that the work has reached; its callers are searched for the origin */
   note(kind: Kind, callee: (...args: never[]) => unknown, destination = ''): void {
     if (this.certain !== undefined) return
-    const frames = callerFrames(callee, framesMax)
-    if (frames.some((frame) => frame.includes('node:internal/console'))) return
-    const nearest = frames.find((frame) => !isNodeFrame(frame))
-    const isCertain =
-      kind.certainFor === 'anybody' ||
-      (kind.certainFor === 'application' && nearest !== undefined && isApplicationFrame(nearest))
-    const origin = frames.find(isApplicationFrame) ?? nearest ?? 'in Node itself'
-    const description = `${kind.name} ${origin}${destination}`
-    const advice = frames.some((frame) => kafkajsSockets.test(frame)) ? installDropIn : kind.advice
-    const isNew = !this.found.some((known) => known.description === description)
-    if (isCertain || (isNew && this.found.length < keptMax))
-      this.found.push({ description, advice, isCertain })
+    const work = realWorkOf(kind, callee, destination)
+    if (work !== null) this.add(work)
   }
+
+  add(work: RealWork): void {
+    const isNew = !this.found.some(({ description }) => description === work.description)
+    if (work.isCertain || (isNew && this.found.length < keptMax)) this.found.push(work)
+  }
+}
+
+/** Describes what the callers of `callee` are starting. Returns null for the output of `console`. */
+export function realWorkOf(
+  kind: Kind,
+  callee: (...args: never[]) => unknown,
+  destination: string,
+): RealWork | null {
+  const frames = callerFrames(callee, framesMax).filter((frame) => !isRuntimeFrame(frame))
+  if (frames.some((frame) => frame.includes('node:internal/console'))) return null
+  const nearest = frames.find((frame) => !isNodeFrame(frame))
+  const isCertain =
+    kind.certainFor === 'anybody' ||
+    (kind.certainFor === 'application' && nearest !== undefined && isApplicationFrame(nearest))
+  const origin = frames.find(isApplicationFrame) ?? nearest ?? 'in Node itself'
+  const advice = frames.some((frame) => kafkajsSockets.test(frame)) ? installDropIn : kind.advice
+  return { description: `${kind.name} ${origin}${destination}`, advice, isCertain }
 }
 
 /** Replaces `connect` without connecting, so that the socket buffers its writes and sends nothing. */

@@ -1,0 +1,160 @@
+/** The servers of a run, and which of them an address reaches. docs/testing/simulate.md has the rules as a table. */
+import { isIP } from 'node:net'
+import type { Address } from '../../../../../client/base/address.ts'
+import type { Connection } from '../../../../io/world.ts'
+import { pick } from '../../../world/seeded-random.ts'
+import type { Processes, SimulatedProcess } from '../processes.ts'
+import { systemError, VirtualSocket } from './socket.ts'
+
+/** The default of lograft and of Confluent's registry. On any host, it acts as a load balancer in front of the brokers. */
+const registryPort = 8081
+const firstEphemeralPort = 49_152
+const connectTimeoutMs = 10_000
+const nowhere: Address = { host: 'nowhere', port: 0 }
+
+/** An address at which a server listens, or has listened. */
+interface Endpoint {
+  /** The host name that was passed to `listen`, or else the name of the process. */
+  readonly host: string
+  readonly port: number
+  /** Its address in the `SimNet`. It has a port of its own there, so that servers with different names can share one. */
+  readonly target: Address
+  /** null, or a process that has ended, while nobody listens. */
+  owner: SimulatedProcess | null
+}
+
+export interface Binding extends Address {
+  close(): void
+}
+
+/** A response that a server of the application is about to send. */
+export interface PendingResponse {
+  readonly host: string
+  readonly method: string
+  /** Without the query string. */
+  readonly path: string
+  /** Closes the connection instead. */
+  drop(): void
+  delayUntil(due: Promise<void>): void
+}
+
+const isOpen = ({ owner }: Endpoint): boolean => owner?.isAlive === true
+const isLoopback = (host: string): boolean => /^(localhost|127(\.\d+){3}|0\.0\.0\.0|::1?)$/.test(host)
+const nameOf = (machine: string): string => machine.replace(/^instance-/, '').toLowerCase()
+
+/** `orders-1` is also known as `orders`. */
+export const isKnownAs = (name: string, host: string): boolean =>
+  [name, name.replace(/-\d+$/, '')].includes(host.toLowerCase())
+
+export class VirtualNetwork {
+  readonly processes: Processes
+  /** They are asked in turn, until one returns true because it has dropped or delayed the response. */
+  readonly responseWatchers = new Set<(response: PendingResponse) => boolean>()
+  readonly #registries: readonly Address[]
+  readonly #endpoints = new Map<string, Endpoint>()
+  readonly #sockets = new Set<VirtualSocket>()
+  #bindings = 0
+  #nextPort = firstEphemeralPort
+
+  /** @param registryUrls the HTTP addresses of the brokers */
+  constructor(processes: Processes, registryUrls: readonly string[]) {
+    this.processes = processes
+    this.#registries = registryUrls
+      .map((url) => new URL(url))
+      .map(({ hostname, port }) => ({ host: hostname, port: Number(port) }))
+  }
+
+  /** The names of the application's servers so far. */
+  get hosts(): string[] {
+    return [...new Set([...this.#endpoints.values()].map(({ host }) => host))]
+  }
+
+  /** Listens for the current process. Returns null if that already listens at the address. */
+  bind(asked: Address, accept: (connection: Connection, at: Address) => void): Binding | null {
+    const owner = this.processes.current
+    const isNamed = isIP(asked.host) === 0 && !isLoopback(asked.host)
+    const host = isNamed ? asked.host.toLowerCase() : nameOf(owner.host)
+    const port = asked.port === 0 ? this.#unusedPort() : asked.port
+    const key = `${owner.host} ${host} ${port}`
+    if (this.#endpoints.get(key)?.owner === owner) return null
+    const target = { host: owner.host, port: ++this.#bindings }
+    const endpoint: Endpoint = { host, port, target, owner }
+    this.#endpoints.set(key, endpoint)
+    const stop = owner.listen(target.port, (connection) => accept(connection, endpoint))
+    const close = (): void => {
+      endpoint.owner = null
+      stop()
+    }
+    return { host, port, close }
+  }
+
+  /** Whether the address belongs to the simulation, even if it refuses connections at the moment. */
+  serves(address: Address): boolean {
+    return this.#resolve(address).length > 0
+  }
+
+  /** Returns a socket of the current process at once, as `net.connect` does. */
+  connect({ host, port }: Address, encrypted: boolean): VirtualSocket {
+    const { current } = this.processes
+    const socket = this.createSocket(encrypted)
+    const targets = this.#resolve({ host, port })
+    const target = targets.length === 0 ? nowhere : pick(targets, current.random('http'))
+    current.connect({ ...target, timeoutMs: connectTimeoutMs }).then(
+      (connection) => {
+        socket.attach(connection).remotePort = port
+        if (socket.destroyed) return
+        for (const event of ['connect', 'ready', ...(encrypted ? ['secureConnect'] : [])]) socket.emit(event)
+      },
+      ({ cause }: { cause: { code: string } }) =>
+        socket.destroy(systemError('connect', cause.code, ` ${host}:${port}`, { address: host, port })),
+    )
+    return socket
+  }
+
+  createSocket(encrypted: boolean): VirtualSocket {
+    const socket = new VirtualSocket(this.processes.current, encrypted)
+    this.#sockets.add(socket)
+    return socket.once('close', () => this.#sockets.delete(socket))
+  }
+
+  /**
+   * The sockets of an ended process never close, and Node frees their native HTTP parsers only then. Each would keep
+   * the whole run in memory. @source freeParser in lib/_http_common.js of Node
+   */
+  freeParsers(): void {
+    for (const socket of this.#sockets) {
+      const { parser } = socket as { parser?: { remove(): void; close(): void } | null }
+      parser?.remove()
+      parser?.close()
+      Object.assign(socket, { parser: null }).removeAllListeners('data')
+    }
+  }
+
+  #resolve(address: Address): readonly Address[] {
+    const [host, port] = [address.host.toLowerCase(), address.port]
+    const { current, scenario, hosts: machines } = this.processes
+    const onPort = [...this.#endpoints.values()].filter((endpoint) => endpoint.port === port)
+    const servers = (matches: (endpoint: Endpoint) => boolean): Address[] => {
+      const all = onPort.filter(matches)
+      return (all.some(isOpen) ? all.filter(isOpen) : all).map(({ target }) => target)
+    }
+    const byPrecedence = [
+      this.#registries.filter((registry) => registry.host === host && registry.port === port),
+      servers((endpoint) => endpoint.host === host),
+      servers((endpoint) => isKnownAs(endpoint.host, host)),
+      servers(({ target }) => isLoopback(host) && target.host === current.host),
+      port === registryPort ? this.#registries : [],
+      servers(() => isLoopback(host)),
+      [...machines].some((machine) => isKnownAs(nameOf(machine), host)) ? [nowhere] : [],
+      servers((endpoint) => endpoint.host === scenario.host),
+    ]
+    return byPrecedence.find((targets) => targets.length > 0) ?? []
+  }
+
+  /** It is unique in the run, so that `localhost` reaches the same server from every process. */
+  #unusedPort(): number {
+    const used = new Set([...this.#endpoints.values()].map(({ port }) => port))
+    while (used.has(this.#nextPort)) this.#nextPort++
+    return this.#nextPort++
+  }
+}
