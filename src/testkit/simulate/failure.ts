@@ -22,6 +22,16 @@ export function thrown(cause: unknown, reason = messageOf(cause)): Failure {
   return { reason, cause, signature: signatureOf(cause) }
 }
 
+/** The errors of the cluster's waits, of `AbortSignal.timeout`, and of the client. */
+const timeoutNames: readonly unknown[] = ['ClusterTimeout', 'TimeoutError', 'TimedOut']
+
+/** Whether the run has failed because something did not happen in time. */
+export function isStall(failure: Failure): boolean {
+  const error = Object(failure.cause) as Partial<Error>
+  const cause = Object(error.cause) as Partial<Error>
+  return failure === hang || timeoutNames.includes(error.name) || timeoutNames.includes(cause.name)
+}
+
 export function realWorkFailure({ description, advice }: RealWork): Failure {
   return {
     reason: `the scenario started ${description}, which a seed cannot replay. ${advice}`,

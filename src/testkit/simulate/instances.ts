@@ -31,7 +31,8 @@ export class SupervisedInstance<App = unknown> {
   readonly name: string
   /** Each is called before the instance sends a Kafka request. */
   readonly requestWatchers = new Set<(apiKey: number) => void>()
-  starts = 0
+  /** The process of each start. Only the last can be alive. */
+  readonly lives: SimulatedProcess[] = []
   /** Why the instance has last ended by itself. */
   lastProblem: string | null = null
   readonly #main: () => App | Promise<App>
@@ -93,12 +94,13 @@ export class SupervisedInstance<App = unknown> {
     this.crash(Infinity)
     const process = processes.spawn({
       host: `instance-${this.name}`,
-      life: ++this.starts,
+      life: this.lives.length + 1,
       onExit: (exit) => this.#onFailure(exit),
       beforeRequest: (apiKey) => {
         for (const watcher of this.requestWatchers) watcher(apiKey)
       },
     })
+    this.lives.push(process)
     this.#enter({ phase: 'starting', process })
     process
       .run(async () => await this.#main())
@@ -163,7 +165,7 @@ export class Instances {
     return {
       name,
       get starts() {
-        return instance.starts
+        return instance.lives.length
       },
       get isRunning() {
         return instance.phase === 'running'

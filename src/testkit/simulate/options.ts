@@ -9,7 +9,7 @@ import {
 } from './faults/scheduled-fault.ts'
 
 export interface SimulateOptions
-  extends Pick<ClusterOptions, 'topics' | 'settings' | 'tieredStorage' | 'onEvent'> {
+  extends Pick<ClusterOptions, 'topics' | 'file' | 'settings' | 'tieredStorage' | 'onEvent'> {
   /** The seed, or the first of several; 1 by default. */
   readonly seed?: number | undefined
   /** How many consecutive seeds to run. */
@@ -41,6 +41,7 @@ export function checkSimulateOptions(options: SimulateOptions, scenario: unknown
     timeLimit: (limit, name) => is.integer(1)(millisecondsOf(limit as Duration, name), name),
     nodes: checkedBelow,
     topics: checkedBelow,
+    file: checkedBelow,
     settings: is.object,
     http: checkedBelow,
     tieredStorage: checkedBelow,
@@ -63,7 +64,7 @@ export function isExact(faults: SimulateOptions['faults']): faults is readonly S
 }
 
 export function clusterOptionsOf(options: SimulateOptions): ClusterOptions {
-  const { nodes = nodesDefault, topics, http = true, tieredStorage, onEvent } = options
+  const { nodes = nodesDefault, topics, file, http = true, tieredStorage, onEvent } = options
   const settings = {
     // The shortened waits of `startCluster` would only cost more messages here. Naming one of the election settings
     // restores the defaults of both.
@@ -73,7 +74,7 @@ export function clusterOptionsOf(options: SimulateOptions): ClusterOptions {
     ...options.settings,
   }
   return {
-    ...{ nodes, topics, settings, http, tieredStorage, emptyFetchWaitMs: Infinity },
+    ...{ nodes, topics, file, settings, http, tieredStorage, emptyFetchWaitMs: Infinity },
     onEvent: (event, nodeId) => event.event === 'http.insecure' || onEvent?.(event, nodeId),
   }
 }

@@ -78,7 +78,7 @@ export class SimulationFailed extends Error implements SeedReport {
   }
 }
 
-const seconds = (ms: number): string => `${(ms / 1000).toFixed(3)} s`
+export const seconds = (ms: number): string => `${(ms / 1000).toFixed(3)} s`
 
 function describe({ kind, atMs, options, fired }: FiredFault): string {
   const details = Object.entries(options).map(([name, value]) => `${name}=${value}`)

@@ -1,8 +1,9 @@
 /** Runs a scenario once: the cluster, the faults, the application's processes, and the clock that drives them. */
 
+import { AsyncResource } from 'node:async_hooks'
 import { parseBootstrap } from '../../../client/base/address.ts'
 import { messageOf } from '../../base/errors.ts'
-import { loadLazyModules } from '../../io/lazy-module.ts'
+import { lazyModule, loadLazyModules } from '../../io/lazy-module.ts'
 import { NodeClock } from '../../io/node-clock.ts'
 import { nextTurn, Semaphore } from '../../io/waiting.ts'
 import { type Cluster, kitContextOf, launchCluster } from '../embedded/cluster.ts'
@@ -13,12 +14,13 @@ import type { RecordsOptions } from '../embedded/records.ts'
 import { SeededRandom } from '../world/seeded-random.ts'
 import { SimNet } from '../world/sim-net.ts'
 import { VirtualClock } from '../world/virtual-clock.ts'
-import { type Failure, hang, realWorkFailure, thrown } from './failure.ts'
+import { type Failure, hang, isStall, realWorkFailure, thrown } from './failure.ts'
 import { FaultInjector, type InjectedFault } from './faults/injector.ts'
 import { fixedSchedule, randomSchedule } from './faults/schedule.ts'
 import { faultKinds } from './faults/scheduled-fault.ts'
 import { Instances } from './instances.ts'
 import { clusterOptionsOf, faultsEndMsOf, isExact, type SimulateOptions, timeLimitMsOf } from './options.ts'
+import { PendingAwaits } from './pending-awaits.ts'
 import { installHttp } from './runtime/http/http.ts'
 import { VirtualNetwork } from './runtime/http/network.ts'
 import { confineLeftovers } from './runtime/leftovers.ts'
@@ -31,6 +33,7 @@ import { catchUncaughtErrors } from './runtime/uncaught-errors.ts'
 import { installGlobals } from './runtime/virtual-globals.ts'
 import { VirtualTimers } from './runtime/virtual-timers.ts'
 import type { Scenario, Simulation } from './simulation.ts'
+import { describeWaits } from './wait-report.ts'
 
 export type Ending<T> = { readonly value: T } | Failure
 
@@ -41,6 +44,7 @@ export interface RunOutcome<T> {
   readonly traceHash: string
 }
 
+const loadDeclaredCluster = lazyModule(() => import('../embedded/declaration/declared-cluster.ts'))
 const realClock = new NodeClock()
 /** How far the clock advances before the end of the run is checked. */
 const stepMs = 50
@@ -59,7 +63,7 @@ export async function runSeed<T>(
 ): Promise<RunOutcome<T>> {
   if (isInScenario) throw new Error('simulate cannot be called inside a scenario')
   return await turns.run(async () => {
-    if (options.http !== false) await loadLazyModules()
+    if (options.http !== false || options.file !== undefined) await loadLazyModules()
     // In a turn of its own, nothing else of the process is queued.
     await nextTurn(realClock)
     return await catchingRejections(async (rejected) =>
@@ -78,7 +82,11 @@ async function catchingRejections<T>(
   let first: Failure | null = null
   const rejected = (): Failure | null => first
   const onRejection = (cause: unknown): void => {
-    if (!(cause instanceof ProcessExited)) first ??= thrown(cause, `unhandled rejection: ${messageOf(cause)}`)
+    // Node wraps the reason of a signal in an AbortError.
+    const isEndOfLife = [cause, (Object(cause) as Error).cause].some(
+      (error) => error instanceof ProcessExited,
+    )
+    if (!isEndOfLife) first ??= thrown(cause, `unhandled rejection: ${messageOf(cause)}`)
   }
   emitter.removeAllListeners(event).on(event, onRejection)
   try {
@@ -115,7 +123,10 @@ async function launch(seed: number, options: SimulateOptions): Promise<Launched>
   const clusterOptions = clusterOptionsOf(options)
   const context = kitContextOf(clusterOptions, platform)
   let isSettled = false
-  const launching = launchCluster(clusterOptions, platform, context)
+  const launching =
+    options.file === undefined
+      ? launchCluster(clusterOptions, platform, context)
+      : (await loadDeclaredCluster()).launchDeclaredCluster(options.file, clusterOptions, platform, context)
   void Promise.allSettled([launching]).then(() => {
     isSettled = true
   })
@@ -140,6 +151,7 @@ class SeedRun<T> {
   readonly #instances: Instances
   readonly #injector: FaultInjector
   readonly #watch = new RealWorkWatch()
+  readonly #awaits: PendingAwaits
   #outcome: RunOutcome<T> | null = null
 
   constructor(launched: Launched, options: SimulateOptions) {
@@ -154,6 +166,7 @@ class SeedRun<T> {
     this.#options = options
     this.#limitMs = timeLimitMsOf(options)
     this.#startMs = clock.monotonic()
+    this.#awaits = new PendingAwaits(clock)
     // The application's wall clock follows `cluster.clock.advance`.
     this.#processes = new Processes({ clock: context.clock, net, random, brokers, isHealthy }, onError)
     this.#network = new VirtualNetwork(
@@ -181,9 +194,11 @@ class SeedRun<T> {
     isInScenario = true
     try {
       this.#virtualize(overrides)
+      this.#awaits.install(overrides)
       this.#startFaults()
+      const simulation = this.#simulation()
       this.#processes.scenario
-        .run(async () => await scenario(this.#simulation()))
+        .run(async () => await scenario(simulation))
         .then(
           (value) => this.#end({ value }),
           (cause: unknown) => this.#end(thrown(cause)),
@@ -231,13 +246,17 @@ class SeedRun<T> {
     const stop = (): Promise<void> => stopFaults().then(() => cluster.stop())
     // The default timeout suits a cluster without faults.
     const patient = { timeoutMs: Math.ceil(this.#limitMs * waitShare) }
+    // These waits poll. They run outside the caller's process, where each of their promises would be tracked.
+    const outside = new AsyncResource('ClusterWait')
     return {
       seed: random.seed,
       cluster: {
         ...cluster,
         records: ((topic: string, options?: RecordsOptions) =>
-          cluster.records(topic, { ...patient, ...options })) as Cluster['records'],
-        settled: (options) => cluster.settled({ ...patient, ...options }),
+          outside.runInAsyncScope(() =>
+            cluster.records(topic, { ...patient, ...options }),
+          )) as Cluster['records'],
+        settled: (options) => outside.runInAsyncScope(() => cluster.settled({ ...patient, ...options })),
         stop,
         [Symbol.asyncDispose]: stop,
       },
@@ -253,13 +272,18 @@ class SeedRun<T> {
   /** The first ending counts. The application ends with it, although the clock completes its step. */
   #end(ending: Ending<T>): RunOutcome<T> {
     this.#outcome ??= {
-      ending,
+      ending: 'reason' in ending && isStall(ending) ? this.#withWaits(ending) : ending,
       elapsedMs: this.#launched.clock.monotonic() - this.#startMs,
       injected: this.#injector.injected,
       traceHash: this.#processes.traceHash,
     }
     this.#processes.endAll()
     return this.#outcome
+  }
+
+  #withWaits(failure: Failure): Failure {
+    const waits = describeWaits(this.#awaits, this.#processes, this.#instances.all)
+    return { ...failure, reason: [failure.reason, ...waits].join('\n') }
   }
 
   /** Adds what the scenario itself cannot have noticed. */
@@ -270,7 +294,7 @@ class SeedRun<T> {
     const notes = [
       ...found.map(({ description }) => `This cannot complete in a simulation: ${description}`),
       ...this.#instances.all.flatMap(({ lastProblem }) =>
-        lastProblem === null || lastProblem === ending.reason ? [] : `Earlier, ${lastProblem}`,
+        lastProblem === null || ending.reason.startsWith(lastProblem) ? [] : `Earlier, ${lastProblem}`,
       ),
     ]
     return { ...ending, reason: [ending.reason, ...notes].join('\n') }

@@ -10,6 +10,7 @@
  *   verdict.ts      one seed: its result, or its failure with the fewest faults
  *   seed-run.ts     one run: the cluster, the scenario, and the clock that drives them
  *   instances.ts    starts, crashes and restarts the application
+ *   wait-report.ts  says what the application is waiting for (pending-awaits.ts) when a run hangs
  *   faults/         schedules faults, injects them, and shrinks a list of them
  *   runtime/        Node as the application sees it: processes, timers, globals and HTTP, and no real I/O
  */
@@ -20,6 +21,7 @@ import { checkSeed } from './verdict.ts'
 
 export type { FaultKind, ScheduledFault } from './faults/scheduled-fault.ts'
 export { InstanceCrashed } from './instances.ts'
+export { lifeSignal } from './life-signal.ts'
 export type { SimulateOptions } from './options.ts'
 export { type FiredFault, type SeedResult, type ShrunkFailure, SimulationFailed } from './outcome.ts'
 export type { Instance, Scenario, Simulation } from './simulation.ts'
@@ -27,7 +29,7 @@ export type { Instance, Scenario, Simulation } from './simulation.ts'
 /**
  * Runs the scenario once for each seed, and stops at the first that fails.
  * @throws SimulationFailed with the seed, the faults, and the fewest of them that fail; TypeError and RangeError for a wrong option; Refused for an
- * invalid setting or topic
+ * invalid setting or topic; DeclarationError with the line of `file`
  */
 export function simulate<T>(
   options: SimulateOptions & { readonly seeds: number },

@@ -51,8 +51,8 @@ async function shrinkFailure<T>(
   if (shrunk === null)
     return { warning: `A second run with the same faults did not fail in this way. ${causesOfDivergence}` }
   const { faults, run, repeated } = shrunk
-  const { nodes, topics, settings, http, timeLimit } = options
-  const given = Object.entries({ nodes, topics, settings, http, timeLimit }).filter(
+  const { nodes, topics, file, settings, http, tieredStorage, timeLimit } = options
+  const given = Object.entries({ nodes, topics, file, settings, http, tieredStorage, timeLimit }).filter(
     ([, value]) => value !== undefined,
   )
   return {

@@ -11,10 +11,10 @@ export async function launchDeclaredCluster(
   file: string,
   options: ClusterOptions,
   platform: Platform,
+  context = kitContextOf(options, platform),
 ): Promise<Cluster> {
   const declaration = readDeclaration(nodeWorld().disk, file, initialTopics(options))
   const http = options.http ?? (declaration.schemas.length > 0 || undefined)
-  const context = kitContextOf(options, platform)
   const isFirstStart = context.view.nodes.every(({ disk, dataDir }) => readIdentity(disk, dataDir) === null)
   const cluster = await launchCluster({ ...options, http }, platform, context)
   try {

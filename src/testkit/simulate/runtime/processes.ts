@@ -123,6 +123,11 @@ export class SimulatedProcess {
     return this.#cleanups !== null
   }
 
+  /** The scenario of this process's run. */
+  get scenario(): SimulatedProcess {
+    return this.#processes.scenario
+  }
+
   belongsTo(processes: Processes): boolean {
     return this.#processes === processes
   }
