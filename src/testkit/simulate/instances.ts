@@ -3,6 +3,7 @@ import { messageOf } from '../../base/errors.ts'
 import { exponentialBackoff } from '../../io/task-scope.ts'
 import type { Timer } from '../../io/world.ts'
 import { hintFor, is } from '../embedded/check-options.ts'
+import type { RequestObserver } from './runtime/observed-connection.ts'
 import type { Processes, SimulatedProcess } from './runtime/processes.ts'
 import type { Instance } from './simulation.ts'
 
@@ -29,8 +30,7 @@ const restartDelayMs = exponentialBackoff(1000, 64_000)
 
 export class SupervisedInstance<App = unknown> {
   readonly name: string
-  /** Each is called before the instance sends a Kafka request. */
-  readonly requestWatchers = new Set<(apiKey: number) => void>()
+  readonly requestWatchers = new Set<RequestObserver>()
   /** The process of each start. Only the last can be alive. */
   readonly lives: SimulatedProcess[] = []
   /** Why the instance has last ended by itself. */
@@ -96,8 +96,8 @@ export class SupervisedInstance<App = unknown> {
       host: `instance-${this.name}`,
       life: this.lives.length + 1,
       onExit: (exit) => this.#onFailure(exit),
-      beforeRequest: (apiKey) => {
-        for (const watcher of this.requestWatchers) watcher(apiKey)
+      onRequest: (moment, apiKey) => {
+        for (const watcher of this.requestWatchers) watcher(moment, apiKey)
       },
     })
     this.lives.push(process)

@@ -73,6 +73,21 @@ t.test('a crash before a request loses that request, and stopFaults restarts the
   t.match(result.faults, [{ kind: 'crash', options: { instance: 'shop', before: 'Produce' }, fired: 1 }])
 })
 
+t.test('a crash after a request keeps its effect, and the code that follows it does not run', async (t) => {
+  const faults = [{ kind: 'crash', atMs: 0, instance: 'shop', after: 'Produce' }] as const
+  const result = await simulate({ ...options, faults }, async ({ cluster, start, sleep }) => {
+    let hasContinued = false
+    void start('shop', async () => {
+      await new Client({ bootstrap: cluster.bootstrap }).producer().send({ topic: 'orders', value: 'a' })
+      hasContinued = true
+    })
+    await sleep('2s')
+    return { hasContinued, records: (await cluster.records('orders')).length }
+  })
+  t.strictSame(result.value, { hasContinued: false, records: 1 })
+  t.match(result.faults, [{ kind: 'crash', options: { after: 'Produce' }, fired: 1 }])
+})
+
 t.test('process.exit ends the instance with its signal handlers, and it starts again', async (t) => {
   const listeners = process.listenerCount('SIGUSR2')
   const { value } = await simulate(options, async ({ start, sleep }) => {

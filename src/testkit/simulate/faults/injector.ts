@@ -8,6 +8,7 @@ import type { Fault } from '../../embedded/faults/fault.ts'
 import { groupIds } from '../../embedded/pending-work.ts'
 import type { Instances } from '../instances.ts'
 import type { VirtualNetwork } from '../runtime/http/network.ts'
+import type { RequestObserver } from '../runtime/observed-connection.ts'
 import { injectHttpFault } from './http-faults.ts'
 import type { PlannedFault, Targets } from './schedule.ts'
 import { type CrashOptions, crashPoints, type ScheduledFault } from './scheduled-fault.ts'
@@ -120,19 +121,20 @@ export class FaultInjector {
   }
 
   /** The timer of a crash without an end is brought forward by `stop`. */
-  #crash({ instance: name, before }: CrashOptions, downMs = Number.MAX_SAFE_INTEGER): Pick<Fault, 'fired'> {
+  #crash(options: CrashOptions, downMs = Number.MAX_SAFE_INTEGER): Pick<Fault, 'fired'> {
     const effect = { fired: 0 }
-    const instance = this.#options.instances.find(name)
+    const instance = this.#options.instances.find(options.instance)
     if (instance === undefined) return effect
     const crash = (): void => {
       if (instance.phase === 'down') return
       effect.fired = 1
       instance.crash(downMs + offsetMs / 4)
     }
-    if (before === undefined) crash()
+    if (options.before === undefined && options.after === undefined) crash()
     else {
-      const watcher = (apiKey: number): void => {
-        if (apiKey === crashPoints[before] && effect.fired === 0) crash()
+      const watcher: RequestObserver = (moment, apiKey) => {
+        const point = options[moment]
+        if (point !== undefined && apiKey === crashPoints[point] && effect.fired === 0) crash()
       }
       instance.requestWatchers.add(watcher)
       this.#spawn(() => this.#scope.sleep(crashWindowMs).then(() => instance.requestWatchers.delete(watcher)))

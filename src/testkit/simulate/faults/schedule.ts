@@ -9,6 +9,7 @@ import type { FailOptions } from '../../embedded/faults/faults.ts'
 import { pick, type SeededRandom } from '../../world/seeded-random.ts'
 import {
   brokerKinds,
+  type CrashOptions,
   type CrashPoint,
   crashPoints,
   type FaultKind,
@@ -72,8 +73,9 @@ export function* randomSchedule(
     // Together with the first lane it can take the majority, so its outages are rare and short.
     { name: 'more brokers', kinds: brokerKinds, calmMs: [2000, longMs], draw: brokerFault(nodes, shortMs) },
     { name: 'groups', kinds: ['forceRebalance'], calmMs: [1, 20_000], draw: groupFault },
-    { name: 'instances', kinds: ['crash'], calmMs: [100, 30_000], draw: crashFault },
-    { name: 'more instances', kinds: ['crash'], calmMs: [2000, longMs], draw: crashFault },
+    { name: 'instances', kinds: ['crash'], calmMs: [100, 30_000], draw: crashFault(crashesBefore) },
+    { name: 'more instances', kinds: ['crash'], calmMs: [2000, longMs], draw: crashFault(crashesBefore) },
+    { name: 'responses', kinds: ['crash'], calmMs: [2000, longMs], draw: crashFault(crashesAfter) },
     ...(Object.keys(transientErrors) as Api[]).map(
       (api): Lane => ({ name: api, kinds: requestKinds, calmMs: [1, 20_000], draw: requestFault(api) }),
     ),
@@ -145,22 +147,24 @@ function groupFault(_: FaultKind, atMs: number, random: SeededRandom): Drawn {
   return { aim, busyMs: rebalanceMs }
 }
 
-/** Most applications commit offsets. A crash at no particular request finds the bugs that have a wide window. */
-const crashMoments = [
-  null,
-  null,
-  null,
-  'OffsetCommit',
-  ...(Object.keys(crashPoints) as CrashPoint[]),
-] as const
+type CrashMoment = Omit<CrashOptions, 'instance'>
 
-function crashFault(_: FaultKind, atMs: number, random: SeededRandom): Drawn {
-  const [choice, before, forMs] = [random.float(), pick(crashMoments, random), duration(1, shortMs, random)]
-  const aim: Drawn['aim'] = ({ instances }) => {
-    const instance = instances[Math.floor(choice * instances.length)]
-    return instance === undefined ? null : { kind: 'crash', atMs, instance, ...(before && { before }), forMs }
+/** Most applications commit offsets. */
+const weightedPoints: readonly CrashPoint[] = ['OffsetCommit', ...(Object.keys(crashPoints) as CrashPoint[])]
+/** A crash at no particular request finds the bugs that have a wide window. */
+const crashesBefore: readonly CrashMoment[] = [{}, {}, {}, ...weightedPoints.map((before) => ({ before }))]
+/** These find work that an application does only after it has told Kafka that the work is done. */
+const crashesAfter: readonly CrashMoment[] = weightedPoints.map((after) => ({ after }))
+
+function crashFault(moments: readonly CrashMoment[]): Lane['draw'] {
+  return (_, atMs, random) => {
+    const [choice, moment, forMs] = [random.float(), pick(moments, random), duration(1, shortMs, random)]
+    const aim: Drawn['aim'] = ({ instances }) => {
+      const instance = instances[Math.floor(choice * instances.length)]
+      return instance === undefined ? null : { kind: 'crash', atMs, instance, ...moment, forMs }
+    }
+    return { aim, busyMs: forMs }
   }
-  return { aim, busyMs: forMs }
 }
 
 /** Log-uniform, so that scenarios of milliseconds and of minutes both meet faults. */

@@ -20,7 +20,7 @@ export const httpKinds = ['dropHttpResponses', 'delayHttpResponses'] as const
 export const faultKinds = [...brokerKinds, ...requestKinds, 'forceRebalance', 'crash', ...httpKinds] as const
 export type FaultKind = (typeof faultKinds)[number]
 
-/** The requests that make an application's work durable, with their API keys. A crash is most harmful just before one. */
+/** The requests that make an application's work durable, with their API keys. A crash is most harmful next to one. */
 export const crashPoints = {
   Produce: 0,
   OffsetCommit: 8,
@@ -42,6 +42,8 @@ export interface CrashOptions {
   readonly instance: string
   /** Delays the crash until the instance is about to send such a request. If it sends none in 5 s, it does not crash. */
   readonly before?: CrashPoint | undefined
+  /** Likewise, until the response to such a request arrives. With `before`, the earlier moment counts. */
+  readonly after?: CrashPoint | undefined
 }
 
 /** Selects responses of the servers that the scenario and its instances have started; all by default. */
@@ -84,6 +86,7 @@ export function checkScheduledFault(nodes: number): Check {
     broker,
     times: is.integer(1, Infinity),
   }
+  const point = is.oneOf(Object.keys(crashPoints))
   const delay = { ...match, ms: required(is.integer(0, Infinity)) }
   const httpMatch = { host: is.text, method: is.text, path: is.text, times: match.times }
   const checks: Record<FaultKind, Record<string, Check>> = {
@@ -99,7 +102,7 @@ export function checkScheduledFault(nodes: number): Check {
     dropHttpResponses: httpMatch,
     delayHttpResponses: { ...httpMatch, ms: delay.ms },
     forceRebalance: { group: required(is.text), evict: is.flag },
-    crash: { instance: required(is.text), before: is.oneOf(Object.keys(crashPoints)) },
+    crash: { instance: required(is.text), before: point, after: point },
   }
   return (value, name) => {
     is.object(value, name)

@@ -11,6 +11,7 @@ import { ProcessClock } from '../../world/process-clock.ts'
 import { pick, type SeededRandom } from '../../world/seeded-random.ts'
 import type { SimNet } from '../../world/sim-net.ts'
 import { simulatedTransport } from '../simulated-transport.ts'
+import { observed, type RequestObserver } from './observed-connection.ts'
 
 /** Unwinds the stack of a process that has called `process.exit`. */
 export class ProcessExited extends Error {
@@ -33,8 +34,8 @@ export interface ProcessOptions {
   readonly life: number
   /** Has to end the process. */
   onExit(exit: ProcessExited): void
-  /** Called before a Kafka request is sent. If it ends the process, the request is lost. */
-  beforeRequest?(apiKey: number): void
+  /** If it ends the process, the Kafka request or its response is lost. */
+  readonly onRequest?: RequestObserver
 }
 
 /** It outlives a run, so that code which resumes afterwards is still known as that of an ended process. */
@@ -81,9 +82,6 @@ export class Processes {
     for (const alive of this.#alive) alive.end()
   }
 }
-
-/** A request begins with its size and its API key. */
-const apiKeyOffset = 4
 
 export class SimulatedProcess {
   /** Its callbacks run on behalf of this process, and never after its end. */
@@ -212,12 +210,8 @@ export class SimulatedProcess {
       ? { host, port }
       : pick(healthy.length > 0 ? healthy : brokers, this.random('bootstrap'))
     const connection = await this.connect({ ...target, timeoutMs })
-    const send = connection.write.bind(connection)
-    const write = (frame: readonly Buffer[]): boolean => {
-      if (this.isAlive) this.#options.beforeRequest?.(Buffer.concat(frame, 6).readInt16BE(apiKeyOffset))
-      return send(frame)
-    }
-    return Object.assign(connection, { write })
+    const { onRequest } = this.#options
+    return onRequest === undefined ? connection : observed(connection, onRequest, () => this.isAlive)
   }
 
   #dispatch(callback: () => void): void {
