@@ -1,57 +1,79 @@
 /**
- * CRC-32C of long inputs with vectors of 16 bytes, in WebAssembly: six times as fast as tables, and available
- * on every Node.
+ * CRC-32C of long inputs, with WebAssembly's 16-byte vector instructions.
  *
- * A checksum is the remainder of a polynomial division, in which the first bit has the highest power. The
- * polynomial of CRC-32C divides
+ * A CRC treats its input as a polynomial, and is the remainder after dividing that by the CRC's own polynomial. Adding
+ * (xor) a multiple of the CRC's polynomial to the input leaves the remainder unchanged. This multiple has only six terms:
  *
  *     x^290 + x^136 + x^113 + x^107 + x^32 + 1
  *
- * and therefore the same polynomial of x^8, since the square of a sum of bits is the sum of their squares. So
- * a byte can be removed anywhere and added (xor) 154, 177, 183, 258 and 290 bytes further on without a change
- * of the remainder. Done from front to end, 16 bytes at a time, this leaves some 300 bytes for the tables.
+ * Squaring a binary polynomial doubles its exponents, so it is still a multiple when they count bytes instead of bits.
+ * The checksum therefore stays the same if a byte is set to zero and xored into the bytes 154, 177, 183, 258 and 290
+ * positions later. This is called folding. Folding the front of the input, 16 bytes at a time, leaves a rest of about
+ * 300 bytes, whose checksum is computed with lookup tables.
  * @source Kadatch and Jenkins, "Everything we know about CRC but afraid to forget" (2010); Chorba in zlib-ng
  * (2024)
  */
 
+import {
+  and,
+  assemble,
+  type Code,
+  doWhile,
+  increase,
+  less,
+  load8,
+  load32,
+  loadVector,
+  local,
+  returnValue,
+  sequence,
+  set,
+  shiftLeft,
+  shiftRight,
+  storeVector,
+  vectorBytes,
+  xor,
+  xorVectors,
+} from './assembler.ts'
 import { instantiate } from './web-assembly.ts'
 
-const places = [154, 177, 183, 258, 290]
-/** The largest distance at which a byte is added. This many bytes remain. */
+const foldDistances = [154, 177, 183, 258, 290]
+/** The largest fold distance. At least this many bytes at the end of the input cannot be folded. */
 const spanBytes = 290
-const vectorBytes = 16
 /** Each round of the loop handles four vectors. */
 const strideBytes = 4 * vectorBytes
-/** The remaining bytes go through this many tables, as many bytes at a time. */
+/** The rest is processed eight bytes at a time, with a lookup table for each of the eight positions. */
 const slices = 8
 const tableBytes = 256 * 4
 
-/** The remaining bytes are shorter than a span and a stride together. */
+/** An upper bound for the rest, which is shorter than `spanBytes + strideBytes`. */
 const restBytesMax = 512
-/** The longest input. Larger ones would not fit into the processor's nearer caches. */
+/** The longest input. The caller splits longer ones, so that the working copy stays in the processor's cache. */
 export const foldedBytesMax = 64 * 1024
-/** Layout of the memory: the tables, a span of zeros, the front of the input followed by zeros, the remaining bytes. */
+/** Layout of the memory: the tables, a span of zeros, the front of the input followed by zeros, and the rest. */
 const frontAt = slices * tableBytes + restBytesMax
 const restAt = frontAt + foldedBytesMax + restBytesMax
-const memoryPages = Math.ceil((restAt + restBytesMax) / 65_536)
+const memoryBytes = restAt + restBytesMax
 
 interface Exports {
   readonly memory: { readonly buffer: ArrayBuffer }
   /**
-   * Adds to the bytes from `at` to `end` what was removed before them. `from` lies one span before the position
-   * in the front that `at` corresponds to.
+   * Xors into each byte from `at` to `end` the five earlier bytes that fold into it. `from` is the address of the
+   * byte that comes `spanBytes` before the one at `at` in the input.
    */
   fold(at: number, from: number, end: number): number
-  /** Passes whole slices through the tables, and returns the register. */
+  /** Returns the CRC register after the bytes from `at` to `end`, whose number is a multiple of `slices`. */
   finish(at: number, register: number, end: number): number
 }
 
 export class Crc32cFold {
-  readonly #exports = instantiate<Exports>(program()).exports
+  readonly #exports = instantiate<Exports>(
+    assemble(memoryBytes, { fold: foldFunction(), finish: finishFunction() }),
+  ).exports
   readonly #memory = new Uint8Array(this.#exports.memory.buffer)
   readonly #words = new DataView(this.#exports.memory.buffer)
 
-  /** @param tables for slicing, as in crc32c.ts @throws on a processor without vectors */
+  /** @param tables for slicing, as in crc32c.ts @throws on a processor without vector instructions */
   constructor(tables: Int32Array) {
     for (let i = 0; i < slices * 256; i++) this.#words.setInt32(4 * i, tables[i]!, true)
   }
@@ -67,70 +89,28 @@ export class Crc32cFold {
     this.#words.setInt32(frontAt, this.#words.getInt32(frontAt, true) ^ register, true)
     fold(frontAt, frontAt - spanBytes, frontEnd)
     fold(restAt, frontEnd - spanBytes, restEnd)
-    // Zeros before the remaining bytes complete the first slice, and leave a register of 0 unchanged.
+    // The rest is padded in front to a multiple of `slices`. Leading zeros do not change a register of 0.
     return finish(restEnd - Math.ceil(restBytes / slices) * slices, 0, restEnd)
   }
 }
 
-// WebAssembly's binary format. Both functions take three integers and return the second.
-
-const [at, second, end] = [0, 1, 2]
-const get = (local: number) => [0x20, local]
-const set = (local: number) => [0x21, local]
-/** For numbers below 8192. */
-const constant = (value: number) => [0x41, (value & 0x7f) | 0x80, value >> 7]
-const add = (local: number, count: number) => [...get(local), ...constant(count), 0x6a, ...set(local)]
-
-/** A function that repeats `round`, and advances `at` by `bytes`, while `at` is below `end`. */
-function loop(bytes: number, round: readonly number[]): number[] {
-  const repeat = [...get(at), ...get(end), 0x49, 0x0d, 0]
-  return sized([0, 0x03, 0x40, ...round, ...add(at, bytes), ...repeat, 0x0b, ...get(second), 0x0b])
-}
-
-function foldFunction(): number[] {
-  const load = (offset: number) => [0xfd, 0x00, 0, ...unsigned(offset)]
-  const store = (offset: number) => [0xfd, 0x0b, 0, ...unsigned(offset)]
-  const xor = [0xfd, 0x51]
-  const round: number[] = []
+function foldFunction(): Code {
+  const [at, from, end] = [local(0), local(1), local(2)]
+  const round: Code[] = []
   for (let offset = 0; offset < strideBytes; offset += vectorBytes) {
-    round.push(...get(at), ...get(at), ...load(offset))
-    for (const place of places) round.push(...get(second), ...load(spanBytes + offset - place), ...xor)
-    round.push(...store(offset))
+    const earlier = foldDistances.map((distance) => loadVector(from, spanBytes + offset - distance))
+    round.push(storeVector(at, earlier.reduce(xorVectors, loadVector(at, offset)), offset))
   }
-  return loop(strideBytes, [...round, ...add(second, strideBytes)])
+  round.push(increase(from, strideBytes), increase(at, strideBytes))
+  return sequence(doWhile(round, less(at, end)), returnValue(0))
 }
 
-function finishFunction(): number[] {
-  const [loadWord, loadByte, and, xor, shiftLeft, shiftRight] = [0x28, 0x2d, 0x71, 0x73, 0x74, 0x76]
-  const round = constant(0)
-  for (let byte = 0; byte < slices; byte++) {
-    round.push(...get(at), loadByte, 0, byte)
-    if (byte < 4) round.push(...get(second), ...constant(8 * byte), shiftRight, xor, ...constant(0xff), and)
-    round.push(...constant(2), shiftLeft, loadWord, 0, ...unsigned((slices - 1 - byte) * tableBytes), xor)
-  }
-  return loop(slices, [...round, ...set(second)])
-}
-
-/** A module with `Exports`. */
-function program(): Uint8Array {
-  const i32 = 0x7f
-  const name = (text: string) => sized([...Buffer.from(text)])
-  const section = (id: number, ...entries: number[][]) => [id, ...sized([entries.length, ...entries.flat()])]
-  return Uint8Array.from([
-    ...[0x00, 0x61, 0x73, 0x6d, 1, 0, 0, 0],
-    ...section(1, [0x60, 3, i32, i32, i32, 1, i32]),
-    ...section(3, [0], [0]),
-    ...section(5, [0, memoryPages]),
-    ...section(7, [...name('memory'), 2, 0], [...name('fold'), 0, 0], [...name('finish'), 0, 1]),
-    ...section(10, foldFunction(), finishFunction()),
-  ])
-}
-
-function sized(bytes: readonly number[]): number[] {
-  return [...unsigned(bytes.length), ...bytes]
-}
-
-/** LEB128. */
-function unsigned(value: number): number[] {
-  return value < 128 ? [value] : [(value % 128) + 128, ...unsigned(Math.floor(value / 128))]
+function finishFunction(): Code {
+  const [at, register, end] = [local(0), local(1), local(2)]
+  const lookups = Array.from({ length: slices }, (_, i) => {
+    const byte = i < 4 ? and(xor(load8(at, i), shiftRight(register, 8 * i)), 0xff) : load8(at, i)
+    return load32(shiftLeft(byte, 2), (slices - 1 - i) * tableBytes)
+  })
+  const round = [set(register, lookups.reduce(xor)), increase(at, slices)]
+  return sequence(doWhile(round, less(at, end)), returnValue(register))
 }

@@ -7,15 +7,15 @@ import { Crc32cFold, foldedBytesMax } from './crc32c-fold.ts'
 /** Reversed representation of the polynomial 0x1EDC6F41. */
 const polynomial = 0x82f63b78
 
-/** The tables alone are faster for shorter inputs. */
+/** Shorter inputs use only the lookup tables, because folding has a fixed cost for each call. */
 const foldedBytesMin = 1024
 
 /**
- * Sixteen tables of 256 in one array. `tables[k * 256 + byte]` advances `byte` over k zero bytes after it.
+ * Sixteen lookup tables in one array. `tables[k * 256 + byte]` is the CRC register after `byte` and k zero bytes.
  */
 const tables = sliceTables()
 
-/** The factors that append zero bytes, by their number. Each is computed at its first use. */
+/** The cache of `factorFor`, indexed by the number of bytes. 0 marks an entry that has not been computed yet. */
 const factors = new Int32Array(1 << 16)
 const xToThe0 = 1 << 31
 const xToThe8 = 1 << 23
@@ -46,7 +46,7 @@ export function crc32cCombine(first: number, second: number, secondBytes: number
   return (multiply(first, factorFor(secondBytes)) ^ second) >>> 0
 }
 
-/** x to the power of 8 * `bytes`, modulo the polynomial. It is never 0. */
+/** Returns x^(8 * `bytes`) modulo the polynomial. Multiplying a CRC register by it appends that many zero bytes. */
 function factorFor(bytes: number): number {
   if (bytes === 0) return xToThe0
   const isCached = bytes < factors.length
@@ -57,7 +57,7 @@ function factorFor(bytes: number): number {
   return factor
 }
 
-/** Slicing by 16: 1.1 GB/s, where one byte at a time gives 0.3. */
+/** Computes the checksum in TypeScript, with 16 independent table lookups for every 16 bytes ("slicing by 16"). */
 export function crc32cByTables(bytes: Buffer, initial = 0, from = 0, to = bytes.length): number {
   const t = tables
   let crc = ~initial
@@ -90,7 +90,7 @@ function startFolding(): Crc32cFold | null {
   try {
     return new Crc32cFold(tables)
   } catch {
-    // The processor has no vectors, or WebAssembly is turned off. The tables give the same checksums.
+    // The processor has no vector instructions, or WebAssembly is turned off. The tables give the same checksums.
     return null
   }
 }
