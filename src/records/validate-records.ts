@@ -58,12 +58,17 @@ export function validateRecordsIfSmall(
   workBytesMax: number,
 ): Verdict | null {
   if (!needsRecords(bytes, rules)) return validateTrusted(bytes, rules)
-  if (batch.codecOf(bytes, 0) !== 'none' && bytes.length * usualRatio > workBytesMax) return null
+  if (looksLarge(bytes, workBytesMax)) return null
   try {
     return readAndValidate(bytes, rules, workBytesMax)
   } catch (error) {
     return error instanceof ExpandedTooLarge ? null : faultOf(error)
   }
+}
+
+/** Whether a batch is compressed, and exceeds `workBytesMax` at the usual ratio. */
+export function looksLarge(bytes: Buffer, workBytesMax: number): boolean {
+  return batch.codecOf(bytes, 0) !== 'none' && bytes.length * usualRatio > workBytesMax
 }
 
 /** The checksum was right, so a retry would fail too: the code must not be CORRUPT_MESSAGE, which clients retry. */

@@ -1,8 +1,8 @@
-/** The program of the worker threads on which the broker validates large batches, one after the other. */
+/** The program of the worker threads on which the broker validates large batches and groups of small ones. */
 import { parentPort } from 'node:worker_threads'
 import { crc } from './batch.ts'
 import type { BatchFault, ProduceRules } from './validate.ts'
-import { type ValidBatch, validateRecords } from './validate-records.ts'
+import { type ValidBatch, validateRecords, validateRecordsIfSmall } from './validate-records.ts'
 
 export interface ValidationTask {
   readonly records: Uint8Array
@@ -14,18 +14,48 @@ export type ValidationOutcome =
   /** `changed` is the batch to store; null if that is the one in the task. */
   | { readonly changed: Uint8Array | null; readonly schemaIds: ValidBatch['schemaIds'] }
 
-parentPort?.on('message', ({ records, rules }: ValidationTask) => {
+/** Small batches, one after the other in `records`. */
+export interface GroupTask {
+  readonly records: Uint8Array
+  readonly batches: readonly { readonly from: number; readonly end: number; readonly rules: ProduceRules }[]
+  readonly workBytesMax: number
+}
+
+/** null for a batch that turns out to be large or has to be changed, so that no outcome holds records. */
+export type GroupOutcome = (BatchFault | Pick<ValidBatch, 'schemaIds'> | null)[]
+
+parentPort?.on('message', (task: ValidationTask | GroupTask) => {
+  if ('batches' in task) respond(validateGroup(task))
+  else {
+    const outcome = validateLarge(task)
+    respond(
+      outcome,
+      'code' in outcome || outcome.changed === null ? [] : [outcome.changed.buffer as ArrayBuffer],
+    )
+  }
+})
+
+function validateGroup({ records, batches, workBytesMax }: GroupTask): GroupOutcome {
+  return batches.map(({ from, end, rules }) => {
+    const bytes = Buffer.from(records.buffer, records.byteOffset + from, end - from)
+    const sentCrc = crc(bytes, 0)
+    const verdict = validateRecordsIfSmall(bytes, rules, workBytesMax)
+    if (verdict === null || 'code' in verdict) return verdict
+    return verdict.records === bytes && crc(bytes, 0) === sentCrc ? { schemaIds: verdict.schemaIds } : null
+  })
+}
+
+function validateLarge({ records, rules }: ValidationTask): ValidationOutcome {
   const bytes = Buffer.from(records.buffer, records.byteOffset, records.byteLength)
   const sentCrc = crc(bytes, 0)
   const verdict = validateRecords(bytes, rules)
-  if ('code' in verdict) return respond(verdict)
+  if ('code' in verdict) return verdict
   const { schemaIds } = verdict
-  if (verdict.records === bytes && crc(bytes, 0) === sentCrc) return respond({ changed: null, schemaIds })
+  if (verdict.records === bytes && crc(bytes, 0) === sentCrc) return { changed: null, schemaIds }
   // Copied, because only a whole buffer can be transferred.
-  const changed = new Uint8Array(verdict.records)
-  respond({ changed, schemaIds }, [changed.buffer])
-})
+  return { changed: new Uint8Array(verdict.records), schemaIds }
+}
 
-function respond(outcome: ValidationOutcome, transfer: ArrayBuffer[] = []): void {
+function respond(outcome: ValidationOutcome | GroupOutcome, transfer: ArrayBuffer[] = []): void {
   parentPort?.postMessage(outcome, transfer)
 }

@@ -1,6 +1,7 @@
 /**
  * Validates produced batches without blocking the event loop. A small batch is validated at once, a large one on
- * a worker thread. The verdicts of a partition are delivered in the order in which its batches arrived.
+ * a worker thread. With spare cores, small compressed batches go to the threads too, in groups.
+ * The verdicts of a partition are delivered in the order in which its batches arrived.
  *
  * A waiting batch is a slice of its request, which counts against `lograft.requests.bytes.max` until it is
  * complete. That bounds the queue: at the limit the listener stops reading. Only a few batches per thread are in
@@ -14,10 +15,16 @@ import { Semaphore, withTimeout } from '../../io/waiting.ts'
 import type { Clock } from '../../io/world.ts'
 import { codecOf } from '../../records/batch.ts'
 import { type ProduceRules, validateHeader } from '../../records/validate.ts'
-import { type Verdict, validateRecords, validateRecordsIfSmall } from '../../records/validate-records.ts'
+import {
+  looksLarge,
+  type Verdict,
+  validateRecords,
+  validateRecordsIfSmall,
+} from '../../records/validate-records.ts'
 import { produceRules } from './component-settings.ts'
 import type { Partition } from './partition.ts'
-import type { ValidationThread } from './validation-threads.ts'
+import { ValidationGroups } from './validation-groups.ts'
+import { leastLoaded, type ValidationThread } from './validation-threads.ts'
 
 export interface BatchValidatorOptions {
   readonly clock: Clock
@@ -32,8 +39,8 @@ interface QueuedBatch {
   readonly partition: Partition
   readonly records: Buffer
   readonly rules: ProduceRules
-  /** The verdict if it was known on arrival, so that the batch only waits for earlier ones; else null. */
-  readonly verdict: Verdict | null
+  /** The verdict that was known on arrival, or that the batch's group will find; null if there is none. */
+  readonly verdict: Verdict | null | Promise<Verdict | null>
   /** Whether the batch is already known to be too large to validate on the event loop. */
   readonly isLarge: boolean
 }
@@ -57,6 +64,8 @@ const windowSize = 16
 const batchesPerThread = 4
 /** How long a stopping broker continues to validate, because producers with acks=0 never learn of a dropped batch. */
 const drainMs = 2000
+/** Groups cost more CPU in total, so they need spare cores. There are three threads from four cores on. */
+const groupThreadsMin = 3
 const notLeader: Verdict = { code: 'NOT_LEADER_OR_FOLLOWER', detail: '' }
 
 export class BatchValidator {
@@ -64,11 +73,15 @@ export class BatchValidator {
   readonly #queues = new Map<Partition, PartitionQueue>()
   /** A large batch holds a slot from its start to its delivery. A partition waits for one slot at a time. */
   readonly #slots: Semaphore
+  readonly #groups: ValidationGroups | null
   #isClosed = false
 
   constructor(options: BatchValidatorOptions) {
     this.#options = options
-    this.#slots = new Semaphore(Math.max(1, options.threads.length) * batchesPerThread)
+    const { threads, knobs } = options
+    this.#groups =
+      threads.length < groupThreadsMin ? null : new ValidationGroups(threads, knobs.inlineValidationBytesMax)
+    this.#slots = new Semaphore(Math.max(1, threads.length) * batchesPerThread)
   }
 
   /**
@@ -84,6 +97,11 @@ export class BatchValidator {
     const rules = produceRules(partition, request)
     const isFirst = !this.#queues.has(partition)
     let verdict = this.#serves(partition) ? validateHeader(records, rules) : notLeader
+    if (verdict === null && this.#groups !== null && this.#suitsGroup(records, rules)) {
+      const pending = this.#groups.validate(records, rules)
+      this.#enqueue({ partition, records, rules, verdict: pending, isLarge: false }, onVerdict)
+      return
+    }
     const isTried = isFirst && verdict === null && !this.#mustYield(records, rules)
     if (isTried) verdict = this.#validateIfSmall(records, rules)
     if (isFirst && verdict !== null) onVerdict(verdict)
@@ -113,6 +131,14 @@ export class BatchValidator {
     return needsCodec && this.#options.loopBudget.isSpent
   }
 
+  /** Whether a batch is small, has to be decompressed, and keeps its codec. */
+  #suitsGroup(records: Buffer, rules: ProduceRules): boolean {
+    const codec = codecOf(records, 0)
+    if (codec === 'none' || !rules.validatesCompressed || codec !== (rules.compression?.codec ?? codec))
+      return false
+    return !looksLarge(records, this.#options.knobs.inlineValidationBytesMax)
+  }
+
   #validateIfSmall(records: Buffer, rules: ProduceRules): Verdict | null {
     return validateRecordsIfSmall(records, rules, this.#options.knobs.inlineValidationBytesMax)
   }
@@ -137,7 +163,7 @@ export class BatchValidator {
 
   async #start(queued: QueuedBatch): Promise<StartedBatch> {
     const { records, rules, isLarge } = queued
-    let { verdict } = queued
+    let verdict = queued.verdict instanceof Promise ? await queued.verdict : queued.verdict
     if (verdict === null && !isLarge) {
       const { loopBudget } = this.#options
       while (loopBudget.isSpent) await loopBudget.nextTurn()
@@ -178,11 +204,10 @@ export class BatchValidator {
   async #validateOnThread(records: Buffer, rules: ProduceRules): Promise<Verdict | null> {
     const { threads } = this.#options
     if (threads.length === 0) return null
-    // The first idle thread is preferred, so that the others start only under load.
-    const thread = threads.reduce((best, other) => (other.load < best.load ? other : best))
     const copy = new Uint8Array(records)
-    const outcome = await thread.run({ records: copy, rules }, [copy.buffer])
-    if (outcome === null || 'code' in outcome) return outcome
+    const outcome = await leastLoaded(threads).run({ records: copy, rules }, [copy.buffer])
+    if (outcome === null || Array.isArray(outcome)) return null
+    if ('code' in outcome) return outcome
     const { changed, schemaIds } = outcome
     return { records: changed === null ? records : Buffer.from(changed.buffer), schemaIds }
   }

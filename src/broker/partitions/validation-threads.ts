@@ -1,14 +1,27 @@
 import type { BrokerEvent } from '../../base/event.ts'
 import { threadFile } from '../../io/package-files.ts'
 import { WorkerThread } from '../../io/worker-thread.ts'
-import type { ValidationOutcome, ValidationTask } from '../../records/validation-thread.ts'
+import type {
+  GroupOutcome,
+  GroupTask,
+  ValidationOutcome,
+  ValidationTask,
+} from '../../records/validation-thread.ts'
 
-export type ValidationThread = Pick<WorkerThread<ValidationTask, ValidationOutcome>, 'run' | 'close' | 'load'>
+export type ValidationThread = Pick<
+  WorkerThread<ValidationTask | GroupTask, ValidationOutcome | GroupOutcome>,
+  'run' | 'close' | 'load'
+>
 
 /** More threads would not help: four decompress faster than one event loop can append. */
 const threadsMax = 4
 /** The memory required per thread. One may hold a few 64 MiB buffers, which must stay a small part of the total. */
 const memoryBytesPerThread = 1024 * 1024 * 1024
+
+/** The first idle thread is preferred, so that the others start only under load. */
+export function leastLoaded(threads: readonly ValidationThread[]): ValidationThread {
+  return threads.reduce((best, other) => (other.load < best.load ? other : best))
+}
 
 /** One thread for each core but the event loop's, and at least one. Each starts with its first batch. */
 export function validationThreads(
