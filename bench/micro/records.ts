@@ -2,6 +2,7 @@
 import { crc32c } from '../../src/base/crc32c.ts'
 import { batchHeaderSize } from '../../src/records/batch.ts'
 import { codecs, compress, expand } from '../../src/records/codecs.ts'
+import { expandProduced } from '../../src/records/produced-payload.ts'
 import { scanRecords } from '../../src/records/record-scan.ts'
 import { BatchBuilder, forEachRecord } from '../../src/records/records.ts'
 import { validateHeader } from '../../src/records/validate.ts'
@@ -76,6 +77,7 @@ function codecMicros(): Micro[] {
       return [
         { what: `${codec}, 64 KiB compressed`, run: () => compress(codec, text) },
         { what: `${codec}, 64 KiB decompressed`, run: () => expand(codec, packed, 1 << 20) },
+        { what: `${codec}, 64 KiB into reused memory`, run: () => expandProduced(codec, packed, 1 << 20) },
       ]
     })
 }

@@ -62,7 +62,7 @@ export function expand(codec: Codec, bytes: Buffer, maxBytes: number): Buffer {
   }
 }
 
-/** The implementation of each codec on this machine, for diagnostics. Loads them all. */
+/** The encoder of each codec on this machine, for diagnostics. Loads them all. */
 export function codecImplementations(): Record<Exclude<Codec, 'none'>, string> {
   return {
     gzip: 'zlib',

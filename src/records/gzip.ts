@@ -2,7 +2,9 @@
 
 import * as zlib from 'node:zlib'
 import { isError, messageOf } from '../base/errors.ts'
+import { cGzip } from './c-decoders.ts'
 import { CorruptPayload, ExpandedTooLarge } from './errors.ts'
+import { allocateNew } from './scratch.ts'
 
 /** The magic number, the method (deflate), and flags for no optional fields. */
 const plainHeader = 0x1f8b0800
@@ -37,11 +39,20 @@ export function expandGzip(bytes: Buffer, maxBytes: number): Buffer {
  * Decompresses one member without optional fields and with nothing after it, which is what Kafka's clients write.
  * Returns null for anything else, valid or not, and for more than `maxBytes`: `expandGzip` then decides.
  */
-export function expandSingleGzipMember(bytes: Buffer, maxBytes: number): Buffer | null {
+export function expandSingleGzipMember(
+  bytes: Buffer,
+  maxBytes: number,
+  allocate = allocateNew,
+): Buffer | null {
   if (bytes.length < headerSize + trailerSize || bytes.readUInt32BE(0) !== plainHeader) return null
   const deflated = bytes.subarray(headerSize, -trailerSize)
   const size = bytes.readUInt32LE(bytes.length - 4)
   if (size === 0 || size > Math.min(maxBytes, deflated.length * ratioMax)) return null
+  const inflate = cGzip()
+  if (inflate !== null) {
+    const out = allocate(size)
+    return inflate(bytes, out) ? out : null
+  }
   // Allocate a little more than the declared size, so that zlib needs a single chunk.
   const options = { info: true, maxOutputLength: size, chunkSize: size + zlib.constants.Z_MIN_CHUNK }
   try {

@@ -1,6 +1,6 @@
 /**
- * LZ4 blocks in TypeScript: for machines on which the native package does not load, and for linked blocks,
- * which it cannot decompress.
+ * LZ4 blocks in TypeScript. The encoder serves machines on which the native package does not load. The decoder takes
+ * linked blocks, and those that wasm-blocks.ts gives up on.
  * @source https://github.com/lz4/lz4/blob/dev/doc/lz4_Block_format.md
  */
 
@@ -8,11 +8,17 @@
 export interface Lz4Blocks {
   /** Compresses `bytes` into `out`. Returns the bytes written, 0 when they do not fit. */
   compress(bytes: Buffer, out: Buffer): number
+}
+
+export interface BlockRules {
+  /** Whether a match must stay within its own block. */
+  readonly independent: boolean
+  readonly blockSizeMax: number
   /**
-   * Decompresses `block` into `out`. Returns the bytes written; a negative number when the block is malformed or
-   * does not fit.
+   * Whether to refuse what only some decoders accept: a match at distance 0, or too close to the end of the block.
+   * Produced batches are held to that. Stored ones are not, because other brokers and releases accept them.
    */
-  expand(block: Buffer, out: Buffer): number
+  readonly isStrict: boolean
 }
 
 /** The result of `expandBlock` for bytes that are not an LZ4 block. */
@@ -20,10 +26,7 @@ const malformed = -1
 /** The result of `expandBlock` when the output is full before the block ends. */
 export const overflow = -2
 
-export const typescriptLz4: Lz4Blocks = {
-  compress: compressBlock,
-  expand: (block, out) => expandBlock(block, out, 0, out.length, 0),
-}
+export const typescriptLz4: Lz4Blocks = { compress: compressBlock }
 
 const hashBitsMax = 13
 const hashTable = new Int32Array(1 << hashBitsMax)
@@ -32,14 +35,21 @@ const hashTable = new Int32Array(1 << hashBitsMax)
  * Rules of the format: the last match starts 12 bytes before the end or earlier, and the last 5 bytes are
  * literals.
  */
-const matchStartMargin = 12
-const lastLiterals = 5
+export const matchStartMargin = 12
+export const lastLiterals = 5
 
-/**
- * Decompresses `block` into `out`, from `from` to `end` at most. A match may refer to bytes from `floor` on:
- * `from` for an independent block, earlier for a linked one.
- */
-export function expandBlock(block: Buffer, out: Buffer, from: number, end: number, floor: number): number {
+/** Decompresses `block` into `out`, from `from` to `end` at most. Returns the bytes written, `malformed` or `overflow`. */
+export function expandBlock(
+  block: Buffer,
+  out: Buffer,
+  from: number,
+  end: number,
+  rules: BlockRules,
+): number {
+  const { isStrict } = rules
+  const floor = rules.independent ? from : 0
+  // Decoders measure the margin from the end of their buffer, which has the frame's block size.
+  const matchStartMax = from + rules.blockSizeMax - matchStartMargin
   const size = block.length
   let i = 0
   let to = from
@@ -61,11 +71,12 @@ export function expandBlock(block: Buffer, out: Buffer, from: number, end: numbe
       i += literals
     }
     // Only literals may end a block.
-    if (i === size) return to - from
+    if (i === size) return isStrict && literals < Math.min(lastLiterals, to - from) ? malformed : to - from
     if (i + 2 > size) return malformed
     const distance = block[i]! | (block[i + 1]! << 8)
     i += 2
-    if (distance === 0 || distance > to - floor) return malformed
+    if (distance > to - floor) return malformed
+    if (isStrict && (distance === 0 || to > matchStartMax)) return malformed
     let length = (token & 15) + 4
     if (length === 19) {
       let byte = 255
@@ -84,6 +95,11 @@ export function expandBlock(block: Buffer, out: Buffer, from: number, end: numbe
 /** An overlapping match (distance < length) repeats what it has just written. */
 function copyMatch(out: Buffer, at: number, distance: number, length: number): number {
   const end = at + length
+  if (distance === 0) {
+    // As in liblz4, the result is zeros, and never the previous content of the memory.
+    out.fill(0, at, end)
+    return end
+  }
   if (length < 48) {
     for (let to = at; to < end; to++) out[to] = out[to - distance]!
     return end

@@ -11,20 +11,18 @@
 import { loadNative } from '../base/native.ts'
 import { xxh32 } from '../base/xxh32.ts'
 import { CorruptPayload, ExpandedTooLarge } from './errors.ts'
-import { expandBlock, type Lz4Blocks, overflow, typescriptLz4 } from './lz4-block.ts'
-import { type Allocate, allocateNew } from './scratch.ts'
+import { type BlockRules, expandBlock, type Lz4Blocks, overflow, typescriptLz4 } from './lz4-block.ts'
+import { allocateScratch, ownedCopy } from './scratch.ts'
+import { tryExpandBlock } from './wasm-blocks.ts'
 
 type NativeLz4 = {
   encodeBlock(bytes: Buffer, out: Buffer): number
-  decodeBlock(block: Buffer, out: Buffer): number
 }
 
-interface Frame {
-  independent: boolean
+interface Frame extends BlockRules {
   blockChecksums: boolean
   contentChecksum: boolean
   contentSize: number | null
-  blockSizeMax: number
   /** The position of the first block's size. */
   blocksAt: number
 }
@@ -65,29 +63,23 @@ export function compressLz4(bytes: Buffer, blocks: Lz4Blocks = nativeLz4() ?? ty
   return out.subarray(0, to + 4)
 }
 
-/** As `expandLz4Into`, with new memory. */
-export function expandLz4(bytes: Buffer, maxBytes: number, blocks?: Lz4Blocks): Buffer {
-  const expanded = expandLz4Into(allocateNew, bytes, maxBytes, blocks)
-  // Callers keep slices of the result, which must not keep a much larger allocation alive.
-  return expanded.length * 2 < expanded.buffer.byteLength ? Buffer.from(expanded) : expanded
+/** Decompresses a stored frame into new memory. Linked blocks are supported. */
+export function expandLz4(bytes: Buffer, maxBytes: number): Buffer {
+  return ownedCopy(expandFrame(bytes, readFrameHeader(bytes, false), maxBytes))
 }
 
-/**
- * Decompresses a single frame, which must end at the end of `bytes`. Its checksums are verified. Linked blocks are
- * supported.
- */
-export function expandLz4Into(
-  allocate: Allocate,
-  bytes: Buffer,
-  maxBytes: number,
-  blocks: Lz4Blocks = nativeLz4() ?? typescriptLz4,
-): Buffer {
-  const frame = readFrameHeader(bytes)
+/** Decompresses a produced frame into reused memory, and refuses what not every client can read. */
+export function expandProducedLz4(bytes: Buffer, maxBytes: number): Buffer {
+  const frame = readFrameHeader(bytes, true)
+  if (!frame.independent) throw corrupt('Java clients cannot read linked blocks')
+  return expandFrame(bytes, frame, maxBytes)
+}
+
+/** The frame must end at the end of `bytes`. Its checksums are verified. */
+function expandFrame(bytes: Buffer, frame: Frame, maxBytes: number): Buffer {
   if (frame.contentSize !== null && frame.contentSize > maxBytes) throw new ExpandedTooLarge('lz4', maxBytes)
   const bound = Math.min(maxBytes, sizeBound(bytes, frame))
-  // Zeroed, because the native decoder accepts a match at distance 0, which would expose the previous content
-  // of the memory.
-  const out = allocate(bound)
+  const out = allocateScratch(bound)
   let at = frame.blocksAt
   let to = 0
   for (let word = bytes.readUInt32LE(at); word !== 0; word = bytes.readUInt32LE(at)) {
@@ -101,7 +93,7 @@ export function expandLz4Into(
       if (to + block.length > bound) throw new ExpandedTooLarge('lz4', maxBytes)
       to += block.copy(out, to)
     } else {
-      to += expandInto(out, to, block, frame, maxBytes, blocks)
+      to += expandInto(out, to, block, frame, maxBytes)
     }
   }
   const expanded = out.subarray(0, to)
@@ -114,34 +106,16 @@ export function expandLz4Into(
   return expanded
 }
 
-/** Whether blocks may refer to earlier ones. @throws CorruptPayload for an invalid frame header */
-export function hasLinkedBlocks(bytes: Buffer): boolean {
-  return !readFrameHeader(bytes).independent
-}
-
-function expandInto(
-  out: Buffer,
-  to: number,
-  block: Buffer,
-  frame: Frame,
-  maxBytes: number,
-  blocks: Lz4Blocks,
-): number {
+function expandInto(out: Buffer, to: number, block: Buffer, frame: Frame, maxBytes: number): number {
   const end = Math.min(to + frame.blockSizeMax, out.length)
-  if (frame.independent) {
-    // The native call is only bounded by the buffers, which are therefore cut to size.
-    const size = blocks.expand(block, out.subarray(to, end))
-    if (size >= 0) return size
-  }
-  // The block is linked, or the native call has failed: then this call tells whether it is malformed or too
-  // large.
-  const size = expandBlock(block, out, to, end, frame.independent ? to : 0)
+  let size = tryExpandBlock('lz4', block, out, to, end)
+  if (size < 0) size = expandBlock(block, out, to, end, frame)
   if (size >= 0) return size
   if (size === overflow && end === maxBytes) throw new ExpandedTooLarge('lz4', maxBytes)
   throw corrupt(size === overflow ? 'a block is larger than the frame allows' : 'a block is malformed')
 }
 
-function readFrameHeader(bytes: Buffer): Frame {
+function readFrameHeader(bytes: Buffer, isStrict: boolean): Frame {
   if (bytes.length < header.length || bytes.readUInt32LE(0) !== frameMagic) throw corrupt('no frame')
   const flags = bytes[4] ?? 0
   const descriptor = bytes[5] ?? 0
@@ -156,6 +130,7 @@ function readFrameHeader(bytes: Buffer): Frame {
     throw corrupt('the header fails its checksum')
   }
   return {
+    isStrict,
     independent: (flags & 0x20) !== 0,
     blockChecksums: (flags & 0x10) !== 0,
     contentChecksum: (flags & 0x04) !== 0,
@@ -186,20 +161,11 @@ function sizeBound(bytes: Buffer, frame: Frame): number {
   return bound
 }
 
-/** The native implementation, or null where it does not load. */
+/** The native encoder, or null where it does not load. */
 export function nativeLz4(): Lz4Blocks | null {
   if (native !== undefined) return native
-  const exports = loadNative<NativeLz4>(
-    'lz4',
-    (l) => typeof l.encodeBlock === 'function' && typeof l.decodeBlock === 'function',
-  )
-  native =
-    exports === null
-      ? null
-      : {
-          compress: (bytes, out) => exports.encodeBlock(bytes, out),
-          expand: (block, out) => exports.decodeBlock(block, out),
-        }
+  const exports = loadNative<NativeLz4>('lz4', (l) => typeof l.encodeBlock === 'function')
+  native = exports === null ? null : { compress: (bytes, out) => exports.encodeBlock(bytes, out) }
   return native
 }
 

@@ -1,5 +1,6 @@
 /**
- * Raw Snappy blocks in TypeScript, for machines on which the native package does not load.
+ * Raw Snappy blocks in TypeScript. The encoder serves machines on which the native package does not load. The decoder
+ * takes the blocks that wasm-blocks.ts gives up on.
  * @source https://github.com/google/snappy/blob/main/format_description.txt
  */
 import { CorruptPayload } from './errors.ts'
@@ -7,11 +8,9 @@ import { CorruptPayload } from './errors.ts'
 /** The interface of the native implementation and of the one below. */
 export interface SnappyBlocks {
   compress(bytes: Buffer): Buffer
-  /** @param size the length that the block declares, checked against the bound */
-  expand(block: Buffer, size: number): Buffer
 }
 
-export const typescriptSnappy: SnappyBlocks = { compress: compressBlock, expand: expandBlock }
+export const typescriptSnappy: SnappyBlocks = { compress: compressBlock }
 
 /** A copy of 3 bytes expands to 64, which is the highest ratio. A block that declares more is corrupt. */
 const ratioMax = 22
@@ -38,8 +37,9 @@ export function declaredSize(block: Buffer): number {
   throw new CorruptPayload('snappy', 'no length')
 }
 
-function expandBlock(block: Buffer, size: number): Buffer {
-  const out = Buffer.allocUnsafe(size)
+/** Fills `out`, which has the size that the block declares. @throws CorruptPayload */
+export function expandSnappyBlock(block: Buffer, out: Buffer): void {
+  const size = out.length
   const end = block.length
   let i = 0
   while (block[i]! >= 0x80) i++
@@ -81,7 +81,6 @@ function expandBlock(block: Buffer, size: number): Buffer {
     to += length
   }
   if (to !== size) throw new CorruptPayload('snappy', `${to} bytes, but it declares ${size}`)
-  return out
 }
 
 /** @param bytes at most 64 KiB, so that a copy's distance fits into two bytes */

@@ -5,14 +5,14 @@
  *     0  0x82 'SNAPPY' 0x00   8  int32 version 1   12  int32 oldest compatible version 1
  *    16  any number of:  int32 length, raw block
  */
-import { messageOf } from '../base/errors.ts'
 import { loadNative } from '../base/native.ts'
 import { CorruptPayload, ExpandedTooLarge } from './errors.ts'
-import { declaredSize, type SnappyBlocks, typescriptSnappy } from './snappy-block.ts'
+import { allocateNew } from './scratch.ts'
+import { declaredSize, expandSnappyBlock, type SnappyBlocks, typescriptSnappy } from './snappy-block.ts'
+import { tryExpandBlock } from './wasm-blocks.ts'
 
 type NativeSnappy = {
   compressSync(bytes: Buffer, options: typeof copied): Buffer
-  uncompressSync(bytes: Buffer, options: typeof copied): Buffer | string
 }
 
 /**
@@ -20,12 +20,6 @@ type NativeSnappy = {
  * 20.
  */
 const copied = { copyOutputData: true }
-
-/**
- * For smaller blocks a native call takes longer than the implementation in TypeScript, and a stream may hold
- * 100,000 blocks of a few bytes.
- */
-const nativeFromBytes = 512
 
 const magicSize = 8
 const headerSize = 16
@@ -55,16 +49,20 @@ export function compressSnappy(
 }
 
 /** The decompressed size is added up before any memory is allocated for it. */
-export function expandSnappy(
-  bytes: Buffer,
-  maxBytes: number,
-  blocks: SnappyBlocks = nativeSnappy() ?? typescriptSnappy,
-): Buffer {
-  const framed = isHeader(bytes, 0) ? blocksOf(bytes) : [bytes]
-  const sizes = framed.map(declaredSize)
-  if (sizes.reduce((sum, size) => sum + size, 0) > maxBytes) throw new ExpandedTooLarge('snappy', maxBytes)
-  const expanded = framed.map((block, i) => blocks.expand(block, sizes[i] ?? 0))
-  return expanded.length === 1 && expanded[0] !== undefined ? expanded[0] : Buffer.concat(expanded)
+export function expandSnappy(bytes: Buffer, maxBytes: number, allocate = allocateNew): Buffer {
+  const blocks = isHeader(bytes, 0) ? blocksOf(bytes) : [bytes]
+  const total = blocks.reduce((sum, block) => sum + declaredSize(block), 0)
+  if (total > maxBytes) throw new ExpandedTooLarge('snappy', maxBytes)
+  const out = allocate(total)
+  let to = 0
+  for (const block of blocks) {
+    const size = declaredSize(block)
+    if (tryExpandBlock('snappy', block, out, to, to + size) !== size) {
+      expandSnappyBlock(block, out.subarray(to, to + size))
+    }
+    to += size
+  }
+  return out
 }
 
 /** Whether valid `bytes` are a raw block, or one stream with the usual header. */
@@ -102,27 +100,10 @@ function isHeader(bytes: Buffer, at: number): boolean {
   return at + magicSize <= bytes.length && bytes.compare(header, 0, magicSize, at, at + magicSize) === 0
 }
 
-/** The native implementation, or null where it does not load. */
+/** The native encoder, or null where it does not load. */
 export function nativeSnappy(): SnappyBlocks | null {
   if (native !== undefined) return native
-  const exports = loadNative<NativeSnappy>(
-    'snappy',
-    (s) => typeof s.compressSync === 'function' && typeof s.uncompressSync === 'function',
-  )
-  native = exports === null ? null : blocksOver(exports)
+  const exports = loadNative<NativeSnappy>('snappy', (s) => typeof s.compressSync === 'function')
+  native = exports === null ? null : { compress: (bytes) => exports.compressSync(bytes, copied) }
   return native
-}
-
-function blocksOver(exports: NativeSnappy): SnappyBlocks {
-  return {
-    compress: (bytes) => exports.compressSync(bytes, copied),
-    expand: (block, size) => {
-      if (size < nativeFromBytes) return typescriptSnappy.expand(block, size)
-      try {
-        return exports.uncompressSync(block, copied) as Buffer
-      } catch (cause) {
-        throw new CorruptPayload('snappy', messageOf(cause))
-      }
-    },
-  }
 }

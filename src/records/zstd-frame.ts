@@ -7,7 +7,7 @@ import { CorruptPayload } from './errors.ts'
 
 const frameMagic = 0xfd2fb528
 const skippableMagic = 0x184d2a50
-const blockSizeMax = 128 * 1024
+export const blockSizeMax = 128 * 1024
 
 /** A frame at `[from, end)`. Skippable frames are left out. */
 export interface ZstdFrame {
@@ -78,7 +78,7 @@ function walkFrame(bytes: Buffer, from: number): ZstdFrame {
   return { from, end, declared, bound: declared ?? bound, windowBytes }
 }
 
-function contentSizeBytes(code: number, singleSegment: boolean): number {
+export function contentSizeBytes(code: number, singleSegment: boolean): number {
   if (code === 0) return singleSegment ? 1 : 0
   return 1 << code
 }

@@ -1,5 +1,6 @@
 /**
- * zstd in WebAssembly, for Node before 22.15, whose zlib does not support it.
+ * zstd in WebAssembly, for Node before 22.15, whose zlib does not support it, and to validate batches where
+ * c-decoders.ts cannot.
  *
  * The functions of the package are not used: it starts asynchronously, allocates whatever size a frame
  * declares, and does not check that the allocation succeeded. Instead its module is compiled here at first
@@ -25,7 +26,7 @@ interface ZstdModule {
 }
 
 /** ZSTD_error_dstSize_tooSmall, negated, as the library returns it. */
-const destinationTooSmall = -70
+export const destinationTooSmall = -70
 
 /**
  * The memory of a module never shrinks. A module with more than this is dropped, and compiled again when

@@ -2,9 +2,10 @@
 
 import * as zlib from 'node:zlib'
 import { isError, messageOf } from '../base/errors.ts'
+import { cZstd } from './c-decoders.ts'
 import { CorruptPayload, ExpandedTooLarge } from './errors.ts'
-import { type Allocate, allocateNew } from './scratch.ts'
-import { zstdFrames } from './zstd-frame.ts'
+import { type Allocate, allocateNew, allocateScratch } from './scratch.ts'
+import { type ZstdFrame, zstdFrames } from './zstd-frame.ts'
 import { compressZstdWasm, expandZstdWasm } from './zstd-wasm.ts'
 
 /** The functions of zlib that Node 20 does not have. */
@@ -19,6 +20,8 @@ interface ZlibZstd {
  * take seconds.
  */
 const framesMax = 1000
+/** Streaming decoders refuse a larger window by default (ZSTD_WINDOWLOG_LIMIT_DEFAULT). */
+const windowBytesMax = 2 ** 27
 
 const native: ZlibZstd | null = 'zstdDecompressSync' in zlib ? (zlib as unknown as ZlibZstd) : null
 
@@ -33,21 +36,43 @@ export function compressZstd(bytes: Buffer, level?: number): Buffer {
   return native.zstdCompressSync(bytes, { params })
 }
 
-/** As `expandZstdInto`, with new memory. */
-export function expandZstd(bytes: Buffer, maxBytes: number, zlibZstd?: ZlibZstd | null): Buffer {
-  return expandZstdInto(allocateNew, bytes, maxBytes, zlibZstd)
+/** Decompresses one frame into at most `capacity` bytes. Returns null when it holds more. */
+type FrameDecoder = (frame: Buffer, capacity: number, allocate: Allocate) => Buffer | null
+
+const expandStoredFrame: FrameDecoder =
+  native === null ? expandZstdWasm : (frame, capacity) => expandZlib(native, frame, capacity)
+
+/** Decompresses all frames into new memory, as Java and the command-line tool do. */
+export function expandZstd(bytes: Buffer, maxBytes: number, decode = expandStoredFrame): Buffer {
+  return expandFrames(bytes, zstdFrames(bytes), maxBytes, decode, allocateNew)
 }
 
-/** Decompresses all frames, as Java and the command-line tool do. zlib allocates its result itself. */
-export function expandZstdInto(
-  allocate: Allocate,
+/**
+ * Decompresses produced frames into reused memory, and refuses what not every client can read. zlib can do neither: it
+ * allocates its result, and accepts damaged Huffman streams.
+ */
+export function expandProducedZstd(bytes: Buffer, frames: readonly ZstdFrame[], maxBytes: number): Buffer {
+  if (frames.some(({ windowBytes }) => windowBytes > windowBytesMax)) {
+    throw new CorruptPayload('zstd', 'Java clients cannot read a window of more than 128 MiB')
+  }
+  const records = expandFrames(bytes, frames, maxBytes, cZstd() ?? expandZstdWasm, allocateScratch)
+  // These decoders follow a match beyond the window, where a streaming decoder such as zlib's or Java's has lost the bytes.
+  const exceedsWindow = frames.some(({ windowBytes }) => windowBytes > 0 && records.length > windowBytes)
+  if (exceedsWindow && native !== null && !expandZstd(bytes, maxBytes).equals(records)) {
+    throw new CorruptPayload('zstd', 'a match lies outside its window')
+  }
+  return records
+}
+
+function expandFrames(
   bytes: Buffer,
+  frames: readonly ZstdFrame[],
   maxBytes: number,
-  zlibZstd: ZlibZstd | null = native,
+  decode: FrameDecoder,
+  allocate: Allocate,
 ): Buffer {
   const parts: Buffer[] = []
   let rest = maxBytes
-  const frames = zstdFrames(bytes)
   if (frames.length > framesMax) throw new CorruptPayload('zstd', `${frames.length} frames`)
   // Several parts must not share their memory.
   const allocatePart = frames.length === 1 ? allocate : allocateNew
@@ -55,11 +80,7 @@ export function expandZstdInto(
   for (const { from, end, declared, bound } of frames) {
     if (declared !== null && declared > rest) throw new ExpandedTooLarge('zstd', maxBytes)
     const capacity = Math.min(rest, bound)
-    const frame = bytes.subarray(from, end)
-    const part =
-      zlibZstd === null
-        ? expandZstdWasm(frame, capacity, allocatePart)
-        : expandZlib(zlibZstd, frame, capacity)
+    const part = decode(bytes.subarray(from, end), capacity, allocatePart)
     if (part === null) {
       if (capacity < bound) throw new ExpandedTooLarge('zstd', maxBytes)
       throw new CorruptPayload('zstd', 'it holds more than it declares')

@@ -5,6 +5,7 @@ import { type Codec, codecImplementations, codecs, compress, expand } from '../.
 import { CorruptPayload, ExpandedTooLarge } from '../../src/records/errors.ts'
 import { typescriptLz4 } from '../../src/records/lz4-block.ts'
 import { compressLz4, expandLz4, nativeLz4 } from '../../src/records/lz4-frame.ts'
+import { expandProduced } from '../../src/records/produced-payload.ts'
 import { compressSnappy, expandSnappy, nativeSnappy } from '../../src/records/snappy.ts'
 import { typescriptSnappy } from '../../src/records/snappy-block.ts'
 import { compressZstd, expandZstd } from '../../src/records/zstd.ts'
@@ -34,7 +35,7 @@ const coders: Coder[] = [
           name: `lz4 ${['native', 'typescript'][i]}`,
           codec: 'lz4' as const,
           compress: (bytes: Buffer) => compressLz4(bytes, blocks),
-          expand: (bytes: Buffer, maxBytes: number) => expandLz4(bytes, maxBytes, blocks),
+          expand: (bytes: Buffer, maxBytes: number) => expandLz4(bytes, maxBytes),
         },
   ),
   ...[nativeSnappy(), typescriptSnappy].flatMap((blocks, i) =>
@@ -44,14 +45,14 @@ const coders: Coder[] = [
           name: `snappy ${['native', 'typescript'][i]}`,
           codec: 'snappy' as const,
           compress: (bytes: Buffer) => compressSnappy(bytes, blocks),
-          expand: (bytes: Buffer, maxBytes: number) => expandSnappy(bytes, maxBytes, blocks),
+          expand: (bytes: Buffer, maxBytes: number) => expandSnappy(bytes, maxBytes),
         },
   ),
   {
     name: 'zstd wasm',
     codec: 'zstd',
     compress: (bytes) => compressZstdWasm(bytes),
-    expand: (bytes, maxBytes) => expandZstd(bytes, maxBytes, null),
+    expand: (bytes, maxBytes) => expandZstd(bytes, maxBytes, expandZstdWasm),
   },
 ]
 
@@ -212,6 +213,21 @@ t.test('bombs are refused within the bound', async (t) => {
   }
 })
 
+t.test('produced bombs are refused', async (t) => {
+  const gzip = gzipSync(Buffer.alloc(4 << 20))
+  const understated = Buffer.from(gzip)
+  understated.writeUInt32LE(1000, gzip.length - 4)
+  const bombs = [
+    ['gzip', gzip],
+    ['gzip', understated],
+    ['snappy', snappyBomb()],
+    ['lz4', lz4Bomb()],
+    ['zstd', zstdBomb()],
+  ] as const
+  for (const [codec, bomb] of bombs)
+    t.throws(() => expandProduced(codec, bomb, 1 << 20), ExpandedTooLarge, codec)
+})
+
 t.test('zstd: a size that is only claimed is not allocated', async (t) => {
   for (const declared of [2 ** 20, 2 ** 31, 2 ** 32 + 5, 2 ** 52]) {
     const frame = Buffer.from('28b52ffde00000000000000000010000', 'hex')
@@ -296,7 +312,7 @@ t.test('lz4: a match at distance 0 does not show what was in memory', async (t) 
     const result = outcome(() => expand(frame, 1 << 20))
     t.ok(!Buffer.isBuffer(result) || result.every((byte) => byte === 0x41 || byte === 0), name)
   }
-  t.throws(() => expandLz4(frame, 1 << 20, typescriptLz4), CorruptPayload)
+  t.throws(() => expandProduced('lz4', frame, 1 << 20), CorruptPayload)
 })
 
 t.test('lz4: a small result does not hold a large allocation', async (t) => {

@@ -58,3 +58,14 @@ export function build(options: Partial<BatchOptions> = {}, count = 3): Buffer {
 export function embedded(bytes: Buffer): { buffer: Buffer; at: number } {
   return { buffer: Buffer.concat([Buffer.alloc(13, 0xee), bytes, Buffer.alloc(5, 0xee)]), at: 13 }
 }
+
+/** Copies of `bytes` with a flipped bit, a replaced or zeroed byte, or a missing end. */
+export function* damagedCopies(bytes: Buffer, count: number): Generator<Buffer> {
+  const next = chance(bytes.length)
+  for (let i = 0; i < count; i++) {
+    const copy = Buffer.from(bytes)
+    const at = next() % copy.length
+    copy[at] = [copy.readUInt8(at) ^ (1 << (next() % 8)), next(), 0][i % 3] ?? 0
+    yield i % 8 === 7 ? copy.subarray(0, next() % copy.length) : copy
+  }
+}

@@ -1,10 +1,8 @@
 import t from 'tap'
 import type { ErrorName } from '../../src/base/error-codes.ts'
 import * as batch from '../../src/records/batch.ts'
-import { codecs, compress } from '../../src/records/codecs.ts'
-import { expandProduced } from '../../src/records/produced-payload.ts'
+import { codecs } from '../../src/records/codecs.ts'
 import { BatchBuilder, type BatchOptions } from '../../src/records/records.ts'
-import { allocateScratch } from '../../src/records/scratch.ts'
 import { type BatchFault, type ProduceRules, validateHeader } from '../../src/records/validate.ts'
 import { validateRecords } from '../../src/records/validate-records.ts'
 import { fixture, text } from './plain.ts'
@@ -83,13 +81,6 @@ t.test('batches that are decompressed into the same memory do not affect each ot
     t.equal(validateProduced(other(codec), rules), null)
     t.same(stored, { records: build(), schemaIds: null }, `${codec}: a rebuilt batch has its own memory`)
   }
-  allocateScratch(100).fill(1)
-  t.same(allocateScratch(100), Buffer.alloc(100), 'an lz4 match at distance 0 cannot read an earlier batch')
-})
-
-t.test('lz4 batches are decompressed without new memory', async (t) => {
-  const memoryOf = () => expandProduced('lz4', compress('lz4', text(20_000)), 1 << 20).records.buffer
-  t.equal(new Set([memoryOf(), memoryOf()]).size, 1)
 })
 
 t.test('what foreign producers send', async (t) => {
