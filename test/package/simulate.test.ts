@@ -71,6 +71,15 @@ t.test('with the original kafkajs, the failure says what to install', { skip }, 
   t.match(result, { code: 3, output: 'lograft-kafkajs in docs/kafkajs.md' })
 })
 
+t.test('web frameworks, HTTP clients and id generators work and replay', { skip }, async (t) => {
+  const links = ['axios', 'express', 'nanoid', 'supertest', 'ulid', 'uuid'].map(
+    (name) => `'${tools}/${name}'`,
+  )
+  const command = `mkdir node_modules; ln -s ${links.join(' ')} node_modules; node a.test.mjs`
+  const program = readFileSync(join(root, 'test/package/programs/simulated-libraries.mjs'), 'utf8')
+  t.match(await installation.run(command, { 'a.test.mjs': program }), { code: 0, output: /pass 5/ })
+})
+
 const ordinaryCode = {
   'ordinary-code.cjs': readFileSync(join(root, 'test/package/programs/ordinary-code.cjs'), 'utf8'),
 }

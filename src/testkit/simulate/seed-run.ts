@@ -21,6 +21,7 @@ import { faultKinds } from './faults/scheduled-fault.ts'
 import { Instances } from './instances.ts'
 import { clusterOptionsOf, faultsEndMsOf, isExact, type SimulateOptions, timeLimitMsOf } from './options.ts'
 import { PendingAwaits } from './pending-awaits.ts'
+import { installRandomness } from './runtime/crypto/random.ts'
 import { installHttp } from './runtime/http/http.ts'
 import { VirtualNetwork } from './runtime/http/network.ts'
 import { confineLeftovers } from './runtime/leftovers.ts'
@@ -28,6 +29,7 @@ import { nodeProcess } from './runtime/node-process.ts'
 import { Overrides } from './runtime/overrides.ts'
 import { ProcessExited, Processes } from './runtime/processes.ts'
 import { RealWorkWatch } from './runtime/real-work.ts'
+import { installThreadPool } from './runtime/thread-pool.ts'
 import { TickTurns } from './runtime/tick-turns.ts'
 import { catchUncaughtErrors } from './runtime/uncaught-errors.ts'
 import { installGlobals } from './runtime/virtual-globals.ts'
@@ -221,6 +223,8 @@ class SeedRun<T> {
   #virtualize(overrides: Overrides): void {
     const processes = this.#processes
     installGlobals(overrides, processes)
+    installRandomness(overrides, processes, this.#watch)
+    installThreadPool(overrides, this.#watch)
     catchUncaughtErrors(overrides, (cause) => this.#end(thrown(cause)))
     installHttp(overrides, this.#network, this.#watch)
     new VirtualTimers(processes, this.#watch).install(overrides)

@@ -16,7 +16,7 @@ import type { Scenario } from './simulation.ts'
 
 const causesOfDivergence =
   'The scenario depends on something that the seed does not control: state that outlives a run, such as a client, ' +
-  'cache or counter at the top level of a module, or Date.now, Math.random, performance.now, hrtime or randomUUID as ' +
+  'cache, counter or generator of sorted ids at the top level of a module, or Date.now, Math.random, performance.now, hrtime or node:crypto as ' +
   'saved by a module that was loaded before lograft/testing. Create the state inside the scenario, and import ' +
   'lograft/testing first.'
 

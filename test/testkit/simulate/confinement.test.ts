@@ -1,5 +1,6 @@
 import { once } from 'node:events'
 import { type AddressInfo, connect, createServer } from 'node:net'
+import { runInThisContext } from 'node:vm'
 import t from 'tap'
 import { Client } from '../../../client/client.ts'
 import { failureOf, quiet } from './failures.ts'
@@ -39,3 +40,23 @@ t.test('a write to a connection from before the seed fails it', async (t) => {
   const { message } = await failureOf(quiet, () => database.write('insert'))
   t.match(message, new RegExp(`a write to a real connection at .*confinement.*, to 127.0.0.1:${port}`))
 })
+
+t.test(
+  "a library's connection names the line of the application, also after a tick or a timer",
+  async (t) => {
+    const libraries = [
+      '(open) => { const deep = (n) => (n === 0 ? open() : deep(n - 1)); deep(50) }',
+      'async (open) => { await null; open() }',
+      '(open) => process.nextTick(() => open())',
+      '(open) => setTimeout(() => open(), 5)',
+    ]
+    for (const source of libraries) {
+      const library = runInThisContext(source, '/node_modules/driver/index.js') as (open: unknown) => unknown
+      const { message } = await failureOf(quiet, async ({ sleep }) => {
+        await library(connect.bind(null, { port, host: '127.0.0.1' } as never))
+        await sleep(10)
+      })
+      t.match(message, /a real network connection at .*confinement\.test/, source)
+    }
+  },
+)

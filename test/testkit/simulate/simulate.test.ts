@@ -1,4 +1,4 @@
-import { randomBytes, randomUUID } from 'node:crypto'
+import { randomUUID } from 'node:crypto'
 import { readFile } from 'node:fs/promises'
 import { connect } from 'node:net'
 import t from 'tap'
@@ -100,13 +100,12 @@ t.test('a scenario may kill a broker that a random fault is restarting', async (
   t.equal(value, false)
 })
 
-t.test('real I/O and randomness fail the seed and are located', async (t) => {
+t.test('real I/O fails the seed and is located', async (t) => {
   await using real = await startCluster()
   const port = Number(real.bootstrap[0]?.split(':')[1])
   const cases: [string, Scenario][] = [
     ['real file I/O', () => readFile('package.json')],
     ['a real network connection', () => void connect(port, '127.0.0.1').destroy()],
-    ['real randomness', () => randomBytes(4)],
   ]
   for (const [what, scenario] of cases) {
     const { message } = await failureOf(quiet, scenario)

@@ -54,6 +54,20 @@ export function packageOf(file: string): string | null {
   return /.*node_modules\/((?:@[^/]+\/)?[^/]+)/.exec(file.replaceAll('\\', '/'))?.[1] ?? null
 }
 
+/** The package that has called `callee`, perhaps through a wrapper of Node such as `util.promisify`. */
+export function callingPackage(callee: Callee): string | null {
+  return packageOf(callerFiles(callee, 4).find((file) => !file.startsWith('node:')) ?? '')
+}
+
+/** Captures the current stack. It is formatted, which costs far more, only when `stack` is read. */
+export function captureStack(framesMax: number): Error {
+  const { stackTraceLimit } = Error
+  Error.stackTraceLimit = framesMax
+  const captured = new Error()
+  Error.stackTraceLimit = stackTraceLimit
+  return captured
+}
+
 function stackBelow(callee: Callee, framesMax: number): unknown {
   const { stackTraceLimit } = Error
   const holder: { stack?: unknown } = {}

@@ -16,17 +16,23 @@ export interface Interceptor {
 /** jest loads this module again for each test file, and all of these copies share Node's modules. */
 const interceptorKey = Symbol.for('lograft.interceptor')
 
-export function intercept(owner: object, key: string): Interceptor {
+/** @param beforeCall sees every call, also outside a seed */
+export function intercept(
+  owner: object,
+  key: string,
+  beforeCall?: (interceptor: Interceptor, args: readonly unknown[]) => void,
+): Interceptor {
   const original = Reflect.get(owner, key) as Callable & { readonly [interceptorKey]?: Interceptor }
   const installed = original[interceptorKey]
   if (installed !== undefined) return installed
   function wrapper(this: unknown, ...args: unknown[]): unknown {
+    beforeCall?.(interceptor, args)
     return Reflect.apply(interceptor.substitute ?? original, this, args)
   }
   const interceptor: Interceptor = { original, wrapper, substitute: null }
-  Object.assign(wrapper, original)
   Object.defineProperties(wrapper, {
-    name: { value: original.name },
+    // These include the symbols that `util.promisify` looks for.
+    ...Object.getOwnPropertyDescriptors(original),
     [interceptorKey]: { value: interceptor },
   })
   Reflect.set(owner, key, wrapper)

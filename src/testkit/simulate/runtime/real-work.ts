@@ -1,8 +1,16 @@
 /** Notices when code in a simulation starts something that only the real event loop can complete. */
-import { createHook } from 'node:async_hooks'
+import { createHook, executionAsyncResource } from 'node:async_hooks'
 import { Socket } from 'node:net'
-import { callerFrames, isApplicationFrame, isNodeFrame, isRuntimeFrame } from './call-stack.ts'
+import {
+  callerFrames,
+  captureStack,
+  framesOf,
+  isApplicationFrame,
+  isNodeFrame,
+  isRuntimeFrame,
+} from './call-stack.ts'
 import type { Overrides } from './overrides.ts'
+import { processStorage } from './processes.ts'
 
 export interface RealWork {
   /** What was started and where, as a phrase. */
@@ -21,6 +29,7 @@ interface Kind {
 }
 
 const useFakes = 'Replace it by a fake in memory.'
+const importFirst = 'Import lograft/testing before the module that saves this function of node:crypto.'
 const fileIo: Kind = {
   name: 'real file I/O',
   advice: 'Use the synchronous functions, or a fake in memory.',
@@ -66,7 +75,7 @@ const kinds: Readonly<Record<string, Kind>> = {
   WORKER: { name: 'a worker thread', advice: useFakes, certainFor: 'application' },
   RANDOMBYTESREQUEST: {
     name: 'real randomness',
-    advice: 'Use Math.random or crypto.randomUUID.',
+    advice: importFirst,
     certainFor: 'application',
   },
 }
@@ -80,16 +89,24 @@ const installDropIn =
 const framesMax = 100
 const keptMax = 5
 
+/** Libraries often connect from a tick or a timer, when the application is no longer on the stack. */
+const deferrals = ['TickObject', 'VirtualTimer']
+const deferredAt = new WeakMap<object, Error>()
+const deferralFramesMax = 24
+
 export class RealWorkWatch {
   /** The first few, and the first that is certain. */
   readonly found: RealWork[] = []
+  #isIgnoring = false
 
   get certain(): RealWork | undefined {
     return this.found.find(({ isCertain }) => isCertain)
   }
 
   install(overrides: Overrides): void {
-    const init = (_id: number, type: string): void => {
+    const init = (_id: number, type: string, _trigger: number, resource: object): void => {
+      if (deferrals.includes(type) && processStorage.getStore() !== undefined)
+        deferredAt.set(resource, captureStack(deferralFramesMax))
       const kind = kinds[type]
       if (kind !== undefined) this.note(kind, init)
     }
@@ -114,9 +131,20 @@ export class RealWorkWatch {
 
   /** @param callee the function that the work has reached; its callers are searched for the origin */
   note(kind: Kind, callee: (...args: never[]) => unknown, destination = ''): void {
-    if (this.certain !== undefined) return
+    if (this.#isIgnoring || this.certain !== undefined) return
     const work = realWorkOf(kind, callee, destination)
     if (work !== null) this.add(work)
+  }
+
+  /** For real work of the simulation itself that cannot change a run. */
+  ignoring<T>(work: () => T): T {
+    const wasIgnoring = this.#isIgnoring
+    this.#isIgnoring = true
+    try {
+      return work()
+    } finally {
+      this.#isIgnoring = wasIgnoring
+    }
   }
 
   add(work: RealWork): void {
@@ -131,15 +159,22 @@ export function realWorkOf(
   callee: (...args: never[]) => unknown,
   destination: string,
 ): RealWork | null {
-  const frames = callerFrames(callee, framesMax).filter((frame) => !isRuntimeFrame(frame))
+  const frames = scenarioFrames(callerFrames(callee, framesMax))
   if (frames.some((frame) => frame.includes('node:internal/console'))) return null
   const nearest = frames.find((frame) => !isNodeFrame(frame))
   const isCertain =
     kind.certainFor === 'anybody' ||
     (kind.certainFor === 'application' && nearest !== undefined && isApplicationFrame(nearest))
-  const origin = frames.find(isApplicationFrame) ?? nearest ?? 'in Node itself'
+  const earlier = scenarioFrames(framesOf(deferredAt.get(executionAsyncResource())?.stack ?? ''))
+  const origin = [...frames, ...earlier].find(isApplicationFrame) ?? nearest ?? 'in Node itself'
   const advice = frames.some((frame) => kafkajsSockets.test(frame)) ? installDropIn : kind.advice
   return { description: `${kind.name} ${origin}${destination}`, advice, isCertain }
+}
+
+/** Leaves out the simulation's wrappers, and the callers of the clock, which lead to the call of `simulate`. */
+function scenarioFrames(frames: readonly string[]): string[] {
+  const clock = frames.findIndex((frame) => frame.includes('VirtualClock.advance'))
+  return frames.slice(0, clock < 0 ? undefined : clock).filter((frame) => !isRuntimeFrame(frame))
 }
 
 /** Replaces `connect` without connecting, so that the socket buffers its writes and sends nothing. */

@@ -1,9 +1,7 @@
-/** Makes the global sources of time and randomness, the client's transport and `process` follow a simulation. */
-import crypto from 'node:crypto'
+/** Makes the global sources of time, the client's transport and `process` follow a simulation. */
 import fs from 'node:fs'
 import { transportKey } from '../../../../client/base/transport.ts'
-import type { Random } from '../../../io/world.ts'
-import { callerFiles, packageOf } from './call-stack.ts'
+import { callerFiles } from './call-stack.ts'
 import { nodeProcess, processObjects } from './node-process.ts'
 import { intercept, type Overrides } from './overrides.ts'
 import type { Processes } from './processes.ts'
@@ -14,9 +12,6 @@ const performanceNow = intercept(performance, 'now')
 const hrtimeBigint = intercept(nodeProcess.hrtime, 'bigint')
 const hrtime = intercept(nodeProcess, 'hrtime')
 const uptime = intercept(nodeProcess, 'uptime')
-const mathRandom = intercept(Math, 'random')
-const nodeUuid = intercept(crypto, 'randomUUID')
-const webUuid = intercept(crypto.webcrypto, 'randomUUID')
 
 /** A proxy, so that dates from before and after the simulation are instances of the same class. */
 const VirtualDate = new Proxy(RealDate, {
@@ -28,7 +23,6 @@ const VirtualDate = new Proxy(RealDate, {
 export function installGlobals(overrides: Overrides, processes: Processes): void {
   overrides.define(globalThis, transportKey, { get: () => processes.current.transport })
   installClocks(overrides, processes)
-  installRandomness(overrides, processes)
   installProcess(overrides, processes)
   installImports(overrides)
 }
@@ -53,33 +47,6 @@ function installClocks(overrides: Overrides, { world: { clock } }: Processes): v
     overrides.set(owner, 'hrtime', hrtime.wrapper)
     overrides.set(owner, 'uptime', uptime.wrapper)
   }
-}
-
-/**
- * Each package draws from a stream of its own. Some keep a pool of random numbers from one seed to the next, as the id
- * generator of NestJS does, or draw when they are first loaded. That must not shift the numbers of the application.
- */
-function installRandomness(overrides: Overrides, processes: Processes): void {
-  const streamOf = (callee: typeof mathRandom.wrapper): Random => {
-    const [file = ''] = callerFiles(callee, 2)
-    return processes.current.random(`package ${packageOf(file)}`)
-  }
-  overrides.redirect(mathRandom, () => streamOf(mathRandom.wrapper).float())
-  overrides.set(Math, 'random', mathRandom.wrapper)
-  for (const [owner, uuid] of [
-    [crypto, nodeUuid],
-    [crypto.webcrypto, webUuid],
-  ] as const) {
-    overrides.redirect(uuid, () => uuidOf(streamOf(uuid.wrapper).bytes(16)))
-    overrides.set(owner, 'randomUUID', uuid.wrapper)
-  }
-}
-
-/** @source RFC 9562, section 5.4 */
-function uuidOf(bytes: Buffer): string {
-  bytes.writeUInt8((bytes.readUInt8(6) & 0x0f) | 0x40, 6)
-  bytes.writeUInt8((bytes.readUInt8(8) & 0x3f) | 0x80, 8)
-  return bytes.toString('hex').replace(/^(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-')
 }
 
 const shutdownEvents = /^(SIG|uncaughtException)/

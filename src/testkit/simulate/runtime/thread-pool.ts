@@ -1,0 +1,120 @@
+/**
+ * Completes the computations that Node runs on its thread pool, whose results only the event loop could deliver. They
+ * block instead, and call back from an immediate of the current process.
+ */
+import { createHook } from 'node:async_hooks'
+import crypto from 'node:crypto'
+import timers from 'node:timers'
+import { callSubtle } from './crypto/blocking-subtle.ts'
+import { intercept, type Overrides } from './overrides.ts'
+import type { RealWorkWatch } from './real-work.ts'
+
+type Callable = (this: never, ...args: never[]) => unknown
+type Callback = (...args: unknown[]) => void
+
+/** @source src/node_zlib.cc of Node */
+interface ZlibHandle {
+  init: (...args: unknown[]) => unknown
+  write: Callback
+  writeSync: Callback
+  onerror: Callback
+}
+
+const { setImmediate } = timers
+
+/** Each has a twin whose name ends in Sync, or blocks when it gets no callback. */
+const computations = [
+  'pbkdf2',
+  'scrypt',
+  'hkdf',
+  'argon2',
+  'sign',
+  'verify',
+  'checkPrime',
+  'generateKey',
+  'generateKeyPair',
+  'generatePrime',
+]
+  .filter((name) => name in crypto)
+  .map((name) => ({ name, interceptor: intercept(crypto, name) }))
+
+export function installThreadPool(overrides: Overrides, watch: RealWorkWatch): void {
+  for (const { name, interceptor } of computations) {
+    const blocking: Callable = Reflect.get(crypto, `${name}Sync`) ?? interceptor.original
+    const resultsOf = name === 'generateKeyPair' ? keysOf : undefined
+    overrides.redirect(interceptor, withCallback(blocking, interceptor.original, resultsOf))
+  }
+  installSubtle(overrides, watch)
+  installZlib(overrides)
+}
+
+function keysOf(pair: unknown): unknown[] {
+  const { publicKey, privateKey } = pair as Record<string, unknown>
+  return [publicKey, privateKey]
+}
+
+/**
+ * Returns the form of `blocking` that takes a callback. As in Node, an invalid argument is thrown.
+ * @param otherwise gets the calls that have no callback
+ */
+export function withCallback(
+  blocking: Callable,
+  otherwise: Callable,
+  resultsOf = (result: unknown) => [result],
+): Callable {
+  return (...args: unknown[]) => {
+    const callback = args.at(-1) as Callback
+    if (typeof callback !== 'function') return Reflect.apply(otherwise, undefined, args)
+    try {
+      setImmediate(callback, null, ...resultsOf(Reflect.apply(blocking, undefined, args.slice(0, -1))))
+    } catch (error) {
+      if (['TypeError', 'RangeError'].includes((error as Error).name)) throw error
+      setImmediate(callback, error)
+    }
+    return undefined
+  }
+}
+
+function installSubtle(overrides: Overrides, watch: RealWorkWatch): void {
+  const prototype: object = Object.getPrototypeOf(crypto.webcrypto.subtle)
+  for (const method of Object.keys(prototype)) {
+    overrides.set(prototype, method, async (...args: unknown[]) => {
+      const result = watch.ignoring(() => callSubtle(method, args))
+      await new Promise((resolve) => setImmediate(resolve))
+      return result
+    })
+  }
+}
+
+/** Every function and stream of node:zlib writes to a handle, so it does not matter when code has obtained them. */
+function installZlib(overrides: Overrides): void {
+  let isRunning = true
+  const init = (_id: number, type: string, _trigger: number, resource: object): void => {
+    if (type === 'ZLIB') adoptZlib(resource as ZlibHandle, () => isRunning)
+  }
+  const hook = createHook({ init }).enable()
+  overrides.onRestore(() => {
+    isRunning = false
+    hook.disable()
+  })
+}
+
+function adoptZlib(handle: ZlibHandle, isRunning: () => boolean): void {
+  const { init, write } = handle
+  let onWritten: Callback
+  handle.init = (...args) => {
+    onWritten = args.find((arg) => typeof arg === 'function') as Callback
+    return init.apply(handle, args)
+  }
+  handle.write = (...args) => {
+    if (!isRunning()) return write.apply(handle, args)
+    const { onerror } = handle
+    let report = (): void => onWritten.call(handle)
+    handle.onerror = (...details) => {
+      report = () => onerror.apply(handle, details)
+    }
+    handle.writeSync(...args)
+    handle.onerror = onerror
+    setImmediate(report)
+  }
+}
