@@ -102,7 +102,7 @@ test('ordinary code', () => require('./ordinary-code.cjs')(require('lograft/test
   },
 }
 for (const [command, files] of Object.entries(runners)) {
-  t.test(`timers, the registry, crashes and logging work under ${command}`, { skip }, async (t) => {
+  t.test(`timers, HTTP, hashing, crashes and logging work under ${command}`, { skip }, async (t) => {
     t.match(await installation.run(command, { ...ordinaryCode, ...files }), {
       code: 0,
       output: /pass 1|1 passed/,

@@ -12,7 +12,7 @@
  *   instances.ts    starts, crashes and restarts the application
  *   wait-report.ts  says what the application is waiting for (pending-awaits.ts) when a run hangs
  *   faults/         schedules faults, injects them, and shrinks a list of them
- *   runtime/        Node as the application sees it: processes, timers, globals and HTTP, and no real I/O
+ *   runtime/        Node as the application sees it: processes, timers, globals, crypto and HTTP, and no real I/O
  */
 import { checkSimulateOptions, type SimulateOptions, seedsOf } from './options.ts'
 import type { SeedResult } from './outcome.ts'

@@ -1,5 +1,8 @@
 // The same scenario for every test runner. It lasts longer in virtual time than the runners' own timeouts.
 const assert = require('node:assert/strict')
+const crypto = require('node:crypto')
+const { createServer } = require('node:http')
+const { createGzip } = require('node:zlib')
 const { setTimeout: delay } = require('node:timers/promises')
 const { SchemaRegistry } = require('lograft/client')
 
@@ -7,6 +10,11 @@ async function scenario({ start }) {
   let ticks = 0
   await start('ticker', () => void setInterval(() => ticks++, 1000))
   const id = await new SchemaRegistry({ url: 'http://registry:8081' }).register('names-value', '"string"')
+  createServer((request, response) =>
+    request.pipe(createGzip()).pipe(response.setHeader('content-encoding', 'gzip')),
+  ).listen(443, 'echo.example')
+  const body = Buffer.from(await crypto.subtle.digest('SHA-256', crypto.randomBytes(8))).toString('hex')
+  assert.equal(await (await fetch('https://echo.example', { method: 'POST', body })).text(), body)
   console.log('logging is no real work')
   const startNs = process.hrtime.bigint()
   await delay(70_000)

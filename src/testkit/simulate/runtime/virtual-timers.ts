@@ -37,8 +37,8 @@ const immediateMs = 0.1
 const sweepSizeMin = 256
 const framesMax = 12
 const runnerPackage = /^(vitest|@vitest\/.+|tap|@tapjs\/.+|jest-(?!mock).+|@jest\/.+|mocha|ava|tinypool)$/
-/** Node's HTTP code shares its timers with connections outside the simulation. */
-const nodeHttp = /^node:internal\/(http|deps\/undici)/
+/** Node's Date header and its own dispatcher for `fetch` share their timers with connections outside the simulation. */
+const nodeHttp = /^node:internal\/(http$|deps\/undici)/
 
 /** A timer of Node, and what takes its place. */
 interface Adopted {

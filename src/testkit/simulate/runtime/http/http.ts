@@ -1,4 +1,5 @@
 /** Runs Node's own HTTP clients and servers over the simulated network. */
+import { IncomingMessage } from 'node:http'
 import type { Overrides } from '../overrides.ts'
 import type { RealWorkWatch } from '../real-work.ts'
 import { VirtualClients } from './clients.ts'
@@ -8,5 +9,21 @@ import { installServers } from './servers.ts'
 export function installHttp(overrides: Overrides, network: VirtualNetwork, watch: RealWorkWatch): void {
   installServers(overrides, network, watch)
   new VirtualClients(network).install(overrides, watch)
+  reportListenerErrors(overrides)
   overrides.onRestore(() => network.freeParsers())
+}
+
+/** From Node 22 on, the HTTP parser does not pass on what a 'data' listener throws. A tick lets it fail the seed. */
+function reportListenerErrors(overrides: Overrides): void {
+  const realPush = Reflect.get(IncomingMessage.prototype, 'push') as (...args: unknown[]) => boolean
+  overrides.set(IncomingMessage.prototype, 'push', function push(this: IncomingMessage, ...args: unknown[]) {
+    try {
+      return realPush.apply(this, args)
+    } catch (error) {
+      process.nextTick(() => {
+        throw error
+      })
+      return false
+    }
+  })
 }
