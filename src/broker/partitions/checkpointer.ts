@@ -2,8 +2,9 @@
  * Keeps the start after a crash short. It visits one log after the other, so that logs which grow slowly or are never
  * synced get recovery points, and idle ones get the clean marker. @see docs/internals/durability.md
  */
+
+import { BackgroundLoop } from '../../io/background-loop.ts'
 import type { LoopBudget } from '../../io/loop-budget.ts'
-import { TaskScope } from '../../io/task-scope.ts'
 import type { Clock } from '../../io/world.ts'
 import type { Log } from '../../log/log.ts'
 import type { HostedPartitions } from './hosted-partitions.ts'
@@ -26,34 +27,25 @@ interface Activity {
 
 const idlePassesMax = 16
 
-export class Checkpointer {
+export class Checkpointer extends BackgroundLoop {
   readonly #options: CheckpointerOptions
-  readonly #scope: TaskScope
   readonly #activities = new WeakMap<Log, Activity>()
 
   constructor(options: CheckpointerOptions) {
+    super(options.clock)
     this.#options = options
-    this.#scope = new TaskScope(options.clock)
   }
 
-  start(): void {
-    this.#scope.repeat(() => this.#run())
-  }
-
-  async stop(): Promise<void> {
-    await this.#scope.close()
-  }
-
-  async #run(): Promise<void> {
+  protected async runRound(): Promise<void> {
     const { loopBudget, intervalMs, partitions, checkpointIdleWal } = this.#options
-    await this.#scope.sleep(intervalMs)
+    await this.scope.sleep(intervalMs)
     for (const { replica } of partitions.all()) {
       if (!replica.log.needsRecovery || replica.fault !== null) continue
       await loopBudget.yieldIfSpent()
-      if (this.#scope.isCancelled) return
+      if (this.scope.isCancelled) return
       await replica.log.shortenRecovery(this.#visit(replica.log))
     }
-    if (!this.#scope.isCancelled) await checkpointIdleWal()
+    if (!this.scope.isCancelled) await checkpointIdleWal()
   }
 
   /** Counts a pass for the log, and returns whether it is idle. */

@@ -8,8 +8,8 @@ import { Faulted, OutOfResources, Refused } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'
 import type { Settings } from '../../config/settings.ts'
 import type { TopicSettings } from '../../config/topic-settings.ts'
+import { BackgroundLoop } from '../../io/background-loop.ts'
 import type { LoopBudget } from '../../io/loop-budget.ts'
-import { TaskScope } from '../../io/task-scope.ts'
 import { Semaphore } from '../../io/waiting.ts'
 import type { WorkerThread } from '../../io/worker-thread.ts'
 import type { Clock } from '../../io/world.ts'
@@ -46,9 +46,8 @@ const memoryShare = 1 / 16
 /** The throttle accumulates shorter delays, because a timer for each would cost more than the delay itself. */
 const pauseMsMin = 10
 
-export class LogCleaner {
+export class LogCleaner extends BackgroundLoop {
   readonly #options: LogCleanerOptions
-  readonly #scope: TaskScope
   readonly #rounds = new Semaphore(1)
   /** The partitions whose compaction has failed, each with the monotonic time of its next attempt. */
   readonly #failed = new Map<Partition, number>()
@@ -63,16 +62,16 @@ export class LogCleaner {
   #busyUntilMs = 0
 
   constructor(options: LogCleanerOptions) {
+    super(options.clock)
     this.#options = options
-    this.#scope = new TaskScope(options.clock)
   }
 
-  start(): void {
-    if (this.#options.settings.get('log.cleaner.enable')) this.#scope.repeat(() => this.#run())
+  override start(): void {
+    if (this.#options.settings.get('log.cleaner.enable')) super.start()
   }
 
-  async stop(): Promise<void> {
-    await this.#scope.close()
+  override async stop(): Promise<void> {
+    await super.stop()
     this.#options.recompressionThread?.close()
   }
 
@@ -91,16 +90,16 @@ export class LogCleaner {
     return this.#options.settings.get('log.cleaner.enable') && (await this.#rounds.run(() => this.#round()))
   }
 
-  async #run(): Promise<void> {
+  protected async runRound(): Promise<void> {
     const backoffMs = () => Math.max(1, this.#options.settings.get('log.cleaner.backoff.ms'))
-    if (!(await this.cleanDue())) await this.#scope.sleepUntilChanged(backoffMs(), backoffMs)
+    if (!(await this.cleanDue())) await this.scope.sleepUntilChanged(backoffMs(), backoffMs)
   }
 
   async #round(): Promise<boolean> {
     let hasCleaned = false
     // Compact every due partition once before looking again, so that a busy topic cannot starve the others.
     for (const partition of await this.#findDue()) {
-      const isDue = !this.#scope.isCancelled && !partition.isClosed && partition.settings.isCompacted
+      const isDue = !this.scope.isCancelled && !partition.isClosed && partition.settings.isCompacted
       if (isDue && (await this.#clean(partition))) hasCleaned = true
     }
     return hasCleaned
@@ -253,7 +252,7 @@ export class LogCleaner {
     const ms = (bytes * 1000) / rate()
     this.#busyUntilMs = Math.max(this.#busyUntilMs, nowMs) + ms
     if (this.#busyUntilMs - nowMs < pauseMsMin) return
-    await this.#scope.sleepUntilChanged(this.#busyUntilMs - nowMs, rate)
+    await this.scope.sleepUntilChanged(this.#busyUntilMs - nowMs, rate)
     this.#busyUntilMs = Math.min(this.#busyUntilMs, clock.monotonic())
   }
 }

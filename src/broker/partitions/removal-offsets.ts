@@ -6,8 +6,8 @@
 import { Faulted, Refused } from '../../base/errors.ts'
 import { groupBy } from '../../base/maps.ts'
 import type { Settings } from '../../config/settings.ts'
+import { BackgroundLoop } from '../../io/background-loop.ts'
 import type { LoopBudget } from '../../io/loop-budget.ts'
-import { TaskScope } from '../../io/task-scope.ts'
 import type { Clock } from '../../io/world.ts'
 import { peerCalls } from '../../protocol/peer/call-kinds.ts'
 import type { PeerCalls } from '../cluster/peer-calls.ts'
@@ -36,26 +36,17 @@ const noReport: CleanOffsetReport = { cleanOffset: -1, replicas: [] }
 /** Bounds the size of a call, and the files that the first one reads in one turn of the event loop. */
 const partitionsPerCall = 256
 
-export class RemovalOffsets {
+export class RemovalOffsets extends BackgroundLoop {
   readonly #options: RemovalOffsetsOptions
-  readonly #scope: TaskScope
   /** Keyed by object, so that a replica that is reopened, or belongs to a re-created topic, starts at 0. */
   readonly #removals = new WeakMap<Partition, Removal>()
 
   constructor(options: RemovalOffsetsOptions) {
+    super(options.clock)
     this.#options = options
-    this.#scope = new TaskScope(options.clock)
     options.calls.serve(peerCalls.cleanOffsets, ({ partitions }) => ({
       reports: partitions.map(({ topicId, index }) => reportOf(options.partitions.get(topicId, index))),
     }))
-  }
-
-  start(): void {
-    this.#scope.repeat(() => this.#run())
-  }
-
-  async stop(): Promise<void> {
-    await this.#scope.close()
   }
 
   of(partition: Partition): Removal {
@@ -67,14 +58,14 @@ export class RemovalOffsets {
     const compacted = [...this.#options.partitions.all()].filter(
       (partition) => partition.settings.isCompacted,
     )
-    for (let at = 0; at < compacted.length && !this.#scope.isCancelled; at += partitionsPerCall)
+    for (let at = 0; at < compacted.length && !this.scope.isCancelled; at += partitionsPerCall)
       await this.#update(compacted.slice(at, at + partitionsPerCall))
   }
 
-  async #run(): Promise<void> {
+  protected async runRound(): Promise<void> {
     await this.refresh()
     const backoffMs = () => Math.max(1, this.#options.settings.get('log.cleaner.backoff.ms'))
-    await this.#scope.sleepUntilChanged(backoffMs(), backoffMs)
+    await this.scope.sleepUntilChanged(backoffMs(), backoffMs)
   }
 
   /**

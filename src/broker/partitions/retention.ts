@@ -5,9 +5,9 @@
 import { Faulted, Refused } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'
 import type { Settings } from '../../config/settings.ts'
+import { BackgroundLoop } from '../../io/background-loop.ts'
 import type { EventLimiter } from '../../io/event-limiter.ts'
 import type { LoopBudget } from '../../io/loop-budget.ts'
-import { TaskScope } from '../../io/task-scope.ts'
 import type { Clock } from '../../io/world.ts'
 import {
   decideRetention,
@@ -44,27 +44,18 @@ export function decideFor(partition: Partition, limits: RetentionLimits, nowMs: 
   return decideRetention(segmentsOfBothTiers(partition.replica.log), effective, nowMs, partition)
 }
 
-export class Retention {
+export class Retention extends BackgroundLoop {
   readonly #options: RetentionOptions
-  readonly #scope: TaskScope
   readonly #limitEvents: EventLimiter<BrokerEvent>
 
   constructor(options: RetentionOptions) {
+    super(options.clock)
     this.#options = options
-    this.#scope = new TaskScope(options.clock)
     this.#limitEvents = limitEvents(options)
   }
 
-  start(): void {
-    this.#scope.repeat(() => this.#run())
-  }
-
-  async stop(): Promise<void> {
-    await this.#scope.close()
-  }
-
-  async #run(): Promise<void> {
-    await this.#scope.sleep(this.#options.settings.get('log.retention.check.interval.ms'))
+  protected async runRound(): Promise<void> {
+    await this.scope.sleep(this.#options.settings.get('log.retention.check.interval.ms'))
     await this.sweep()
   }
 
@@ -72,7 +63,7 @@ export class Retention {
   async sweep(): Promise<void> {
     for (const partition of this.#options.partitions.all()) {
       await this.#options.loopBudget.yieldIfSpent()
-      if (this.#scope.isCancelled) return
+      if (this.scope.isCancelled) return
       const { replica } = partition
       const isHealthy = replica.isReady && replica.fault === null && replica.log.fault === null
       if (!isHealthy || partition.isBeingRestored || isInternalTopic(partition.topic.name)) continue

@@ -4,8 +4,8 @@
  */
 import { Faulted, Refused } from '../../base/errors.ts'
 import type { Settings } from '../../config/settings.ts'
+import { BackgroundLoop } from '../../io/background-loop.ts'
 import type { LoopBudget } from '../../io/loop-budget.ts'
-import { TaskScope } from '../../io/task-scope.ts'
 import type { Clock } from '../../io/world.ts'
 import type { HostedPartitions } from './hosted-partitions.ts'
 import type { Partition } from './partition.ts'
@@ -21,40 +21,31 @@ const stepBytes = 256 * 1024
 /** The pause between two passes over all partitions. */
 const passMs = 60_000
 
-export class Scrubber {
+export class Scrubber extends BackgroundLoop {
   readonly #options: ScrubberOptions
-  readonly #scope: TaskScope
 
   constructor(options: ScrubberOptions) {
+    super(options.clock)
     this.#options = options
-    this.#scope = new TaskScope(options.clock)
   }
 
-  start(): void {
-    this.#scope.repeat(() => this.#run())
-  }
-
-  async stop(): Promise<void> {
-    await this.#scope.close()
-  }
-
-  async #run(): Promise<void> {
+  protected async runRound(): Promise<void> {
     for (const partition of this.#options.partitions.all()) {
       await this.#options.loopBudget.yieldIfSpent()
       await this.#scrub(partition)
     }
-    await this.#scope.sleep(passMs)
+    await this.scope.sleep(passMs)
   }
 
   async #scrub(partition: Partition): Promise<void> {
     const { settings } = this.#options
-    while (!this.#scope.isCancelled && partition.replica.fault === null) {
+    while (!this.scope.isCancelled && partition.replica.fault === null) {
       const bytesPerSecond = settings.get('lograft.scrub.bytes.per.second')
       if (bytesPerSecond === 0) return
       try {
         const bytes = await partition.scrub(stepBytes)
         if (bytes === 0) return
-        await this.#scope.sleep((bytes * 1000) / bytesPerSecond)
+        await this.scope.sleep((bytes * 1000) / bytesPerSecond)
       } catch (error) {
         // After a fault the partition has reported it and begun its repair. `Refused` means that it was closed.
         if (error instanceof Refused || error instanceof Faulted) return

@@ -6,7 +6,7 @@
 import type { ErrorName } from '../../base/error-codes.ts'
 import { Faulted, Refused } from '../../base/errors.ts'
 import { type TopicSettings, topicSettings } from '../../config/topic-settings.ts'
-import { TaskScope } from '../../io/task-scope.ts'
+import { BackgroundLoop } from '../../io/background-loop.ts'
 import { Semaphore } from '../../io/waiting.ts'
 import type { ClusterState, Topic } from '../../machines/cluster/state.ts'
 import { decodeDescription, isSnapshotsTopic, topicOfSnapshots } from '../../protocol/snapshot-format.ts'
@@ -33,26 +33,16 @@ export function describesSnapshot(records: Buffer): boolean {
   return records.length >= batch.batchHeaderSize && batch.maxTimestamp(records, 0) >= 0
 }
 
-export class Snapshots {
+export class Snapshots extends BackgroundLoop {
   readonly #options: SnapshotsOptions
-  readonly #scope: TaskScope
   readonly #abandoned: AbandonedUploads
   /** A mutex for each partition, so that only one publication or trim runs at a time. */
   readonly #turns = new WeakMap<Partition, Semaphore>()
 
   constructor(options: SnapshotsOptions) {
+    super(options.clock)
     this.#options = options
-    this.#scope = new TaskScope(options.clock)
-    this.#abandoned = new AbandonedUploads(options, this.#scope)
-  }
-
-  /** Starts the periodic trimming, which picks up new commits of pinned groups and changed settings. */
-  start(): void {
-    this.#scope.repeat(() => this.#run())
-  }
-
-  async stop(): Promise<void> {
-    await this.#scope.close()
+    this.#abandoned = new AbandonedUploads(options, this.scope)
   }
 
   /**
@@ -142,10 +132,11 @@ export class Snapshots {
     }
   }
 
-  async #run(): Promise<void> {
-    await this.#scope.sleep(this.#options.settings.get('log.retention.check.interval.ms'))
+  /** Trims periodically, to pick up new commits of pinned groups and changed settings. */
+  protected async runRound(): Promise<void> {
+    await this.scope.sleep(this.#options.settings.get('log.retention.check.interval.ms'))
     for (const partition of this.#options.partitions.all()) {
-      if (this.#scope.isCancelled) return
+      if (this.scope.isCancelled) return
       if (!isSnapshotsTopic(partition.topic.name) || !partition.isReady) continue
       await this.inTurn(partition, () => this.#maybeTrim(partition))
       await this.inTurn(partition, () => this.#maybeRemoveAbandoned(partition))

@@ -8,7 +8,7 @@
  */
 import { Refused } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'
-import { TaskScope } from '../../io/task-scope.ts'
+import { BackgroundLoop } from '../../io/background-loop.ts'
 import type { Clock } from '../../io/world.ts'
 import type { ClusterState } from '../../machines/cluster/state.ts'
 import { peerCalls } from '../../protocol/peer/call-kinds.ts'
@@ -40,28 +40,21 @@ interface Suspect extends OpenTransaction {
 const intervalMs = 1000
 const partsPerCall = 2000
 
-export class InterruptedTransactions {
+export class InterruptedTransactions extends BackgroundLoop {
   readonly #options: InterruptedTransactionsOptions
-  readonly #scope: TaskScope
   /** The sum of a partition's leader epoch and those of the coordinators when it last agreed with them. */
   readonly #agreedIn = new WeakMap<Partition, number>()
 
   constructor(options: InterruptedTransactionsOptions) {
+    super(options.clock)
     this.#options = options
-    this.#scope = new TaskScope(options.clock)
   }
 
-  start(): void {
-    this.#scope.repeat(async () => {
-      const suspects = this.#findSuspects()
-      for (let at = 0; at < suspects.length; at += partsPerCall)
-        await this.#check(suspects.slice(at, at + partsPerCall))
-      await this.#scope.sleep(intervalMs)
-    })
-  }
-
-  stop(): Promise<void> {
-    return this.#scope.close()
+  protected async runRound(): Promise<void> {
+    const suspects = this.#findSuspects()
+    for (let at = 0; at < suspects.length; at += partsPerCall)
+      await this.#check(suspects.slice(at, at + partsPerCall))
+    await this.scope.sleep(intervalMs)
   }
 
   /**
@@ -139,7 +132,7 @@ export class InterruptedTransactions {
   async #end(suspect: Suspect, isCommit: boolean): Promise<void> {
     const { markers, onEvent } = this.#options
     const { partition, producerId, producerEpoch, coordinatorEpoch } = suspect
-    if (this.#scope.isCancelled || !this.#isUnchanged(suspect)) return
+    if (this.scope.isCancelled || !this.#isUnchanged(suspect)) return
     // The marker raises neither epoch, so that it fences neither the present producer nor its coordinator.
     const [error] = await markers.write({
       producerId,

@@ -1,7 +1,7 @@
 /** Bugs that can happen on a single broker. */
 import { Refused } from '../../../src/base/errors.ts'
 import { ProducerIds } from '../../../src/broker/controller/producer-ids.ts'
-import { Retention } from '../../../src/broker/partitions/retention.ts'
+import { BackgroundLoop } from '../../../src/io/background-loop.ts'
 import { Durability } from '../../../src/log/durability.ts'
 import { FilePool } from '../../../src/log/files/file-pool.ts'
 import { LogWriter } from '../../../src/log/log-writer.ts'
@@ -254,10 +254,10 @@ export const singleBrokerBugs: readonly Bug[] = [
     plant: method(ImageFiles.prototype, 'write', () => async () => {}),
   },
   {
-    name: 'retention continues after a shutdown',
+    name: 'background loops continue after a shutdown',
     caughtBy: /timers are left after a clean stop/,
     seed: 0,
-    plant: method(Retention.prototype, 'stop', () => async () => {}),
+    plant: method(BackgroundLoop.prototype, 'stop', () => async () => {}),
   },
 ]
 
