@@ -136,7 +136,7 @@ export class StatementTree {
     return fields
   }
 
-  /** An extension or the type of an Any is in brackets. */
+  /** Reads a field name: `name`, an extension such as `[pkg.name]`, or a type URL such as `[host/pkg.Type]`. */
   #fieldName(): string {
     if (!this.#accept('[')) return this.#word()
     let name = this.#word()

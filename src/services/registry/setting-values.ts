@@ -1,20 +1,12 @@
 /** The configs and modes of subjects and contexts, as they are stored. */
 
 import { parseChoice } from '../../base/choices.ts'
+import { compatibilityLevels } from '../../protocol/schemas-topic.ts'
 import type { RuleSet, SchemaMetadata } from './contract.ts'
 import { RegistryError } from './errors.ts'
 import { MalformedRecord, type RecordValue } from './records.ts'
 import { storedContractOf } from './stored-schema.ts'
 
-const compatibilityLevels = [
-  'NONE',
-  'BACKWARD',
-  'BACKWARD_TRANSITIVE',
-  'FORWARD',
-  'FORWARD_TRANSITIVE',
-  'FULL',
-  'FULL_TRANSITIVE',
-] as const
 export type CompatibilityLevel = (typeof compatibilityLevels)[number]
 
 const modes = ['READWRITE', 'READONLY', 'READONLY_OVERRIDE', 'IMPORT'] as const

@@ -69,7 +69,7 @@ export async function withClientOptions(
   }
 }
 
-/** Names a cluster whose address is not on the command line. @throws UsageError if a different one may be meant */
+/** Prints which cluster KAFKA_BROKERS or a context has selected. @throws UsageError if the selection is ambiguous */
 async function announceCluster(choice: ClusterChoice, bootstrap: string): Promise<void> {
   if (choice.by === 'KAFKA_BROKERS') {
     const { refuseAmbiguous } = await import('./contexts/ambiguity.ts')

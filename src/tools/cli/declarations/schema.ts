@@ -2,22 +2,13 @@
 
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { parseChoice } from '../../../base/choices.ts'
+import { compatibilityLevels } from '../../../protocol/schemas-topic.ts'
 import type { ReferenceFlag, VersionChoice } from '../commands/schema.ts'
 import * as values from '../option-values.ts'
 import { contextOption, yesOption } from './client-flags.ts'
 import { type CommandEffect, changesWith, declareEffect } from './effect.ts'
 
 const load = () => import('../commands/schema.ts')
-
-const levels = [
-  'BACKWARD',
-  'BACKWARD_TRANSITIVE',
-  'FORWARD',
-  'FORWARD_TRANSITIVE',
-  'FULL',
-  'FULL_TRANSITIVE',
-  'NONE',
-]
 
 export function addSchema(root: Command): void {
   const schema = root
@@ -51,7 +42,7 @@ export function addSchema(root: Command): void {
     .description("Show or set the compatibility level of a subject, or the registry's default.")
     .argument('[SUBJECT]', 'the subject, which need not exist yet', parseSubject)
     .option('--default', 'instead of a subject, all that have no level of their own')
-    .addOption(new Option('--set <LEVEL>', 'the new level').choices(levels))
+    .addOption(new Option('--set <LEVEL>', 'the new level').choices(compatibilityLevels))
     .action(async (subject, options) => (await load()).runSchemaCompatibility(subject, options))
   add('delete', 'changes')
     .description('Soft-delete a subject or one version. Records that use it can still be decoded.')
