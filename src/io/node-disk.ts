@@ -24,6 +24,11 @@ const largeBytes = 4 * 1024 * 1024
 /** The limit on background removals, each of which may hold a descriptor. */
 const removalsMax = 16
 
+/** Counts the calls that may have deleted a file. A file that was open during none of them closes without `fstat`. */
+interface Deletions {
+  count: number
+}
+
 /**
  * The disk of the machine, through node:fs. Calls that the page cache serves are synchronous; calls that may reach the
  * device use the thread pool.
@@ -36,6 +41,7 @@ export class NodeDisk implements Disk {
    * them, as it would have if the descriptor had stayed open.
    */
   readonly #closeErrors = new Map<string, Error>()
+  readonly #deletions: Deletions = { count: 0 }
   readonly #writeBack = new WriteBack()
   readonly #isWindows = process.platform === 'win32'
 
@@ -46,7 +52,7 @@ export class NodeDisk implements Disk {
   open(path: string, mode: 'read' | 'write' | 'create'): File {
     return attempt(`open ${path}`, () => {
       const fd = fs.openSync(path, flags[mode], 0o644)
-      return new NodeFile(path, fd, mode === 'read' ? null : this.#closeErrors)
+      return new NodeFile(path, fd, mode === 'read' ? null : this.#closeErrors, this.#deletions)
     })
   }
 
@@ -67,15 +73,18 @@ export class NodeDisk implements Disk {
   }
 
   rename(from: string, to: string): void {
+    this.#deletions.count++
     attempt(`rename ${from} to ${to}`, () => fs.renameSync(from, to))
   }
 
   remove(path: string): void {
+    this.#deletions.count++
     attempt(`remove ${path}`, () => this.#unlink(path))
     this.#closeErrors.delete(path)
   }
 
   async removeFolder(path: string): Promise<void> {
+    this.#deletions.count++
     this.#removals++
     try {
       await fs.promises.rm(path, { recursive: true, force: true, maxRetries: this.#isWindows ? 10 : 0 })
@@ -168,8 +177,12 @@ class NodeFile implements File {
 
   /** The disk's map of close(2) errors; null for a file that is only read. */
   readonly #closeErrors: Map<string, Error> | null
+  readonly #deletions: Readonly<Deletions>
+  readonly #deletionsAtOpen: number
 
-  constructor(path: string, fd: number, closeErrors: Map<string, Error> | null) {
+  constructor(path: string, fd: number, closeErrors: Map<string, Error> | null, deletions: Deletions) {
+    this.#deletions = deletions
+    this.#deletionsAtOpen = deletions.count
     this.#closeErrors = closeErrors
     this.path = path
     this.#fd = fd
@@ -326,7 +339,7 @@ class NodeFile implements File {
 
   #closeDescriptors(): void {
     this.#direct?.close()
-    if (isLargeAndDeleted(this.#fd)) {
+    if (this.#deletions.count > this.#deletionsAtOpen && isLargeAndDeleted(this.#fd)) {
       // Closing frees the file's blocks, which takes too long for the event loop. A failure loses no data.
       fs.close(this.#fd, () => {})
       return

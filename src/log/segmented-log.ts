@@ -134,7 +134,7 @@ class SegmentedLog extends LogWriter implements face.Log, CheckpointedLog {
       pageCache,
       buffers: world.buffers ?? unpooledBuffers,
     })
-    this.#compaction = new LogCompaction(this, {
+    this.#compaction = new LogCompaction(this, recovered.fileNames, {
       disk,
       clock,
       files,

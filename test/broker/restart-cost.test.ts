@@ -71,7 +71,7 @@ async function costOfStart(cluster: SimulatedCluster, topicId: string) {
   }
 }
 
-const cleanStart = { lookups: 14, changes: 0, records: rounds }
+const cleanStart = { lookups: 12, changes: 0, records: rounds }
 const readBytesMax = 20_000
 
 t.test('a start after a clean stop opens each file of a partition once, and changes none', (t) =>

@@ -14,7 +14,7 @@
  */
 import { Chaskey, chaskeyKeySize } from '../../base/chaskey.ts'
 import type { Random } from '../../io/world.ts'
-import { removalOffsetName, uncoordinatedOffsetName } from '../files/names.ts'
+import { cleanerOffsetName, removalOffsetName, uncoordinatedOffsetName } from '../files/names.ts'
 import type { LogContext } from '../log-context.ts'
 import type { PageCache } from '../read/page-cache.ts'
 import { backlogOf, type DirtyRange, dirtyRange } from './backlog.ts'
@@ -40,9 +40,12 @@ export class LogCompaction {
   #running: Promise<unknown> = Promise.resolve()
   #isStopped = false
 
-  constructor(log: CompactedLog, options: LogCompactionOptions) {
+  /** @param fileNames the files that the log's directory had when it was opened */
+  constructor(log: CompactedLog, fileNames: readonly string[], options: LogCompactionOptions) {
     this.#log = log
     this.#options = options
+    if (!fileNames.includes(cleanerOffsetName)) this.#cleanEnd = 0
+    if (!fileNames.includes(removalOffsetName)) this.#removalOffset = 0
   }
 
   /** See Log.compactionBacklog. @throws Faulted */

@@ -31,6 +31,8 @@ import { requireBarrier, requireJournal } from './missing-files.ts'
 import { type CheckResult, damagedBelowBarrier, SegmentChecker } from './segment-checker.ts'
 
 export interface Recovered {
+  /** The files in the directory before any repair. */
+  readonly fileNames: readonly string[]
   readonly journal: Journal
   readonly segments: Segments
   readonly producers: Producers
@@ -112,6 +114,7 @@ export async function recover(context: LogContext, wasSynced = false, isInWal = 
   const isClean = clean !== null && checked.segments.every(({ isScanned }) => !isScanned)
   const segments = new Segments(context)
   const recovered: Recovered = {
+    fileNames,
     journal,
     segments,
     producers,
