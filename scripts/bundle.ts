@@ -24,6 +24,7 @@ const entryPoints = {
 
 /** These keep their path below src, by which `WorkerThread` and the supervisor find them. */
 const threadPrograms = [
+  'io/prefetch-thread',
   'records/recompression-thread',
   'records/validation-thread',
   'remote/stores/s3/md5-thread',

@@ -35,6 +35,7 @@ import {
 } from './identity.ts'
 import { Inventory } from './inventory.ts'
 import { LineSet } from './line-set.ts'
+import { prefetchPartitions } from './prefetch.ts'
 import { ReturnedReplicas } from './returned-replicas.ts'
 
 /** How many directories are renamed with one sync. The event loop is free between two such batches. */
@@ -56,6 +57,7 @@ export class DataDirectory {
   #identity: DirectoryIdentity
   #storedFeatureLevel: number
   readonly #identityWrites = new Semaphore(1)
+  #stopPrefetch = (): void => {}
 
   private constructor(
     world: Pick<World, 'disk' | 'clock'>,
@@ -84,7 +86,7 @@ export class DataDirectory {
    *   Faulted
    */
   static async open(
-    world: Pick<World, 'disk' | 'clock'>,
+    world: Pick<World, 'disk' | 'clock' | 'threads'>,
     path: string,
     nodeId: number,
     freshUuid: () => string,
@@ -116,7 +118,8 @@ export class DataDirectory {
         )
       }
       const inventory = new Inventory(disk, path)
-      const hasPartitions = disk.list(`${path}/partitions`).length > 0
+      const partitions = disk.list(`${path}/partitions`).map((name) => `${path}/partitions/${name}`)
+      const hasPartitions = partitions.length > 0
       if (found === null && !hasPartitions && !inventory.isEmpty) {
         throw new DataFolderRefused(
           `the data directory ${path} has lost identity.json and all of partitions/, which its inventory lists: ` +
@@ -143,6 +146,7 @@ export class DataDirectory {
       disk.mkdir(`${path}/deleted`)
       const directory = new DataDirectory(world, path, lock, identity, inventory, freshUuid())
       await directory.#migrateForgotten()
+      directory.#stopPrefetch = prefetchPartitions(world.threads, partitions)
       return directory
     } catch (error) {
       lock.release()
@@ -345,6 +349,7 @@ export class DataDirectory {
   }
 
   close(): void {
+    this.#stopPrefetch()
     this.#lock.release()
   }
 }
