@@ -1,5 +1,6 @@
 import { unpooledBuffers } from '../base/buffer-pool.ts'
 import { Faulted } from '../base/errors.ts'
+import { withItem } from '../base/short-list.ts'
 import type { World } from '../io/world.ts'
 import { LogCompaction } from './compaction/compaction.ts'
 import type {
@@ -307,12 +308,12 @@ class SegmentedLog extends LogWriter implements face.Log, CheckpointedLog {
   }
 
   appendTimes(from: number, until: number): face.AppendTime[] {
-    const times: face.AppendTime[] = []
+    let times: face.AppendTime[] = []
     const { list } = this.segments
     for (let at = Math.max(0, this.segments.indexOf(from)); at < list.length; at++) {
       const { baseOffset, endOffset, lastAppendMs: appendedMs } = list[at] as Segment
       if (baseOffset >= until) break
-      times.push({ endOffset, appendedMs })
+      times = withItem(times, { endOffset, appendedMs })
     }
     return times
   }

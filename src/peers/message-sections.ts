@@ -224,11 +224,12 @@ function appendFields(message: AppendRequest<LogEntries>): AppendIn {
 }
 
 function appendOf(message: AppendOut, payload: Reader): AppendRequest<LogEntries> {
-  const { marks, batchesBytes, appendTimes, ...fields } = message
+  const { epoch, from, fromEpoch, attempt, highWatermark, epochRanges, marks, batchesBytes, appendTimes } =
+    message
   const batches = batchesBytes === 0 ? [] : [payload.take(batchesBytes, 'batches')]
   // A request without epoch ranges is a probe: see AppendRequest.
-  const entries = fields.epochRanges.length === 0 ? null : { marks: marks.map(markOf), batches, appendTimes }
-  return { type: 'appendRequest', ...fields, entries }
+  const entries = epochRanges.length === 0 ? null : { marks: marks.map(markOf), batches, appendTimes }
+  return { type: 'appendRequest', epoch, from, fromEpoch, epochRanges, entries, highWatermark, attempt }
 }
 
 type MarkIn = AppendIn['marks'][number]

@@ -209,11 +209,14 @@ class DecoderEmitter extends Emitter {
   private array(field: AnyField, element: AnyField, path: string): string {
     const size = Math.max(this.sizeMin(element), 1)
     const isNullable = this.isNullable(field)
+    const item = this.read(element, path)
     return this.define('r', [
       `const count = r.${this.method(field, 'Count')}(${size}, ${isNullable}, ${quote(path)})`,
       ...(isNullable ? ['if (count < 0) return null'] : []),
+      // Most lists have one item, and a `push` would reserve memory for 17.
+      `if (count === 1) return [${item}]`,
       'const list = []',
-      `for (let i = 0; i < count; i++) list.push(${this.read(element, path)})`,
+      `for (let i = 0; i < count; i++) list.push(${item})`,
       'return list',
     ])
   }

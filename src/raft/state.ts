@@ -1,4 +1,5 @@
 import { assert } from '../base/assert.ts'
+import { withItem } from '../base/short-list.ts'
 import { LogState } from './log-state.ts'
 import { isSingleVoter, isVoter, MembershipHistory, type PlacedMembership } from './membership.ts'
 import type { Envelope, EpochRange, InstallRequest, Message } from './message.ts'
@@ -6,7 +7,8 @@ import { noLiveness, noRestores, type PeerLiveness, type RaftOptions, type RaftS
 import type { ImagePieceRequest, LogRead, Operation, Ready } from './ready.ts'
 import { type Divergence, RestoreGuard } from './restores.ts'
 
-const nothing: readonly never[] = []
+/** Shared by all outputs that are empty. */
+const nothing: never[] = []
 const nothingReady: Ready<never> = {
   operations: nothing,
   ballot: null,
@@ -54,12 +56,12 @@ export class State<Entries> {
   #highWatermark: number
   #committedTruncations = 0
   #isBallotDue = false
-  #operations: Operation<Entries>[] = []
-  #messages: Envelope<Entries>[] = []
-  #messagesAfterBallot: Envelope<Entries>[] = []
-  #reads: LogRead[] = []
-  #imagePieceRequests: ImagePieceRequest[] = []
-  #receivedPieces: InstallRequest[] = []
+  #operations: Operation<Entries>[] = nothing
+  #messages: Envelope<Entries>[] = nothing
+  #messagesAfterBallot: Envelope<Entries>[] = nothing
+  #reads: LogRead[] = nothing
+  #imagePieceRequests: ImagePieceRequest[] = nothing
+  #receivedPieces: InstallRequest[] = nothing
   #confirmedQuestion = -1
   #mustEndSession = false
   #timesPutOff = 0
@@ -193,7 +195,7 @@ export class State<Entries> {
     if (position < this.#highWatermark) this.#truncateCommitted(position)
     this.log.truncate(position)
     this.memberships.truncate(position)
-    this.#operations.push({ type: 'truncate', position })
+    this.#operations = withItem(this.#operations, { type: 'truncate', position })
   }
 
   append(from: number, epochRanges: readonly EpochRange[], entries: Entries): void {
@@ -205,14 +207,18 @@ export class State<Entries> {
     for (const membership of this.membershipsIn(entries)) {
       if (membership.position >= from) this.memberships.append(membership)
     }
-    this.#operations.push({ type: 'append', from, epochRanges, entries })
+    this.#operations = withItem(this.#operations, { type: 'append', from, epochRanges, entries })
   }
 
   /** Appends the mark that begins this epoch. Returns its position. */
   appendEpochStart(): number {
     const position = this.log.end
     this.log.append(this.#epoch, 1)
-    this.#operations.push({ type: 'epochStart', epoch: this.#epoch, leaderId: this.id })
+    this.#operations = withItem(this.#operations, {
+      type: 'epochStart',
+      epoch: this.#epoch,
+      leaderId: this.id,
+    })
     return position
   }
 
@@ -221,7 +227,7 @@ export class State<Entries> {
     const position = this.log.end
     this.log.append(this.#epoch, 1)
     this.memberships.append({ voters, outgoing, revision, position })
-    this.#operations.push({ type: 'voters', voters, outgoing, revision })
+    this.#operations = withItem(this.#operations, { type: 'voters', voters, outgoing, revision })
   }
 
   /** The log was durably replaced by one that begins at `position`, below which everything is committed. */
@@ -239,7 +245,7 @@ export class State<Entries> {
 
   /** Sends a message that may leave before the ballot is durable. */
   send(to: number, message: Message<Entries>): void {
-    this.#messages.push({ to, message })
+    this.#messages = withItem(this.#messages, { to, message })
   }
 
   /**
@@ -247,24 +253,24 @@ export class State<Entries> {
    * it.
    */
   sendAfterBallot(to: number, message: Message<Entries>): void {
-    this.#messagesAfterBallot.push({ to, message })
+    this.#messagesAfterBallot = withItem(this.#messagesAfterBallot, { to, message })
   }
 
   requestRead(read: LogRead): void {
-    this.#reads.push(read)
+    this.#reads = withItem(this.#reads, read)
   }
 
   requestImagePiece(request: ImagePieceRequest): void {
-    this.#imagePieceRequests.push(request)
+    this.#imagePieceRequests = withItem(this.#imagePieceRequests, request)
   }
 
   receivePiece(piece: InstallRequest): void {
-    this.#receivedPieces.push(piece)
+    this.#receivedPieces = withItem(this.#receivedPieces, piece)
   }
 
   /** Drops the pieces of this turn, because the role or the log for which they were accepted has changed. */
   dropPieces(): void {
-    if (this.#receivedPieces.length > 0) this.#receivedPieces = []
+    this.#receivedPieces = nothing
   }
 
   confirmLeadership(question: number): void {
@@ -298,12 +304,12 @@ export class State<Entries> {
       confirmedQuestion: this.#confirmedQuestion,
       mustEndSession: this.#mustEndSession,
     }
-    this.#operations = []
-    this.#messages = []
-    this.#messagesAfterBallot = []
-    this.#reads = []
-    this.#imagePieceRequests = []
-    this.#receivedPieces = []
+    this.#operations = nothing
+    this.#messages = nothing
+    this.#messagesAfterBallot = nothing
+    this.#reads = nothing
+    this.#imagePieceRequests = nothing
+    this.#receivedPieces = nothing
     this.#confirmedQuestion = -1
     this.#mustEndSession = false
     this.#isBallotDue = false

@@ -1,13 +1,15 @@
-/** Reads a leader's log for its followers, within their throttle, and passes the entries to the core. */
+/**
+ * Reads a leader's log for its followers, within their throttle, and passes the entries to the core. Entries that are
+ * in memory reach it at once, so a batch is sent in the turn that writes it.
+ */
 import { retainAll } from '../base/buffer-pool.ts'
 import { OutOfResources, Refused } from '../base/errors.ts'
 import { brokerOf } from '../base/member.ts'
 import type { Log } from '../log/log.ts'
-import type { Event } from '../raft/event.ts'
 import { majority } from '../raft/quorum.ts'
 import type { Raft } from '../raft/raft.ts'
 import type { LogRead } from '../raft/ready.ts'
-import { type LogEntries, readLogEntries } from './log-entries.ts'
+import { type LogEntries, type ReadEntries, readLogEntries } from './log-entries.ts'
 import type { FollowerThrottle, HostedMember, MemberHost } from './member-host.ts'
 import type { SyncContext } from './sync-queue.ts'
 
@@ -15,11 +17,16 @@ interface Leader extends HostedMember {
   readonly log: Log
   readonly isOpen: boolean
   readonly hasMachine: boolean
-  step(event: Event<LogEntries>): void
 }
 
-interface StartedRead extends Omit<LogRead, 'to'> {
+interface StartedRead {
+  readonly request: LogRead
+  readonly throttle: FollowerThrottle | null
+  /** At most that of the request, if there is a throttle. */
+  readonly bytesMax: number
   readonly result: ReturnType<typeof readLogEntries>
+  /** Whether the result is that of another follower. Followers that keep up need the same entries. */
+  readonly isShared: boolean
 }
 
 /** The delay before a read is repeated when no file descriptor was free. */
@@ -30,10 +37,8 @@ export class FollowerReads {
   readonly #raft: Raft<LogEntries>
   readonly #host: MemberHost
   readonly #context: SyncContext
-  /** The reads that wait for the log to be written, for their throttle, or for a file descriptor. */
-  readonly #due: LogRead[] = []
-  /** The last read that this turn has started. Followers that keep up need the same entries, and share it. */
-  #latest: StartedRead | null = null
+  /** The reads that wait for the next turn, for the log to be written, for their throttle, or for a file descriptor. */
+  readonly #waiting: LogRead[] = []
 
   constructor(member: Leader, raft: Raft<LogEntries>, host: MemberHost, context: SyncContext) {
     this.#member = member
@@ -42,20 +47,58 @@ export class FollowerReads {
     this.#context = context
   }
 
-  endTurn(): void {
-    if (this.#due.length > 0) for (const read of this.#due.splice(0)) this.request(read)
-    this.#latest = null
+  /** Starts these reads and the waiting ones, as far as possible. Returns whether the core has received any result. */
+  start(requests: readonly LogRead[]): boolean {
+    let previous: StartedRead | null = null
+    let hasResult = false
+    for (const request of this.#waiting.length === 0 ? requests : [...this.#waiting.splice(0), ...requests]) {
+      const started = this.#maybeStart(request, previous)
+      if (started === null) continue
+      previous = started
+      if (started.result instanceof Promise) this.#context.background.run(this.#completeLater(started))
+      else {
+        this.#complete(started, started.result)
+        hasResult = true
+      }
+    }
+    return hasResult
   }
 
-  /** Reads for a follower now, or when the first of the entries is written and its throttle allows it. */
-  request(read: LogRead): void {
-    const { writtenPosition, endPosition } = this.#member.log
-    const isBeingWritten = read.from >= writtenPosition && read.from < endPosition
-    const throttle = isBeingWritten ? null : this.#throttleOf(read.to)
-    const delayMs = throttle?.delayMs(this.#member.name, brokerOf(read.to)) ?? 0
-    if (!isBeingWritten && delayMs === 0) this.#context.background.run(this.#read(read))
-    else if (this.#raft.epoch === read.epoch) this.#due.push(read)
-    if (delayMs > 0) this.#host.scheduleReady(this.#member, delayMs)
+  /** Leaves reads to the next turn, so that a follower which is far behind does not hold up the event loop. */
+  postpone(requests: readonly LogRead[]): void {
+    if (requests.length === 0) return
+    this.#waiting.push(...requests)
+    this.#host.markDirty(this.#member)
+  }
+
+  /** Returns null if the read is outdated, or has to wait. */
+  #maybeStart(request: LogRead, previous: StartedRead | null): StartedRead | null {
+    if (!this.#isCurrent(request)) return null
+    const { log, name } = this.#member
+    const { from, to } = request
+    const broker = brokerOf(to)
+    const isBeingWritten = from >= log.writtenPosition && from < log.endPosition
+    const throttle = isBeingWritten ? null : this.#throttleOf(to)
+    const delayMs = throttle?.delayMs(name, broker) ?? 0
+    if (isBeingWritten || delayMs > 0) {
+      this.#waiting.push(request)
+      if (delayMs > 0) this.#host.scheduleReady(this.#member, delayMs)
+      return null
+    }
+    const bytesMax = Math.min(request.bytesMax, throttle?.readBytesMax(name, broker) ?? request.bytesMax)
+    // Charge the throttle in advance, or the reads of all partitions would pass it before the first has completed.
+    throttle?.sent(name, broker, bytesMax)
+    const isShared = previous?.request.from === from && previous.bytesMax === bytesMax
+    const result = isShared
+      ? previous.result
+      : readLogEntries(log, { from, boundPosition: log.writtenPosition, bytesMax }, () =>
+          this.#isCurrent(request),
+        )
+    return { request, throttle, bytesMax, result, isShared }
+  }
+
+  #isCurrent({ epoch }: LogRead): boolean {
+    return this.#member.isOpen && this.#raft.epoch === epoch && this.#raft.role === 'leader'
   }
 
   /** The throttle for `follower`; null if it is in sync, or if it is a voter and no majority is in sync. */
@@ -68,40 +111,39 @@ export class FollowerReads {
     return isNeeded || inSync.includes(follower) ? null : throttle
   }
 
-  async #read({ to, from, bytesMax: wanted, epoch }: LogRead): Promise<void> {
-    const member = this.#member
-    const { log, name } = member
-    const raft = this.#raft
-    const throttle = this.#throttleOf(to)
-    const broker = brokerOf(to)
-    const bytesMax = Math.min(wanted, throttle?.readBytesMax(name, broker) ?? wanted)
-    // Charge the throttle in advance, or the reads of all partitions would pass it before the first has completed.
-    throttle?.sent(name, broker, bytesMax)
-    const isCurrent = (): boolean => member.isOpen && raft.epoch === epoch && raft.role === 'leader'
-    try {
-      const latest = this.#latest
-      const isShared = latest?.from === from && latest.bytesMax === bytesMax && latest.epoch === epoch
-      const result = isShared
-        ? latest.result
-        : readLogEntries(log, { from, boundPosition: log.writtenPosition, bytesMax }, isCurrent)
-      this.#latest = { from, bytesMax, epoch, result }
-      const read = await result
+  /** @param read null if the entries are gone, or the read is outdated */
+  #complete({ request, throttle, bytesMax, isShared }: StartedRead, read: ReadEntries | null): void {
+    const { to, from, epoch } = request
+    throttle?.sent(this.#member.name, brokerOf(to), (read?.bytes ?? 0) - bytesMax)
+    if (!this.#isCurrent(request)) return
+    // This makes the core probe the follower again.
+    if (read === null) this.#raft.step({ type: 'connectionLost', peer: to })
+    else {
       // Each follower's connection releases the batches when it has sent them.
-      if (isShared && read !== null) retainAll(read.entries.batches)
-      throttle?.sent(name, broker, (read?.bytes ?? 0) - bytesMax)
-      if (read !== null) member.step({ type: 'read', to, from, epoch, ...read })
-      else if (isCurrent()) member.step({ type: 'connectionLost', peer: to })
+      if (isShared) retainAll(read.entries.batches)
+      const { entries, until, bytes } = read
+      this.#raft.step({ type: 'read', to, from, epoch, entries, until, bytes })
+    }
+  }
+
+  async #completeLater(started: StartedRead): Promise<void> {
+    const member = this.#member
+    const { request, throttle, bytesMax, result } = started
+    try {
+      this.#complete(started, await result)
     } catch (error) {
-      // The log was trimmed past `from` during the read. 'connectionLost' makes the core probe the follower again.
-      if (error instanceof Refused) member.step({ type: 'connectionLost', peer: to })
+      // The log was trimmed past `from` during the read.
+      if (error instanceof Refused) this.#complete(started, null)
       else if (error instanceof OutOfResources && member.hasMachine) {
         // Retry the read instead of going offline, which would stop the machine: nothing reopens the metadata log
         // before a restart.
-        throttle?.sent(name, broker, -bytesMax)
-        if (!isCurrent()) return
-        this.#due.push({ to, from, bytesMax: wanted, epoch })
-        this.#host.scheduleReady(this.#member, shortageRetryMs)
+        throttle?.sent(member.name, brokerOf(request.to), -bytesMax)
+        if (!this.#isCurrent(request)) return
+        this.#waiting.push(request)
+        this.#host.scheduleReady(member, shortageRetryMs)
+        return
       } else this.#context.onFault(error)
     }
+    if (member.isOpen) this.#host.markDirty(member)
   }
 }

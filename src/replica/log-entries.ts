@@ -2,7 +2,7 @@
  * The entries between two positions of a log: read on the leader, sent as the payload of an
  * append, appended on a follower.
  */
-import type { AppendTime, Log, PlacedMark } from '../log/log.ts'
+import type { AppendTime, Log, PlacedMark, ReadBatches } from '../log/log.ts'
 import { baseOffset, batchSize, leaderEpoch, nextOffset, producerId, recordCount } from '../records/batch.ts'
 import { emptyBatch } from '../records/empty-batch.ts'
 import { batchPositions, checkBatch } from '../records/scan.ts'
@@ -18,6 +18,13 @@ export interface LogEntries {
   readonly appendTimes?: readonly AppendTime[]
 }
 
+export interface ReadEntries {
+  readonly entries: LogEntries
+  /** The position after the last entry. */
+  readonly until: number
+  readonly bytes: number
+}
+
 /** Bounds the size of an append. An idle tiered partition collects marks at its end, some of several kilobytes. */
 const marksMax = 64
 
@@ -25,35 +32,32 @@ const marksMax = 64
  * Reads entries from position `from` on and below `boundPosition`, up to which the log is written: whole
  * batches of about `bytesMax`, at least one. The first may begin below the log start that users see. Returns
  * null when nothing there is written yet, when it was trimmed, and when `isCurrent` says after the read that
- * the log may have changed.
- * @throws Refused OFFSET_OUT_OF_RANGE when the log was trimmed during the read; Faulted
+ * the log may have changed. Like `Log.read`, returns no promise when the batches are in memory.
+ * @throws Refused OFFSET_OUT_OF_RANGE when the log was trimmed during the read; Faulted. Both by rejecting
  */
-export async function readLogEntries(
+export function readLogEntries(
   log: Log,
   read: { from: number; boundPosition: number; bytesMax: number },
   isCurrent: () => boolean,
-): Promise<{ entries: LogEntries; until: number; bytes: number } | null> {
+): ReadEntries | null | Promise<ReadEntries | null> {
   const { from } = read
   const boundPosition = log.marksBetween(from, read.boundPosition)[marksMax]?.position ?? read.boundPosition
-  const isKept = (): boolean => from >= log.base.position
-  if (from >= boundPosition || !isKept()) return null
+  if (from >= boundPosition || from < log.base.position) return null
   const offset = log.offsetAt(from)
   const boundOffset = log.offsetAt(boundPosition)
   if (offset === boundOffset) {
     const marks = log.marksBetween(from, boundPosition)
     return { entries: { marks, batches: [] }, until: boundPosition, bytes: 0 }
   }
-  const limits = { boundOffset, maxBytes: read.bytesMax, minOne: true }
-  const { batches, bytes, nextOffset: next } = await log.read(Math.max(offset, log.start), limits)
-  // Check again: the log may have been changed or trimmed during the read, and the marks are still to be read.
-  if (!isCurrent() || !isKept()) return null
-  const until = next === boundOffset ? boundPosition : log.positionOf(next)
-  const entries = {
-    marks: log.marksBetween(from, until),
-    batches,
-    appendTimes: log.appendTimes(offset, next),
+  const withMarks = ({ batches, bytes, nextOffset: next }: ReadBatches): ReadEntries => {
+    const until = next === boundOffset ? boundPosition : log.positionOf(next)
+    const marks = log.marksBetween(from, until)
+    return { entries: { marks, batches, appendTimes: log.appendTimes(offset, next) }, until, bytes }
   }
-  return { entries, until, bytes }
+  const found = log.read(Math.max(offset, log.start), { boundOffset, maxBytes: read.bytesMax, minOne: true })
+  if (!(found instanceof Promise)) return withMarks(found)
+  // Check again: the log may have been changed or trimmed during the read, and the marks are still to be read.
+  return found.then((batches) => (isCurrent() && from >= log.base.position ? withMarks(batches) : null))
 }
 
 /**

@@ -528,16 +528,22 @@ export class QuorumMember implements Replica, HostedMember {
       this.log.write()
       this.#maybeCountWritten()
     }
-    do this.#apply(this.#raft.ready())
-    while (this.#maybeCountWritten())
-    this.#followerReads.endTurn()
+    const { reads } = this.#applyReady()
+    const hasRead = this.#followerReads.start(reads)
+    // Entries that were read from memory, and writes that count as durable, are events with a `Ready` of their own.
+    if (this.#maybeCountWritten() || hasRead) {
+      do this.#followerReads.postpone(this.#applyReady().reads)
+      while (this.#maybeCountWritten())
+    }
     if (this.#storesWatermark) {
       this.#options.watermarkFile.maybeStore(this.#raft.highWatermark, this.#host.nowMs())
     }
   }
 
-  #apply(ready: Ready<LogEntries>): void {
+  /** Takes the core's `Ready`, and does all of it except the reads. */
+  #applyReady(): Pick<Ready<LogEntries>, 'reads'> {
     const { log } = this
+    const ready = this.#raft.ready()
     for (const operation of ready.operations) this.#applyOperation(operation)
     if (this.#raft.divergence !== null) throw this.#diverged(this.#raft.divergence)
     if (!this.#raft.isInstalling) {
@@ -549,11 +555,11 @@ export class QuorumMember implements Replica, HostedMember {
     if (ready.ballot !== null) this.#ballots.store(ready.ballot)
     this.#send(ready.messages)
     this.#ballots.sendAfterBallot(ready.messagesAfterBallot)
-    for (const read of ready.reads) this.#followerReads.request(read)
     for (const request of ready.imagePieceRequests) this.#sendPiece(request)
     for (const piece of ready.receivedPieces) this.#receivePiece(piece)
     if (ready.mustEndSession) this.#host.endSession()
     if (ready.confirmedQuestion >= 0) this.#confirmations.confirmed(ready.confirmedQuestion)
+    return ready
   }
 
   #applyOperation(operation: Operation<LogEntries>): void {

@@ -135,7 +135,7 @@ export class ReplicaHost implements MemberHost {
   #isProcessing = false
   /** The messages of this turn, by peer. */
   readonly #outgoing = new Map<number, PeerMessage[]>()
-  /** Members that have a deadline. */
+  /** Members that have a deadline, or have had one since the last tick. */
   readonly #ticking = new Set<HostedMember>()
   readonly #flushes: Deadlines<HostedMember>
   readonly #delayedReads: Deadlines<HostedMember>
@@ -347,12 +347,9 @@ export class ReplicaHost implements MemberHost {
   }
 
   deadlineChanged(member: HostedMember): void {
-    if (member.deadlineMs === Infinity) {
-      if (this.#ticking.size > 0) this.#ticking.delete(member)
-    } else if (!this.#ticking.has(member) && this.#members.has(member.name)) {
-      this.#ticking.add(member)
-      this.#maybeStartTimer()
-    }
+    if (this.#ticking.has(member) || member.deadlineMs === Infinity || !this.#members.has(member.name)) return
+    this.#ticking.add(member)
+    this.#maybeStartTimer()
   }
 
   endSession(): void {
@@ -409,7 +406,11 @@ export class ReplicaHost implements MemberHost {
     // Process pending events first, because a broker heartbeat confirms the promises of all members.
     if (this.#dirty.length > 0) this.#processDirty()
     this.#brokerHeartbeats.tick(nowMs)
-    for (const member of this.#ticking) if (member.deadlineMs <= nowMs) member.step({ type: 'tick', nowMs })
+    for (const member of this.#ticking) {
+      const { deadlineMs } = member
+      if (deadlineMs === Infinity) this.#ticking.delete(member)
+      else if (deadlineMs <= nowMs) member.step({ type: 'tick', nowMs })
+    }
     this.#ticker.endTick()
     this.#maybeStartTimer()
   }

@@ -94,9 +94,10 @@ export class LeadershipBroadcast implements PartitionListener {
 
   /** Publishes a gain or loss of leadership. It runs after every turn that changes a replica, so it must be cheap. */
   partitionChanged(partition: Partition): void {
-    const { replica, topic, index } = partition
+    const { replica } = partition
     if (replica.isReady && partition.publishedEpoch === replica.epoch) return
-    const published = this.#published.get(keyOf(topic.id, index))
+    // A replica is named by its partition's key. Followers get here after every commit, so the key is not built again.
+    const published = this.#published.get(replica.name)
     if (replica.isReady) {
       if (published?.epoch === replica.epoch) return
       if (replica.inSync.length < replica.voters.length && !this.#newLeaders.has(partition)) {

@@ -6,6 +6,7 @@
 import { assert } from '../../base/assert.ts'
 import { partitionPoint } from '../../base/binary-search.ts'
 import { release, retain } from '../../base/buffer-pool.ts'
+import { withItem } from '../../base/short-list.ts'
 import { baseOffset, nextOffset } from '../../records/batch.ts'
 import type { FetchLimits, ReadBatches } from '../log.ts'
 
@@ -91,9 +92,7 @@ export class HotTail {
     }
     const batch = { tail: this, bytes, baseOffset: baseOffset(bytes, 0), nextOffset: nextOffset(bytes, 0) }
     retain(bytes)
-    // Allocate for exactly one batch: V8 reserves 17 slots at the first push, and most of thousands of tails hold one.
-    if (this.#batches.length === 0) this.#batches = [batch]
-    else this.#batches.push(batch)
+    this.#batches = withItem(this.#batches, batch)
     this.#memory.add(batch)
   }
 

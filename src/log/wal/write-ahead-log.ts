@@ -47,8 +47,8 @@ export interface WalRun {
 
 class Round {
   readonly frame = new FrameBuilder()
-  /** The end of each run's records in the frame. */
-  readonly ends = new Map<WalRun, number>()
+  /** The run and the end position of each record in the frame. */
+  readonly ends: { readonly run: WalRun; readonly end: number }[] = []
 }
 
 export class WriteAheadLog {
@@ -79,7 +79,7 @@ export class WriteAheadLog {
   /** Adds `record`, the newest of `run`, to the next commit round. The caller has checked `accepts`. */
   append(run: WalRun, record: WalRecord): void {
     this.#next.frame.add(run.encodedName, record)
-    this.#next.ends.set(run, run.end)
+    this.#next.ends.push({ run, end: run.end })
     this.#running ??= this.#runRounds()
   }
 
@@ -96,7 +96,7 @@ export class WriteAheadLog {
   }
 
   async #runRounds(): Promise<void> {
-    while (this.#next.ends.size > 0) {
+    while (this.#next.ends.length > 0) {
       await nextTurn(this.#options.clock)
       const round = this.#next
       this.#next = this.#current
@@ -104,12 +104,12 @@ export class WriteAheadLog {
       const isDurable = await this.#commit(round)
       this.#backOffEndMs = isDurable ? null : this.#options.clock.monotonic() + backOffMs
       this.#count(round, isDurable)
-      for (const [run, end] of round.ends) {
+      for (const { run, end } of round.ends) {
         if (isDurable) run.committed(end)
         else run.aborted()
       }
       round.frame.clear()
-      round.ends.clear()
+      round.ends.length = 0
     }
     this.#running = null
   }
@@ -121,7 +121,7 @@ export class WriteAheadLog {
     try {
       file ??= await files.rotate(this.#options)
       if (file === null) return false
-      for (const run of ends.keys()) if (!run.isAbandoned) file.holders.add(run.name)
+      for (const { run } of ends) if (!run.isAbandoned) file.holders.add(run.name)
       // Write on the event loop whatever the size, unless the disk is slow: on a busy event loop, getting the result
       // back from the thread pool takes longer than the write.
       await files.append(file, frame.finish(file.id), writeOffload.appliesTo(1))

@@ -6,6 +6,7 @@ import t from 'tap'
 import { Leaders } from '../../../src/broker/cluster/leaders.ts'
 import { LeadershipBroadcast } from '../../../src/broker/leaders/leadership-broadcast.ts'
 import type { Partition } from '../../../src/broker/partitions/partition.ts'
+import { keyOf } from '../../../src/broker/partitions/partition-table.ts'
 import { ManualClock, turns } from '../../server/world.ts'
 import { linkedCalls } from '../cluster/linked-calls.ts'
 import { FakeReplica } from '../fake-replica.ts'
@@ -15,7 +16,7 @@ const topic = { id: '11111111-1111-4111-8111-111111111111' }
 /** Broker 1 leads partition 0 and publishes that to broker 2. */
 function start() {
   const clock = new ManualClock()
-  const replica = new FakeReplica()
+  const replica = Object.assign(new FakeReplica(), { name: keyOf(topic.id, 0) })
   const partition = { topic, index: 0, replica } as unknown as Partition
   const [here, there] = [new Leaders(clock), new Leaders(clock)]
   const options = { clock, partitions: { all: () => [partition] }, onEvent: () => {} }
