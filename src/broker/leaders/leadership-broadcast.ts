@@ -15,7 +15,7 @@ import type { PeerCalls } from '../cluster/peer-calls.ts'
 import type { HostedPartitions } from '../partitions/hosted-partitions.ts'
 import type { Partition } from '../partitions/partition.ts'
 import { keyOf } from '../partitions/partition-table.ts'
-import type { PartitionListener } from '../replicas/partition-runner.ts'
+import type { PartitionListener } from '../replicas/runner-context.ts'
 
 export interface LeadershipBroadcastOptions {
   readonly nodeId: number

@@ -24,10 +24,11 @@ import type { DiskSpace } from '../storage/disk-space.ts'
 import { CopyTurns } from './copy-turns.ts'
 import type { LocalReplicas } from './local-replicas.ts'
 import { PartitionOpener, type TopicMachines } from './partition-opener.ts'
-import { type PartitionListener, PartitionRunner, type RunnerContext } from './partition-runner.ts'
+import { PartitionRunner } from './partition-runner.ts'
 import { ReleasedReplicas } from './released-replicas.ts'
 import { type ControllerRequests, RemoteSteps } from './remote-steps.ts'
 import { ReplicaDirectories } from './replica-directories.ts'
+import type { PartitionListener, RunnerContext } from './runner-context.ts'
 import { StrandedQuorums } from './stranded-quorum.ts'
 
 export interface ReconcilerOptions {
@@ -145,13 +146,13 @@ export class Reconciler {
     this.#phase = 'opening'
     for (const { topicId, index, incarnation } of known) {
       const runner = this.#runnerOf(topicId, index)
-      runner.stored = [...runner.stored, memberOf(nodeId, incarnation)]
+      runner.files.stored = [...runner.files.stored, memberOf(nodeId, incarnation)]
     }
     for (const orphan of this.#options.dataDirectory.orphans()) {
       const { topicId = '', index = 0 } = parseDirectory(orphan.name) ?? {}
       if (image.topics.byId(topicId)?.placements[index] === undefined) continue
       const runner = this.#runnerOf(topicId, index)
-      runner.orphans = [...runner.orphans, orphan]
+      runner.files.orphans = [...runner.files.orphans, orphan]
     }
     this.#pruneReleased()
     for (const topic of image.topics.all()) void this.#enqueue(topic.name, () => this.#open(topic))

@@ -1,0 +1,185 @@
+/**
+ * The directories that one partition has on this broker: that of its replica, those of released members, and orphans.
+ * It knows which of them may be opened, and which may hold records that no other broker has.
+ */
+
+import { assert } from '../../base/assert.ts'
+import { Refused } from '../../base/errors.ts'
+import { brokerOf, formatMember, incarnationOf, memberOn } from '../../base/member.ts'
+import { isEnabled } from '../../machines/cluster/features.ts'
+import { type Placement, placementOf, type Topic } from '../../machines/cluster/state.ts'
+import { mayHaveSkipped } from '../../raft/restores.ts'
+import { directoryOf, keyOf } from '../partitions/partition-table.ts'
+import type { Orphan } from '../storage/data-directory.ts'
+import type { RunnerContext } from './runner-context.ts'
+import { compareLogs, type LogCopy, orphanOn } from './stranded-quorum.ts'
+
+export class PartitionFiles {
+  /** See `Facts`. */
+  stored: readonly number[] = []
+  /** The copies of the partition that were in `orphans/` at the start. */
+  orphans: readonly Orphan[] = []
+  /** The released members that may have records which the partition has lost. They are set aside, not deleted. */
+  #keptLeftovers: readonly number[] = []
+  /** The member that was opened last, and so has been compared with its leader. */
+  opened = -1
+  readonly #context: RunnerContext
+
+  constructor(
+    context: RunnerContext,
+    readonly topicId: string,
+    readonly index: number,
+  ) {
+    this.#context = context
+  }
+
+  get topic(): Topic | undefined {
+    return this.#context.image.topics.byId(this.topicId)
+  }
+
+  get placement(): Placement | null {
+    const topic = this.topic
+    return topic === undefined ? null : placementOf(topic, this.index)
+  }
+
+  get key(): string {
+    return keyOf(this.topicId, this.index)
+  }
+
+  /** The partition's name for messages: '<topic name>-<index>'. */
+  get name(): string {
+    return `${this.topic?.name ?? this.topicId}-${this.index}`
+  }
+
+  directoryOf(member: number): string {
+    return directoryOf(this.key, incarnationOf(member))
+  }
+
+  get isLossAccepted(): boolean {
+    return this.#context.dataDirectory.acceptedLosses.endOffsetMin(this.key) !== undefined
+  }
+
+  /** Records a member that is about to be opened. */
+  add(member: number): void {
+    if (!this.stored.includes(member)) this.stored = [...this.stored, member]
+    if (this.isLossAccepted) this.#keptLeftovers = this.leftovers
+  }
+
+  /** Whether `member` would start empty under an id that it has used before, which rule 1 forbids. */
+  isRetired(member: number): boolean {
+    const { dataDirectory, released } = this.#context
+    const [name, incarnation] = [this.directoryOf(member), incarnationOf(member)]
+    const wasUsed =
+      released.has({ topicId: this.topicId, index: this.index, incarnation }) ||
+      (incarnation > 0 && this.orphans.some((orphan) => orphan.name === name))
+    return wasUsed && !dataDirectory.inventory.lists(name) && !dataDirectory.hasFiles(name)
+  }
+
+  /**
+   * Whether the lost `member` may have continued alone while this disk was unmounted, and may yet return with those records.
+   * The replica here must then not drop it in turn. The loss is reported again until the member is replaced.
+   */
+  mayHaveBeenDroppedBy(member: number): boolean {
+    const { nodeId, dataDirectory, image } = this.#context
+    const own = memberOn(this.placement?.members ?? [], nodeId)
+    if (own === undefined || !dataDirectory.returned.has(this.directoryOf(own))) return false
+    const disowned = image.brokers.get(brokerOf(member))?.disowned ?? []
+    return !disowned.some(
+      ({ topicId, index, incarnation }) =>
+        index === this.index && topicId === this.topicId && incarnation === incarnationOf(member),
+    )
+  }
+
+  /** @throws Refused */
+  async newestOrphan(): Promise<(Orphan & { readonly copy: LogCopy }) | undefined> {
+    const { nodeId, opener, dataDirectory } = this.#context
+    const topic = this.topic
+    const intact = []
+    for (const orphan of this.orphans) {
+      if (topic === undefined || !dataDirectory.hasOrphan(orphan)) continue
+      const copy = await opener.inspect(topic, this.index, orphanOn(nodeId), orphan.path)
+      if (copy !== null) intact.push({ ...orphan, copy })
+    }
+    return intact.sort((a, b) => compareLogs(a.copy, b.copy)).at(-1)
+  }
+
+  /** Replaces the files of `member` by those of an orphan, or of a released member. @throws Faulted */
+  async replace(member: number, source: Orphan | number): Promise<void> {
+    const { directories, dataDirectory } = this.#context
+    await directories.delete(this.directoryOf(member))
+    if (typeof source === 'number')
+      await dataDirectory.handOver(this.directoryOf(source), this.directoryOf(member))
+    else await dataDirectory.adoptOrphan(source, this.directoryOf(member))
+  }
+
+  /** The released members that have files here. */
+  get leftovers(): number[] {
+    const released = this.stored.filter((member) => this.placement?.members.includes(member) === false)
+    return released.filter((member) => this.#context.dataDirectory.hasFiles(this.directoryOf(member)))
+  }
+
+  reportLeftovers(): void {
+    const { dataDirectory, onEvent } = this.#context
+    this.#keptLeftovers = this.leftovers
+    for (const member of this.leftovers) {
+      const path = dataDirectory.partitionDirectory(this.directoryOf(member))
+      const message =
+        `${this.name} has no leader, so its released replica in ${path} is not deleted yet. If brokers were ` +
+        'restored from snapshots, it may be the only copy: start all brokers (see "An older copy" in docs/recovery.md)'
+      onEvent({ level: 'warn', event: 'partition.leftover.kept', message, partition: this.name, path })
+    }
+  }
+
+  /** Deletes the files of a released member, unless they may hold lost records. @throws Faulted */
+  async delete(member: number): Promise<void> {
+    const subject = `${this.name}: the deleted member ${formatMember(member)}`
+    const placement = this.placement
+    assert(placement?.members.includes(member) !== true, `${subject} has been released`)
+    assert(placement === null || incarnationOf(member) <= placement.revision, `${subject} was placed before`)
+    const { image, released } = this.#context
+    // Without incarnations, a partition that moves away and back has the same member again.
+    if (placement !== null && isEnabled(image, 'incarnations'))
+      await released.add({ topicId: this.topicId, index: this.index, incarnation: incarnationOf(member) })
+    if (placement !== null) await this.#keepIfInDoubt(member, placement)
+    await this.#context.directories.delete(this.directoryOf(member))
+    this.stored = this.stored.filter((other) => other !== member)
+  }
+
+  /**
+   * Sets a released replica aside if the partition may have continued without its records: after a long time without a
+   * leader, after an accepted loss, or as a stranded quorum while this disk was unmounted. @throws Faulted
+   */
+  async #keepIfInDoubt(member: number, { members }: Placement): Promise<void> {
+    const { dataDirectory, clock, onEvent } = this.#context
+    const directoryName = this.directoryOf(member)
+    const hasMovedAway = memberOn(members, brokerOf(member)) === undefined
+    const isInDoubt =
+      this.#keptLeftovers.includes(member) || (hasMovedAway && dataDirectory.returned.has(directoryName))
+    if (!dataDirectory.hasFiles(directoryName)) return
+    if (!isInDoubt && !(await this.#mayHoldLostHistory(member))) return
+    await this.#context.replicas.replayWal(directoryName)
+    const path = await dataDirectory.setAside(directoryName, clock.now())
+    const message =
+      `${this.name} continues without its released replica here. The files are kept in ${path}: delete them, ` +
+      'unless brokers were restored from older copies, or a loss was accepted'
+    onEvent({ level: 'warn', event: 'partition.leftover.kept', message, partition: this.name, path })
+  }
+
+  /**
+   * Whether a member was released while this broker was offline, and the epochs have been skipped since, as they are
+   * after a restore. An ordinary restart skips them too, so this is false when the disk has no space to spare.
+   */
+  async #mayHoldLostHistory(member: number): Promise<boolean> {
+    const { opener, leaders, replicas } = this.#context
+    const [topic, epoch] = [this.topic, leaders.of(this.topicId, this.index)?.epoch ?? 0]
+    if (topic === undefined || member === this.opened || !mayHaveSkipped(0, epoch)) return false
+    try {
+      const copy = await opener.inspect(topic, this.index, member)
+      if (copy === null || copy.endPosition === 0 || !mayHaveSkipped(copy.lastEpoch, epoch)) return false
+      return replicas.reserveSpaceFor(this.directoryOf(member))
+    } catch (error) {
+      if (error instanceof Refused) return false
+      throw error
+    }
+  }
+}
