@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
-import { Worker } from 'node:worker_threads'
+import { type MessagePort, Worker } from 'node:worker_threads'
 import type { Thread } from './world.ts'
 
 /**
@@ -88,4 +88,18 @@ export class WorkerThread<Task, Outcome> implements Thread<Task, Outcome> {
     })
     return worker
   }
+}
+
+/**
+ * Runs a script for a caller that blocks while it waits, and so cannot use `WorkerThread`. The thread does not keep the
+ * process alive. It inherits no flags or variables, because a module loader that they name may need the blocked thread.
+ */
+export function startScriptThread(source: string, workerData: { readonly port: MessagePort }): void {
+  new Worker(source, {
+    eval: true,
+    execArgv: [],
+    env: {},
+    workerData,
+    transferList: [workerData.port],
+  }).unref()
 }

@@ -2,7 +2,7 @@
  * Tracks where the application's code waits for a promise. A suspended function is on no stack, so its position is
  * captured when it begins to wait. Formatting a position costs more than capturing it, and is put off until it is read.
  */
-import { promiseHooks } from 'node:v8'
+import v8 from 'node:v8'
 import type { Clock } from '../../io/world.ts'
 import { framesOf, isApplicationFrame } from './runtime/call-stack.ts'
 import type { Overrides } from './runtime/overrides.ts'
@@ -53,7 +53,9 @@ export class PendingAwaits {
       this.#waits.set(promise, { process, sinceMs: this.#clock.monotonic(), origin, awaited })
     }
     const forget = (promise: object): void => void this.#waits.delete(promise)
-    overrides.onRestore(promiseHooks.createHook({ init, before: forget, settled: forget }) as () => void)
+    // Deno has no promise hooks.
+    if (v8.promiseHooks === undefined) return
+    overrides.onRestore(v8.promiseHooks.createHook({ init, before: forget, settled: forget }) as () => void)
   }
 
   /** The oldest wait at each line of the application. Those of an ended process show where it was interrupted. */

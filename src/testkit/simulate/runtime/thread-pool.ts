@@ -12,7 +12,7 @@ import type { RealWorkWatch } from './real-work.ts'
 type Callable = (this: never, ...args: never[]) => unknown
 type Callback = (...args: unknown[]) => void
 
-/** @source src/node_zlib.cc of Node */
+/** @source lib/zlib.js of Node */
 interface ZlibHandle {
   init: (...args: unknown[]) => unknown
   write: Callback

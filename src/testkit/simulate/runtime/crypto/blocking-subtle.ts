@@ -1,5 +1,6 @@
 /** `crypto.subtle` has no blocking form, so a thread with an event loop of its own runs it while this one waits. */
-import { MessageChannel, type MessagePort, receiveMessageOnPort, Worker } from 'node:worker_threads'
+import { MessageChannel, type MessagePort, receiveMessageOnPort } from 'node:worker_threads'
+import { startScriptThread } from '../../../../io/worker-thread.ts'
 
 interface Thread {
   readonly port: MessagePort
@@ -52,7 +53,6 @@ function startThread(): Thread {
   const { port1, port2 } = new MessageChannel()
   const replied = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT))
   const workerData = { port: port2, replied }
-  // It gets none of the test runner's loaders, which may need this thread.
-  new Worker(source, { eval: true, execArgv: [], env: {}, workerData, transferList: [port2] }).unref()
+  startScriptThread(source, workerData)
   return { port: port1, replied }
 }
