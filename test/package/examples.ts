@@ -50,7 +50,7 @@ export function examplesOf(page: string, checkout = root): Example[] {
 }
 
 /** Applies a diff of one hunk without a header to the one file that has its lines. */
-function patched(files: Files, diff: string): Files {
+export function patched(files: Files, diff: string): Files {
   const without = (sign: string): string =>
     diff
       .split('\n')

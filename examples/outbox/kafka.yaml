@@ -1,0 +1,3 @@
+topics:
+  - name: orders
+    partitions: 2

@@ -1,0 +1,99 @@
+// @integration starts PGlite, which takes some seconds
+/** The recipe examples/outbox/postgres.mjs. */
+import { createRequire } from 'node:module'
+import t from 'tap'
+import type * as Testing from '../../src/testkit/simulate/testing.ts'
+import { importExample, type Recipe } from './outbox-project.ts'
+
+interface Session {
+  query(sql: string, values?: unknown[]): Promise<{ rows: Record<string, unknown>[] }>
+}
+interface Pool extends Session {
+  connect(): Promise<Session & { release(destroy?: boolean): void }>
+  end(): Promise<void>
+}
+
+const require = createRequire(import.meta.url)
+const { Pool } = require('pg') as { Pool: new (options: object) => Pool }
+// The recipe takes its signal from the bundle.
+const { simulate } = require('lograft/testing') as typeof Testing
+const { createDatabase } = await importExample<Recipe>('postgres.mjs')
+
+const quiet = { nodes: 1, faults: [], http: false, timeLimit: '1m' } as const
+const schema = 'CREATE TABLE entries (id serial PRIMARY KEY, owner text)'
+
+async function insertTwo(pool: Pool, owner: string): Promise<void> {
+  const client = await pool.connect()
+  await client.query('BEGIN')
+  for (let n = 0; n < 2; n++) await client.query('INSERT INTO entries (owner) VALUES ($1)', [owner])
+  await client.query('COMMIT')
+  client.release()
+}
+
+const countOf = async (session: Session, owner: string): Promise<number> =>
+  (await session.query('SELECT FROM entries WHERE owner = $1', [owner])).rows.length
+
+t.test(
+  'a crash at any moment keeps all of a transaction or nothing, and spares other instances',
+  async (t) => {
+    const { value } = await simulate(quiet, async ({ start, sleep }) => {
+      const database = await createDatabase(schema)
+      const victim = await start('victim', () => new Pool(database))
+      const other = await start('other', () => new Pool(database))
+      const outcomes = new Set<string>()
+      for (let ms = 1; ms <= 100; ms++) {
+        const work = Promise.allSettled([
+          victim.call((pool) => insertTwo(pool, `victim ${ms}`)),
+          other.call((pool) => sleep(1 + (ms % 12)).then(() => insertTwo(pool, `other ${ms}`))),
+        ])
+        await sleep(ms)
+        await victim.restart()
+        const [{ status }] = await work
+        const count = (owner: string) => victim.call((pool) => countOf(pool, `${owner} ${ms}`))
+        outcomes.add(`${status} with ${await count('victim')} rows, beside ${await count('other')}`)
+      }
+      return [...outcomes].sort()
+    })
+    t.strictSame(value, [
+      'fulfilled with 2 rows, beside 2',
+      'rejected with 0 rows, beside 2',
+      'rejected with 2 rows, beside 2',
+    ])
+  },
+)
+
+t.test('nobody sees an open or failed transaction, and a closed connection rolls it back', async (t) => {
+  const { value } = await simulate(quiet, async ({ sleep }) => {
+    const pool = new Pool(await createDatabase(schema))
+    const client = await pool.connect()
+    await client.query("BEGIN; INSERT INTO entries VALUES (1, 'ada')")
+    const count = countOf(pool, 'ada')
+    await sleep('1s')
+    const error = await client.query('INSERT INTO entries VALUES ($1)', [1]).catch((error: unknown) => error)
+    await sleep('1s')
+    client.release(true)
+    const result = { error, count: await count }
+    await pool.end()
+    return result
+  })
+  t.match(value, { error: { code: '23505' }, count: 0 })
+})
+
+t.test('each run starts clean and replays, although the last has ended inside a transaction', async (t) => {
+  const scenario: Testing.Scenario = async ({ start }) => {
+    const database = await createDatabase(schema)
+    const shop = await start('shop', () => new Pool(database).connect())
+    return await shop.call(async (client) => {
+      await client.query('CREATE SCHEMA "Audit"; CREATE TEMP TABLE scratch ()')
+      const { rows } = await client.query(
+        'INSERT INTO entries DEFAULT VALUES RETURNING id, now(), random(), gen_random_uuid()',
+      )
+      await client.query('SET search_path = "Audit"')
+      await client.query('BEGIN')
+      return rows
+    })
+  }
+  const first = await simulate({ ...quiet, seeds: 2 }, scenario)
+  t.match(first, [{ value: [{ id: 1 }] }, { value: [{ id: 1 }] }])
+  t.strictSame(await simulate({ ...quiet, seeds: 2 }, scenario), first)
+})
