@@ -33,6 +33,18 @@ t.test('shrinking keeps exactly the faults that the same failure needs', async (
   t.strictSame((await shrinkModel((times) => needing([5, 6])(times) ?? 'another bug')).times, [5, 6])
 })
 
+t.test('a crash that needs other faults only for its timing is moved next to a request', async (t) => {
+  const lucky: ScheduledFault[] = [...faults.slice(0, 3), { kind: 'crash', atMs: 100, instance: 'shop' }]
+  const isAimed = (fault: ScheduledFault) => fault.kind === 'crash' && fault.after === 'OffsetCommit'
+  const run = (faults: readonly ScheduledFault[]) => ({
+    signature: faults.length === lucky.length || faults.some(isAimed) ? 'bug' : null,
+    injected: faults.map((fault) => ({ fault, fired: 1 })),
+    elapsedMs: 1,
+  })
+  const shrunk = await shrink(run(lucky), async (faults) => run(faults))
+  t.strictSame(shrunk?.faults, [{ kind: 'crash', atMs: 50, instance: 'shop', after: 'OffsetCommit' }])
+})
+
 t.test('the effort is bounded in runs and in virtual time', async (t) => {
   const all = needing(faults.map(({ atMs }) => atMs))
   t.equal((await shrinkModel(all)).runs, 101)

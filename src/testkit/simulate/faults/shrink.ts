@@ -4,7 +4,7 @@
  * @source Zeller and Hildebrandt, Simplifying and Isolating Failure-Inducing Input (delta debugging)
  */
 import type { InjectedFault } from './injector.ts'
-import type { ScheduledFault } from './scheduled-fault.ts'
+import { type CrashPoint, crashPoints, type ScheduledFault } from './scheduled-fault.ts'
 
 type Faults = readonly ScheduledFault[]
 
@@ -74,6 +74,9 @@ export async function shrink<Run extends Attempt>(
     if (size > 1 || best.faults.length === before) size = size === 1 ? 0 : Math.ceil(size / 2)
   }
 
+  // A crash that has hit a narrow window by chance needs the other faults only for their timing.
+  await acceptFirst(crashesAtRequests(best.faults))
+
   // A fault may suffice alone although the way to it leads through sets that pass.
   await acceptFirst(fired.map((fault) => [fault]))
 
@@ -83,6 +86,15 @@ export async function shrink<Run extends Attempt>(
     await acceptFirst(best.faults.flatMap((_, index) => withoutDelay(best.faults, index)))
   }
   return { ...best, repeated }
+}
+
+/** The last crash alone, next to each kind of request. It comes earlier, as the application does without the other faults. */
+function crashesAtRequests(faults: Faults): Faults[] {
+  const crash = faults.findLast((fault) => fault.kind === 'crash')
+  if (crash === undefined) return []
+  const { before: _, after: __, ...plain } = { ...crash, atMs: Math.floor(crash.atMs / 2) }
+  const points = Object.keys(crashPoints) as CrashPoint[]
+  return points.flatMap((point) => [[{ ...plain, before: point }], [{ ...plain, after: point }]])
 }
 
 /** Removes a fault, and brings the later ones forward: by its duration, or so that the next takes its place. */
