@@ -66,7 +66,7 @@ export class Connection extends Duplex {
   }
 
   _writev(writes, done) {
-    this.#exchange(Buffer.concat(writes.map(({ chunk }) => chunk))).then(done, done)
+    void this.#exchange(Buffer.concat(writes.map(({ chunk }) => chunk))).then(done, done)
   }
 
   _final(done) {

@@ -4,7 +4,7 @@ import { json } from 'node:stream/consumers'
 
 export function createProvider(onCharge) {
   const keys = new Set()
-  return createServer(async (request, response) => {
+  async function respond(request, response) {
     // The caller may crash in the middle of its request.
     const charge = await json(request).catch(() => null)
     if (charge === null) return response.writeHead(400).end()
@@ -12,5 +12,6 @@ export function createProvider(onCharge) {
     if (key === undefined || !keys.has(key)) onCharge(charge)
     keys.add(key)
     response.writeHead(201).end()
-  })
+  }
+  return createServer((request, response) => void respond(request, response))
 }

@@ -26,7 +26,7 @@ export function describeWaits(
     if (life?.isAlive !== true) return `${subject}.`
     const waits = awaits.of(life)
     return waits.length === 0
-      ? `${subject}, and its own code awaits nothing.`
+      ? `${subject}, and no wait was found in its code.`
       : section(`${subject}, and has been waiting:`, waits.map(timed))
   })
   const interrupted = instances.flatMap(({ name, lives }) => {

@@ -31,7 +31,7 @@ t.test('a hang names the state of each instance, and the line at which it waits'
   t.strictSame(codeUnder('The scenario has been waiting', message), ["await start('shop', migrate)"])
   t.strictSame(codeUnder("Instance 'shop' is starting", message), ['await never'])
   t.match(message, /for 15\.000 s at .*migrate.*wait-report\.test\.[jt]s:\d+/)
-  t.match(message, "Instance 'idle' is running, and its own code awaits nothing.\nInstance 'gone' is down.")
+  t.match(message, "Instance 'idle' is running, and no wait was found in its code.\nInstance 'gone' is down.")
   t.notMatch(message, 'lifeSignal')
 })
 
