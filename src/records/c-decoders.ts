@@ -17,8 +17,10 @@ type CFunction<Result = number> = (...values: unknown[]) => Result
  * extending the range. Earlier versions accept damaged sequences.
  */
 const zstdVersions = { min: 10_506, max: 10_699 }
+/** From this version on, `ZSTD_decompressDCtx` refuses a block that expands to more than the format allows. */
+const blockLimitVersion = 10_600
 
-/** As `expandZstdWasm`. */
+/** `decode` works like `expandZstdWasm`. */
 export const cZstd = lazyBinding((library) => {
   const version = (library.func('unsigned int ZSTD_versionNumber()') as CFunction)()
   if (version < zstdVersions.min || version > zstdVersions.max) return null
@@ -28,19 +30,20 @@ export const cZstd = lazyBinding((library) => {
   ) as CFunction
   const context = (library.func('void *ZSTD_createDCtx()') as CFunction<unknown>)()
   if (!context) return null
-  return (frame: Buffer, capacity: number, allocate: Allocate): Buffer | null => {
+  const decode = (frame: Buffer, capacity: number, allocate: Allocate): Buffer | null => {
     const sections = huffmanLiterals(frame)
     if (sections.reduce((sum, { expandedBytes }) => sum + expandedBytes, 0) > capacity) return null
-    const cheaper = checkLiterals(frame, sections)
+    const rewritten = checkLiterals(frame, sections)
     const out = allocate(capacity)
     // The library resets the context at the start of each frame, also after a failure.
-    let size = cheaper === null ? -1 : decompress(context, out, capacity, cheaper, cheaper.length)
+    let size = rewritten === null ? -1 : decompress(context, out, capacity, rewritten, rewritten.length)
     // Raw literals can make a valid block too large for its frame, so only the original can be refused.
     if (size < 0) size = decompress(context, out, capacity, frame, frame.length)
     if (size === destinationTooSmall) return null
     if (size < 0) throw new CorruptPayload('zstd', `error ${-size}`)
     return out.subarray(0, size)
   }
+  return { decode, limitsBlocks: version >= blockLimitVersion }
 })
 
 /** HUF_flags_disableFast and HUF_TABLELOG_MAX, and more than HUF_DECOMPRESS_WORKSPACE_SIZE. */

@@ -35,6 +35,17 @@ export const destinationTooSmall = -70
 const keepBytesMax = 64 * 1024 * 1024
 
 let loaded: ZstdModule | null = null
+let isAvailable: boolean | undefined
+
+/** False where WebAssembly is turned off, and in an application that was bundled without the package. */
+export function hasZstdWasm(): boolean {
+  try {
+    isAvailable ??= 'WebAssembly' in globalThis && Boolean(load())
+  } catch {
+    isAvailable = false
+  }
+  return isAvailable
+}
 
 /** @param level -7 to 22; by default the library's 3 */
 export function compressZstdWasm(bytes: Buffer, level = 3): Buffer {

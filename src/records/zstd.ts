@@ -5,8 +5,8 @@ import { isError, messageOf } from '../base/errors.ts'
 import { cZstd } from './c-decoders.ts'
 import { CorruptPayload, ExpandedTooLarge } from './errors.ts'
 import { type Allocate, allocateNew, allocateScratch } from './scratch.ts'
-import { type ZstdFrame, zstdFrames } from './zstd-frame.ts'
-import { compressZstdWasm, expandZstdWasm } from './zstd-wasm.ts'
+import { blockSizeMax, type ZstdFrame, zstdFrames } from './zstd-frame.ts'
+import { compressZstdWasm, expandZstdWasm, hasZstdWasm } from './zstd-wasm.ts'
 
 /** The functions of zlib that Node 20 does not have. */
 interface ZlibZstd {
@@ -48,18 +48,24 @@ export function expandZstd(bytes: Buffer, maxBytes: number, decode = expandStore
 }
 
 /**
- * Decompresses produced frames into reused memory, and refuses what not every client can read. zlib can do neither: it
- * allocates its result, and accepts damaged Huffman streams.
+ * Decompresses produced frames into reused memory, and refuses what not every client can read. zlib is the last resort,
+ * because it allocates its result, and accepts damaged Huffman streams.
  */
 export function expandProducedZstd(bytes: Buffer, frames: readonly ZstdFrame[], maxBytes: number): Buffer {
   if (frames.some(({ windowBytes }) => windowBytes > windowBytesMax)) {
     throw new CorruptPayload('zstd', 'Java clients cannot read a window of more than 128 MiB')
   }
-  const records = expandFrames(bytes, frames, maxBytes, cZstd() ?? expandZstdWasm, allocateScratch)
-  // These decoders follow a match beyond the window, where a streaming decoder such as zlib's or Java's has lost the bytes.
-  const exceedsWindow = frames.some(({ windowBytes }) => windowBytes > 0 && records.length > windowBytes)
-  if (exceedsWindow && native !== null && !expandZstd(bytes, maxBytes).equals(records)) {
-    throw new CorruptPayload('zstd', 'a match lies outside its window')
+  const library = cZstd()
+  if (library === null && !hasZstdWasm()) return expandZstd(bytes, maxBytes)
+  const records = expandFrames(bytes, frames, maxBytes, library?.decode ?? expandZstdWasm, allocateScratch)
+  // These decoders hold the whole output. A streaming one, such as zlib's or Java's, holds only a window and a block.
+  const mayExceedBuffers =
+    frames.some(({ windowBytes }) => windowBytes > 0 && records.length > windowBytes) ||
+    (records.length > blockSizeMax && !library?.limitsBlocks)
+  // The WebAssembly build also accepts a few damaged Huffman streams, which zlib decodes to different bytes.
+  const isInDoubt = mayExceedBuffers || library === null
+  if (isInDoubt && native !== null && !expandZstd(bytes, maxBytes).equals(records)) {
+    throw new CorruptPayload('zstd', 'decoders disagree about its content')
   }
   return records
 }

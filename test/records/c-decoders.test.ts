@@ -12,11 +12,24 @@ const pathOf = (file: string) => fileURLToPath(new URL(file, import.meta.url))
 const run = (...args: string[]) => spawnSync(node, args, { encoding: 'utf8', timeout: 120_000 })
 
 t.test("the image's Node has both native decoders", { skip }, async (t) => {
-  const program = 'const { cZstd, cGzip } = require(process.argv[1]); [typeof cZstd(), typeof cGzip()].join()'
+  const program =
+    'const { cZstd, cGzip } = require(process.argv[1]); [typeof cZstd()?.decode, typeof cGzip()].join()'
   t.equal(run('-p', program, pathOf('../../src/records/c-decoders.js')).stdout, 'function,function\n')
 })
 
 t.test('they pass the tests of produced payloads', { skip }, async (t) => {
   const { status, stdout, stderr } = run(pathOf('produced-payload.test.js'))
   t.equal(status, 0, 'exit status', { stdout, stderr })
+})
+
+t.test('so do the decoders that replace them without koffi', { skip }, async (t) => {
+  const { status, stdout, stderr } = run('--no-addons', pathOf('produced-payload.test.js'))
+  t.equal(status, 0, 'exit status', { stdout, stderr })
+})
+
+t.test('zstd is accepted with neither koffi nor WebAssembly', { skip }, async (t) => {
+  const program =
+    "String(require(process.argv[1]).expandProduced('zstd', zlib.zstdCompressSync('abc'), 3).records)"
+  const module = pathOf('../../src/records/produced-payload.js')
+  t.equal(run('--no-addons', '--jitless', '-p', program, module).stdout, 'abc\n')
 })

@@ -9,7 +9,7 @@ import { allocateScratch } from '../../src/records/scratch.ts'
 import { expandZstd } from '../../src/records/zstd.ts'
 import { huffmanLiterals, withRawLiterals } from '../../src/records/zstd-literals.ts'
 import { expandZstdWasm } from '../../src/records/zstd-wasm.ts'
-import { damagedCopies, noise, text } from './plain.ts'
+import { damagedCopies, fixture, noise, text } from './plain.ts'
 
 const maxBytes = 1 << 19
 /** Without matches, so that zstd codes all of it with Huffman, and repeats the table in later blocks. */
@@ -112,4 +112,20 @@ t.test('zstd: a frame has the same content with raw literals', async (t) => {
     rewritten.map((bytes) => bytes && expand('zstd', bytes, maxBytes)),
     [plain],
   )
+})
+
+t.test('zstd: validation and reading agree on a block that expands to more than 128 KiB', async (t) => {
+  // The first block has one literal and a match of 131,074 bytes. The second has one literal.
+  const frame = Buffer.from(['28b52ffd0058', '54000008410154010034ffff01', '1d0000084100'].join(''), 'hex')
+  t.equal(
+    outcomeOf(() => expandProduced('zstd', frame, maxBytes).records)?.length,
+    outcomeOf(() => expand('zstd', frame, maxBytes))?.length,
+  )
+})
+
+t.test('zstd: validation and reading agree on damaged literals that WebAssembly accepts', async (t) => {
+  const frame = fixture('damaged-literals.bin')
+  t.ok(expandZstdWasm(frame, maxBytes))
+  const seen = outcomeOf(() => expandProduced('zstd', frame, maxBytes).records)
+  t.ok(seen === null || seen === outcomeOf(() => expand('zstd', frame, maxBytes)))
 })
