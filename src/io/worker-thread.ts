@@ -56,6 +56,13 @@ export class WorkerThread<Task, Outcome> implements Thread<Task, Outcome> {
     void this.#worker?.terminate()
   }
 
+  /** As `close`, but the thread first completes its tasks. Their callers get null at once. */
+  closeWhenIdle(): void {
+    this.#isGone = true
+    for (const answer of this.#waiting) answer(null)
+    if (this.#waiting.length === 0) this.close()
+  }
+
   #start(): Worker | null {
     if (this.#isGone || this.#worker !== null) return this.#isGone ? null : this.#worker
     this.#isGone = !existsSync(fileURLToPath(this.#file))
@@ -73,7 +80,9 @@ export class WorkerThread<Task, Outcome> implements Thread<Task, Outcome> {
     worker.on('message', (outcome: Outcome) => {
       hasAnswered = true
       this.#waiting.shift()?.(outcome)
-      if (this.#waiting.length === 0) worker.unref()
+      if (this.#waiting.length > 0) return
+      if (this.#isGone) this.close()
+      else worker.unref()
     })
     worker.on('error', (error) => {
       failure = error // 'exit' follows

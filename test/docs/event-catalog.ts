@@ -144,7 +144,7 @@ export const eventCatalog: Readonly<Record<string, Readonly<Record<string, Entry
   'Producers, transactions and groups': {
     'produce.refused': ['debug', 'A batch was rejected. The producer has received the error.'],
     'produce.sequence.missing': ['info', 'An idempotent producer has skipped sequence numbers, so batches that it sent or gave up are not in the log.', "Look for failed sends in the producer's log."],
-    'produce.thread.failed': ['warn', 'A thread that validates large batches has failed, and the event loop has taken over its batches.', "If it repeats, check the broker's memory."],
+    'produce.thread.failed': ['warn', 'A thread that validates batches has failed, and the event loop has taken over its batches.', "If it repeats, check the broker's memory."],
     'produce.validation.failed': ['error', 'A batch was rejected because the broker could not validate it, usually for lack of memory.', "Check the broker's memory."],
     'producers.limit': ['warn', 'A partition has reached `lograft.partition.producers.max`, or all partitions their share of the heap, so the least recently used producers expire early.', 'Raise the limit or the heap, or lower `producer.id.expiration.ms`.'],
     'transactional.ids.limit': ['warn', 'A coordinator has reached its share of `lograft.transactional.ids.max`, so idle ids expire early.', 'Raise the limit, or lower `transactional.id.expiration.ms`.'],

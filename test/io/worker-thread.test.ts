@@ -1,6 +1,8 @@
 import { execFile } from 'node:child_process'
-import { fileURLToPath } from 'node:url'
+import { once } from 'node:events'
+import { fileURLToPath, pathToFileURL } from 'node:url'
 import { promisify } from 'node:util'
+import { BroadcastChannel } from 'node:worker_threads'
 import t from 'tap'
 import { threadFile } from '../../src/io/package-files.ts'
 import { WorkerThread } from '../../src/io/worker-thread.ts'
@@ -33,4 +35,20 @@ t.test('a thread that fails is replaced, unless it has never answered', async (t
   const broken = start()
   t.same([await broken.run({}, []), await broken.run(task, []), broken.load], [null, null, Infinity])
   t.match(failures, { length: 2, 0: TypeError })
+})
+
+t.test('closeWhenIdle releases the callers, and does not interrupt a task', async (t) => {
+  const program = `
+    const { parentPort } = require('node:worker_threads')
+    parentPort.on('message', (name) => {
+      new BroadcastChannel(name).postMessage('completed')
+      parentPort.postMessage(true)
+    })`
+  const thread = new WorkerThread(pathToFileURL(`${t.testdir({ 'task.cjs': program })}/task.cjs`), 'test')
+  const channel = new BroadcastChannel('second')
+  t.teardown(() => channel.close())
+  const outcomes = Promise.all([thread.run('first', []), thread.run('second', [])])
+  thread.closeWhenIdle()
+  t.same([await outcomes, thread.load], [[null, null], Infinity])
+  t.match(await once(channel, 'message'), [{ data: 'completed' }])
 })

@@ -64,7 +64,7 @@ const windowSize = 16
 const batchesPerThread = 4
 /** How long a stopping broker continues to validate, because producers with acks=0 never learn of a dropped batch. */
 const drainMs = 2000
-/** Groups cost more CPU in total, so they need spare cores. There are three threads from four cores on. */
+/** Groups cost more CPU in total, so they need spare cores. A machine with four cores has three threads. */
 const groupThreadsMin = 3
 const notLeader: Verdict = { code: 'NOT_LEADER_OR_FOLLOWER', detail: '' }
 
@@ -114,7 +114,8 @@ export class BatchValidator {
     const waiting = [...this.#queues.values()].map(({ delivered }) => delivered)
     if (waiting.length > 0) await withTimeout(clock, Promise.all(waiting), drainMs, () => {})
     this.#isClosed = true
-    for (const thread of threads) thread.close()
+    // A busy thread may be loading koffi, which aborts the whole process if the thread is terminated meanwhile.
+    for (const thread of threads) thread.closeWhenIdle()
   }
 
   #serves(partition: Partition): boolean {

@@ -10,7 +10,7 @@ import type {
 
 export type ValidationThread = Pick<
   WorkerThread<ValidationTask | GroupTask, ValidationOutcome | GroupOutcome>,
-  'run' | 'close' | 'load'
+  'run' | 'closeWhenIdle' | 'load'
 >
 
 /** More threads would not help: four decompress faster than one event loop can append. */
@@ -34,7 +34,7 @@ export function validationThreads(
       level: 'warn',
       event: 'produce.thread.failed',
       message:
-        `a thread that validates large batches has failed: ${error.message}. No batch is lost, but its batches ` +
+        `a thread that validates batches has failed: ${error.message}. No batch is lost, but its batches ` +
         "are validated on the event loop, which delays other requests. If this repeats, check the broker's memory",
     })
   return Array.from(

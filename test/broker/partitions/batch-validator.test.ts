@@ -34,7 +34,7 @@ class ManualThread implements ValidationThread {
     await turns()
   }
 
-  close(): void {
+  closeWhenIdle(): void {
     for (const { resolve } of this.tasks.splice(0)) resolve(null)
   }
 }
@@ -152,7 +152,7 @@ t.test('the event loop takes over the batches of a thread that has died', async 
   const { thread, send, stored } = start()
   const responses = [large(0), small(1), large(2)].map((one) => send(one))
   await turns()
-  thread.close()
+  thread.closeWhenIdle()
   t.same(await Promise.all(responses), ['NONE', 'NONE', 'NONE'])
   t.same(stored(), [0, 1, 2])
 })

@@ -21,7 +21,7 @@ function start(t: Test, cores: number) {
       get load() {
         return thread.load
       },
-      close: () => thread.close(),
+      closeWhenIdle: () => thread.closeWhenIdle(),
       run: (task, transfer) => {
         if ('batches' in task) groupSizes.push(task.batches.length)
         return thread.run(task, transfer)
@@ -29,7 +29,7 @@ function start(t: Test, cores: number) {
     }),
   )
   const close = () => {
-    for (const thread of threads) thread.close()
+    for (const thread of threads) thread.closeWhenIdle()
   }
   t.teardown(close)
   const fixture = startHandlers({ threads })
