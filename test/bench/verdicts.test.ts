@@ -17,7 +17,7 @@ t.test('the warm-up ends after two quiet turns in a row, or at its limit', async
   t.strictSame(await warmUpWith(), [9, 9, 9, 9, 9, 9])
   let turns = 0
   await warmUp(6, async () => ({ 'MB/s': ++turns }))
-  t.equal(turns, 1, 'without a JVM')
+  t.equal(turns, 2, 'without a JVM')
 })
 
 t.test('a row is marked if the client limits either product, or if Kafka compiles', async (t) => {
