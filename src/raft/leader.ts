@@ -80,6 +80,9 @@ export class Leader<Entries> implements Role<Entries> {
   get deadlineMs(): number {
     return Math.min(this.#heartbeats.dueMs, this.#transfer.deadlineMs)
   }
+  get isIdle(): boolean {
+    return this.#isIdle
+  }
   get hasQuiescePromise(): boolean {
     return this.#heartbeats.hasQuiescePromise
   }

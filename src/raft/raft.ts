@@ -167,6 +167,10 @@ export class Raft<Entries> implements Transitions {
   get needsEpochStart(): boolean {
     return this.#role instanceof Leader && this.#role.needsEpochStart
   }
+  /** Leads without followers or open requests, so that a proposal causes no output. */
+  get leadsAlone(): boolean {
+    return this.#role instanceof Leader && this.#role.isIdle
+  }
   /** Leads, and is not transferring leadership. */
   get acceptsProposals(): boolean {
     return this.#role instanceof Leader && this.#role.acceptsProposals

@@ -43,6 +43,10 @@ export class Acknowledgements {
     return this.#untilWritten.size + this.#untilCommitted.size === 0
   }
 
+  get awaitsWrite(): boolean {
+    return this.#untilWritten.size > 0
+  }
+
   add(level: AckLevel, endOffset: number, callback: OnSettled): void {
     if (this.isEmpty) this.#epoch = this.#raft.epoch
     const waiters = level === 'written' ? this.#untilWritten : this.#untilCommitted

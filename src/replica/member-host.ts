@@ -28,6 +28,8 @@ export interface MemberHost {
   nowMs(): number
   /** Something has happened to the member: `processReady` is called at the end of this turn. */
   markDirty(member: HostedMember): void
+  /** The member has appended a batch in memory: `writeProposals` is called at the end of this turn. */
+  markProposed(member: HostedMember): void
   /** Like `markDirty`, but after `delayMs` or a little later. */
   scheduleReady(member: HostedMember, delayMs: number): void
   /** `flushDue` is called after `delayMs`, or a little later. */
@@ -43,15 +45,20 @@ export interface MemberHost {
   report(event: ReplicaEvent): void
 }
 
+/** The call that a member needs at the end of this turn. `processReady` includes the work of `writeProposals`. */
+export type DueWork = 'nothing' | 'writeProposals' | 'processReady'
+
 /** What a host needs of a member. `QuorumMember` implements it. */
 export interface HostedMember {
   readonly name: string
   readonly member: number
-  /** The member waits for `processReady`. Only the host changes this. */
-  isDirty: boolean
+  /** Only the host changes this. */
+  due: DueWork
   /** When the member needs its next tick, in monotonic ms; Infinity for never. */
   readonly deadlineMs: number
   step(event: HostEvent): void
+  /** Writes a leader's new batches. The member marks itself as dirty if more is to be done before their sync. */
+  writeProposals(): void
   /** Writes, syncs and sends what the consensus core asks for, and notifies the callers that wait for the result. */
   processReady(): void
   /** Called when the delay of `scheduleFlush` has passed: `flush.ms`, or the pause after a full disk. */

@@ -2,8 +2,8 @@
  * One member of one quorum. It turns calls, messages and finished I/O into events for the consensus core, and does what
  * the core's `Ready` asks of the log, the ballot and the peers, in the order that raft/ready.ts states.
  *
- *     propose        appends to the log in memory, steps 'proposed', marks the member as dirty
- *     end of turn    processReady writes the log, sends appends and requests a sync, which later steps 'logDurable'
+ *     propose        appends to the log in memory, and steps 'proposed'
+ *     end of turn    writeProposals writes the log, and processReady sends appends. The sync later steps 'logDurable'
  *     a later turn   the high watermark has risen: callers and listeners are notified
  *
  * No decision spans an await. The result of an await is a new event, and the core checks whether it still applies
@@ -39,7 +39,7 @@ import { ImageReceiver, ImageSender } from './image-transfer.ts'
 import { appendLogEntries, areBatchesIntact, type LogEntries } from './log-entries.ts'
 import { LogStartAdvances } from './log-start-advances.ts'
 import { LogSync } from './log-sync.ts'
-import type { HostedMember, MemberHost } from './member-host.ts'
+import type { DueWork, HostedMember, MemberHost } from './member-host.ts'
 import { isClosed, isOffline, leadershipLost, notLeader, tooMuchUncommitted } from './refusals.ts'
 import type { Proposed, Replica, ReplicaSettings, ReplicaStatus } from './replica.ts'
 import type { ReplicaEvent } from './replica-event.ts'
@@ -95,7 +95,7 @@ export class QuorumMember implements Replica, HostedMember {
   readonly name: string
   readonly log: Log
   readonly member: number
-  isDirty = false
+  due: DueWork = 'nothing'
   readonly #host: MemberHost
   readonly #raft: Raft<LogEntries>
   readonly #options: QuorumMemberOptions
@@ -239,7 +239,8 @@ export class QuorumMember implements Replica, HostedMember {
       throw this.#fail(error)
     }
     assert(log.lastEpoch === epoch, 'a batch is stored in the epoch in which it is acknowledged')
-    this.step({ type: 'proposed', count: log.end - baseOffset })
+    this.#raft.step({ type: 'proposed', count: log.end - baseOffset })
+    this.#host.markProposed(this)
     this.#uncommitted.add(batch.length)
     return { baseOffset, endOffset: log.end, epoch }
   }
@@ -508,6 +509,23 @@ export class QuorumMember implements Replica, HostedMember {
   }
 
   // The end of a turn: the core's Ready
+
+  writeProposals(): void {
+    if (this.role !== 'leader') return
+    const { log } = this
+    try {
+      if (log.writtenPosition < log.endPosition) log.write()
+    } catch (error) {
+      this.#fail(error)
+      return
+    }
+    const onlyAwaitsSync =
+      this.#raft.leadsAlone && !this.isWrittenDurable && !this.#acknowledgements.awaitsWrite
+    if (onlyAwaitsSync) {
+      this.#uncommitted.endTurn(log.end)
+      this.#sync.maybeRequest()
+    } else this.#host.markDirty(this)
+  }
 
   processReady(): void {
     if (!this.isOpen) return

@@ -310,8 +310,13 @@ export class ReplicaHost implements MemberHost {
   }
 
   markDirty(member: HostedMember): void {
-    if (member.isDirty) return
-    member.isDirty = true
+    this.markProposed(member)
+    member.due = 'processReady'
+  }
+
+  markProposed(member: HostedMember): void {
+    if (member.due !== 'nothing') return
+    member.due = 'writeProposals'
     this.#dirty.push(member)
     if (this.#dirty.length === 1) this.#clock.soon(() => this.#processDirty())
   }
@@ -367,24 +372,32 @@ export class ReplicaHost implements MemberHost {
     this.#options.onEvent(event)
   }
 
+  /** Each stage runs for all members before the next begins, so that its code stays in the processor's caches. */
   #processDirty(): void {
     const dirty = this.#dirty
     this.#dirty = []
     this.#isProcessing = true
-    let done = 0
     try {
-      for (; done < dirty.length; done++) {
-        const member = dirty[done] as HostedMember
-        member.isDirty = false
+      for (const member of dirty) {
+        if (member.due !== 'writeProposals') continue
+        member.writeProposals()
+        // The member may have marked itself as dirty.
+        if (member.due === 'writeProposals') member.due = 'nothing'
+      }
+      for (const member of dirty) {
+        if (member.due !== 'processReady') continue
+        member.due = 'nothing'
         member.processReady()
       }
-    } finally {
-      this.#isProcessing = false
-      // If a callback has thrown, the other members are processed in the next turn.
-      for (const member of dirty.slice(done + 1)) {
-        member.isDirty = false
+    } catch (error) {
+      // A callback has thrown. The remaining members are processed in the next turn.
+      for (const member of dirty.filter(({ due }) => due !== 'nothing')) {
+        member.due = 'nothing'
         this.markDirty(member)
       }
+      throw error
+    } finally {
+      this.#isProcessing = false
       this.#sendAll()
     }
   }

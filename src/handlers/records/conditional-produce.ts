@@ -43,7 +43,7 @@ async function append(request: Request, context: RequestContext): Promise<number
     expectedEnd,
   }
   const batch = new ProducedBatch(terms, topic, index, records)
-  batch.start()
+  ProducedBatch.start([batch])
   await untilDone([batch], broker.world.clock)
   if (batch.refusal !== null) throw new Refused(batch.refusal.code, batch.refusal.detail)
   return batch.logAppendTimeMs

@@ -42,12 +42,10 @@ function produce(request: Request, context: RequestContext) {
     const topic = areAcksValid
       ? findTopic(broker, requested, version >= topicIdsSince)
       : 'INVALID_REQUIRED_ACKS'
-    for (const { index, records } of requested.partitionData) {
-      const batch = new ProducedBatch(terms, topic, index, records?.[0] ?? nothing)
-      batches.push(batch)
-      batch.start()
-    }
+    for (const { index, records } of requested.partitionData)
+      batches.push(new ProducedBatch(terms, topic, index, records?.[0] ?? nothing))
   }
+  ProducedBatch.start(batches)
   const respond = () => (acks === 0 ? noResponseTo(batches) : responseTo(request, batches, context))
   if (batches.every(({ state }) => state === 'done')) return respond()
   return untilDone(batches, broker.world.clock).then(respond)

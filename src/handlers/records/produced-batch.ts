@@ -74,8 +74,23 @@ export class ProducedBatch implements BatchIdentity, WaitingBatch {
     this.checksum = records.length < batchHeaderSize ? 0 : crc(records, 0)
   }
 
-  /** Passes the batch to the validator, which fixes its order among those of its partition. */
-  start(): void {
+  /**
+   * Starts the batches of a request, which fixes their order among those of their partitions. All are validated before
+   * any is appended, so that the code and the tables of each stage stay in the processor's caches.
+   */
+  static start(batches: readonly ProducedBatch[]): void {
+    let validated: { batch: ProducedBatch; admission: BatchAdmission }[] | null = []
+    const onValidated = (batch: ProducedBatch, admission: BatchAdmission): void => {
+      if (validated === null) batch.#admit(admission)
+      else validated.push({ batch, admission })
+    }
+    for (const batch of batches) batch.#validate(onValidated)
+    for (const { batch, admission } of validated) batch.#admit(admission)
+    // Any further verdict arrives in a later task.
+    validated = null
+  }
+
+  #validate(onValidated: (batch: ProducedBatch, admission: BatchAdmission) => void): void {
     const partition = this.#findPartition()
     if ('code' in partition) {
       if (retriedErrors.has(partition.code)) this.#expectRetry()
@@ -85,7 +100,7 @@ export class ProducedBatch implements BatchIdentity, WaitingBatch {
     const { broker, version, arrivedMs } = this.#terms.context
     this.logStartOffset = partition.start
     broker.validator.validate(partition, this.#records, { version, nowMs: arrivedMs }, (verdict) =>
-      this.#admit(new BatchAdmission(partition, verdict, this.#terms)),
+      onValidated(this, new BatchAdmission(partition, verdict, this.#terms)),
     )
   }
 
