@@ -41,7 +41,7 @@ export function buildsOf({ build, node }: Options): Build[] {
 }
 
 /**
- * The lz4 addon and the code cache each fit one version of Node. Without the addon, a broker would fall back to a
+ * The lz4 addon and the code cache each fit one version of Node. Without the addon, release 0.4 falls back to a
  * slower decoder. So a different Node runs a copy of the bundle, which finds its own addon before the checkout's.
  */
 function copyFor(node: string, checkout: string): string {

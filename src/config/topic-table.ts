@@ -86,7 +86,7 @@ export const topicTable = {
     'max.decompressed.message.bytes',
     int(
       recordBytesUnlimited,
-      'The largest record that is accepted in a compressed batch, after decompression, in bytes.',
+      'The largest record that is accepted in a compressed batch, after decompression, in bytes. In any case, a whole batch may decompress to 64 MiB at most, or to `max.message.bytes` if that is larger.',
       { min: 1, max: recordBytesUnlimited },
     ),
   ),

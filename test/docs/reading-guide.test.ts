@@ -26,7 +26,7 @@ function contentOf(label: string): string {
 /** Whether `name` is declared at the top level of `source`, or as a method or accessor of a class. A call does not count. */
 function isDeclared(name: string, source: string): boolean {
   const topLevel = `(?:export )?(?:async )?(?:function|class|interface|type|const) ${name}\\b`
-  const member = `  (?:async |get )?${name}(?:<.*>)?\\((?:.*\\): .* \\{|\\n(?:    .*\\n)+  \\): .* \\{)$`
+  const member = `  (?:async |get |static )?${name}(?:<.*>)?\\((?:.*\\): .* \\{|\\n(?:    .*\\n)+  \\): .* \\{)$`
   return new RegExp(`^(?:${topLevel}|${member})`, 'm').test(source)
 }
 
