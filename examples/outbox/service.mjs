@@ -4,6 +4,8 @@ import Fastify from 'fastify'
 import { Kafka, logLevel } from 'kafkajs'
 import pg from 'pg'
 
+// The id becomes the value of a header, so it must be valid there.
+const idSchema = { type: 'object', properties: { id: { type: 'string', pattern: '^[\\w-]{1,64}$' } } }
 const orderSchema = {
   type: 'object',
   required: ['cents'],
@@ -25,7 +27,7 @@ export async function startService({ host, port, brokers, database, paymentsUrl,
   const consumer = kafka.consumer({ groupId: 'billing', sessionTimeout: 10_000 })
 
   // The caller chooses the id, so it can repeat a request whose response was lost.
-  app.put('/orders/:id', { schema: { body: orderSchema } }, async (request, reply) => {
+  app.put('/orders/:id', { schema: { params: idSchema, body: orderSchema } }, async (request, reply) => {
     const { id } = request.params
     const { cents } = request.body
     const value = JSON.stringify({ id, cents })

@@ -39,10 +39,11 @@ t.test('main.mjs accepts an order twice, and charges it once', async (t) => {
   t.teardown(() => stop(service.child))
   const url = `${(await nextLine(service, /listening at/, 60_000))?.match(/http:[^"]+/)?.[0]}/orders/a`
   const headers = { 'content-type': 'application/json' }
-  const put = async (cents: number) =>
-    (await fetch(url, { method: 'PUT', headers, body: JSON.stringify({ cents }) })).status
+  const put = async (cents: number, idSuffix = '') =>
+    (await fetch(url + idSuffix, { method: 'PUT', headers, body: JSON.stringify({ cents }) })).status
 
   t.equal((await fetch(url)).status, 404)
+  for (const suffix of ['%20', '%0A', '%E2%82%AC']) t.equal(await put(250, suffix), 400, suffix)
   t.strictSame([await put(-1), await put(250), await put(250)], [400, 202, 202])
   await until('the order is paid', async () => (await (await fetch(url)).text()).includes('"paid"'))
   await cluster.settled({ groups: ['billing'] })
