@@ -1,4 +1,5 @@
-import { once } from 'node:events'
+import { EventEmitter, once } from 'node:events'
+import http from 'node:http'
 import { type AddressInfo, connect, createServer } from 'node:net'
 import { runInThisContext } from 'node:vm'
 import t from 'tap'
@@ -31,6 +32,29 @@ t.test('a scenario that resumes after its seed has failed reaches nothing real',
   t.ok(hasResumed)
   t.strictSame(peers, [real.localPort])
   real.destroy()
+})
+
+t.test('a scenario that resumes after its seed has failed cannot use a pooled HTTP connection', async (t) => {
+  const paths = new Set<string | undefined>()
+  const api = http.createServer(({ url }, response) => response.end(String(paths.add(url).size)))
+  await once(api.listen(0, '127.0.0.1'), 'listening')
+  t.teardown(() => api.close().closeAllConnections())
+  const request = (path: string) => {
+    const url = `http://127.0.0.1:${(api.address() as AddressInfo).port}${path}`
+    return Promise.all([
+      fetch(url).then((response) => response.text()),
+      once(http.get(url), 'response').then(([response]) => response.toArray()),
+    ])
+  }
+  await request('/before')
+  const outside = new EventEmitter()
+  await failureOf({ ...quiet, timeLimit: '1s' }, () =>
+    once(outside, 'resume').then(() => request('/leftover')),
+  )
+  t.ok(outside.emit('resume'))
+  await new Promise(setImmediate)
+  await request('/after')
+  t.strictSame([...paths], ['/before', '/after'])
 })
 
 t.test('a write to a connection from before the seed fails it', async (t) => {

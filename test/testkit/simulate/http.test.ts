@@ -71,6 +71,15 @@ t.test('a host name reaches an instance, the running instances of a service, or 
   })
 })
 
+t.test('localhost reaches a stand-in for a different host only if no other server has the port', async () => {
+  await replayed(async ({ start }) => {
+    await serve('pay', 80, 'pay.example')
+    assert.equal(await got('http://localhost', { agent: false }), 'pay')
+    await start('orders', () => serve('orders'))
+    assert.equal(await got('http://localhost', { agent: false }), 'orders')
+  })
+})
+
 t.test('a handler ends with its instance, whose server listens again in the next life', async () => {
   let finished = 0
   const server = createServer(({ url }, response) => {

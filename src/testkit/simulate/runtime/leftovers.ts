@@ -2,17 +2,25 @@
  * A failed seed often waits for something real, such as a file. That completes when the event loop turns again,
  * and the application would then go on with the real broker and database at its hard-coded addresses.
  */
+import { Agent } from 'node:http'
 import { Server, Socket } from 'node:net'
 import { transportKey } from '../../../../client/base/transport.ts'
+import { globalFetch } from './http/clients.ts'
 import { processStorage } from './processes.ts'
 import { leaveUnconnected } from './real-work.ts'
 
 let isConfining = false
 
-/** Called after each run. From the first failure on, the code of an ended process can neither connect nor listen. */
+const isLeftover = (): boolean => processStorage.getStore()?.isAlive === false
+
+/**
+ * Called after each run. From the first failure on, the code of an ended process cannot connect, listen, or send an
+ * HTTP request, for which a pool might have an open connection.
+ */
 export function confineLeftovers(hasFailed: boolean): void {
-  if (isConfining) return
-  if (hasFailed) confine()
+  if (hasFailed && !isConfining) confine()
+  // Each run clears the substitute.
+  if (isConfining) globalFetch.substitute = confinedFetch
   // An enabled storage slows down all promises of the test process.
   else processStorage.disable()
 }
@@ -23,12 +31,22 @@ function confine(): void {
     get: () => processStorage.getStore()?.transport,
     configurable: true,
   })
-  const realConnect = Reflect.get(Socket.prototype, 'connect') as (...args: unknown[]) => Socket
-  Socket.prototype.connect = function connect(this: Socket, ...args: unknown[]) {
-    return processStorage.getStore() === undefined ? realConnect.apply(this, args) : leaveUnconnected(this)
-  }
-  const realListen = Reflect.get(Server.prototype, '_listen2') as (...args: unknown[]) => void
-  Reflect.set(Server.prototype, '_listen2', function listen(this: Server, ...args: unknown[]) {
-    if (processStorage.getStore() === undefined) realListen.apply(this, args)
+  replaceForLeftovers(Socket.prototype, 'connect', leaveUnconnected)
+  replaceForLeftovers(Server.prototype, '_listen2', () => {})
+  replaceForLeftovers(Agent.prototype, 'addRequest', () => {})
+}
+
+function confinedFetch(...args: unknown[]): unknown {
+  return isLeftover() ? new Promise(() => {}) : Reflect.apply(globalFetch.original, globalThis, args)
+}
+
+function replaceForLeftovers<T extends object>(
+  prototype: T,
+  method: string,
+  instead: (self: T) => unknown,
+): void {
+  const real = Reflect.get(prototype, method) as (...args: unknown[]) => unknown
+  Reflect.set(prototype, method, function (this: T, ...args: unknown[]) {
+    return isLeftover() ? instead(this) : real.apply(this, args)
   })
 }

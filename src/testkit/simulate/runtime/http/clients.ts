@@ -25,7 +25,9 @@ interface NodeAgent extends http.Agent {
 /** Every request passes through this method, unless it brings its own connection. */
 type AddRequest = (this: NodeAgent, request: ClientRequest, options: RequestOptions) => void
 
-const globalFetch = intercept(globalThis, 'fetch')
+export const globalFetch = intercept(globalThis, 'fetch')
+/** Node's own function only loads undici. A test may have replaced it earlier, as nock and msw do. */
+const isFetchReplaced = !/lazyUndici\(|'internal\/deps\/undici/.test(String(globalFetch.original))
 /** jest gives a test a global object of its own. */
 const nodeGlobal = runInThisContext('globalThis') as object
 const dispatcherKeys = [1, 2].map((version) => Symbol.for(`undici.globalDispatcher.${version}`))
@@ -71,7 +73,7 @@ export class VirtualClients {
 
   #agentFor(agent: NodeAgent, request: ClientRequest, options: RequestOptions): NodeAgent {
     const address = { host: options.host, port: Number(options.port) }
-    if (options.socketPath || (mayBeMock(agent) && !this.#network.serves(address))) return agent
+    if (options.socketPath || (mayBeMock(agent) && !this.#network.hasServer(address))) return agent
     this.#noteIfUnserved(address)
     const copy = this.#copies().get(agent) ?? this.#copy(agent, request.protocol === 'https:')
     this.#copies().set(agent, copy)
@@ -97,7 +99,7 @@ export class VirtualClients {
     const dispatcher = new FetchDispatcher()
     overrides.redirect(globalFetch, (input: string | URL | Request, init?: RequestInit) => {
       const address = addressOf(input)
-      if (address === null || (hasMockDispatcher(init) && !this.#network.serves(address)))
+      if (address === null || this.#isLeftToMock(address, init))
         return Reflect.apply(globalFetch.original, globalThis, [input, init])
       // The caller is no longer on the stack when the request is dispatched.
       this.#noteIfUnserved(address)
@@ -109,6 +111,12 @@ export class VirtualClients {
         new Proxy({ ...init, dispatcher }, { get }),
       ])
     })
+  }
+
+  /** A replaced `fetch` sees every request in any case, whereas the simulation bypasses a dispatcher. */
+  #isLeftToMock(address: Address, init: RequestInit | undefined): boolean {
+    if (hasMockDispatcher(init)) return !this.#network.hasServer(address)
+    return isFetchReplaced && !this.#network.serves(address)
   }
 
   #noteIfUnserved(address: Address): void {
@@ -125,12 +133,17 @@ function mayBeMock(agent: http.Agent): boolean {
   return ![http.Agent.prototype, https.Agent.prototype].map(connectorOf).includes(connectorOf(agent))
 }
 
+/** Recognizes undici's MockAgent, MockPool and MockClient. */
 function hasMockDispatcher(init: RequestInit | undefined): boolean {
   const dispatchers: unknown[] = [
     init?.dispatcher,
     ...dispatcherKeys.map((key) => Reflect.get(nodeGlobal, key)),
   ]
-  return dispatchers.some((dispatcher) => 'isMockActive' in Object(dispatcher))
+  return dispatchers
+    .map(Object)
+    .some(
+      (dispatcher: object) => 'isMockActive' in dispatcher || dispatcher.constructor.name.startsWith('Mock'),
+    )
 }
 
 /** Returns null for what needs no network: an invalid URL, or one such as `data:`. */

@@ -93,6 +93,11 @@ export class VirtualNetwork {
     return this.#resolve(address).length > 0
   }
 
+  /** As `serves`, except for the ports on which an instance has never listened. */
+  hasServer(address: Address): boolean {
+    return this.#resolve(address).some((target) => target !== nowhere)
+  }
+
   /** Returns a socket of the current process at once, as `net.connect` does. */
   connect({ host, port }: Address, encrypted: boolean): VirtualSocket {
     const { current } = this.processes
@@ -142,8 +147,9 @@ export class VirtualNetwork {
       this.#registries.filter((registry) => registry.host === host && registry.port === port),
       servers((endpoint) => endpoint.host === host),
       servers((endpoint) => isKnownAs(endpoint.host, host)),
-      servers(({ target }) => isLoopback(host) && target.host === current.host),
+      servers((endpoint) => isLoopback(host) && endpoint.host === nameOf(current.host)),
       port === registryPort ? this.#registries : [],
+      servers((endpoint) => isLoopback(host) && endpoint.host === nameOf(endpoint.target.host)),
       servers(() => isLoopback(host)),
       [...machines].some((machine) => isKnownAs(nameOf(machine), host)) ? [nowhere] : [],
       servers((endpoint) => endpoint.host === scenario.host),
