@@ -53,8 +53,6 @@ export class PendingAwaits {
       this.#waits.set(promise, { process, sinceMs: this.#clock.monotonic(), origin, awaited })
     }
     const forget = (promise: object): void => void this.#waits.delete(promise)
-    // Deno has no promise hooks.
-    if (v8.promiseHooks === undefined) return
     overrides.onRestore(v8.promiseHooks.createHook({ init, before: forget, settled: forget }) as () => void)
   }
 
