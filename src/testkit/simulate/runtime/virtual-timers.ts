@@ -75,6 +75,7 @@ export class VirtualTimers {
       for (const adopted of this.#adopted) adopted.clear()
     })
     suspendFakeTimers(overrides)
+    installTimeoutSignals(overrides)
   }
 
   #adoptTimeout(timeout: NodeTimeout, clock: Clock): void {
@@ -164,4 +165,21 @@ function suspendFakeTimers(overrides: Overrides): void {
     for (const [key, real] of Object.entries(reals))
       if (Reflect.get(owner, key) !== real) overrides.set(owner, key, real)
   }
+}
+
+/**
+ * Node holds the timer of `AbortSignal.timeout` until the signal is garbage. That timer refers to its run, so a run that
+ * refers to the signal would stay in memory forever. @source clearTimeoutRegistry in lib/internal/abort_controller.js
+ */
+function installTimeoutSignals(overrides: Overrides): void {
+  const realTimeout = AbortSignal.timeout.bind(AbortSignal)
+  overrides.set(AbortSignal, 'timeout', (delayMs: number): AbortSignal => {
+    // Node reports an invalid delay.
+    if (!Number.isInteger(delayMs) || delayMs < 0 || delayMs >= 2 ** 32) return realTimeout(delayMs)
+    const controller = new AbortController()
+    const abort = (): void =>
+      controller.abort(new DOMException('The operation was aborted due to timeout', 'TimeoutError'))
+    setTimeout(abort, delayMs).unref()
+    return controller.signal
+  })
 }
