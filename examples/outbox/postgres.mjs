@@ -11,8 +11,20 @@ const pglite = await PGlite.create()
 pglite.Module.FS.unlink('/dev/urandom')
 pglite.Module.FS.createDevice('/dev', 'urandom', () => Math.floor(256 * Math.random()))
 
+// Virtual time stands still during a statement, so these would spin forever. A built-in function can only be renamed.
+const sleeps = { pg_sleep: 'float8', pg_sleep_for: 'interval', pg_sleep_until: 'timestamptz' }
+for (const [name, type] of Object.entries(sleeps)) {
+  await pglite.exec(`
+    ALTER FUNCTION ${name} RENAME TO real_${name};
+    CREATE FUNCTION pg_catalog.${name}(${type}) RETURNS void LANGUAGE plpgsql AS $$ BEGIN
+      RAISE feature_not_supported USING MESSAGE = '${name} cannot be simulated. Wait in JavaScript instead.';
+    END $$`)
+}
+
 /** Call this at the start of a scenario. It empties the database, and returns options for `pg.Pool` or `pg.Client`. */
 export async function createDatabase(schema = '') {
+  // The schema of an earlier run may have failed inside a transaction.
+  await pglite.exec('ROLLBACK')
   await pglite.exec('DISCARD ALL')
   const { rows } = await pglite.query(`
     SELECT quote_ident(nspname) AS name FROM pg_namespace WHERE nspname !~ '^(pg_|information_schema$)'`)
@@ -31,6 +43,14 @@ const queue = []
 /** A query takes virtual time in each direction, so that a crash can come before or after its effect. */
 const latency = () => sleep(1 + 4 * Math.random())
 
+/** PGlite ignores the parameters of a StartupMessage, so this refuses those that would change results. */
+function checkStartup(message) {
+  for (const [, name, value] of message.toString('utf8', 8).matchAll(/([^\0]+)\0([^\0]*)\0/g)) {
+    if (['options', 'idle_in_transaction_session_timeout', 'replication'].includes(name))
+      throw new Error(`PGlite's shared session cannot apply ${name}: '${value}'. Omit it in a simulation.`)
+  }
+}
+
 /** What pg uses instead of a socket. */
 export class Connection extends Duplex {
   #life
@@ -43,12 +63,19 @@ export class Connection extends Duplex {
     life.addEventListener('abort', () => this.#disconnect())
   }
 
+  get #isClosed() {
+    return this.destroyed || this.#life.aborted
+  }
+
   async #exchange(request) {
     await latency()
-    if (this.destroyed) return
+    // Code can resume after its run has ended, and nothing would remove its connection from the queue.
+    if (this.#isClosed) return
+    // All later messages begin with a letter.
+    if (request[0] === 0) checkStartup(request)
     if (!queue.includes(this)) queue.push(this)
     if (queue[0] !== this) await new Promise((resolve) => (this.#onTurn = resolve))
-    if (this.destroyed || this.#life.aborted) return
+    if (this.#isClosed) return
     const response = Buffer.from(pglite.execProtocolRawSync(request))
     if (response.subarray(-idle.length).equals(idle)) this.#leaveQueue()
     await latency()

@@ -17,7 +17,7 @@ const require = createRequire(import.meta.url)
 const { Pool } = require('pg') as { Pool: new (options: object) => Pool }
 // The recipe takes its signal from the bundle.
 const { simulate } = require('lograft/testing') as typeof Testing
-const { createDatabase } = await importExample<Recipe>('postgres.mjs')
+const { createDatabase, Connection } = await importExample<Recipe>('postgres.mjs')
 
 const quiet = { nodes: 1, faults: [], http: false, timeLimit: '1m' } as const
 const schema = 'CREATE TABLE entries (id serial PRIMARY KEY, owner text)'
@@ -96,4 +96,41 @@ t.test('each run starts clean and replays, although the last has ended inside a 
   const first = await simulate({ ...quiet, seeds: 2 }, scenario)
   t.match(first, [{ value: [{ id: 1 }] }, { value: [{ id: 1 }] }])
   t.strictSame(await simulate({ ...quiet, seeds: 2 }, scenario), first)
+})
+
+/** Runs a query in a new simulation. */
+async function rowsOf(sql: string, options = {}): Promise<unknown> {
+  const { value } = await simulate(quiet, async () =>
+    new Pool({ ...(await createDatabase()), ...options }).query(sql),
+  )
+  return value.rows
+}
+
+t.test('code that connects after its run has ended does not block later runs', async (t) => {
+  await new Promise((resolve) => new Connection(AbortSignal.abort()).write('S\0\0\0\x04', resolve))
+  t.same(await rowsOf('SELECT 1 AS n'), [{ n: 1 }])
+})
+
+t.test('a schema that fails inside a transaction does not fail later runs', async (t) => {
+  await t.rejects(
+    simulate(quiet, () => createDatabase('BEGIN; SELECT 1 / 0; COMMIT')),
+    /division by zero/,
+  )
+  t.same(await rowsOf('SELECT 1 AS n'), [{ n: 1 }])
+})
+
+t.test('sleeping in the database is refused', async (t) => {
+  for (const call of ['pg_sleep(0.05)', "pg_sleep_for('1s')", "pg_catalog.pg_sleep_until('tomorrow')"])
+    await t.rejects(rowsOf(`SELECT ${call}`), /pg_sleep\w* cannot be simulated/)
+})
+
+t.test('startup options that would change results are refused', async (t) => {
+  const refused = {
+    options: '-c search_path=shop',
+    idle_in_transaction_session_timeout: 50,
+    replication: 'database',
+  }
+  for (const [name, value] of Object.entries(refused))
+    await t.rejects(rowsOf('SELECT', { [name]: value }), new RegExp(`cannot apply ${name}: '${value}'`))
+  t.same(await rowsOf('SELECT 1 AS n', { application_name: 'options', statement_timeout: 50 }), [{ n: 1 }])
 })
