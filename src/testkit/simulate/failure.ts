@@ -10,12 +10,27 @@ export interface Failure {
   readonly signature: string | null
 }
 
-export const hang: Failure = {
-  reason:
-    'the scenario hangs. Look for a consumer loop that nothing ends, or for a promise or timer from outside the ' +
-    'simulation, such as that of a database: no real timer or I/O completes during a run. If it needs more time, ' +
-    'raise timeLimit.',
-  signature: 'hang',
+const usualCauses =
+  'a consumer loop that nothing ends, or for a promise or timer from outside the simulation, such as that of a ' +
+  'database: no real timer or I/O completes during a run. If it needs more time, raise timeLimit.'
+
+/** @param started real work, which is the likeliest cause, although nothing may wait for it */
+export function hang(started: readonly RealWork[]): Failure {
+  const reason =
+    started.length === 0
+      ? `the scenario hangs. Look for ${usualCauses}`
+      : `the scenario hangs. ${describeRealWork(started).join('\n')}\nIf nothing waits for that, look for ${usualCauses}`
+  return { reason, signature: 'hang' }
+}
+
+export const isHang = ({ signature }: Failure): boolean => signature === 'hang'
+
+/** A line for each piece of work, followed by the remedies. */
+export function describeRealWork(started: readonly RealWork[]): string[] {
+  return [
+    ...started.map(({ description }) => `This cannot complete in a simulation: ${description}`),
+    ...new Set(started.flatMap(({ advice }) => advice || [])),
+  ]
 }
 
 export function thrown(cause: unknown, reason = messageOf(cause)): Failure {
@@ -29,7 +44,7 @@ const timeoutNames: readonly unknown[] = ['ClusterTimeout', 'TimeoutError', 'Tim
 export function isStall(failure: Failure): boolean {
   const error = Object(failure.cause) as Partial<Error>
   const cause = Object(error.cause) as Partial<Error>
-  return failure === hang || timeoutNames.includes(error.name) || timeoutNames.includes(cause.name)
+  return isHang(failure) || timeoutNames.includes(error.name) || timeoutNames.includes(cause.name)
 }
 
 export function realWorkFailure({ description, advice }: RealWork): Failure {

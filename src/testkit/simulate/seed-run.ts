@@ -14,7 +14,7 @@ import type { RecordsOptions } from '../embedded/records.ts'
 import { SeededRandom } from '../world/seeded-random.ts'
 import { SimNet } from '../world/sim-net.ts'
 import { VirtualClock } from '../world/virtual-clock.ts'
-import { type Failure, hang, isStall, realWorkFailure, thrown } from './failure.ts'
+import { describeRealWork, type Failure, hang, isHang, isStall, realWorkFailure, thrown } from './failure.ts'
 import { FaultInjector, type InjectedFault } from './faults/injector.ts'
 import { fixedSchedule, randomSchedule } from './faults/schedule.ts'
 import { faultKinds } from './faults/scheduled-fault.ts'
@@ -31,6 +31,7 @@ import { ProcessExited, Processes } from './runtime/processes.ts'
 import { RealWorkWatch } from './runtime/real-work.ts'
 import { installThreadPool } from './runtime/thread-pool.ts'
 import { TickTurns } from './runtime/tick-turns.ts'
+import { installTimeDefaults } from './runtime/time-defaults.ts'
 import { catchUncaughtErrors } from './runtime/uncaught-errors.ts'
 import { installGlobals } from './runtime/virtual-globals.ts'
 import { VirtualTimers } from './runtime/virtual-timers.ts'
@@ -212,7 +213,7 @@ class SeedRun<T> {
       // A callback of a timer has thrown.
       this.#end(thrown(cause))
     }
-    const outcome = this.#end(rejected() ?? hang)
+    const outcome = this.#end(rejected() ?? hang(this.#watch.found))
     isInScenario = false
     overrides.restore()
     const ending = this.#explained(outcome.ending)
@@ -223,6 +224,7 @@ class SeedRun<T> {
   #virtualize(overrides: Overrides): void {
     const processes = this.#processes
     installGlobals(overrides, processes)
+    installTimeDefaults(overrides)
     installRandomness(overrides, processes, this.#watch)
     installThreadPool(overrides, this.#watch)
     catchUncaughtErrors(overrides, (cause) => this.#end(thrown(cause)))
@@ -296,7 +298,7 @@ class SeedRun<T> {
     if (certain !== undefined) return realWorkFailure(certain)
     if ('value' in ending) return this.#missingInstance() ?? ending
     const notes = [
-      ...found.map(({ description }) => `This cannot complete in a simulation: ${description}`),
+      ...(isHang(ending) ? [] : describeRealWork(found)),
       ...this.#instances.all.flatMap(({ lastProblem }) =>
         lastProblem === null || ending.reason.startsWith(lastProblem) ? [] : `Earlier, ${lastProblem}`,
       ),

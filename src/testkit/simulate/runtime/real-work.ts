@@ -32,7 +32,9 @@ const useFakes = 'Replace it by a fake in memory.'
 const importFirst = 'Import lograft/testing before the module that saves this function of node:crypto.'
 const fileIo: Kind = {
   name: 'real file I/O',
-  advice: 'Use the synchronous functions, or a fake in memory.',
+  advice:
+    'Use the synchronous functions, or a fake in memory. If a library reads files, load them before the ' +
+    'simulation and give it their contents.',
   certainFor: 'application',
 }
 const connection: Kind = {

@@ -20,6 +20,11 @@ interface ZlibHandle {
   onerror: Callback
 }
 
+interface BlockingWebAssembly {
+  readonly Module: new (bytes: unknown, options: unknown) => object
+  readonly Instance: new (module: object, imports: unknown) => object
+}
+
 const { setImmediate } = timers
 
 /** Each has a twin whose name ends in Sync, or blocks when it gets no callback. */
@@ -46,6 +51,7 @@ export function installThreadPool(overrides: Overrides, watch: RealWorkWatch): v
   }
   installSubtle(overrides, watch)
   installZlib(overrides)
+  installWebAssembly(overrides)
 }
 
 function keysOf(pair: unknown): unknown[] {
@@ -117,4 +123,18 @@ function adoptZlib(handle: ZlibHandle, isRunning: () => boolean): void {
     handle.onerror = onerror
     setImmediate(report)
   }
+}
+
+/** These use no immediate: libraries compile once and keep the promise, which a crash must not leave pending. */
+function installWebAssembly(overrides: Overrides): void {
+  const { WebAssembly: wasm } = globalThis as { readonly WebAssembly?: BlockingWebAssembly }
+  if (wasm === undefined) return
+  overrides.set(wasm, 'compile', async (bytes: unknown, options: unknown) => new wasm.Module(bytes, options))
+  overrides.set(wasm, 'instantiate', async (source: unknown, imports: unknown, options: unknown) => {
+    if (source instanceof wasm.Module) return new wasm.Instance(source, imports)
+    const module = new wasm.Module(source, options)
+    // As in V8, the caller continues before the imports are read and the start function runs.
+    await Promise.resolve()
+    return { module, instance: new wasm.Instance(module, imports) }
+  })
 }
