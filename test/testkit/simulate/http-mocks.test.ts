@@ -48,3 +48,20 @@ t.test(
     t.equal(stdout, 'method\n')
   },
 )
+
+t.test('the registry bypasses a stub of fetch that was installed before lograft/testing', async (t) => {
+  const testing = new URL('../../../src/testkit/simulate/testing.js', import.meta.url)
+  const program = `
+    globalThis.fetch = async () => new Response('stub')
+    const { simulate } = await import(${JSON.stringify(testing)})
+    const print = async (url, init) => console.log((await (await fetch(url, init)).text()).trim())
+    await simulate({ nodes: 1, faults: [] }, async ({ cluster }) => {
+      const headers = { 'content-type': 'application/json' }
+      const body = JSON.stringify({ schema: '"int"' })
+      await print(cluster.brokers[0].http + '/subjects/orders/versions', { method: 'POST', headers, body })
+      await print('http://localhost:8081/subjects')
+      await print('https://pay.example')
+    })`
+  const { stdout } = await promisify(execFile)(process.execPath, ['--input-type=module', '-e', program])
+  t.match(stdout, /^\{.*"id":1\b.*\n\["orders"\]\nstub\n$/)
+})

@@ -7,6 +7,7 @@ import { intercept, type Overrides } from '../overrides.ts'
 import type { SimulatedProcess } from '../processes.ts'
 import { type RealWork, type RealWorkWatch, realWorkOf, unservedRequest } from '../real-work.ts'
 import { FetchDispatcher } from './fetch-dispatcher.ts'
+import { fetchOverHttp } from './fetch-over-http.ts'
 import type { VirtualNetwork } from './network.ts'
 
 interface RequestOptions {
@@ -99,6 +100,8 @@ export class VirtualClients {
     const dispatcher = new FetchDispatcher()
     overrides.redirect(globalFetch, (input: string | URL | Request, init?: RequestInit) => {
       const address = addressOf(input)
+      if (isFetchReplaced && address?.protocol === 'http:' && this.#network.isRegistry(address))
+        return fetchOverHttp(input, init)
       if (address === null || this.#isLeftToMock(address, init))
         return Reflect.apply(globalFetch.original, globalThis, [input, init])
       // The caller is no longer on the stack when the request is dispatched.
@@ -113,7 +116,7 @@ export class VirtualClients {
     })
   }
 
-  /** A replaced `fetch` sees every request in any case, whereas the simulation bypasses a dispatcher. */
+  /** A replaced `fetch` sees the request in any case, whereas the simulation bypasses a dispatcher. */
   #isLeftToMock(address: Address, init: RequestInit | undefined): boolean {
     if (hasMockDispatcher(init)) return !this.#network.hasServer(address)
     return isFetchReplaced && !this.#network.serves(address)
@@ -147,10 +150,10 @@ function hasMockDispatcher(init: RequestInit | undefined): boolean {
 }
 
 /** Returns null for what needs no network: an invalid URL, or one such as `data:`. */
-function addressOf(input: string | URL | Request): Address | null {
+function addressOf(input: string | URL | Request): (Address & { readonly protocol: string }) | null {
   const text = String((Object(input) as Partial<Request>).url ?? (input as string | URL))
   const url = URL.canParse(text) ? new URL(text) : null
   if (url === null || !/^https?:$/.test(url.protocol)) return null
   const port = Number(url.port || (url.protocol === 'https:' ? 443 : 80))
-  return { host: url.hostname.replace(/^\[|\]$/g, ''), port }
+  return { host: url.hostname.replace(/^\[|\]$/g, ''), port, protocol: url.protocol }
 }

@@ -98,6 +98,10 @@ export class VirtualNetwork {
     return this.#resolve(address).some((target) => target !== nowhere)
   }
 
+  isRegistry(address: Address): boolean {
+    return this.#resolve(address).some((target) => this.#registries.includes(target))
+  }
+
   /** Returns a socket of the current process at once, as `net.connect` does. */
   connect({ host, port }: Address, encrypted: boolean): VirtualSocket {
     const { current } = this.processes
