@@ -36,7 +36,9 @@ export async function startService({ host, port, brokers, database, paymentsUrl,
       const { rowCount } = await client.query(insert, [id, cents])
       if (rowCount > 0) await client.query('INSERT INTO outbox (key, value) VALUES ($1, $2)', [id, value])
     })
-    return reply.code(202).send()
+    // A different order with the same id has not been stored, so it must not be acknowledged.
+    const { rows } = await pool.query('SELECT cents FROM orders WHERE id = $1', [id])
+    return reply.code(rows[0].cents === cents ? 202 : 409).send()
   })
 
   app.get('/orders/:id', async ({ params: { id } }, reply) => {

@@ -45,6 +45,7 @@ t.test('main.mjs accepts an order twice, and charges it once', async (t) => {
   t.equal((await fetch(url)).status, 404)
   for (const suffix of ['%20', '%0A', '%E2%82%AC']) t.equal(await put(250, suffix), 400, suffix)
   t.strictSame([await put(-1), await put(250), await put(250)], [400, 202, 202])
+  t.equal(await put(999), 409, 'a different order with the same id')
   await until('the order is paid', async () => (await (await fetch(url)).text()).includes('"paid"'))
   await cluster.settled({ groups: ['billing'] })
   t.strictSame(charges, [{ order: 'a', cents: 250 }])
