@@ -55,6 +55,8 @@ export interface HttpMatch {
   readonly path?: string | undefined
   /** How many responses it affects at most. */
   readonly times?: number | undefined
+  /** Never set. It lets code read `broker` of every fault except a crash and a rebalance. */
+  readonly broker?: undefined
 }
 
 export type HttpFault = HttpMatch &
