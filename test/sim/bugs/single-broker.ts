@@ -38,7 +38,7 @@ export const singleBrokerBugs: readonly Bug[] = [
   {
     name: 'records are acknowledged before they are synced',
     caughtBy: violations.lostAtRestart,
-    seed: 6,
+    seed: 7,
     plant: getter(LogWriter.prototype, 'durablePosition', function () {
       return this.writtenPosition
     }),
