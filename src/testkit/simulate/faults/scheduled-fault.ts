@@ -55,11 +55,13 @@ export interface HttpMatch {
   readonly path?: string | undefined
   /** How many responses it affects at most. */
   readonly times?: number | undefined
-  /** Never set. It lets code read `broker` of every fault except a crash and a rebalance. */
-  readonly broker?: undefined
 }
 
+/** These are never set. They let code that has excluded the other kinds read any remaining fault as a `RequestMatch`. */
+type NoRequestMatch = { readonly [Name in Exclude<keyof RequestMatch, 'times'>]?: undefined }
+
 export type HttpFault = HttpMatch &
+  NoRequestMatch &
   ({ readonly kind: 'dropHttpResponses' } | { readonly kind: 'delayHttpResponses'; readonly ms: number })
 
 /** Apart from its timing, a fault has the options of the method of `cluster.faults` with its name. */
