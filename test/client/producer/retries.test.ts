@@ -92,8 +92,10 @@ t.test('random faults: every record is stored once and in order', async (t) => {
     return seed / 0x80000000
   }
   const faults = { drop: 0, lost: 0, stalled: 0, refused: 0 }
+  // The number of requests depends on timing, so the first ones get one fault of each kind, with a success after each.
+  const firstDice = [0, 1, 0.1, 1, 0.16, 1, 0.2, 1]
   broker.on(Produce, (request) => {
-    const dice = random()
+    const dice = firstDice.shift() ?? random()
     if (dice < 0.08) {
       faults.drop++
       return hangUp
