@@ -1,7 +1,6 @@
 /** The parts of the manual that are generated from bench/results. */
 import { type BenchmarkName, benchmarks } from './benchmarks.ts'
 import { readResults, seriesOf } from './results.ts'
-import { diagnostics } from './samples.ts'
 import { markdownTable, type Row, rowsOf, worstOf } from './tables.ts'
 import { caveats, caveatsOf, judgedMetrics } from './verdicts.ts'
 
@@ -32,10 +31,6 @@ const tableOf = (benchmark: BenchmarkName, metrics?: RegExp, scenarios?: RegExp)
 function notesOn(rows: readonly Row[]): string[] {
   const marks = new Set(rows.flatMap(({ runs }) => caveatsOf(runs)))
   const notes = [...marks].map((mark) => `*${mark}:* ${caveats[mark]}.`)
-  if (runsOf(rows).some(({ values }) => !(diagnostics.compilerPercent in values)))
-    notes.push(
-      'These results come from turns of about three seconds after a fixed warm-up. Kafka may still have been compiling, which favors lograft.',
-    )
   return notes.length === 0 ? [] : [notes.join('\n')]
 }
 
@@ -71,7 +66,7 @@ const blocksByPage: Readonly<Record<string, Readonly<Record<string, () => string
     failover: () => table(['failover', 'start'], [...saved('failover'), ...saved('start', /./, /one/)]),
     client: () => tableOf('client', /records\/s/),
     brokers: () => tableOf('brokers', /memory|connections/, /overhead/),
-    restart: () => tableOf('restart', /clean|MB/, /partitions/),
+    restart: () => tableOf('restart', /start after|MB/, /partitions/),
   },
   'docs/kafkajs.md': {
     table: () =>
