@@ -26,7 +26,7 @@ const imports =
 const threadPrograms = /["']([\w./-]+(?:-thread|host-broker|start-script)\.js)["']/g
 
 /** The Dockerfile runs these. */
-const imagePrograms = ['docker/entrypoint.js', 'docker/healthcheck.js']
+const imagePrograms = ['docker/entrypoint.js', 'docker/healthcheck.js', 'docker/write-code-cache.js']
 
 const pathsIn = (value: unknown): string[] =>
   typeof value === 'string' ? [value] : Object.values(value as object).flatMap(pathsIn)
