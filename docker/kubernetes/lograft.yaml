@@ -86,7 +86,7 @@ spec:
       containers:
         - name: lograft
           # Replace this with the name under which you have pushed the image of docker/Dockerfile.
-          image: registry.example.com/lograft:0.5.0
+          image: registry.example.com/lograft:0.6.0
           # After the first start, this holds LOGRAFT_LOGRAFT_CLUSTER_ID, so that empty volumes found no new cluster.
           envFrom:
             - configMapRef: { name: lograft-cluster, optional: true }

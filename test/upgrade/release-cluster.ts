@@ -17,12 +17,14 @@ export const builds = {
   level2: executableOf('68264e8'),
   level3: executableOf('82d36b2c'),
   level4: executableOf('d83ce4ba'),
+  level5: executableOf('78c858d2'),
   current: executable,
 }
 /** The releases that can share a cluster with this build. */
 export const peerReleases = [
   { name: '82d36b2c', build: builds.level3, level: 3 },
   { name: 'd83ce4ba', build: builds.level4, level: 4 },
+  { name: '78c858d2', build: builds.level5, level: 5 },
 ]
 export const missingBuilds = (...needed: string[]): string | false =>
   !needed.every(existsSync) && notInstalled('the earlier releases')

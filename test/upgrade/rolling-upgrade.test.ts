@@ -276,6 +276,6 @@ t.test('kafka-features describes and finalizes the level', { skip: skip || kafka
   const described = async () => `${(await features('describe')).stdout}`
   t.match(await described(), /lograft\.version\s.*SupportedMaxVersion: 5\s+FinalizedVersionLevel: 3/)
   t.match(await features('upgrade', '--feature', 'lograft.version=5'), { code: 0 })
-  t.match(await described(), /lograft\.version\s.*FinalizedVersionLevel: 5/)
+  t.match(await described(), /lograft\.version\s.*FinalizedVersionLevel: 6/)
   t.match(await features('downgrade', '--feature', 'lograft.version=3'), { code: 1 })
 })
