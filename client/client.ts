@@ -20,8 +20,9 @@
  *     avro/, protobuf/, json-schema/   the serde of each format, as an entry point of its own
  *     typed/         producers and consumers of topics with declared types
  *
- * Of the broker, the client imports only src/{base,protocol,records,planner}: both sides use the same definition of
- * the protocol, and plan moves of replicas alike.
+ * Of the broker, the client imports only src/{base,protocol,records,formats,planner}: both sides use the same
+ * definitions of the protocol and of schemas, and plan moves of replicas alike. In the other direction, src imports
+ * only the entry points and internal.ts.
  */
 
 import { Admin, type AdminOptions } from './admin/admin.ts'
@@ -149,7 +150,17 @@ export type { DeliveryCallback } from './producer/partition-queue.ts'
 export type { Partitioner } from './producer/partitioner.ts'
 export type { Producer } from './producer/producer.ts'
 export type { ProducerOptions } from './producer/producer-settings.ts'
-export * from './registry/schema-registry.ts'
+export {
+  type CompatibilityResult,
+  type NewSchema,
+  type RegisteredSchema,
+  type RegistryAuth,
+  type SchemaReference,
+  SchemaRegistry,
+  type SchemaRegistryOptions,
+  type SchemaType,
+  type SchemaVersion,
+} from './registry/schema-registry.ts'
 export type { OAuthBearerOptions, PasswordOptions, SaslOptions } from './security/sasl-options.ts'
 export type { BearerToken, TokenProvider } from './security/tokens.ts'
 export {

@@ -6,6 +6,7 @@ import { rmSync, writeFileSync } from 'node:fs'
 import { basename } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { type BuildOptions, build, type Plugin } from 'esbuild'
+import { directImports } from './direct-imports.ts'
 import { licensesOf } from './licenses.ts'
 
 const root = fileURLToPath(new URL('../../', import.meta.url))
@@ -77,6 +78,7 @@ const [webConsole] = await Promise.all([
     ],
     outdir: 'build/bundle',
     chunkNames: 'chunks/[name]-[hash]',
+    plugins: [directImports],
     splitting: true,
     format: 'esm',
   }),
@@ -85,7 +87,7 @@ const [webConsole] = await Promise.all([
     ...forNode,
     entryPoints: ['build/src/tools/cli/program.js'],
     outfile: 'build/bundle/chunks/start-script.js',
-    plugins: [onlyStart],
+    plugins: [onlyStart, directImports],
     format: 'cjs',
     // Node 20 has no stable import() for a script of node:vm.
     supported: { 'dynamic-import': false },

@@ -23,6 +23,8 @@ const mayImport: { readonly [directory: string]: readonly string[] } = {
   'src/records': ['src/base'],
   'src/raft': ['src/base'],
   'src/planner': ['src/base'],
+  // Avro, Protobuf and JSON Schema, for the registry and the client's serdes.
+  'src/formats': ['src/base'],
   'src/log': ['src/base', 'src/io', 'src/config', 'src/records'],
   // The second tier of a log: object stores, the format of objects, upload and read.
   'src/remote': ['src/base', 'src/io', 'src/config', 'src/protocol', 'src/records', 'src/log', 'src/replica'],
@@ -139,7 +141,14 @@ const mayImport: { readonly [directory: string]: readonly string[] } = {
     'client',
     'src/remote/remote-metrics.ts',
   ],
-  'src/services/registry': ['src/base', 'src/protocol', 'src/io', 'src/services/gateway', 'client'],
+  'src/services/registry': [
+    'src/base',
+    'src/formats',
+    'src/protocol',
+    'src/io',
+    'src/services/gateway',
+    'client',
+  ],
   // Records in JSON, for HTTP, the command line and the test kit.
   'src/services/notation': ['src/base', 'src/services/registry', 'client'],
   // The browser application uses only the HTTP API and the parsers of units and times. Its types come from the
@@ -180,7 +189,14 @@ const mayImport: { readonly [directory: string]: readonly string[] } = {
   'src/testkit/simulate': ['src/base', 'src/io', 'src/testkit/world', 'src/testkit/embedded', 'client'],
   'src/main.ts': ['src'],
   // One notation drives both ends.
-  client: ['src/base', 'src/io/worker-thread.ts', 'src/protocol', 'src/records', 'src/planner'],
+  client: [
+    'src/base',
+    'src/io/worker-thread.ts',
+    'src/protocol',
+    'src/records',
+    'src/planner',
+    'src/formats',
+  ],
 }
 
 /** No clock, no timer, no chance, no I/O, no promise: what these directories do depends on their arguments alone. */
@@ -274,7 +290,9 @@ function directoryOf(path: string): string {
 function readSource(path: string): Source {
   const text = readFileSync(join(root, path), 'utf8')
   const uncommented = text.replace(/\/\*[\s\S]*?\*\//g, '').replace(/(^|[^:'])\/\/.*$/gm, '$1')
-  const imports = [...uncommented.matchAll(/(?:\sfrom|import\()\s*'([^']+)'/g)].map((match) => match[1] ?? '')
+  const imports = [...uncommented.matchAll(/(?:\sfrom|\bimport\(?)\s*'([^']+)'/g)].map(
+    (match) => match[1] ?? '',
+  )
   const code = uncommented.replace(/'(?:\\.|[^'\\\n])*'/g, "''")
   return { path, directory: directoryOf(path), text, code, imports }
 }
@@ -309,6 +327,38 @@ t.test('a directory imports only from itself and from the ranks below it', async
     }
   }
   t.strictSame(wrong, [])
+})
+
+t.test('src imports only the public entry points of the client, and its internal module', async (t) => {
+  const boundary = [
+    'client/client.ts',
+    'client/avro/avro.ts',
+    'client/protobuf/protobuf.ts',
+    'client/json-schema/json-schema.ts',
+    'client/internal.ts',
+  ]
+  const wrong = sources
+    .filter(({ directory }) => directory !== 'client')
+    .flatMap((source) =>
+      source.imports
+        .map((specifier) => targetOf(source, specifier) ?? '')
+        .filter((target) => target.startsWith('client/') && !boundary.includes(target))
+        .map((target) => `${source.path} imports ${target}`),
+    )
+  t.strictSame(wrong, [])
+})
+
+t.test("the client's internal module exports only what src uses", async (t) => {
+  const namesIn = (code: string, lists: RegExp): string[] =>
+    [...code.matchAll(lists)].flatMap(([, list = '']) => list.match(/\w+/g) ?? [])
+  const used = new Set(
+    sources.flatMap(({ text }) => namesIn(text, /\{([^{}]*)\} from '[./]*client\/internal\.ts'/g)),
+  )
+  const exported = namesIn(readSource('client/internal.ts').code, /\{([^{}]*)\}/g)
+  t.strictSame(
+    exported.filter((name) => !used.has(name)),
+    [],
+  )
 })
 
 /** The import cycles among `files`, type imports included, between the units that `unitOf` groups them into. */
@@ -374,6 +424,7 @@ t.test('HTTP and the registry reach a partition only through the handlers', asyn
   const harmless = [
     ...entrances,
     'src/services/notation',
+    'src/formats',
     'src/planner',
     'client',
     'src/base',

@@ -6,6 +6,12 @@
  * times.
  */
 import { messageOf } from '../../src/base/errors.ts'
+import { type AvroType, type NamedType, parseType } from '../../src/formats/avro/avro-model.ts'
+import { javaScriptNotation, type Notation } from '../../src/formats/avro/avro-notation.ts'
+import { avroReader } from '../../src/formats/avro/avro-reader.ts'
+import type { AvroInput, AvroValue, LogicalTypes, Longs } from '../../src/formats/avro/avro-types.ts'
+import { validateType } from '../../src/formats/avro/avro-validation.ts'
+import { avroWriter } from '../../src/formats/avro/avro-writer.ts'
 import { InvalidArgument } from '../base/errors.ts'
 import type { SerdeWithInput } from '../base/serdes.ts'
 import {
@@ -18,14 +24,8 @@ import {
 } from '../registry/registry-serde.ts'
 import type { SchemaRegistry } from '../registry/schema-registry.ts'
 import { headerBytes } from '../registry/wire-format.ts'
-import { type AvroType, type NamedType, parseType } from './avro-model.ts'
-import { javaScriptNotation, type Notation } from './avro-notation.ts'
-import { avroReader } from './avro-reader.ts'
-import type { AvroInput, AvroValue, LogicalTypes, Longs } from './avro-types.ts'
-import { validateType } from './avro-validation.ts'
-import { avroWriter } from './avro-writer.ts'
 
-export type { AvroInput, AvroValue, LogicalTypes, Longs } from './avro-types.ts'
+export type { AvroInput, AvroValue, LogicalTypes, Longs } from '../../src/formats/avro/avro-types.ts'
 
 /** A registered schema whose types the serde's schema uses by name. */
 export type AvroReference = ReferencedSchema<unknown>

@@ -2,6 +2,7 @@
  * A serde for JSON values with a schema registry. Values are validated when they are written and when they are read.
  */
 import { messageOf } from '../../src/base/errors.ts'
+import { createValidator, describeViolation } from '../../src/formats/json-dialects.ts'
 import { InvalidArgument, SerdeFailed } from '../base/errors.ts'
 import { json, type Serde } from '../base/serdes.ts'
 import { isStandardSchema, type StandardSchema } from '../base/standard-schema.ts'
@@ -15,7 +16,6 @@ import {
   schemaTextOf,
 } from '../registry/registry-serde.ts'
 import type { SchemaRegistry } from '../registry/schema-registry.ts'
-import { createValidator, describeViolation } from './json-dialects.ts'
 
 /** A JSON Schema, or its text. */
 export type JsonSchemaSource = object | boolean | string

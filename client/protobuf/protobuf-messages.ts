@@ -3,10 +3,10 @@
  * input into zeros, and its `toObject` would round integers of 64 bits.
  */
 import protobuf from 'protobufjs'
+import { isFloat } from '../../src/formats/is-float.ts'
+import { entryTypeOf } from '../../src/formats/protobuf/protobuf-root.ts'
+import { setProperty } from '../../src/formats/set-property.ts'
 import { describeValue } from '../base/describe-value.ts'
-import { isFloat } from '../base/is-float.ts'
-import { setProperty } from '../base/set-property.ts'
-import { entryTypeOf } from './protobuf-root.ts'
 
 export type ProtobufLongs = 'auto' | 'bigint'
 

@@ -6,6 +6,18 @@
  */
 import protobufjs from 'protobufjs'
 import { messageOf } from '../../src/base/errors.ts'
+import type { ProtobufFile } from '../../src/formats/protobuf/protobuf-builtins.ts'
+import { decodeMessage } from '../../src/formats/protobuf/protobuf-decoder.ts'
+import {
+  firstMessage,
+  indexesOf,
+  type MessageOrder,
+  messageOrder,
+  readPayload,
+  writeIndexes,
+} from '../../src/formats/protobuf/protobuf-order.ts'
+import { rootOf } from '../../src/formats/protobuf/protobuf-root.ts'
+import { StatementTree } from '../../src/formats/protobuf/protobuf-statements.ts'
 import { InvalidArgument, SerdeFailed } from '../base/errors.ts'
 import type { Serde } from '../base/serdes.ts'
 import {
@@ -18,19 +30,7 @@ import {
   schemaTextOf,
 } from '../registry/registry-serde.ts'
 import type { SchemaRegistry } from '../registry/schema-registry.ts'
-import type { ProtobufFile } from './protobuf-builtins.ts'
-import { decodeMessage } from './protobuf-decoder.ts'
 import { messageOfValue, type ProtobufLongs, valueOfMessage } from './protobuf-messages.ts'
-import {
-  firstMessage,
-  indexesOf,
-  type MessageOrder,
-  messageOrder,
-  readPayload,
-  writeIndexes,
-} from './protobuf-order.ts'
-import { rootOf } from './protobuf-root.ts'
-import { StatementTree } from './protobuf-statements.ts'
 
 /** Generated code for one message, such as that of protobuf-es or ts-proto. */
 export interface ProtobufCodec<T> {
@@ -100,10 +100,15 @@ function formatOf(schema: string, options: ProtobufOptions, longs: ProtobufLongs
     readerOf(text) {
       const writer = parseFile(text)
       return (payload) =>
-        readPayload(writer.order, payload, (names, bytes) => {
-          if (names.some((written) => fullName(writer, written) === expected)) return codec.decode(bytes)
-          throw new SerdeFailed(`it is a ${fullName(writer, names[0])}, not a ${expected}`)
-        })
+        readPayload(
+          writer.order,
+          payload,
+          (names, bytes) => {
+            if (names.some((written) => fullName(writer, written) === expected)) return codec.decode(bytes)
+            throw new SerdeFailed(`it is a ${fullName(writer, names[0])}, not a ${expected}`)
+          },
+          (error) => error instanceof SerdeFailed,
+        )
     },
   }
 }

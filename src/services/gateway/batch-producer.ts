@@ -3,11 +3,14 @@
  * fail each other, and it reports the outcome of every batch. Each call in progress has a producer id of its own,
  * which makes its retries idempotent.
  */
-import { CancellationScope } from '../../../client/base/cancellation-scope.ts'
-import { ClientClosed, KafkaError, refused } from '../../../client/base/errors.ts'
-import type { ClientSettings } from '../../../client/base/settings.ts'
-import type { Connection } from '../../../client/connection/connection.ts'
-import { isSequenceGap } from '../../../client/producer/produce-request.ts'
+import { ClientClosed, KafkaError } from '../../../client/client.ts'
+import {
+  CancellationScope,
+  type ClientSettings,
+  type Connection,
+  isSequenceGap,
+  refused,
+} from '../../../client/internal.ts'
 import { putInt64 } from '../../base/big-endian.ts'
 import { InitProducerId } from '../../protocol/apis/init-producer-id.ts'
 import { Produce } from '../../protocol/apis/produce.ts'

@@ -1,10 +1,12 @@
 /** Sends ConditionalProduce to the leader of a partition. It retries only when nothing can have been appended. */
-import { CancellationScope } from '../../../client/base/cancellation-scope.ts'
-import { ClientClosed, KafkaError } from '../../../client/base/errors.ts'
-import { type ProducerRecord, type RecordMetadata, toRecordContent } from '../../../client/base/record.ts'
-import type { ClientSettings } from '../../../client/base/settings.ts'
-import { BrokerPool } from '../../../client/connection/broker-pool.ts'
-import type { Connection } from '../../../client/connection/connection.ts'
+import { ClientClosed, KafkaError, type ProducerRecord, type RecordMetadata } from '../../../client/client.ts'
+import {
+  BrokerPool,
+  CancellationScope,
+  type ClientSettings,
+  type Connection,
+  toRecordContent,
+} from '../../../client/internal.ts'
 import { type ErrorName, errorName, isRetriable } from '../../base/error-codes.ts'
 import { zeroUuid } from '../../base/uuid.ts'
 import { ConditionalProduce } from '../../protocol/apis/conditional-produce.ts'

@@ -1,10 +1,12 @@
 /** A Kafka client whose connections go through the gateway, for one origin. It can also append conditionally. */
-import { formatAddress } from '../../../client/base/address.ts'
-import type { CancellationScope } from '../../../client/base/cancellation-scope.ts'
-import { ConnectFailed } from '../../../client/base/errors.ts'
-import { type ClientSettings, type Logger, settingsOf } from '../../../client/base/settings.ts'
-import type { Stream, Transport } from '../../../client/base/transport.ts'
-import { Client } from '../../../client/client.ts'
+import { Client, ConnectFailed, type Logger, type Transport } from '../../../client/client.ts'
+import {
+  type CancellationScope,
+  type ClientSettings,
+  formatAddress,
+  type Stream,
+  settingsOf,
+} from '../../../client/internal.ts'
 import { Faulted, messageOf } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'
 import type { RequestOrigin } from '../../base/request-origin.ts'

@@ -4,8 +4,8 @@
  * clients and may be unreachable from here, so they only identify a broker.
  */
 
-import { formatAddress } from '../../../client/base/address.ts'
-import { nodeTransport, type Transport } from '../../../client/base/transport.ts'
+import type { Transport } from '../../../client/client.ts'
+import { formatAddress, nodeTransport } from '../../../client/internal.ts'
 import { Faulted } from '../../base/errors.ts'
 import type { RequestOrigin } from '../../base/request-origin.ts'
 import { pipe } from '../../io/pipe.ts'

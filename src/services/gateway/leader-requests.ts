@@ -1,10 +1,13 @@
 /** Sends requests for the partitions of one topic to their leaders, and follows them through elections. */
 
-import type { CancellationScope } from '../../../client/base/cancellation-scope.ts'
-import { KafkaError, refused } from '../../../client/base/errors.ts'
-import type { ClientSettings } from '../../../client/base/settings.ts'
-import { BrokerPool } from '../../../client/connection/broker-pool.ts'
-import type { Connection } from '../../../client/connection/connection.ts'
+import { KafkaError } from '../../../client/client.ts'
+import {
+  BrokerPool,
+  type CancellationScope,
+  type ClientSettings,
+  type Connection,
+  refused,
+} from '../../../client/internal.ts'
 import { errorName } from '../../base/error-codes.ts'
 import { addTo } from '../../base/maps.ts'
 import { zeroUuid } from '../../base/uuid.ts'

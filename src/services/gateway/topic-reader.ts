@@ -2,10 +2,14 @@
  * Reads offsets and undecoded batches of one topic. Unlike a Consumer it keeps no position, fetches nothing ahead
  * and leaves decompression to its user. It has its own connections, because a fetch may wait.
  */
-import type { CancellationScope } from '../../../client/base/cancellation-scope.ts'
-import { KafkaError, readError, refused } from '../../../client/base/errors.ts'
-import type { Connection } from '../../../client/connection/connection.ts'
-import type { AbortedTransaction } from '../../../client/consumer/aborted-transactions.ts'
+import { KafkaError } from '../../../client/client.ts'
+import {
+  type AbortedTransaction,
+  type CancellationScope,
+  type Connection,
+  readError,
+  refused,
+} from '../../../client/internal.ts'
 import { errorName } from '../../base/error-codes.ts'
 import { Fetch } from '../../protocol/apis/fetch.ts'
 import { ListOffsets } from '../../protocol/apis/list-offsets.ts'

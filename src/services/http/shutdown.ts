@@ -1,7 +1,7 @@
 /** Gives every request that is open at a shutdown a response, instead of a closed connection. */
 import type { FastifyInstance, FastifyReply } from 'fastify'
-import { CancellationScope } from '../../../client/base/cancellation-scope.ts'
 import { KafkaError } from '../../../client/client.ts'
+import { CancellationScope } from '../../../client/internal.ts'
 import type { Clock } from '../../io/world.ts'
 
 export class HttpShutdown {

@@ -3,13 +3,13 @@
  * finds schemas in its own way, between `parseJsonRecord` and `serializeContent`.
  */
 
-import type { DelayOptions } from '../../../client/base/delay.ts'
 import {
+  type DelayOptions,
   type Framing,
   framingOf,
   type HeaderBytes,
   schemaHeaderOf,
-} from '../../../client/registry/wire-format.ts'
+} from '../../../client/internal.ts'
 import { parseInstant, parseTime } from '../../base/times.ts'
 import { parseAmount } from '../../base/units.ts'
 import { describeJson, isText } from '../registry/json-scalars.ts'

@@ -2,8 +2,9 @@
  * Numbers, bytes and times in the JSON of Avro and Protobuf values. The input is the result of `parseMarked`, and
  * undefined means that it is invalid.
  */
-import { describe } from '../../../client/avro/avro-notation.ts'
+
 import { parseInstant } from '../../base/times.ts'
+import { describe } from '../../formats/avro/avro-notation.ts'
 import { type Json, markedNumber, numberLiteral, parseMarked } from './json-text.ts'
 
 /** Whether the JSON had a string here. A marked number is held as a string, too. */

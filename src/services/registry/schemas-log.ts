@@ -1,6 +1,6 @@
 /** Reads and appends the records of `_schemas` at its leader. */
-import { CancellationScope } from '../../../client/base/cancellation-scope.ts'
 import { KafkaError } from '../../../client/client.ts'
+import { CancellationScope } from '../../../client/internal.ts'
 import type { BrokerEvent } from '../../base/event.ts'
 import { brokerPrincipal } from '../../base/request-origin.ts'
 import { schemasTopicName as topic } from '../../protocol/schemas-topic.ts'

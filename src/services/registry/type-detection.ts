@@ -1,5 +1,5 @@
 /** Tells the type of a schema that a user has supplied without naming it. */
-import type { SchemaType } from '../../../client/registry/schema-registry.ts'
+import type { SchemaType } from '../../../client/client.ts'
 
 export const schemaTypeNames: readonly SchemaType[] = ['AVRO', 'PROTOBUF', 'JSON']
 

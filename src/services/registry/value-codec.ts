@@ -2,7 +2,7 @@
  * Converts keys and values that have the id of a registered schema to JSON text and back. Everything here depends on
  * its arguments alone, so it can run in a worker thread.
  */
-import { headerBytes, schemaIdOf, writeHeader } from '../../../client/registry/wire-format.ts'
+import { headerBytes, schemaIdOf, writeHeader } from '../../../client/internal.ts'
 import { messageOf } from '../../base/errors.ts'
 import { invalidSchema } from './errors.ts'
 import { normalizeJson } from './json-text.ts'

@@ -2,7 +2,7 @@
  * Checks the arguments of the kit. Plain JavaScript has no compiler to do so, and an ignored option spoils a test
  * silently.
  */
-import { describeValue } from '../../../client/base/describe-value.ts'
+import { describeValue } from '../../../client/internal.ts'
 import { mostSimilar } from '../../config/settings.ts'
 
 /** What other libraries call some options, in lower case. */

@@ -1,4 +1,4 @@
-import { describeValue } from '../../../client/base/describe-value.ts'
+import { describeValue } from '../../../client/internal.ts'
 import { parseDuration } from '../../base/units.ts'
 
 /** Milliseconds, or numbers with the units ms, s, m, h, d and w: '8d', '1h 30m'. */

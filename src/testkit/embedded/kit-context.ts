@@ -1,4 +1,4 @@
-import type { KitCluster } from '../../../client/base/kit-clusters.ts'
+import type { KitCluster } from '../../../client/internal.ts'
 import type { AdvancingClock } from './advancing-clock.ts'
 import type { ClusterView } from './cluster-view.ts'
 import type { ForcedRebalances } from './faults/forced-rebalances.ts'

@@ -1,5 +1,5 @@
 /** What a cluster runs on: this machine, or a simulation in which a seed determines everything. */
-import { type KitCluster, publishKitCluster } from '../../../client/base/kit-clusters.ts'
+import { type KitCluster, publishKitCluster } from '../../../client/internal.ts'
 import { BufferPool } from '../../base/buffer-pool.ts'
 import { ForwardingDisk } from '../../io/forwarding-disk.ts'
 import { NodeNet } from '../../io/node-net.ts'

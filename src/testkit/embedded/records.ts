@@ -1,5 +1,5 @@
 /** Reads what a topic holds, straight from the logs of its leaders. */
-import { AbortedTransactions } from '../../../client/consumer/aborted-transactions.ts'
+import { AbortedTransactions } from '../../../client/internal.ts'
 import { releaseAll } from '../../base/buffer-pool.ts'
 import { hasMachine } from '../../broker/partitions/internal-topics.ts'
 import type { IsolationLevel, Partition } from '../../broker/partitions/partition.ts'

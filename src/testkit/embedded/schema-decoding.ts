@@ -1,5 +1,5 @@
 /** Decodes keys and values for `cluster.records` with the schemas of the cluster's registry. */
-import { type Framing, framingOf } from '../../../client/registry/wire-format.ts'
+import { type Framing, framingOf } from '../../../client/internal.ts'
 import { messageOf } from '../../base/errors.ts'
 import { parseWithBigints } from '../../services/registry/json-text.ts'
 import { sourceOf } from '../../services/registry/references.ts'

@@ -1,7 +1,7 @@
 /** Runs a scenario once: the cluster, the faults, the application's processes, and the clock that drives them. */
 
 import { AsyncResource } from 'node:async_hooks'
-import { parseBootstrap } from '../../../client/base/address.ts'
+import { parseBootstrap } from '../../../client/internal.ts'
 import { messageOf } from '../../base/errors.ts'
 import { lazyModule, loadLazyModules } from '../../io/lazy-module.ts'
 import { NodeClock } from '../../io/node-clock.ts'

@@ -1,6 +1,5 @@
-import { formatAddress } from '../../../client/base/address.ts'
-import { ConnectFailed } from '../../../client/base/errors.ts'
-import type { Transport } from '../../../client/base/transport.ts'
+import { ConnectFailed, type Transport } from '../../../client/client.ts'
+import { formatAddress } from '../../../client/internal.ts'
 import { messageOf } from '../../base/errors.ts'
 import type { Clock, Net, Random } from '../../io/world.ts'
 

@@ -1,4 +1,5 @@
-import { asKafkaError, type KafkaError, throwErrors } from '../../../client/base/errors.ts'
+import type { KafkaError } from '../../../client/client.ts'
+import { asKafkaError, throwErrors } from '../../../client/internal.ts'
 import { print, printJson } from './terminal.ts'
 import type { ClientFlags } from './with-client.ts'
 

@@ -2,9 +2,8 @@
  * The partitions whose uploads to the object store fail, for `cluster status`. They are a warning and no problem: their
  * records are safe on the replicas, and a rolling restart may be what corrects the store's settings.
  */
-import type { Admin } from '../../../client/admin/admin.ts'
-import { KafkaError } from '../../../client/base/errors.ts'
-import { partitionName, type TopicPartition } from '../../../client/base/partition.ts'
+import { type Admin, KafkaError, type TopicPartition } from '../../../client/client.ts'
+import { partitionName } from '../../../client/internal.ts'
 import { groupBy } from '../../base/maps.ts'
 import { count, duration } from './format.ts'
 import { print } from './terminal.ts'

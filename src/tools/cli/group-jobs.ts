@@ -1,7 +1,5 @@
 /** The counts of jobs that `group describe` shows. */
-import type { Admin } from '../../../client/admin/admin.ts'
-import type { GroupDescription } from '../../../client/admin/group-descriptions.ts'
-import { KafkaError } from '../../../client/base/errors.ts'
+import { type Admin, type GroupDescription, KafkaError } from '../../../client/client.ts'
 import {
   type JobCounts,
   type JobState,

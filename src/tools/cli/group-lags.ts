@@ -1,8 +1,6 @@
 /** The total lags that `group list` shows. */
 
-import type { Admin } from '../../../client/admin/admin.ts'
-import type { GroupListing } from '../../../client/admin/group-descriptions.ts'
-import type { Client } from '../../../client/client.ts'
+import type { Admin, Client, GroupListing } from '../../../client/client.ts'
 import { messageOf } from '../../base/errors.ts'
 import { count } from './format.ts'
 import { printWarning } from './terminal.ts'

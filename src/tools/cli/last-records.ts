@@ -1,7 +1,6 @@
 /** Finds where the last records of partitions begin, for `consume --from -N`. */
-import type { Isolation } from '../../../client/base/offsets.ts'
-import type { TopicPartition } from '../../../client/base/partition.ts'
-import type { Client } from '../../../client/client.ts'
+import type { Client, TopicPartition } from '../../../client/client.ts'
+import type { Isolation } from '../../../client/internal.ts'
 
 interface Search {
   readonly last: number

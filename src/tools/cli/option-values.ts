@@ -3,9 +3,8 @@
  */
 
 import { type Command, InvalidArgumentError } from 'commander'
-import type { HistoryChoice } from '../../../client/admin/history-choice.ts'
-import { parseBootstrap } from '../../../client/base/address.ts'
-import type { Position } from '../../../client/base/offsets.ts'
+import type { HistoryChoice, Position } from '../../../client/client.ts'
+import { parseBootstrap } from '../../../client/internal.ts'
 import { parseChoice } from '../../base/choices.ts'
 import { messageOf, Refused } from '../../base/errors.ts'
 import { isCalendarDay, parseTime, parseTimeOrAge } from '../../base/times.ts'

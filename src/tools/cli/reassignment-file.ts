@@ -4,8 +4,8 @@
  */
 
 import { readFile } from 'node:fs/promises'
-import type { Reassignment } from '../../../client/admin/admin-reassignments.ts'
-import { partitionName } from '../../../client/base/partition.ts'
+import type { Reassignment } from '../../../client/client.ts'
+import { partitionName } from '../../../client/internal.ts'
 import { messageOf } from '../../base/errors.ts'
 import { decodeText } from '../../io/text-encoding.ts'
 import { UsageError } from './errors.ts'

@@ -1,11 +1,20 @@
 /** Tells an operator what holds reassignments back. */
-import type { Admin } from '../../../client/admin/admin.ts'
-import { type FeatureDescription, findFeatureLevel } from '../../../client/admin/admin-features.ts'
-import type { OngoingReassignment } from '../../../client/admin/admin-reassignments.ts'
-import { partitionNames } from '../../../client/admin/polling.ts'
-import { Aborted, KafkaError } from '../../../client/base/errors.ts'
-import { partitionName, type TopicPartition } from '../../../client/base/partition.ts'
-import { type BrokerMetadata, partitionsOf, type TopicMetadata } from '../../../client/connection/metadata.ts'
+import {
+  Aborted,
+  type Admin,
+  type FeatureDescription,
+  KafkaError,
+  type OngoingReassignment,
+  type TopicMetadata,
+  type TopicPartition,
+} from '../../../client/client.ts'
+import {
+  type BrokerMetadata,
+  findFeatureLevel,
+  partitionName,
+  partitionNames,
+  partitionsOf,
+} from '../../../client/internal.ts'
 import { groupBy } from '../../base/maps.ts'
 import { CommandError } from './errors.ts'
 import { brokerNames } from './format.ts'

@@ -1,7 +1,7 @@
 /** Decodes the keys and values of `consume` that name a registered schema. */
 
-import type { ConsumerRecord } from '../../../client/base/record.ts'
-import { framingOf } from '../../../client/registry/wire-format.ts'
+import type { ConsumerRecord } from '../../../client/client.ts'
+import { framingOf } from '../../../client/internal.ts'
 import type { Part } from '../../services/notation/members.ts'
 import { normalizeJson } from '../../services/registry/json-text.ts'
 import { InvalidValue, type ValueCodec } from '../../services/registry/value-codec.ts'

@@ -1,6 +1,6 @@
 /** Converts the input of `produce` where it is JSON: whole records, or keys and values with a schema. */
 import { isUtf8 } from 'node:buffer'
-import type { ProducerRecord } from '../../../client/base/record.ts'
+import type { ProducerRecord } from '../../../client/client.ts'
 import { InvalidRecord, type Part } from '../../services/notation/members.ts'
 import {
   type DecodedContent,

@@ -1,5 +1,5 @@
 /** The output formats of `consume`: JSON, and text with the %-placeholders of kcat. */
-import type { ConsumerRecord } from '../../../client/base/record.ts'
+import type { ConsumerRecord } from '../../../client/client.ts'
 import type { Part } from '../../services/notation/members.ts'
 import { UsageError } from './errors.ts'
 import { decodeEscapes } from './escapes.ts'

@@ -1,7 +1,6 @@
 /** Fetches schemas from a registry for `produce` and `consume`, and converts keys and values with them. */
 
-import { RegistryFailed } from '../../../client/base/errors.ts'
-import { type RegisteredSchema, SchemaRegistry } from '../../../client/registry/schema-registry.ts'
+import { type RegisteredSchema, RegistryFailed, SchemaRegistry } from '../../../client/client.ts'
 import { Refused } from '../../base/errors.ts'
 import { encryptionRuleOf, parseRuleSet } from '../../services/registry/contract.ts'
 import { RegistryError } from '../../services/registry/errors.ts'

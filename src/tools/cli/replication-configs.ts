@@ -1,8 +1,7 @@
 /**
  * Reads `min.insync.replicas`, the throttles and the tiering of topics, with which commands explain a partition's state.
  */
-import type { Admin } from '../../../client/admin/admin.ts'
-import { KafkaError } from '../../../client/base/errors.ts'
+import { type Admin, KafkaError } from '../../../client/client.ts'
 import { print } from './terminal.ts'
 
 export interface ReplicationConfigs {

@@ -1,7 +1,6 @@
 /** Asks the brokers that the metadata names as leaders whether they lead. The metadata only repeats what they once said. */
-import { KafkaError } from '../../../client/base/errors.ts'
-import { groupByTopic, partitionName, type TopicPartition } from '../../../client/base/partition.ts'
-import type { Cluster } from '../../../client/connection/cluster.ts'
+import { KafkaError, type TopicPartition } from '../../../client/client.ts'
+import { type Cluster, groupByTopic, partitionName } from '../../../client/internal.ts'
 import { groupBy } from '../../base/maps.ts'
 import { ListOffsets } from '../../protocol/apis/list-offsets.ts'
 

@@ -1,14 +1,16 @@
 /** Runs a command with a client, closes the client, and converts its errors to messages for the terminal. */
 
 import {
+  AuthenticationFailed,
+  Client,
+  type ClientOptions,
   ConnectFailed,
   InvalidArgument,
   KafkaError,
   NotKafka,
   RegistryFailed,
-} from '../../../client/base/errors.ts'
-import { AuthenticationFailed, TlsFailed } from '../../../client/base/security-errors.ts'
-import { Client, type ClientOptions } from '../../../client/client.ts'
+  TlsFailed,
+} from '../../../client/client.ts'
 import { messageOf } from '../../base/errors.ts'
 import type { CommandConfig } from './command-config/command-config.ts'
 import type { RegistrySettings } from './command-config/registry-options.ts'

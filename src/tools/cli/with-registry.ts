@@ -1,5 +1,5 @@
 /** Runs a command with a client of the chosen schema registry. */
-import type { SchemaRegistry } from '../../../client/registry/schema-registry.ts'
+import type { SchemaRegistry } from '../../../client/client.ts'
 import { refuseAmbiguous } from './contexts/ambiguity.ts'
 import { type ClusterChoice, chooseCluster, defaultRegistry } from './contexts/cluster-choice.ts'
 import { registryTargets } from './contexts/target-kinds.ts'

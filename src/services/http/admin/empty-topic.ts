@@ -1,7 +1,7 @@
 /** Deletes the records of a topic, and keeps its partitions, configs and offsets. */
 
-import { CancellationScope } from '../../../../client/base/cancellation-scope.ts'
 import type { TopicMetadata } from '../../../../client/client.ts'
+import { CancellationScope } from '../../../../client/internal.ts'
 import type { Clock } from '../../../io/world.ts'
 import { schemasTopicName } from '../../../protocol/schemas-topic.ts'
 import type { GatewayClient } from '../../gateway/gateway-client.ts'

@@ -1,7 +1,7 @@
 /** The routes that read records: as a list, as a page with cursors, or one by its offset. */
 import { Readable } from 'node:stream'
 import type { FastifyInstance, FastifyReply } from 'fastify'
-import type { CancellationScope } from '../../../../client/base/cancellation-scope.ts'
+import type { CancellationScope } from '../../../../client/internal.ts'
 import { nextTurn } from '../../../io/waiting.ts'
 import { needsTopic } from '../access/route-access.ts'
 import type { HttpContext } from '../context.ts'

@@ -1,8 +1,7 @@
 /** What all routes that read records do first: open the topic, and find the positions that the query names. */
 import type { FastifyReply, FastifyRequest } from 'fastify'
-import { CancellationScope } from '../../../../client/base/cancellation-scope.ts'
 import { KafkaError } from '../../../../client/client.ts'
-import { readMarks } from '../../../../client/handlers/dead-letter-marks.ts'
+import { CancellationScope, readMarks } from '../../../../client/internal.ts'
 import { callerOf } from '../access/caller.ts'
 import type { HttpContext } from '../context.ts'
 import type { ReadQuery, RecordQuery } from '../operations/records.ts'

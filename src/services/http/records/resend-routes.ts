@@ -2,11 +2,12 @@
 import type { FastifyInstance, FastifyReply } from 'fastify'
 import { KafkaError } from '../../../../client/client.ts'
 import {
+  addMarks,
   missing,
   type Original,
   type RecordAddress,
-} from '../../../../client/handlers/dead-letter-content.ts'
-import { addMarks, readMarks } from '../../../../client/handlers/dead-letter-marks.ts'
+  readMarks,
+} from '../../../../client/internal.ts'
 import { onGroup, onTopic } from '../../../protocol/acl.ts'
 import { replayGroupOf } from '../../../protocol/replay-marks.ts'
 import type { TopicDirectory } from '../../gateway/gateway.ts'

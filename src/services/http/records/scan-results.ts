@@ -1,5 +1,5 @@
 /** What the event loop and the worker thread exchange to turn batches into JSON. */
-import type { AbortedTransaction } from '../../../../client/consumer/aborted-transactions.ts'
+import type { AbortedTransaction } from '../../../../client/internal.ts'
 import type { MarkedRange } from '../../../protocol/replay-marks.ts'
 import type { SchemaSource } from '../../registry/value-codec.ts'
 import type { ReadEncoding, SearchScope } from '../operations/records.ts'

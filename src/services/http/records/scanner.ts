@@ -1,6 +1,5 @@
 /** Scans batches on the worker thread, with the schemas that the caller may use. */
-import type { CancellationScope } from '../../../../client/base/cancellation-scope.ts'
-import type { TopicMarks } from '../../../../client/handlers/dead-letter-marks.ts'
+import type { CancellationScope, TopicMarks } from '../../../../client/internal.ts'
 import type { Workers } from '../../../io/workers.ts'
 import type { CallerSchemas } from './caller-schemas.ts'
 import type { Order } from './positions.ts'

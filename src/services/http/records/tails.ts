@@ -1,7 +1,7 @@
 /** Serves live tails as server-sent events. The id of every event is a cursor, so `Last-Event-ID` resumes exactly. */
 import type { ServerResponse } from 'node:http'
 import type { FastifyReply } from 'fastify'
-import type { CancellationScope } from '../../../../client/base/cancellation-scope.ts'
+import type { CancellationScope } from '../../../../client/internal.ts'
 import { messageOf } from '../../../base/errors.ts'
 import { nextTurn } from '../../../io/waiting.ts'
 import { onTopic } from '../../../protocol/acl.ts'

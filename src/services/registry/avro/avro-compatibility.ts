@@ -9,7 +9,7 @@ import {
   type NamedType,
   type RecordType,
   simpleName,
-} from '../../../../client/avro/avro-model.ts'
+} from '../../../formats/avro/avro-model.ts'
 import { parseMarked } from '../json-text.ts'
 import type { SchemaType } from '../schema-type.ts'
 import { avroMeaning, resolvedAvro } from './avro-meaning.ts'

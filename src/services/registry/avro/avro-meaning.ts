@@ -9,7 +9,7 @@ import {
   namespaceOf,
   parseType,
   primitives,
-} from '../../../../client/avro/avro-model.ts'
+} from '../../../formats/avro/avro-model.ts'
 import { type Json, type JsonObject, parseMarked, sortedJson, stringifyWithBigints } from '../json-text.ts'
 import type { AvroSchema } from './avro-schema.ts'
 import { avroText } from './avro-text.ts'

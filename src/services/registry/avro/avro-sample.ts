@@ -1,7 +1,7 @@
 /** A value of an Avro schema, as a start for editing. */
-import { logicalTypeOf } from '../../../../client/avro/avro-logical.ts'
-import type { AvroType, ScalarType, UnionType } from '../../../../client/avro/avro-model.ts'
-import { type Notation, wrappers } from '../../../../client/avro/avro-notation.ts'
+import { logicalTypeOf } from '../../../formats/avro/avro-logical.ts'
+import type { AvroType, ScalarType, UnionType } from '../../../formats/avro/avro-model.ts'
+import { type Notation, wrappers } from '../../../formats/avro/avro-notation.ts'
 import { SampleBudget, sampleUuid } from '../sample-budget.ts'
 
 /** Optional fields have a value and collections an item, to show their shape, unless a record would contain itself. */

@@ -1,7 +1,8 @@
 /** Avro schemas in one canonical form, so that two texts of the same schema are recognized. */
-import { type AvroType, type NamedType, parseType } from '../../../../client/avro/avro-model.ts'
-import { validateType } from '../../../../client/avro/avro-validation.ts'
+
 import { messageOf } from '../../../base/errors.ts'
+import { type AvroType, type NamedType, parseType } from '../../../formats/avro/avro-model.ts'
+import { validateType } from '../../../formats/avro/avro-validation.ts'
 import { invalidSchema } from '../errors.ts'
 import {
   type Json,

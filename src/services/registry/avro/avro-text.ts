@@ -11,7 +11,7 @@ import {
   namespaceOf,
   primitives,
   simpleName,
-} from '../../../../client/avro/avro-model.ts'
+} from '../../../formats/avro/avro-model.ts'
 import { type Json, type JsonObject, sortedJson, withNumbers } from '../json-text.ts'
 
 /** The attributes that precede the custom properties of a named type, in their order. */

@@ -2,17 +2,12 @@
  * Avro values as JSON. Strings stand for what JSON lacks: bytes in base64, timestamps in ISO 8601, NaN, the infinities,
  * and longs beyond 2^53, which most JSON parsers would round.
  */
-import { type Long, toLong } from '../../../../client/avro/avro-binary.ts'
-import { isUuidText, type LogicalTypeCodec, logicalTypeOf } from '../../../../client/avro/avro-logical.ts'
-import type { ScalarType } from '../../../../client/avro/avro-model.ts'
-import {
-  baseScalar,
-  logicalScalar,
-  type Notation,
-  type Scalar,
-} from '../../../../client/avro/avro-notation.ts'
-import { avroReader } from '../../../../client/avro/avro-reader.ts'
-import { avroWriter } from '../../../../client/avro/avro-writer.ts'
+import { type Long, toLong } from '../../../formats/avro/avro-binary.ts'
+import { isUuidText, type LogicalTypeCodec, logicalTypeOf } from '../../../formats/avro/avro-logical.ts'
+import type { ScalarType } from '../../../formats/avro/avro-model.ts'
+import { baseScalar, logicalScalar, type Notation, type Scalar } from '../../../formats/avro/avro-notation.ts'
+import { avroReader } from '../../../formats/avro/avro-reader.ts'
+import { avroWriter } from '../../../formats/avro/avro-writer.ts'
 import {
   bytesOfJson,
   decimalOfJson,

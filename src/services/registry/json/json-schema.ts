@@ -1,7 +1,7 @@
 /** Parses JSON Schemas and resolves their references. */
 import type { Ajv } from 'ajv'
-import { type Dialect, dialectOf } from '../../../../client/json-schema/json-dialects.ts'
 import { messageOf } from '../../../base/errors.ts'
+import { type Dialect, dialectOf } from '../../../formats/json-dialects.ts'
 import { invalidSchema } from '../errors.ts'
 import { type Json, type JsonObject, normalizeJson, rewriteJson } from '../json-text.ts'
 import type { ParsedSchema, ReferencedSchema } from '../schema-type.ts'

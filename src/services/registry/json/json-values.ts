@@ -2,11 +2,7 @@
 import { isUtf8 } from 'node:buffer'
 import { type Context, createContext, Script } from 'node:vm'
 import type { ValidateFunction } from 'ajv'
-import {
-  createValidator,
-  describeViolation,
-  dialectOf,
-} from '../../../../client/json-schema/json-dialects.ts'
+import { createValidator, describeViolation, dialectOf } from '../../../formats/json-dialects.ts'
 import type { Json, JsonObject } from '../json-text.ts'
 import type { PayloadCodec } from '../schema-type.ts'
 import { jsonSample } from './json-sample.ts'

@@ -1,6 +1,6 @@
 /** Finds the import that a built-in type needs. */
 import type protobuf from 'protobufjs'
-import { builtinFiles, type ProtobufFile } from '../../../../client/protobuf/protobuf-builtins.ts'
+import { builtinFiles, type ProtobufFile } from '../../../formats/protobuf/protobuf-builtins.ts'
 
 /** The files that are not named after their only top-level type. */
 const filesOfTypes: readonly (readonly [RegExp, string])[] = [

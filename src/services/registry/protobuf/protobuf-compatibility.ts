@@ -5,7 +5,7 @@
  * @source io.confluent.kafka.schemaregistry.protobuf.diff, SchemaDiff and its like
  */
 import type protobuf from 'protobufjs'
-import { StatementTree } from '../../../../client/protobuf/protobuf-statements.ts'
+import { StatementTree } from '../../../formats/protobuf/protobuf-statements.ts'
 import type { SchemaType } from '../schema-type.ts'
 import { unimportedType } from './protobuf-imports.ts'
 import { protobufMeaning } from './protobuf-meaning.ts'

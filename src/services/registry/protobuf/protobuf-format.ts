@@ -1,7 +1,7 @@
 /**
  * The layout in which releases up to 0.3 stored Protobuf schemas. A repeated registration finds them by this text.
  */
-import { protobufTokens } from '../../../../client/protobuf/protobuf-statements.ts'
+import { protobufTokens } from '../../../formats/protobuf/protobuf-statements.ts'
 
 /** Two spaces a level, a statement a line. Comments stay where they were, after a statement or above one. */
 export function formatProtobuf(source: string): string {

@@ -5,7 +5,7 @@
  * @source https://protobuf.dev/programming-guides/json/
  */
 import protobuf from 'protobufjs'
-import { entryTypeOf } from '../../../../client/protobuf/protobuf-root.ts'
+import { entryTypeOf } from '../../../formats/protobuf/protobuf-root.ts'
 import {
   bytesOfJson,
   describeJson,

@@ -1,5 +1,5 @@
 /** Puts the options that were hidden from protobufjs into its JSON, in one form for all ways to write them. */
-import type { Option, OptionValue } from '../../../../client/protobuf/protobuf-statements.ts'
+import type { Option, OptionValue } from '../../../formats/protobuf/protobuf-statements.ts'
 import { sortedJson } from '../json-text.ts'
 
 /** All values of each field. A scalar is its literal. */

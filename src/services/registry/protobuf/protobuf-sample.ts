@@ -1,6 +1,6 @@
 /** A Protobuf message in JSON, as a start for editing. */
 import protobuf from 'protobufjs'
-import { entryTypeOf } from '../../../../client/protobuf/protobuf-root.ts'
+import { entryTypeOf } from '../../../formats/protobuf/protobuf-root.ts'
 import { SampleBudget } from '../sample-budget.ts'
 import { textForms } from './protobuf-well-known.ts'
 

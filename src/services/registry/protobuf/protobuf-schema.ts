@@ -3,9 +3,9 @@
  * this file or in those that it imports.
  */
 import protobuf from 'protobufjs'
-import { type MessageOrder, messageOrder } from '../../../../client/protobuf/protobuf-order.ts'
-import { type Statement, StatementTree } from '../../../../client/protobuf/protobuf-statements.ts'
 import { messageOf } from '../../../base/errors.ts'
+import { type MessageOrder, messageOrder } from '../../../formats/protobuf/protobuf-order.ts'
+import { type Statement, StatementTree } from '../../../formats/protobuf/protobuf-statements.ts'
 import { invalidSchema } from '../errors.ts'
 import type { ParsedSchema, ReferencedSchema } from '../schema-type.ts'
 import { builtinFileOf } from './protobuf-builtin-paths.ts'

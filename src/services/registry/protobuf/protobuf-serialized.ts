@@ -3,7 +3,7 @@
  * Confluent's are carried over.
  */
 import type protobuf from 'protobufjs'
-import { mapEntryName } from '../../../../client/protobuf/protobuf-order.ts'
+import { mapEntryName } from '../../../formats/protobuf/protobuf-order.ts'
 import type {
   DescriptorOptions,
   EnumDescriptor,

@@ -4,15 +4,15 @@
  * @source io.confluent.kafka.schemaregistry.protobuf.ProtobufSchemaUtils
  */
 
-import { mapEntryName } from '../../../../client/protobuf/protobuf-order.ts'
+import { mapEntryName } from '../../../formats/protobuf/protobuf-order.ts'
 import {
   isMap,
   type Kind,
-  nameOf,
   type Option,
   type OptionValue,
   type Statement,
-} from '../../../../client/protobuf/protobuf-statements.ts'
+  statementName,
+} from '../../../formats/protobuf/protobuf-statements.ts'
 import { joinTokens } from './protobuf-format.ts'
 
 export interface TextOptions {
@@ -95,7 +95,7 @@ function arrange(
 /** Lists the statements that take a message index. All maps are alike: no record names one, so they may swap places. */
 const indexed = (statements: readonly Statement[]): string[] =>
   statements.flatMap((one) => {
-    if (one.kind === 'message' || one.kind === 'group') return nameOf(one)
+    if (one.kind === 'message' || one.kind === 'group') return statementName(one)
     return isMap(one) ? 'map' : one.kind === 'oneof' || one.kind === 'extend' ? indexed(one.body ?? []) : []
   })
 
@@ -121,7 +121,7 @@ function normalized(body: readonly Statement[], scope: string, qualify: Qualify)
     if (kind === 'reserved' || kind === 'extensions')
       return rangesOf(words.slice(1)).map((range) => ({ ...one, words: [kind, ...range] }))
     const inner =
-      kind === 'message' || kind === 'group' ? `${scope}.${nameOf(one)}`.replace(/^\./, '') : scope
+      kind === 'message' || kind === 'group' ? `${scope}.${statementName(one)}`.replace(/^\./, '') : scope
     return {
       ...one,
       words: words.map((word, at) => (isTypeAt(one, at) ? qualify(word, scope) : word)),
@@ -151,11 +151,11 @@ function rangesOf(words: readonly string[]): string[][] {
 function withMaps(body: readonly Statement[]): readonly Statement[] {
   const isEntry = (one: Statement) =>
     one.body?.some(({ options: [option] }) => option?.name === 'map_entry' && option.value === 'true')
-  const entries = new Map(body.filter(isEntry).map((entry) => [nameOf(entry), entry]))
+  const entries = new Map(body.filter(isEntry).map((entry) => [statementName(entry), entry]))
   const replacements = new Map<Statement, Statement[]>()
   for (const field of body) {
     const [label, type = '', ...rest] = field.words
-    const name = mapEntryName(nameOf(field))
+    const name = mapEntryName(statementName(field))
     const entry = label === 'repeated' && type.split('.').at(-1) === name ? entries.get(name) : undefined
     const [key, value] = ['1', '2'].map((id) =>
       entry?.body?.find(({ words }) => words.at(-1) === id)?.words.at(-4),
@@ -181,7 +181,7 @@ function numberOf({ kind, words, body }: Statement): number {
 
 function sortNameOf(one: Statement): string {
   if (one.kind === 'option') return one.options[0]?.name ?? ''
-  return ['import', 'reserved', 'field'].includes(one.kind) ? nameOf(one) : ''
+  return ['import', 'reserved', 'field'].includes(one.kind) ? statementName(one) : ''
 }
 
 function optionText({ name, value, literal }: Option, normalizes: boolean): string {

@@ -3,14 +3,14 @@
  * @source https://docs.confluent.io/platform/current/schema-registry/fundamentals/serdes-develop/#wire-format
  */
 import type protobuf from 'protobufjs'
-import { decodeMessage } from '../../../../client/protobuf/protobuf-decoder.ts'
+import { decodeMessage } from '../../../formats/protobuf/protobuf-decoder.ts'
 import {
   firstMessage,
   indexesOf,
   readPayload,
   writeIndexes,
-} from '../../../../client/protobuf/protobuf-order.ts'
-import { rootOf } from '../../../../client/protobuf/protobuf-root.ts'
+} from '../../../formats/protobuf/protobuf-order.ts'
+import { rootOf } from '../../../formats/protobuf/protobuf-root.ts'
 import { parseValue } from '../json-scalars.ts'
 import { withNumbers } from '../json-text.ts'
 import type { PayloadCodec } from '../schema-type.ts'

@@ -1,5 +1,5 @@
 /** Reads and checks a declaration file (docs/testing/declaration-file.md). This needs no broker. */
-import type { SchemaType } from '../../../../client/registry/schema-registry.ts'
+import type { SchemaType } from '../../../../client/client.ts'
 import { parseChoice } from '../../../base/choices.ts'
 import { Refused } from '../../../base/errors.ts'
 import { hasMachine } from '../../../broker/partitions/internal-topics.ts'

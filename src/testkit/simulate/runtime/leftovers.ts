@@ -4,7 +4,7 @@
  */
 import { Agent } from 'node:http'
 import { Server, Socket } from 'node:net'
-import { transportKey } from '../../../../client/base/transport.ts'
+import { transportKey } from '../../../../client/internal.ts'
 import { globalFetch } from './http/clients.ts'
 import { processStorage } from './processes.ts'
 import { leaveUnconnected } from './real-work.ts'

@@ -1,5 +1,5 @@
 /** Reports the requests and responses on a client's connection to a broker, so that a crash can be timed by them. */
-import { ClientFrameDecoder } from '../../../../client/connection/frame-decoder.ts'
+import { ClientFrameDecoder } from '../../../../client/internal.ts'
 import type { Connection } from '../../../io/world.ts'
 
 /** Called before a request is sent, and after its response has arrived but before the client reads it. */

@@ -4,8 +4,8 @@
  */
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { createHash } from 'node:crypto'
-import type { Address } from '../../../../client/base/address.ts'
-import type { ConnectOptions, Transport } from '../../../../client/base/transport.ts'
+import type { Transport } from '../../../../client/client.ts'
+import type { Address, ConnectOptions } from '../../../../client/internal.ts'
 import type { Clock, Connection, Net } from '../../../io/world.ts'
 import { ProcessClock } from '../../world/process-clock.ts'
 import { pick, type SeededRandom } from '../../world/seeded-random.ts'

@@ -1,6 +1,6 @@
 /** Makes the global sources of time, the client's transport and `process` follow a simulation. */
 import fs from 'node:fs'
-import { transportKey } from '../../../../client/base/transport.ts'
+import { transportKey } from '../../../../client/internal.ts'
 import { callerFiles } from './call-stack.ts'
 import { nodeProcess, processObjects } from './node-process.ts'
 import { intercept, type Overrides } from './overrides.ts'

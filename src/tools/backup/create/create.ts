@@ -2,8 +2,8 @@
  * Creates a backup of a running cluster. It copies the bulk of the logs first, then takes a cut, and
  * copies the little that is missing up to it. So retention and compaction have little time to remove a part of the cut.
  */
-import { type ClientOptions, settingsOf } from '../../../../client/base/settings.ts'
-import { Cluster } from '../../../../client/connection/cluster.ts'
+import type { ClientOptions } from '../../../../client/client.ts'
+import { Cluster, settingsOf } from '../../../../client/internal.ts'
 import type { World } from '../../../io/world.ts'
 import { BackupDirectory } from '../format/backup-directory.ts'
 import {

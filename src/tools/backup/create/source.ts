@@ -1,8 +1,12 @@
 /** The cluster that is backed up. Each request makes one attempt; callers wrap their steps in `retry`. */
-import { BrokerRefused, refused, TimedOut, UnsupportedVersion } from '../../../../client/base/errors.ts'
-import type { Cluster, RequestTarget } from '../../../../client/connection/cluster.ts'
-import type { RequestForVersion } from '../../../../client/connection/connection.ts'
-import type { AbortedTransaction } from '../../../../client/consumer/aborted-transactions.ts'
+import { BrokerRefused, TimedOut, UnsupportedVersion } from '../../../../client/client.ts'
+import {
+  type AbortedTransaction,
+  type Cluster,
+  type RequestForVersion,
+  type RequestTarget,
+  refused,
+} from '../../../../client/internal.ts'
 import { errorCode } from '../../../base/error-codes.ts'
 import { groupBy } from '../../../base/maps.ts'
 import { hasMachine } from '../../../broker/partitions/internal-topics.ts'

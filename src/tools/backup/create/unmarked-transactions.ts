@@ -2,10 +2,7 @@
  * Finds the transactions whose outcome does not follow from the batches of a copy. Where a log has continued from the
  * object store, a marker may be missing, and the producer id's next marker then belongs to a different transaction.
  */
-import {
-  type AbortedTransaction,
-  AbortedTransactions,
-} from '../../../../client/consumer/aborted-transactions.ts'
+import { type AbortedTransaction, AbortedTransactions } from '../../../../client/internal.ts'
 import * as batch from '../../../records/batch.ts'
 import { readEndTransactionMarker } from '../../../records/end-transaction-marker.ts'
 import type { UnmarkedTransaction } from '../format/documents.ts'

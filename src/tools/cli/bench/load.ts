@@ -6,9 +6,7 @@
  */
 import { randomBytes } from 'node:crypto'
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises'
-import type { KafkaError } from '../../../../client/base/errors.ts'
-import type { Client, Producer } from '../../../../client/client.ts'
-import type { ProducerOptions } from '../../../../client/producer/producer-settings.ts'
+import type { Client, KafkaError, Producer, ProducerOptions } from '../../../../client/client.ts'
 import { Latencies, Meter } from './meter.ts'
 import { PreciseTimer } from './precise-timer.ts'
 

@@ -1,10 +1,14 @@
 /** The three benchmarks. Their consumers join no group, so they leave nothing in the cluster. */
 import { clearInterval, clearTimeout, setInterval, setTimeout } from 'node:timers'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { KafkaError } from '../../../../client/base/errors.ts'
-import type { Isolation, Position } from '../../../../client/base/offsets.ts'
-import type { Client, Consumer, ConsumerBatch } from '../../../../client/client.ts'
-import { partitionsOf } from '../../../../client/connection/metadata.ts'
+import {
+  type Client,
+  type Consumer,
+  type ConsumerBatch,
+  KafkaError,
+  type Position,
+} from '../../../../client/client.ts'
+import { type Isolation, partitionsOf } from '../../../../client/internal.ts'
 import { Arrivals } from './arrivals.ts'
 import { Load, type LoadOptions } from './load.ts'
 import { Meter } from './meter.ts'

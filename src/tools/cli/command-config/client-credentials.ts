@@ -2,9 +2,8 @@
  * Obtains access tokens with OAuth's client credentials grant.
  * @source RFC 6749, section 4.4; KIP-768
  */
-import { type HttpFetch, httpsFetch } from '../../../../client/base/https-fetch.ts'
-import { TlsSettings } from '../../../../client/base/tls.ts'
 import type { TlsOptions, TokenProvider } from '../../../../client/client.ts'
+import { type HttpFetch, httpsFetch, TlsSettings } from '../../../../client/internal.ts'
 import { messageOf } from '../../../base/errors.ts'
 
 export interface TokenEndpoint {

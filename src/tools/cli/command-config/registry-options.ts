@@ -1,5 +1,5 @@
 /** Converts the settings of Confluent's serializers in a client.properties file to options of a `SchemaRegistry`. */
-import type { SchemaRegistryOptions } from '../../../../client/registry/schema-registry.ts'
+import type { SchemaRegistryOptions } from '../../../../client/client.ts'
 import { invalidSetting } from '../../../config/values.ts'
 import type { Disk } from '../../../io/world.ts'
 import type { ClientProperties } from './client-properties.ts'

@@ -2,8 +2,7 @@
  * `lograft acl check`. Kafka has no API for this, so the command reads the ACLs and the settings, and runs the
  * broker's own decision on them.
  */
-import type { Admin } from '../../../../client/admin/admin.ts'
-import { KafkaError } from '../../../../client/base/errors.ts'
+import { type Admin, KafkaError } from '../../../../client/client.ts'
 import { AclIndex } from '../../../machines/security/acl-index.ts'
 import {
   type AccessPolicy,

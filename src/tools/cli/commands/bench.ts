@@ -1,6 +1,5 @@
 /** `lograft bench` */
-import { KafkaError } from '../../../../client/base/errors.ts'
-import type { Client } from '../../../../client/client.ts'
+import { type Client, KafkaError } from '../../../../client/client.ts'
 import { schemasTopicName } from '../../../protocol/schemas-topic.ts'
 import type { LoadOptions } from '../bench/load.ts'
 import { runAndReport } from '../bench/report.ts'

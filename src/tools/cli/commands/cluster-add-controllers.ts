@@ -1,7 +1,7 @@
 /** `lograft cluster add-controllers` */
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { Admin } from '../../../../client/admin/admin.ts'
-import { findFeatureLevel } from '../../../../client/admin/admin-features.ts'
+import type { Admin } from '../../../../client/client.ts'
+import { findFeatureLevel } from '../../../../client/internal.ts'
 import { messageOf } from '../../../base/errors.ts'
 import { CommandError } from '../errors.ts'
 import { interruptSignal, print, printJson } from '../terminal.ts'

@@ -1,5 +1,5 @@
 /** `lograft cluster balancer` */
-import type { BalancerDescription } from '../../../../client/admin/admin-balancer.ts'
+import type { BalancerDescription } from '../../../../client/client.ts'
 import { UsageError } from '../errors.ts'
 import { count } from '../format.ts'
 import { print, printJson, printTable } from '../terminal.ts'

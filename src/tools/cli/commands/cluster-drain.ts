@@ -1,8 +1,7 @@
 /** `lograft cluster drain` */
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { Admin } from '../../../../client/admin/admin.ts'
-import { partitionNames } from '../../../../client/admin/polling.ts'
-import { UnsupportedVersion } from '../../../../client/base/errors.ts'
+import { type Admin, UnsupportedVersion } from '../../../../client/client.ts'
+import { partitionNames } from '../../../../client/internal.ts'
 import { CommandError } from '../errors.ts'
 import { count } from '../format.ts'
 import { followMoves, partitionsOn } from '../reassignment-waits.ts'

@@ -1,10 +1,12 @@
 /** `lograft cluster reassign` */
-import type { Admin } from '../../../../client/admin/admin.ts'
-import type { OngoingReassignment, Reassignment } from '../../../../client/admin/admin-reassignments.ts'
-import { partitionNames } from '../../../../client/admin/polling.ts'
-import { KafkaError } from '../../../../client/base/errors.ts'
-import { partitionName, type TopicPartition } from '../../../../client/base/partition.ts'
-import { partitionsOf } from '../../../../client/connection/metadata.ts'
+import {
+  type Admin,
+  KafkaError,
+  type OngoingReassignment,
+  type Reassignment,
+  type TopicPartition,
+} from '../../../../client/client.ts'
+import { partitionName, partitionNames, partitionsOf } from '../../../../client/internal.ts'
 import { CommandError, UsageError } from '../errors.ts'
 import { count } from '../format.ts'
 import { type PlannedReassignment, readReassignments } from '../reassignment-file.ts'

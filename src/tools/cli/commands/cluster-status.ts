@@ -1,15 +1,23 @@
 /** `lograft cluster status` */
-import { Admin, type ClusterDescription } from '../../../../client/admin/admin.ts'
-import type { BalancerDescription } from '../../../../client/admin/admin-balancer.ts'
-import { type FeatureDescription, findFeatureLevel } from '../../../../client/admin/admin-features.ts'
-import type { QuorumDescription, QuorumReplica } from '../../../../client/admin/admin-quorum.ts'
-import type { OngoingReassignment } from '../../../../client/admin/admin-reassignments.ts'
-import { formatAddress } from '../../../../client/base/address.ts'
-import { KafkaError } from '../../../../client/base/errors.ts'
-import { partitionName } from '../../../../client/base/partition.ts'
-import { settingsOf } from '../../../../client/base/settings.ts'
-import { Cluster } from '../../../../client/connection/cluster.ts'
-import { partitionsOf, type TopicMetadata } from '../../../../client/connection/metadata.ts'
+import {
+  type BalancerDescription,
+  type ClusterDescription,
+  type FeatureDescription,
+  KafkaError,
+  type OngoingReassignment,
+  type QuorumDescription,
+  type QuorumReplica,
+  type TopicMetadata,
+} from '../../../../client/client.ts'
+import {
+  Admin,
+  Cluster,
+  findFeatureLevel,
+  formatAddress,
+  partitionName,
+  partitionsOf,
+  settingsOf,
+} from '../../../../client/internal.ts'
 import { sharingHost } from '../../../base/hosts.ts'
 import { groupBy } from '../../../base/maps.ts'
 import { hasProblem, type PartitionProblem } from '../../../broker/health/partition-problems.ts'

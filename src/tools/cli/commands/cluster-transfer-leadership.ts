@@ -1,11 +1,6 @@
 /** `lograft cluster transfer-leadership` */
-import type { Admin } from '../../../../client/admin/admin.ts'
-import {
-  type LeaderTransfer,
-  planTransfers,
-  type TransferPlan,
-} from '../../../../client/admin/transfer-plan.ts'
-import { partitionName } from '../../../../client/base/partition.ts'
+import type { Admin, LeaderTransfer } from '../../../../client/client.ts'
+import { partitionName, planTransfers, type TransferPlan } from '../../../../client/internal.ts'
 import { CommandError, UsageError } from '../errors.ts'
 import { count } from '../format.ts'
 import { print, printJson, printMessage, printTable } from '../terminal.ts'

@@ -1,6 +1,6 @@
 /** `lograft cluster upgrade` */
 
-import { findFeatureLevel } from '../../../../client/admin/admin-features.ts'
+import { findFeatureLevel } from '../../../../client/internal.ts'
 import { type ConfirmFlags, confirmOnCluster } from '../confirm.ts'
 import { CommandError } from '../errors.ts'
 import { print, printJson } from '../terminal.ts'

@@ -1,10 +1,6 @@
 /** `lograft consume --group-protocol share` */
-import type { Admin } from '../../../../client/admin/admin.ts'
-import { asKafkaError } from '../../../../client/base/errors.ts'
-import type { Position } from '../../../../client/base/offsets.ts'
-import type { ConsumerRecord } from '../../../../client/base/record.ts'
-import type { Client } from '../../../../client/client.ts'
-import { partitionsOf } from '../../../../client/connection/metadata.ts'
+import type { Admin, Client, ConsumerRecord, Position } from '../../../../client/client.ts'
+import { asKafkaError, partitionsOf } from '../../../../client/internal.ts'
 import { isOutputClosed, print } from '../terminal.ts'
 
 export interface ShareGroupRead {

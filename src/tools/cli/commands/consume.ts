@@ -1,10 +1,7 @@
 /** `lograft consume` */
 
-import type { Isolation } from '../../../../client/base/offsets.ts'
-import type { Client } from '../../../../client/client.ts'
-import { partitionsOf } from '../../../../client/connection/metadata.ts'
-import type { Consumer, ConsumerBatch } from '../../../../client/consumer/consumer.ts'
-import type { ConsumerOptions } from '../../../../client/consumer/consumer-settings.ts'
+import type { Client, Consumer, ConsumerBatch, ConsumerOptions } from '../../../../client/client.ts'
+import { type Isolation, partitionsOf } from '../../../../client/internal.ts'
 import type { RegistrySettings } from '../command-config/registry-options.ts'
 import { UsageError } from '../errors.ts'
 import { visibleBytes, visibleJson } from '../format.ts'

@@ -1,8 +1,6 @@
 /** `lograft dead-letter` */
 import type { Client } from '../../../../client/client.ts'
-import { hasOnlyHeaders } from '../../../../client/handlers/dead-letter-content.ts'
-import { deadLetterErrorOf } from '../../../../client/handlers/dead-letter-headers.ts'
-import { Originals } from '../../../../client/handlers/dead-letter-originals.ts'
+import { deadLetterErrorOf, hasOnlyHeaders, Originals } from '../../../../client/internal.ts'
 import { type ConfirmFlags, confirmOnCluster } from '../confirm.ts'
 import { Marker } from '../dead-letters/marker.ts'
 import { planReplay, type ReplayPlan, replay } from '../dead-letters/replay.ts'

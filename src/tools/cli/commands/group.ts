@@ -1,11 +1,15 @@
 /** `lograft group ...` */
 
-import type { GroupOffset, OffsetReset } from '../../../../client/admin/admin-groups.ts'
-import type { GroupDescription, GroupType } from '../../../../client/admin/group-descriptions.ts'
-import type { Position } from '../../../../client/base/offsets.ts'
-import { groupByTopic, partitionName, type TopicPartition } from '../../../../client/base/partition.ts'
-import type { Client } from '../../../../client/client.ts'
-import { partitionsOf } from '../../../../client/connection/metadata.ts'
+import type {
+  Client,
+  GroupDescription,
+  GroupOffset,
+  GroupType,
+  OffsetReset,
+  Position,
+  TopicPartition,
+} from '../../../../client/client.ts'
+import { groupByTopic, partitionName, partitionsOf } from '../../../../client/internal.ts'
 import { type ConfirmFlags, confirmOnCluster, willAsk } from '../confirm.ts'
 import { deleteEach } from '../delete-each.ts'
 import { CommandError, UsageError } from '../errors.ts'

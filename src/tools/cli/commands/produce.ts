@@ -1,11 +1,8 @@
 /** `lograft produce` */
 import { isUtf8 } from 'node:buffer'
 import { createReadStream, statSync } from 'node:fs'
-import { hasDelay, looksLikeDuration } from '../../../../client/base/delay.ts'
-import type { KafkaError } from '../../../../client/base/errors.ts'
-import type { RecordMetadata } from '../../../../client/base/record.ts'
-import type { Producer } from '../../../../client/producer/producer.ts'
-import type { ProducerOptions } from '../../../../client/producer/producer-settings.ts'
+import type { KafkaError, Producer, ProducerOptions, RecordMetadata } from '../../../../client/client.ts'
+import { hasDelay, looksLikeDuration } from '../../../../client/internal.ts'
 import { messageOf } from '../../../base/errors.ts'
 import { toUtf8 } from '../../../io/text-encoding.ts'
 import { CommandError, InvalidLine, UsageError } from '../errors.ts'

@@ -1,5 +1,5 @@
 /** `lograft quota ...` */
-import type { QuotaEntity } from '../../../../client/admin/admin-quotas.ts'
+import type { QuotaEntity } from '../../../../client/client.ts'
 import { parseAmount, unitAdvice, unitOf } from '../../../base/units.ts'
 import { CommandError, UsageError } from '../errors.ts'
 import { visible } from '../format.ts'

@@ -1,12 +1,12 @@
 /** `lograft schema`: manages subjects through the HTTP API of a schema registry. */
 import { createReadStream } from 'node:fs'
-import { RegistryFailed } from '../../../../client/base/errors.ts'
-import type {
-  NewSchema,
-  RegisteredSchema,
-  SchemaRegistry,
-  SchemaVersion,
-} from '../../../../client/registry/schema-registry.ts'
+import {
+  type NewSchema,
+  type RegisteredSchema,
+  RegistryFailed,
+  type SchemaRegistry,
+  type SchemaVersion,
+} from '../../../../client/client.ts'
 import { messageOf } from '../../../base/errors.ts'
 import { decodeStrictText } from '../../../io/strict-text.ts'
 import { Semaphore } from '../../../io/waiting.ts'

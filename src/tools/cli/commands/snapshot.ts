@@ -2,8 +2,7 @@
 
 import { createReadStream, createWriteStream, renameSync, rmSync, statSync } from 'node:fs'
 import { pipeline } from 'node:stream/promises'
-import { KafkaError } from '../../../../client/base/errors.ts'
-import type { RestoredSnapshot, Snapshot } from '../../../../client/snapshots/snapshots.ts'
+import { KafkaError, type RestoredSnapshot, type Snapshot } from '../../../../client/client.ts'
 import { messageOf } from '../../../base/errors.ts'
 import { CommandError } from '../errors.ts'
 import { visibleBytes } from '../format.ts'

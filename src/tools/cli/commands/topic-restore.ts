@@ -1,12 +1,12 @@
 /** `lograft topic restore [NAME]`: lists the topics and histories in the object store, or restores one. */
-import type { Admin } from '../../../../client/admin/admin.ts'
-import {
-  hasHistories,
-  type RemotePartition,
-  type RemoteTopic,
-  type RestoredTopic,
-} from '../../../../client/admin/admin-remote-topics.ts'
-import type { HistoryChoice } from '../../../../client/admin/history-choice.ts'
+import type {
+  Admin,
+  HistoryChoice,
+  RemotePartition,
+  RemoteTopic,
+  RestoredTopic,
+} from '../../../../client/client.ts'
+import { hasHistories } from '../../../../client/internal.ts'
 import { UsageError } from '../errors.ts'
 import { byteSize, count, visible } from '../format.ts'
 import { print, printJson, printMessage, printTable } from '../terminal.ts'

@@ -1,5 +1,5 @@
 /** `lograft topic retention TOPIC`: what removes each segment, when, and what holds it back. */
-import type { PartitionRetention, SegmentRetention } from '../../../../client/admin/admin-retention.ts'
+import type { PartitionRetention, SegmentRetention } from '../../../../client/client.ts'
 import { describeHolders } from '../../../protocol/compaction-holders.ts'
 import { byteSize, duration } from '../format.ts'
 import { print, printJson, printTable } from '../terminal.ts'

@@ -1,10 +1,6 @@
 /** `lograft topic trim` and `empty`: delete records, and keep the topic with its configs and offsets. */
-import { Admin } from '../../../../client/admin/admin.ts'
-import { KafkaError } from '../../../../client/base/errors.ts'
-import { settingsOf } from '../../../../client/base/settings.ts'
-import type { Position, TopicPartition } from '../../../../client/client.ts'
-import { Cluster } from '../../../../client/connection/cluster.ts'
-import { listOffsets } from '../../../../client/consumer/list-offsets.ts'
+import { KafkaError, type Position, type TopicPartition } from '../../../../client/client.ts'
+import { Admin, Cluster, listOffsets, settingsOf } from '../../../../client/internal.ts'
 import { schemasTopicName } from '../../../protocol/schemas-topic.ts'
 import { emptyingObstacle } from '../../../services/http/operations/emptying-obstacle.ts'
 import { type ConfirmFlags, confirmOnCluster, willAsk } from '../confirm.ts'

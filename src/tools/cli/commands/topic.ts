@@ -1,12 +1,17 @@
 /** `lograft topic ...` */
 
 import { setTimeout } from 'node:timers/promises'
-import type { Admin } from '../../../../client/admin/admin.ts'
-import type { PartitionTiers } from '../../../../client/admin/admin-retention.ts'
-import type { CreatedTopic, NewTopic } from '../../../../client/admin/admin-topics.ts'
-import { KafkaError, UnsupportedVersion } from '../../../../client/base/errors.ts'
-import type { TopicPartition } from '../../../../client/base/partition.ts'
-import type { PartitionMetadata, TopicMetadata } from '../../../../client/connection/metadata.ts'
+import {
+  type Admin,
+  type CreatedTopic,
+  KafkaError,
+  type NewTopic,
+  type PartitionTiers,
+  type TopicMetadata,
+  type TopicPartition,
+  UnsupportedVersion,
+} from '../../../../client/client.ts'
+import type { PartitionMetadata } from '../../../../client/internal.ts'
 import { restoreSourceConfig } from '../../../protocol/apis/restore-partitions.ts'
 import { type ConfirmFlags, confirmOnCluster } from '../confirm.ts'
 import { deleteEach } from '../delete-each.ts'

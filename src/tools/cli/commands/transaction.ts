@@ -1,6 +1,6 @@
 /** `lograft transaction ...` */
 
-import type { OpenTransaction } from '../../../../client/admin/admin-transactions.ts'
+import type { OpenTransaction } from '../../../../client/client.ts'
 import { type ConfirmFlags, confirmOnCluster } from '../confirm.ts'
 import { UsageError } from '../errors.ts'
 import { count, nullIfUnknown } from '../format.ts'

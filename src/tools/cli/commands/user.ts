@@ -1,8 +1,6 @@
 /** `lograft user ...` */
 
-import type { Admin } from '../../../../client/admin/admin.ts'
-import type { ScramUser } from '../../../../client/admin/admin-users.ts'
-import { KafkaError } from '../../../../client/base/errors.ts'
+import { type Admin, KafkaError, type ScramUser } from '../../../../client/client.ts'
 import { type ConfirmFlags, confirmOnCluster } from '../confirm.ts'
 import { CommandError } from '../errors.ts'
 import { visible } from '../format.ts'

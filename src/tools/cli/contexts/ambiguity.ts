@@ -2,7 +2,8 @@
  * KAFKA_BROKERS and SCHEMA_REGISTRY_URL are often exported for an application, not for the command line. So a change is
  * refused when the user could also mean a different target: that of the context, or one at the default address.
  */
-import type { ClusterMetadata, TopicMetadata } from '../../../../client/connection/metadata.ts'
+import type { TopicMetadata } from '../../../../client/client.ts'
+import type { ClusterMetadata } from '../../../../client/internal.ts'
 import { messageOf } from '../../../base/errors.ts'
 import type { Environment } from '../../../config/properties.ts'
 import type { CommandConfig } from '../command-config/command-config.ts'

@@ -1,6 +1,6 @@
 /** The text of a context: a client.properties file, kept line by line for error messages and for its comments. */
 import { resolve } from 'node:path'
-import { registryUrls } from '../../../../client/registry/registry-credentials.ts'
+import { registryUrls } from '../../../../client/internal.ts'
 import { messageOf, Refused } from '../../../base/errors.ts'
 import { mostSimilar } from '../../../config/settings.ts'
 import { clientValuesOf, isLiteralLine } from '../command-config/client-properties.ts'

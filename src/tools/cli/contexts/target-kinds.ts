@@ -1,9 +1,6 @@
 /** Finds out which cluster or registry is at an address. */
-import { KafkaError, RegistryFailed } from '../../../../client/base/errors.ts'
-import { isSecurityFailure } from '../../../../client/base/security-errors.ts'
-import { settingsOf } from '../../../../client/base/settings.ts'
-import { Cluster } from '../../../../client/connection/cluster.ts'
-import { SchemaRegistry } from '../../../../client/registry/schema-registry.ts'
+import { KafkaError, RegistryFailed, SchemaRegistry } from '../../../../client/client.ts'
+import { Cluster, isSecurityFailure, settingsOf } from '../../../../client/internal.ts'
 import type { TargetKind } from './ambiguity.ts'
 import { defaultBootstrap, defaultRegistry } from './cluster-choice.ts'
 

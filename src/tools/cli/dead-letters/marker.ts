@@ -2,10 +2,8 @@
  * The marks of one command. With --pending it depends on them, so a failure ends it. Otherwise a failure only ends the
  * marking, because rights on the topics are enough for a replay.
  */
-import type { Admin } from '../../../../client/admin/admin.ts'
-import { asKafkaError } from '../../../../client/base/errors.ts'
-import type { Client } from '../../../../client/client.ts'
-import { addMarks, readMarks, type TopicMarks } from '../../../../client/handlers/dead-letter-marks.ts'
+import type { Admin, Client } from '../../../../client/client.ts'
+import { addMarks, asKafkaError, readMarks, type TopicMarks } from '../../../../client/internal.ts'
 import { type MarkedRange, replayGroupOf } from '../../../protocol/replay-marks.ts'
 import { CommandError } from '../errors.ts'
 import { printMessage } from '../terminal.ts'

@@ -1,6 +1,6 @@
 /** A replay reads its topic twice: first for a plan that the user can confirm, then to send what the plan covers. */
 import type { Client } from '../../../../client/client.ts'
-import type { TopicMarks } from '../../../../client/handlers/dead-letter-marks.ts'
+import type { TopicMarks } from '../../../../client/internal.ts'
 import { messageOf } from '../../../base/errors.ts'
 import { zeroUuid } from '../../../base/uuid.ts'
 import { CommandError } from '../errors.ts'

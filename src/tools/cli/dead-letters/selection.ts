@@ -1,13 +1,13 @@
 /** Reads the records of a dead-letter topic that the flags select. */
 import { createHash } from 'node:crypto'
-import { asKafkaError } from '../../../../client/base/errors.ts'
-import type { Position } from '../../../../client/base/offsets.ts'
-import type { ConsumerRecord } from '../../../../client/base/record.ts'
-import type { Client } from '../../../../client/client.ts'
-import { partitionsOf } from '../../../../client/connection/metadata.ts'
-import type { Consumer } from '../../../../client/consumer/consumer.ts'
-import { type DeadLetter, deadLetterOf } from '../../../../client/handlers/dead-letter-headers.ts'
-import type { TopicMarks } from '../../../../client/handlers/dead-letter-marks.ts'
+import type { Client, Consumer, ConsumerRecord, Position } from '../../../../client/client.ts'
+import {
+  asKafkaError,
+  type DeadLetter,
+  deadLetterOf,
+  partitionsOf,
+  type TopicMarks,
+} from '../../../../client/internal.ts'
 import type { MarkedRange } from '../../../protocol/replay-marks.ts'
 import { CommandError } from '../errors.ts'
 

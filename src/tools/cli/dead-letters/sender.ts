@@ -1,10 +1,6 @@
 /** Sends dead letters to the destinations that the user has confirmed. */
-import { asKafkaError } from '../../../../client/base/errors.ts'
-import type { RecordMetadata } from '../../../../client/base/record.ts'
-import type { Client, Producer } from '../../../../client/client.ts'
-import type { Content } from '../../../../client/handlers/dead-letter-content.ts'
-import { replayPartition } from '../../../../client/handlers/dead-letter-headers.ts'
-import { Originals } from '../../../../client/handlers/dead-letter-originals.ts'
+import type { Client, Producer, RecordMetadata } from '../../../../client/client.ts'
+import { asKafkaError, type Content, Originals, replayPartition } from '../../../../client/internal.ts'
 import { messageOf } from '../../../base/errors.ts'
 import { replayRefusal, type Selected, type SelectionFlags } from './selection.ts'
 

@@ -1,9 +1,12 @@
 /** Follows the moves of a fixed plan, and notices when another command invalidates it. */
 
-import type { ClusterLayout, LaidOutPartition } from '../../../../client/admin/cluster-layout.ts'
-import type { MoveExecutor } from '../../../../client/admin/move-executor.ts'
-import { partitionNames } from '../../../../client/admin/polling.ts'
-import { partitionName } from '../../../../client/base/partition.ts'
+import {
+  type ClusterLayout,
+  type LaidOutPartition,
+  type MoveExecutor,
+  partitionName,
+  partitionNames,
+} from '../../../../client/internal.ts'
 import { addedBy, isSameOrder } from '../../../planner/plan.ts'
 import { CommandError } from '../errors.ts'
 import { brokerNames } from '../format.ts'

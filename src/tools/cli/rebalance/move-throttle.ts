@@ -5,8 +5,7 @@
  * A killed command leaves the throttle behind, and the next one must tell it from an operator's. So each list ends with
  * a marker, the rates are set after the first list, and they are removed before the last.
  */
-import type { Admin } from '../../../../client/admin/admin.ts'
-import { KafkaError } from '../../../../client/base/errors.ts'
+import { type Admin, KafkaError } from '../../../../client/client.ts'
 import { groupBy } from '../../../base/maps.ts'
 import { addedBy, type Move } from '../../../planner/plan.ts'
 import { CommandError } from '../errors.ts'

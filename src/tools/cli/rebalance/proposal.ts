@@ -1,15 +1,17 @@
 /** Checks what an operator asks for against the cluster, plans it, and describes the outcome. Pure. */
 
-import type { BalancedBroker } from '../../../../client/admin/admin-balancer.ts'
+import type { BalancedBroker } from '../../../../client/client.ts'
 import {
   type ClusterLayout,
+  countTargets,
+  type Disks,
   type LaidOutPartition,
+  partitionName,
+  partitionNames,
+  planBrokers,
   replicasAfter,
   replicasBefore,
-} from '../../../../client/admin/cluster-layout.ts'
-import { countTargets, type Disks, planBrokers } from '../../../../client/admin/move-planning.ts'
-import { partitionNames } from '../../../../client/admin/polling.ts'
-import { partitionName } from '../../../../client/base/partition.ts'
+} from '../../../../client/internal.ts'
 import { runSteps } from '../../../base/steps.ts'
 import type { PlanBroker, PlanPartition } from '../../../planner/layout.ts'
 import { addedBy, type Move, planMoves } from '../../../planner/plan.ts'

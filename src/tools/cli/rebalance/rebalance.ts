@@ -3,16 +3,18 @@
  * starts from where the replicas are (docs/internals/cluster.md).
  */
 
-import type { Admin } from '../../../../client/admin/admin.ts'
-import { nullWithoutBalancer } from '../../../../client/admin/admin-balancer.ts'
-import { availableLogDirs } from '../../../../client/admin/admin-log-dirs.ts'
-import { readLayout, replicasAfter } from '../../../../client/admin/cluster-layout.ts'
-import { failuresOf, MoveExecutor } from '../../../../client/admin/move-executor.ts'
-import { readDisks } from '../../../../client/admin/move-planning.ts'
-import { partitionNames } from '../../../../client/admin/polling.ts'
-import { KafkaError } from '../../../../client/base/errors.ts'
-import { partitionName } from '../../../../client/base/partition.ts'
-import type { Client } from '../../../../client/client.ts'
+import { type Admin, type Client, KafkaError } from '../../../../client/client.ts'
+import {
+  availableLogDirs,
+  failuresOf,
+  MoveExecutor,
+  nullWithoutBalancer,
+  partitionName,
+  partitionNames,
+  readDisks,
+  readLayout,
+  replicasAfter,
+} from '../../../../client/internal.ts'
 import { messageOf } from '../../../base/errors.ts'
 import { TaskScope } from '../../../io/task-scope.ts'
 import type { Clock } from '../../../io/world.ts'

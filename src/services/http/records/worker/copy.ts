@@ -1,14 +1,15 @@
 /** Turns a stored record into a new batch with the same key, value and headers. */
 
 import {
+  deadLetterOf,
   type Original,
   type OriginalRecord,
   originalToRead,
+  partitionOfKey,
   type RecordAddress,
   replayableOf,
-} from '../../../../../client/handlers/dead-letter-content.ts'
-import { deadLetterOf, replayPartition } from '../../../../../client/handlers/dead-letter-headers.ts'
-import { partitionOfKey } from '../../../../../client/producer/partitioner.ts'
+  replayPartition,
+} from '../../../../../client/internal.ts'
 import { schemasTopicName } from '../../../../protocol/schemas-topic.ts'
 import { BatchBuilder, type RecordContent } from '../../../../records/records.ts'
 import type { ProduceRules } from '../../../../records/validate.ts'

@@ -2,9 +2,8 @@
  * Turns a request body into batches. It applies the topic's rules with the broker's own validation, so that a request
  * with a bad record is refused before any of its records is stored.
  */
-import { type DelayOptions, withDelay } from '../../../../../client/base/delay.ts'
-import { InvalidArgument } from '../../../../../client/base/errors.ts'
-import { partitionOfKey } from '../../../../../client/producer/partitioner.ts'
+import { InvalidArgument } from '../../../../../client/client.ts'
+import { type DelayOptions, partitionOfKey, withDelay } from '../../../../../client/internal.ts'
 import { BatchBuilder, type RecordContent } from '../../../../records/records.ts'
 import type { ProduceRules } from '../../../../records/validate.ts'
 import { validateRecords } from '../../../../records/validate-records.ts'

@@ -4,9 +4,7 @@
  */
 import { isUtf8 } from 'node:buffer'
 import { StringDecoder } from 'node:string_decoder'
-import { hasOnlyHeaders } from '../../../../../client/handlers/dead-letter-content.ts'
-import { deadLetterErrorOf, deadLetterOf } from '../../../../../client/handlers/dead-letter-headers.ts'
-import { framingOf } from '../../../../../client/registry/wire-format.ts'
+import { deadLetterErrorOf, deadLetterOf, framingOf, hasOnlyHeaders } from '../../../../../client/internal.ts'
 import { messageOf } from '../../../../base/errors.ts'
 import type { RecordView } from '../../../../records/records.ts'
 import { isUnedited } from '../../../notation/content.ts'

@@ -1,5 +1,5 @@
 /** Decompresses fetched batches, and renders the records that are visible and match. */
-import { AbortedTransactions } from '../../../../../client/consumer/aborted-transactions.ts'
+import { AbortedTransactions } from '../../../../../client/internal.ts'
 import { Refused } from '../../../../base/errors.ts'
 import { ReplayMarks } from '../../../../protocol/replay-marks.ts'
 import * as batch from '../../../../records/batch.ts'

@@ -1,5 +1,5 @@
 /** Compares keys and values with the subjects of their topic. */
-import { framingOf } from '../../../../../client/registry/wire-format.ts'
+import { framingOf } from '../../../../../client/internal.ts'
 import { messageOf } from '../../../../base/errors.ts'
 import type { RecordView } from '../../../../records/records.ts'
 import type { ValueCodec } from '../../../registry/value-codec.ts'

@@ -2,7 +2,7 @@
 import http, { type ClientRequest } from 'node:http'
 import https from 'node:https'
 import { runInThisContext } from 'node:vm'
-import type { Address } from '../../../../../client/base/address.ts'
+import type { Address } from '../../../../../client/internal.ts'
 import { intercept, type Overrides } from '../overrides.ts'
 import type { SimulatedProcess } from '../processes.ts'
 import { type RealWork, type RealWorkWatch, realWorkOf, unservedRequest } from '../real-work.ts'

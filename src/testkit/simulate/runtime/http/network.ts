@@ -1,6 +1,6 @@
 /** The servers of a run, and which of them an address reaches. docs/testing/simulate.md has the rules as a table. */
 import { isIP } from 'node:net'
-import type { Address } from '../../../../../client/base/address.ts'
+import type { Address } from '../../../../../client/internal.ts'
 import type { Connection } from '../../../../io/world.ts'
 import { pick } from '../../../world/seeded-random.ts'
 import type { Processes, SimulatedProcess } from '../processes.ts'

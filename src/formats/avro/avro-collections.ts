@@ -6,7 +6,7 @@
  * @source Avro 1.11, "Arrays" and "Maps": a count, which is negative when a size in bytes follows, and the items
  */
 import avsc, { type Type } from 'avsc'
-import { setProperty } from '../base/set-property.ts'
+import { setProperty } from '../set-property.ts'
 
 /**
  * Null, empty records and fixed types without bytes may come in any number, so that a value has a limit for

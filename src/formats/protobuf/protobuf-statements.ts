@@ -190,7 +190,7 @@ export class StatementTree {
   }
 }
 
-export const nameOf = ({ words }: Statement): string =>
+export const statementName = ({ words }: Statement): string =>
   (words.includes('=') ? words[words.indexOf('=') - 1] : words.at(-1)) ?? ''
 export const isMap = ({ kind, words }: Statement): boolean => kind === 'field' && words[1] === '<'
 

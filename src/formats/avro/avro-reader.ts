@@ -3,8 +3,8 @@
  * error only in the values that use it; avsc's own resolvers reject such a schema as a whole.
  * @source Avro 1.12 specification, "Schema Resolution"
  */
-import { messageOf } from '../../src/base/errors.ts'
-import { setProperty } from '../base/set-property.ts'
+import { messageOf } from '../../base/errors.ts'
+import { setProperty } from '../set-property.ts'
 import { BinaryEncoding, type Branch, fieldKey } from './avro-binary.ts'
 import { defaultOf } from './avro-defaults.ts'
 import {

@@ -5,8 +5,7 @@
  * @source https://docs.confluent.io/platform/current/schema-registry/fundamentals/serdes-develop/#wire-format
  */
 import protobuf from 'protobufjs'
-import { SerdeFailed } from '../base/errors.ts'
-import { isMap, nameOf, type Statement } from './protobuf-statements.ts'
+import { isMap, type Statement, statementName } from './protobuf-statements.ts'
 
 /** The names of nested messages, by the name of their outer message within its package; '' for the file. */
 type NestedMessages = ReadonlyMap<string, readonly string[]>
@@ -22,7 +21,7 @@ export function messageOrder(statements: readonly Statement[]): MessageOrder {
   const visit = (one: Statement, outer: string): void => {
     // In proto2 a group is a field and a message in one: `optional group Line = 1 {`.
     const isMessage = one.kind === 'group' || (one.kind === 'message' && one.words.at(-2) === 'message')
-    const name = isMap(one) ? mapEntryName(nameOf(one)) : nameOf(one)
+    const name = isMap(one) ? mapEntryName(statementName(one)) : statementName(one)
     for (const order of isMessage ? [withMaps, declared] : isMap(one) ? [withMaps] : []) {
       if (!order.has(outer)) order.set(outer, [])
       order.get(outer)?.push(name)
@@ -41,11 +40,15 @@ export const mapEntryName = (field: string): string =>
 /** The messages that indexes may stand for, by their names within the package. Python's reading comes first. */
 export type MessageNames = readonly [string, ...string[]]
 
-/** Calls `decode` with the messages that the indexes at the start of a payload select, and with the remaining bytes. */
+/**
+ * Calls `decode` with the messages that the indexes at the start of a payload select, and with the remaining bytes.
+ * @param isRefusal recognizes the errors with which `decode` refuses a message that it has understood
+ */
 export function readPayload<T>(
   order: MessageOrder,
   payload: Buffer,
   decode: (names: MessageNames, bytes: Buffer) => T,
+  isRefusal: (error: unknown) => boolean = () => false,
 ): T {
   const reader = protobuf.Reader.create(payload)
   try {
@@ -53,7 +56,7 @@ export function readPayload<T>(
     return decode(names, payload.subarray(reader.pos))
   } catch (error) {
     // No field has the number 0, and a decoder that refuses the message has understood the indexes.
-    if ((payload[0] ?? 8) >>> 3 === 0 || error instanceof SerdeFailed) throw error
+    if ((payload[0] ?? 8) >>> 3 === 0 || isRefusal(error)) throw error
     // @kafkajs/confluent-schema-registry omits the indexes.
     return decode([firstMessage(order)], payload)
   }

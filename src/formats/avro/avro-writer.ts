@@ -1,6 +1,6 @@
 /** Checks values against a schema and encodes them. */
 
-import { setProperty } from '../base/set-property.ts'
+import { setProperty } from '../set-property.ts'
 import { BinaryEncoding, type Branch, fieldKey } from './avro-binary.ts'
 import { defaultOf } from './avro-defaults.ts'
 import {

@@ -5,7 +5,7 @@
  * @source https://protobuf.dev/programming-guides/encoding/
  */
 import protobuf from 'protobufjs'
-import { setProperty } from '../base/set-property.ts'
+import { setProperty } from '../set-property.ts'
 
 type Fields = Record<string, unknown>
 

@@ -86,7 +86,7 @@ export type AvroValue<S, L extends Modes = 'values', Env = NamesIn<S>> = S exten
       : S extends RecordSchema
         ? 'input' extends L
           ? RecordInput<S['fields'][number], L, Env>
-          : RecordValue<S['fields'], L, Env>
+          : AvroRecordValue<S['fields'], L, Env>
         : [LogicalValueOf<S, L>] extends [never]
           ? S extends { readonly type: 'enum'; readonly symbols: readonly (infer Y)[] }
             ? Y
@@ -152,7 +152,7 @@ type BranchValue<B, Ambiguous, L extends Modes, Env> = B extends unknown
     : { [W in WrapperOf<Resolved<B, Env>>]: AvroValue<B, L, Env> }
   : never
 
-export type RecordValue<F extends RecordSchema['fields'], L extends Modes, Env> = Simplify<{
+export type AvroRecordValue<F extends RecordSchema['fields'], L extends Modes, Env> = Simplify<{
   -readonly [M in F[number] as M['name']]: AvroValue<M['type'], L, Env>
 }>
 

@@ -2,7 +2,7 @@
  * How values look to their user. This file has the notation of JavaScript programs; the registry has that of JSON.
  */
 
-import { isFloat } from '../base/is-float.ts'
+import { isFloat } from '../is-float.ts'
 import { type Long, longMax, longMin } from './avro-binary.ts'
 import { type LogicalType, type LogicalTypeCodec, logicalTypeOf } from './avro-logical.ts'
 import {

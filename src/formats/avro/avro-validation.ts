@@ -7,10 +7,10 @@ import { isAcceptedDefault } from './avro-defaults.ts'
 import {
   type AvroType,
   branchName,
-  excerpt,
   type NamedType,
   primitives,
   type RecordType,
+  valueExcerpt,
 } from './avro-model.ts'
 
 const identifier = /^[\p{L}_][\p{L}\p{Nd}_]*$/u
@@ -34,7 +34,7 @@ function validateNamed(type: NamedType): void {
   const { name, attributes } = type
   const isValid =
     typeof attributes.name === 'string' && name.split('.').every((part) => identifier.test(part))
-  if (!isValid || primitives.has(name)) throw new Error(`invalid name: ${excerpt(name)}`)
+  if (!isValid || primitives.has(name)) throw new Error(`invalid name: ${valueExcerpt(name)}`)
   if (type.kind === 'record') validateFields(type)
   else if (type.kind === 'fixed') {
     if (attributes.size !== (type.size | 0) || type.size < 0) throw new Error(`invalid size of ${name}`)
@@ -44,7 +44,7 @@ function validateNamed(type: NamedType): void {
     checkUnique(type.symbols, `the enum ${name} has the symbol`)
     if (typeof attributes.default === 'string' && !type.symbols.includes(attributes.default))
       throw new Error(
-        `the default ${excerpt(attributes.default)} of the enum ${name} is not one of its symbols`,
+        `the default ${valueExcerpt(attributes.default)} of the enum ${name} is not one of its symbols`,
       )
   }
 }
@@ -58,14 +58,15 @@ function validateFields(record: RecordType): void {
     checkName(attributes.name, `field name in ${record.name}`)
     const { order = 'ascending', default: given } = attributes
     if (typeof order !== 'string' || !/^(ascending|descending|ignore)$/i.test(order))
-      throw new Error(`invalid order of the field '${name}': ${excerpt(order)}`)
+      throw new Error(`invalid order of the field '${name}': ${valueExcerpt(order)}`)
     if (given !== undefined && !isAcceptedDefault(type, given))
-      throw new Error(`the default ${excerpt(given)} of the field '${name}' does not match its type`)
+      throw new Error(`the default ${valueExcerpt(given)} of the field '${name}' does not match its type`)
   }
 }
 
 function checkName(name: unknown, what: string): void {
-  if (typeof name !== 'string' || !identifier.test(name)) throw new Error(`invalid ${what}: ${excerpt(name)}`)
+  if (typeof name !== 'string' || !identifier.test(name))
+    throw new Error(`invalid ${what}: ${valueExcerpt(name)}`)
 }
 
 function checkUnique(names: readonly string[], what: string): void {

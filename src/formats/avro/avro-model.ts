@@ -64,9 +64,9 @@ class Parser {
     const inner = (part: unknown): AvroType => this.type(part, namespace, depth + 1)
     if (typeof json === 'string') return this.#byName(json, namespace, {})
     if (Array.isArray(json)) return { kind: 'union', branches: json.map(inner) }
-    if (!isAttributes(json)) throw new Error(`${excerpt(json)} is not a type`)
+    if (!isAttributes(json)) throw new Error(`${valueExcerpt(json)} is not a type`)
     const { type } = json
-    if (type === undefined) throw new Error(`a type is missing in ${excerpt(json)}`)
+    if (type === undefined) throw new Error(`a type is missing in ${valueExcerpt(json)}`)
     if (typeof type !== 'string') return inner(type)
     switch (type) {
       case 'array':
@@ -153,13 +153,13 @@ export const isPromotable = (writer: AvroType, reader: AvroType): boolean =>
 export const isAttributes = (json: unknown): json is Attributes =>
   typeof json === 'object' && json !== null && !Array.isArray(json)
 
-export function excerpt(json: unknown): string {
+export function valueExcerpt(json: unknown): string {
   if (json === undefined || typeof json === 'bigint') return String(json)
   return JSON.stringify(json, (_, part) => (typeof part === 'bigint' ? `${part}` : part)).slice(0, 100)
 }
 
 function required(attributes: Attributes, name: string): unknown {
   const value = attributes[name]
-  if (value === undefined) throw new Error(`'${name}' is missing in ${excerpt(attributes)}`)
+  if (value === undefined) throw new Error(`'${name}' is missing in ${valueExcerpt(attributes)}`)
   return value
 }

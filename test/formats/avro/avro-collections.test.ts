@@ -1,7 +1,7 @@
 /** Arrays and maps whose bytes do not hold what they announce are errors at once, whatever their items are. */
 import avsc, { type Type } from 'avsc'
 import t from 'tap'
-import { boundedCollections } from '../../../client/avro/avro-collections.ts'
+import { boundedCollections } from '../../../src/formats/avro/avro-collections.ts'
 import { SeededRandom } from '../../../src/testkit/world/seeded-random.ts'
 
 const typeOf = (schema: unknown): Type =>

@@ -1,6 +1,6 @@
 import t from 'tap'
-import { messageOrder } from '../../../client/protobuf/protobuf-order.ts'
-import { StatementTree } from '../../../client/protobuf/protobuf-statements.ts'
+import { messageOrder } from '../../../src/formats/protobuf/protobuf-order.ts'
+import { StatementTree } from '../../../src/formats/protobuf/protobuf-statements.ts'
 
 t.test('custom options are hidden from protobufjs, and lines keep their numbers', async (t) => {
   const tree = new StatementTree('int32 a = 1 [packed = true,(x).y = {\n k: [1, 2] k: "a" \'b\' }];')

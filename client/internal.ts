@@ -1,0 +1,77 @@
+/**
+ * What the broker's services, the command line and the test kit use of the client beyond its public entry points.
+ * The package does not export this module, so its names may change with any release.
+ */
+
+export { Admin } from './admin/admin.ts'
+export { nullWithoutBalancer } from './admin/admin-balancer.ts'
+export { findFeatureLevel } from './admin/admin-features.ts'
+export { availableLogDirs } from './admin/admin-log-dirs.ts'
+export { hasHistories } from './admin/admin-remote-topics.ts'
+export {
+  type ClusterLayout,
+  type LaidOutPartition,
+  readLayout,
+  replicasAfter,
+  replicasBefore,
+} from './admin/cluster-layout.ts'
+export { failuresOf, MoveExecutor } from './admin/move-executor.ts'
+export { countTargets, type Disks, planBrokers, readDisks } from './admin/move-planning.ts'
+export { partitionNames } from './admin/polling.ts'
+export { planTransfers, type TransferPlan } from './admin/transfer-plan.ts'
+export { type Address, formatAddress, parseBootstrap } from './base/address.ts'
+export { CancellationScope } from './base/cancellation-scope.ts'
+export { type DelayOptions, hasDelay, looksLikeDuration, withDelay } from './base/delay.ts'
+export { describeValue } from './base/describe-value.ts'
+export { asKafkaError, readError, refused, throwErrors } from './base/errors.ts'
+export { type HttpFetch, httpsFetch } from './base/https-fetch.ts'
+export { type KitCluster, publishKitCluster } from './base/kit-clusters.ts'
+export type { Isolation } from './base/offsets.ts'
+export { groupByTopic, partitionName } from './base/partition.ts'
+export { toRecordContent } from './base/record.ts'
+export { isSecurityFailure } from './base/security-errors.ts'
+export { type ClientSettings, settingsOf } from './base/settings.ts'
+export { TlsSettings } from './base/tls.ts'
+export { type ConnectOptions, nodeTransport, type Stream, transportKey } from './base/transport.ts'
+export { BrokerPool } from './connection/broker-pool.ts'
+export { Cluster, type RequestTarget } from './connection/cluster.ts'
+export type { Connection, RequestForVersion } from './connection/connection.ts'
+export { ClientFrameDecoder } from './connection/frame-decoder.ts'
+export {
+  type BrokerMetadata,
+  type ClusterMetadata,
+  type PartitionMetadata,
+  partitionsOf,
+} from './connection/metadata.ts'
+export { type AbortedTransaction, AbortedTransactions } from './consumer/aborted-transactions.ts'
+export { listOffsets } from './consumer/list-offsets.ts'
+export {
+  type Content,
+  hasOnlyHeaders,
+  missing,
+  type Original,
+  type OriginalRecord,
+  originalToRead,
+  type RecordAddress,
+  replayableOf,
+} from './handlers/dead-letter-content.ts'
+export {
+  type DeadLetter,
+  deadLetterErrorOf,
+  deadLetterOf,
+  replayPartition,
+} from './handlers/dead-letter-headers.ts'
+export { addMarks, readMarks, type TopicMarks } from './handlers/dead-letter-marks.ts'
+export { Originals } from './handlers/dead-letter-originals.ts'
+export { partitionOfKey } from './producer/partitioner.ts'
+export { isSequenceGap } from './producer/produce-request.ts'
+export { registryUrls } from './registry/registry-credentials.ts'
+export {
+  type Framing,
+  framingOf,
+  type HeaderBytes,
+  headerBytes,
+  schemaHeaderOf,
+  schemaIdOf,
+  writeHeader,
+} from './registry/wire-format.ts'
