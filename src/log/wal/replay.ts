@@ -7,7 +7,7 @@
  * batch tells a log that has started over from the one before it.
  */
 import * as batch from '../../records/batch.ts'
-import type { WalBatch } from './frames.ts'
+import type { WalBatch } from './stored-records.ts'
 
 export interface LogEnd {
   readonly offset: number

@@ -3,7 +3,8 @@ import type { File, Random } from '../../io/world.ts'
 import type { FilePool } from '../files/file-pool.ts'
 import { offsetName } from '../files/names.ts'
 import { Preallocation } from '../segment/preallocation.ts'
-import { fileIdBytes, StoredRecords, type WalBatch } from './frames.ts'
+import { fileIdBytes } from './frames.ts'
+import { StoredRecords, type WalBatch } from './stored-records.ts'
 
 const namePattern = /^(\d{20})-([0-9a-f]{16})\.wal$/
 /** The limits for preallocating zeros ahead of the frames, in a file that is used for the first time. */
@@ -110,13 +111,12 @@ export class WalFile {
   }
 
   /** Writes and syncs a frame. @throws Faulted */
-  async append(frame: Buffer, inThreadPool: boolean): Promise<void> {
+  async append(frame: Buffer): Promise<void> {
     const end = this.#end + frame.length
     const isAllocated = end <= this.#allocatedEnd
     const isDurable = isAllocated && (await this.#file.writeThrough?.(frame, this.#end)) === true
     if (!isDurable) {
-      if (inThreadPool) await this.#file.writeAsync([frame], this.#end)
-      else if (isAllocated) this.#file.write([frame], this.#end)
+      if (isAllocated) this.#file.write([frame], this.#end)
       else this.#preallocation.write([frame], this.#end, zerosAhead)
       await this.#file.sync()
     }

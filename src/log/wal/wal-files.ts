@@ -6,7 +6,7 @@ import { Faulted } from '../../base/errors.ts'
 import type { Disk, Random } from '../../io/world.ts'
 import type { FilePool } from '../files/file-pool.ts'
 import type { SharedSpace } from '../shared-space.ts'
-import type { WalBatch } from './frames.ts'
+import type { WalBatch } from './stored-records.ts'
 import { newFileId, parseWalFileName, WalFile } from './wal-file.ts'
 import { WalMarkers } from './wal-markers.ts'
 
@@ -148,9 +148,9 @@ export class WalFiles {
   }
 
   /** Writes and syncs a frame. @throws Faulted */
-  async append(file: WalFile, frame: Buffer, inThreadPool: boolean): Promise<void> {
+  async append(file: WalFile, frame: Buffer): Promise<void> {
     const isFirst = file.end === 0
-    await file.append(frame, inThreadPool)
+    await file.append(frame)
     if (isFirst) await this.#markers.add(file)
   }
 

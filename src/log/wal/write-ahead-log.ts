@@ -116,15 +116,13 @@ export class WriteAheadLog {
 
   /** Resolves with whether the records of the round are durable. */
   async #commit({ frame, ends }: Round): Promise<boolean> {
-    const { files, writeOffload } = this.#options
+    const { files } = this.#options
     let file = files.activeFor(frame.bytes, this.#options)
     try {
       file ??= await files.rotate(this.#options)
       if (file === null) return false
       for (const { run } of ends) if (!run.isAbandoned) file.holders.add(run.name)
-      // Write on the event loop whatever the size, unless the disk is slow: on a busy event loop, getting the result
-      // back from the thread pool takes longer than the write.
-      await files.append(file, frame.finish(file.id), writeOffload.appliesTo(1))
+      await files.append(file, frame.finish(file.id))
       this.#hasFailed = false
       return true
     } catch (error) {

@@ -93,7 +93,7 @@ export const writeAheadLogBugs: readonly Bug[] = [
     caughtBy: violations.lostAtRestart,
     seed: 0,
     scenario: busyBroker(256),
-    edits: [edit('log/wal/frames', 'headers.push(header);', ';')],
+    edits: [edit('log/wal/stored-records', 'headers.push(header);', ';')],
   },
   {
     name: 'replay restores only the first batch',
