@@ -38,7 +38,7 @@ ${list.join('\n')}
   --save              replace these scenarios in bench/results; \`npm run docs\` then updates the manual
 
   --rounds N          rounds in each run; with --runs, one is enough
-  --seconds N         the length of a turn
+  --seconds N         the length of a turn, except in the scenario minute
   --build DIRECTORY   compare with this built checkout of lograft instead of Kafka
   --kafka             with --build: compare with both
   --node PATH         the Node of lograft's brokers; defaults, batch and failover otherwise use the image's
@@ -106,7 +106,13 @@ process.once('exit', () =>
 )
 for (let run = 1; run <= Number(runs); run++) {
   for await (const [scenario, samples] of benchmark.run(scenarios, { ...flags, node, quick, run })) {
-    results[scenario.name] = [...(results[scenario.name] ?? []), runOf(samples, node && versionOf(node))]
+    results[scenario.name] = [
+      ...(results[scenario.name] ?? []),
+      {
+        ...runOf(samples, node && versionOf(node)),
+        ...(flags.seconds !== undefined && { seconds: flags.seconds }),
+      },
+    ]
     if (save) saveResults(name, results)
     process.stderr.write(
       `run ${run} of ${runs}: measured ${scenario.name} after ${Math.round(process.uptime())} s\n`,
@@ -125,8 +131,8 @@ function findProblem(): string | undefined {
   if (build !== undefined && alone) return '--build and --alone exclude each other'
   if (kafka && alone) return '--kafka and --alone exclude each other'
   const lacksKafka = alone || (build !== undefined && !kafka)
-  if (save && (quick || lacksKafka || seconds !== undefined || flags['node-flag'] !== undefined))
-    return 'saved results are published, so --save excludes --quick, --seconds, --node-flag, --alone, and --build without --kafka'
+  if (save && (quick || lacksKafka || flags['node-flag'] !== undefined))
+    return 'saved results are published, so --save excludes --quick, --node-flag, --alone, and --build without --kafka'
   if (flags.node !== undefined && !existsSync(flags.node))
     return `--node takes a path, and ${flags.node} does not exist`
   if (build !== undefined && !existsSync(executableIn(build)))

@@ -18,11 +18,13 @@ export interface Scenario {
   readonly targets?: readonly Target[]
 }
 
-/** The worst acceptable ratio to Kafka. */
+/** The worst acceptable ratio to a peer. */
 export interface Target {
   readonly kind: 'requirement' | 'aim'
   readonly metric: string
   readonly ratio: number
+  /** Default: Kafka. The targets against the other build assume that it is the previous release. */
+  readonly peer?: 'Kafka' | 'other build'
 }
 
 /** The flags that only some benchmarks accept. */

@@ -34,7 +34,7 @@ export const peerFlags = ['build', 'kafka', 'alone', 'node', 'node-flag'] as con
 const readyWithinMs = 180_000
 const slowRequestMs = 90_000
 /** By default, Kafka would remove the files of a deleted topic a minute later, during some other turn. */
-const deleteDelayMs = 200
+const deleteDelayMs = 50
 
 /** For clients whose brokers are expected to be slow or silent. */
 export const quietLogger = { debug() {}, info() {}, warn() {}, error() {} }

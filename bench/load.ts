@@ -16,7 +16,7 @@ const rate = 3000
 const producing = { mode: 'produce', brokers: 1, partitions: 100 } as const
 
 export const load: Benchmark<Load> = {
-  summary: '`lograft bench` with records of 1 kB; with --build it takes about 4 minutes',
+  summary: '`lograft bench` with records of 1 kB; about 2 minutes with --alone, and 4 with --build',
   flags: peerFlags,
   scenarios: [
     { ...producing, name: 'produce-1', title: 'produce, 1 partition', partitions: 1 },

@@ -1,5 +1,6 @@
 /** The parts of the manual that are generated from bench/results. */
 import { type BenchmarkName, benchmarks } from './benchmarks.ts'
+import { bareDisk } from './limits/disk.ts'
 import { readResults, seriesOf } from './results.ts'
 import { markdownTable, type Row, rowsOf, worstOf } from './tables.ts'
 import { caveats, caveatsOf, judgedMetrics } from './verdicts.ts'
@@ -17,11 +18,19 @@ const runsOf = (rows: readonly Row[]) => rows.flatMap(({ runs }) => runs)
 const machinesOf = (rows: readonly Row[]) =>
   [...new Set(runsOf(rows).map(({ machine }) => machine))].join('; ')
 
+/** The command that has measured these rows, with the length of their turns. */
+function commandOf(benchmark: string, rows: readonly Row[]): string {
+  const lengths = new Set(runsOf(rows).map(({ seconds }) => seconds))
+  const flags = [...lengths].flatMap((seconds) => (seconds === undefined ? [] : `--seconds ${seconds}`))
+  if (lengths.size === 1) return `\`${['npm run bench --', benchmark, ...flags].join(' ')}\``
+  return `\`npm run bench -- ${benchmark}\`, in some rows with \`${flags.join('` or `')}\``
+}
+
 /** A table, followed by the commands, the machines and the dates of its rows. */
-function table(commands: readonly string[], rows: readonly Row[]): string {
+function table(commands: readonly string[], rows: readonly Row[], contestants?: string[]): string {
   const dates = [...new Set(runsOf(rows).map(({ date }) => date))].toSorted().join(', ')
-  const lines = commands.map((command) => `\`npm run bench -- ${command}\``).join(' and ')
-  return `${markdownTable(rows)}\n\nFrom ${lines} (${machinesOf(rows)}; ${dates}).`
+  const lines = commands.map((command) => commandOf(command, rows)).join(' and ')
+  return `${markdownTable(rows, contestants)}\n\nFrom ${lines} (${machinesOf(rows)}; ${dates}).`
 }
 
 const tableOf = (benchmark: BenchmarkName, metrics?: RegExp, scenarios?: RegExp) =>
@@ -39,10 +48,21 @@ function defaultsTable(metrics: RegExp): string {
   return [table(['defaults'], rows), ...notesOn(rows)].join('\n\n')
 }
 
+function diskTable(): string {
+  const rows = saved('defaults', /^MB\/s$/).filter(
+    ({ runs, metric }) => seriesOf(runs, metric, bareDisk).length > 0,
+  )
+  return rows.length === 0 ? 'No result is saved.' : table(['defaults'], rows, ['lograft', bareDisk])
+}
+
 function headlines(): string {
   const chosen = [
     ...saved('defaults', /^(MB\/s|CPU s\/GB|peak MB)$/, /^java-100$/),
-    ...saved('defaults', /^MB\/s$/, /^(backlog|three-100)$/),
+    ...saved(
+      'defaults',
+      /^MB\/s$/,
+      /^(java-100-sync|java-100-tuned|node|backlog|three-100|three-100-tuned)$/,
+    ),
   ]
   const worst = worstOf(saved('defaults', judgedMetrics), 'Kafka')
   if (worst === undefined) throw new Error('defaults has no saved result')
@@ -51,9 +71,10 @@ function headlines(): string {
     { ...worst, scenario: { ...worst.scenario, title: `**worst result:** ${worst.scenario.title}` } },
   ]
   return [
-    '`npm run bench -- defaults` compares lograft with Apache Kafka 4.3.1 (1 GB heap), both with default settings, so only lograft syncs before it acknowledges.\n' +
-      `Brokers and clients share one machine (${machinesOf(rows)}). These are medians of ${seriesOf(worst.runs, worst.metric, 'Kafka').length} turns each, with the range of the ratios.`,
-    markdownTable(rows),
+    'lograft and Apache Kafka 4.3.1 (1 GB heap) have default settings unless a row names others, so only lograft syncs before it acknowledges.\n' +
+      `Brokers and clients share one machine (${machinesOf(rows)}). These are medians, with the range of the ratios; [performance.md](docs/performance.md) has the commands.\n` +
+      '`npm run bench -- load --alone` measures your own machine in about two minutes, without Kafka.',
+    markdownTable([...rows, ...saved('failover'), ...saved('start', /^start/, /one/)]),
     ...notesOn(rows),
   ].join('\n\n')
 }
@@ -86,6 +107,7 @@ const blocksByPage: Readonly<Record<string, Readonly<Record<string, () => string
       [/produce|move/, /backlog/, /memory/]
         .map((scenarios) => tableOf('tiered', /./, scenarios))
         .join('\n\n'),
+    disk: diskTable,
     limits: () => tableOf('limits'),
   },
 }

@@ -7,6 +7,8 @@ import type { Samples } from './benchmark.ts'
 export interface Run {
   readonly date: string
   readonly machine: string
+  /** The value of `--seconds`. */
+  readonly seconds?: number
   /** By metric and contestant, one value for each round. */
   readonly values: Record<string, Record<string, number[]>>
 }

@@ -10,8 +10,14 @@ const idleMs = 2000
 export const start: Benchmark<Scenario & { readonly brokers: number }> = {
   summary: 'the start of an empty cluster, and its memory when idle',
   flags: [...peerFlags, 'rounds'],
+  usesImageNode: true,
   scenarios: [
-    { name: 'one', title: 'one empty broker', brokers: 1 },
+    {
+      name: 'one',
+      title: 'one empty broker',
+      brokers: 1,
+      targets: [{ kind: 'requirement', metric: 'start, ms', ratio: 1, peer: 'other build' }],
+    },
     { name: 'three', title: 'three empty brokers', brokers: 3 },
   ],
   run: oneByOne(({ brokers }, options) =>

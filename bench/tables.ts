@@ -2,6 +2,7 @@
 import Table from 'cli-table3'
 import type { Scenario } from './benchmark.ts'
 import { otherBuild } from './builds.ts'
+import { bareDisk } from './limits/disk.ts'
 import { disadvantageOf, type Results, type Run, ratioIn, type Spread, valueIn } from './results.ts'
 import { caveatsOf } from './verdicts.ts'
 
@@ -90,10 +91,12 @@ export function fullTable(scenarios: readonly Scenario[], results: Results, save
   return table.toString()
 }
 
+/** The manual describes one release, and the bare disk has its own table. */
+const publishedIn = (rows: readonly Row[]) =>
+  contestantsOf(rows).filter((name) => name !== otherBuild && name !== bareDisk)
+
 /** Two contestants get their medians, and the ratio with its range. Otherwise each median has its range. */
-export function markdownTable(rows: readonly Row[]): string {
-  // The manual describes one release.
-  const contestants = contestantsOf(rows).filter((name) => name !== otherBuild)
+export function markdownTable(rows: readonly Row[], contestants = publishedIn(rows)): string {
   const [head = [], ...body] = cellsOf(
     rows,
     contestants.length === 2

@@ -9,7 +9,7 @@ export interface Usage {
 }
 
 const ticksPerSecond = 100
-const idleCheck = { ms: 200, cpuSecondsMax: 0.03 }
+const idleCheck = { ms: 100, cpuSecondsMax: 0.015 }
 /** The parent of all kernel threads. */
 const kthreadd = 2
 

@@ -37,7 +37,7 @@ export function verdictsOf(scenarios: readonly Scenario[], results: Results): st
     const metrics = Object.keys(runs[0]?.values ?? {}).filter((metric) => judgedMetrics.test(metric))
     return [
       ...metrics.flatMap((metric) => againstOtherBuild(runs, metric)),
-      ...targets.flatMap((target) => againstKafka(runs, target)),
+      ...targets.flatMap((target) => againstTarget(runs, target)),
       ...caveatsOf(runs),
     ].map((verdict) => `${name}: ${verdict}`)
   })
@@ -55,11 +55,14 @@ function againstOtherBuild(runs: readonly Run[], metric: string): string[] {
   ]
 }
 
-function againstKafka(runs: readonly Run[], { kind, metric, ratio: bound }: Target): string[] {
-  const ratio = ratioIn(runs, metric, 'Kafka')?.median
+function againstTarget(
+  runs: readonly Run[],
+  { kind, metric, ratio: bound, peer = 'Kafka' }: Target,
+): string[] {
+  const ratio = ratioIn(runs, metric, peer)?.median
   if (ratio === undefined) return []
   const isMet = disadvantageOf(metric, ratio) <= disadvantageOf(metric, bound)
   return [
-    `${metric} is ${ratio.toFixed(2)} of Kafka's: the ${kind} of ${bound.toFixed(2)} is ${isMet ? 'met' : 'MISSED'}`,
+    `${metric} is ${ratio.toFixed(2)} of ${peer === otherBuild ? `the ${peer}` : peer}'s: the ${kind} of ${bound.toFixed(2)} is ${isMet ? 'met' : 'MISSED'}`,
   ]
 }

@@ -12,7 +12,7 @@ import org.apache.kafka.common.*;
 import org.apache.kafka.common.errors.WakeupException;
 import org.apache.kafka.common.serialization.*;
 
-/** Kafka's Java clients with their default settings. clients.ts describes the commands. Any error of a client ends the process. */
+/** Kafka's Java clients with their default settings, unless a command names others. clients.ts describes the commands. Any error of a client ends the process. */
 public class DefaultLoad {
   static final long TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(120);
   static final Map<String, Load> loads = new HashMap<>();
@@ -29,8 +29,10 @@ public class DefaultLoad {
     switch (words[0]) {
       case "flood" -> {
         int recordBytes = Integer.parseInt(words[3]);
-        String codec = words[4], acks = words[5];
-        loads.put(key, acks.equals("all") ? new Flood(bootstrap, topic, recordBytes, codec, acks) : new Unconfirmed(bootstrap, topic, recordBytes, codec, acks));
+        var settings = new HashMap<String, String>();
+        Arrays.stream(words).skip(4).map(word -> word.split("=")).forEach(pair -> settings.put(pair[0], pair[1]));
+        boolean isConfirmed = settings.getOrDefault("acks", "all").equals("all");
+        loads.put(key, isConfirmed ? new Flood(bootstrap, topic, recordBytes, settings) : new Unconfirmed(bootstrap, topic, recordBytes, settings));
       }
       case "follow" -> loads.put(key, new Followed(bootstrap, topic, Integer.parseInt(words[3]), Long.parseLong(words[4])));
       case "tail" -> {
@@ -38,7 +40,7 @@ public class DefaultLoad {
         loads.put(key, new Tail(bootstrap, topic, n[0], n[1], n[2], n[3]));
       }
       case "fill" -> {
-        var flood = new Flood(bootstrap, topic, Integer.parseInt(words[3]), "none", "all");
+        var flood = new Flood(bootstrap, topic, Integer.parseInt(words[3]), Map.of());
         flood.send(0, Long.parseLong(words[4]));
         flood.close();
       }
@@ -69,11 +71,12 @@ public class DefaultLoad {
       acknowledged.incrementAndGet();
     };
 
-    Producing(String bootstrap, String topic, int recordBytes, String codec, String acks) {
+    Producing(String bootstrap, String topic, int recordBytes, Map<String, String> settings) {
       this.topic = topic;
       this.recordBytes = recordBytes;
-      Map<String, Object> settings = Map.of("bootstrap.servers", bootstrap, "compression.type", codec, "acks", acks);
-      producer = new KafkaProducer<>(settings, new ByteArraySerializer(), new ByteArraySerializer());
+      var all = new HashMap<String, Object>(settings);
+      all.put("bootstrap.servers", bootstrap);
+      producer = new KafkaProducer<>(all, new ByteArraySerializer(), new ByteArraySerializer());
     }
 
     /** Sends records for about that long. Returns the sorted latencies in nanoseconds, if the load measures them. */
@@ -108,8 +111,8 @@ public class DefaultLoad {
   static class Flood extends Producing {
     final byte[][] values = new byte[1024][];
 
-    Flood(String bootstrap, String topic, int recordBytes, String codec, String acks) {
-      super(bootstrap, topic, recordBytes, codec, acks);
+    Flood(String bootstrap, String topic, int recordBytes, Map<String, String> settings) {
+      super(bootstrap, topic, recordBytes, settings);
       var random = new Random(1);
       for (int i = 0; i < values.length; i++) values[i] = events(random, recordBytes);
       // Connecting and getting a producer id are not part of a turn.
@@ -148,8 +151,8 @@ public class DefaultLoad {
     static final long LOST_AFTER_NANOS = TimeUnit.SECONDS.toNanos(5);
     final KafkaConsumer<byte[], byte[]> consumer;
 
-    Unconfirmed(String bootstrap, String topic, int recordBytes, String codec, String acks) {
-      super(bootstrap, topic, recordBytes, codec, acks);
+    Unconfirmed(String bootstrap, String topic, int recordBytes, Map<String, String> settings) {
+      super(bootstrap, topic, recordBytes, settings);
       consumer = consumerOfAll(bootstrap, topic);
       // A new topic has one record in each partition.
       until("the first record is stored", () -> stored() > consumer.assignment().size());
@@ -185,7 +188,7 @@ public class DefaultLoad {
     final KafkaConsumer<byte[], byte[]> consumer;
 
     Followed(String bootstrap, String topic, int recordBytes, long lagRecords) {
-      super(bootstrap, topic, recordBytes, "none", "all");
+      super(bootstrap, topic, recordBytes, Map.of());
       consumer = consumerOfAll(bootstrap, topic);
       consumer.assignment().forEach(consumer::position);
       send(0, lagRecords);
@@ -228,7 +231,7 @@ public class DefaultLoad {
     final int partitions, active, perSecond;
 
     Tail(String bootstrap, String topic, int recordBytes, int consumers, int active, int perSecond) {
-      super(bootstrap, topic, recordBytes, "none", "all");
+      super(bootstrap, topic, recordBytes, Map.of());
       this.active = active;
       this.perSecond = perSecond;
       partitions = producer.partitionsFor(topic).size();

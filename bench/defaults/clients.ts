@@ -43,7 +43,9 @@ const heaps = {
 const jvmFlags = ['-XX:+UseSerialGC', '-Dorg.slf4j.simpleLogger.defaultLogLevel=error']
 
 /** @throws when the client is not installed */
-function startProgram(client: Program): LineProgram {
+function startProgram(client: Program, node: string): LineProgram {
+  if (client === 'lograft' || client === '@platformatic/kafka')
+    return new LineProgram(node, [fileURLToPath(new URL('./node-load.js', import.meta.url)), client])
   if (client !== 'librdkafka') {
     const flags = [...heaps[client], ...jvmFlags, '-cp', kafkaClassPath()]
     return new LineProgram('java', [...flags, sourceOf('DefaultLoad.java')])
@@ -55,6 +57,12 @@ function startProgram(client: Program): LineProgram {
 
 export class Clients implements AsyncDisposable {
   readonly #programs = new Map<Program, LineProgram>()
+  readonly #node: string
+
+  /** @param node runs the clients for Node */
+  constructor(node = process.execPath) {
+    this.#node = node
+  }
 
   /** Writes records of 1 kB with the Java producer. */
   async fill(bootstrap: string, topic: string, records: number): Promise<void> {
@@ -77,7 +85,7 @@ export class Clients implements AsyncDisposable {
   }
 
   #program(client: Program): LineProgram {
-    const program = this.#programs.get(client) ?? startProgram(client)
+    const program = this.#programs.get(client) ?? startProgram(client, this.#node)
     this.#programs.set(client, program)
     return program
   }

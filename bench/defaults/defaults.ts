@@ -1,7 +1,8 @@
-/** Kafka's Java clients and librdkafka, with their default settings, on each cluster in turns. */
+/** Real clients on each cluster in turns. All settings are the defaults, unless the title of a workload names others. */
 import { execFileSync } from 'node:child_process'
 import type { Benchmark, Options, Sample, Samples } from '../benchmark.ts'
 import { type Cluster, createTopic, peerFlags, type Running, startAll } from '../clusters.ts'
+import { bareDisk, writeBare } from '../limits/disk.ts'
 import { evictLogs } from '../page-cache.ts'
 import { diagnostics, latencySample, throughputSample } from '../samples.ts'
 import { inTurns } from '../turns.ts'
@@ -13,7 +14,7 @@ import { warmUp } from './warm-up.ts'
 import { backlog, usualTurnSeconds, type Workload, workloads } from './workloads.ts'
 
 export const defaults: Benchmark<Workload> = {
-  summary: 'real clients, with default settings on both sides; about an hour, or 10 to 25 minutes for a part',
+  summary: 'real clients, with default settings on both sides; over an hour, or 10 to 25 minutes for a part',
   flags: [...peerFlags, 'rounds', 'seconds'],
   usesImageNode: true,
   scenarios: workloads,
@@ -27,6 +28,7 @@ interface Connected extends Running {
 /** By the number of brokers. Three JVMs take longer, because they share the cores and the requests. */
 const warmUpTurnsMax = { 1: 20, 3: 50 }
 const countedTurnSeconds = 2
+const bareTurnSecondsMax = 2
 const quickTurnSeconds = 0.3
 const quickBacklogRecords = 20_000
 
@@ -34,7 +36,7 @@ const readsBacklog = ({ topic, background }: Workload) => (background?.topic ?? 
 
 /** Workloads and rounds share their clusters and client processes, because a JVM takes long to warm up. */
 async function* run(chosen: readonly Workload[], options: Options): AsyncIterable<[Workload, Samples]> {
-  await using clients = new Clients()
+  await using clients = new Clients(options.node)
   for (const brokers of [1, 3] as const) {
     const sharing = chosen.filter((workload) => workload.brokers === brokers)
     if (sharing.length === 0) continue
@@ -42,8 +44,10 @@ async function* run(chosen: readonly Workload[], options: Options): AsyncIterabl
     for (const workload of sharing) {
       if (workload === sharing.find(readsBacklog)) await writeBacklog(clients, running, options)
       const connected: Connected[] = []
-      for (const one of running)
-        connected.push({ ...one, session: await openSession(clients, one.cluster, workload) })
+      for (const one of running) {
+        const client = (one.name === 'Kafka' ? workload.clientOfKafka : undefined) ?? workload.client
+        connected.push({ ...one, session: await openSession(clients, one.cluster, { ...workload, client }) })
+      }
       yield [workload, await measure(connected, workload, options)]
       for (const { session } of connected) await session.close()
     }
@@ -66,25 +70,30 @@ async function measure(
   workload: Workload,
   options: Options,
 ): Promise<Samples> {
-  const { quick, seconds = quick ? quickTurnSeconds : (workload.turnSeconds ?? usualTurnSeconds) } = options
+  const { quick } = options
+  const seconds = quick
+    ? (options.seconds ?? quickTurnSeconds)
+    : (workload.turnSeconds ?? options.seconds ?? usualTurnSeconds)
   const turn = ({ cluster, session }: Connected, length: number) =>
     session.turn((loads) => timedTurn(cluster, loads, workload, length))
 
   // lograft comes last, so that Kafka's long warm-up has also warmed the client.
   for (const one of quick ? [] : connected.toReversed()) {
     const percents = await warmUp(warmUpTurnsMax[workload.brokers], () =>
-      turn(one, Math.min(seconds, usualTurnSeconds)),
+      turn(one, Math.min(options.seconds ?? seconds, usualTurnSeconds)),
     )
     if (percents.length > 0)
       process.stderr.write(
         `${workload.name}: ${one.name}'s compiler in the warm-up, %: ${percents.map(Math.round).join(' ')}\n`,
       )
   }
-  const timed = await inTurns(connected, { rounds: 5, warmsUp: false, ...options }, (one) =>
-    turn(one, seconds),
-  )
+  const contestants = connected.map((one) => ({ name: one.name, turn: () => turn(one, seconds) }))
+  const { brokers, bareRoundBytes } = workload
+  if (bareRoundBytes !== undefined)
+    contestants.push({ name: bareDisk, turn: () => bareTurn(brokers, bareRoundBytes, seconds) })
+  const timed = await inTurns(contestants, { rounds: 5, warmsUp: false, ...options }, (one) => one.turn())
   if (!workload.countsSyscalls || !canCountSyscalls()) return timed
-  const samples: Record<string, readonly Sample[]> = {}
+  const samples: Record<string, readonly Sample[]> = { ...timed }
   for (const { name, cluster, session } of connected)
     samples[name] = [...(timed[name] ?? []), await session.turn((loads) => countedTurn(cluster, loads))]
   return samples
@@ -121,6 +130,11 @@ async function timedTurn(
     ...(storedShare !== undefined && { 'stored, %': 100 * storedShare }),
     ...conditions,
   }
+}
+
+async function bareTurn(brokers: number, roundBytes: number, seconds: number): Promise<Sample> {
+  const written = await writeBare(brokers, roundBytes, Math.min(seconds, bareTurnSecondsMax))
+  return { 'MB/s': written.bytes / 1e6 / written.seconds }
 }
 
 /** Extends a turn until all that it has written is on the disk. */

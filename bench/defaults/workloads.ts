@@ -1,8 +1,8 @@
-/** The workloads that run real clients with default settings against brokers with default settings. */
+/** The workloads of `defaults`, and their targets. */
 import type { Scenario, Target } from '../benchmark.ts'
 
 /** Readers of a backlog have a JVM of their own, so that their garbage does not pause other clients. */
-export type Program = 'java' | 'java-readers' | 'librdkafka'
+export type Program = 'java' | 'java-readers' | 'librdkafka' | 'lograft' | '@platformatic/kafka'
 
 export interface ClientLoad {
   readonly client: Program
@@ -17,6 +17,8 @@ export interface Workload extends Scenario, ClientLoad {
   /** Also the replication factor. */
   readonly brokers: 1 | 3
   readonly partitions: number
+  /** Replaces `client` on Kafka. */
+  readonly clientOfKafka?: Program
   readonly topicConfigs?: Readonly<Record<string, string>>
   /** A reader of the backlog that runs during each turn. */
   readonly background?: ClientLoad
@@ -28,7 +30,10 @@ export interface Workload extends Scenario, ClientLoad {
   readonly fillsDisk?: boolean
   /** Whether a turn includes a final `sync`, and the CPU time of the kernel's threads. */
   readonly countsWriteBack?: boolean
+  /** Takes precedence over `--seconds`. */
   readonly turnSeconds?: number
+  /** A bare program also takes turns, and makes durable writes of this size for each broker. */
+  readonly bareRoundBytes?: number
 }
 
 export const usualTurnSeconds = 8
@@ -36,10 +41,16 @@ export const usualTurnSeconds = 8
 /** The topic that all readers of a backlog share. It is written once, with records of 1 kB. */
 export const backlog = { topic: 'backlog', partitions: 100, records: 2_000_000 }
 
-const producerAims: readonly Target[] = [
-  { kind: 'aim', metric: 'MB/s', ratio: 1 },
-  { kind: 'aim', metric: 'CPU s/GB', ratio: 1.25 },
-]
+const aim = (metric: string, ratio: number): Target => ({ kind: 'aim', metric, ratio })
+const ofPreviousRelease = (metric: string, ratio: number): Target => ({
+  kind: 'requirement',
+  metric,
+  ratio,
+  peer: 'other build',
+})
+const memoryLimit: Target = { kind: 'requirement', metric: 'peak MB', ratio: 0.5 }
+const producerAims = [aim('MB/s', 1), aim('CPU s/GB', 1.25)]
+const consumerTargets = [ofPreviousRelease('MB/s', 0.85)]
 
 function javaProducer(
   name: string,
@@ -62,7 +73,7 @@ function javaProducer(
     partitions,
     client: 'java',
     topic: name,
-    command: ['flood', 1000, codec, acks],
+    command: ['flood', 1000, `compression.type=${codec}`, `acks=${acks}`],
     countsSyscalls: codec === 'none' && acks === 'all' && partitions <= 100,
     fillsDisk: true,
     targets: producerAims,
@@ -81,6 +92,7 @@ function followed(name: string, title: string, lagMegabytes: number): Workload {
     topic: name,
     command: ['follow', 1000, lagMegabytes * 1000],
     fillsDisk: true,
+    targets: consumerTargets,
   }
 }
 
@@ -95,7 +107,37 @@ function bothSync(workload: Workload): Workload {
     topic: name,
     topicConfigs: { 'flush.messages': '1' },
     countsSyscalls: false,
+    targets: [aim('MB/s', 1)],
   }
+}
+
+/** The same workload with the large batches that published benchmarks of Kafka use. */
+function tuned(workload: Workload): Workload {
+  const name = `${workload.name}-tuned`
+  return {
+    ...workload,
+    name,
+    title: `${workload.title}, 1 MB batches`,
+    topic: name,
+    command: [...workload.command, 'batch.size=1048576', 'linger.ms=10'],
+    countsSyscalls: false,
+    targets: [aim('MB/s', 1)],
+  }
+}
+
+/** Among the other libraries of the benchmark `client`, @platformatic/kafka is the fastest at this work. */
+const nodeStack: Workload = {
+  name: 'node',
+  title: "Node producer: lograft's client, or @platformatic/kafka on Kafka",
+  kind: 'throughput',
+  brokers: 1,
+  partitions: 4,
+  client: 'lograft',
+  clientOfKafka: '@platformatic/kafka',
+  topic: 'node',
+  command: ['flood', 1000],
+  fillsDisk: true,
+  targets: [aim('MB/s', 1)],
 }
 
 /** Each group reads the last `share` of the backlog, again and again. */
@@ -110,6 +152,7 @@ function backlogReaders(name: string, title: string, groups: number, share: numb
     client: 'java-readers',
     topic,
     command: ['backlog', groups, share],
+    targets: consumerTargets,
   }
 }
 
@@ -124,6 +167,7 @@ function live(name: string, title: string): Workload {
     client: 'java',
     topic: name,
     command: ['tail', tail.recordBytes, 1, 10, tail.perSecond],
+    targets: [ofPreviousRelease('p99 ms', 1)],
   }
 }
 
@@ -133,10 +177,18 @@ const tail = { recordBytes: 100, consumers: 4, activePartitions: 10, perSecond: 
 const inPart = (part: string, list: readonly Workload[]) => list.map((workload) => ({ ...workload, part }))
 const optional = (list: readonly Workload[]) => list.map((workload) => ({ ...workload, isOptional: true }))
 
-export const workloads: readonly Workload[] = [
+const all: readonly Workload[] = [
   ...inPart('producers', [
-    javaProducer('java-1', 1, 1),
-    javaProducer('java-100', 1, 100),
+    {
+      ...javaProducer('java-1', 1, 1),
+      // The producer's five requests of 16 KiB form two groups, which take turns.
+      bareRoundBytes: 40 * 1024,
+      targets: [ofPreviousRelease('MB/s', 1), aim('MB/s', 0.8)],
+    },
+    {
+      ...javaProducer('java-100', 1, 100),
+      targets: [ofPreviousRelease('MB/s', 1.3), aim('MB/s', 1), aim('CPU s/GB', 1)],
+    },
     javaProducer('acks-1', 1, 100, { acks: '1' }),
     javaProducer('acks-0', 1, 100, { acks: '0' }),
     javaProducer('java-lz4', 1, 100, { codec: 'lz4' }),
@@ -144,6 +196,11 @@ export const workloads: readonly Workload[] = [
       ...javaProducer('java-zstd', 1, 100, { codec: 'zstd' }),
       targets: [{ kind: 'requirement', metric: 'CPU s/GB', ratio: 1.2 }, ...producerAims],
     },
+  ]),
+  ...inPart('comparisons', [
+    bothSync(javaProducer('java-100', 1, 100)),
+    tuned(javaProducer('java-100', 1, 100)),
+    nodeStack,
   ]),
   ...inPart('sustained', [
     {
@@ -159,10 +216,16 @@ export const workloads: readonly Workload[] = [
     followed('lagging', 'Java producer, and a consumer 300 MB behind', 300),
     backlogReaders('backlog', 'Java consumer, backlog on 100 partitions', 1, 1),
   ]),
-  ...inPart('replicated', [javaProducer('three-100', 3, 100)]),
+  ...inPart('replicated', [
+    {
+      ...javaProducer('three-100', 3, 100),
+      bareRoundBytes: 2 ** 20,
+      targets: [ofPreviousRelease('MB/s', 1.25), aim('MB/s', 0.8)],
+    },
+    tuned(javaProducer('three-100', 3, 100)),
+  ]),
   ...optional([
     bothSync(javaProducer('java-1', 1, 1)),
-    bothSync(javaProducer('java-100', 1, 100)),
     {
       name: 'keyed',
       title: 'librdkafka, 3,000 keyed records/s, 100 partitions',
@@ -182,7 +245,7 @@ export const workloads: readonly Workload[] = [
       background: { client: 'java-readers', topic: backlog.topic, command: ['replay'] },
     },
     { ...backlogReaders('backlog-cold', 'Java consumer, backlog, cold page cache', 1, 0.5), isCold: true },
-    javaProducer('java-1000', 1, 1000),
+    { ...javaProducer('java-1000', 1, 1000), targets: [ofPreviousRelease('MB/s', 1)] },
     {
       name: 'tail',
       title: 'consumer group, 1,000 mostly idle partitions',
@@ -197,3 +260,7 @@ export const workloads: readonly Workload[] = [
     bothSync(javaProducer('three-100', 3, 100)),
   ]),
 ]
+
+export const workloads = all.map(
+  (one): Workload => ({ ...one, targets: [...(one.targets ?? []), memoryLimit] }),
+)

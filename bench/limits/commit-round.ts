@@ -4,8 +4,7 @@
  *     node build/bench/limits/commit-round.js PID...
  *
  * Name one broker, or all replicas of one partition. They must have one Java or librdkafka producer on the same machine,
- * with requests that are small enough for direct writes. Those begin after 128 MiB, when the files of the write-ahead
- * log are reused. It needs perf and access to the kernel's tracepoints.
+ * and write their write-ahead logs directly, so that one call is the durable write. It needs perf and access to the kernel's tracepoints.
  */
 import { execFileSync } from 'node:child_process'
 import { mkdtempSync, readdirSync, readlinkSync, rmSync } from 'node:fs'
@@ -74,7 +73,6 @@ function classify(calls: readonly Call[], pid: number) {
   return {
     batchReads,
     batchSends: socketWrites.filter(({ bytes }) => bytes >= batchBytesMin),
-    segmentWrites: own(/^pwrite/, /\.log$/),
     walWrites: own(/^pwrite/, /\.wal$/),
     wakeUps: own(/^read/, /eventfd/),
     socketWrites,
@@ -90,12 +88,10 @@ type Step = readonly [name: string, calls: readonly Call[], edge: 'startUs' | 'e
 
 const receiving = (broker: Broker): Step[] => [
   ['in the socket, until it is read', broker.batchReads, 'endUs'],
-  ['decode, validate, append, and the rest of the turn', broker.segmentWrites, 'startUs'],
-  ['write to the segment', broker.segmentWrites, 'endUs'],
 ]
 
 const syncing = (broker: Broker): Step[] => [
-  ['until the write-ahead log is written', broker.walWrites, 'startUs'],
+  ['decode, validate, append, and wait for the previous round', broker.walWrites, 'startUs'],
   ['durable write', broker.walWrites, 'endUs'],
   ['until the event loop wakes', broker.wakeUps, 'endUs'],
 ]
@@ -106,7 +102,7 @@ function routesOf(leader: Broker, followers: readonly Broker[]): Step[][] {
   if (followers.length === 0) return [[...receiving(leader), ...syncing(leader), responding]]
   return followers.map((follower) => [
     ...receiving(leader),
-    ['until it is sent to a follower', leader.batchSends, 'startUs'],
+    ['decode, validate, append, and send to a follower', leader.batchSends, 'startUs'],
     ...[...receiving(follower), ...syncing(follower)].map(
       ([name, ...end]): Step => [`follower: ${name}`, ...end],
     ),

@@ -53,9 +53,11 @@ const cases: readonly Case[] = [
   {
     args: ['defaults', '--alone', '--only', 'java-1,acks-0,minute,tailing,live-backlog,backlog-cold'],
     metric: 'MB/s',
-    columns: 1,
+    // The first row also has the bare disk, and the ratio to it.
+    columns: 3,
     skip: kafkaJars.skip,
   },
+  { args: ['defaults', '--only', 'comparisons'], metric: 'MB/s', columns: 3, skip: kafkaJars.skip },
   { args: ['defaults', '--alone', '--only', 'keyed'], metric: 'p99 ms', columns: 1, skip: skipPython },
   { args: ['load', '--build', root, '--only', 'produce-1'], metric: 'MB/s', columns: 3 },
   { args: ['load', '--alone', '--only', 'consume,latency'], metric: 'p99 ms', columns: 1 },
@@ -74,7 +76,7 @@ const cases: readonly Case[] = [
 ]
 
 /** These default to the image's Node, for which they would download and compile the lz4 addon. */
-const onImageNode = new Set<unknown>(['defaults', 'batch', 'failover'])
+const onImageNode = new Set<unknown>(['defaults', 'batch', 'failover', 'start'])
 
 for (const { args, metric, columns, skip = false } of cases) {
   t.test(args.join(' ').replace(root, '.'), { skip }, async (t) => {

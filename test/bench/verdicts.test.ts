@@ -3,6 +3,7 @@ import { type Sample, select } from '../../bench/benchmark.ts'
 import { otherBuild } from '../../bench/builds.ts'
 import { warmUp } from '../../bench/defaults/warm-up.ts'
 import { workloads } from '../../bench/defaults/workloads.ts'
+import { bareDisk } from '../../bench/limits/disk.ts'
 import { runOf } from '../../bench/results.ts'
 import { diagnostics } from '../../bench/samples.ts'
 import { markdownTable, rowsOf } from '../../bench/tables.ts'
@@ -17,7 +18,7 @@ t.test('the warm-up ends after two quiet turns in a row, or at its limit', async
   t.strictSame(await warmUpWith(), [9, 9, 9, 9, 9, 9])
   let turns = 0
   await warmUp(6, async () => ({ 'MB/s': ++turns }))
-  t.equal(turns, 2, 'without a JVM')
+  t.equal(turns, 1, 'without a JVM')
 })
 
 t.test('a row is marked if the client limits either product, or if Kafka compiles', async (t) => {
@@ -54,6 +55,21 @@ t.test('a verdict compares with the other build, and with the targets', async (t
   ])
 })
 
+t.test('a target may name the other build as its peer', async (t) => {
+  const run = runOf({ lograft: [turn(120, 1)], [otherBuild]: [turn(100, 1)] })
+  t.equal(
+    verdictsOf(workloads, { 'java-100': [run] }).at(-1),
+    "java-100: MB/s is 1.20 of the other build's: the requirement of 1.30 is MISSED",
+  )
+})
+
+t.test('the bare disk is published only where a table names it', async (t) => {
+  const run = runOf({ lograft: [turn(60, 1)], Kafka: [turn(80, 1)], [bareDisk]: [{ 'MB/s': 120 }] })
+  const rows = rowsOf(workloads, { 'java-1': [run] })
+  t.match(markdownTable(rows), '| MB/s | 60 | 80 | 0.75 |')
+  t.match(markdownTable(rows, ['lograft', bareDisk]), '| MB/s | 60 | 120 | 0.50 |')
+})
+
 t.test('a published table has the marks, and omits the other build', async (t) => {
   const [head, , first] = markdownTable(rowsOf(workloads, resultsWith([turn(1, 1)]))).split('\n')
   t.equal(head, '| workload | metric | lograft | Kafka | ratio to Kafka |')
@@ -62,6 +78,6 @@ t.test('a published table has the marks, and omits the other build', async (t) =
 
 t.test('the parts make up a whole run, and an optional row runs only by name', async (t) => {
   const namesOf = (only?: string[]) => select(workloads, only).map(({ name }) => name)
-  t.strictSame(namesOf(['producers', 'sustained', 'consumers', 'replicated']), namesOf())
+  t.strictSame(namesOf(['producers', 'comparisons', 'sustained', 'consumers', 'replicated']), namesOf())
   t.strictSame(namesOf(['sustained', 'keyed']), ['minute', 'keyed'])
 })
