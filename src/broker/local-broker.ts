@@ -230,7 +230,6 @@ export class LocalBroker implements Broker {
         files,
         walFiles,
         logMemory,
-        memoryBytes: options.memoryBytes,
         space,
         onEvent,
       })

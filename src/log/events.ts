@@ -19,7 +19,7 @@ export type LogEventName =
   | 'log.image.damaged'
   /** The log was not closed cleanly, and was checked. */
   | 'log.recovered'
-  /** Batches that the segments had lost in a crash were restored from the write-ahead log. */
+  /** Batches that were not in the segments after a crash were restored from the write-ahead log. */
   | 'log.replayed'
   /** The disk is full, or no descriptor is left: what is appended waits in memory. */
   | 'log.waiting'

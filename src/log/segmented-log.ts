@@ -156,14 +156,15 @@ class SegmentedLog extends LogWriter implements face.Log, CheckpointedLog {
     if (walFiles.isHeldBy(name) && segments.last !== undefined) {
       const lastCrc = segments.last.lastBatchCrc()
       const logEnd = { offset: end, position: this.endPosition, epoch: this.lastEpoch, lastCrc }
-      // Copy each batch, so that the log does not hold on to the memory of a whole file.
-      for (const { bytes, appendedMs } of continuationOf(logEnd, await walFiles.batchesOf(name)))
-        this.append(Buffer.from(bytes), appendedMs)
+      for (const chunk of continuationOf(logEnd, await walFiles.recordsOf(name))) {
+        for (const { bytes, appendedMs } of chunk) this.append(bytes, appendedMs)
+        // Sync each chunk, so that the next one is read only when this one has left the memory.
+        this.write()
+        await this.sync('background')
+        if (this.shortage !== null) throw this.shortage
+      }
     }
     if (this.end > end) {
-      this.write()
-      await this.sync('background')
-      if (this.shortage !== null) throw this.shortage
       const message = `${directory}: restored offsets ${end} to ${this.end - 1} from the write-ahead log`
       onEvent({
         level: 'info',

@@ -14,10 +14,10 @@ import type { FilePool } from '../../log/files/file-pool.ts'
 import type { Log } from '../../log/log.ts'
 import { epochAfterRepair } from '../../log/recovery/forced-epochs.ts'
 import { requireImage } from '../../log/recovery/missing-files.ts'
-import { hasHiddenDamage, type SalvageOptions, salvageLog } from '../../log/recovery/salvage.ts'
+import { hasHiddenDamage, restoreTail, type SalvageOptions, salvageLog } from '../../log/recovery/salvage.ts'
 import { type LogMemory, openLog } from '../../log/segmented-log.ts'
 import type { SharedSpace } from '../../log/shared-space.ts'
-import { type WalFiles, walFileBytesMax } from '../../log/wal/wal-files.ts'
+import type { WalFiles } from '../../log/wal/wal-files.ts'
 import type { WalMetrics } from '../../log/wal/wal-metrics.ts'
 import { WriteAheadLog } from '../../log/wal/write-ahead-log.ts'
 import { WriteOffload } from '../../log/write-offload.ts'
@@ -45,8 +45,6 @@ export interface LocalReplicasOptions {
   readonly files: FilePool
   readonly walFiles: WalFiles
   readonly logMemory: LogMemory
-  /** The memory limit of the process. */
-  readonly memoryBytes: number
   readonly space: SharedSpace
   readonly onEvent: (event: BrokerEvent) => void
 }
@@ -112,7 +110,6 @@ export class LocalReplicas {
       writeOffload: this.#writeOffload,
       space: options.space,
       fileBytes: walFileBytes,
-      fileBytesMax: walFileBytesMax(walFileBytes, options.memoryBytes),
       recordBytesMax: walRecordBytesMax,
       isEnabled: () => dataDirectory.storedFeatureLevel >= featureLevels.writeAheadLog,
       onEvent: options.onEvent,
@@ -226,6 +223,7 @@ export class LocalReplicas {
       }
     }
     const hasFiles = dataDirectory.hasFiles(directoryName)
+    await this.restoreTail(directoryName)
     const path = await dataDirectory.quarantine(directoryName, world.clock.now())
     await dataDirectory.inventory.restart(directoryName, 'stand-in')
     const outcome = isDiscarded
@@ -315,7 +313,7 @@ export class LocalReplicas {
 
   /**
    * Makes the records that the write-ahead log holds for a closed log durable in its directory, which is about to be
-   * moved aside. A log that cannot be opened is left as it is.
+   * moved aside. See `restoreTail` for a log that may be damaged.
    */
   async replayWal(directoryName: string): Promise<void> {
     const { world, files, walFiles, dataDirectory, settings } = this.#options
@@ -332,6 +330,24 @@ export class LocalReplicas {
       await log.close()
     } catch (error) {
       if (!(error instanceof Faulted)) throw error
+      await this.restoreTail(directoryName)
+    }
+  }
+
+  /** Like `replayWal`, but does not open the log, and changes nothing else in its directory. */
+  async restoreTail(directoryName: string): Promise<void> {
+    const { world, files, walFiles, dataDirectory, onEvent } = this.#options
+    if (!walFiles.isHeldBy(directoryName) || !dataDirectory.hasPartition(directoryName)) return
+    const { disk, clock } = world
+    const directory = dataDirectory.partitionDirectory(directoryName)
+    try {
+      await restoreTail({ disk, clock, files, walFiles, directory, onEvent })
+    } catch (error) {
+      if (!(error instanceof Faulted)) throw error
+      const message =
+        `${directory} is moved aside, and may lack its newest records, which could not be copied from the ` +
+        `write-ahead log: ${error.description}`
+      onEvent({ level: 'warn', event: 'log.replay.failed', message, folder: directory })
     }
   }
 
@@ -341,8 +357,9 @@ export class LocalReplicas {
   }
 
   /** See `LostHistories.setAside`. */
-  setAsideDiverged(replica: ReplicaName, fault: Diverged): Promise<void> {
-    return this.#lostHistories.setAside(storedAs(replica), fault)
+  async setAsideDiverged(replica: ReplicaName, fault: Diverged): Promise<void> {
+    await this.restoreTail(directoryFor(replica))
+    await this.#lostHistories.setAside(storedAs(replica), fault)
   }
 
   /** @throws UnfinishedCopy; Faulted */

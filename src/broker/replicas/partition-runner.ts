@@ -442,6 +442,7 @@ export class PartitionRunner {
     await this.#transferLeadership()
     await this.#closeReplica('close')
     listener.partitionOffline(this.topicId, this.index)
+    await this.#context.replicas.restoreTail(directoryName)
     const path = await dataDirectory.quarantine(directoryName, clock.now())
     this.#unusable = { state: 'lost', member }
     onEvent({

@@ -21,7 +21,7 @@ export interface RunnerContext {
   readonly image: Readonly<ClusterState>
   readonly dataDirectory: DataDirectory
   readonly partitions: HostedPartitions
-  readonly replicas: Pick<LocalReplicas, 'setAsideDiverged' | 'replayWal' | 'reserveSpaceFor'>
+  readonly replicas: Pick<LocalReplicas, 'setAsideDiverged' | 'replayWal' | 'restoreTail' | 'reserveSpaceFor'>
   readonly opener: PartitionOpener
   readonly directories: ReplicaDirectories
   readonly released: ReleasedReplicas

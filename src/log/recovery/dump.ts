@@ -1,23 +1,26 @@
 /**
  * Reads logs offline, for `lograft log dump`. It changes nothing and reads a damaged log up to the damage.
- * While a broker writes to the log, its end may look torn.
+ * A broker may be writing to the log.
  */
 
 import { Faulted } from '../../base/errors.ts'
 import { basename, dirname } from '../../io/paths.ts'
-import type { Disk } from '../../io/world.ts'
+import type { Disk, File } from '../../io/world.ts'
 import * as batch from '../../records/batch.ts'
 import { type Codec, codecOfId } from '../../records/codecs.ts'
 import { type RecordView, readRecords } from '../../records/records.ts'
 import * as names from '../files/names.ts'
 import { isZeros } from '../segment/preallocation.ts'
-import { Scan } from '../segment/scan.ts'
+import { Scan, type ScanProblem } from '../segment/scan.ts'
+import type { OfflineTail, OfflineWal } from './offline-wal.ts'
 
 export interface SegmentFile {
   readonly path: string
   readonly directory: string
   readonly baseOffset: number
   readonly bytes: number
+  /** The base offset of the next segment in the directory, if there is one. */
+  readonly nextBaseOffset?: number | undefined
 }
 
 /** The header of a batch. */
@@ -49,11 +52,20 @@ export function segmentFiles(disk: Disk, path: string): SegmentFile[] {
     const baseOffset = names.offsetInName(basename(path), names.segmentSuffixes.batches)
     if (baseOffset === null)
       throw new Faulted('disk', `read ${path}: it is not a segment (20 digits and .log)`)
-    return [{ path, directory, baseOffset, bytes: stat.size }]
+    const offsets = names.offsetsIn(disk.list(directory), names.segmentSuffixes.batches)
+    return [
+      {
+        path,
+        directory,
+        baseOffset,
+        bytes: stat.size,
+        nextBaseOffset: offsets.find((next) => next > baseOffset),
+      },
+    ]
   }
   const fileNames = disk.list(path)
   const swap = fileNames.map(names.offsetsInSwapName).find((offsets) => offsets !== null)
-  return fileNames.flatMap((name) => {
+  const segments = fileNames.flatMap((name): SegmentFile[] => {
     const below = `${path}/${name}`
     const entry = disk.stat(below)
     if (entry === null) return []
@@ -66,6 +78,11 @@ export function segmentFiles(disk: Disk, path: string): SegmentFile[] {
     if (isReplaced && swapped === null) return []
     return [{ path: below, directory: path, baseOffset, bytes: entry.size }]
   })
+  const own = segments.filter(({ directory }) => directory === path)
+  const nextOf = new Map(own.map((segment, index) => [segment, own[index + 1]?.baseOffset]))
+  return segments.map((segment) =>
+    nextOf.has(segment) ? { ...segment, nextBaseOffset: nextOf.get(segment) } : segment,
+  )
 }
 
 /** A batch in a buffer that is overwritten when the next batch is read. */
@@ -73,36 +90,107 @@ export interface FoundBatch {
   readonly summary: BatchSummary
   readonly buffer: Buffer
   readonly at: number
+  /** Whether only the write-ahead log has it. Its position is then the one that it will have in the segment. */
+  readonly isInWal: boolean
+}
+
+/** Why the bytes at `position` of a segment are not its next batch. */
+export interface SegmentProblem {
+  readonly position: number
+  readonly detail: string
 }
 
 /**
- * Yields the intact batches of a segment. Returns why the bytes at `position` are not the next batch, or null
- * at the end of the segment.
+ * Yields the intact batches of a segment, and then those in `wal` that continue it. Returns null if its file has no other
+ * bytes. @throws Faulted
  */
 export async function* batchesOf(
   disk: Disk,
   segment: SegmentFile,
-): AsyncGenerator<FoundBatch, { readonly position: number; readonly detail: string } | null, void> {
-  const found: FoundBatch[] = []
-  const scan = new Scan({
-    position: 0,
-    offset: segment.baseOffset,
-    fileSize: segment.bytes,
-    misplaced: unknownCodec,
-    onBatch: (buffer, at, position) => found.push({ summary: summaryOf(buffer, at, position), buffer, at }),
-  })
+  wal?: OfflineWal,
+): AsyncGenerator<FoundBatch, SegmentProblem | null, void> {
+  // Scan the write-ahead log first, so that a batch that a running broker moves to the segment is found in one of them.
+  const tail = (await wal?.tailOf(segment.directory)) ?? null
   const file = disk.open(segment.path, 'read')
   try {
+    return yield* new SegmentReader(segment, file).batches(tail)
+  } finally {
+    file.close()
+  }
+}
+
+class SegmentReader {
+  readonly #segment: SegmentFile
+  readonly #file: File
+  /** Where the next batch begins. */
+  #position = 0
+  #offset: number
+  /** The epoch and the CRC of the batch before it. */
+  #epoch = -1
+  #lastCrc = 0
+
+  constructor(segment: SegmentFile, file: File) {
+    this.#segment = segment
+    this.#file = file
+    this.#offset = segment.baseOffset
+  }
+
+  async *batches(tail: OfflineTail | null): AsyncGenerator<FoundBatch, SegmentProblem | null, void> {
+    let problem = yield* this.#fromFile()
+    while (tail !== null && (yield* this.#fromWal(tail)) === 'flushed') problem = yield* this.#fromFile()
+    if (problem === null) return null
+    const { position, reason, detail } = problem
+    // A batch that the write-ahead log has in full was being flushed.
+    if (reason === 'short' && this.#position > position) return null
+    return { position, detail: reason === 'misplaced' ? detail : `${reason}: ${detail}` }
+  }
+
+  async *#fromFile(): AsyncGenerator<FoundBatch, ScanProblem | null, void> {
+    const problem = yield* this.#scan()
+    if (problem === null) return null
+    // Look again, because a running broker may have been writing that batch. Later ones are newer than this command.
+    yield* this.#scan()
+    return this.#position > problem.position ? null : problem
+  }
+
+  async *#scan(): AsyncGenerator<FoundBatch, ScanProblem | null, void> {
+    const file = this.#file
+    const fileSize = file.size()
+    const found: FoundBatch[] = []
+    const scan = new Scan({
+      position: this.#position,
+      offset: this.#offset,
+      fileSize,
+      misplaced: unknownCodec,
+      onBatch: (buffer, at) => found.push(this.#next(buffer, at, false)),
+    })
     while (!scan.isDone) {
       await scan.next(file)
       yield* found.splice(0)
     }
-    if (scan.problem === null) return null
-    const { position, reason, detail } = scan.problem
-    if (reason === 'zeros' && (await isZeros(file, position, segment.bytes))) return null
-    return { position, detail: reason === 'misplaced' ? detail : `${reason}: ${detail}` }
-  } finally {
-    file.close()
+    const { problem } = scan
+    return problem?.reason === 'zeros' && (await isZeros(file, problem.position, fileSize)) ? null : problem
+  }
+
+  async *#fromWal(tail: OfflineTail): AsyncGenerator<FoundBatch, 'complete' | 'flushed', void> {
+    const { nextBaseOffset = Infinity } = this.#segment
+    if (this.#position === 0 || this.#offset >= nextBaseOffset) return 'complete'
+    const batches = tail.after({ offset: this.#offset, epoch: this.#epoch, lastCrc: this.#lastCrc })
+    let next = await batches.next()
+    for (; next.done !== true; next = await batches.next()) {
+      if (this.#offset >= nextBaseOffset) return 'complete'
+      yield this.#next(next.value.bytes, 0, true)
+    }
+    return next.value
+  }
+
+  #next(buffer: Buffer, at: number, isInWal: boolean): FoundBatch {
+    const summary = summaryOf(buffer, at, this.#position)
+    this.#position += summary.bytes
+    this.#offset = summary.lastOffset + 1
+    this.#epoch = summary.leaderEpoch
+    this.#lastCrc = batch.crc(buffer, at)
+    return { summary, buffer, at, isInWal }
   }
 }
 

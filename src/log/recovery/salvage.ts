@@ -26,8 +26,7 @@ import { type CleanState, decodeCleanMarker } from '../state/clean-marker.ts'
 import { ImageFiles } from '../state/images.ts'
 import { Journal } from '../state/journal.ts'
 import { disowningMark, uploadedEnd } from '../state/manifest.ts'
-import { continuationOf } from '../wal/replay.ts'
-import type { WalBatch } from '../wal/stored-records.ts'
+import { continuationOf, lastWrittenEnd, type WalRecords } from '../wal/replay.ts'
 import type { WalFiles } from '../wal/wal-files.ts'
 import { epochAfterRepair } from './forced-epochs.ts'
 import { LostMarkers, type ReplacedMarker } from './lost-markers.ts'
@@ -40,7 +39,7 @@ export interface SalvageOptions
   readonly hasMachine: boolean
   /** The log continues at this offset or above. */
   readonly endOffsetMin: number
-  readonly walFiles: Pick<WalFiles, 'batchesOf'>
+  readonly walFiles: Pick<WalFiles, 'recordsOf'>
 }
 
 export interface Loss {
@@ -90,6 +89,18 @@ export async function salvageLog(options: SalvageOptions, check: (loss: Loss) =>
   })
 }
 
+/**
+ * Copies what only the write-ahead log has of a log into its segments, before its directory is moved aside. The log must
+ * not be open, and may be damaged. Nothing else is repaired. @throws Faulted
+ */
+export async function restoreTail(
+  options: Omit<SalvageOptions, 'member' | 'hasMachine' | 'endOffsetMin'>,
+): Promise<void> {
+  await withSalvage({ ...options, member: 0, hasMachine: false, endOffsetMin: 0 }, (salvage) =>
+    salvage.restoreTail(),
+  )
+}
+
 async function withSalvage<T>(options: SalvageOptions, work: (salvage: Salvage) => Promise<T>): Promise<T> {
   const { disk, directory } = options
   const fileNames = disk.stat(directory) === null ? [] : await completeSwaps(options, disk.list(directory))
@@ -135,12 +146,11 @@ class Salvage {
   async plan(): Promise<Plan> {
     const { hasMachine, endOffsetMin } = this.#options
     const { marks } = this.#journal
-    const copies = await this.#options.walFiles.batchesOf(names.logNameOf(this.#options.directory))
+    const written = await this.#walRecords()
     let segments = await this.#survey()
-    if (await this.#replay(segments.at(-1)?.runs.at(-1), copies)) segments = await this.#survey()
-    const intact = segments.flatMap(({ runs }) => runs)
-    const lastCopy = copies.at(-1)?.bytes
-    const knownEnd = Math.max(this.#knownEnd(intact), lastCopy === undefined ? 0 : nextOffset(lastCopy, 0))
+    if (await this.#replay(segments, written)) segments = await this.#survey()
+    const intact = segments.flatMap((segment) => segment.runs)
+    const knownEnd = Math.max(this.#knownEnd(intact), lastWrittenEnd(written))
     const { kept, end } = hasMachine
       ? this.#keptForMachine(intact)
       : { kept: this.#aboveUploadedGaps(intact), end: Math.max(knownEnd, endOffsetMin) }
@@ -160,6 +170,12 @@ class Salvage {
       endOffset: Math.max(end, (markers.at(-1)?.offset ?? -1) + 1),
       isEndKnown: this.#barrier?.exists === true || this.#clean !== null,
     }
+  }
+
+  async restoreTail(): Promise<void> {
+    const written = await this.#walRecords()
+    // The segment before the last one may not have been synced yet.
+    if (written.length > 0) await this.#replay(await this.#survey(-2), written)
   }
 
   async apply({ segments, kept, snapshotOffset, markers, endOffset: end }: Plan): Promise<void> {
@@ -192,27 +208,56 @@ class Salvage {
     this.#barrier?.close()
   }
 
-  #survey(): Promise<SurveyedSegment[]> {
-    const durable = this.#clean ?? this.#barrier?.durable ?? { offset: 0, position: 0 }
-    const survey = new Survey({ ...this.#options, journal: this.#journal, durable })
-    return survey.segments(names.offsetsIn(this.#fileNames, names.segmentSuffixes.batches))
+  #walRecords(): Promise<WalRecords> {
+    return this.#options.walFiles.recordsOf(names.logNameOf(this.#options.directory))
   }
 
-  /** Appends the write-ahead log's batches that continue `last` to its file. Returns whether there were any. */
-  async #replay(last: IntactRun | undefined, copies: readonly WalBatch[]): Promise<boolean> {
-    if (last === undefined) return false
+  /** @param from the index of the first segment, which counts from the end if it is negative */
+  #survey(from = 0): Promise<SurveyedSegment[]> {
+    const durable = this.#clean ?? this.#barrier?.durable ?? { offset: 0, position: 0 }
+    const survey = new Survey({ ...this.#options, journal: this.#journal, durable })
+    return survey.segments(names.offsetsIn(this.#fileNames, names.segmentSuffixes.batches).slice(from))
+  }
+
+  /** Writes the batches of the write-ahead log into the gaps and after the end. Returns whether there were any. */
+  async #replay(segments: readonly SurveyedSegment[], written: WalRecords): Promise<boolean> {
+    const runs = segments.flatMap((segment) => segment.runs)
+    let isChanged = false
+    for (const [index, run] of runs.entries()) {
+      const next = runs[index + 1]
+      if (next?.from !== run.to && (await this.#extend(run, next, written))) isChanged = true
+    }
+    return isChanged
+  }
+
+  /** Appends the batches that continue `run` to its file, durably, as far as they leave the `next` run intact. */
+  async #extend(run: IntactRun, next: IntactRun | undefined, written: WalRecords): Promise<boolean> {
     const { marks } = this.#journal
-    const { to: offset, lastCrc } = last
-    const end = { offset, position: marks.positionOf(offset), epoch: marks.epochAt(offset), lastCrc }
-    const batches = continuationOf(end, copies).map(({ bytes }) => bytes)
-    if (batches.length === 0) return false
-    const file = this.#options.files.open(last.path, 'write')
+    const { to: offset, lastCrc, path } = run
+    const position = this.#wasJournalComplete ? marks.positionOf(offset) : null
+    const endPositionMax = next?.path === path ? next.position : Infinity
+    const file = this.#options.files.open(path, 'write')
+    let end = run.endPosition
     try {
-      await file.writeAsync(batches, last.endPosition)
+      for (const chunk of continuationOf(
+        { offset, position, epoch: marks.epochAt(offset), lastCrc },
+        written,
+      )) {
+        const start = end
+        const batches: Buffer[] = []
+        for (const { bytes } of chunk) {
+          if (nextOffset(bytes, 0) > (next?.from ?? Infinity) || end + bytes.length > endPositionMax) break
+          batches.push(bytes)
+          end += bytes.length
+        }
+        if (end > start) await file.writeAsync(batches, start)
+        if (batches.length < chunk.length) break
+      }
+      if (end > run.endPosition) await file.sync()
+      return end > run.endPosition
     } finally {
       file.close()
     }
-    return true
   }
 
   /** Splits a segment so that each intact run is a segment of its own, and sets corrupt bytes aside. */

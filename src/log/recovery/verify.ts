@@ -3,7 +3,6 @@
  * write-ahead log, changes nothing, and reports with each finding how a broker would treat it at its next start.
  */
 import { Faulted, Refused } from '../../base/errors.ts'
-import { groupBy } from '../../base/maps.ts'
 import type { Disk } from '../../io/world.ts'
 import { batchHeaderSize } from '../../records/batch.ts'
 import { expand } from '../../records/codecs.ts'
@@ -13,8 +12,8 @@ import * as names from '../files/names.ts'
 import { Barrier, type DurableEnd } from '../state/barrier.ts'
 import { Journal } from '../state/journal.ts'
 import type { Marks } from '../state/marks.ts'
-import { WalFiles } from '../wal/wal-files.ts'
 import { type BatchSummary, batchesOf, type SegmentFile, segmentFiles } from './dump.ts'
+import { OfflineWal, type OfflineWalOptions } from './offline-wal.ts'
 
 export interface Finding {
   /**
@@ -38,11 +37,10 @@ export interface VerifyReport {
   readonly findings: readonly Finding[]
 }
 
-export interface VerifyOptions {
-  readonly disk: Disk
+export interface VerifyOptions extends OfflineWalOptions {
   /** A segment, a partition's directory, or any directory above them. */
   readonly path: string
-  /** The data directories whose write-ahead logs are checked; `path` by default. */
+  /** The data directories whose write-ahead logs are checked even if they have no segments; `path` by default. */
   readonly dataDirs?: readonly string[]
   readonly expandedBytesMax: number
   /** Called after each segment with the number of bytes that were read, and of all bytes. */
@@ -52,36 +50,63 @@ export interface VerifyOptions {
 /** Segments are read one at a time. */
 const filesOpenMax = 8
 
+/** How often a directory is checked while a running broker deletes or replaces its segments. */
+const attemptsMax = 5
+
 export async function verify(options: VerifyOptions): Promise<VerifyReport> {
   const { disk, path, onProgress } = options
   const all = segmentFiles(disk, path)
   const total = all.reduce((bytes, segment) => bytes + segment.bytes, 0)
-  const isOneFile = disk.stat(path)?.isFolder === false
-  const state = { segments: 0, batches: 0, records: 0, bytes: 0, findings: [] as Finding[] }
-  for (const [directory, segments] of groupBy(all, ({ directory }) => directory)) {
-    // A single segment is checked without the journal and the barrier.
-    const context = isOneFile ? nothingKnown : contextOf(disk, directory, state.findings)
-    await new DirectoryCheck(options, context, state).run(segments, () => onProgress?.(state.bytes, total))
+  const counts = noCounts()
+  const onSegment = (bytes: number): void => onProgress?.(Math.min(total, counts.bytes + bytes), total)
+  const wal = new OfflineWal(options)
+  try {
+    if (disk.stat(path)?.isFolder === false) {
+      // A single segment is checked without the journal and the barrier.
+      await new DirectoryCheck(options, wal, nothingKnown, counts).run(all, () => onProgress?.(total, total))
+    } else {
+      for (const dataDir of options.dataDirs ?? [path]) await wal.open(dataDir)
+      for (const directory of new Set(all.map((segment) => segment.directory)))
+        add(counts, await checkDirectory(options, wal, directory, onSegment))
+    }
+  } finally {
+    wal.close()
   }
-  for (const dataDir of isOneFile ? [] : (options.dataDirs ?? [path]))
-    state.findings.push(...(await walFindings(disk, dataDir)))
-  return state
+  for (const [dataDir, { description }] of wal.faults)
+    counts.findings.push({ kind: 'damage', path: `${dataDir}/wal`, position: null, detail: description })
+  return counts
 }
 
-/** Checks the write-ahead log. There are no findings unless `dataDir` is a data directory. */
-async function walFindings(disk: Disk, dataDir: string): Promise<Finding[]> {
-  try {
-    const walFiles = await WalFiles.open({
-      disk,
-      files: new FilePool({ disk, openMax: filesOpenMax }),
-      dataDir,
-    })
-    walFiles.closeFiles()
-    return []
-  } catch (error) {
-    if (!(error instanceof Faulted)) throw error
-    return [{ kind: 'damage', path: `${dataDir}/wal`, position: null, detail: error.description }]
+async function checkDirectory(
+  options: VerifyOptions,
+  wal: OfflineWal,
+  directory: string,
+  onSegment: (bytes: number) => void,
+): Promise<Counts> {
+  const { disk } = options
+  const list = (): SegmentFile[] =>
+    disk.stat(directory) === null
+      ? []
+      : segmentFiles(disk, directory).filter((one) => one.directory === directory)
+  for (let attempt = 1; ; attempt++) {
+    const counts = noCounts()
+    // Read the barrier first, because a running broker raises it only after it has written the segments.
+    const context = contextOf(disk, directory, counts.findings)
+    const segments = list()
+    const mayRepeat = (): boolean => attempt < attemptsMax && segments.some((one) => isReplaced(disk, one))
+    try {
+      await new DirectoryCheck(options, wal, context, counts).run(segments, () => onSegment(counts.bytes))
+      if (counts.findings.length === 0 || !mayRepeat()) return counts
+    } catch (error) {
+      if (!(error instanceof Faulted) || !mayRepeat()) throw error
+    }
   }
+}
+
+/** Whether a running broker has deleted, compacted or truncated a segment since it was listed. */
+function isReplaced(disk: Disk, { path, bytes, nextBaseOffset }: SegmentFile): boolean {
+  const size = disk.stat(path)?.size ?? -1
+  return nextBaseOffset === undefined ? size < bytes : size !== bytes
 }
 
 /** What the journal and the barrier say about the segments; null if they are missing or damaged. */
@@ -123,16 +148,27 @@ interface Counts {
   readonly findings: Finding[]
 }
 
+function noCounts(): Counts {
+  return { segments: 0, batches: 0, records: 0, bytes: 0, findings: [] }
+}
+
+function add(total: Counts, part: Counts): void {
+  for (const name of ['segments', 'batches', 'records', 'bytes'] as const) total[name] += part[name]
+  for (const finding of part.findings) total.findings.push(finding)
+}
+
 /** Checks the segments of one partition, oldest first. */
 class DirectoryCheck {
   readonly #options: VerifyOptions
+  readonly #wal: OfflineWal
   readonly #context: Context
   readonly #counts: Counts
   /** The offset after the last intact batch. */
   #end: number | null = null
 
-  constructor(options: VerifyOptions, context: Context, counts: Counts) {
+  constructor(options: VerifyOptions, wal: OfflineWal, context: Context, counts: Counts) {
     this.#options = options
+    this.#wal = wal
     this.#context = context
     this.#counts = counts
   }
@@ -142,7 +178,6 @@ class DirectoryCheck {
       this.#checkBaseOffset(segment)
       await this.#checkBatches(segment)
       this.#counts.segments++
-      this.#counts.bytes += segment.bytes
       onSegment()
     }
     const { durable } = this.#context
@@ -164,22 +199,28 @@ class DirectoryCheck {
   }
 
   async #checkBatches(segment: SegmentFile): Promise<void> {
-    let end = segment.baseOffset
-    const batches = batchesOf(this.#options.disk, segment)
+    let fileEnd = segment.baseOffset
+    let end = fileEnd
+    let { bytes } = segment
+    const batches = batchesOf(this.#options.disk, segment, this.#wal)
     let next = await batches.next()
     for (; next.done !== true; next = await batches.next()) {
-      const { summary, buffer, at } = next.value
+      const { summary, buffer, at, isInWal } = next.value
       end = summary.lastOffset + 1
+      if (!isInWal) fileEnd = end
+      bytes = Math.max(bytes, summary.position + summary.bytes)
       this.#counts.batches++
       this.#counts.records += summary.count
       this.#checkEpoch(segment, summary)
       this.#checkRecords(segment, summary, buffer, at)
     }
-    this.#end = end
+    this.#counts.bytes += bytes
+    // A broker replays nothing into a segment that has lost synced batches.
+    this.#end = fileEnd < (this.#context.durable?.offset ?? 0) ? fileEnd : end
     const problem = next.value
     if (problem === null) return
     this.#report(
-      this.#isAboveBarrier(end) ? 'torn' : 'damage',
+      this.#isAboveBarrier(fileEnd) ? 'torn' : 'damage',
       segment.path,
       problem.position,
       problem.detail,

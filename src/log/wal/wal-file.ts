@@ -4,7 +4,7 @@ import type { FilePool } from '../files/file-pool.ts'
 import { offsetName } from '../files/names.ts'
 import { Preallocation } from '../segment/preallocation.ts'
 import { fileIdBytes } from './frames.ts'
-import { StoredRecords, type WalBatch } from './stored-records.ts'
+import { type StoredRecords, scanWalFile } from './stored-records.ts'
 
 const namePattern = /^(\d{20})-([0-9a-f]{16})\.wal$/
 /** The limits for preallocating zeros ahead of the frames, in a file that is used for the first time. */
@@ -45,8 +45,8 @@ export class WalFile {
   #end = 0
   /** The furthest end of frames in this or an earlier use of the file. Writes below it need no new disk blocks. */
   #allocatedEnd = 0
-  /** What `load` has read. */
-  #loaded: StoredRecords | null = null
+  /** What `load` has found, for the logs that have yet to replay it. */
+  #loaded = new Map<string, StoredRecords>()
   /** False for the file of an earlier process, and after a failure: its pages may never reach the disk (R-15). */
   isReusable: boolean
 
@@ -75,21 +75,21 @@ export class WalFile {
     return this.#end
   }
 
-  /** Reads the file of an earlier process, and keeps its batches in memory until `unload`. @throws Faulted */
+  /** Scans the file of an earlier process. @throws Faulted */
   async load(): Promise<void> {
     if (this.id.readUIntBE(0, spareZeros) === 0) return
-    this.#end = this.#file.size()
-    this.#loaded = await this.#read()
-    for (const name of this.#loaded.names) this.holders.add(name)
+    this.#loaded = await scanWalFile(this.#file, this.id, this.#file.size())
+    for (const name of this.#loaded.keys()) this.holders.add(name)
   }
 
-  unload(): void {
-    this.#loaded = null
+  /** The records of a holder. Only a log that this process opens a second time needs a new scan. @throws Faulted */
+  async recordsOf(name: string): Promise<StoredRecords | undefined> {
+    return this.#loaded.get(name) ?? (await scanWalFile(this.#file, this.id, this.#end)).get(name)
   }
 
-  /** @throws Faulted */
-  async batchesOf(name: string): Promise<readonly WalBatch[]> {
-    return (this.#loaded ?? (await this.#read())).batchesOf(name)
+  release(name: string): void {
+    this.holders.delete(name)
+    this.#loaded.delete(name)
   }
 
   /** Creates the file, which is durable once the caller has synced the directory. @throws Faulted */
@@ -126,11 +126,6 @@ export class WalFile {
 
   close(): void {
     this.#file.close()
-  }
-
-  async #read(): Promise<StoredRecords> {
-    const bytes = Buffer.allocUnsafeSlow(this.#end)
-    return new StoredRecords(bytes.subarray(0, await this.#file.readAsync(bytes, 0)), this.id, this.path)
   }
 
   #pathOf({ generation, id }: WalFileName): string {

@@ -6,7 +6,7 @@ import { Faulted } from '../../base/errors.ts'
 import type { Disk, Random } from '../../io/world.ts'
 import type { FilePool } from '../files/file-pool.ts'
 import type { SharedSpace } from '../shared-space.ts'
-import type { WalBatch } from './stored-records.ts'
+import type { WalRecords } from './replay.ts'
 import { newFileId, parseWalFileName, WalFile } from './wal-file.ts'
 import { WalMarkers } from './wal-markers.ts'
 
@@ -15,23 +15,12 @@ const filesMax = 4
 /** The limit for concurrent syncs of a checkpoint. It leaves threads for commit rounds and for reads. */
 const checkpointSyncsMax = 2
 /**
- * A file of an earlier process stays in memory while more logs than this have yet to replay it, because each of them
- * would read it again. A few logs that cannot be opened do not keep it there.
- */
-const rereadsMax = 4
-/**
  * A file of `fileBytes` is meant for this many logs, and grows in proportion when it has records of more. A checkpoint
  * costs a sync for each log, so with a fixed size each sync would cover less and less.
  */
-const logsPerFile = 128
-
-/** The share of the memory that all files together may have, because a start after a crash reads them into memory. */
-const memoryShare = 1 / 8
-
-/** Returns `WalGrowth.fileBytesMax`. With 1,000 logs, more than four times the usual size gains nothing. */
-export function walFileBytesMax(fileBytes: number, memoryBytes: number): number {
-  return Math.min(4 * fileBytes, (memoryBytes * memoryShare) / filesMax)
-}
+const logsPerFile = 25
+/** The limit for that growth. With 1,000 logs, a larger file gains nothing. */
+const growthMax = 4
 
 export interface WalFilesOptions {
   readonly disk: Disk
@@ -47,8 +36,6 @@ export interface WalGrowth {
   readonly random: Random
   /** The size at which a file is full, unless it has records of many logs. */
   readonly fileBytes: number
-  /** The size to which a file with records of many logs may grow. */
-  readonly fileBytesMax: number
   readonly space?: SharedSpace | undefined
 }
 
@@ -93,14 +80,18 @@ export class WalFiles {
 
   async #load(): Promise<void> {
     const { disk, files } = this.#options
+    const marked = this.#markers.list()
     const entries = disk.stat(this.#directory) === null ? [] : disk.list(this.#directory)
     for (const name of entries.flatMap((entry) => parseWalFileName(entry) ?? [])) {
       const file = new WalFile(files, this.#directory, name, 'read')
       this.#inUse.push(file)
       this.#nextGeneration = name.generation + 1
-      await file.load()
+      await file.load().catch((error: unknown) => {
+        // A tool may read the directory of a running broker, which has freed the file in the meantime.
+        if (!(error instanceof Faulted) || disk.stat(file.path) !== null) throw error
+      })
     }
-    this.#markers.check(this.#inUse)
+    this.#markers.check(marked, this.#inUse)
   }
 
   /** The active file if it has space for `bytes`, else null. An empty file accepts a frame of any size. */
@@ -110,8 +101,8 @@ export class WalFiles {
     return file.end === 0 || file.end + bytes <= this.#capacityOf(file, growth) ? file : null
   }
 
-  #capacityOf({ holders }: WalFile, { fileBytes, fileBytesMax, space }: WalGrowth): number {
-    const wanted = Math.min(fileBytesMax, (fileBytes * holders.size) / logsPerFile)
+  #capacityOf({ holders }: WalFile, { fileBytes, space }: WalGrowth): number {
+    const wanted = Math.min(growthMax * fileBytes, (fileBytes * holders.size) / logsPerFile)
     return Math.max(fileBytes, Math.min(wanted, (space?.spareBytes ?? Infinity) / filesMax))
   }
 
@@ -158,16 +149,27 @@ export class WalFiles {
     return this.#inUse.some(({ holders }) => holders.has(name))
   }
 
-  /** The batches of a log that is not open, in the order of their writes. @throws Faulted */
-  async batchesOf(name: string): Promise<WalBatch[]> {
+  /** The records of a log that is not open. They can be read until it is released. @throws Faulted */
+  async recordsOf(name: string): Promise<WalRecords> {
     const held = this.#inUse.filter(({ holders }) => holders.has(name))
-    return (await Promise.all(held.map((file) => file.batchesOf(name)))).flat()
+    return (await Promise.all(held.map((file) => file.recordsOf(name)))).flatMap((records) => records ?? [])
+  }
+
+  /**
+   * For a tool that reads the directory of a running broker: forgets the files that the broker has freed, whose records
+   * are in their segments by now. Returns whether there were any. @throws Faulted
+   */
+  forgetFreed(): boolean {
+    const freed = this.#inUse.filter(({ path }) => this.#options.disk.stat(path) === null)
+    for (const file of freed) file.close()
+    this.#inUse = this.#inUse.filter((file) => !freed.includes(file))
+    return freed.length > 0
   }
 
   /** Releases this log's hold on all files, because all its records are durable in its segments. */
   release(name: string): void {
     if (this.#inUse.length === 0) return
-    for (const { holders } of this.#inUse) holders.delete(name)
+    for (const file of this.#inUse) file.release(name)
     this.#freeing = this.#freeUnheld()
   }
 
@@ -213,7 +215,6 @@ export class WalFiles {
       }
       await Promise.all(Array.from({ length: checkpointSyncsMax }, work))
       await this.#freeUnheld()
-      for (const file of this.#inUse) if (file.holders.size <= rereadsMax) file.unload()
     }
     this.#checkpoint = null
   }

@@ -17,12 +17,21 @@ export class WalMarkers {
     this.#directory = `${dataDir}/wal-in-use`
   }
 
-  /** @throws Faulted 'bytes' unless each marker has its file, with at least one intact frame */
-  check(loaded: readonly WalFile[]): void {
-    if (this.#disk.stat(this.#directory) === null) return
-    for (const name of this.#disk.list(this.#directory)) {
+  /** The names of the files that have a marker. @throws Faulted */
+  list(): string[] {
+    if (this.#disk.stat(this.#directory) === null) return []
+    return this.#disk.list(this.#directory).filter((name) => parseWalFileName(name) !== null)
+  }
+
+  /**
+   * Only a marker that existed both before and after the files were loaded counts, because a broker may be running.
+   * @param marked what `list` has returned before
+   * @throws Faulted 'bytes' unless each marker has its file, with at least one intact frame
+   */
+  check(marked: readonly string[], loaded: readonly WalFile[]): void {
+    for (const name of this.list().filter((one) => marked.includes(one))) {
       const file = loaded.find((one) => one.name === name)
-      if (parseWalFileName(name) === null || (file !== undefined && file.holders.size > 0)) continue
+      if (file !== undefined && file.holders.size > 0) continue
       throw new Faulted(
         'bytes',
         `the write-ahead log ${this.#dataDir}/wal/${name} is ${file === undefined ? 'missing' : 'empty or corrupt'} ` +

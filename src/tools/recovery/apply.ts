@@ -38,6 +38,7 @@ export async function applyRecovery(broker: StoppedBroker, plan: RecoveryPlan): 
   // Set orphans aside: with the new revisions, the next start would mistake them for released replicas and delete them.
   const isOrphan = (name: string): boolean =>
     plan.orphans.some((one) => one.nodeId === nodeId && one.name === name)
+  for (const name of directory.replicaNames().filter(isOrphan)) await broker.restoreTail(name)
   await directory.moveOrphansAside((name) => !isOrphan(name), world.clock.now())
   // Give up the copies that are not the source: their tails may differ from its tail, and they consider them committed.
   const outdated = placed.filter(({ source }) => source !== nodeId).map(({ name }) => name)
@@ -74,6 +75,7 @@ async function forcePartition(
 ): Promise<void> {
   const { directory, world } = broker
   if (loss === 'all') {
+    await broker.restoreTail(name)
     if (directory.hasFiles(name)) await directory.setAside(name, world.clock.now())
     await directory.inventory.forget([name])
   }

@@ -12,6 +12,7 @@ import type { World } from '../../io/world.ts'
 import { FilePool } from '../../log/files/file-pool.ts'
 import type { Log } from '../../log/log.ts'
 import { requireImage } from '../../log/recovery/missing-files.ts'
+import { restoreTail } from '../../log/recovery/salvage.ts'
 import { openLog } from '../../log/segmented-log.ts'
 import { WalFiles } from '../../log/wal/wal-files.ts'
 import { cluster } from '../../machines/cluster/cluster.ts'
@@ -103,6 +104,17 @@ export class StoppedBroker {
     } finally {
       await log.close()
     }
+  }
+
+  /**
+   * Copies a log's records from the write-ahead log into its directory, which is about to be moved aside. Opening it has
+   * done that already, unless it is damaged. @throws Faulted
+   */
+  async restoreTail(name: string): Promise<void> {
+    const { world, files, walFiles } = this
+    if (!walFiles.isHeldBy(name)) return
+    const directory = this.directory.partitionDirectory(name)
+    await unlessDamaged(restoreTail({ ...world, files, walFiles, directory, onEvent: () => {} }))
   }
 
   /** Returns null when the file is damaged, which is no reason to give up the log next to it. @throws Faulted */

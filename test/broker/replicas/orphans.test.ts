@@ -28,6 +28,15 @@ void t.test('an orphan keeps the records that only the write-ahead log holds', a
   t.match(await orphanedSegment((synced) => synced), /early.*late/s)
 })
 
-void t.test('a damaged orphan is moved as it is', async (t) => {
+void t.test('an orphan that those records do not continue is moved as it is', async (t) => {
   t.equal(await orphanedSegment(() => Buffer.from('damaged')), 'damaged')
+})
+
+void t.test('a damaged orphan keeps those records, too', async (t) => {
+  t.match(
+    await orphanedSegment((synced) =>
+      Buffer.from(synced.toString('latin1').replace('early', 'EARLY'), 'latin1'),
+    ),
+    /EARLY.*late/s,
+  )
 })

@@ -5,7 +5,7 @@ import { committedRecordsOf, KeyedLog } from '../compaction/keyed-log.ts'
 import { append, Bench, directory, flush, readAll, segmentPath, startEpoch } from '../fixture.ts'
 
 function optionsOf({ mount: disk, files, clock }: Bench, hasMachine = false): SalvageOptions {
-  const walFiles = { batchesOf: async () => [] }
+  const walFiles = { recordsOf: async () => [] }
   return { disk, files, clock, walFiles, directory, hasMachine, member: 1, endOffsetMin: 0, onEvent() {} }
 }
 

@@ -75,7 +75,7 @@ t.test('a file that a broker truncates meanwhile is read to its end', async (t) 
   const batches = batchesOf(world.disk, { ...segment, bytes: segment.bytes + 100 })
   let next = await batches.next()
   while (next.done !== true) next = await batches.next()
-  t.match(next.value, { position: segment.bytes, detail: /the file ends at/ })
+  t.equal(next.value, null)
 })
 
 t.test('each kind of damage is found at its position, and no file changes', async (t) => {

@@ -4,7 +4,7 @@ import type { BrokerEvent } from '../../../src/base/event.ts'
 import { nextTurn } from '../../../src/io/waiting.ts'
 import type { Log } from '../../../src/log/log.ts'
 import { openLog } from '../../../src/log/segmented-log.ts'
-import { WalFiles, walFileBytesMax } from '../../../src/log/wal/wal-files.ts'
+import { WalFiles } from '../../../src/log/wal/wal-files.ts'
 import { WriteAheadLog } from '../../../src/log/wal/write-ahead-log.ts'
 import type { DiskFault, DiskOperation } from '../../../src/testkit/world/sim-disk.ts'
 import { append, type BatchShape, Bench, startEpoch } from '../fixture.ts'
@@ -87,7 +87,6 @@ export class Store {
   fault: (operation: DiskOperation) => DiskFault | undefined = () => undefined
   walReads = 0
   isEnabled = true
-  memoryBytes = Infinity
   readonly #fileBytes: number
   #walFiles!: WalFiles
   #wal!: WriteAheadLog
@@ -142,7 +141,6 @@ export class Store {
       clock: { monotonic: () => clock.monotonic(), soon: setImmediate },
       files: this.#walFiles,
       fileBytes: this.#fileBytes,
-      fileBytesMax: walFileBytesMax(this.#fileBytes, this.memoryBytes),
       recordBytesMax: 1000,
       isEnabled: () => this.isEnabled,
       onEvent: (event) => this.events.push(event),

@@ -1,6 +1,5 @@
 import t from 'tap'
 import { verify } from '../../../src/log/recovery/verify.ts'
-import { walFileBytesMax } from '../../../src/log/wal/wal-files.ts'
 import { compactionOptions } from '../compaction/keyed-log.ts'
 import { LogModel } from '../model.ts'
 import { Store, type StoreOptions } from './fixture.ts'
@@ -105,30 +104,31 @@ t.test('checkpoints bound its size', (t) =>
   }),
 )
 
-t.test('a file grows with the number of its logs, within the limits of memory and disk space', async (t) => {
-  const fileBytes = 65_536
-  /** The size of the first file when it is full, in multiples of `fileBytes`. */
-  const growthOf = async (partitions: number, memoryBytes = Infinity, spareBytes = Infinity) => {
-    const store = new Store({ partitions, fileBytes })
-    store.memoryBytes = memoryBytes
-    store.bench.space = { spareBytes, take: () => {}, isForRecords: () => true }
-    await store.prepare()
-    await store.rounds(1)
-    const [first] = store.walPaths
-    let bytes = 0
-    while (store.walPaths.at(-1) === first) {
-      bytes = store.metrics.bytes
-      await store.rounds(1, [store.first])
+t.test(
+  'a file grows with the number of its logs, up to four times and within the spare disk space',
+  async (t) => {
+    const fileBytes = 65_536
+    /** The size of the first file when it is full, in multiples of `fileBytes`. */
+    const growthOf = async (partitions: number, spareBytes = Infinity) => {
+      const store = new Store({ partitions, fileBytes })
+      store.bench.space = { spareBytes, take: () => {}, isForRecords: () => true }
+      await store.prepare()
+      await store.rounds(1)
+      const [first] = store.walPaths
+      let bytes = 0
+      while (store.walPaths.at(-1) === first) {
+        bytes = store.metrics.bytes
+        await store.rounds(1, [store.first])
+      }
+      t.same(await store.problemsAfterPowerLoss(), [])
+      return bytes / fileBytes
     }
-    t.same(await store.problemsAfterPowerLoss(), [])
-    return bytes / fileBytes
-  }
-  t.equal(await growthOf(2), 1)
-  t.equal(await growthOf(160), 1.25)
-  t.equal(await growthOf(192, 40 * fileBytes), 1.25, 'four files take an eighth of the memory at most')
-  t.equal(await growthOf(192, Infinity, 5 * fileBytes), 1.25, 'four files fit into the spare disk space')
-  t.equal(walFileBytesMax(fileBytes, Infinity), 4 * fileBytes)
-})
+    t.equal(await growthOf(2), 1)
+    t.equal(await growthOf(50), 2)
+    t.equal(await growthOf(120), 4)
+    t.equal(await growthOf(50, 5 * fileBytes), 1.25, 'four files fit into the spare disk space')
+  },
+)
 
 t.test('a file that has grown is replayed whole', async (t) => {
   const store = new Store({ partitions: 256, fileBytes: 65_536 })
@@ -275,7 +275,7 @@ t.test('a checkpoint during a start does not make each remaining log read the fi
     await store.settle()
     store.walReads = 0
     for (const partition of partitions.slice(1)) await store.open(partition)
-    t.equal(store.walReads, 0)
+    t.equal(store.walReads, 29, 'each log reads its last record')
     t.ok(partitions.every(({ log, model }) => log.end === model.end))
   }),
 )

@@ -93,7 +93,7 @@ export const writeAheadLogBugs: readonly Bug[] = [
     caughtBy: violations.lostAtRestart,
     seed: 0,
     scenario: busyBroker(256),
-    edits: [edit('log/wal/stored-records', 'headers.push(header);', ';')],
+    edits: [edit('log/wal/stored-records', 'records.add(', 'if (records.count === 0) records.add(')],
   },
   {
     name: 'replay restores only the first batch',

@@ -1,4 +1,5 @@
-/** `lograft log ...`: reads segments without a broker. */
+/** `lograft log ...`: reads segments, and the write-ahead log behind them, without a broker. */
+import { resolve } from 'node:path'
 import { Refused } from '../../../base/errors.ts'
 import { brokerDirectories } from '../../../broker/storage/host-directory.ts'
 import { NodeDisk } from '../../../io/node-disk.ts'
@@ -10,6 +11,7 @@ import {
   type SegmentFile,
   segmentFiles,
 } from '../../../log/recovery/dump.ts'
+import { OfflineWal } from '../../../log/recovery/offline-wal.ts'
 import { type Finding, verify } from '../../../log/recovery/verify.ts'
 import { CommandError } from '../errors.ts'
 import { count } from '../format.ts'
@@ -25,43 +27,75 @@ const expandedBytesMax = 1_073_741_824
 /** @throws CommandError when there is no log, which would otherwise count as an intact one */
 function existingSegments(disk: NodeDisk, path: string): readonly SegmentFile[] {
   const segments = segmentFiles(disk, path)
-  if (segments.length > 0) return segments
-  throw new CommandError(
-    `${path} has no log segments: name a data directory, the directory of a partition in it, or a .log file`,
-  )
+  if (segments.length === 0) {
+    throw new CommandError(
+      `${path} has no log segments: name a data directory, the directory of a partition in it, or a .log file`,
+    )
+  }
+  const wal = new OfflineWal({ disk, resolve })
+  const last = segments.filter(({ nextBaseOffset }) => nextBaseOffset === undefined)
+  const [separated, ...others] = last.filter(({ directory }) => wal.isSeparated(directory))
+  if (separated !== undefined) {
+    printMessage(
+      `The newest records may be missing from ${separated.directory}` +
+        `${others.length > 0 ? ` and ${count(others.length, 'other log')}` : ''}: after a crash, or while a broker ` +
+        'runs, they are only in wal/ of the data directory. Read the log in its data directory.',
+    )
+  }
+  return segments
 }
 
-export async function runLogDump(path: string, flags: { records?: boolean; json?: boolean }): Promise<void> {
+interface DumpFlags {
+  readonly records?: boolean
+  readonly json?: boolean
+}
+
+export async function runLogDump(path: string, flags: DumpFlags): Promise<void> {
   const disk = new NodeDisk()
   const interrupted = interruptSignal()
+  const wal = new OfflineWal({ disk, resolve })
   let damaged = 0
-  for (const segment of existingSegments(disk, path)) {
-    if (flags.json !== true) await print(`${segment.path}\n`)
-    const batches = batchesOf(disk, segment)
-    let isReadable = true
-    let next = await batches.next()
-    for (; next.done !== true && !interrupted.aborted; next = await batches.next()) {
-      if (!(await printBatch(segment, next.value, flags))) isReadable = false
+  try {
+    for (const segment of existingSegments(disk, path)) {
+      // A running broker may have deleted it.
+      if (disk.stat(segment.path) === null) continue
+      if (!(await printSegment(segment, batchesOf(disk, segment, wal), flags, interrupted))) damaged++
     }
-    const problem = next.done === true ? next.value : null
-    if (problem !== null || !isReadable) damaged++
-    if (problem === null) continue
-    const { position, detail } = problem
-    if (flags.json === true) await printJson({ file: segment.path, position, problem: detail })
-    else await print(`  position ${position}: ${detail}\n`)
+  } finally {
+    wal.close()
   }
+  const [fault] = wal.faults.values()
+  if (fault !== undefined)
+    throw new CommandError(`the newest records may not be listed: ${fault.description}`)
   if (damaged > 0)
     throw new CommandError(
       `${count(damaged, 'segment')} with invalid bytes (see above): lograft log verify tells whether data is damaged`,
     )
 }
 
-/** Resolves with false when the records were asked for and cannot be read. */
-async function printBatch(
+/** Resolves with false when the segment has invalid bytes. */
+async function printSegment(
   segment: SegmentFile,
-  found: FoundBatch,
-  flags: { records?: boolean; json?: boolean },
+  batches: ReturnType<typeof batchesOf>,
+  flags: DumpFlags,
+  interrupted: AbortSignal,
 ): Promise<boolean> {
+  if (flags.json !== true) await print(`${segment.path}\n`)
+  let isReadable = true
+  let next = await batches.next()
+  for (; next.done !== true && !interrupted.aborted; next = await batches.next()) {
+    if (!(await printBatch(segment, next.value, flags))) isReadable = false
+  }
+  const problem = next.done === true ? next.value : null
+  if (problem === null) return isReadable
+  const { position, detail } = problem
+  if (flags.json === true) await printJson({ file: segment.path, position, problem: detail })
+  else await print(`  position ${position}: ${detail}\n`)
+  return false
+}
+
+/** Resolves with false when the records were asked for and cannot be read. */
+async function printBatch(segment: SegmentFile, found: FoundBatch, flags: DumpFlags): Promise<boolean> {
   const { summary } = found
   const content = flags.records === true ? contentOf(found) : {}
   if (flags.json === true) await printJson({ file: segment.path, ...summary, ...content })
@@ -111,6 +145,7 @@ export async function runLogVerify(path: string, flags: { json?: boolean }): Pro
   const bar = await startProgressBar('verify', total)
   const verified = await verify({
     disk,
+    resolve,
     path,
     dataDirs: brokerDirectories(disk, path),
     expandedBytesMax,

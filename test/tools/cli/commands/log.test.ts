@@ -1,5 +1,5 @@
 /** `lograft log`, on the directory of a broker that has stopped. */
-import { open, readdir, writeFile } from 'node:fs/promises'
+import { cp, open, readdir, truncate, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import t from 'tap'
 import { rawBatch, recordsWith, varint } from '../../../records/raw-batch.ts'
@@ -38,6 +38,36 @@ t.test('dump and verify', async (t) => {
   const damaged = await lograft(['log', 'verify', directory])
   t.equal(damaged.code, 1)
   t.match(damaged.stderr, /lograft: the log is damaged: copy the directory before you try to repair anything/)
+})
+
+t.test('after a kill, dump lists the records in the write-ahead log, or says that it cannot', async (t) => {
+  const broker = await startBroker(t)
+  const { run, runWithInput } = commandsFor(broker.bootstrap)
+  await run('topic', 'create', 'orders')
+  for (const value of ['a', 'b']) await runWithInput(`${value}\n`, 'produce', 'orders')
+  await broker.kill()
+  const partitions = join(broker.dataDir, 'partitions')
+  const directory = join(
+    partitions,
+    (await readdir(partitions)).find((name) => !name.startsWith('00000000-')) ?? '',
+  )
+  const dump = (path: string) => lograft(['log', 'dump', path, '--records', '--json'])
+  const [first] = jsonLines(await dump(directory))
+  await truncate(String(first?.file), Number(first?.bytes))
+
+  const copy = join(t.testdir(), 'copy')
+  await cp(directory, copy, { recursive: true })
+  t.match(await dump(copy), {
+    code: 0,
+    stderr: /newest records may be missing from \S+copy: .* only in wal\//,
+  })
+
+  const crashed = await dump(`${directory}/.`)
+  t.match(jsonLines(crashed), [{ records: [{ value: 'a' }] }, { records: [{ value: 'b' }] }])
+  t.equal(crashed.stderr, '')
+  await broker.start()
+  await broker.stop()
+  t.strictSame(await dump(`${directory}/.`), crashed)
 })
 
 t.test('dump and verify name malformed batches, and continue after them', async (t) => {

@@ -1,0 +1,128 @@
+/**
+ * The write-ahead logs behind the segments that an offline command reads. After a crash, and while a broker runs, the
+ * newest records of a partition are only there. It changes nothing and takes no lock.
+ */
+import { Faulted } from '../../base/errors.ts'
+import { basename, dirname } from '../../io/paths.ts'
+import type { Disk } from '../../io/world.ts'
+import { FilePool } from '../files/file-pool.ts'
+import * as names from '../files/names.ts'
+import { Journal } from '../state/journal.ts'
+import { continuationOf, type LogEnd } from '../wal/replay.ts'
+import type { WalBatch } from '../wal/stored-records.ts'
+import { WalFiles } from '../wal/wal-files.ts'
+
+const filesOpenMax = 16
+/** The directories to which a broker moves a log that it has completed from its write-ahead log, or no longer needs. */
+const finalParents = ['damaged', 'orphans', 'deleted']
+
+export interface OfflineWalOptions {
+  readonly disk: Disk
+  /** Returns the absolute form of a user's path, such as `.`, from which the data directory is derived. */
+  readonly resolve?: ((path: string) => string) | undefined
+}
+
+export class OfflineWal {
+  /** Why a write-ahead log could not be read, by its data directory. */
+  readonly faults = new Map<string, Faulted>()
+  readonly #disk: Disk
+  readonly #resolve: (path: string) => string
+  readonly #files: FilePool
+  readonly #opened = new Map<string, WalFiles | null>()
+
+  constructor({ disk, resolve = (path) => path }: OfflineWalOptions) {
+    this.#disk = disk
+    this.#resolve = resolve
+    this.#files = new FilePool({ disk, openMax: filesOpenMax })
+  }
+
+  /** Scans the write-ahead log of a data directory, once. Resolves with null if it has a fault. */
+  async open(dataDir: string): Promise<WalFiles | null> {
+    const key = this.#resolve(dataDir)
+    if (!this.#opened.has(key)) {
+      const opening = WalFiles.open({ disk: this.#disk, files: this.#files, dataDir })
+      const walFiles = await opening.catch((error: unknown) => {
+        if (!(error instanceof Faulted)) throw error
+        this.faults.set(dataDir, error)
+        return null
+      })
+      this.#opened.set(key, walFiles)
+    }
+    return this.#opened.get(key) ?? null
+  }
+
+  /** What the write-ahead log has of the log in `directory`; null for nothing. */
+  async tailOf(directory: string): Promise<OfflineTail | null> {
+    const dataDir = this.#dataDirOf(directory)
+    const walFiles = dataDir === null ? null : await this.open(dataDir)
+    const name = basename(this.#resolve(directory))
+    if (walFiles?.isHeldBy(name) !== true) return null
+    return new OfflineTail({ disk: this.#disk, files: this.#files, directory }, walFiles, name)
+  }
+
+  /** Whether `directory` has a log that was not closed cleanly, and was then taken away from its write-ahead log. */
+  isSeparated(directory: string): boolean {
+    const has = (path: string): boolean => this.#disk.stat(path) !== null
+    if (!has(`${directory}/${names.journalName}`) || has(`${directory}/${names.cleanName}`)) return false
+    if (finalParents.includes(basename(dirname(this.#resolve(directory))))) return false
+    const dataDir = this.#dataDirOf(directory)
+    return dataDir === null || !(has(`${dataDir}/wal`) || has(`${dataDir}/identity.json`))
+  }
+
+  close(): void {
+    for (const walFiles of this.#opened.values()) walFiles?.closeFiles()
+  }
+
+  #dataDirOf(directory: string): string | null {
+    const parent = dirname(this.#resolve(directory))
+    return basename(parent) === 'partitions' ? dirname(parent) : null
+  }
+}
+
+interface LogFiles {
+  readonly disk: Disk
+  readonly files: FilePool
+  readonly directory: string
+}
+
+export class OfflineTail {
+  readonly #log: LogFiles
+  readonly #walFiles: WalFiles
+  readonly #name: string
+
+  constructor(log: LogFiles, walFiles: WalFiles, name: string) {
+    this.#log = log
+    this.#walFiles = walFiles
+    this.#name = name
+  }
+
+  /**
+   * Yields the batches that a start would replay after the given last batch of a segment. Returns 'flushed' if a running
+   * broker has moved some of them to the segment meanwhile, so that the caller has to continue there. @throws Faulted
+   */
+  async *after(last: Omit<LogEnd, 'position'>): AsyncGenerator<WalBatch, 'complete' | 'flushed', void> {
+    const walFiles = this.#walFiles
+    try {
+      for (const chunk of continuationOf(this.#endAt(last), await walFiles.recordsOf(this.#name))) {
+        if (walFiles.forgetFreed()) return 'flushed'
+        yield* chunk
+      }
+    } catch (error) {
+      if (error instanceof Faulted && walFiles.forgetFreed()) return 'flushed'
+      throw error
+    }
+    return walFiles.forgetFreed() ? 'flushed' : 'complete'
+  }
+
+  /** Adds what the journal knows. Without one, the previous batch alone identifies the next. */
+  #endAt(last: Omit<LogEnd, 'position'>): LogEnd {
+    try {
+      const { bytes, marks } = Journal.load(this.#log)
+      if (bytes > 0)
+        return { ...last, position: marks.positionOf(last.offset), epoch: marks.epochAt(last.offset) }
+    } catch (error) {
+      if (!(error instanceof Faulted) || error.source !== 'bytes') throw error
+    }
+    return { ...last, position: null }
+  }
+}

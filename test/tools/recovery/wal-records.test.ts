@@ -1,0 +1,67 @@
+/** Records that only the write-ahead log has, when a crashed broker's replicas are recovered or moved aside. */
+import t from 'tap'
+import { type Files, SimulatedCluster } from '../../support/simulated-cluster.ts'
+import { recover } from './offline.ts'
+
+const segmentName = '00000000000000000000.log'
+
+/** Kills all brokers. The segment of broker 1 has 'early' and 'middle', and its write-ahead log has 'late'. */
+async function crash(cluster: SimulatedCluster, change = (segment: string) => segment): Promise<void> {
+  await cluster.start()
+  const path = `${await cluster.createTopic('orders', cluster.ids.length)}/${segmentName}`
+  await cluster.produce('orders', ['early', 'middle'])
+  await cluster.pass(500)
+  await cluster.stop()
+  const synced = cluster.files(1).get(path)?.toString('latin1') ?? ''
+  await cluster.start()
+  // The first batch of an epoch is synced in its segment.
+  await cluster.produce('orders', ['first', 'late'])
+  await cluster.pass(100)
+  for (const machine of cluster.machines) machine.kill()
+  const segment = cluster.files(1).get(path) ?? Buffer.alloc(0)
+  const end = synced.length + 12 + segment.readInt32BE(synced.length + 8)
+  const kept = Buffer.from(change(segment.toString('latin1', 0, end)), 'latin1')
+  await cluster.setFiles(1, new Map([...cluster.files(1), [path, kept]]))
+}
+
+const corrupt = (segment: string) => segment.replace('middle', 'MIDDLE')
+const keptIn = (files: Files) => String([...files].find(([name]) => /^damaged.*\.log$/.test(name))?.[1])
+const all = ['0 early', '1 middle', '2 first', '3 late']
+
+t.test('a recovery continues after them', (t) =>
+  SimulatedCluster.run({ brokers: 3 }, async (cluster) => {
+    await crash(cluster)
+    const { partitions } = await recover(cluster.clock, [cluster.machine(1)])
+    t.match(partitions, [{ topic: 'orders', endOffset: 4 }])
+    await cluster.start(1)
+    t.strictSame(await cluster.consume('orders'), all)
+  }),
+)
+
+t.test('a fork has them', (t) =>
+  SimulatedCluster.run({ brokers: 1 }, async (cluster) => {
+    await crash(cluster)
+    await recover(cluster.clock, cluster.machines, {
+      fork: { clusterId: 'AAAAAAAAAAAAAAAAAAAABA', voters: [] },
+    })
+    await cluster.start()
+    t.strictSame(await cluster.consume('orders'), all)
+  }),
+)
+
+t.test('a damaged replica that a recovery gives up keeps them', (t) =>
+  SimulatedCluster.run({ brokers: 3 }, async (cluster) => {
+    await crash(cluster, corrupt)
+    await recover(cluster.clock, [cluster.machine(1)])
+    t.match(keptIn(cluster.files(1)), /MIDDLE.*late/s)
+  }),
+)
+
+t.test('a damaged replica that the broker replaces keeps them', (t) =>
+  SimulatedCluster.run({ brokers: 3 }, async (cluster) => {
+    await crash(cluster, corrupt)
+    await cluster.start()
+    await cluster.until(() => cluster.eventsOf(1, 'partition.quarantined').length > 0)
+    t.match(keptIn(cluster.files(1)), /MIDDLE.*late/s)
+  }),
+)
