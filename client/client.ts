@@ -45,7 +45,7 @@ export type { JobCounts, JobState, TopicJobs } from '../src/protocol/apis/descri
 export type { Admin, AdminOptions, ClusterDescription, LogDir } from './admin/admin.ts'
 export type { NewAcl } from './admin/admin-acls.ts'
 export type { BalancedBroker, BalancerDescription, BalancerMove } from './admin/admin-balancer.ts'
-export type { ConfigEntry, ConfigResource } from './admin/admin-configs.ts'
+export type { ConfigEntry, ConfigResource, ConfigValue } from './admin/admin-configs.ts'
 export type { FeatureDescription, UpdateFeaturesOptions } from './admin/admin-features.ts'
 export type { GroupOffset, OffsetReset, ResetOptions } from './admin/admin-groups.ts'
 export type { ElectionType } from './admin/admin-leaders.ts'
@@ -62,6 +62,7 @@ export type {
   PartitionRetention,
   PartitionTiers,
   RetentionOptions,
+  RetentionOutlook,
   SegmentEviction,
   SegmentRetention,
   TombstoneRetention,

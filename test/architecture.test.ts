@@ -179,7 +179,9 @@ const mayImport: { readonly [directory: string]: readonly string[] } = {
     'src/services/notation',
     'src/services/registry',
     // The rules that the command line shares with the console.
+    'src/services/http/admin/retention-preview.ts',
     'src/services/http/operations/emptying-obstacle.ts',
+    'src/services/http/operations/retention-holds.ts',
     'src/services/http/records/field-filter.ts',
     'src/services/http/records/record-fault.ts',
     'src/services/http/records/worker/render.ts',

@@ -1,4 +1,5 @@
 /** Configs of topics, brokers and groups. */
+import { unitOf, wholeAmount } from '../../src/base/units.ts'
 import { DescribeConfigs } from '../../src/protocol/apis/describe-configs.ts'
 import { IncrementalAlterConfigs } from '../../src/protocol/apis/incremental-alter-configs.ts'
 import { describeValue } from '../base/describe-value.ts'
@@ -13,6 +14,9 @@ export interface ConfigResource {
   readonly type: 'topic' | 'broker' | 'group'
   readonly name: string
 }
+
+/** A duration or size may have a unit, such as '1d' or '10GiB'. A number has the unit of its config. */
+export type ConfigValue = string | number | bigint | boolean
 
 export interface ConfigEntry {
   readonly name: string
@@ -71,26 +75,54 @@ export async function describeConfigs(
   return entries
 }
 
-/** @throws InvalidArgument naming the config */
-export function checkConfigs(configs: { readonly [name: string]: string | null }): void {
+/**
+ * Returns the configs in Kafka's plain form, so that units work with any broker.
+ * @throws InvalidArgument naming the config
+ */
+export function plainConfigs<Value extends ConfigValue | null>(configs: {
+  readonly [name: string]: Value
+}): {
+  [name: string]: string | Extract<Value, null>
+} {
   // Reject Maps and lists: the entries of a Map would be dropped, and those of a list would be named by their index.
   const isList = typeof configs === 'object' && configs !== null && Symbol.iterator in configs
   if (configs === undefined || configs === null || (isList && [...(configs as Iterable<unknown>)].length > 0))
     throw new InvalidArgument(`configs must be an object of names and values, not ${describeValue(configs)}`)
-  for (const [name, value] of Object.entries(configs)) {
-    if (value !== null && typeof value !== 'string')
-      throw new InvalidArgument(`config ${name} must be a string, not ${describeValue(value)}`)
+  const entries = Object.entries(configs).map(([name, value]) => [
+    name,
+    value === null ? null : plainConfig(name, value),
+  ])
+  return Object.fromEntries(entries)
+}
+
+/** Text that is no duration or size is left for the broker to judge. */
+function plainConfig(name: string, value: ConfigValue): string {
+  const invalid = (fault: string) => new InvalidArgument(`config ${name} ${fault}`)
+  const unit = unitOf(name)
+  if (typeof value === 'string') {
+    const amount = unit === null ? null : wholeAmount(value, unit)
+    if (amount === null) return value
+    if (typeof amount === 'number') return String(amount)
+    throw invalid(amount.fault)
   }
+  if (typeof value === 'boolean' || typeof value === 'bigint') return String(value)
+  if (typeof value !== 'number' || Number.isNaN(value))
+    throw invalid(`must be a string, a number or a boolean, not ${describeValue(value)}`)
+  if (Math.abs(value) > Number.MAX_SAFE_INTEGER)
+    throw invalid(`is too large: ${value} is more than a number holds exactly; pass a string or a bigint`)
+  if (unit !== null && !Number.isInteger(value))
+    throw invalid(`must be a whole number of ${unit}, not ${value}`)
+  return String(value)
 }
 
 /** A value of null restores the default. */
 export async function alterConfigs(
   cluster: Cluster,
   resource: ConfigResource,
-  changes: { readonly [name: string]: string | null },
+  changes: { readonly [name: string]: ConfigValue | null },
   options: { validateOnly?: boolean },
 ): Promise<void> {
-  checkConfigs(changes)
+  const plain = plainConfigs(changes)
   checkChangeOptions(cluster, 'alterConfigs', options, ['validateOnly'])
   await retryFailedItems(cluster, `settings of ${resource.type} ${resource.name}`, [resource], async () => {
     const response = await cluster.request(targetOf(resource), IncrementalAlterConfigs, {
@@ -98,7 +130,7 @@ export async function alterConfigs(
         {
           resourceType: resourceTypes[resource.type],
           resourceName: resource.name,
-          configs: Object.entries(changes).map(([name, value]) => ({
+          configs: Object.entries(plain).map(([name, value]) => ({
             name,
             configOperation: value === null ? 1 : 0,
             value,

@@ -5,7 +5,7 @@ import { BrokerRefused, expectNoError, InvalidArgument, KafkaError } from '../ba
 import { checkOptions } from '../base/options.ts'
 import { checkTopic, partitionName } from '../base/partition.ts'
 import type { Cluster } from '../connection/cluster.ts'
-import { alterConfigs, checkConfigs, describeConfigs } from './admin-configs.ts'
+import { alterConfigs, type ConfigValue, describeConfigs, plainConfigs } from './admin-configs.ts'
 import { createTopics, describeTopics } from './admin-topics.ts'
 import {
   checkHistoryChoice,
@@ -40,7 +40,7 @@ export interface RemoteTopic {
   readonly partitions: readonly RemotePartition[]
 }
 
-export interface RestoreTopicOptions {
+export interface RestoreTopicOptions<Value extends ConfigValue = string> {
   /** This and `topicId` choose among several topics with the same name. */
   readonly clusterId?: string | undefined
   readonly topicId?: string | undefined
@@ -54,7 +54,7 @@ export interface RestoreTopicOptions {
   /** Defaults to the cluster's default.replication.factor. */
   readonly replicationFactor?: number | undefined
   /** Configs that replace those of the old topic. */
-  readonly configs?: { readonly [name: string]: string } | undefined
+  readonly configs?: { readonly [name: string]: Value } | undefined
   /** Leaves partitions with a damaged manifest empty. Otherwise the topic is not restored. */
   readonly skipDamaged?: boolean | undefined
 }
@@ -135,14 +135,14 @@ function withHistory(listed: RemotePartition, choice: HistoryChoice | undefined)
 export async function restoreTopic(
   cluster: Cluster,
   name: string,
-  options: RestoreTopicOptions,
+  options: RestoreTopicOptions<ConfigValue>,
 ): Promise<RestoredTopic> {
   const known = ['clusterId', 'topicId', 'history', 'as', 'replicationFactor', 'configs', 'skipDamaged']
   checkOptions('restoreTopic', options, known)
-  const { as: topic = name, configs = {} } = options
+  const { as: topic = name, configs: given = {} } = options
   checkTopic(name)
   checkTopic(topic)
-  checkConfigs(configs)
+  const configs = plainConfigs(given)
   for (const config of [restoreSourceConfig, 'remote.storage.enable'])
     if (config in configs) throw new InvalidArgument(`config ${config} is set by the restore itself`)
   const source = choose(await listRemoteTopics(cluster, { name }), name, options)
@@ -169,7 +169,11 @@ export async function restoreTopic(
 
 const sourceOf = ({ clusterId, topicId }: RemoteTopic): string => `${clusterId}/${topicId}`
 
-function choose(named: readonly RemoteTopic[], name: string, wanted: RestoreTopicOptions): RemoteTopic {
+function choose(
+  named: readonly RemoteTopic[],
+  name: string,
+  wanted: RestoreTopicOptions<ConfigValue>,
+): RemoteTopic {
   const matching = named.filter(
     ({ clusterId, topicId }) =>
       clusterId === (wanted.clusterId ?? clusterId) && topicId === (wanted.topicId ?? topicId),
@@ -198,7 +202,7 @@ async function createTarget(
   cluster: Cluster,
   name: string,
   source: RemoteTopic,
-  { replicationFactor, configs }: RestoreTopicOptions,
+  { replicationFactor, configs }: RestoreTopicOptions<ConfigValue>,
 ): Promise<{ topicId: string; partitions: number }> {
   const all = { ...source.configs, ...configs, [restoreSourceConfig]: sourceOf(source) }
   try {

@@ -3,6 +3,7 @@ import { DescribeRetention } from '../../src/protocol/apis/describe-retention.ts
 import { checkOptions } from '../base/options.ts'
 import { partitionName, type TopicPartition } from '../base/partition.ts'
 import type { Cluster } from '../connection/cluster.ts'
+import { type ConfigValue, plainConfigs } from './admin-configs.ts'
 import { requestFromLeaders } from './leader-requests.ts'
 
 export interface SegmentRetention {
@@ -12,6 +13,8 @@ export interface SegmentRetention {
   readonly bytes: number
   /** The time since the broker's last append to the segment, to which retention.ms applies. */
   readonly ageMs: number
+  /** The time since the first append, as far as it is known. Absent from brokers of older releases. */
+  readonly oldestAgeMs?: number
   /** The largest timestamp of its records. Absent without one, and from brokers of older releases. */
   readonly maxTimestamp?: number
   /** The setting whose limit the segment exceeds, such as 'retention.ms'; null while it exceeds none. */
@@ -60,9 +63,28 @@ export interface TombstoneRetention {
   readonly heldBy: readonly { readonly nodeId: number; readonly reason: string }[]
 }
 
+/** What retention does with a partition as a whole. */
+export interface RetentionOutlook {
+  /** The age of the oldest record; null if there is none. */
+  readonly oldestAgeMs: number | null
+  /** How long until the oldest segment is deleted, if nothing is appended to it; null: not by time, or it is held back. */
+  readonly nextDeletionInMs: number | null
+  /**
+   * Why the oldest records stay beyond their limit: 'open transaction', 'high watermark', 'clocks', 'newer records' or
+   * 'check interval'; null if they do not.
+   */
+  readonly heldBy: string | null
+  /** For how long the oldest record has outlived retention.ms plus a tenth, or plus five seconds. */
+  readonly overdueMs: number
+  /** The topic's `lograft.retention.prompt`. */
+  readonly isPrompt: boolean
+}
+
 export interface PartitionRetention extends TopicPartition {
   readonly logStart: number
   readonly highWatermark: number
+  /** Absent from brokers of older releases. */
+  readonly outlook?: RetentionOutlook
   /** From oldest to newest; the last one is written to. */
   readonly segments: readonly SegmentRetention[]
   /** Absent unless the topic is compacted, and from brokers of older releases. */
@@ -75,18 +97,21 @@ export interface PartitionRetention extends TopicPartition {
   readonly uploadFailingMs?: number
 }
 
-export interface RetentionOptions {
+export interface RetentionOptions<Value extends ConfigValue = string> {
   /** Settings of the topic that are assumed instead of the present ones. Nothing is changed. */
-  readonly settings?: { readonly [name: string]: string }
+  readonly settings?: { readonly [name: string]: Value }
 }
 
 export async function describeRetention(
   cluster: Cluster,
   partitions: readonly TopicPartition[],
-  options: RetentionOptions,
+  options: RetentionOptions<ConfigValue>,
 ): Promise<PartitionRetention[]> {
   checkOptions('describeRetention', options, ['settings'])
-  const settings = Object.entries(options.settings ?? {}).map(([name, value]) => ({ name, value }))
+  const settings = Object.entries(plainConfigs(options.settings ?? {})).map(([name, value]) => ({
+    name,
+    value,
+  }))
   const rows = await requestFromLeaders(
     cluster,
     'retention of partitions',
@@ -116,12 +141,24 @@ function toRetention({ topic, partition }: TopicPartition, row: Row, timeMs: num
     ...{ topic, partition },
     logStart: row.logStartOffset,
     highWatermark: row.highWatermark,
+    ...(row.outlook !== null && { outlook: toOutlook(row.outlook, timeMs) }),
     segments: row.segments.map(
-      ({ sizeBytes, lastAppendMs, expiresMs, bytesLeft, maxTimestamp, tier, eviction, ...segment }) => ({
+      ({
+        sizeBytes,
+        firstAppendMs,
+        lastAppendMs,
+        expiresMs,
+        bytesLeft,
+        maxTimestamp,
+        tier,
+        eviction,
+        ...segment
+      }) => ({
         ...segment,
         ...(maxTimestamp >= 0 && { maxTimestamp }),
         bytes: sizeBytes,
         ageMs: timeMs - lastAppendMs,
+        ...(firstAppendMs >= 0 && { oldestAgeMs: timeMs - firstAppendMs }),
         ...limitsOf({ expiresMs, bytesLeft }),
         ...(tier !== null && { tier: tier as NonNullable<SegmentRetention['tier']> }),
         ...(eviction !== null && {
@@ -135,5 +172,16 @@ function toRetention({ topic, partition }: TopicPartition, row: Row, timeMs: num
     ...(row.tiers !== null && { tiers: row.tiers }),
     ...(row.isUploadFailing && { isUploadFailing: true }),
     ...(row.uploadFailingMs >= 0 && { uploadFailingMs: row.uploadFailingMs }),
+  }
+}
+
+function toOutlook(
+  { oldestAppendMs, nextDeletionMs, ...rest }: NonNullable<Row['outlook']>,
+  timeMs: number,
+): RetentionOutlook {
+  return {
+    oldestAgeMs: oldestAppendMs < 0 ? null : timeMs - oldestAppendMs,
+    nextDeletionInMs: nextDeletionMs < 0 ? null : Math.max(0, nextDeletionMs - timeMs),
+    ...rest,
   }
 }

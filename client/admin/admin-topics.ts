@@ -15,17 +15,17 @@ import {
 } from '../base/partition.ts'
 import type { Cluster } from '../connection/cluster.ts'
 import type { TopicMetadata } from '../connection/metadata.ts'
-import { checkConfigs, describeConfigs } from './admin-configs.ts'
+import { type ConfigValue, describeConfigs, plainConfigs } from './admin-configs.ts'
 import { type ItemResult, itemResult, retryFailedItems } from './item-results.ts'
 import { requestFromLeaders } from './leader-requests.ts'
 import { checkChangeOptions, checkReadOptions } from './lenient-options.ts'
 
-export interface NewTopic {
+export interface NewTopic<Value extends ConfigValue = string> {
   readonly name: string
   /** Defaults to the cluster's num.partitions, `replicationFactor` to its default.replication.factor. */
   readonly partitions?: number | undefined
   readonly replicationFactor?: number | undefined
-  readonly configs?: { readonly [name: string]: string } | undefined
+  readonly configs?: { readonly [name: string]: Value } | undefined
 }
 
 export interface CreatedTopic {
@@ -39,14 +39,15 @@ export interface CreatedTopic {
 
 export async function createTopics(
   cluster: Cluster,
-  topics: readonly NewTopic[],
+  wanted: readonly NewTopic<ConfigValue>[],
   options: { validateOnly?: boolean },
 ): Promise<CreatedTopic[]> {
-  checkList('createTopics', topics)
-  for (const topic of topics) {
+  checkList('createTopics', wanted)
+  const topics = wanted.map((topic): NewTopic => {
     checkOptions('createTopics', topic, ['name', 'partitions', 'replicationFactor', 'configs'])
-    checkConfigs(topic.configs ?? {})
-  }
+    const { name, partitions, replicationFactor, configs } = topic
+    return { name, partitions, replicationFactor, configs: plainConfigs(configs ?? {}) }
+  })
   checkOptions('createTopics', options, ['validateOnly'])
   const timeoutMs = cluster.settings.requestTimeoutMs
   const created = new Map<string, CreatedTopic>()

@@ -15,7 +15,13 @@ import { committedOffsets } from '../consumer/group-offsets.ts'
 import { listOffsets } from '../consumer/list-offsets.ts'
 import * as acls from './admin-acls.ts'
 import { type BalancerDescription, describeBalancer, setDraining } from './admin-balancer.ts'
-import { alterConfigs, type ConfigEntry, type ConfigResource, describeConfigs } from './admin-configs.ts'
+import {
+  alterConfigs,
+  type ConfigEntry,
+  type ConfigResource,
+  type ConfigValue,
+  describeConfigs,
+} from './admin-configs.ts'
 import * as features from './admin-features.ts'
 import * as groups from './admin-groups.ts'
 import { type ElectionType, electLeaders, transferLeadership } from './admin-leaders.ts'
@@ -62,7 +68,7 @@ export interface AdminOptions {
 }
 
 /**
- * Administers a cluster. The values of configs are strings. `createTopics`, `createPartitions`, `alterConfigs`,
+ * Administers a cluster. A config may be a string such as `'1d'` or `'10GiB'`, a number or a boolean. `createTopics`, `createPartitions`, `alterConfigs`,
  * `alterClientQuotas` and `updateFeatures` take `{ validateOnly: true }` as their last argument.
  *
  * `listTopics`, `createPartitions`, `alterConfigs`, `updateFeatures`, `findHangingTransactions`, `awaitReassignments`
@@ -85,7 +91,7 @@ export class Admin {
 
   /** Creates topics, each given as `{ name, partitions, replicationFactor, configs }`. */
   createTopics(
-    list: readonly topics.NewTopic[],
+    list: readonly topics.NewTopic<ConfigValue>[],
     options: { validateOnly?: boolean } = {},
   ): Promise<topics.CreatedTopic[]> {
     return this.#run('createTopics', (cluster) => topics.createTopics(cluster, list, options))
@@ -126,7 +132,7 @@ export class Admin {
    */
   describeRetention(
     partitions: readonly TopicPartition[],
-    options: RetentionOptions = {},
+    options: RetentionOptions<ConfigValue> = {},
   ): Promise<PartitionRetention[]> {
     return this.#run('describeRetention', (cluster) => describeRetention(cluster, partitions, options))
   }
@@ -144,7 +150,10 @@ export class Admin {
    * Creates a topic from one of `listRemoteTopics`, with its partitions, offsets and configs. No records are copied.
    * A call after an interruption continues the work, unless the source has several histories.
    */
-  restoreTopic(name: string, options: remote.RestoreTopicOptions = {}): Promise<remote.RestoredTopic> {
+  restoreTopic(
+    name: string,
+    options: remote.RestoreTopicOptions<ConfigValue> = {},
+  ): Promise<remote.RestoredTopic> {
     return this.#run('restoreTopic', (cluster) => remote.restoreTopic(cluster, name, options))
   }
 
@@ -216,7 +225,7 @@ export class Admin {
    */
   alterConfigs(
     resource: ConfigResource,
-    changes: { readonly [name: string]: string | null },
+    changes: { readonly [name: string]: ConfigValue | null },
     options: { validateOnly?: boolean } = {},
   ): Promise<void> {
     return this.#run('alterConfigs', (cluster) => alterConfigs(cluster, resource, changes, options))

@@ -28,6 +28,7 @@ import type { LogCleaner } from './partitions/log-cleaner.ts'
 import type { Partition } from './partitions/partition.ts'
 import type { Purgatory } from './partitions/purgatory.ts'
 import type { RemovalOffsets } from './partitions/removal-offsets.ts'
+import type { Retention } from './retention/retention.ts'
 import type { ShareGroups } from './share/share-groups.ts'
 import type { LostOffsets } from './snapshots/lost-offsets.ts'
 import type { Snapshots } from './snapshots/snapshots.ts'
@@ -77,6 +78,7 @@ export interface Broker {
   readonly tieredSnapshots: Pick<TieredSnapshots, 'restore'>
   readonly snapshots: Pick<Snapshots, 'publish'>
   readonly directWrites: DirectWrites
+  readonly retention: Pick<Retention, 'decide' | 'untilSweepMs'>
   readonly logCleaner: Pick<LogCleaner, 'totals'>
   readonly removalOffsets: Pick<RemovalOffsets, 'of'>
   /** The broker that leads the cluster; -1 while that is not known. */

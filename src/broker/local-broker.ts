@@ -23,6 +23,7 @@ import type { RemoteTier } from '../remote/remote-tier.ts'
 import { ReplicaHost } from '../replica/replica-host.ts'
 import type { TlsContexts } from '../security/tls/tls-contexts.ts'
 import type { Broker } from './broker.ts'
+import { AgreedClock } from './clocks/agreed-clock.ts'
 import type { Absence, Address, PeerPort } from './cluster/cluster-peers.ts'
 import { checkExpectedCluster } from './cluster/expected-cluster.ts'
 import { Leaders } from './cluster/leaders.ts'
@@ -55,11 +56,11 @@ import { LogCleaner, type RecompressionThread } from './partitions/log-cleaner.t
 import type { Partition } from './partitions/partition.ts'
 import { Purgatory } from './partitions/purgatory.ts'
 import { RemovalOffsets } from './partitions/removal-offsets.ts'
-import { Retention } from './partitions/retention.ts'
 import type { RegisteredSchemas } from './partitions/schema-validation.ts'
 import type { Traffic } from './partitions/traffic.ts'
 import type { ValidationThread } from './partitions/validation-threads.ts'
 import { LocalReplicas } from './replicas/local-replicas.ts'
+import { Retention } from './retention/retention.ts'
 import { ClusterAuthorizer } from './security/cluster-authorizer.ts'
 import { ShareGroups } from './share/share-groups.ts'
 import { LostOffsets } from './snapshots/lost-offsets.ts'
@@ -162,6 +163,7 @@ export class LocalBroker implements Broker {
   readonly #offsetsAhead: OffsetsAhead
   readonly #usedEpochs: UsedEpochs
   readonly #interrupted: InterruptedTransactions
+  readonly agreedClock: AgreedClock
   readonly retention: Retention
   readonly space: DiskSpace
   readonly features: FeatureLevels
@@ -204,7 +206,10 @@ export class LocalBroker implements Broker {
       features,
       image,
       onEvent,
-      onConnected: (id) => broker?.membership.peerConnected(id),
+      onConnected: (id) => {
+        broker?.agreedClock.peerConnected(id)
+        broker?.membership.peerConnected(id)
+      },
       onDialed: (outcome) => broker?.membership.admission.dialed(outcome),
       onUnknownSender: (id) => broker?.membership.introductions.unknownSender(id),
       onRefusedByCaller: (address) => broker?.membership.admission.refusedByCaller(address),
@@ -368,9 +373,17 @@ export class LocalBroker implements Broker {
     this.lostOffsets = lostOffsets
     this.tieredSnapshots = tieredSnapshots
     this.removalOffsets = removalOffsets
-    this.retention = new Retention({ clock, loopBudget, settings, partitions, onEvent })
+    this.agreedClock = new AgreedClock({
+      nodeId, world, dataDir, settings, calls, onEvent,
+      peers: () => [...image.brokers.keys()].filter((id) => id !== nodeId && this.isAlive(id)),
+    })
+    this.retention = new Retention({
+      clock, agreedClock: this.agreedClock, loopBudget, settings, partitions, onEvent,
+      maintainObjects: (partition) => opened.remoteTier?.maintain(partition),
+    })
     this.logCleaner = new LogCleaner({
       clock, loopBudget, settings, memoryBytes, partitions, removalOffsets, recompressionThread, onEvent,
+      timeOf: ({ replica }) => this.agreedClock.rangeOf(replica.membership.voters),
     })
     this.snapshots = new Snapshots({
       clock, loopBudget, settings, image, partitions, offsets, space, onEvent,
@@ -440,6 +453,7 @@ export class LocalBroker implements Broker {
     effects.brokersChanged()
     effects.aclsCreated()
     this.authorizer?.start()
+    this.agreedClock.start()
     await reconciler.start()
     space.start({
       diskHasSpace: () => reconciler.diskHasSpace(),
@@ -547,6 +561,7 @@ export class LocalBroker implements Broker {
       this.authorizer?.close()
       space.stop()
       await Promise.all([this.retention.stop(), this.snapshots.stop()])
+      const clockReadings = this.agreedClock.stop()
       this.#usedEpochs.close()
       this.#offsetsAhead.close()
       const interrupted = this.#interrupted.stop()
@@ -559,7 +574,13 @@ export class LocalBroker implements Broker {
       await host.close()
       await replicas.closeWal()
       // Close the network while waiting for these tasks, because only that ends a call to an unresponsive broker.
-      await Promise.all([this.removalOffsets.stop(), interrupted, tiering, this.membership.close()])
+      await Promise.all([
+        this.removalOffsets.stop(),
+        interrupted,
+        tiering,
+        clockReadings,
+        this.membership.close(),
+      ])
     } finally {
       dataDirectory.close()
     }

@@ -1,9 +1,12 @@
 import { listItems } from '../config/values.ts'
+import { segmentsOfBothTiers } from '../log/retention.ts'
 import type { Topic } from '../machines/cluster/state.ts'
 import type { Broker } from './broker.ts'
 import type { PartitionHealth } from './health/partition-health.ts'
 import type { LocalBroker } from './local-broker.ts'
+import { isInternalTopic } from './partitions/internal-topics.ts'
 import type { Traffic } from './partitions/traffic.ts'
+import { overdueMsOf } from './retention/outlook.ts'
 import type { BrokerStatus, TopicStatus } from './status.ts'
 
 export function statusOf(broker: LocalBroker, traffic: Traffic, health: PartitionHealth): BrokerStatus {
@@ -23,24 +26,43 @@ export function statusOf(broker: LocalBroker, traffic: Traffic, health: Partitio
     authorization: () =>
       broker.authorizer && { acls: broker.image.acls.size, denials: broker.authorizer.denials },
     compaction: () => broker.logCleaner.totals,
+    clockSkews: () => broker.agreedClock.skews,
     wal: () => broker.replicas.walMetrics,
   }
 }
 
 function topicStatus(broker: Broker, { name, id, placements }: Topic, traffic: Traffic): TopicStatus {
   const records = traffic.of(id)?.total.records ?? 0
-  const status = { name, topicId: id, partitions: 0, offline: 0, led: 0, bytes: 0, records, lag: 0 }
+  const status = {
+    name,
+    topicId: id,
+    partitions: 0,
+    offline: 0,
+    led: 0,
+    bytes: 0,
+    records,
+    lag: 0,
+    overdueMs: 0,
+  }
   for (const [index, replicas] of placements.entries()) {
     if (!replicas.includes(broker.nodeId)) continue
-    const replica = broker.partition(id, index)?.replica
-    if (replica === undefined || replica.fault !== null) {
+    const partition = broker.partition(id, index)
+    if (partition === undefined || partition.replica.fault !== null) {
       status.offline++
       continue
     }
+    const { replica, settings } = partition
     status.partitions++
     status.bytes += replica.log.sizeBytes
     if (!replica.isReady) continue
     status.led++
+    if (!isInternalTopic(name)) {
+      const oldest = segmentsOfBothTiers(replica.log).slice(0, 1)
+      status.overdueMs = Math.max(
+        status.overdueMs,
+        overdueMsOf(broker.retention.decide(partition, settings, oldest)),
+      )
+    }
     for (const { endOffset } of replica.replicationStatus()) {
       status.lag = Math.max(status.lag, replica.log.end - endOffset)
     }

@@ -22,6 +22,8 @@ export interface TopicStatus {
   readonly records: number
   /** The largest lag of any follower, in records, over the partitions that this broker leads. */
   readonly lag: number
+  /** The longest time by which a record of those partitions has outlived `retention.ms` and its grace. */
+  readonly overdueMs: number
 }
 
 /** A partition, as its leader reports it. */
@@ -172,6 +174,8 @@ export interface BrokerStatus {
   cleanupPolicy(topicId: string): readonly string[] | null
   /** The names of the partitions that have each problem, in the whole cluster. */
   unhealthyPartitions(): Readonly<Record<PartitionProblem, ReadonlySet<string>>>
+  /** By how much the clock of each connected broker is ahead of this one. */
+  clockSkews(): readonly { readonly nodeId: number; readonly skewMs: number }[]
   compaction(): CompactionTotals
   wal(): WalMetrics
   /** The number of ACLs and the counts of denials; null without an authorizer. */

@@ -16,7 +16,7 @@ import { whenCommitted } from '../replica/replica.ts'
 import { restoreManifest, skipOffsets } from '../replica/restore-manifest.ts'
 import type { Broker } from './broker.ts'
 import type { Partition } from './partitions/partition.ts'
-import { remoteBytesOf } from './partitions/tiers.ts'
+import { remoteBytesOf } from './retention/tiers.ts'
 
 /** @throws Refused */
 export function listRemoteTopics(

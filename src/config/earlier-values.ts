@@ -29,6 +29,13 @@ export function isAddedAtLevel4(name: string, text: string): boolean {
   return addedAtLevel4.has(name) || (enabledAtLevel4.has(name) && text === 'true')
 }
 
+const addedAtLevel6: ReadonlySet<string> = new Set(['lograft.retention.prompt'])
+
+/** Whether the releases below feature level 6 lack a setting that all brokers must apply alike. */
+export function isAddedAtLevel6(name: string): boolean {
+  return addedAtLevel6.has(name)
+}
+
 /** Whether a value is invalid, but earlier releases ignored its setting. It must not keep a broker from starting. */
 export function isIgnoredValue(name: string, text: string): boolean {
   return name === 'errors.deadletterqueue.auto.create.topics.enable' && !/^(true|false)$/i.test(text.trim())

@@ -78,8 +78,13 @@ export const table = {
   // -- logs: files and memory -------------------------------------------------------------------------------
   'log.retention.check.interval.ms': long(
     300_000,
-    'How often the broker looks for segments to remove, in ms.',
+    'How often the broker looks for segments to remove, in ms. Unless it is set, it does not apply to topics with prompt retention.',
     { min: 1 },
+  ),
+  'lograft.clock.jump.wait.ms': long(
+    86_400_000,
+    'For how long the retention of partitions with one replica ignores a jump of the clock, in ms, so that an operator can correct it. 0 accepts the new time at once.',
+    { min: 0, scope: 'dynamic' },
   ),
   'lograft.snapshot.upload.timeout.ms': long(
     3_600_000,

@@ -1,6 +1,7 @@
 /** The settings of a topic: its own configs, and the broker's defaults for the others. */
 
 import { Refused } from '../base/errors.ts'
+import { rollWindowMsOf, segmentBytesOf } from './retention-schedule.ts'
 import { type Row, unlimited } from './row.ts'
 import type { Settings } from './settings.ts'
 import { type SettingName, type SettingValue, table, topicSettingDefaults } from './table.ts'
@@ -33,6 +34,12 @@ export interface TopicSettings {
   /** Infinity also for a `cleanup.policy` without delete. */
   readonly retentionBytes: number
   readonly retentionMs: number
+  /** `lograft.retention.prompt`. */
+  readonly hasPromptRetention: boolean
+  /** Whether retention acts at each deadline, instead of every `log.retention.check.interval.ms`. */
+  readonly actsAtDeadlines: boolean
+  /** The time that a segment may span for prompt retention; Infinity if only `segmentMs` limits it. */
+  readonly rollWindowMs: number
   /** 'read-only': what is uploaded stays readable, and nothing more is uploaded. */
   readonly remoteStorage: 'off' | 'on' | 'read-only'
   /** Limits the uploaded segments that stay on the disk, whatever `cleanup.policy` is. Infinity without tiering. */
@@ -97,8 +104,13 @@ export function unusableConfigs(configs: ReadonlyMap<string, string>): Map<strin
 /**
  * Never fails. The broker's default replaces an unusable config, and the topic then has no cleanup policy, because
  * that default might remove records that the config was meant to keep.
+ * @param hasPromptDefault the topic's default of `lograft.retention.prompt`
  */
-export function topicSettings(settings: Settings, configs: ReadonlyMap<string, string>): TopicSettings {
+export function topicSettings(
+  settings: Settings,
+  configs: ReadonlyMap<string, string>,
+  hasPromptDefault = false,
+): TopicSettings {
   const unusable = unusableConfigs(configs)
   const value = <N extends SettingName>(broker: N): SettingValue<N> => {
     const row = table[broker] as Row<unknown>
@@ -107,6 +119,8 @@ export function topicSettings(settings: Settings, configs: ReadonlyMap<string, s
       own === undefined ? settings.get(broker) : parse(row.topic ?? broker, row, own)
     ) as SettingValue<N>
   }
+  const isSet = (broker: SettingName): boolean =>
+    settings.describe(broker).source !== 'default' || configs.has((table[broker] as Row<unknown>).topic ?? '')
   const limit = (n: number) => (n === unlimited ? Number.POSITIVE_INFINITY : n)
   const isTiered = value('remote.storage.enable')
   // A tiered topic is never compacted, even if the default that it inherits has changed since it was checked.
@@ -128,6 +142,10 @@ export function topicSettings(settings: Settings, configs: ReadonlyMap<string, s
   }
   const recordBytesMax = value('max.decompressed.message.bytes')
   const maxCompactionLagMs = limit(value('log.cleaner.max.compaction.lag.ms'))
+  const retentionBytes = retention(value('log.retention.bytes'))
+  const retentionMs = retention(value('log.retention.ms'))
+  const isPrompt = isSet('lograft.retention.prompt') ? value('lograft.retention.prompt') : hasPromptDefault
+  const isDerived = (broker: SettingName): boolean => isPrompt && !isSet(broker)
   return {
     cleanupPolicy: policies.join(','),
     isCompacted,
@@ -148,13 +166,19 @@ export function topicSettings(settings: Settings, configs: ReadonlyMap<string, s
     messageTimestampBeforeMaxMs: limit(value('log.message.timestamp.before.max.ms')),
     messageTimestampAfterMaxMs: limit(value('log.message.timestamp.after.max.ms')),
     minInsyncReplicas: value('min.insync.replicas'),
-    retentionBytes: retention(value('log.retention.bytes')),
-    retentionMs: retention(value('log.retention.ms')),
+    retentionBytes,
+    retentionMs,
+    hasPromptRetention: isPrompt,
+    actsAtDeadlines: isDerived('log.retention.check.interval.ms'),
+    rollWindowMs: isDerived('log.roll.ms') ? rollWindowMsOf(retentionMs) : Infinity,
     remoteStorage: !isTiered ? 'off' : value('remote.log.copy.disable') ? 'read-only' : 'on',
     localRetentionBytes: localRetention(value('log.local.retention.bytes'), value('log.retention.bytes')),
     localRetentionMs: localRetention(value('log.local.retention.ms'), value('log.retention.ms')),
     restoreSource: (isTiered && value('lograft.restore.source')) || null,
-    segmentBytes: value('log.segment.bytes'),
+    segmentBytes: Math.min(
+      value('log.segment.bytes'),
+      isDerived('log.segment.bytes') ? segmentBytesOf(retentionBytes) : Infinity,
+    ),
     segmentMs: Math.min(limit(value('log.roll.ms')), isCompacted ? maxCompactionLagMs : Infinity),
     snapshotsKept: value('lograft.snapshot.keep'),
     validatesCompressed: value('lograft.validate.compressed'),

@@ -130,6 +130,14 @@ export const topicTable = {
       },
     }),
   ),
+  'lograft.retention.prompt': topic(
+    'lograft.retention.prompt',
+    boolean(
+      true,
+      'Whether records are deleted soon after they exceed a limit. Unless they are set, segment.ms and segment.bytes then follow ' +
+        'from the retention, and nothing waits for log.retention.check.interval.ms. It defaults to false for topics that were created below feature level 6.',
+    ),
+  ),
   'log.cleaner.delete.retention.ms': topic(
     'delete.retention.ms',
     long(
@@ -162,7 +170,11 @@ export const topicTable = {
   ),
   'log.segment.bytes': topic(
     'segment.bytes',
-    int(1_073_741_824, 'The size of a segment, in bytes, at which a new one begins.', { min: 1024 }),
+    int(
+      1_073_741_824,
+      'The size of a segment, in bytes, at which a new one begins. Unless it is set, prompt retention lowers it to a tenth of retention.bytes, or to 16 KiB if that is more.',
+      { min: 1024 },
+    ),
   ),
   'lograft.snapshot.keep': topicOnly(
     'lograft.snapshot.keep',
@@ -193,7 +205,11 @@ export const topicTable = {
   ),
   'log.roll.ms': topic(
     'segment.ms',
-    long(604_800_000, 'The age of a segment, in ms, at which a new one begins.', { min: 1 }),
+    long(
+      604_800_000,
+      'The age of a segment, in ms, at which a new one begins. Unless it is set, prompt retention lowers it to less than a tenth of retention.ms, or to 3 s if that is more.',
+      { min: 1 },
+    ),
   ),
 
   // -- tiered storage ---------------------------------------------------------------------------------------

@@ -6,7 +6,7 @@
 
 import { parseChoice } from '../base/choices.ts'
 import { Refused } from '../base/errors.ts'
-import { parseAmount, type Unit, unitAdvice, unitOf } from '../base/units.ts'
+import { type Unit, unitAdvice, unitOf, wholeAmount } from '../base/units.ts'
 import { type Row, unlimited } from './row.ts'
 
 export type ParsedValue = boolean | number | string
@@ -71,12 +71,11 @@ export function plainText(name: string, row: Row<unknown> | undefined, text: str
 function plainAmount(name: string, text: string, unit: Unit, row: Row<unknown> | undefined): string {
   // A number without a unit stays text, because it may need all 64 bits.
   if (!/^\d.*[a-z]$/i.test(text.trim())) return text
-  const amount = parseAmount(text, unit)
-  if (Number.isInteger(amount)) return String(amount)
+  const amount = wholeAmount(text, unit)
+  if (typeof amount === 'number') return String(amount)
   // Java's doubles may end with a letter.
-  if (row === undefined || row.type === 'double') return text
-  const advice = amount === null ? `; ${unitAdvice(unit)}` : `, which is a fraction in ${unit}`
-  throw invalidSetting(name, `must be a whole number, not '${text}'${advice}`)
+  if (row?.type === 'double' || (row === undefined && amount === null)) return text
+  throw invalidSetting(name, amount?.fault ?? `must be a whole number, not '${text}'; ${unitAdvice(unit)}`)
 }
 
 /** The items of a list, which are separated by commas. */

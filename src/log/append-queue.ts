@@ -12,6 +12,7 @@ import { sizeOf } from '../base/bytes.ts'
 import { Deque } from '../base/deque.ts'
 import * as batch from '../records/batch.ts'
 import type { LogSettings } from './log.ts'
+import { isTimeToRoll } from './segment/roll.ts'
 import type { Segment } from './segment/segment.ts'
 import type { ProducerEntry, Producers } from './state/producers.ts'
 
@@ -201,7 +202,7 @@ export class AppendQueue {
     if (target === null || target.bytes === 0) return false
     return (
       target.bytes + bytes.length > settings.segmentBytesMax ||
-      nowMs - target.firstAppendMs > settings.segmentMs ||
+      isTimeToRoll(target.firstAppendMs, nowMs, settings) ||
       target.indexBytes + indexEntryBytes > settings.indexBytesMax ||
       batch.lastOffset(bytes, 0) - target.baseOffset > relativeOffsetMax
     )

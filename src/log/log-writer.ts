@@ -22,6 +22,7 @@ import type { LogContext } from './log-context.ts'
 import { ObsoleteSegments } from './obsolete-segments.ts'
 import type { Recovered } from './recovery/recovery.ts'
 import { resetFiles } from './reset.ts'
+import { hasPassedSegmentMs } from './segment/roll.ts'
 import type { Segments } from './segment/segments.ts'
 import { SegmentWriter } from './segment-writer.ts'
 import { Shortage } from './shortage.ts'
@@ -61,6 +62,7 @@ export class LogWriter {
   readonly swap: SegmentSwap
   readonly #shortage: Shortage
   onWritten: () => void = () => {}
+  appendTime = (): number => this.#context.clock.now()
 
   constructor(context: LogContext, recovered: Recovered, writeOffload: WriteOffload) {
     this.#context = context
@@ -175,7 +177,7 @@ export class LogWriter {
     return this.#truncations + this.segments.replacements
   }
 
-  append(bytes: Buffer, appendedMs = this.#context.clock.now()): void {
+  append(bytes: Buffer, appendedMs = this.appendTime()): void {
     this.#diskQueue.throwIfFaulted()
     assert(bytes.length === batch.batchSize(bytes, 0), 'one whole batch is appended')
     assert(batch.baseOffset(bytes, 0) === this.#end, 'a batch begins at the end of the log')
@@ -278,11 +280,12 @@ export class LogWriter {
     this.onWritten()
   }
 
-  maybeRoll(): boolean {
+  maybeRoll(offset = 0): boolean {
     const { active } = this.writer
     const isBusy = !this.queue.isEmpty || !this.#fileTruncations.isEmpty
     if (this.fault !== null || active === null || isBusy) return false
-    if (this.#context.clock.now() - active.firstAppendMs <= this.#context.settings().segmentMs) return false
+    const isOld = hasPassedSegmentMs(active.firstAppendMs, this.appendTime(), this.#context.settings())
+    if (!isOld && active.baseOffset >= offset) return false
     try {
       this.#diskQueue.guardSync(() => {
         this.#cleanMarker.remove()

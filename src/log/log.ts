@@ -104,6 +104,8 @@ export interface Log {
    * a call.
    */
   onWritten: () => void
+  /** The time that an append gets, in ms since 1970. It is this broker's wall clock until the owner replaces it. */
+  appendTime: () => number
   readonly producers: ProducerStates
   /**
    * The producer states at `offset`, encoded for the `reset` of another replica: it must recognise a batch
@@ -114,7 +116,7 @@ export interface Log {
   /**
    * Appends one batch and updates the producer states. Its CRC was verified, and its base offset (`end`) and
    * leader epoch are set. The buffer must not change any more.
-   * @param appendedMs when the leader has appended it, by its wall clock; absent: now
+   * @param appendedMs when the leader has appended it, by its `appendTime`; absent: now
    */
   append(batch: Buffer, appendedMs?: number): void
   /** When the batches in [from, until) were appended, by segment. */
@@ -247,8 +249,11 @@ export interface Log {
 
   /** Applies new settings. */
   configure(settings: LogSettings): void
-  /** Rolls the active segment if `segment.ms` has passed since its first append. Returns whether it did. */
-  maybeRoll(): boolean
+  /**
+   * Rolls the active segment if `segment.ms` has passed since its first append, or if it begins below `offset`. Returns
+   * whether it did.
+   */
+  maybeRoll(offset?: number): boolean
   /** Whether an opening after a crash would have to check the log, because it has entries and no clean marker. */
   readonly needsRecovery: boolean
   /**
@@ -392,7 +397,9 @@ export interface SegmentSummary {
   readonly baseOffset: number
   readonly endOffset: number
   readonly bytes: number
-  /** The broker's wall clock at the last append. Retention uses it, because timestamps of clients may be wrong. */
+  /** The time of the first append, or a later one after a crash or a copy. Objects in the store have none. */
+  readonly firstAppendMs?: number | undefined
+  /** The time of the last append. Retention uses it, because timestamps of clients may be wrong. */
   readonly lastAppendMs: number
   readonly maxTimestamp: number
 }
@@ -403,9 +410,17 @@ export interface AbortedTransaction {
   readonly firstOffset: number
 }
 
+/** Divides time into windows. A segment holds the appends of only one. */
+export interface RollWindows {
+  readonly lengthMs: number
+  /** Where a window begins. It is the same on all replicas, and differs between partitions, which spreads their rolls. */
+  readonly phaseMs: number
+}
+
 export interface LogSettings {
   readonly segmentBytesMax: number
   readonly segmentMs: number
+  readonly rollWindows?: RollWindows | undefined
   /** The most zeros that are written at a time ahead of small batches (preallocation.ts). 0: none. */
   readonly preallocatedBytesMax: number
   /** Zeros that are always kept ahead of the batches, so that batches still fit on a full disk. */

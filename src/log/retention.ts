@@ -16,14 +16,21 @@ export interface ReadableEnds {
   readonly lastStableOffset: number
 }
 
+/** A segment whose times have been checked against the clocks of all replicas. */
+export interface AgedSegment extends SegmentSummary {
+  readonly firstAppendMs: number
+  /** The age of its last append on which a majority of the clocks agrees; -Infinity if too few are known. */
+  readonly agreedAgeMs: number
+}
+
 /** What retention does with one segment, and why. */
-export interface SegmentRetention {
-  readonly segment: SegmentSummary
+export interface SegmentRetention<Segment = SegmentSummary> {
+  readonly segment: Segment
   /** The setting whose limit the segment exceeds; null while it exceeds none. */
   readonly rule: 'retention.ms' | 'retention.bytes' | null
   /** Why it stays although it exceeds a limit; null when it is removed, or exceeds none. */
-  readonly heldBy: 'high watermark' | 'open transaction' | 'earlier segment' | null
-  /** The time of the broker's clock, in ms, after which retention.ms removes it; `Infinity`: never. */
+  readonly heldBy: 'high watermark' | 'open transaction' | 'clocks' | 'earlier segment' | null
+  /** The time after which retention.ms removes it; `Infinity`: never. */
   readonly expiresMs: number
   /** How many bytes have to be appended until retention.bytes removes it; `Infinity`: never. */
   readonly bytesLeft: number
@@ -63,12 +70,12 @@ export function segmentsOfBothTiers(log: Log): readonly SegmentSummary[] {
  *
  * @source org.apache.kafka.storage.internals.log.UnifiedLog#deleteOldSegments
  */
-export function decideRetention(
-  segments: readonly SegmentSummary[],
+export function decideRetention<Segment extends SegmentSummary & Partial<Pick<AgedSegment, 'agreedAgeMs'>>>(
+  segments: readonly Segment[],
   { retentionMs, retentionBytes }: RetentionLimits,
   nowMs: number,
   ends: ReadableEnds,
-): SegmentRetention[] {
+): SegmentRetention<Segment>[] {
   let excess = -retentionBytes
   for (const segment of segments) excess += segment.bytes
   let isEarlierKept = false
@@ -77,7 +84,9 @@ export function decideRetention(
     const isTooOld = nowMs - segment.lastAppendMs > retentionMs
     const bytesLeft = Math.max(0, segment.bytes - excess)
     const rule = isTooOld ? 'retention.ms' : bytesLeft === 0 ? 'retention.bytes' : null
-    const heldBy = rule === null ? null : isEarlierKept ? 'earlier segment' : whyUnreadable(segment, ends)
+    const isDisputed = bytesLeft > 0 && (segment.agreedAgeMs ?? Infinity) <= retentionMs
+    const hold = isEarlierKept ? 'earlier segment' : isDisputed ? 'clocks' : whyUnreadable(segment, ends)
+    const heldBy = rule === null ? null : hold
     const expiresMs = Math.max(earlierExpiresMs, segment.lastAppendMs + retentionMs)
     excess -= segment.bytes
     if (rule === null || heldBy !== null) {

@@ -184,6 +184,11 @@ export class RemoteTier {
     return (await this.#uploads?.awaitSnapshot(partition, offset)) ?? 0
   }
 
+  /** See `Uploads.queue`. */
+  maintain(partition: TieredPartition): void {
+    this.#uploads?.queue(partition)
+  }
+
   /** The objects that an index object lists. Rejects with Faulted. */
   readIndex(range: RemoteRange): Promise<RemoteRange[]> {
     return readIndex(this.store, range)

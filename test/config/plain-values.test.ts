@@ -29,8 +29,22 @@ t.test('numbers and other configs stay as they are', async (t) => {
   t.strictSame(plain('log.cleaner.io.max.bytes.per.second', ['1.5d']), ['1.5d'])
 })
 
+t.test('a value that is no whole number, or too large, is rejected with that reason', async (t) => {
+  const fractions = {
+    'retention.ms': ['0.0001s', '1.5ms', '1h0.5ms'],
+    'retention.bytes': ['0.5B', '1.1GiB'],
+    'unknown.ms': ['0.1ms'],
+  }
+  for (const [name, texts] of Object.entries(fractions))
+    for (const text of texts)
+      t.throws(() => plainValue(name, text), /must be a whole number.*a fraction/, text)
+  t.throws(() => plainValue('retention.ms', '99999999999w'), /is too large/)
+  t.throws(() => plainValue('retention.bytes', '9000TiB'), /is too large/)
+  t.equal(plainValue('retention.ms', '0.0005s0.5ms'), '1', 'only the sum counts')
+})
+
 t.test('an ambiguous or unsuitable unit is rejected', async (t) => {
-  for (const text of ['1M', '1mo', '6m1d', '1,5h', '1GB', '99999999999w'])
+  for (const text of ['1M', '1mo', '6m1d', '1,5h', '1GB'])
     t.throws(() => plainValue('retention.ms', text), /units: ms, s/, text)
   for (const text of ['10G', '1Gb', '1m', '1,000kB', '1MB/s'])
     t.throws(() => plainValue('retention.bytes', text), /units: B, kB/, text)

@@ -1,8 +1,9 @@
 /** Translates the settings of the broker and of a topic into those of logs, replicas, machines and batch validation. */
+import { crc32c } from '../../base/crc32c.ts'
 import type { Settings } from '../../config/settings.ts'
 import { type TopicSettings, topicSettings } from '../../config/topic-settings.ts'
 import type { ExecutorSettings } from '../../executor/executor.ts'
-import type { LogSettings } from '../../log/log.ts'
+import type { LogSettings, RollWindows } from '../../log/log.ts'
 import type { Topic } from '../../machines/cluster/state.ts'
 import type { Compression } from '../../records/recompress.ts'
 import type { ProduceRules } from '../../records/validate.ts'
@@ -23,10 +24,10 @@ const commandsPendingMax = 10_000
 const shared = new WeakMap<Topic['configs'], { settings: Settings; revision: number; value: TopicSettings }>()
 
 /** The settings in force for a topic, computed once for all of its partitions. */
-export function sharedTopicSettings(settings: Settings, { configs }: Topic): TopicSettings {
+export function sharedTopicSettings(settings: Settings, { configs, hasPromptDefault }: Topic): TopicSettings {
   const known = shared.get(configs)
   if (known?.settings === settings && known.revision === settings.revision) return known.value
-  const value = topicSettings(settings, configs)
+  const value = topicSettings(settings, configs, hasPromptDefault)
   shared.set(configs, { settings, revision: settings.revision, value })
   return value
 }
@@ -35,11 +36,20 @@ export function expandedBytesMaxOf(topic: TopicSettings): number {
   return Math.max(expandedBytesMax, topic.maxMessageBytes)
 }
 
-/** @param reservedBytes the zeros that keep the log writable on a full disk */
-export function logSettings(topic: TopicSettings, settings: Settings, reservedBytes = 0): LogSettings {
+/**
+ * @param key names the partition in the same way on all replicas (partition-table.ts)
+ * @param reservedBytes the zeros that keep the log writable on a full disk
+ */
+export function logSettings(
+  topic: TopicSettings,
+  settings: Settings,
+  key = '',
+  reservedBytes = 0,
+): LogSettings {
   return {
     segmentBytesMax: topic.segmentBytes,
     segmentMs: topic.segmentMs,
+    rollWindows: rollWindowsOf(topic, key),
     preallocatedBytesMax: topic.flushMessages === 1 ? settings.get('lograft.preallocate.bytes.max') : 0,
     preallocatedBytesMin: reservedBytes,
     syncsEveryWrite: topic.flushMessages === 1,
@@ -50,6 +60,11 @@ export function logSettings(topic: TopicSettings, settings: Settings, reservedBy
     producerExpirationMs: settings.get('producer.id.expiration.ms'),
     producersMax: settings.get('lograft.partition.producers.max'),
   }
+}
+
+function rollWindowsOf({ rollWindowMs: lengthMs }: TopicSettings, key: string): RollWindows | undefined {
+  if (lengthMs === Infinity) return undefined
+  return { lengthMs, phaseMs: Math.floor((crc32c(Buffer.from(key)) / 2 ** 32) * lengthMs) }
 }
 
 export function replicaSettings(topic: TopicSettings, settings: Settings): ReplicaSettings {

@@ -7,12 +7,13 @@ import type { Settings } from '../../config/settings.ts'
 import type { Topic } from '../../machines/cluster/state.ts'
 import { logSettings, replicaSettings, sharedTopicSettings } from './component-settings.ts'
 import type { Partition } from './partition.ts'
-import { PartitionTable } from './partition-table.ts'
+import { keyOf, PartitionTable } from './partition-table.ts'
 
 export class HostedPartitions {
   readonly #settings: Settings
   readonly #open = new PartitionTable<Partition>()
   readonly #faults = new PartitionTable<Faulted>()
+  readonly #listeners: ((partition: Partition) => void)[] = []
 
   constructor(settings: Settings) {
     this.#settings = settings
@@ -39,6 +40,11 @@ export class HostedPartitions {
     let bytes = 0
     for (const { replica } of this.all()) bytes += replica.log.unwrittenBytes
     return bytes
+  }
+
+  /** Calls the listener with each partition that is added, and again whenever its settings may have changed. */
+  onConfigured(listener: (partition: Partition) => void): void {
+    this.#listeners.push(listener)
   }
 
   add(partition: Partition): void {
@@ -70,6 +76,9 @@ export class HostedPartitions {
     const effective = sharedTopicSettings(this.#settings, partition.topic)
     partition.configure(effective)
     partition.replica.configure(replicaSettings(effective, this.#settings))
-    partition.replica.log.configure(logSettings(effective, this.#settings))
+    partition.replica.log.configure(
+      logSettings(effective, this.#settings, keyOf(partition.topic.id, partition.index)),
+    )
+    for (const listener of this.#listeners) listener(partition)
   }
 }

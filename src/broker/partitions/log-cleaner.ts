@@ -17,6 +17,7 @@ import type { CompactionBacklog, CompactionLimits, MalformedBatches } from '../.
 import type { SegmentSummary } from '../../log/log.ts'
 import { describeHolders } from '../../protocol/compaction-holders.ts'
 import type { RecompressionOutcome, RecompressionTask } from '../../records/recompression-thread.ts'
+import type { TimeRange } from '../clocks/time-range.ts'
 import type { CompactionTotals } from './compaction-totals.ts'
 import type { HostedPartitions } from './hosted-partitions.ts'
 import { isInternalTopic } from './internal-topics.ts'
@@ -27,6 +28,8 @@ export type RecompressionThread = Pick<WorkerThread<RecompressionTask, Recompres
 
 export interface LogCleanerOptions {
   readonly clock: Clock
+  /** The present by the clocks of a partition's replicas. */
+  readonly timeOf: (partition: Partition) => TimeRange
   readonly loopBudget: LoopBudget
   readonly settings: Settings
   /** The memory that this process may use. */
@@ -177,10 +180,14 @@ export class LogCleaner extends BackgroundLoop {
     const { clock, loopBudget, settings, memoryBytes, recompressionThread, onEvent } = this.#options
     const { name, replica } = partition
     const startMs = clock.monotonic()
+    const { earliestMs, latestMs } = this.#options.timeOf(partition)
+    const nowMs = Math.max(0, earliestMs)
     try {
       const { bytesBefore, bytesAfter, recordsRemoved, malformed } = await replica.log.compact({
         ...compactionLimitsOf(partition, partition.settings),
-        deleteRetentionMs: partition.settings.deleteRetentionMs,
+        nowMs,
+        // A tombstone expires by the earliest time, and its retention counts from the latest.
+        deleteRetentionMs: partition.settings.deleteRetentionMs + (latestMs - nowMs),
         removalOffset: this.#options.removalOffsets.of(partition).offset,
         keyMapBytesMax: settings.getWithin('log.cleaner.dedupe.buffer.size', memoryBytes * memoryShare),
         budget: loopBudget,
@@ -300,6 +307,6 @@ export function compactionStatus(
     if (segment.endOffset > limits.boundOffset) return 'open transaction'
     const isYoung = nowMs - segment.lastAppendMs < limits.minLagMs
     if (isYoung) return 'min.compaction.lag.ms'
-    return segment === active ? 'active segment' : 'earlier segment'
+    return segment.endOffset === active?.endOffset ? 'active segment' : 'earlier segment'
   }
 }

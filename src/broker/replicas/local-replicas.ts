@@ -417,7 +417,7 @@ export class LocalReplicas {
       walFiles: this.#options.walFiles,
       // A log with reserved space (the metadata log) bypasses the write-ahead log, to stay writable on a full disk.
       ...(reservedBytes === 0 && { wal: this.#wal }),
-      settings: logSettings(settings, this.#options.settings, reservedBytes),
+      settings: logSettings(settings, this.#options.settings, name, reservedBytes),
       onEvent: (event) => onEvent({ partition: name, ...event }),
     })
   }

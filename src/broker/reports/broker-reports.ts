@@ -9,8 +9,8 @@ import type { Topic } from '../../machines/cluster/state.ts'
 import { reportCalls } from '../../protocol/peer/report-calls.ts'
 import type { Broker } from '../broker.ts'
 import type { Partition } from '../partitions/partition.ts'
-import { remoteBytesOf } from '../partitions/tiers.ts'
 import type { Traffic } from '../partitions/traffic.ts'
+import { remoteBytesOf } from '../retention/tiers.ts'
 import type {
   ClusterHistory,
   ClusterReports,

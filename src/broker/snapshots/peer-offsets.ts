@@ -46,9 +46,12 @@ export class PeerOffsets {
     return await this.#options.calls.callLeader(id, peerCalls.partitionOffsets, id)
   }
 
-  /** Advances the log start of a partition to `offset`, at most to the last stable offset. @throws Refused as above */
-  async advanceLogStart(id: PartitionId, offset: number): Promise<void> {
-    await this.#options.calls.callLeader(id, peerCalls.logStart, { ...id, offset })
+  /**
+   * Advances the log start of a partition to `offset`, at most to the last stable offset. Resolves with the log start.
+   * @throws Refused as above
+   */
+  async advanceLogStart(id: PartitionId, offset: number): Promise<number> {
+    return (await this.#options.calls.callLeader(id, peerCalls.logStart, { ...id, offset })).logStart
   }
 
   /** The offset that a group has committed for a partition; -1 for none. @throws Refused as above */

@@ -5,13 +5,14 @@
 
 import type { ErrorName } from '../../base/error-codes.ts'
 import { Faulted, Refused } from '../../base/errors.ts'
-import { type TopicSettings, topicSettings } from '../../config/topic-settings.ts'
+import type { TopicSettings } from '../../config/topic-settings.ts'
 import { BackgroundLoop } from '../../io/background-loop.ts'
 import { Semaphore } from '../../io/waiting.ts'
 import type { ClusterState, Topic } from '../../machines/cluster/state.ts'
 import { decodeDescription, isSnapshotsTopic, topicOfSnapshots } from '../../protocol/snapshot-format.ts'
 import * as batch from '../../records/batch.ts'
 import { readRecords } from '../../records/records.ts'
+import { sharedTopicSettings } from '../partitions/component-settings.ts'
 import type { HostedPartitions } from '../partitions/hosted-partitions.ts'
 import type { AppendOptions, Partition } from '../partitions/partition.ts'
 import { AbandonedUploads, type AbandonedUploadsOptions } from './abandoned-uploads.ts'
@@ -22,11 +23,19 @@ import { checkedChunks, storedSnapshots, type Upload } from './stored-snapshots.
 
 export interface SnapshotsOptions extends AbandonedUploadsOptions {
   readonly image: Readonly<ClusterState>
-  readonly partitions: Pick<HostedPartitions, 'all'>
+  readonly partitions: Pick<HostedPartitions, 'onConfigured'>
   readonly offsets: Pick<PeerOffsets, 'of' | 'advanceLogStart' | 'committed'>
 }
 
+/** A trim that has deleted all that the snapshots cover. It holds until the leader or the settings change. */
+interface CompleteTrim {
+  readonly epoch: number
+  readonly settings: TopicSettings
+}
+
 const descriptionBytesMax = 65_536
+/** With prompt retention, an incomplete trim is repeated this often: nothing announces the commits of pinned groups. */
+const retrimMs = 2000
 
 /** Whether a produced batch describes a snapshot. Chunks have no timestamp. */
 export function describesSnapshot(records: Buffer): boolean {
@@ -38,11 +47,21 @@ export class Snapshots extends BackgroundLoop {
   readonly #abandoned: AbandonedUploads
   /** A mutex for each partition, so that only one publication or trim runs at a time. */
   readonly #turns = new WeakMap<Partition, Semaphore>()
+  /** The partitions that hold snapshots here, each with its last trim if that was complete. */
+  readonly #trims = new Map<Partition, CompleteTrim | null>()
 
   constructor(options: SnapshotsOptions) {
     super(options.clock)
     this.#options = options
     this.#abandoned = new AbandonedUploads(options, this.scope)
+    options.partitions.onConfigured((partition) => {
+      if (isSnapshotsTopic(partition.topic.name)) this.#trims.set(partition, null)
+    })
+  }
+
+  override start(): void {
+    super.start()
+    this.scope.repeat(() => this.#trimPromptly())
   }
 
   /**
@@ -135,11 +154,26 @@ export class Snapshots extends BackgroundLoop {
   /** Trims periodically, to pick up new commits of pinned groups and changed settings. */
   protected async runRound(): Promise<void> {
     await this.scope.sleep(this.#options.settings.get('log.retention.check.interval.ms'))
-    for (const partition of this.#options.partitions.all()) {
+    for (const partition of this.#trims.keys()) {
       if (this.scope.isCancelled) return
-      if (!isSnapshotsTopic(partition.topic.name) || !partition.isReady) continue
+      if (!partition.isReady) continue
       await this.inTurn(partition, () => this.#maybeTrim(partition))
       await this.inTurn(partition, () => this.#maybeRemoveAbandoned(partition))
+      await this.#options.loopBudget.yieldIfSpent()
+    }
+  }
+
+  /** Repeats the trims that may now get further. It leaves the warnings to the periodic round, or they would flood the log. */
+  async #trimPromptly(): Promise<void> {
+    await this.scope.sleep(retrimMs)
+    for (const [partition, last] of this.#trims) {
+      if (this.scope.isCancelled) return
+      if (partition.isClosed) this.#trims.delete(partition)
+      const settings = partition.isClosed ? undefined : this.#ownerOf(partition)?.settings
+      if (!partition.isReady || settings?.actsAtDeadlines !== true || settings.cleanupPolicy !== 'snapshot')
+        continue
+      if (last?.epoch === partition.replica.epoch && last.settings === settings) continue
+      await this.inTurn(partition, () => failureOf(this.#trim(partition, () => {})))
       await this.#options.loopBudget.yieldIfSpent()
     }
   }
@@ -153,7 +187,7 @@ export class Snapshots extends BackgroundLoop {
 
   /** Trims what the snapshots make superfluous. A failure only delays it until the next time. */
   async #maybeTrim(partition: Partition): Promise<void> {
-    const failure = await failureOf(this.#trim(partition))
+    const failure = await failureOf(this.#trim(partition, this.#options.onEvent))
     if (failure === null) return
     this.#options.onEvent({
       level: 'warn',
@@ -176,26 +210,37 @@ export class Snapshots extends BackgroundLoop {
     })
   }
 
-  async #trim(partition: Partition): Promise<void> {
+  async #trim(partition: Partition, onEvent: SnapshotsOptions['onEvent']): Promise<void> {
     const { topic, settings } = this.#snapshotted(partition)
-    const { index } = partition
+    const { index, replica } = partition
+    const complete = { epoch: replica.epoch, settings }
+    this.#trims.set(partition, null)
     const log = await SettledLog.of(partition, this.#options.clock)
     const kept = (await storedSnapshots(log)).slice(-settings.snapshotsKept)
-    if (kept.length === 0) return
-    const start = snapshotLogStart(kept, settings.snapshotsKept, await this.#pins(topic, index, settings))
-    log.checkLeads()
-    await this.#options.offsets.advanceLogStart({ topicId: topic.id, index }, start)
-    await log.trim(Math.min(...kept.map(({ firstChunk }) => firstChunk)))
+    let logStart = 0
+    if (kept.length > 0) {
+      const pins = await this.#pins(topic, index, settings, onEvent)
+      const start = snapshotLogStart(kept, settings.snapshotsKept, pins)
+      log.checkLeads()
+      logStart = await this.#options.offsets.advanceLogStart({ topicId: topic.id, index }, start)
+      await log.trim(Math.min(...kept.map(({ firstChunk }) => firstChunk)))
+    }
+    if (logStart >= (kept[0]?.offset ?? 0)) this.#trims.set(partition, complete)
   }
 
   /** The committed offsets of the groups in `lograft.snapshot.pin.groups`; -1 for none. */
-  async #pins(topic: Topic, index: number, { snapshotPinGroups }: TopicSettings): Promise<number[]> {
+  async #pins(
+    topic: Topic,
+    index: number,
+    { snapshotPinGroups }: TopicSettings,
+    onEvent: SnapshotsOptions['onEvent'],
+  ): Promise<number[]> {
     const pins: number[] = []
     for (const groupId of snapshotPinGroups) {
       const committed = await this.#options.offsets.committed(groupId, topic.name, index)
       pins.push(committed)
       if (committed >= 0) continue
-      this.#options.onEvent({
+      onEvent({
         level: 'warn',
         event: 'snapshot.pin.uncommitted',
         message:
@@ -208,18 +253,24 @@ export class Snapshots extends BackgroundLoop {
     return pins
   }
 
-  /** The topic whose snapshots a partition holds. @throws Refused POLICY_VIOLATION if it keeps none now */
-  #snapshotted(partition: Partition): { topic: Topic; settings: TopicSettings } {
-    const name = topicOfSnapshots(partition.topic.name)
+  /** The topic whose snapshots a partition holds; undefined if it was deleted. */
+  #ownerOf(partition: Partition): { topic: Topic; settings: TopicSettings } | undefined {
     const { topics } = this.#options.image
     // Check the id too: a deleted topic's partition stays open for a moment, while a new topic may take the name.
-    const topic = topics.byId(partition.topic.id) === undefined ? undefined : topics.byName(name)
-    if (topic === undefined) throw new Refused('UNKNOWN_TOPIC_OR_PARTITION', `there is no topic '${name}'`)
-    const settings = topicSettings(this.#options.settings, topic.configs)
-    if (settings.cleanupPolicy !== 'snapshot') {
-      throw new Refused('POLICY_VIOLATION', `cleanup.policy of topic '${name}' is ${settings.cleanupPolicy}`)
-    }
-    return { topic, settings }
+    if (topics.byId(partition.topic.id) === undefined) return undefined
+    const topic = topics.byName(topicOfSnapshots(partition.topic.name))
+    return topic && { topic, settings: sharedTopicSettings(this.#options.settings, topic) }
+  }
+
+  /** As `#ownerOf`. @throws Refused POLICY_VIOLATION if the topic keeps no snapshots now */
+  #snapshotted(partition: Partition): { topic: Topic; settings: TopicSettings } {
+    const name = topicOfSnapshots(partition.topic.name)
+    const owner = this.#ownerOf(partition)
+    if (owner === undefined) throw new Refused('UNKNOWN_TOPIC_OR_PARTITION', `there is no topic '${name}'`)
+    const { cleanupPolicy } = owner.settings
+    if (cleanupPolicy !== 'snapshot')
+      throw new Refused('POLICY_VIOLATION', `cleanup.policy of topic '${name}' is ${cleanupPolicy}`)
+    return owner
   }
 }
 

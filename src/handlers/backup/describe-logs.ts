@@ -1,7 +1,7 @@
 import { Faulted, Refused } from '../../base/errors.ts'
 import type { Broker } from '../../broker/broker.ts'
 import type { Partition } from '../../broker/partitions/partition.ts'
-import { remoteBytesOf } from '../../broker/partitions/tiers.ts'
+import { remoteBytesOf } from '../../broker/retention/tiers.ts'
 import { DescribeLogs } from '../../protocol/apis/describe-logs.ts'
 import type { RequestOf } from '../../protocol/notation.ts'
 import { handler } from '../handler.ts'

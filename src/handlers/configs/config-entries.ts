@@ -9,6 +9,7 @@ import { isDynamicStore } from '../../config/scoped-names.ts'
 import { isSettingName, type SettingSource, type Settings } from '../../config/settings.ts'
 import { type SettingName, table, topicSettingDefaults } from '../../config/table.ts'
 import { textOf } from '../../config/values.ts'
+import type { Topic } from '../../machines/cluster/state.ts'
 
 /** Kafka's ConfigEntry.ConfigSource. */
 const source = {
@@ -55,7 +56,7 @@ export interface ConfigEntry {
 /** All settings of a topic, or those in `keys`. */
 export function describeTopic(
   settings: Settings,
-  configs: ReadonlyMap<string, string>,
+  { configs, hasPromptDefault = false }: Pick<Topic, 'configs' | 'hasPromptDefault'>,
   keys: readonly string[] | null,
 ): ConfigEntry[] {
   return [...topicSettingDefaults]
@@ -63,7 +64,11 @@ export function describeTopic(
     .map(([name, broker]) => {
       const row: Row<unknown> = table[broker]
       const own = configs.get(name)
-      const inherited = synonymsOf(settings, broker)
+      const all = synonymsOf(settings, broker)
+      const inherited =
+        broker === 'lograft.retention.prompt'
+          ? all.with(-1, { name: broker, value: String(hasPromptDefault), source: source.default })
+          : all
       const synonyms =
         own === undefined ? inherited : [{ name, value: own, source: source.topic }, ...inherited]
       return entry(name, row, synonyms, false)

@@ -56,7 +56,7 @@ function entriesOf(requested: RequestedResource, { broker }: RequestContext): Co
     if (topic === undefined) {
       throw new Refused('UNKNOWN_TOPIC_OR_PARTITION', `there is no topic '${requested.resourceName}'`)
     }
-    return describeTopic(broker.settings, topic.configs, keys)
+    return describeTopic(broker.settings, topic, keys)
   }
   if (requested.resourceType === resourceType.group) {
     if (requested.resourceName === '') throw new Refused('INVALID_REQUEST', 'the group id is empty')

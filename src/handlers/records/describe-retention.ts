@@ -4,9 +4,15 @@ import type { Broker } from '../../broker/broker.ts'
 import { isInternalTopic } from '../../broker/partitions/internal-topics.ts'
 import { compactionStatus } from '../../broker/partitions/log-cleaner.ts'
 import type { Partition } from '../../broker/partitions/partition.ts'
-import { decideFor } from '../../broker/partitions/retention.ts'
-import { decideForTiers, listAtBoundary, tierExtentsOf } from '../../broker/partitions/tiers.ts'
-import { topicConfigOf, topicSettings } from '../../config/topic-settings.ts'
+import { holdOf, oldestAgeMsOf, overdueMsOf, type RetentionPlan } from '../../broker/retention/outlook.ts'
+import {
+  type DecideRetention,
+  decideForTiers,
+  listAtBoundary,
+  segmentsOf,
+  tierExtentsOf,
+} from '../../broker/retention/tiers.ts'
+import { type TopicSettings, topicConfigOf, topicSettings } from '../../config/topic-settings.ts'
 import { DescribeRetention } from '../../protocol/apis/describe-retention.ts'
 import type { RequestOf } from '../../protocol/notation.ts'
 import { findPartition } from '../find-partition.ts'
@@ -16,10 +22,18 @@ import { describeRetentionAccess } from './access.ts'
 
 type Assumed = RequestOf<typeof DescribeRetention>['settings']
 
+/** Converts the times of a partition, which follow the clocks of its replicas, to those of a response. */
+interface ResponseTimes {
+  of(ms: number): number
+  /** When a segment that expires at `ms` is deleted, which may wait for a periodic check; -1: never. */
+  ofDeletion(ms: number): number
+}
+
 export const describeRetentionHandler = handler(
   DescribeRetention,
   describeRetentionAccess,
   async (request, { broker }) => {
+    const timeMs = Math.round(broker.world.clock.now())
     const topics = request.topics.map(async ({ name, partitions }) => ({
       name,
       partitions: await Promise.all(
@@ -28,19 +42,19 @@ export const describeRetentionHandler = handler(
             async () => ({
               ...noError,
               partitionIndex,
-              ...(await describe(broker, name, partitionIndex, request.settings)),
+              ...(await describe(broker, name, partitionIndex, request.settings, timeMs)),
             }),
             (error) => ({ ...error, partitionIndex }),
           ),
         ),
       ),
     }))
-    return { timeMs: broker.world.clock.now(), topics: await Promise.all(topics) }
+    return { timeMs, topics: await Promise.all(topics) }
   },
 )
 
-/** @throws Refused */
-async function describe(broker: Broker, topic: string, index: number, assumed: Assumed) {
+/** @param timeMs the present in the response, to which the partition's own time is converted @throws Refused */
+async function describe(broker: Broker, topic: string, index: number, assumed: Assumed, timeMs: number) {
   if (isInternalTopic(topic)) {
     throw new Refused(
       'INVALID_TOPIC_EXCEPTION',
@@ -52,14 +66,25 @@ async function describe(broker: Broker, topic: string, index: number, assumed: A
   checkServes(partition)
   const configs = new Map(partition.topic.configs)
   for (const { name, value } of assumed) configs.set(name, topicConfigOf(name, value))
-  const settings = topicSettings(broker.settings, configs)
-  const nowMs = broker.world.clock.now()
-  const { remoteTier } = broker
+  const settings = topicSettings(broker.settings, configs, partition.topic.hasPromptDefault)
+  const { remoteTier, retention } = broker
+  const decide: DecideRetention = (segments) => retention.decide(partition, settings, segments)
   const listed =
     remoteTier === null
       ? new Map()
-      : await listAtBoundary(partition, settings, nowMs, (range) => remoteTier.readIndex(range))
+      : await listAtBoundary(partition, decide, (range) => remoteTier.readIndex(range))
   checkServes(partition)
+  const plan = decide(segmentsOf(partition, listed))
+  const { nowMs } = plan
+  const times: ResponseTimes = {
+    of: (ms) => Math.round(timeMs + ms - nowMs),
+    ofDeletion(ms) {
+      const delayMs = Math.max(0, ms - nowMs)
+      return orNever(
+        Math.round(timeMs + (settings.actsAtDeadlines ? delayMs : retention.untilSweepMs(delayMs))),
+      )
+    },
+  }
   const tiers = tierExtentsOf(partition, settings)
   const isEnabled = broker.settings.get('log.cleaner.enable')
   const compactionOf = orRefused(() => compactionStatus(partition, settings, { nowMs, isEnabled }))
@@ -72,16 +97,37 @@ async function describe(broker: Broker, topic: string, index: number, assumed: A
     tiers,
     isUploadFailing: failingMs !== null,
     uploadFailingMs: Math.round(failingMs ?? -1),
+    outlook: outlookOf(plan, settings, times),
     segments:
       tiers === null
-        ? decideFor(partition, settings, nowMs).map((one) => ({
-            ...toRow(one),
-            compaction: compactionOf(one.segment),
-          }))
-        : decideForTiers(partition, settings, nowMs, listed).map(({ tier, eviction, ...one }) => ({
-            ...toRow(one),
-            ...{ compaction: null, tier, eviction: eviction && { ...eviction, ...limitsOf(eviction) } },
+        ? plan.decisions.map((one) => ({ ...toRow(one, times), compaction: compactionOf(one.segment) }))
+        : decideForTiers(partition, settings, plan).map(({ tier, eviction, ...one }) => ({
+            ...toRow(one, times),
+            compaction: null,
+            tier,
+            eviction: eviction && {
+              ...eviction,
+              expiresMs: orNever(times.of(eviction.expiresMs)),
+              bytesLeft: orNever(eviction.bytesLeft),
+            },
           })),
+  }
+}
+
+function outlookOf(plan: RetentionPlan, settings: TopicSettings, times: ResponseTimes) {
+  const {
+    nowMs,
+    decisions: [first],
+  } = plan
+  const ageMs = oldestAgeMsOf(plan)
+  const isOpen = first === undefined || ageMs === null || first.heldBy !== null
+  const isDue = !isOpen && first.rule !== null
+  return {
+    oldestAppendMs: ageMs === null ? -1 : times.of(nowMs - ageMs),
+    nextDeletionMs: isOpen ? -1 : times.ofDeletion(isDue ? nowMs : first.expiresMs),
+    heldBy: holdOf(plan) ?? (isDue && !settings.actsAtDeadlines ? 'check interval' : null),
+    overdueMs: Math.round(overdueMsOf(plan)),
+    isPrompt: settings.hasPromptRetention,
   }
 }
 
@@ -107,17 +153,19 @@ function orRefused<Result>(read: () => Result): Result {
   }
 }
 
-function toRow({ segment, rule, heldBy, expiresMs, bytesLeft }: ReturnType<typeof decideFor>[number]) {
-  const { baseOffset, endOffset, bytes: sizeBytes, lastAppendMs } = segment
+function toRow(
+  { segment, rule, heldBy, expiresMs, bytesLeft }: RetentionPlan['decisions'][number],
+  times: ResponseTimes,
+) {
+  const { baseOffset, endOffset, bytes: sizeBytes } = segment
   return {
-    ...{ baseOffset, endOffset, sizeBytes, lastAppendMs, rule, heldBy },
+    ...{ baseOffset, endOffset, sizeBytes, rule, heldBy },
+    firstAppendMs: times.of(segment.firstAppendMs),
+    lastAppendMs: times.of(segment.lastAppendMs),
     maxTimestamp: orNever(segment.maxTimestamp),
-    ...limitsOf({ expiresMs, bytesLeft }),
+    expiresMs: times.ofDeletion(expiresMs),
+    bytesLeft: orNever(bytesLeft),
   }
-}
-
-function limitsOf({ expiresMs, bytesLeft }: { readonly expiresMs: number; readonly bytesLeft: number }) {
-  return { expiresMs: orNever(expiresMs), bytesLeft: orNever(bytesLeft) }
 }
 
 const orNever = (value: number): number => (Number.isSafeInteger(value) ? value : -1)

@@ -6,6 +6,7 @@ import type { TopicToCreate } from '../../broker/controller/controller.ts'
 import { defaultTopic, reservedNameRefusal } from '../../broker/controller/new-topic.ts'
 import { hasMachine } from '../../broker/partitions/internal-topics.ts'
 import { topicConfigOf } from '../../config/topic-settings.ts'
+import { isEnabled } from '../../machines/cluster/features.ts'
 import { CreateTopics } from '../../protocol/apis/create-topics.ts'
 import type { RequestOf, ResponseInput } from '../../protocol/notation.ts'
 import { describeTopic } from '../configs/config-entries.ts'
@@ -64,7 +65,8 @@ async function create(
   const created = await quota.mutate(mutations, rejectSince(6, version), () =>
     broker.controller.createTopic(command),
   )
-  const entries = describeTopic(broker.settings, command.configs, null)
+  const hasPromptDefault = isEnabled(broker.image, 'promptRetention')
+  const entries = describeTopic(broker.settings, { configs: command.configs, hasPromptDefault }, null)
   return {
     ...noError,
     name: created.name,

@@ -5,6 +5,7 @@ import * as batch from '../../records/batch.ts'
 import type { AbortedTransaction, Log, LogSettings } from '../log.ts'
 import type { LogContext } from '../log-context.ts'
 import type { PageCache } from '../read/page-cache.ts'
+import { shareWindow } from '../segment/roll.ts'
 import type { Segment } from '../segment/segment.ts'
 import type { Segments } from '../segment/segments.ts'
 import type { Marks } from '../state/marks.ts'
@@ -78,7 +79,7 @@ export class CleaningRound {
       ...this.#options,
       offsets: this.#offsets,
       endOffset: cleanEnd,
-      nowMs: clock.now(),
+      nowMs: this.#options.nowMs ?? clock.now(),
       compression: this.#compression,
     })
     const segments = log.closedSegments.filter(
@@ -214,13 +215,15 @@ const relativeOffsetMax = 0x7fffffff
 
 /**
  * Groups adjacent segments that together are no larger than one segment may be. Each group is cleaned into one segment:
- * otherwise a compacted log would collect ever more files, ever smaller.
+ * otherwise a compacted log would collect ever more files, ever smaller. A group stays within one roll window, because
+ * its records expire together.
  * @source org.apache.kafka.storage.internals.log.Cleaner#groupSegmentsBySize
  */
 export function groupsOf(
   segments: readonly Segment[],
-  { segmentBytesMax, indexBytesMax }: Pick<LogSettings, 'segmentBytesMax' | 'indexBytesMax'>,
+  settings: Pick<LogSettings, 'segmentBytesMax' | 'indexBytesMax' | 'rollWindows'>,
 ): Segment[][] {
+  const { segmentBytesMax, indexBytesMax } = settings
   const groups: Segment[][] = []
   let first: Segment | null = null
   let bytes = 0
@@ -232,6 +235,7 @@ export function groupsOf(
       bytes <= segmentBytesMax &&
       indexBytes <= indexBytesMax &&
       first !== null &&
+      shareWindow(first.lastAppendMs, segment.lastAppendMs, settings) &&
       segment.endOffset - 1 - first.baseOffset <= relativeOffsetMax
     if (fits) {
       groups.at(-1)?.push(segment)

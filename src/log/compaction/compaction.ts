@@ -98,7 +98,12 @@ export class LogCompaction {
 
   /** See Log.compactionRange. @throws Faulted */
   dirtyRange(limits: CompactionLimits): DirtyRange {
-    return dirtyRange(this.#log.closedSegments, this.cleanOffset, limits, this.#options.clock.now())
+    return dirtyRange(
+      this.#log.closedSegments,
+      this.cleanOffset,
+      limits,
+      limits.nowMs ?? this.#options.clock.now(),
+    )
   }
 
   /** See Log.removalOffset. @throws Faulted */

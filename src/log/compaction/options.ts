@@ -9,6 +9,8 @@ export interface CompactionLimits {
   readonly boundOffset: number
   /** `min.compaction.lag.ms`: segments stay as they are for this long after the last append to them. */
   readonly minLagMs: number
+  /** The time by which segments and tombstones are old enough. Absent: this broker's wall clock. */
+  readonly nowMs?: number
 }
 
 export interface CompactionBacklog {

@@ -2,6 +2,7 @@
  * The first step of recovery: reads the segments in a directory and finds out how far they are intact. It
  * changes no file.
  */
+
 import { Faulted } from '../../base/errors.ts'
 import type { File } from '../../io/world.ts'
 import * as batch from '../../records/batch.ts'
@@ -9,6 +10,7 @@ import { offsetName, segmentSuffixes } from '../files/names.ts'
 import type { LogContext } from '../log-context.ts'
 import { IndexDamaged } from '../segment/index-file.ts'
 import { isZeros } from '../segment/preallocation.ts'
+import { lastAppendAfterCrash } from '../segment/roll.ts'
 import { scanFile } from '../segment/scan.ts'
 import { damaged, headerProblem, type SegmentContent } from '../segment/segment.ts'
 import { SegmentIndex } from '../segment/segment-index.ts'
@@ -269,12 +271,17 @@ export class SegmentChecker {
    * file's modification time is only a fallback, because it is wrong after a copy or a restore.
    */
   #withAppendTime(segment: CheckedSegment, nextBase: number | undefined): CheckedSegment {
-    const { clean, durableEnd, snapshots, storedAppendMs } = this.#options
+    const { clean, durableEnd, snapshots, storedAppendMs, settings } = this.#options
     if (clean !== null) return segment
     const storedMs = nextBase === undefined ? storedAppendMs : snapshots.lastAppendMs(nextBase)
     if (storedMs === null) return segment
-    const isNewer = nextBase === undefined && segment.totals.endOffset > (durableEnd?.offset ?? 0)
-    const lastAppendMs = isNewer ? Math.max(storedMs, segment.lastAppendMs) : storedMs
+    const durableOffset = durableEnd?.offset ?? 0
+    const lastAppendMs =
+      nextBase !== undefined || segment.totals.endOffset <= durableOffset
+        ? storedMs
+        : segment.baseOffset < durableOffset
+          ? lastAppendAfterCrash(storedMs, segment.lastAppendMs, settings())
+          : Math.max(storedMs, segment.lastAppendMs)
     return { ...segment, firstAppendMs: lastAppendMs, lastAppendMs }
   }
 
@@ -299,7 +306,8 @@ export class SegmentChecker {
     const found = this.#options.disk.stat(this.#path(baseOffset))
     if (found === null) throw damaged(this.#path(baseOffset), 0, 'the file is missing')
     // The time of the first append is lost; that of the last one takes its place.
-    return { bytes: found.size, firstAppendMs: found.modifiedMs, lastAppendMs: found.modifiedMs }
+    const modifiedMs = Math.ceil(found.modifiedMs)
+    return { bytes: found.size, firstAppendMs: modifiedMs, lastAppendMs: modifiedMs }
   }
 
   #path(baseOffset: number, kind: keyof typeof segmentSuffixes = 'batches'): string {

@@ -39,6 +39,7 @@ export function applyClusterChange(state: ClusterState, change: ClusterChange): 
         configs: new Map(configs),
         reassignments: new Map(),
         histories: new Map(),
+        hasPromptDefault: isEnabled(state, 'promptRetention'),
       })
       return
     }

@@ -58,6 +58,8 @@ export const featureLevels = {
   verbatimJsonSchemas: 5,
   /** Share groups have delayed records, backoff and dead letters, and their stored state holds them. */
   jobQueues: 5,
+  /** `lograft.retention.prompt` can be set, and new topics default to it. */
+  promptRetention: 6,
 } as const
 
 export type Feature = keyof typeof featureLevels

@@ -47,6 +47,7 @@ const imageLayout = layout(
             members: array(int64).since(3).ignorable,
           }),
         ),
+        hasPromptDefault: bool.tag(0),
       }),
     ),
     brokerConfigs: array(struct({ broker: string, configs: configShape })),
@@ -113,12 +114,21 @@ export const clusterImage = {
     state.clusterId = fields.clusterId
     state.finalizedLevel = fields.finalizedLevel
     for (const broker of fields.brokers) state.brokers.set(broker.id, broker)
-    for (const { name, id, placements, configs, reassignments, histories } of fields.topics) {
+    for (const {
+      name,
+      id,
+      placements,
+      configs,
+      reassignments,
+      histories,
+      hasPromptDefault,
+    } of fields.topics) {
       state.topics.add({
         name,
         id,
         placements: placementsOf(placements),
         configs: configsOf(configs),
+        hasPromptDefault,
         reassignments: new Map(
           reassignments.map(({ index, reason, ...one }) => [index, { ...one, ...reasonOf(reason) }]),
         ),

@@ -144,6 +144,11 @@ export interface Topic {
   readonly histories: Map<number, PlacementHistory>
   /** The settings that were given for this topic, under Kafka's names. */
   configs: ReadonlyMap<string, string>
+  /**
+   * The default of `lograft.retention.prompt`: true for a topic that was created at feature level 6 or above. It is no
+   * config, because tools that reconcile configs would remove it.
+   */
+  readonly hasPromptDefault?: boolean
 }
 
 /** All topics. The look-ups that decisions need take constant time. */

@@ -60,6 +60,8 @@ export const DescribeRetention = api({
           })
             .nullable.or(null)
             .tag(2),
+          /** -1: unknown. */
+          firstAppendMs: int64.or(-1).tag(3),
         }).or([]),
         /** In a compacted topic: tombstones and transaction markers from this offset on stay. Else -1. */
         removalOffset: int64.or(-1).tag(0),
@@ -73,6 +75,20 @@ export const DescribeRetention = api({
         isUploadFailing: bool.or(false).tag(3),
         /** For how long this leader's attempts have failed. */
         uploadFailingMs: int64.or(-1).tag(4),
+        /** The partition as a whole. Releases below feature level 6 send none. */
+        outlook: struct({
+          /** When the oldest record was appended; -1: there is none. */
+          oldestAppendMs: int64,
+          /** When the oldest segment is deleted; -1: not by time, or not while it is held back. */
+          nextDeletionMs: int64,
+          /** Why the oldest records stay beyond their limit. */
+          heldBy: string.nullable,
+          overdueMs: int64,
+          /** `lograft.retention.prompt`. */
+          isPrompt: bool,
+        })
+          .nullable.or(null)
+          .tag(5),
       }),
     }),
   },

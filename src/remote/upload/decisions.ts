@@ -32,11 +32,23 @@ export function nextLocalStart(partition: TieredPartition, nowMs: number, bound 
   return start > localStartOf(manifest) ? start : null
 }
 
-/** Applies the rules of retention to the local segments that end at or below `bound`. */
+/** A time that is further ahead than this comes from a wrong clock. */
+const aheadMsMax = 60_000
+
+/**
+ * Applies the rules of retention to the local segments that end at or below `bound`. A segment with a time from the
+ * future counts as expired, because leaving the disk early loses nothing.
+ */
 function localRetentionStart({ replica, settings }: TieredPartition, nowMs: number, bound: number): number {
   const limits = { retentionMs: settings.localRetentionMs, retentionBytes: settings.localRetentionBytes }
   const ends = { highWatermark: bound, lastStableOffset: bound }
-  return retentionStart(decideRetention(replica.log.segmentSummaries, limits, nowMs, ends), 0)
+  const segments = replica.log.segmentSummaries.map((segment) => {
+    const { baseOffset, endOffset, bytes, maxTimestamp, lastAppendMs } = segment
+    return lastAppendMs > nowMs + aheadMsMax
+      ? { baseOffset, endOffset, bytes, maxTimestamp, lastAppendMs: 0 }
+      : segment
+  })
+  return retentionStart(decideRetention(segments, limits, nowMs, ends), 0)
 }
 
 /** The size of the closed segments, or of their parts, that are not uploaded yet. */

@@ -112,10 +112,14 @@ export class PartitionUploader {
 
   /** Evicts only records that a copy of the manifest names, and whose objects it has just found in the store. */
   async #maybeEvict(): Promise<void> {
-    const { store, world } = this.#context
+    const { store } = this.#context
     const manifest = this.#manifest
     if (manifest.entries.length === 0) return
-    const offset = nextLocalStart(this.partition, world.clock.now(), this.history.copiedEnd)
+    const offset = nextLocalStart(
+      this.partition,
+      this.partition.replica.log.appendTime(),
+      this.history.copiedEnd,
+    )
     if (offset === null) return
     assert(offset <= uploadedEnd(manifest), 'only uploaded records leave the disk')
     assert(offset <= this.history.copiedEnd, 'records leave the disk only once the store has their manifest')
@@ -141,8 +145,9 @@ export class PartitionUploader {
     const { clock } = this.#context.world
     this.#leadership.check()
     if (this.partition.settings.remoteStorage !== 'on') return undefined
-    this.partition.replica.log.maybeRoll()
-    return segmentToUpload(this.partition, clock.now(), clock.monotonic() >= this.#activeDueMs)
+    const { log } = this.partition.replica
+    log.maybeRoll()
+    return segmentToUpload(this.partition, log.appendTime(), clock.monotonic() >= this.#activeDueMs)
   }
 
   /** Returns whether the turn has ended before the backlog. */

@@ -100,13 +100,18 @@ export class Uploads {
       this.#failing.delete(task)
     }
     for (const partition of this.#partitions()) {
-      const { replica, settings } = partition
-      if (!replica.isReady || (settings.remoteStorage !== 'on' && replica.log.manifest.revision === 0))
-        continue
-      const task = this.#taskOf(partition)
-      if (task.state === 'idle') this.#enqueue(task)
-      await this.#context.loopBudget.yieldIfSpent()
+      if (this.queue(partition)) await this.#context.loopBudget.yieldIfSpent()
     }
+  }
+
+  /** Queues a turn for a partition, unless it has one coming. Returns whether it is tiered, and led by this broker. */
+  queue(partition: TieredPartition): boolean {
+    const { replica, settings } = partition
+    if (!replica.isReady || (settings.remoteStorage !== 'on' && replica.log.manifest.revision === 0))
+      return false
+    const task = this.#taskOf(partition)
+    if (task.state === 'idle') this.#enqueue(task)
+    return true
   }
 
   /**

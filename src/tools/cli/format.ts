@@ -1,6 +1,8 @@
 /** Small pieces of text that several commands print. */
 import { isUtf8 } from 'node:buffer'
 
+export { formatDuration as duration } from '../../base/units.ts'
+
 /** Returns '1 partition' or '3 partitions'. */
 export function count(number: number, noun: string, plural = `${noun}s`): string {
   return `${number} ${number === 1 ? noun : plural}`
@@ -53,19 +55,6 @@ export function nullIfUnknown(number: number): number | null {
 /** Tables show unknown numbers as a dash. */
 export function dashIfUnknown(number: number): string {
   return number < 0 ? '-' : String(number)
-}
-
-const units = [
-  [86_400_000, 'd'],
-  [3_600_000, 'h'],
-  [60_000, 'min'],
-  [1000, 's'],
-] as const
-
-/** Returns a time in its largest unit, rounded down: '3 d', '12 min'. */
-export function duration(ms: number): string {
-  const [unitMs, unit] = units.find(([size]) => Math.abs(ms) >= size) ?? [1, 'ms']
-  return `${Math.trunc(ms / unitMs)} ${unit}`
 }
 
 /** Returns a size in decimal units: '512 B', '1.5 MB'. */

@@ -77,6 +77,7 @@ function startCleaner(t: Test, partitions: readonly DirtyPartition[], settings: 
   const held = settingsOf({ 'log.cleaner.backoff.ms': 1000, ...settings })
   const cleaner = new LogCleaner({
     clock,
+    timeOf: () => ({ earliestMs: clock.now(), latestMs: clock.now() }),
     loopBudget: { yieldIfSpent: async () => {} } as never,
     settings: held,
     memoryBytes: 64 * 2 ** 20,

@@ -1,8 +1,8 @@
 /** Work over thousands of partitions keeps to the budget of the event loop. */
 import t from 'tap'
 import type { Partition } from '../../../src/broker/partitions/partition.ts'
-import { Retention } from '../../../src/broker/partitions/retention.ts'
 import { Scrubber } from '../../../src/broker/partitions/scrubber.ts'
+import { Retention } from '../../../src/broker/retention/retention.ts'
 import { Settings } from '../../../src/config/settings.ts'
 import { LoopBudget } from '../../../src/io/loop-budget.ts'
 import { NodeClock } from '../../../src/io/node-clock.ts'
@@ -38,17 +38,22 @@ class Work {
 t.test('retention and scrubbing keep turns of the event loop short', async (t) => {
   const replica = Object.assign(new FakeReplica(), { isReady: false })
   const partition = { topic: { name: 'orders' }, replica, scrub: async () => 0 } as unknown as Partition
+  const agreedClock = { rangeOf: () => ({ earliestMs: 0, latestMs: 0 }), reportJump() {}, onChanged() {} }
   for (const sweep of ['scrubber', 'retention']) {
     const work = new Work()
     const clock = Object.assign(new ManualClock(), { monotonic: () => work.ms })
     const loopBudget = new LoopBudget(clock, 5)
     const partitions = {
+      onConfigured: () => {},
       *all(): Iterable<Partition> {
         for (; work.ms < 1000; work.add()) yield partition
       },
     }
     const options = { clock, loopBudget, settings: new Settings(), partitions, onEvent: () => {} }
-    const sweeper = sweep === 'scrubber' ? new Scrubber(options) : new Retention(options)
+    const sweeper =
+      sweep === 'scrubber'
+        ? new Scrubber(options)
+        : new Retention({ ...options, agreedClock, maintainObjects: () => {} })
     sweeper.start()
     await clock.advance(options.settings.get('log.retention.check.interval.ms'))
     while (work.ms < 1000) await new Promise(setImmediate)

@@ -83,7 +83,7 @@ t.test('a trim that was decided in an earlier leadership spares a snapshot publi
       trimming.resolveAll()
       await mayTrim.wait()
     } else if (args[1] === 5) throw new Refused('NOT_LEADER_OR_FOLLOWER')
-    await advanceLogStart.apply(this, args)
+    return await advanceLogStart.apply(this, args)
   }
   const isTrimming = trimming.wait()
   const late = clientFor(t, cluster).snapshots.save({ ...carts, offset: 5, content: 'five' })

@@ -154,6 +154,12 @@ export const storageMetrics: Metrics = [
 ]
 
 export const processMetrics: Metrics = [
+  gauge(
+    'lograft_clock_skew_seconds',
+    ['peer'],
+    "Time by which a connected broker's clock is ahead of this broker's; negative if it is behind.",
+    ({ status }) => status.clockSkews().map(({ nodeId, skewMs }) => [{ peer: nodeId }, skewMs / 1000]),
+  ),
   gauge('lograft_controller', [], '1 on the active controller.', ({ status }) =>
     status.controllerId() === status.nodeId ? 1 : 0,
   ),

@@ -24,7 +24,15 @@ export class TopicSeries {
     for (const name of this.#labelled.keys()) if (!names.has(name)) this.#labelled.delete(name)
     const totals = new Map<string, Totals>()
     const totalsOf = (label: string, records: number): Totals => {
-      const found = totals.get(label) ?? { partitions: 0, offline: 0, led: 0, bytes: 0, records, lag: 0 }
+      const found = totals.get(label) ?? {
+        partitions: 0,
+        offline: 0,
+        led: 0,
+        bytes: 0,
+        records,
+        lag: 0,
+        overdueMs: 0,
+      }
       totals.set(label, found)
       return found
     }
@@ -34,7 +42,7 @@ export class TopicSeries {
         ? totalsOf(topic.name, this.#labelled.get(topic.name) ?? 0)
         : totalsOf(otherLabel, this.#others ?? 0)
       for (const field of ['partitions', 'offline', 'led', 'bytes'] as const) sum[field] += topic[field]
-      sum.lag = Math.max(sum.lag, topic.lag)
+      for (const field of ['lag', 'overdueMs'] as const) sum[field] = Math.max(sum[field], topic[field])
       sum.records += topic.records - (this.#seen.get(topic.topicId) ?? 0)
       if (hasLabel) this.#labelled.set(topic.name, sum.records)
       else this.#others = sum.records
@@ -75,5 +83,11 @@ export const topicMetrics: readonly Metric<Source>[] = [
     ['topic'],
     'Lag of the slowest replica, in records, over the partitions that this broker leads.',
     byTopic('lag'),
+  ),
+  gauge(
+    'lograft_retention_overdue_seconds',
+    ['topic'],
+    'Time by which the oldest record has outlived `retention.ms` plus a tenth, or plus five seconds, over the partitions that this broker leads. `topic retention` tells why.',
+    ({ topics }) => [...topics].map(([topic, { overdueMs }]) => [{ topic }, overdueMs / 1000]),
   ),
 ]

@@ -28,6 +28,7 @@ const Segment = Type.Object({
   endOffset: Type.Integer({ description: 'exclusive' }),
   bytes: Type.Integer(),
   ageMs: Type.Integer({ description: "since the broker's last append" }),
+  oldestAgeMs: Type.Optional(Type.Integer({ description: 'since the first append, as far as it is known' })),
   maxTimestamp: nullableInteger({ description: 'of its records; null when unknown' }),
   rule: nullableString({
     description: 'the setting whose limit the segment exceeds; null while it exceeds none',
@@ -75,23 +76,42 @@ const Tombstones = Type.Object(
   { description: 'only with cleanup.policy=compact' },
 )
 
+const Outlook = Type.Object(
+  {
+    oldestAgeMs: nullableInteger({ description: 'of the oldest record; null without records' }),
+    nextDeletionInMs: nullableInteger({
+      description: 'until the oldest segment is deleted; null: not by time, or it is held back',
+    }),
+    heldBy: nullableString({
+      description: "why the oldest records stay, such as 'open transaction' or 'clocks'",
+    }),
+    overdueMs: Type.Integer({
+      description: 'by how much the oldest record has outlived retention.ms and its grace',
+    }),
+    isPrompt: Type.Boolean({ description: 'lograft.retention.prompt' }),
+  },
+  { description: 'absent if the leader runs an older release' },
+)
+
+const Snapshots = Type.Array(
+  Type.Object({ offset: Type.Integer(), bytes: Type.Integer(), savedAtMs: Type.Integer() }),
+  { description: 'with cleanup.policy=snapshot; oldest first' },
+)
+
 const partitionRetention = {
   partition: Type.Integer(),
   logStart: Type.Integer(),
   highWatermark: Type.Integer(),
   segments: Type.Array(Segment, { description: 'from oldest to newest; the last one is written to' }),
+  outlook: Type.Optional(Outlook),
+  snapshots: Type.Optional(Snapshots),
   tombstones: Type.Optional(Tombstones),
   tiers: Type.Optional(Tiers),
 }
 
 const PartitionTimeline = Type.Object({
   ...partitionRetention,
-  snapshots: Type.Array(
-    Type.Object({ offset: Type.Integer(), bytes: Type.Integer(), savedAtMs: Type.Integer() }),
-    {
-      description: 'with cleanup.policy=snapshot; oldest first',
-    },
-  ),
+  snapshots: Snapshots,
   groups: Type.Array(
     Type.Object({
       groupId: Type.String(),
@@ -134,6 +154,10 @@ export const retentionApi = operations('topics', {
       200: Type.Object({
         timeMs: Type.Integer({ description: 'the present, for `ageMs` and `expiresInMs`' }),
         partitions: Type.Array(PartitionTimeline),
+        delayedJobs: Type.Array(Type.Object({ groupId: Type.String(), jobs: Type.Integer() }), {
+          description:
+            'if `set` shortens the retention: the jobs that are not due yet, and may expire before they are',
+        }),
         unavailablePartitions: Type.Array(Type.Integer(), {
           description: 'no leader has responded for them',
         }),

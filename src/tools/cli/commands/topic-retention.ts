@@ -1,13 +1,25 @@
 /** `lograft topic retention TOPIC`: what removes each segment, when, and what holds it back. */
-import type { PartitionRetention, SegmentRetention } from '../../../../client/client.ts'
+import type { Client, PartitionRetention, SegmentRetention, Snapshot } from '../../../../client/client.ts'
+import { messageOf } from '../../../base/errors.ts'
 import { describeHolders } from '../../../protocol/compaction-holders.ts'
-import { byteSize, duration } from '../format.ts'
-import { print, printJson, printTable } from '../terminal.ts'
+import {
+  describeSnapshots,
+  type RetentionWithSnapshots,
+  snapshotsOf,
+  type TopicConfigs,
+} from '../../../services/http/admin/retention-preview.ts'
+import { describeHold } from '../../../services/http/operations/retention-holds.ts'
+import { byteSize, count, duration, named, visible } from '../format.ts'
+import { previewWarnings } from '../retention-warnings.ts'
+import { print, printJson, printTable, printWarning } from '../terminal.ts'
 import { type ClientFlags, withClient } from '../with-client.ts'
 
 interface RetentionFlags extends ClientFlags {
   readonly set?: Readonly<Record<string, string>>
 }
+
+/** The snapshots are absent if they cannot be listed. */
+type Described = PartitionRetention & Partial<RetentionWithSnapshots>
 
 const shownSettings = ['cleanup.policy', 'retention.ms', 'retention.bytes']
 const tierSettings = ['local.retention.ms', 'local.retention.bytes']
@@ -18,52 +30,116 @@ export function runTopicRetention(name: string, flags: RetentionFlags): Promise<
     const [topic] = await admin.describeTopics([name])
     const partitions = (topic?.partitions ?? []).map(({ index }) => ({ topic: name, partition: index }))
     const assumed = flags.set ?? {}
-    const found = await admin.describeRetention(partitions, { settings: assumed })
-    if (flags.json === true) {
-      for (const partition of found) await printJson(partition)
-      return
-    }
-    const isTiered = found.some(({ tiers }) => tiers !== undefined)
-    const shown = [...shownSettings, ...(isTiered ? tierSettings : [])]
-    const present = await admin.describeConfigs({ type: 'topic', name }, shown)
-    const settings = { ...Object.fromEntries(present.map((one) => [one.name, one.value])), ...assumed }
-    await print(
-      `topic ${name}\n  ${Object.entries(settings)
-        .map(([setting, value]) => `${setting}=${value}`)
-        .join(' ')}\n`,
-    )
-    const hasSnapshots = settings['cleanup.policy'] === 'snapshot'
-    const isCompacted = found.some(({ segments }) => segments.some(({ compaction }) => compaction !== null))
-    await printTable(
-      [
-        ...['  PARTITION', 'OFFSETS', 'BYTES', 'AGE', 'REMOVED', 'HELD BACK BY'],
-        ...(isCompacted ? ['COMPACTION'] : []),
-        ...(isTiered ? ['TIER', 'LEAVES THE DISK'] : []),
-      ],
-      found.flatMap(({ partition, segments }) =>
-        segments.map((segment, i) => [
-          `  ${partition}`,
-          `${segment.baseOffset}-${segment.endOffset}`,
-          segment.bytes,
-          duration(segment.ageMs),
-          hasSnapshots
-            ? 'when the oldest snapshot kept contains it'
-            : removal(segment, i === segments.length - 1),
-          segment.heldBy ?? '-',
-          ...(isCompacted ? [compactionOf(segment)] : []),
-          ...(isTiered ? [segment.tier ?? '-', evictionOf(segment)] : []),
-        ]),
-      ),
-    )
-    for (const partition of found) await printTiers(partition)
-    for (const { partition, tombstones } of found) {
-      if (tombstones === undefined || tombstones.heldBy.length === 0) continue
-      await print(
-        `  partition ${partition}: removal of tombstones and transaction markers is held back ` +
-          `from offset ${tombstones.removalOffset} on, because ${describeHolders(tombstones.heldBy)}\n`,
-      )
-    }
+    const described = await admin.describeRetention(partitions, { settings: assumed })
+    const entries = await admin.describeConfigs({ type: 'topic', name })
+    const present: TopicConfigs = Object.fromEntries(entries.map((one) => [one.name, one.value ?? '']))
+    const proposed = { ...present, ...assumed }
+    const snapshots =
+      proposed['cleanup.policy'] === 'snapshot' ? await readableSnapshots(client, name, described) : []
+    const found =
+      snapshots === null ? described : described.map((one) => describeSnapshots(one, snapshots, proposed))
+    if (flags.json === true) for (const partition of found) await printJson(partition)
+    else await printRetention(name, found, proposed, Object.keys(assumed))
+    if (flags.set === undefined) return
+    const preview = { topic: name, present, proposed, partitions: described, snapshots: snapshots ?? [] }
+    for (const warning of await previewWarnings(client, preview)) printWarning(visible(warning))
   })
+}
+
+/** Returns null if they cannot be listed, which needs more rights than the rest of the command. */
+async function readableSnapshots(
+  client: Client,
+  topic: string,
+  partitions: readonly PartitionRetention[],
+): Promise<Snapshot[] | null> {
+  try {
+    return await snapshotsOf(client, topic, partitions)
+  } catch (error) {
+    printWarning(`the snapshots of ${topic} are unknown: ${messageOf(error)}`)
+    return null
+  }
+}
+
+async function printRetention(
+  name: string,
+  found: readonly Described[],
+  configs: TopicConfigs,
+  assumed: readonly string[],
+): Promise<void> {
+  const isTiered = found.some(({ tiers }) => tiers !== undefined)
+  const shown = new Set([...shownSettings, ...(isTiered ? tierSettings : []), ...assumed])
+  const settings = Object.entries(configs).filter(([setting]) => shown.has(setting))
+  await print(`topic ${name}\n  ${visible(settings.map((pair) => pair.join('=')).join(' '))}\n`)
+  const hasSnapshots = configs['cleanup.policy'] === 'snapshot'
+  const isCompacted = found.some(({ segments }) => segments.some(({ compaction }) => compaction !== null))
+  await printTable(
+    [
+      ...['  PARTITION', 'OFFSETS', 'BYTES', 'AGE', 'REMOVED', 'HELD BACK BY'],
+      ...(isCompacted ? ['COMPACTION'] : []),
+      ...(isTiered ? ['TIER', 'LEAVES THE DISK'] : []),
+    ],
+    found.flatMap(({ partition, logStart, segments }) =>
+      segments.map((segment, i) => [
+        `  ${partition}`,
+        `${Math.min(Math.max(logStart, segment.baseOffset), segment.endOffset)}-${segment.endOffset}`,
+        segment.bytes,
+        duration(segment.ageMs),
+        hasSnapshots
+          ? 'when the oldest snapshot kept contains it'
+          : removal(segment, i === segments.length - 1),
+        segment.heldBy ?? '-',
+        ...(isCompacted ? [compactionOf(segment)] : []),
+        ...(isTiered ? [segment.tier ?? '-', evictionOf(segment)] : []),
+      ]),
+    ),
+  )
+  for (const partition of found) {
+    if (process.stdout.isTTY || addsToTable(partition))
+      await print(`  partition ${partition.partition}: ${summaryOf(partition)}\n`)
+    await printTiers(partition)
+    await printTombstones(partition)
+  }
+  if (configs['cleanup.policy'] !== 'compact' && found.some(({ outlook }) => outlook?.isPrompt === false))
+    await print(
+      '  Records stay until their segment is closed and checked, which can take a week longer than retention.ms.\n' +
+        `  To delete them on time: lograft topic alter ${name} --config lograft.retention.prompt=true\n`,
+    )
+}
+
+/** Scripts read the table, so a pipe gets the summary only if the table alone would mislead. */
+function addsToTable({ logStart, outlook, snapshots = [], segments: [first] }: Described): boolean {
+  const isOlder =
+    first !== undefined && duration(outlook?.oldestAgeMs ?? first.ageMs) !== duration(first.ageMs)
+  return logStart > 0 || snapshots.length > 0 || isOlder || typeof outlook?.heldBy === 'string'
+}
+
+function summaryOf({ logStart, highWatermark, outlook, snapshots = [] }: Described): string {
+  const { oldestAgeMs = null, nextDeletionInMs = null, heldBy = null, overdueMs = 0 } = outlook ?? {}
+  return [
+    `log start ${logStart}`,
+    logStart === highWatermark
+      ? 'no records'
+      : oldestAgeMs !== null && `oldest record ${duration(oldestAgeMs)} old`,
+    snapshots.length > 0 &&
+      `${count(snapshots.length, 'snapshot')}, at ${named(
+        'offset',
+        snapshots.map(({ offset }) => offset),
+      )}`,
+    nextDeletionInMs !== null &&
+      `next deletion ${nextDeletionInMs === 0 ? 'now' : `in ${duration(nextDeletionInMs)}`}`,
+    overdueMs > 0 && `overdue by ${duration(overdueMs)}`,
+    heldBy !== null && `held back by ${describeHold(heldBy)}`,
+  ]
+    .filter(Boolean)
+    .join('; ')
+}
+
+async function printTombstones({ partition, tombstones }: PartitionRetention): Promise<void> {
+  if (tombstones === undefined || tombstones.heldBy.length === 0) return
+  await print(
+    `  partition ${partition}: removal of tombstones and transaction markers is held back ` +
+      `from offset ${tombstones.removalOffset} on, because ${describeHolders(tombstones.heldBy)}\n`,
+  )
 }
 
 async function printTiers(retention: PartitionRetention): Promise<void> {

@@ -34,8 +34,9 @@ export function limitOf(value: string, units: Units, defaultUnit: string): Limit
 /** What a field for an amount accepts. */
 export const amountPattern = String.raw`\s*\d+(\.\d+)?\s*`
 
-/** The value of the config. */
+/** The value of the config. A fraction keeps its unit, and the broker refuses it with the reason. */
 export function limitValue({ amount, unit }: Limit, units: Units): string {
   const isAmount = new RegExp(`^${amountPattern}$`).test(amount)
-  return isAmount ? String(scaleDecimal(amount.trim(), units[unit] ?? 1)) : '-1'
+  if (!isAmount) return '-1'
+  return String(scaleDecimal(amount.trim(), units[unit] ?? 1) ?? `${amount.trim()}${unit}`)
 }

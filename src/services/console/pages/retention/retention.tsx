@@ -78,6 +78,13 @@ function Retention({ topic, current }: { topic: string; current: Policy }) {
                 <Text value={unavailablePartitions.join(', ')} />.
               </Notice>
             )}
+            {current['cleanup.policy'] !== 'compact' &&
+              partitions.some(({ outlook }) => outlook?.isPrompt === false) && (
+                <Notice tone="info">
+                  Records can stay a week longer than their retention. To delete them on time, set the config{' '}
+                  <code>lograft.retention.prompt</code> to <code>true</code>.
+                </Notice>
+              )}
             <Timelines partitions={partitions} isPreview={changes.length > 0} />
           </>
         )}
@@ -92,15 +99,20 @@ const endPreview = (): void =>
 const groupsListedMax = 10
 
 function Consequences({ timeline, changes }: { timeline: Timeline; changes: readonly Change[] }) {
-  const { partitions, unavailablePartitions } = timeline
+  const { partitions, unavailablePartitions, delayedJobs } = timeline
   const total = (field: 'records' | 'bytes' | 'segments'): number =>
     sum(partitions.map(({ deletion }) => deletion[field]))
   const unread = new Map<string, number>()
   for (const { groupId, unreadDeleted } of partitions.flatMap(({ groups }) => groups))
     if (unreadDeleted > 0) unread.set(groupId, (unread.get(groupId) ?? 0) + unreadDeleted)
+  const queues = new Set(
+    partitions
+      .flatMap(({ groups }) => groups.filter(({ type }) => type === 'share'))
+      .map(({ groupId }) => groupId),
+  )
   const compacts = changes.some(([name, value]) => name === 'cleanup.policy' && value.includes('compact'))
   return (
-    <Notice tone={total('records') > 0 || compacts ? 'warning' : 'info'}>
+    <Notice tone={total('records') > 0 || compacts || delayedJobs.length > 0 ? 'warning' : 'info'}>
       {total('records') === 0 ? (
         <p>This policy would delete no segment now.</p>
       ) : (
@@ -119,12 +131,23 @@ function Consequences({ timeline, changes }: { timeline: Timeline; changes: read
           <b>
             <Text value={groupId} lengthMax={80} />
           </b>{' '}
-          has not read {formatCount(records)} of them.
+          {queues.has(groupId)
+            ? `would lose ${plural(records, 'waiting job')}.`
+            : `has not read ${formatCount(records)} of them.`}
         </p>
       ))}
       {unread.size > groupsListedMax && (
         <p>{formatCount(unread.size - groupsListedMax)} more groups would lose unread records.</p>
       )}
+      {delayedJobs.slice(0, groupsListedMax).map(({ groupId, jobs }) => (
+        <p key={groupId}>
+          Group{' '}
+          <b>
+            <Text value={groupId} lengthMax={80} />
+          </b>{' '}
+          has {plural(jobs, 'delayed job')}. Any that is not due within the new retention is lost.
+        </p>
+      ))}
     </Notice>
   )
 }

@@ -1,10 +1,13 @@
 /** Each partition as a bar of segments from its log start to its high watermark, with snapshots and groups. */
+
+import { describeHold } from '../../../http/operations/retention-holds.ts'
 import { integerParameter, linkWith } from '../../address.ts'
 import { formatCount, formatDuration, formatSize, plural, sum } from '../../text/format.ts'
 import { Card } from '../../ui/page.tsx'
 import { currentPaging, Pager, pageRows } from '../../ui/table.tsx'
 import { NameLink } from '../../ui/text.tsx'
 import { PartitionDialog, type PartitionTimeline, type Tier, tierTitles } from './segments.tsx'
+import { TimeAxis } from './time-axis.tsx'
 
 const groupsShownMax = 3
 /** The most blocks in a bar. More would be narrower than the gaps between them, so neighbours are drawn as one. */
@@ -90,8 +93,9 @@ function TimelineRow({ timeline }: { timeline: PartitionTimeline }) {
   const slowest = groups.toSorted((a, b) => a.offset - b.offset).slice(0, groupsShownMax)
   const details = linkWith({ segments: partition })
   const isEmpty = highWatermark === logStart
-  const age = (at: number) =>
-    !isEmpty && <span class="optional"> · {formatDuration(segments.at(at)?.ageMs)} ago</span>
+  const oldestAgeMs = timeline.outlook?.oldestAgeMs ?? segments[0]?.ageMs ?? 0
+  const age = (ms: number | undefined) =>
+    !isEmpty && <span class="optional"> · {formatDuration(ms)} ago</span>
   return (
     <div class="timeline">
       <div class="timeline-name">
@@ -110,7 +114,7 @@ function TimelineRow({ timeline }: { timeline: PartitionTimeline }) {
         <div class="timeline-ends">
           <span>
             Log start <b>{formatCount(logStart)}</b>
-            {age(0)}
+            {age(oldestAgeMs)}
           </span>
           {tiers !== undefined && tiers.localStart > logStart && (
             <span class="optional">
@@ -119,7 +123,7 @@ function TimelineRow({ timeline }: { timeline: PartitionTimeline }) {
           )}
           <span>
             High watermark <b>{formatCount(highWatermark)}</b>
-            {age(-1)}
+            {age(segments.at(-1)?.ageMs)}
           </span>
         </div>
         <div
@@ -166,7 +170,23 @@ function TimelineRow({ timeline }: { timeline: PartitionTimeline }) {
         {groups.length > slowest.length && (
           <a href={details}>{plural(groups.length - slowest.length, 'more group')}</a>
         )}
+        {!isEmpty && <TimeAxis timeline={timeline} oldestAgeMs={oldestAgeMs} />}
+        <Outlook timeline={timeline} />
       </div>
     </div>
+  )
+}
+
+function Outlook({ timeline: { outlook } }: { timeline: PartitionTimeline }) {
+  if (outlook === undefined || outlook.oldestAgeMs === null) return null
+  const { oldestAgeMs, nextDeletionInMs, heldBy, overdueMs } = outlook
+  return (
+    <p class="timeline-outlook">
+      The oldest record is {formatDuration(oldestAgeMs)} old.
+      {nextDeletionInMs !== null &&
+        ` Next deletion ${nextDeletionInMs === 0 ? 'now' : `in ${formatDuration(nextDeletionInMs)}`}.`}
+      {overdueMs > 0 && <b> Overdue by {formatDuration(overdueMs)}.</b>}
+      {heldBy !== null && ` Held back by ${describeHold(heldBy)}.`}
+    </p>
   )
 }

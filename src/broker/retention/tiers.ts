@@ -2,9 +2,15 @@
 import { Faulted } from '../../base/errors.ts'
 import type { TopicSettings } from '../../config/topic-settings.ts'
 import type { SegmentSummary } from '../../log/log.ts'
-import { decideRetention, type SegmentRetention, segmentsOfBothTiers } from '../../log/retention.ts'
+import {
+  type AgedSegment,
+  decideRetention,
+  type SegmentRetention,
+  segmentsOfBothTiers,
+} from '../../log/retention.ts'
 import { type RemoteRange, uploadedEnd } from '../../log/state/manifest.ts'
-import type { Partition } from './partition.ts'
+import type { Partition } from '../partitions/partition.ts'
+import type { RetentionPlan } from './outlook.ts'
 
 export interface TierExtents {
   readonly localStart: number
@@ -19,7 +25,7 @@ export interface Eviction extends Pick<SegmentRetention, 'expiresMs' | 'bytesLef
   readonly heldBy: string | null
 }
 
-export interface TieredRetention extends SegmentRetention {
+export interface TieredRetention extends SegmentRetention<AgedSegment> {
   readonly tier: 'remote' | 'both' | 'local'
   /** null for what is only remote. */
   readonly eviction: Eviction | null
@@ -44,6 +50,8 @@ export function remoteBytesOf({ replica }: Partition): number {
   return replica.log.manifest.entries.reduce((sum, { bytes }) => sum + bytes, 0)
 }
 
+export type DecideRetention = (segments: readonly SegmentSummary[]) => RetentionPlan
+
 /** The objects that index objects list, by the key of the index. */
 export type ListedObjects = ReadonlyMap<string, readonly RemoteRange[]>
 
@@ -53,14 +61,13 @@ export type ListedObjects = ReadonlyMap<string, readonly RemoteRange[]>
  */
 export async function listAtBoundary(
   partition: Partition,
-  settings: TopicSettings,
-  nowMs: number,
+  decide: DecideRetention,
   readIndex: (range: RemoteRange) => Promise<RemoteRange[]>,
 ): Promise<ListedObjects> {
   const listed = new Map<string, RemoteRange[]>()
   for (;;) {
-    const decisions = decideRetention(segmentsOf(partition, listed), settings, nowMs, partition)
-    const kept = decisions.find(({ rule }) => rule === null)?.segment
+    const segments = segmentsOf(partition, listed)
+    const kept = segments[decide(segments).decisions.findIndex(({ rule }) => rule === null)]
     if (kept === undefined || !isIndex(kept)) return listed
     try {
       listed.set(kept.key, await readIndex(kept))
@@ -71,38 +78,36 @@ export async function listAtBoundary(
   }
 }
 
-/** Like `decideFor`, with the tier of each row. The number of rows does not grow with the number of objects. */
+/** Adds the tier to each decision. The number of rows does not grow with the number of objects. */
 export function decideForTiers(
   partition: Partition,
   settings: TopicSettings,
-  nowMs: number,
-  listed: ListedObjects,
+  { nowMs, decisions }: RetentionPlan,
 ): TieredRetention[] {
   const { start, localStart, replica } = partition
   const uploaded = uploadedEnd(replica.log.manifest)
   const limits = { retentionMs: settings.localRetentionMs, retentionBytes: settings.localRetentionBytes }
   const local = decideRetention(replica.log.segmentSummaries, limits, nowMs, partition)
   let at = 0
-  const rows = decideRetention(segmentsOf(partition, listed), settings, nowMs, partition).map(
-    (decision): TieredRetention => {
-      const { baseOffset, endOffset } = decision.segment
-      if (Math.max(start, baseOffset) < localStart) return { ...decision, tier: 'remote', eviction: null }
-      while ((local[at]?.segment.endOffset ?? Infinity) < endOffset) at++
-      const tier =
-        baseOffset < endOffset && endOffset <= uploaded && replica.log.manifest.entries.length > 0
-          ? 'both'
-          : 'local'
-      const holding = local[at]
-      return { ...decision, tier, eviction: holding === undefined ? null : evictionOf(holding, uploaded) }
-    },
-  )
+  const rows = decisions.map((decision): TieredRetention => {
+    const { baseOffset, endOffset } = decision.segment
+    if (Math.max(start, baseOffset) < localStart) return { ...decision, tier: 'remote', eviction: null }
+    while ((local[at]?.segment.endOffset ?? Infinity) < endOffset) at++
+    const tier =
+      baseOffset < endOffset && endOffset <= uploaded && replica.log.manifest.entries.length > 0
+        ? 'both'
+        : 'local'
+    const holding = local[at]
+    return { ...decision, tier, eviction: holding === undefined ? null : evictionOf(holding, uploaded) }
+  })
   return joinRemote(rows)
 }
 
 const isIndex = (segment: SegmentSummary): segment is RemoteRange =>
   'kind' in segment && segment.kind === 'index'
 
-function segmentsOf({ replica, start }: Partition, listed: ListedObjects): readonly SegmentSummary[] {
+/** The segments of both tiers, with the listed objects in place of their index objects. */
+export function segmentsOf({ replica, start }: Partition, listed: ListedObjects): readonly SegmentSummary[] {
   const expanded = (segment: SegmentSummary): readonly SegmentSummary[] => {
     const ranges = isIndex(segment) ? listed.get(segment.key) : undefined
     return ranges?.filter(({ endOffset }) => endOffset > start).flatMap(expanded) ?? [segment]
@@ -139,7 +144,7 @@ function joinRemote(rows: readonly TieredRetention[]): TieredRetention[] {
       continue
     }
     const segment = {
-      baseOffset: last.segment.baseOffset,
+      ...last.segment,
       endOffset: row.segment.endOffset,
       bytes: last.segment.bytes + row.segment.bytes,
       lastAppendMs: Math.max(last.segment.lastAppendMs, row.segment.lastAppendMs),

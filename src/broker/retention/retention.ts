@@ -1,0 +1,226 @@
+/**
+ * Applies retention by time and size: advances the log start of the partitions that this broker leads. A partition with
+ * prompt retention is checked after each change and at its next deadline, and all are checked once in every
+ * `log.retention.check.interval.ms`. The logs of machines are trimmed below their images instead
+ * (executor/image-writer.ts).
+ */
+import { Faulted, Refused } from '../../base/errors.ts'
+import type { BrokerEvent } from '../../base/event.ts'
+import type { Settings } from '../../config/settings.ts'
+import { BackgroundLoop } from '../../io/background-loop.ts'
+import type { EventLimiter } from '../../io/event-limiter.ts'
+import type { LoopBudget } from '../../io/loop-budget.ts'
+import type { Clock } from '../../io/world.ts'
+import type { SegmentSummary } from '../../log/log.ts'
+import {
+  decideRetention,
+  type RetentionLimits,
+  retentionStart,
+  segmentsOfBothTiers,
+} from '../../log/retention.ts'
+import { schemasTopicName } from '../../protocol/schemas-topic.ts'
+import type { AgreedClock } from '../clocks/agreed-clock.ts'
+import type { HostedPartitions } from '../partitions/hosted-partitions.ts'
+import { isInternalTopic } from '../partitions/internal-topics.ts'
+import { limitEvents } from '../partitions/limit-events.ts'
+import type { Partition } from '../partitions/partition.ts'
+import { DeadlineQueue } from './deadline-queue.ts'
+import { type RetentionPlan, untilExpiryMs } from './outlook.ts'
+import { type Present, SegmentAges } from './segment-ages.ts'
+
+export interface RetentionOptions {
+  readonly clock: Clock
+  readonly agreedClock: Pick<AgreedClock, 'rangeOf' | 'reportJump' | 'onChanged'>
+  readonly loopBudget: LoopBudget
+  readonly settings: Settings
+  readonly partitions: Pick<HostedPartitions, 'all' | 'onConfigured'>
+  /** Makes the leader of a tiered partition remove expired objects, and list those of its first index object. */
+  readonly maintainObjects: (partition: Partition) => void
+  readonly onEvent: (event: BrokerEvent) => void
+}
+
+/** What retention keeps about one replica. */
+interface Watched {
+  readonly partition: Partition
+  readonly ages: SegmentAges
+  /** Whether a check is about to follow a change. */
+  isChanged: boolean
+  /** The deletion in progress. */
+  deletion: Promise<unknown> | null
+}
+
+const unlimited: RetentionLimits = { retentionMs: Infinity, retentionBytes: Infinity }
+/** The delay of a check that no change announces: after a refusal, and while an index object comes first. */
+const retryMs = 1000
+
+export class Retention extends BackgroundLoop {
+  readonly #options: RetentionOptions
+  readonly #limitEvents: EventLimiter<BrokerEvent>
+  readonly #watched = new Map<Partition, Watched>()
+  readonly #checks: DeadlineQueue<Watched>
+  #nextSweepMs = 0
+
+  constructor(options: RetentionOptions) {
+    super(options.clock)
+    this.#options = options
+    this.#limitEvents = limitEvents(options)
+    this.#checks = new DeadlineQueue(options.clock, this.scope, async (watched) => {
+      await options.loopBudget.yieldIfSpent()
+      await this.#check(watched, watched.partition.settings.actsAtDeadlines)
+    })
+    options.partitions.onConfigured((partition) => this.#watch(partition))
+    options.agreedClock.onChanged = () => {
+      for (const watched of this.#watched.values()) this.#changed(watched)
+    }
+  }
+
+  /**
+   * Decides for each segment or object of a partition whether retention removes it. The schema registry's topic is exempt
+   * from `limits`, even from those that it inherits from the brokers.
+   * @param segments those of both tiers, in which index objects may be replaced by what they list
+   */
+  decide(
+    partition: Partition,
+    limits: RetentionLimits = partition.settings,
+    segments: readonly SegmentSummary[] = segmentsOfBothTiers(partition.replica.log),
+  ): RetentionPlan {
+    const effective = partition.topic.name === schemasTopicName ? unlimited : limits
+    const ages = this.#watched.get(partition)?.ages ?? new SegmentAges()
+    const present = this.#presentOf(partition)
+    const aged = segments.map((segment) => ages.of(segment, present))
+    const nowMs = present.latestMs
+    return { nowMs, limits: effective, decisions: decideRetention(aged, effective, nowMs, partition) }
+  }
+
+  /** The time until the first periodic check that is at least `delayMs` away. */
+  untilSweepMs(delayMs: number): number {
+    const intervalMs = this.#options.settings.get('log.retention.check.interval.ms')
+    const nextMs = Math.max(0, Math.round(this.#nextSweepMs - this.#options.clock.monotonic()))
+    return nextMs + Math.ceil(Math.max(0, delayMs - nextMs) / intervalMs) * intervalMs
+  }
+
+  protected async runRound(): Promise<void> {
+    const intervalMs = this.#options.settings.get('log.retention.check.interval.ms')
+    this.#nextSweepMs = this.#options.clock.monotonic() + intervalMs
+    await this.scope.sleep(intervalMs)
+    await this.sweep()
+  }
+
+  /** Applies retention to one partition at a time, so that it takes little disk bandwidth from clients. */
+  async sweep(): Promise<void> {
+    for (const partition of this.#options.partitions.all()) {
+      await this.#options.loopBudget.yieldIfSpent()
+      if (this.scope.isCancelled) return
+      const watched = this.#watched.get(partition)
+      if (watched === undefined || !isServing(partition)) continue
+      this.#checkProducers(partition)
+      // The check that has started a deletion also handles its failure.
+      if (watched.deletion !== null) await Promise.allSettled([watched.deletion])
+      await this.#check(watched, true)
+    }
+  }
+
+  #watch(partition: Partition): void {
+    if (isInternalTopic(partition.topic.name)) return
+    const known = this.#watched.get(partition)
+    const watched = known ?? { partition, ages: new SegmentAges(), isChanged: false, deletion: null }
+    if (known === undefined) {
+      const { replica } = partition
+      this.#watched.set(partition, watched)
+      replica.log.appendTime = () => this.#options.agreedClock.rangeOf(replica.membership.voters).latestMs
+      partition.watch({ partitionChanged: () => this.#changed(watched) })
+    }
+    this.#changed(watched)
+  }
+
+  /** This runs after every commit, so it only notes that a check is due. */
+  #changed(watched: Watched): void {
+    if (watched.isChanged) return
+    watched.isChanged = true
+    this.#checks.set(watched, 0)
+  }
+
+  /** Followers only observe their segments, so that a failover does not make those of a wrong clock young again. */
+  async #check(watched: Watched, mayDelete: boolean): Promise<void> {
+    const { partition, ages } = watched
+    watched.isChanged = false
+    this.#checks.set(watched, Infinity)
+    if (partition.isClosed) this.#watched.delete(partition)
+    if (partition.isClosed || this.scope.isCancelled || watched.deletion !== null) return
+    const { replica, settings } = partition
+    ages.observe(segmentsOfBothTiers(replica.log), partition.highWatermark, this.#presentOf(partition))
+    try {
+      // Close the segment that a snapshot has cut, so that the next snapshot can delete it.
+      if (settings.hasPromptRetention && settings.cleanupPolicy === 'snapshot')
+        replica.log.maybeRoll(partition.start)
+      if (mayDelete && isServing(partition)) await this.#apply(watched)
+    } catch (error) {
+      // The partition was deleted, or another broker is about to lead it.
+      if (error instanceof Refused) return this.#checks.set(watched, retryMs)
+      if (!(error instanceof Faulted)) throw error
+      this.#options.onEvent({
+        level: 'error',
+        event: 'retention.failed',
+        message: `old records of ${partition.name} use disk space, because they could not be removed: ${error.message}`,
+        partition: partition.name,
+      })
+    }
+  }
+
+  async #apply(watched: Watched): Promise<void> {
+    const { agreedClock, maintainObjects } = this.#options
+    const { partition } = watched
+    const { log } = partition.replica
+    log.maybeRoll()
+    const plan = this.decide(partition)
+    if (plan.decisions.some(({ heldBy }) => heldBy === 'clocks')) agreedClock.reportJump()
+    const to = retentionStart(plan.decisions, partition.start)
+    if (to > partition.start) return await this.#delete(watched, to)
+    if (!partition.settings.actsAtDeadlines) return
+    // An index object has the age of its newest records, so it hides the deadline of its oldest.
+    const isHidden = log.manifest.entries[0]?.kind === 'index'
+    if (isHidden) maintainObjects(partition)
+    this.#checks.set(watched, Math.min(untilExpiryMs(plan), isHidden ? retryMs : Infinity))
+  }
+
+  async #delete(watched: Watched, to: number): Promise<void> {
+    const { partition } = watched
+    const { name, start: from, replica } = partition
+    watched.deletion = replica.advanceLogStart(to).finally(() => (watched.deletion = null))
+    await watched.deletion
+    this.#changed(watched)
+    if (partition.settings.actsAtDeadlines) this.#options.maintainObjects(partition)
+    this.#options.onEvent({
+      level: 'info',
+      event: 'retention.start.raised',
+      message: `records [${from}, ${to}) of ${name} were deleted by retention`,
+      partition: name,
+      from,
+      to,
+    })
+  }
+
+  #presentOf({ replica }: Partition): Present {
+    const { earliestMs, latestMs } = this.#options.agreedClock.rangeOf(replica.membership.voters)
+    return { earliestMs, latestMs, monotonicMs: this.#options.clock.monotonic() }
+  }
+
+  /** Warns when a partition is at its limit of producer states. The log itself does the eviction. */
+  #checkProducers({ name, replica }: Partition): void {
+    const producersMax = this.#options.settings.get('lograft.partition.producers.max')
+    if (replica.log.producers.size < producersMax) return
+    this.#limitEvents.reportLimited('', {
+      level: 'warn',
+      event: 'producers.limit',
+      message:
+        `${name} holds the state of ${producersMax} producers, which is lograft.partition.producers.max. The least ` +
+        'recently used ones expire early, and a retry by one of them would not be recognized as a duplicate. Raise ' +
+        'the limit, or lower producer.id.expiration.ms',
+      partition: name,
+    })
+  }
+}
+
+function isServing({ replica, isBeingRestored }: Partition): boolean {
+  return replica.isReady && replica.fault === null && replica.log.fault === null && !isBeingRestored
+}

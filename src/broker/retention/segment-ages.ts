@@ -1,0 +1,57 @@
+/**
+ * The ages of one replica's segments. An age normally counts from the stored time of the last append. If that lies in the
+ * future, it came from a wrong clock, and the age counts from a moment at which the segment is known to have existed.
+ */
+import { partitionPoint } from '../../base/binary-search.ts'
+import type { SegmentSummary } from '../../log/log.ts'
+import type { AgedSegment } from '../../log/retention.ts'
+import type { TimeRange } from '../clocks/time-range.ts'
+
+/** The records below `endOffset` were appended by the monotonic time `atMs`. */
+interface Sighting {
+  readonly endOffset: number
+  readonly atMs: number
+}
+
+export interface Present extends TimeRange {
+  readonly monotonicMs: number
+}
+
+export class SegmentAges {
+  /** In the order of their offsets, and at most one for each segment. */
+  #sightings: readonly Sighting[] = []
+
+  /** Notes the committed segments whose time lies in the future. The others may still be replaced. */
+  observe(segments: readonly SegmentSummary[], highWatermark: number, present: Present): void {
+    const nowMs = present.earliestMs > -Infinity ? present.earliestMs : present.latestMs
+    const sightings = new Set<Sighting>()
+    // A segment is at least as old as the next one with a credible time.
+    let laterAgeMs = 0
+    for (const { endOffset, bytes, lastAppendMs } of segments.toReversed()) {
+      if (endOffset > highWatermark || bytes === 0) continue
+      const known = this.#sightingOf(endOffset)
+      if (known !== undefined) sightings.add(known)
+      else if (lastAppendMs > nowMs) sightings.add({ endOffset, atMs: present.monotonicMs - laterAgeMs })
+      else laterAgeMs = nowMs - lastAppendMs
+    }
+    this.#sightings = [...sightings].reverse()
+  }
+
+  /** Returns the segment with credible times, which are relative to `present.latestMs`. */
+  of(segment: SegmentSummary, { earliestMs, latestMs, monotonicMs }: Present): AgedSegment {
+    const { baseOffset, endOffset, bytes, maxTimestamp } = segment
+    const seenMs = Math.floor(monotonicMs - (this.#sightingOf(endOffset)?.atMs ?? Infinity))
+    const lastAppendMs = Math.min(segment.lastAppendMs, latestMs - Math.max(0, seenMs))
+    const firstAppendMs = Math.min(segment.firstAppendMs ?? Infinity, lastAppendMs)
+    const agreedAgeMs =
+      earliestMs === -Infinity ? -Infinity : Math.max(earliestMs - segment.lastAppendMs, seenMs)
+    return { baseOffset, endOffset, bytes, maxTimestamp, firstAppendMs, lastAppendMs, agreedAgeMs }
+  }
+
+  #sightingOf(endOffset: number): Sighting | undefined {
+    const sightings = this.#sightings
+    return sightings[
+      partitionPoint(sightings.length, (at) => (sightings[at] as Sighting).endOffset < endOffset)
+    ]
+  }
+}

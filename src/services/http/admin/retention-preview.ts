@@ -1,0 +1,101 @@
+/** What a topic's configs delete now, and what snapshots add to a leader's report. The command line shows the same. */
+import { type Client, KafkaError, type PartitionRetention, type Snapshot } from '../../../../client/client.ts'
+import { sumOf } from '../../../base/sum.ts'
+import { snapshotLogStart } from '../../../broker/snapshots/snapshot-log-start.ts'
+import { listItems } from '../../../config/values.ts'
+
+export type TopicConfigs = Readonly<Record<string, string>>
+
+const snapshotsTimeoutMs = 10_000
+
+export const pinnedGroups = (configs: TopicConfigs): string[] =>
+  listItems(configs['lograft.snapshot.pin.groups'] ?? '')
+
+export async function snapshotsOf(
+  client: Client,
+  topic: string,
+  described: readonly PartitionRetention[],
+): Promise<Snapshot[]> {
+  const partitions = described.map(({ partition }) => partition)
+  try {
+    return await client.snapshots.list(topic, { partitions, timeoutMs: snapshotsTimeoutMs })
+  } catch (error) {
+    // The topic keeps no snapshots.
+    if (error instanceof KafkaError && error.code === 'POLICY_VIOLATION') return []
+    throw error
+  }
+}
+
+/**
+ * Returns the log start offset that the snapshots of one partition allow; 0 unless the policy is `snapshot`.
+ * @param pins the committed offsets of the pinned groups; -1 for none
+ */
+export function logStartBySnapshots(
+  snapshots: readonly Snapshot[],
+  configs: TopicConfigs,
+  pins: readonly number[],
+): number {
+  if (configs['cleanup.policy'] !== 'snapshot') return 0
+  return snapshotLogStart(snapshots, Number(configs['lograft.snapshot.keep']), pins)
+}
+
+export interface RetentionWithSnapshots extends PartitionRetention {
+  readonly snapshots: { readonly offset: number; readonly bytes: number; readonly savedAtMs: number }[]
+}
+
+/** Adds a partition's snapshots, and what holds it back under cleanup.policy=snapshot. Its leader knows neither. */
+export function describeSnapshots(
+  retention: PartitionRetention,
+  all: readonly Snapshot[],
+  configs: TopicConfigs,
+): RetentionWithSnapshots {
+  const { outlook, logStart, highWatermark, tiers } = retention
+  const own = all.filter(({ partition }) => partition === retention.partition)
+  const snapshots = own.map(({ offset, sizeBytes, savedAtMs }) => ({ offset, bytes: sizeBytes, savedAtMs }))
+  if (outlook === undefined || configs['cleanup.policy'] !== 'snapshot' || logStart === highWatermark)
+    return { ...retention, snapshots }
+  const holdOf = (): string | null => {
+    if (own.length === 0) return 'no snapshot'
+    if (logStart >= logStartBySnapshots(own, configs, [])) return null
+    if (pinnedGroups(configs).length > 0) return 'pinned group'
+    return tiers === undefined ? null : 'upload'
+  }
+  return { ...retention, snapshots, outlook: { ...outlook, heldBy: holdOf() } }
+}
+
+/** Returns what the next retention check deletes, by the leader's own verdicts (`rule`, `heldBy`) and by snapshots. */
+export function deletionOf({ logStart: before, segments }: PartitionRetention, bySnapshots: number) {
+  const byRules = segments.findLast(({ rule, heldBy }) => rule !== null && heldBy === null)?.endOffset ?? 0
+  const logStart = Math.max(before, byRules, bySnapshots)
+  const deleted = segments.filter(
+    ({ endOffset, bytes }) => logStart > before && bytes > 0 && endOffset <= logStart,
+  )
+  return {
+    logStart,
+    records: logStart - before,
+    segments: deleted.length,
+    bytes: sumOf(deleted, ({ bytes }) => bytes),
+  }
+}
+
+/** Whether records would expire sooner, so that a delayed job may be deleted before it is due. */
+export function shortensRetention(present: TopicConfigs, proposed: TopicConfigs): boolean {
+  const retentionMsOf = (configs: TopicConfigs): number => {
+    const ms = Number(configs['retention.ms'])
+    return ms >= 0 && listItems(configs['cleanup.policy'] ?? '').includes('delete') ? ms : Infinity
+  }
+  return retentionMsOf(proposed) < retentionMsOf(present)
+}
+
+/** The jobs of a share group in a topic that are not due yet; 0 if the cluster's feature level has no delays. */
+export async function delayedJobsOf(client: Client, groupId: string, topic: string): Promise<number> {
+  try {
+    const { topics } = await client.admin().jobCounts(groupId)
+    return topics.find((one) => one.topic === topic)?.delayed ?? 0
+  } catch (error) {
+    const isNone =
+      error instanceof KafkaError && ['UNSUPPORTED_VERSION', 'GROUP_ID_NOT_FOUND'].includes(error.code)
+    if (isNone) return 0
+    throw error
+  }
+}

@@ -1,0 +1,129 @@
+/** Retention and its events while clocks are wrong. The simulation (test/sim/retention) adds faults to these. */
+import t from 'tap'
+import { SimulatedCluster } from '../../support/simulated-cluster.ts'
+
+const day = 86_400_000
+const tenSeconds = { 'retention.ms': '10s' }
+
+const retentionOf = async (cluster: SimulatedCluster) =>
+  (
+    await cluster.withClient((client) =>
+      client.admin().describeRetention([{ topic: 'orders', partition: 0 }]),
+    )
+  )[0]
+
+for (const byMs of [8 * day, -8 * day]) {
+  t.test(
+    `a leader whose clock is off by ${byMs / day} days keeps both bounds, and the skew is reported`,
+    (t) =>
+      SimulatedCluster.run(
+        { brokers: 3, settings: { 'log.message.timestamp.after.max.ms': 10 * day } },
+        async (cluster) => {
+          await cluster.start()
+          await cluster.createTopic('orders', 3, tenSeconds)
+          await cluster.produce('orders', ['before'])
+          const leader = (await cluster.leaderNamedBy(1, 'orders')) ?? -1
+          t.strictSame(
+            cluster.events.filter(({ event }) => event.startsWith('clock.')),
+            [],
+            'right clocks are not reported',
+          )
+          cluster.machine(leader).jumpClock(byMs)
+          await cluster.produce('orders', ['during'])
+          await cluster.pass(4000)
+          t.match(cluster.eventsOf((leader % 3) + 1, 'clock.skew'), { length: 1, 0: { peer: leader } })
+          const outlook = (await retentionOf(cluster))?.outlook
+          t.ok(Math.abs((outlook?.oldestAgeMs ?? 0) - 4500) < 1000, 'operators see the true age')
+          cluster.machine(leader).jumpClock(-byMs)
+          await cluster.pass(4500)
+          t.strictSame(await cluster.consume('orders'), ['0 before', '1 during'])
+          t.equal(cluster.eventsOf((leader % 3) + 1, 'clock.skew.ended').length, 1)
+          await cluster.pass(5000)
+          t.strictSame(await cluster.consume('orders'), [])
+        },
+      ),
+  )
+}
+
+t.test('records expire when a majority of the clocks says so', (t) =>
+  SimulatedCluster.run({ brokers: 3 }, async (cluster) => {
+    await cluster.start()
+    await cluster.createTopic('orders', 3)
+    await cluster.produce('orders', ['old'])
+    const leader = await cluster.leaderNamedBy(1, 'orders')
+    for (const id of cluster.ids) if (id !== leader) cluster.machine(id).jumpClock(8 * day)
+    await cluster.pass(3000)
+    t.strictSame(await cluster.consume('orders'), [])
+  }),
+)
+
+t.test(
+  'with one replica, a jump is reported and waits, also across restarts, until the operator accepts it',
+  (t) =>
+    SimulatedCluster.run({ brokers: 1 }, async (cluster) => {
+      await cluster.start()
+      await cluster.createTopic('orders', 1)
+      await cluster.produce('orders', ['kept'])
+      cluster.machine(1).jumpClock(8 * day)
+      await cluster.pass(3000)
+      t.match(cluster.eventsOf(1, 'clock.jumped'), { length: 1, 0: { message: /jumped forward by 8 d/ } })
+      cluster.machine(1).losePower()
+      await cluster.start()
+      await cluster.pass(3000)
+      t.match(await retentionOf(cluster), {
+        logStart: 0,
+        outlook: { heldBy: 'clocks', nextDeletionInMs: null },
+      })
+      t.equal(cluster.eventsOf(1, 'clock.jumped').length, 2)
+      await cluster.withClient((client) =>
+        client.admin().alterConfigs({ type: 'broker', name: '' }, { 'lograft.clock.jump.wait.ms': 0 }),
+      )
+      await cluster.pass(3000)
+      t.strictSame(await cluster.consume('orders'), [])
+    }),
+)
+
+t.test('a long outage that holds back no deletion is not reported', (t) =>
+  SimulatedCluster.run({ brokers: 1 }, async (cluster) => {
+    await cluster.start()
+    await cluster.createTopic('orders', 1)
+    await cluster.produce('orders', ['kept'])
+    await cluster.stop()
+    cluster.machine(1).jumpClock(2 * day)
+    await cluster.start()
+    await cluster.pass(3000)
+    t.strictSame(cluster.eventsOf(1, 'clock.jumped'), [])
+  }),
+)
+
+t.test('records that arrived while all clocks were a year ahead expire in time', (t) =>
+  SimulatedCluster.run({ brokers: 3 }, async (cluster) => {
+    await cluster.start()
+    await cluster.createTopic('orders', 3, tenSeconds)
+    for (const machine of cluster.machines) machine.jumpClock(365 * day)
+    await cluster.pass(2500)
+    await cluster.produce('orders', ['future'])
+    for (const machine of cluster.machines) machine.jumpClock(-365 * day)
+    await cluster.pass(9000)
+    t.strictSame(await cluster.consume('orders'), ['0 future'])
+    await cluster.pass(5500)
+    t.strictSame(await cluster.consume('orders'), [])
+  }),
+)
+
+t.test('one clock that is ahead removes no tombstone', (t) =>
+  SimulatedCluster.run({ brokers: 3, settings: { 'log.cleaner.backoff.ms': 200 } }, async (cluster) => {
+    await cluster.start()
+    await cluster.createTopic('orders', 3, { 'cleanup.policy': 'compact', 'max.compaction.lag.ms': '100' })
+    await cluster.withClient((client) =>
+      client.producer().send({ topic: 'orders', key: 'gone', value: null }),
+    )
+    await cluster.pass(1000)
+    cluster.machine((await cluster.leaderNamedBy(1, 'orders')) ?? -1).jumpClock(8 * day)
+    for (const value of ['a', 'b']) {
+      await cluster.produce('orders', [value])
+      await cluster.pass(1500)
+    }
+    t.strictSame(await cluster.consume('orders'), ['0 null', '1 a', '2 b'])
+  }),
+)

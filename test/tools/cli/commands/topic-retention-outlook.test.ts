@@ -1,0 +1,128 @@
+/** What `topic retention`, HTTP and the metrics say about a partition as a whole, and what a preview warns of. */
+import t from 'tap'
+import { Client } from '../../../../client/client.ts'
+import { startCluster } from '../../../../src/testkit/embedded/embedded.ts'
+import { send } from '../../../services/http/send.ts'
+import { until } from '../../../support/until.ts'
+import { commandsFor } from '../executable.ts'
+
+const cluster = await startCluster({ http: true })
+const client = new Client({ bootstrap: cluster.bootstrap })
+t.teardown(async () => {
+  await client.close()
+  await cluster.stop()
+})
+const url = cluster.brokers[0]?.http ?? ''
+const { run } = commandsFor(cluster.bootstrap.join(','))
+const admin = client.admin()
+const producer = client.producer()
+const write = (topic: string, ...values: string[]) =>
+  producer.sendAll(values.map((value) => ({ topic, value })))
+
+t.test(
+  'the admin accepts units, numbers and booleans, and refuses what does not fit with the reason',
+  async (t) => {
+    const resource = { type: 'topic', name: 'units' } as const
+    await admin.createTopics([
+      { name: 'units', configs: { 'retention.ms': '1d', 'min.cleanable.dirty.ratio': 0.25 } },
+    ])
+    await admin.alterConfigs(resource, {
+      'retention.bytes': '1.5GiB',
+      'segment.ms': 60_000,
+      preallocate: true,
+    })
+    const own = (await admin.describeConfigs(resource)).filter(({ source }) => source === 'topic')
+    t.strictSame(Object.fromEntries(own.map(({ name, value }) => [name, value])), {
+      'retention.bytes': '1610612736',
+      'retention.ms': '86400000',
+      'min.cleanable.dirty.ratio': '0.25',
+      'segment.ms': '60000',
+      preallocate: 'true',
+    })
+    for (const [value, message] of [
+      ['0.0001s', /whole number/],
+      [0.5, /whole number/],
+      ['99999999999w', /too large/],
+      [Infinity, /too large/],
+      [Number.NaN, /must be a string, a number/],
+    ] as const)
+      await t.rejects(admin.alterConfigs(resource, { 'retention.ms': value }), {
+        name: 'InvalidArgument',
+        message,
+      })
+  },
+)
+
+t.test('the log start, the snapshots and a pinned group are shown', async (t) => {
+  await admin.createTopics([
+    { name: 'ledger', configs: { 'cleanup.policy': 'snapshot', 'lograft.snapshot.pin.groups': 'audit' } },
+  ])
+  await write('ledger', '10', '20', '7')
+  await admin.resetOffsets('audit', { topics: ['ledger'], to: 1 })
+  await client.snapshots.save({ topic: 'ledger', partition: 0, offset: 2, content: '30' })
+  t.match(
+    (await run('topic', 'retention', 'ledger')).stdout,
+    / 1-3 .*\n {2}partition 0: log start 1; oldest record .* old; 1 snapshot, at offset 2; held back by pinned group/,
+  )
+  t.match((await send(url, 'GET', '/api/topics/ledger/retention')).body, [
+    { logStart: 1, snapshots: [{ offset: 2 }], outlook: { heldBy: 'pinned group' } },
+  ])
+  t.match(
+    (await run('topic', 'retention', 'ledger', '--set', 'lograft.snapshot.pin.groups=')).stderr,
+    /group audit would lose 1 unread record/,
+  )
+})
+
+t.test('a topic without prompt retention shows how late it is, and how to opt in', async (t) => {
+  await admin.createTopics([
+    { name: 'late', configs: { 'retention.ms': '1h', 'lograft.retention.prompt': false } },
+  ])
+  for (let n = 0; n < 3; n++) {
+    await write('late', `${n}`)
+    await cluster.clock.advance('40m')
+  }
+  const { stdout } = await run('topic', 'retention', 'late')
+  t.match(
+    stdout,
+    /oldest record 2 h old; next deletion in \d+ min; overdue by 54 min; held back by newer records/,
+  )
+  t.match(stdout, 'lograft topic alter late --config lograft.retention.prompt=true')
+  const metrics = await (await fetch(`${url}/metrics`)).text()
+  t.match(metrics, /^lograft_retention_overdue_seconds\{topic="late"\} 32\d\d/m)
+  t.match(metrics, /^lograft_retention_overdue_seconds\{topic="ledger"\} 0$/m)
+})
+
+t.test('a preview warns of unread records, waiting jobs and delayed jobs', async (t) => {
+  await admin.createTopics([{ name: 'jobs' }])
+  await write('jobs', 'a', 'b')
+  await producer.send({ topic: 'jobs', value: 'reminder', delayMs: 3 * 86_400_000 })
+  await admin.resetOffsets('billing', { topics: ['jobs'], to: 1 })
+  await admin.resetOffsets('done', { topics: ['jobs'], to: 3 })
+  const worker = client.shareConsumer({ groupId: 'workers', topics: ['jobs'], from: 'beginning' })
+  const working = worker.run(() => {})
+  await until('only the reminder is left', async () => {
+    const counts = await admin.jobCounts('workers').catch(() => null)
+    return counts?.topics[0]?.delayed === 1 && counts.topics[0].ready + counts.topics[0].active === 0
+  })
+  await worker.close()
+  await working
+  await cluster.clock.advance('2h')
+  const warnings = async (set: string) =>
+    (await run('topic', 'retention', 'jobs', '--set', set)).stderr
+      .replaceAll('lograft: warning: ', '')
+      .split('\n')
+      .filter(Boolean)
+  const delayed =
+    'share group workers has 1 delayed job; any that is not due within the new retention is lost'
+  t.strictSame(await warnings('retention.ms=1h'), [
+    'this would delete 3 records now',
+    'group billing would lose 2 unread records',
+    delayed,
+    'share group workers would lose up to 1 waiting job',
+  ])
+  t.strictSame(await warnings('retention.ms=1d'), [delayed])
+  t.strictSame(await warnings('retention.ms=30d'), [])
+  t.match((await send(url, 'GET', '/api/topics/jobs/timeline?set=retention.ms=1d')).body, {
+    delayedJobs: [{ groupId: 'workers', jobs: 1 }],
+  })
+})
