@@ -3,6 +3,7 @@ import { accidentPlanFor } from './accidents/plan.ts'
 import { balancerPlanFor } from './balancer/plan.ts'
 import { jobsPlanFor } from './jobs/plan.ts'
 import { lifeCyclePlanFor } from './life-cycle/plan.ts'
+import { retentionPlanFor } from './retention/plan.ts'
 import { planFor } from './simulation.ts'
 import { tieredPlanFor } from './tiering/plan.ts'
 
@@ -13,6 +14,7 @@ export const modes = {
   balancer: balancerPlanFor,
   accidents: accidentPlanFor,
   jobs: jobsPlanFor,
+  retention: retentionPlanFor,
 }
 
 export type Mode = keyof typeof modes

@@ -10,6 +10,7 @@ import { type DisasterPlan, disasterOf } from './disaster/plan.ts'
 import { type Fault, faultsOf, shuffled } from './faults.ts'
 import { featureFaultsOf } from './feature-faults.ts'
 import { type Features, featuresOf } from './features.ts'
+import type { ExpiringTopicPlan } from './retention/configs.ts'
 import type { TieringPlan } from './tiering/plan.ts'
 
 export type { SnapshotsPlan, TransactionsPlan } from './features.ts'
@@ -35,6 +36,8 @@ export interface Plan extends Features {
   readonly isLifeCycle?: boolean
   /** See tiering/plan.ts. */
   readonly tiering?: TieringPlan
+  /** See retention/plan.ts. */
+  readonly retention?: ExpiringTopicPlan
   /** See balancer/plan.ts. */
   readonly balancer?: BalancerPlan
   /** Follows the faults, instead of the usual phases. See accidents/plan.ts. */

@@ -19,6 +19,7 @@ Simulates whole clusters, each from a seed.
     npm run sim -- --seeds 1000 --balancer       life-cycle plans with the balancer, failing hosts and flapping brokers
     npm run sim -- --seeds 1000 --accidents      an operator restores snapshots, forgets volumes or starts clones
     npm run sim -- --seeds 1000 --jobs           a queue with delays, backoff and dead letters
+    npm run sim -- --seeds 1000 --retention      both bounds of retention, with a wrong clock
     npm run sim -- --seed 42 --trace             one seed with everything that happened
     npm run sim -- --seed 42 --plan --counts     its plan, and how often each notable event happened
     npm run sim -- --bugs                        plants each bug, and prints the seeds to record
@@ -44,6 +45,7 @@ const values = argumentsOf(usage, {
   balancer: { type: 'boolean', default: false },
   accidents: { type: 'boolean', default: false },
   jobs: { type: 'boolean', default: false },
+  retention: { type: 'boolean', default: false },
   trace: { type: 'boolean', default: false },
   plan: { type: 'boolean', default: false },
   counts: { type: 'boolean', default: false },

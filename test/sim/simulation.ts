@@ -37,6 +37,7 @@ import { OnCall } from './life-cycle/on-call.ts'
 import { Phases } from './phases.ts'
 import { type Plan, planOf } from './plan.ts'
 import { Recorder } from './recorder.ts'
+import { ExpiringTopicWorkload } from './retention/expiring-topic.ts'
 import { StateChecker } from './state-checker.ts'
 import { transactionContext } from './transaction-context.ts'
 import { deleteRecords, manageTopics, type TopicStates } from './workloads/admin.ts'
@@ -286,7 +287,7 @@ class Simulation {
 
 /** The workloads of the features that the plan has, by the name that violations call them. */
 function workloadsOf(context: GroupContext, cluster: Cluster): Map<string, Workload> {
-  const { transactions, snapshots, compaction, recreation, consumerGroup, queue } = context.plan
+  const { transactions, snapshots, compaction, recreation, consumerGroup, queue, retention } = context.plan
   const workloads = new Map<string, Workload>()
   if (transactions !== null)
     workloads.set('transactions', new TransactionWorkload(transactionContext(context), transactions))
@@ -296,6 +297,8 @@ function workloadsOf(context: GroupContext, cluster: Cluster): Map<string, Workl
   if (consumerGroup !== null)
     workloads.set('consumer group', new ConsumerGroupWorkload(context, consumerGroup))
   if (queue !== null) workloads.set('queue', new QueueWorkload(context, cluster, queue))
+  if (retention !== undefined)
+    workloads.set('retention', new ExpiringTopicWorkload(context, cluster, retention))
   return workloads
 }
 

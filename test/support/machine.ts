@@ -115,6 +115,10 @@ export class Machine {
     return this.#broker?.readiness().isReady === true
   }
 
+  get isPaused(): boolean {
+    return this.#process?.isPaused === true
+  }
+
   /** Whether there is a process, which may still be starting. */
   get isRunning(): boolean {
     return this.#process !== null

@@ -60,6 +60,10 @@ export class ProcessClock implements Clock {
     return this.#timers.size
   }
 
+  get isPaused(): boolean {
+    return this.#isPaused
+  }
+
   /** Holds back all callbacks until `resume`. */
   pause(): void {
     this.#isPaused = true

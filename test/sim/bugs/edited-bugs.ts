@@ -17,6 +17,7 @@ import { partialCopyBugs } from './partial-copies.ts'
 import { recoveryPointBugs } from './recovery-points.ts'
 import { recreationBugs } from './recreation.ts'
 import { replacedDiskBugs } from './replaced-disks.ts'
+import { retentionBugs } from './retention.ts'
 import { snapshotBugs } from './snapshots.ts'
 import { tieringBugs } from './tiering.ts'
 import { transactionBugs } from './transactions.ts'
@@ -30,6 +31,7 @@ export const editedBugs: readonly Bug[] = [
   ...transactionBugs,
   ...snapshotBugs,
   ...compactionBugs,
+  ...retentionBugs,
   ...lostStateBugs,
   ...recreationBugs,
   ...replacedDiskBugs,

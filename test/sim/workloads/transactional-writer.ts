@@ -13,13 +13,14 @@ export async function writeTransactions(
   context: Context,
   transactionalId: string,
   fill: Fill,
+  transactionTimeoutMs = 3000,
 ): Promise<void> {
   const random = context.random.fork(`${transactionalId} decisions`)
   for (let start = 1; !context.isStopping; start++) {
     const client = clientOf(context, `${transactionalId}.${start}`)
     const producer = client.producer({
       transactionalId,
-      transactionTimeoutMs: 3000,
+      transactionTimeoutMs,
       lingerMs: 0,
       createTopics: false,
     })

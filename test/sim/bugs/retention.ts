@@ -1,0 +1,92 @@
+/** Bugs of retention: records that are deleted too early, or too late. */
+import type { Fault } from '../faults.ts'
+import type { Plan } from '../plan.ts'
+import { type ExpiringTopicPlan, withExpiringTopic, wrongClock } from '../retention/configs.ts'
+import { type Bug, edit } from './bug.ts'
+
+const weekMs = 604_800_000
+const early = /^retention-early:/
+const late = /^retention-late:/
+const retention = 'broker/retention/retention'
+
+const expiring =
+  (brokers: number, faults: readonly Fault[], kind: ExpiringTopicPlan['kind'] = 'plain') =>
+  (plan: Plan): Plan =>
+    withExpiringTopic(
+      plan,
+      brokers,
+      { retentionMs: 8000, replicas: brokers, kind, hasTransactions: false },
+      faults,
+    )
+
+/** Each broker in turn, so that the leader is among them. The pauses let every reading of a wrong clock expire. */
+const eachClock = (byMs: number): Fault[] =>
+  [1, 2, 3].flatMap((node) => wrongClock(node, byMs, 8000 * node - 6000, 4500))
+
+export const retentionBugs: readonly Bug[] = [
+  {
+    name: 'one clock that is ahead decides that records have expired',
+    caughtBy: early,
+    seed: 0,
+    scenario: expiring(3, eachClock(weekMs)),
+    edits: [edit('broker/clocks/time-range', '.sort((a, b) => b - a)[last]', '.sort((a, b) => b - a)[0]')],
+  },
+  {
+    name: 'a leader whose clock is behind makes new records old',
+    caughtBy: early,
+    seed: 0,
+    scenario: expiring(3, eachClock(-weekMs)),
+    edits: [edit(retention, 'replica.log.appendTime = ', '')],
+  },
+  {
+    name: 'a single broker accepts a jump of its clock at once',
+    caughtBy: early,
+    seed: 0,
+    scenario: expiring(1, wrongClock(1, weekMs, 5000, 3000)),
+    edits: [edit('broker/clocks/steady-clock', 'waitMs === 0 ||', 'true ||')],
+  },
+  {
+    name: 'a restart makes a single broker accept a jump of its clock',
+    caughtBy: early,
+    seed: 0,
+    scenario: expiring(1, [
+      { kind: 'losePower', atMs: 5000, node: 1, downMs: 500 },
+      ...wrongClock(1, weekMs, 5200, 3000),
+    ]),
+    edits: [edit('broker/clocks/steady-clock', 'saved === null ?', 'true ?')],
+  },
+  {
+    name: 'segments roll only after segment.ms',
+    caughtBy: late,
+    seed: 0,
+    scenario: expiring(3, []),
+    edits: [edit('config/retention-schedule', 'retentionMs === Infinity', 'true')],
+  },
+  {
+    name: 'retention waits for the periodic check',
+    caughtBy: late,
+    seed: 0,
+    scenario: expiring(3, []),
+    edits: [edit(retention, 'watched.partition.settings.actsAtDeadlines', 'false')],
+  },
+  {
+    name: 'compaction merges segments that expire at different times',
+    caughtBy: late,
+    seed: 0,
+    scenario: expiring(1, [], 'compacted'),
+    edits: [
+      edit(
+        'log/compaction/cleaning-round',
+        'shareWindow(first.lastAppendMs, segment.lastAppendMs, settings)',
+        'true',
+      ),
+    ],
+  },
+  {
+    name: 'a time from a clock that was ahead holds retention back',
+    caughtBy: late,
+    seed: 0,
+    scenario: expiring(1, wrongClock(1, weekMs, 2000, 4000)),
+    edits: [edit('broker/retention/segment-ages', 'lastAppendMs > nowMs', 'false')],
+  },
+]
