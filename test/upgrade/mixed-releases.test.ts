@@ -120,12 +120,15 @@ t.test(
 for (const [controllers, replacement] of [
   ['level4', 'current'],
   ['current', 'level4'],
+  ['level5', 'current'],
+  ['current', 'level5'],
 ] as const) {
+  const earlier = builds[controllers === 'current' ? replacement : controllers]
   t.test(
     `controllers of the ${controllers} build admit a new disk of the ${replacement} build`,
     { skip },
     async (t) => {
-      const cluster = await new ReleaseCluster(builds.level4).launch(t)
+      const cluster = await new ReleaseCluster(earlier).launch(t)
       const [lost, ...others] = cluster.nodes as [BrokerProcess, ...BrokerProcess[]]
       await cluster.client.admin().createTopics([{ name: 'orders', partitions: 1, replicationFactor: 3 }])
       await cluster.client.producer().send({ topic: 'orders', value: 'kept' })
@@ -135,8 +138,31 @@ for (const [controllers, replacement] of [
       await cluster.restart(lost, builds[replacement])
       t.match(await cluster.readFrom(lost, 'orders', 0), [{ value: 'kept' }])
 
-      for (const node of cluster.nodes) await cluster.restart(node, builds.level4)
+      for (const node of cluster.nodes) await cluster.restart(node, earlier)
       t.match(await cluster.readFrom(lost, 'orders', 0), [{ value: 'kept' }], 'after a rollback')
     },
   )
 }
+
+t.test(
+  'a leader of this build deletes by age beside brokers of 78c858d2, which tell no time',
+  { skip },
+  async (t) => {
+    const cluster = await new ReleaseCluster(builds.level5, {
+      'log.retention.check.interval.ms': '200',
+    }).launch(t)
+    const [upgraded] = cluster.nodes as [BrokerProcess]
+    const admin = cluster.client.admin()
+    await admin.createTopics([{ name: 'orders', partitions: 1, replicationFactor: 3 }])
+    await cluster.client.producer().send({ topic: 'orders', value: 'old' })
+    await cluster.restart(upgraded, builds.current)
+    t.match(await cluster.readFrom(upgraded, 'orders', 0), [{ value: 'old' }])
+    await admin.alterConfigs({ type: 'topic', name: 'orders' }, { 'retention.ms': '1s' })
+    await until('the upgraded leader has deleted the record', () =>
+      upgraded.events.some(({ event }) => event === 'retention.start.raised'),
+    )
+    await cluster.restart(upgraded, builds.level5)
+    t.strictSame(await cluster.readFrom(upgraded, 'orders', 0), [], 'after a rollback')
+    t.strictSame(cluster.errors, [])
+  },
+)
