@@ -37,7 +37,6 @@ import { TimedDisk } from './io/timed-disk.ts'
 import { WorkerThread } from './io/worker-thread.ts'
 import { Workers } from './io/workers.ts'
 import type { Net, World } from './io/world.ts'
-import { HotMemory } from './log/read/hot-tail.ts'
 import { PageCache } from './log/read/page-cache.ts'
 import { Diverged } from './replica/diverged.ts'
 import { BrokerAuthentication } from './security/authentication/broker-authentication.ts'
@@ -185,7 +184,7 @@ const loopWindowMs = 60_000
  * because other programs use the cache, too.
  */
 const pageCacheBytesMax = 1024 * 1024 * 1024
-/** The default limit, as a fraction of the memory, for the hot tail and for the buffer pool each. */
+/** The default limit, as a fraction of the memory, for the ring and for the buffer pool each. */
 const cacheShare = 1 / 16
 /** The share of the shutdown timeout that transferring leadership may take. */
 const handOverShare = 0.5
@@ -291,10 +290,10 @@ async function start(options: StartOptions, events: EventCounter): Promise<Run> 
   const retired = new Promise<void>((resolve) => {
     retire = resolve
   })
-  const hot = new HotMemory({
-    bytesMax: settings.getWithin('lograft.tail.bytes.max', memoryBytes * cacheShare),
-    batchBytesMin: knobs.tailBatchBytesMin,
-  })
+  const ringBytes = Math.max(
+    knobs.ringBytesMin,
+    settings.getWithin('lograft.tail.bytes.max', memoryBytes * cacheShare),
+  )
   const pageCache = new PageCache(Math.min(pageCacheBytesMax, memoryBytes / 4))
   const workers = new Workers(world)
   const schemas = new SharedSchemaStore(onEvent)
@@ -313,7 +312,7 @@ async function start(options: StartOptions, events: EventCounter): Promise<Run> 
     openFilesMax: files,
     memoryBytes,
     brokersOnHost,
-    logMemory: { hot, pageCache, producers: producerMemory({ settings, clock: world.clock, onEvent }) },
+    logMemory: { ringBytes, pageCache, producers: producerMemory({ settings, clock: world.clock, onEvent }) },
     schemas,
     recompressionThread:
       options.world === undefined
@@ -380,7 +379,7 @@ async function start(options: StartOptions, events: EventCounter): Promise<Run> 
       shareGroups: broker.shareGroups.metrics,
       deadLetters: broker.deadLetters.metrics,
       ...(broker.remoteTier && { remote: broker.remoteTier.metrics }),
-      tailBytes: hot.bytes,
+      tailBytes: broker.replicas.ringBytes,
       aheadBytes: 0,
       ...(tls.expiries.length > 0 && { certificates: tls.expiries }),
       loop: loop === null ? null : { recent: loop.recent, sinceStart: loop.sinceStart },

@@ -81,6 +81,7 @@ export class BufferPool {
   /** For `release`: the memory has no references any more. */
   putBack(memory: PooledMemory): void {
     const size = memory.byteLength
+    this.freed(memory, 0, size)
     this.#shrink(size)
     if (this.#freeBytes + size > this.#options.bytesMax) return
     const same = this.#free.get(size)
@@ -88,6 +89,9 @@ export class BufferPool {
     else same.push(memory)
     this.#freeBytes += size
   }
+
+  /** Called for memory that nobody may read any more, here or in the ring. The simulation overwrites it. */
+  freed(_memory: ArrayBufferLike, _start: number, _bytes: number): void {}
 
   /** Frees pooled memory for `bytes` more, because sizes that were needed once may never be needed again. */
   #shrink(bytes: number): void {
@@ -103,6 +107,12 @@ export class BufferPool {
       if (free.length > 0) this.#free.set(size, free)
     }
   }
+}
+
+/** Allocates a page-aligned buffer. Node has no API for that, but V8 maps whole pages for a resizable ArrayBuffer. */
+export function alignedBuffer(bytes: number): Buffer {
+  const memory = Reflect.construct(ArrayBuffer, [bytes, { maxByteLength: bytes }]) as ArrayBuffer
+  return Buffer.from(memory, 0, bytes)
 }
 
 /** Allocates new memory each time. */

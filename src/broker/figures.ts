@@ -25,7 +25,7 @@ export interface Figures {
   readonly deadLetters?: DeadLetterMetrics
   /** Absent without tiered storage. */
   readonly remote?: RemoteMetrics
-  /** The size of the hot tail: the newest batches of all logs, which are served from memory. */
+  /** The memory that the ring has used, which holds the newest batches of all logs. */
   readonly tailBytes: number
   /** @deprecated Always 0: the broker no longer reads ahead of consumers. */
   readonly aheadBytes: number

@@ -15,7 +15,6 @@ import type { LoopBudget } from '../io/loop-budget.ts'
 import { TaskScope } from '../io/task-scope.ts'
 import type { World } from '../io/world.ts'
 import { FilePool } from '../log/files/file-pool.ts'
-import type { LogMemory } from '../log/segmented-log.ts'
 import { WalFiles, type WalFilesOptions } from '../log/wal/wal-files.ts'
 import { type ClusterState, emptyClusterState } from '../machines/cluster/state.ts'
 import type { PeerNetwork } from '../peers/peer-network.ts'
@@ -59,7 +58,7 @@ import { RemovalOffsets } from './partitions/removal-offsets.ts'
 import type { RegisteredSchemas } from './partitions/schema-validation.ts'
 import type { Traffic } from './partitions/traffic.ts'
 import type { ValidationThread } from './partitions/validation-threads.ts'
-import { LocalReplicas } from './replicas/local-replicas.ts'
+import { type BrokerLogMemory, LocalReplicas } from './replicas/local-replicas.ts'
 import { Retention } from './retention/retention.ts'
 import { ClusterAuthorizer } from './security/cluster-authorizer.ts'
 import { ShareGroups } from './share/share-groups.ts'
@@ -91,7 +90,7 @@ export interface LocalBrokerOptions {
   readonly memoryBytes: number
   /** How many brokers share the disk; 1 by default. */
   readonly brokersOnHost?: number
-  readonly logMemory: LogMemory
+  readonly logMemory: BrokerLogMemory
   readonly schemas?: RegisteredSchemas
   /** Counts what producers write. Without it, nothing is counted. */
   readonly traffic?: Traffic
@@ -154,7 +153,7 @@ export class LocalBroker implements Broker {
   readonly #options: LocalBrokerOptions
   readonly #opened: Opened
   readonly #groups: GroupsTopic
-  readonly replicas: Pick<LocalReplicas, 'walMetrics'>
+  readonly replicas: Pick<LocalReplicas, 'walMetrics' | 'ringBytes'>
   readonly logCleaner: LogCleaner
   readonly removalOffsets: RemovalOffsets
   readonly #transactionsTopic: TransactionsTopic

@@ -6,14 +6,12 @@
 export const defaultKnobs = {
   /** Shorter reads from sockets and files get a buffer of their own instead of one from the pool. */
   pooledBytesMin: 4096,
-  /**
-   * Smaller batches are not kept in memory: many of them are read faster in one piece from the page cache.
-   */
-  tailBatchBytesMin: 4096,
+  /** The smallest ring, whatever `lograft.tail.bytes.max` says. It takes writes of an eighth of its size. */
+  ringBytesMin: 1_048_576,
   /** How many logs are synced at the same time. Node has four threads for that. */
   syncsInFlightMax: 4,
-  /** Larger writes to a log leave the event loop for the thread pool. */
-  threadPoolWriteBytesMin: 524_288,
+  /** Smaller writes to a segment run on the event loop, because the trip to a thread costs several times as much. */
+  threadPoolWriteBytesMin: 8192,
   /** The size of one file of the write-ahead log, and so what a checkpoint syncs. It grows with the number of logs. */
   walFileBytes: 67_108_864,
   /** Larger writes bypass the write-ahead log; with 0 all do. */

@@ -128,8 +128,8 @@ export const table = {
   ),
   'lograft.tail.bytes.max': int(
     33_554_432,
-    'Memory for the newest batches of all logs together, in bytes. Consumers near the end read from it instead of the files. Raise it ' +
-      'when they are many, lower it where memory is short; 0 turns it off.',
+    'Memory for the newest small batches of all logs together, in bytes. Followers and consumers read them there, until they are written to ' +
+      'their segments in large pieces. Raise it for many busy partitions, lower it where memory is short; commits need 1 MiB even with 0.',
     { min: 0 },
   ),
   'lograft.buffers.bytes.max': int(

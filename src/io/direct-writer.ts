@@ -1,6 +1,6 @@
 /**
- * Small durable writes in one system call, with O_DIRECT and O_DSYNC. Compared with a write and an fdatasync, that
- * saves the write-back of dirty pages, a tenth to a fifth of the CPU time of a broker that commits small rounds.
+ * Durable writes in one system call, with O_DIRECT and O_DSYNC. Compared with a write and an fdatasync, that saves a
+ * copy into the page cache and the write-back of its pages.
  * @source open(2), "O_DIRECT": buffer, position and length must be aligned, or the write fails with EINVAL
  */
 
@@ -8,14 +8,11 @@ import * as fs from 'node:fs'
 import { closeDescriptor } from './close-descriptor.ts'
 
 const pageBytes = 4096
-/** The largest direct write. Larger ones are faster through the page cache. */
-const bytesMax = 131_072
 /** The statfs(2) types of ext4 and XFS. Other file systems, such as FUSE and NFS, may not honour the flags. */
 const trustedFileSystems = [0xef53, 0x58465342]
 
 export class DirectWriter {
   readonly #fd: number
-  readonly #aligned = alignedBuffer(bytesMax)
   #isAvailable = true
 
   /** Opens the file of `fd` a second time, even if it was renamed. null where direct writes are not available. */
@@ -36,14 +33,12 @@ export class DirectWriter {
   }
 
   accepts(bytes: number, position: number): boolean {
-    return this.#isAvailable && bytes <= bytesMax && bytes % pageBytes === 0 && position % pageBytes === 0
+    return this.#isAvailable && bytes % pageBytes === 0 && position % pageBytes === 0
   }
 
   /** Writes bytes that `accepts` allows. If `isWritten` is false without an error, fall back to an ordinary write. */
   write(bytes: Buffer, position: number, done: (error: Error | null, isWritten: boolean) => void): void {
-    this.#isAvailable = false
-    this.#aligned.set(bytes)
-    fs.write(this.#fd, this.#aligned, 0, bytes.length, position, (error, written) => {
+    fs.write(this.#fd, bytes, 0, bytes.length, position, (error, written) => {
       const isWritten = error === null && written === bytes.length
       this.#isAvailable = isWritten
       done(error?.code === 'EINVAL' ? null : error, isWritten)
@@ -54,9 +49,4 @@ export class DirectWriter {
   close(): void {
     closeDescriptor(this.#fd)
   }
-}
-
-/** Allocates a page-aligned buffer. Node has no API for that, but V8 maps whole pages for a resizable ArrayBuffer. */
-function alignedBuffer(bytes: number): Uint8Array {
-  return new Uint8Array(Reflect.construct(ArrayBuffer, [bytes, { maxByteLength: bytes }]) as ArrayBuffer)
 }

@@ -3,6 +3,7 @@ import type { Disk, File } from './world.ts'
 
 /** Passes every call on. A subclass overrides those that it changes. */
 export class ForwardingDisk implements Disk {
+  readonly isBusy = false
   readonly #disk: Disk
 
   constructor(disk: Disk) {
@@ -11,9 +12,6 @@ export class ForwardingDisk implements Disk {
 
   open(path: string, mode: 'read' | 'write' | 'create'): File {
     return this.#disk.open(path, mode)
-  }
-  get isBusy(): boolean {
-    return this.#disk.isBusy
   }
   mkdir(path: string): void {
     this.#disk.mkdir(path)

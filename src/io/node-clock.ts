@@ -1,6 +1,5 @@
 import { performance } from 'node:perf_hooks'
 import timers from 'node:timers'
-import { cpuTime } from './node-cpu.ts'
 import type { Clock, Timer } from './world.ts'
 
 /**
@@ -21,10 +20,6 @@ export class NodeClock implements Clock {
 
   monotonic(): number {
     return monotonic()
-  }
-
-  cpuWaitMs(): number {
-    return cpuTime().waitedMs
   }
 
   setTimer(delayMs: number, callback: () => void): Timer {

@@ -8,7 +8,6 @@ import { DirectWriter } from './direct-writer.ts'
 import { lockFile } from './node-lock.ts'
 import { SendFile } from './send-file.ts'
 import type { Disk, File, RawSocket } from './world.ts'
-import { WriteBack } from './write-back.ts'
 
 const { O_CREAT, O_RDONLY, O_RDWR } = fs.constants
 const flags = { read: O_RDONLY, write: O_RDWR, create: O_RDWR | O_CREAT }
@@ -42,12 +41,8 @@ export class NodeDisk implements Disk {
    */
   readonly #closeErrors = new Map<string, Error>()
   readonly #deletions: Deletions = { count: 0 }
-  readonly #writeBack = new WriteBack()
   readonly #isWindows = process.platform === 'win32'
-
-  get isBusy(): boolean {
-    return this.#removals > 0 || this.#writeBack.isNear
-  }
+  readonly isBusy = false
 
   open(path: string, mode: 'read' | 'write' | 'create'): File {
     return attempt(`open ${path}`, () => {

@@ -48,7 +48,7 @@ export interface Clock {
   readonly isAdvanced?: boolean
   /** Monotonic time in ms, with a fraction, from an arbitrary zero, for timeouts and latencies. It never goes back. */
   monotonic(): number
-  /** The total time that this thread has waited for a CPU, in ms. A call takes 10 us. If absent, assume 0. */
+  /** @deprecated It has no effect. */
   cpuWaitMs?(): number
   /** Calls back once, after `delayMs`. A pending timer does not keep the process alive. */
   setTimer(delayMs: number, callback: () => void): Timer
@@ -88,7 +88,7 @@ export interface Disk {
   remove(path: string): void
   /** Removes a directory with its contents, if it exists. */
   removeFolder(path: string): Promise<void>
-  /** Whether writes may block now, because the file system is freeing removed files or flushing many dirty pages. */
+  /** @deprecated It has no effect. */
   readonly isBusy: boolean
   /** Makes the entries of a directory durable: created, renamed and removed names. */
   syncFolder(path: string): Promise<void>
@@ -134,7 +134,8 @@ export interface File {
   sync(): Promise<void>
   /**
    * Overwrites a range of a synced file and makes it durable, at a lower cost than `write` and `sync`. Resolves with
-   * false if the caller has to use those instead. A failure is final, as that of `sync`.
+   * false if the caller has to use those instead, as it may unless `bytes` are whole, aligned pages. They must not
+   * change until it has completed. A failure is final, as that of `sync`.
    */
   writeThrough?(bytes: Buffer, position: number): Promise<boolean>
   /** Sets the file's size. It keeps `modifiedMs`, which stays the time of the last write. */

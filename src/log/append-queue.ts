@@ -1,6 +1,5 @@
 /**
- * Appended batches that are not in a file yet, grouped into writes: each write puts consecutive batches into
- * one segment with one system call.
+ * Appended batches that are not in a segment yet, grouped into writes of consecutive batches for one segment.
  *
  * The queue decides at append time which batch begins a new segment. A snapshot of the producer states goes
  * with each new segment, and at the time of the write those states already cover later batches.
@@ -42,35 +41,19 @@ export class AppendQueue {
    */
   #target: { baseOffset: number; bytes: number; firstAppendMs: number; indexBytes: number } | null = null
   #isAfterNonEpochMark = false
-  /** The asynchronous write in progress. `batches` and `end` still include what was truncated since it began. */
-  #inFlight: {
-    readonly write: PendingWrite
-    readonly batches: readonly Buffer[]
-    readonly end: number
-  } | null = null
 
   get isEmpty(): boolean {
     return this.#writes.size === 0
   }
 
-  /** The size of all queued batches, those in flight included. */
   get bytes(): number {
     let bytes = 0
     for (const { batches } of this.#writes) bytes += sizeOf(batches)
     return bytes
   }
 
-  /** The oldest write that has not completed, in flight or not. */
   get first(): PendingWrite | undefined {
     return this.#writes.first
-  }
-
-  /**
-   * The end offset of the write in flight, including batches that were truncated since it began; -1 without
-   * one.
-   */
-  get inFlightEnd(): number {
-    return this.#inFlight?.end ?? -1
   }
 
   /** A mark other than an epoch start was appended: the next batch begins a write of its own. */
@@ -87,7 +70,7 @@ export class AppendQueue {
       this.#target = { baseOffset, bytes: 0, firstAppendMs: nowMs, indexBytes: 0 }
       const newSegment = { producers: [...producers.entries()] }
       this.#writes.push({ baseOffset, newSegment, isAfterNonEpochMark, batches: [bytes], appendedMs: nowMs })
-    } else if (last === undefined || isAfterNonEpochMark || last === this.#inFlight?.write) {
+    } else if (last === undefined || isAfterNonEpochMark) {
       this.#writes.push({
         baseOffset,
         newSegment: null,
@@ -111,42 +94,11 @@ export class AppendQueue {
     return isBlocked && write?.isAfterNonEpochMark ? undefined : write
   }
 
-  /** The oldest write has completed synchronously: removes it and releases its buffers. */
+  /** The oldest write is in its segment: removes it and releases its buffers. */
   dequeue(): void {
     const write = this.#writes.shift()
-    assert(write !== undefined, 'a completed write was in the queue')
+    assert(write !== undefined, 'a write was in the queue')
     releaseAll(write.batches)
-  }
-
-  /**
-   * Marks the oldest write as in flight, so that no further batch joins it, and returns its batches. Their
-   * buffers stay retained until `endWrite`.
-   */
-  beginWrite(): readonly Buffer[] {
-    const write = this.#writes.first
-    assert(write !== undefined && this.#inFlight === null, 'one write is in flight at a time')
-    const batches = [...write.batches]
-    this.#inFlight = { write, batches, end: batch.nextOffset(batches.at(-1) as Buffer, 0) }
-    return batches
-  }
-
-  /** The batches in flight without those that were truncated since the write began. */
-  get inFlightBatches(): readonly Buffer[] {
-    return this.#inFlight?.write.batches ?? []
-  }
-
-  /** The write in flight has completed: removes it and releases its buffers. */
-  endWrite(): void {
-    const inFlight = this.#inFlight
-    assert(inFlight !== null, 'a completed write was in flight')
-    this.#inFlight = null
-    if (this.#writes.first === inFlight.write) this.#writes.shift()
-    releaseAll(inFlight.batches)
-  }
-
-  /** The write in flight has failed: its batches stay in the queue, without those that were truncated since. */
-  abortWrite(): void {
-    this.#inFlight = null
   }
 
   /** The base offset of the queued batch that holds `offset`; null if no queued batch does. */
@@ -164,7 +116,7 @@ export class AppendQueue {
     this.#writes.clear()
   }
 
-  /** All queued batches in order, those in flight included. */
+  /** All queued batches in order. */
   *batches(): Generator<Buffer, void, void> {
     for (const write of this.#writes) yield* write.batches
   }

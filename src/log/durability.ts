@@ -29,9 +29,6 @@ export class Durability implements WalTailListener {
   readonly tail: WalTail | null
   /** Called when a commit round of the write-ahead log has changed `position` or `pendingPosition`. */
   onChanged: () => void = () => {}
-  /** The number of the last sync that has begun, counted from 1; `lastSyncDone` is the last that has succeeded. */
-  syncsBegun = 0
-  lastSyncDone = 0
   readonly #disk: Disk
   readonly #directory: string
   readonly #journal: Journal
@@ -39,7 +36,6 @@ export class Durability implements WalTailListener {
   readonly #snapshots: ProducerSnapshots
   readonly #barrier: Barrier
   #position: number
-  /** The exclusive position up to which the log's own files are durable. */
   #filePosition: number
   /** Segments written since the last sync. An index is synced only when it is sealed, truncated or at a recovery point. */
   readonly #dirtySegments = new Map<Segment, { withIndex: boolean }>()
@@ -79,9 +75,9 @@ export class Durability implements WalTailListener {
     return Math.max(this.#position, this.tail?.pendingAbove(this.#filePosition) ?? 0)
   }
 
-  /** Whether everything that is durable is so in the log's own files, without the write-ahead log. */
-  get isInFiles(): boolean {
-    return this.#filePosition === this.#position
+  /** The exclusive position up to which the log is durable in its own files, without the write-ahead log. */
+  get filePosition(): number {
+    return this.#filePosition
   }
 
   tailChanged(): void {
@@ -132,7 +128,6 @@ export class Durability implements WalTailListener {
   /** Syncs all files, which hold the log up to `written`. Returns the durable end position. @throws Faulted */
   async sync(written: DurableEnd): Promise<number> {
     const syncedEnd = { ...written }
-    const number = ++this.syncsBegun
     this.#syncedEnds.add(syncedEnd)
     try {
       await this.#syncFiles()
@@ -147,7 +142,6 @@ export class Durability implements WalTailListener {
       }
       this.#filePosition = Math.max(this.#filePosition, syncedEnd.position)
       this.#advance()
-      this.lastSyncDone = number
     } finally {
       this.#syncedEnds.delete(syncedEnd)
     }

@@ -7,25 +7,25 @@
  *    records the truncation. Otherwise a power loss could bring back the batches after the mark without it,
  *    one position lower. After a removed epoch start, such batches are recognized by their epoch.
  *
- * Nothing else is written until all of this is done, and a write in flight completes first.
+ * Nothing else is written until all of this is done, and the batches that stay are flushed first.
  */
 import type { Durability } from './durability.ts'
 import type { DiskQueue } from './files/disk-queue.ts'
-import type { SegmentWriter } from './segment-writer.ts'
+import type { WriteBehind } from './write-behind.ts'
 
 const nothing = (): void => {}
 
 export class FileTruncations {
   readonly #diskQueue: DiskQueue
   readonly #durability: Durability
-  readonly #writer: SegmentWriter
+  readonly #writeBehind: WriteBehind
   readonly #pending: (() => void)[] = []
   #removesNonEpochMark = false
 
-  constructor(diskQueue: DiskQueue, durability: Durability, writer: SegmentWriter) {
+  constructor(diskQueue: DiskQueue, durability: Durability, writeBehind: WriteBehind) {
     this.#diskQueue = diskQueue
     this.#durability = durability
-    this.#writer = writer
+    this.#writeBehind = writeBehind
   }
 
   get isEmpty(): boolean {
@@ -41,7 +41,7 @@ export class FileTruncations {
   /** Carries out all pending truncations. Call it from an action in the disk queue. @throws Faulted */
   async apply(): Promise<void> {
     while (!this.isEmpty) {
-      await this.#writer.writeCompleted()
+      await this.#writeBehind.flushed()
       const count = this.#pending.length
       await this.#diskQueue.guard(() => this.#durability.lowerBarrier())
       if (this.#pending.length !== count) continue // another truncation came and needs a lower barrier

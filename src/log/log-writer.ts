@@ -5,8 +5,7 @@
  * - A truncation of durable batches touches no file before the barrier has been lowered, durably
  *   (file-truncations.ts). Nothing is written meanwhile.
  * - A batch after a mark other than an epoch start waits until that mark is durable (Journal#blocksBatches).
- * - While a write is in flight (segment-writer.ts), later batches wait for it. So does a truncation, which
- *   then removes from the file what was written in vain.
+ * - A small write waits for space in the ring, and a new segment for the flush of the last one (SegmentWriter#wait).
  * - After a write that found no disk space (`shortage`), only a sync writes.
  */
 import { assert } from '../base/assert.ts'
@@ -26,6 +25,7 @@ import { hasPassedSegmentMs } from './segment/roll.ts'
 import type { Segments } from './segment/segments.ts'
 import { SegmentWriter } from './segment-writer.ts'
 import { Shortage } from './shortage.ts'
+import type { DurableEnd } from './state/barrier.ts'
 import { CleanMarker } from './state/clean-marker.ts'
 import type { Journal } from './state/journal.ts'
 import type { Marks } from './state/marks.ts'
@@ -33,7 +33,7 @@ import { rebuildProducers } from './state/producer-replay.ts'
 import type { Producers } from './state/producers.ts'
 import { RecoveryPoints, type SyncKind } from './state/recovery-points.ts'
 import { forgetFailedSync, logFaulted } from './state/sync-failed.ts'
-import type { WriteOffload } from './write-offload.ts'
+import { WriteBehind } from './write-behind.ts'
 
 const notPlainBits = batch.attributeBits.delayed | batch.attributeBits.transactional
 
@@ -47,11 +47,12 @@ export class LogWriter {
   protected readonly durability: Durability
   protected readonly writer: SegmentWriter
   protected readonly queue: AppendQueue
+  protected readonly writeBehind: WriteBehind
   #end: number
   #plainFrom: number
   #endPosition: number
-  #writtenEnd: number
-  #writtenPosition: number
+  #readableEnd: number
+  #readablePosition: number
   readonly #cleanMarker: CleanMarker
   readonly #recoveryPoints: RecoveryPoints
   #truncations = 0
@@ -64,7 +65,7 @@ export class LogWriter {
   onWritten: () => void = () => {}
   appendTime = (): number => this.#context.clock.now()
 
-  constructor(context: LogContext, recovered: Recovered, writeOffload: WriteOffload) {
+  constructor(context: LogContext, recovered: Recovered) {
     this.#context = context
     this.#diskQueue = new DiskQueue(context.clock, (fault) => {
       this.queue.clear()
@@ -78,11 +79,11 @@ export class LogWriter {
     const active = this.segments.last ?? null
     this.#end = active?.endOffset ?? this.marks.base.offset
     this.#endPosition = this.marks.positionOf(this.#end)
-    this.#writtenEnd = this.#end
+    this.#readableEnd = this.#end
     this.#plainFrom = this.#end
-    this.#writtenPosition = this.#endPosition
+    this.#readablePosition = this.#endPosition
     // Name each dependency: spreading objects would take a tenth of the time that a log needs to open.
-    const { disk, clock, directory, settings, space, wal } = context
+    const { disk, directory, wal } = context
     const { journal, segments, producers, snapshots, barrier, isClean } = recovered
     const diskQueue = this.#diskQueue
     const durability = new Durability(
@@ -92,20 +93,15 @@ export class LogWriter {
     for (const segment of recovered.scanned)
       durability.markSegmentDirty(segment, segment !== active || recovered.isIndexResumed)
     const cleanMarker = new CleanMarker(context, durability, isClean)
-    const writer = new SegmentWriter({
-      clock,
-      directory,
-      settings,
-      space,
-      recovered,
-      durability,
-      diskQueue,
-      writeOffload,
-      onWriteCompleted: (shortage) => this.#onWriteCompleted(shortage),
-    })
-    const fileTruncations = new FileTruncations(diskQueue, durability, writer)
+    const shortage = this.#shortage
+    const onFlushed = (): void => this.#onFlushed()
+    const writeBehind = new WriteBehind({ context, durability, diskQueue, shortage, onFlushed })
+    const onWaitEnded = (): void => this.#onWaitEnded()
+    const writer = new SegmentWriter({ context, recovered, durability, writeBehind, shortage, onWaitEnded })
+    const fileTruncations = new FileTruncations(diskQueue, durability, writeBehind)
     this.durability = durability
     this.writer = writer
+    this.writeBehind = writeBehind
     this.queue = writer.queue
     this.#cleanMarker = cleanMarker
     this.#fileTruncations = fileTruncations
@@ -155,12 +151,22 @@ export class LogWriter {
     return this.#endPosition
   }
 
-  /** The exclusive offset up to which the files hold the log, so that it can be read. */
-  get writtenEnd(): number {
-    return this.#writtenEnd
+  /** The exclusive offset up to which the segments hold the log, in their files or in memory. */
+  get readableEnd(): number {
+    return this.#readableEnd
+  }
+  get readablePosition(): number {
+    return this.#readablePosition
+  }
+
+  /** Where the batches in the files of the segments end. */
+  get flushedEnd(): DurableEnd {
+    const offset = this.writeBehind.baseOffset
+    if (offset === null) return { offset: this.#readableEnd, position: this.#readablePosition }
+    return { offset, position: this.marks.positionOf(offset) }
   }
   get writtenPosition(): number {
-    return this.#writtenPosition
+    return Math.max(this.flushedEnd.position, this.durablePosition)
   }
   get durablePosition(): number {
     return this.durability.position
@@ -210,9 +216,13 @@ export class LogWriter {
     this.#diskQueue.throwIfFaulted()
     if (this.shortage !== null || !this.#fileTruncations.isEmpty) this.#hasBlocked = true
     else this.#maybeWritePending()
-    // Write the blocked batches in the background, unless a write is in flight: its completion does that.
-    if (this.#hasBlocked && this.shortage === null && !this.writer.hasWriteInFlight)
+    // Write the blocked batches in the background. After a wait of the writer, `#onWaitEnded` does that.
+    if (this.#hasBlocked && this.shortage === null && this.writer.wait === null)
       this.#diskQueue.enqueueInBackground(() => this.#writeBlocked())
+  }
+
+  flush(): void {
+    if (this.shortage === null && this.#fileTruncations.isEmpty) this.writeBehind.flush()
   }
 
   /** Calls `#writePending`. A full disk sets `shortage` instead of throwing. @throws Faulted */
@@ -224,56 +234,50 @@ export class LogWriter {
   /** Writes the journal and the queued batches, up to the first that is blocked. */
   #writePending(): void {
     this.#hasBlocked = false
-    if (this.#writtenPosition === this.#endPosition && !this.#journal.hasPending) return
+    if (this.#readablePosition === this.#endPosition && !this.#journal.hasPending) return
     this.#cleanMarker.remove()
     this.#journal.write()
     try {
-      if (!this.writer.hasWriteInFlight) this.writer.write(this.#journal.blocksBatches)
+      this.writer.write(this.#journal.blocksBatches)
     } finally {
       const next = this.queue.first
       this.#hasBlocked = next !== undefined
-      this.#writtenEnd = next?.baseOffset ?? this.#end
-      this.#writtenPosition = next === undefined ? this.#endPosition : this.marks.positionOf(next.baseOffset)
+      this.#readableEnd = next?.baseOffset ?? this.#end
+      this.#readablePosition = next === undefined ? this.#endPosition : this.marks.positionOf(next.baseOffset)
     }
   }
 
   /**
-   * Completes what blocks the queued batches (a truncation, a write in flight, a sync of the journal), and writes those
+   * Completes what blocks the queued batches (a truncation, a wait of the writer, a sync of the journal), and writes those
    * appended so far. Ends early when there is no disk space.
    */
   async #writeBlocked(): Promise<void> {
     this.#diskQueue.throwIfFaulted()
+    const { readablePosition, endPosition: until, shortage } = this
     this.#shortage.cause = null
-    const { writtenPosition, endPosition: until } = this
+    // Take no more batches into memory unless those that are there can be written.
+    if (shortage !== null) await this.writeBehind.flushed()
     while (this.#hasBlocked && this.shortage === null) {
       await this.#fileTruncations.apply()
-      if (this.writer.hasWriteInFlight) await this.writer.writeCompleted()
+      if (this.writer.wait !== null) await this.writer.wait
       else if (this.#journal.blocksBatches) await this.#diskQueue.guard(() => this.#journal.sync())
       this.#diskQueue.throwIfFaulted()
       if (!this.#fileTruncations.isEmpty || this.shortage !== null) continue
       this.#maybeWritePending()
-      if (this.#writtenPosition >= until && this.writer.hasWriteInFlight) break
+      if (this.#readablePosition >= until && this.writer.wait !== null) break
     }
-    if (this.#writtenPosition !== writtenPosition) this.onWritten()
+    if (this.#readablePosition !== readablePosition) this.onWritten()
   }
 
-  /**
-   * Advances the written end after a write in flight, and starts the next write. `writtenPosition` excludes marks that
-   * were appended meanwhile, because they are not written yet.
-   */
-  #onWriteCompleted(shortage: OutOfResources | null): void {
-    if (shortage !== null) this.#shortage.begin(shortage)
+  /** Stays quiet about batches that the write-ahead log has already made durable, because nobody waits for them. */
+  #onFlushed(): void {
+    const hasFailed = this.fault !== null || this.shortage !== null
+    if (hasFailed || this.writtenPosition > this.durablePosition) this.onWritten()
+  }
+
+  #onWaitEnded(): void {
     try {
-      if (this.fault === null) {
-        this.#writtenEnd = this.queue.first?.baseOffset ?? this.#end
-        const { last } = this.segments
-        if (last !== undefined && last.bytes > 0)
-          this.#writtenPosition = Math.max(
-            this.#writtenPosition,
-            this.marks.positionOf(last.endOffset - 1) + 1,
-          )
-        this.write()
-      }
+      this.write()
     } catch (error) {
       if (!(error instanceof Faulted)) throw error // `fault` and the log.faulted event report it
     }
@@ -287,6 +291,9 @@ export class LogWriter {
     const isOld = hasPassedSegmentMs(active.firstAppendMs, this.appendTime(), this.#context.settings())
     if (!isOld && active.baseOffset >= offset) return false
     try {
+      // Flush on the event loop, so that a log with occasional writes is not found busy each time.
+      if (this.shortage === null) this.writeBehind.flush(Infinity)
+      if (!this.writeBehind.isIdle) return false
       this.#diskQueue.guardSync(() => {
         this.#cleanMarker.remove()
         this.writer.roll(this.#end)
@@ -307,13 +314,20 @@ export class LogWriter {
     await this.#shortage.guard(async () => {
       await this.#fileTruncations.apply()
       if (this.#recoveryPoints.isDue(this.writer.active, kind)) await this.#writeRecoveryPoint()
-      else await this.#writeBlocked()
-      const written = { position: this.#writtenPosition, offset: this.#writtenEnd }
-      await this.#diskQueue.guard(() => this.durability.sync(written))
+      else await this.#writeToFiles()
+      await this.#diskQueue.guard(() => this.durability.sync(this.flushedEnd))
       if (this.#obsolete.isDue) await this.#deleteObsolete()
     })
     this.#shortage.endSync()
     return this.durablePosition
+  }
+
+  /** Brings the batches that were appended so far into the files, unless there is no disk space for them. */
+  async #writeToFiles(): Promise<void> {
+    await this.#writeBlocked()
+    await this.writeBehind.flushed()
+    await this.#fileTruncations.apply()
+    this.#diskQueue.throwIfFaulted()
   }
 
   /** Writes all batches that were appended so far, and a recovery point after them. */
@@ -321,7 +335,7 @@ export class LogWriter {
     const snapshot = this.#recoveryPoints.capture(this.#end)
     const truncations = this.#truncations
     this.#hasBlocked = true
-    await this.#writeBlocked()
+    await this.#writeToFiles()
     if (truncations !== this.#truncations || this.shortage !== null) return
     this.#diskQueue.guardSync(() => this.#recoveryPoints.write(this.writer.active, snapshot))
   }
@@ -356,20 +370,20 @@ export class LogWriter {
     this.queue.truncate(offset)
     this.#end = offset
     this.#endPosition = position
-    this.#writtenPosition = Math.min(this.#writtenPosition, position)
+    this.#readablePosition = Math.min(this.#readablePosition, position)
     this.durability.truncate({ position, offset })
     this.#diskQueue.guardSync(() => {
       let truncateFiles: (() => void) | null = null
-      if (offset < this.#writtenEnd || offset < this.queue.inFlightEnd) {
+      if (offset < this.#readableEnd) {
         this.#cleanMarker.remove()
         this.#recoveryPoints.invalidate()
         truncateFiles = this.writer.truncate(offset)
-        this.#writtenEnd = Math.min(this.#writtenEnd, offset)
+        this.#readableEnd = Math.min(this.#readableEnd, offset)
       }
       if (!this.producers.rollBack(offset)) {
         rebuildProducers({ ...this.#recovered, marks, queued: this.queue.batches() }, offset)
       }
-      const mustWait = truncateFiles !== null && (this.writer.hasWriteInFlight || removesNonEpochMark)
+      const mustWait = truncateFiles !== null && (!this.writeBehind.isIdle || removesNonEpochMark)
       if (mustWait || this.durability.isBelowBarrier(position) || !this.#fileTruncations.isEmpty) {
         this.#fileTruncations.add(truncateFiles ?? (() => {}), removesNonEpochMark && truncateFiles !== null)
         this.#diskQueue.enqueueInBackground(() => this.#fileTruncations.apply())
@@ -391,6 +405,7 @@ export class LogWriter {
 
   async #deleteObsolete(): Promise<void> {
     this.#diskQueue.throwIfFaulted()
+    await this.writeBehind.flushed()
     while (!this.#fileTruncations.isEmpty) await this.#fileTruncations.apply()
     if (this.shortage === null) this.#maybeWritePending()
     this.#diskQueue.guardSync(() => this.#cleanMarker.remove())
@@ -406,17 +421,16 @@ export class LogWriter {
     assert(start.position > this.marks.base.position, 'a log is reset to a later position')
     await this.#diskQueue.enqueue(async () => {
       await this.#diskQueue.complete(() => this.#fileTruncations.apply())
-      await this.#writeBlocked()
+      await this.#writeToFiles()
       if (this.shortage !== null) this.queue.clear()
-      assert(!this.writer.hasWriteInFlight, 'no write is in flight to a log that is reset')
       this.#diskQueue.guardSync(() => this.#cleanMarker.remove())
       const parts = { ...this.#recovered, durability: this.durability, diskQueue: this.#diskQueue }
       await resetFiles(parts, start, () => {
         this.#truncations++
         this.writer.reset()
-        this.#end = this.#writtenEnd = start.offset
+        this.#end = this.#readableEnd = start.offset
         this.#plainFrom = start.offset
-        this.#endPosition = this.#writtenPosition = start.position
+        this.#endPosition = this.#readablePosition = start.position
       })
     })
   }
@@ -435,11 +449,12 @@ export class LogWriter {
     await this.#closeFiles()
   }
 
-  /** Closes the files after a write in flight has completed. Queued batches are dropped. */
+  /** Closes the files after a flush in progress has ended. Batches that are only in memory are dropped. */
   async #closeFiles(): Promise<void> {
     this.queue.clear()
     await this.#diskQueue.enqueue(async () => {
-      await this.writer.writeCompleted()
+      this.writeBehind.discard()
+      await Promise.all([this.writer.wait, this.writeBehind.flushed()])
       const { barrier, snapshots } = this.#recovered
       for (const part of [this.#journal, this.segments, barrier, snapshots]) part.close()
     })
@@ -455,7 +470,7 @@ export class LogWriter {
       this.truncations === truncations &&
       this.start === start
     this.#hasBlocked = true
-    await this.#writeBlocked()
+    await this.#writeToFiles()
     if (this.shortage !== null || !this.needsRecovery) return
     // Seal the active segment without syncing its index: the next opening checks that index.
     if (isAtRest()) this.#diskQueue.guardSync(() => this.writer.active?.seal())

@@ -14,15 +14,15 @@
  *
  * and offsets stay dense whatever the quorum does. Batches are in the segments, marks in the journal.
  *
- * Writing. `append` and `appendMark` take effect in memory at once, and fix the order. `write` writes
- * everything that was appended, with one vectored write for each segment. `sync` makes it durable. Large
- * writes, and all writes while the disk is slow, run in the thread pool and complete some turns of the event
- * loop later (write-offload.ts).
+ * Writing. An entry passes four stages:
  *
- * Reading. Batches are returned as they were received, without a copy where they are still in memory
- * (read/log-reader.ts). Only what is written can be read. The high watermark, below which consumers read, is
- * never above that.
- * It may be above what is durable here, when other replicas make a majority.
+ *     appended   `append` and `appendMark` take effect in memory at once, and fix the order
+ *     readable   `write` has added it to its segment, where it may still be in memory (write-behind.ts)
+ *     written    it is in a file, so it survives the process: in its segment, or durably in the write-ahead log
+ *     durable    `sync` or a commit round of the write-ahead log (wal/) has ended
+ *
+ * Reading. Batches are returned as they were received (read/log-reader.ts). The high watermark, below which consumers
+ * read, is never above what is readable. It may be above what is written here, when other replicas make a majority.
  *
  * Faults. After a write or a sync has failed with Faulted, `fault` is set and every later change throws it.
  * Nothing is retried, because the kernel may have dropped the pages. What was durable can still be read.
@@ -86,22 +86,23 @@ export interface Log {
    * the end of the log.
    */
   readonly plainFrom: number
-  /** Exclusive positions up to which the log is in its files, and durable. */
+  /** The exclusive positions up to which entries have reached each stage. */
+  readonly readablePosition: number
   readonly writtenPosition: number
   readonly durablePosition: number
   /** Whether something is appended that becomes durable only by a `sync`, and not through the write-ahead log. */
   readonly needsSync: boolean
   /** Size of all segments. */
   readonly sizeBytes: number
-  /** Size of the batches that are not in a file yet. */
+  /** Size of the batches that are not in the file of their segment yet. */
   readonly unwrittenBytes: number
   readonly lastEpoch: number
   readonly fault: Faulted | null
   /** The lack of disk space or descriptors that cut the last write or sync short, or null. The next `sync` retries. */
   readonly shortage: OutOfResources | null
   /**
-   * Called when `writtenPosition`, `durablePosition`, `needsSync` or `fault` has changed in the background, and not by
-   * a call.
+   * Called when one of the positions, `needsSync`, `shortage` or `fault` has changed in the background, and not by a
+   * call.
    */
   onWritten: () => void
   /** The time that an append gets, in ms since 1970. It is this broker's wall clock until the owner replaces it. */
@@ -124,11 +125,13 @@ export interface Log {
   /** Appends a mark and returns its position. An epoch start begins `epoch`, which must be above `lastEpoch`. */
   appendMark(mark: Mark, epoch: number): number
   /**
-   * Writes what was appended. `writtenPosition` tells how far that has come, because some writes complete in
-   * the background: large ones, all that follow the truncation of durable records, and batches after a mark
-   * other than an epoch start, which must be durable first. @throws Faulted
+   * Makes what was appended readable, and starts it on its way to a file. Some entries follow in the background:
+   * all after the truncation of durable records, batches after a mark other than an epoch start, which must be durable
+   * first, and batches that wait for the ring. @throws Faulted
    */
   write(): void
+  /** Begins to write what is readable to its segment, for a caller that will not wait for a commit round. @throws Faulted */
+  flush(): void
   /**
    * Makes durable what was appended before the last `write`. Returns the durable end position, which is below the
    * end of the log while there is a `shortage`. If the log is truncated during the call, the result may count removed
@@ -427,6 +430,8 @@ export interface LogSettings {
   readonly preallocatedBytesMin: number
   /** Whether every write must become durable at once. Small ones are then copied to the write-ahead log. */
   readonly syncsEveryWrite?: boolean
+  /** Smaller writes to a segment run on the event loop. Without it all do. */
+  readonly threadPoolWriteBytesMin?: number
   /** A sync leaves a recovery point after this many bytes (recovery-points.ts). Without it there are none. */
   readonly recoveryPointBytes?: number
   readonly indexIntervalBytes: number

@@ -15,7 +15,6 @@ import { logNameOf } from './files/names.ts'
 import type * as face from './log.ts'
 import type { LogContext } from './log-context.ts'
 import { LogWriter } from './log-writer.ts'
-import { HotMemory } from './read/hot-tail.ts'
 import { LogReader } from './read/log-reader.ts'
 import { PageCache } from './read/page-cache.ts'
 import { type Recovered, recover } from './recovery/recovery.ts'
@@ -29,12 +28,9 @@ import { encodeSnapshot } from './state/producer-snapshots.ts'
 import { continuationOf } from './wal/replay.ts'
 import type { CheckpointedLog, WalFiles } from './wal/wal-files.ts'
 import type { WriteAheadLog } from './wal/write-ahead-log.ts'
-import { WriteOffload } from './write-offload.ts'
 
 /** Shared by all logs of the broker. */
 export interface LogMemory {
-  /** Holds the batches that were appended last. */
-  readonly hot: HotMemory
   /** Estimates what the system's page cache holds. */
   readonly pageCache: PageCache
   readonly producers?: ProducerMemory
@@ -51,10 +47,8 @@ export interface OpenLogOptions {
   /** The pool of file descriptors, shared by all logs of the broker. */
   readonly files: FilePool
   readonly onEvent?: (event: LogEvent) => void
-  /** The broker's shared caches. Without them no batches are kept in memory. */
+  /** What the logs of the broker share. */
   readonly memory?: LogMemory
-  /** Decides which writes run in the thread pool. All logs of the broker share it. */
-  readonly writeOffload?: WriteOffload
   readonly space?: SharedSpace
   /** The write-ahead log files to replay. Required for a log of a data directory. */
   readonly walFiles?: WalFiles
@@ -116,9 +110,9 @@ class SegmentedLog extends LogWriter implements face.Log, CheckpointedLog {
     context: LogContext,
     recovered: Recovered,
     current: { settings: face.LogSettings },
-    { world, memory, writeOffload }: OpenLogOptions,
+    { world, memory }: OpenLogOptions,
   ) {
-    super(context, recovered, writeOffload ?? new WriteOffload({ ...world, bytesMin: Infinity }))
+    super(context, recovered)
     const { disk, clock, files, directory, settings, onEvent, space } = context
     const { producers, snapshots, segments } = recovered
     this.directory = directory
@@ -131,7 +125,6 @@ class SegmentedLog extends LogWriter implements face.Log, CheckpointedLog {
       clock,
       files,
       settings,
-      hot: memory?.hot ?? new HotMemory({ bytesMax: 0, batchBytesMin: 0 }),
       pageCache,
       buffers: world.buffers ?? unpooledBuffers,
     })
@@ -156,6 +149,7 @@ class SegmentedLog extends LogWriter implements face.Log, CheckpointedLog {
     if (walFiles.isHeldBy(name) && segments.last !== undefined) {
       const lastCrc = segments.last.lastBatchCrc()
       const logEnd = { offset: end, position: this.endPosition, epoch: this.lastEpoch, lastCrc }
+      this.writer.isReplaying = true
       for (const chunk of continuationOf(logEnd, await walFiles.recordsOf(name))) {
         for (const { bytes, appendedMs } of chunk) this.append(bytes, appendedMs)
         // Sync each chunk, so that the next one is read only when this one has left the memory.
@@ -163,6 +157,7 @@ class SegmentedLog extends LogWriter implements face.Log, CheckpointedLog {
         await this.sync('background')
         if (this.shortage !== null) throw this.shortage
       }
+      this.writer.isReplaying = false
     }
     if (this.end > end) {
       const message = `${directory}: restored offsets ${end} to ${this.end - 1} from the write-ahead log`
@@ -182,9 +177,9 @@ class SegmentedLog extends LogWriter implements face.Log, CheckpointedLog {
 
   async checkpoint(): Promise<boolean> {
     try {
-      const begun = this.durability.syncsBegun
+      const { readablePosition } = this
       await this.sync()
-      return this.durability.lastSyncDone > begun
+      return this.durability.filePosition >= readablePosition
     } catch (error) {
       if (error instanceof Faulted) return false // `fault` and the log.faulted event report it
       throw error
@@ -205,9 +200,9 @@ class SegmentedLog extends LogWriter implements face.Log, CheckpointedLog {
 
   get needsSync(): boolean {
     const { pendingPosition, tail } = this.durability
-    // Leave out a write in flight: it may still be copied to the write-ahead log when it completes.
-    const isUndecided = tail?.isInUse === true && this.writer.hasWriteInFlight
-    return pendingPosition < (isUndecided ? this.writtenPosition : this.endPosition)
+    // Leave out batches that wait for the ring, because the write-ahead log may still take them.
+    const isUndecided = tail?.isInUse === true && this.writer.wait !== null
+    return pendingPosition < (isUndecided ? this.readablePosition : this.endPosition)
   }
 
   get base(): face.Base {
@@ -235,7 +230,7 @@ class SegmentedLog extends LogWriter implements face.Log, CheckpointedLog {
   }
 
   get unwrittenBytes(): number {
-    return this.queue.bytes
+    return this.queue.bytes + this.writeBehind.bytes
   }
 
   get segmentSummaries(): readonly face.SegmentSummary[] {
@@ -249,12 +244,11 @@ class SegmentedLog extends LogWriter implements face.Log, CheckpointedLog {
 
   override append(batch: Buffer, appendedMs?: number): void {
     super.append(batch, appendedMs)
-    this.#reader.appended(batch)
+    this.#reader.appended(batch.length)
   }
 
   override truncate(position: number): void {
     super.truncate(position)
-    this.#reader.truncated()
     this.#aborted.truncated()
   }
 
@@ -263,7 +257,6 @@ class SegmentedLog extends LogWriter implements face.Log, CheckpointedLog {
     // The image is written first: after a crash an image without its log can be used, and a log without its
     // image cannot.
     if (image !== undefined) await this.complete(() => this.images.write(offset, epoch, image))
-    this.#reader.clear()
     await super.reset(start)
   }
 
@@ -382,11 +375,6 @@ class SegmentedLog extends LogWriter implements face.Log, CheckpointedLog {
     return this.#closing
   }
 
-  /** Drops the batches that compaction has replaced from the hot tail. Called by LogCompaction. */
-  compacted(offset: number): void {
-    this.#reader.compacted(offset)
-  }
-
   /** Ends compaction and waits for an image that is being written: nothing changes the directory afterwards. */
   async #closeWith(closeFiles: () => Promise<void>): Promise<void> {
     const name = logNameOf(this.directory)
@@ -394,7 +382,7 @@ class SegmentedLog extends LogWriter implements face.Log, CheckpointedLog {
     this.#producerMemory?.release(this.directory)
     await Promise.all([this.images.idle(), this.#compaction.stop()])
     await closeFiles().finally(() => this.durability.tail?.abandon())
-    if (this.fault === null && this.durability.isInFiles) this.#walFiles?.release(name)
-    this.#reader.clear()
+    if (this.fault === null && this.durability.filePosition === this.durablePosition)
+      this.#walFiles?.release(name)
   }
 }

@@ -29,7 +29,7 @@ export class Acknowledgements {
 
   /** Everything below this offset has reached `level`. */
   endOf(level: AckLevel): number {
-    // The log may hold batches that are not in a file yet, because they wait for a mark or a truncation.
+    // The log may hold batches that are not in a file yet.
     if (level === 'written') return this.#log.offsetAt(this.#log.writtenPosition)
     const highWatermark = this.#highWatermark.offset
     const { minInsyncReplicas } = this

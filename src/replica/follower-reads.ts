@@ -77,7 +77,7 @@ export class FollowerReads {
     const { log, name } = this.#member
     const { from, to } = request
     const broker = brokerOf(to)
-    const isBeingWritten = from >= log.writtenPosition && from < log.endPosition
+    const isBeingWritten = from >= log.readablePosition && from < log.endPosition
     const throttle = isBeingWritten ? null : this.#throttleOf(to)
     const delayMs = throttle?.delayMs(name, broker) ?? 0
     if (isBeingWritten || delayMs > 0) {
@@ -91,7 +91,7 @@ export class FollowerReads {
     const isShared = previous?.request.from === from && previous.bytesMax === bytesMax
     const result = isShared
       ? previous.result
-      : readLogEntries(log, { from, boundPosition: log.writtenPosition, bytesMax }, () =>
+      : readLogEntries(log, { from, boundPosition: log.readablePosition, bytesMax }, () =>
           this.#isCurrent(request),
         )
     return { request, throttle, bytesMax, result, isShared }

@@ -59,6 +59,10 @@ export interface HostedMember {
   step(event: HostEvent): void
   /** Writes a leader's new batches. The member marks itself as dirty if more is to be done before their sync. */
   writeProposals(): void
+  /** Whether a caller waits until its batch is written (`acks=1`). */
+  readonly awaitsWrite: boolean
+  /** See `Log.flush`. */
+  flushLog(): void
   /** Writes, syncs and sends what the consensus core asks for, and notifies the callers that wait for the result. */
   processReady(): void
   /** Called when the delay of `scheduleFlush` has passed: `flush.ms`, or the pause after a full disk. */

@@ -434,11 +434,11 @@ export class QuorumMember implements Replica, HostedMember {
   #maybeKeepTail(from: number, message: AppendRequest<LogEntries>): boolean {
     const position = this.#raft.doubtfulTail(message)
     const { log, keepTail } = this.#options
-    // What is not written yet has not been acknowledged by this member.
-    if (position < 0 || position >= log.writtenPosition || keepTail === undefined) return false
+    // What is not readable yet has not been acknowledged by this member.
+    if (position < 0 || position >= log.readablePosition || keepTail === undefined) return false
     const [offset, endOffset] = [
       Math.max(log.offsetAt(position), log.start),
-      log.offsetAt(log.writtenPosition),
+      log.offsetAt(log.readablePosition),
     ]
     if (offset >= endOffset) return false
     this.#state = { kind: 'keepingTail' }
@@ -514,7 +514,7 @@ export class QuorumMember implements Replica, HostedMember {
     if (this.role !== 'leader') return
     const { log } = this
     try {
-      if (log.writtenPosition < log.endPosition) log.write()
+      if (log.readablePosition < log.endPosition) log.write()
     } catch (error) {
       this.#fail(error)
       return
@@ -525,6 +525,18 @@ export class QuorumMember implements Replica, HostedMember {
       this.#uncommitted.endTurn(log.end)
       this.#sync.maybeRequest()
     } else this.#host.markDirty(this)
+  }
+
+  get awaitsWrite(): boolean {
+    return this.#acknowledgements.awaitsWrite
+  }
+
+  flushLog(): void {
+    try {
+      this.log.flush()
+    } catch (error) {
+      this.#fail(error)
+    }
   }
 
   processReady(): void {
@@ -542,7 +554,7 @@ export class QuorumMember implements Replica, HostedMember {
   /** Does everything that the core has asked for since the last call. @throws Faulted */
   #drainReady(): void {
     // A leader's batches are in the log already. Write them first, so that the same `Ready` can send and commit them.
-    if (this.#raft.role === 'leader' && this.log.writtenPosition < this.log.endPosition) {
+    if (this.#raft.role === 'leader' && this.log.readablePosition < this.log.endPosition) {
       this.log.write()
       this.#maybeCountWritten()
     }
@@ -567,7 +579,7 @@ export class QuorumMember implements Replica, HostedMember {
     if (!this.#raft.isInstalling) {
       assert(log.endPosition === this.#raft.endPosition, 'core and log end at the same position')
       assert(this.#raft.durablePosition <= log.writtenPosition, 'only written entries count for a majority')
-      if (log.writtenPosition < log.endPosition) log.write()
+      if (log.readablePosition < log.endPosition) log.write()
       this.#sync.maybeRequest()
     }
     if (ready.ballot !== null) this.#ballots.store(ready.ballot)

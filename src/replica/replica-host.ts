@@ -114,6 +114,12 @@ export interface OpenOptions {
 /** Ballots are only written at elections, so a few file descriptors are enough for all quorums. */
 const ballotFilesOpenMax = 8
 
+/**
+ * `acks=1` waits for whichever file has a batch first. Writing a few segments is faster than a commit round of the
+ * write-ahead log, however slow the disk's syncs are. For more, that one round is cheaper.
+ */
+const flushesPerTurnMax = 8
+
 export class ReplicaHost implements MemberHost {
   readonly syncs: SyncQueue
   readonly throttle: FollowerThrottle | null
@@ -384,6 +390,8 @@ export class ReplicaHost implements MemberHost {
         // The member may have marked itself as dirty.
         if (member.due === 'writeProposals') member.due = 'nothing'
       }
+      const awaitingWrite = dirty.filter((member) => member.awaitsWrite)
+      if (awaitingWrite.length <= flushesPerTurnMax) for (const member of awaitingWrite) member.flushLog()
       for (const member of dirty) {
         if (member.due !== 'processReady') continue
         member.due = 'nothing'

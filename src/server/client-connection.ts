@@ -306,15 +306,14 @@ export class ClientConnection implements Caller, ProducerConnection, WaitingRead
   }
 
   /**
-   * Sends a single response at once. When there are several requests, their responses are sent in one write at
-   * the end of the turn, because a write costs more than a small response.
+   * Sends the response after the current callback. Those that the callback has completed with it, as a commit round
+   * does, share the write, which costs more than a small response.
    */
   #complete(request: PendingRequest, response: EncodedResponse): void {
     if (!this.#pipeline.complete(request, response) || this.#isSending) return
     this.#isSending = true
     // Use a promise instead of queueMicrotask, which jest's fake timers replace.
-    if (this.#pipeline.size === 1) void Promise.resolve().then(() => this.#sendCompleted())
-    else this.#listener.clock.soon(() => this.#sendCompleted())
+    void Promise.resolve().then(() => this.#sendCompleted())
   }
 
   #sendCompleted(): void {

@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto'
 import * as fs from 'node:fs'
 import { join } from 'node:path'
 import t, { type Test } from 'tap'
+import { alignedBuffer } from '../../src/base/buffer-pool.ts'
 import { NodeDisk } from '../../src/io/node-disk.ts'
 import { imitating } from './imitating.ts'
 
@@ -23,9 +24,8 @@ t.test('direct and buffered writes of a renamed file are read back alike', { ski
   const { path, file, content, writeThrough } = await syncedFile(t)
   fs.renameSync(path, `${path}.renamed`)
   let position = 0
-  for (const [round, pages] of [1, 3, 32, 2, 5].entries()) {
-    // The caller's memory need not be aligned.
-    const bytes = randomBytes(pages * page + 1).subarray(1)
+  for (const [round, pages] of [1, 3, 40, 2, 5].entries()) {
+    const bytes = alignedBuffer(pages * page).fill(randomBytes(100))
     if (round % 2 === 0) t.equal(await writeThrough(bytes, position), true)
     else {
       file.write([bytes], position)
@@ -37,11 +37,11 @@ t.test('direct and buffered writes of a renamed file are read back alike', { ski
   file.close()
 })
 
-t.test('a write that is unaligned or large is declined, and changes nothing', async (t) => {
+t.test('a write that is unaligned is declined, and changes nothing', async (t) => {
   const { path, file, content, writeThrough } = await syncedFile(t)
   t.equal(await writeThrough(Buffer.alloc(100), 0), false)
   t.equal(await writeThrough(Buffer.alloc(page), 100), false)
-  t.equal(await writeThrough(Buffer.alloc(33 * page), 0), false)
+  t.equal(await writeThrough(alignedBuffer(2 * page).subarray(1, page + 1), 0), false)
   t.ok(fs.readFileSync(path).equals(content))
   file.close()
 })
@@ -61,10 +61,10 @@ t.test('the descriptor syncs every write, and is closed after the one in progres
         ),
       )
   const both = fs.constants.O_DIRECT | fs.constants.O_DSYNC
-  const writes = [writeThrough(Buffer.alloc(page), 0), writeThrough(Buffer.alloc(page), page)]
+  const writes = [writeThrough(alignedBuffer(page), 0), writeThrough(alignedBuffer(page), page)]
   file.close()
   t.same(new Set(flagsOfDescriptors().map((flags) => flags & both)), new Set([0, both]))
-  t.same(await Promise.all(writes), [true, false], 'one write at a time')
+  t.same(await Promise.all(writes), [true, true])
   t.same(flagsOfDescriptors(), [])
   await t.rejects(writeThrough(Buffer.alloc(page), 0), { cause: { code: 'EBADF' } })
 })

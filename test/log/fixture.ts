@@ -4,11 +4,9 @@ import type { Disk } from '../../src/io/world.ts'
 import type { LogEvent } from '../../src/log/events.ts'
 import { FilePool } from '../../src/log/files/file-pool.ts'
 import type { Log, LogSettings, Mark } from '../../src/log/log.ts'
-import { HotMemory } from '../../src/log/read/hot-tail.ts'
 import { PageCache } from '../../src/log/read/page-cache.ts'
 import { type LogMemory, openLog } from '../../src/log/segmented-log.ts'
 import type { SharedSpace } from '../../src/log/shared-space.ts'
-import { WriteOffload } from '../../src/log/write-offload.ts'
 import * as batch from '../../src/records/batch.ts'
 import { BatchBuilder, type BatchOptions, readRecords } from '../../src/records/records.ts'
 import { SeededRandom } from '../../src/testkit/world/seeded-random.ts'
@@ -46,7 +44,6 @@ export class Bench {
   memory: Omit<LogMemory, 'pageCache'> | undefined
   buffers: BufferPool | undefined
   space: SharedSpace | undefined
-  readonly writeOffload: WriteOffload
 
   constructor(
     options: SimDiskOptions & {
@@ -63,11 +60,10 @@ export class Bench {
     this.mount.mkdir('/data')
     this.disk.syncAll()
     this.random = new SeededRandom(options.seed ?? 1)
-    this.settings = { ...smallSettings, ...options.settings }
+    const { threadPoolWriteBytesMin = Infinity } = options
+    this.settings = { ...smallSettings, threadPoolWriteBytesMin, ...options.settings }
     this.#openMax = options.openMax ?? 32
     this.warmBytes = options.warmBytes ?? 2000
-    const bytesMin = options.threadPoolWriteBytesMin ?? Infinity
-    this.writeOffload = new WriteOffload({ clock: this.clock, disk: this.mount, bytesMin })
     this.files = new FilePool({ disk: this.mount, openMax: this.#openMax })
   }
 
@@ -103,7 +99,7 @@ export class Bench {
 export function openOn(
   disk: Disk,
   bench: Pick<Bench, 'clock' | 'settings' | 'files' | 'events' | 'warmBytes'> &
-    Partial<Pick<Bench, 'memory' | 'buffers' | 'writeOffload' | 'space'>> & { pageCache?: PageCache },
+    Partial<Pick<Bench, 'memory' | 'buffers' | 'space'>> & { pageCache?: PageCache },
   path = directory,
 ): Promise<Log> {
   return openLog({
@@ -113,12 +109,10 @@ export function openOn(
     files: bench.files,
     onEvent: (event) => bench.events.push(event),
     memory: {
-      hot: new HotMemory({ bytesMax: 0, batchBytesMin: 0 }),
       ...bench.memory,
       pageCache: bench.pageCache ?? new PageCache(bench.warmBytes),
     },
     ...(bench.space !== undefined && { space: bench.space }),
-    ...(bench.writeOffload !== undefined && { writeOffload: bench.writeOffload }),
   })
 }
 

@@ -10,6 +10,7 @@ async function prepared(): Promise<Store> {
   const store = new Store({ partitions: 1, segmentBytesMax: 500 })
   await store.prepare()
   await store.rounds(2)
+  store.first.log.flush()
   return store
 }
 

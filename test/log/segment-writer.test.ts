@@ -59,7 +59,7 @@ async function opened(options: ConstructorParameters<typeof Bench>[0] = {}) {
 const values = async (log: Log): Promise<string[]> => (await readAll(log)).map(({ value }) => value)
 
 t.test(
-  'a write in flight is neither counted nor read, and batches appended meanwhile follow in one write',
+  'a write in flight is read from memory but not counted, and batches appended meanwhile follow in one write',
   async (t) => {
     const { bench, log, operations, said, step, land } = await opened()
     append(log, { count: 3 })
@@ -69,20 +69,20 @@ t.test(
       log.write()
     }
     t.equal(log.writtenPosition, 1, 'the mark')
-    t.equal(log.sizeBytes, 0)
-    t.same(await values(log), [])
+    const all = [...Array(9).keys()].map((offset) => `v${offset}`)
+    t.same(await values(log), all)
     await step()
     t.ok((bench.mount.stat(segmentPath(0))?.size ?? 0) > 0, 'some of it is in the file')
     t.equal(log.writtenPosition, 1)
-    t.same(await values(log), [])
+    t.same(await values(log), all)
     t.equal(said(), 0)
     await step()
     t.equal(log.writtenPosition, 4)
-    t.same(await values(log), ['v0', 'v1', 'v2'])
+    t.same(await values(log), all)
     t.equal(said(), 1)
     await land()
     t.equal(log.writtenPosition, 10)
-    t.equal((await values(log)).length, 9)
+    t.same(await values(log), all)
     t.equal(said(), 2)
     t.equal(operations.filter(({ kind, path }) => kind === 'write' && path.endsWith('.log')).length, 2)
     t.equal(await log.sync(), 10)
@@ -234,15 +234,12 @@ t.test('a segment file that is created after a sync of the directory survives a 
     const syncing = log.sync()
     await turn()
     append(log, { size: 150 })
+    log.write()
     const other = bench.files.open('/data/other.log', 'create')
     other.write([Buffer.from('x')], 0)
     const busy = other.sync()
     for (let i = 0; i < 2; i++) await step()
-    t.equal(
-      log.writtenPosition,
-      3,
-      'the next segment waits for a descriptor, and the sync does not wait for it',
-    )
+    t.equal(log.writtenPosition, 3, 'the next segment waits for a descriptor')
     await Promise.all([syncing, busy, land()])
     await Promise.all([log.sync(), land()])
     t.equal(log.durablePosition, 4)
@@ -270,7 +267,7 @@ t.test('a failed write is final and reported', async (t) => {
   t.equal(log.writtenPosition, 2)
   t.throws(() => log.write(), log.fault as Faulted)
   await t.rejects(log.sync(), Faulted)
-  t.same(await values(log), ['v0'], 'reads go on')
+  t.same(await values(log), ['v0', 'v1', 'v2'], 'reads continue')
   const from = operations.length
   await log.close()
   t.notOk(operations.slice(from).some(({ kind }) => kind === 'write'))
@@ -304,7 +301,7 @@ t.test('after a sync that fails during a write nothing more is written', async (
     operations.slice(from).filter(({ kind }) => kind === 'write').length <= 1,
     'the write in flight completes',
   )
-  t.equal(log.writtenPosition, 3)
+  t.equal(log.writtenPosition, 4)
   await log.close()
 })
 

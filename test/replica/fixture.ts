@@ -4,7 +4,6 @@ import type { Clock, Timer } from '../../src/io/world.ts'
 import { FilePool } from '../../src/log/files/file-pool.ts'
 import type { Log, LogSettings } from '../../src/log/log.ts'
 import { openLog } from '../../src/log/segmented-log.ts'
-import { WriteOffload } from '../../src/log/write-offload.ts'
 import { BatchBuilder, readRecords } from '../../src/records/records.ts'
 import { batchPositions } from '../../src/records/scan.ts'
 import type { BrokerHeartbeat, PeerMessage } from '../../src/replica/outbox.ts'
@@ -108,9 +107,9 @@ export class Broker {
   async openLog(name: string): Promise<Log> {
     const disk = this.disk.mount()
     const world = { disk, clock: this.clock }
-    const writeOffload = new WriteOffload({ ...world, bytesMin: this.threadPoolWriteBytesMin })
+    const settings = { ...logSettings, threadPoolWriteBytesMin: this.threadPoolWriteBytesMin }
     const files = this.#files
-    return await openLog({ world, directory: `/data/${name}`, settings: logSettings, files, writeOffload })
+    return await openLog({ world, directory: `/data/${name}`, settings, files })
   }
 
   async open(

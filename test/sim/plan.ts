@@ -101,7 +101,7 @@ export function planOf(seed: number, random: SeededRandom): Plan {
     electionTimeoutMs,
     settings: {
       ...settingsOf(electionTimeoutMs, oneOf),
-      ...tailSettings(seed),
+      ...ringSettings(seed),
       ...threadPoolSettings(seed),
       ...walSettings(seed),
       ...checkpointSettings(seed),
@@ -139,12 +139,11 @@ export function planOf(seed: number, random: SeededRandom): Plan {
   }
 }
 
-/** Every other seed serves small batches from memory, and half of those have very little memory for it. */
-function tailSettings(seed: number): Plan['settings'] {
+/** Every other seed has a small ring, which wraps around and fills up: 32 or 128 KiB. */
+function ringSettings(seed: number): Plan['settings'] {
   const pooled = { pooledBytesMin: 1 }
   if (seed % 2 === 0) return pooled
-  const bytesMax = seed % 4 === 1 ? { 'lograft.tail.bytes.max': 20000 } : {}
-  return { ...pooled, tailBatchBytesMin: 1, ...bytesMax }
+  return { ...pooled, ringBytesMin: 0, 'lograft.tail.bytes.max': seed % 4 === 1 ? 0 : 131_072 }
 }
 
 /** All, some or no writes go to the thread pool, and every fourth seed validates batches in a later turn. */

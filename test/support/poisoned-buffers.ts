@@ -1,4 +1,4 @@
-import { BufferPool, type PooledMemory } from '../../src/base/buffer-pool.ts'
+import { BufferPool } from '../../src/base/buffer-pool.ts'
 
 const poison = 0xdb
 
@@ -7,7 +7,7 @@ export const isPoisoned = (buffer: Buffer): boolean =>
   buffer.length >= 8 && buffer.subarray(0, 8).every((byte) => byte === poison)
 
 /**
- * Pools every buffer and overwrites memory as soon as it is free, so that a read after the release does not
+ * Pools every buffer and overwrites memory as soon as it is free, also that of the ring, so that a read after the release does not
  * see the old bytes.
  */
 export class PoisonedBuffers extends BufferPool {
@@ -15,8 +15,7 @@ export class PoisonedBuffers extends BufferPool {
     super({ bytesMax: 16 * 1024 * 1024, sizeMin: 1 })
   }
 
-  override putBack(memory: PooledMemory): void {
-    Buffer.from(memory).fill(poison)
-    super.putBack(memory)
+  override freed(memory: ArrayBufferLike, start: number, bytes: number): void {
+    Buffer.from(memory, start, bytes).fill(poison)
   }
 }

@@ -53,6 +53,7 @@ export function logSettings(
     preallocatedBytesMax: topic.flushMessages === 1 ? settings.get('lograft.preallocate.bytes.max') : 0,
     preallocatedBytesMin: reservedBytes,
     syncsEveryWrite: topic.flushMessages === 1,
+    threadPoolWriteBytesMin: settings.knobs.threadPoolWriteBytesMin,
     recoveryPointBytes: settings.knobs.recoveryPointBytes,
     indexIntervalBytes: topic.indexIntervalBytes,
     indexBytesMax: topic.indexBytesMax,

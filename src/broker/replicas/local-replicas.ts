@@ -20,7 +20,6 @@ import type { SharedSpace } from '../../log/shared-space.ts'
 import type { WalFiles } from '../../log/wal/wal-files.ts'
 import type { WalMetrics } from '../../log/wal/wal-metrics.ts'
 import { WriteAheadLog } from '../../log/wal/write-ahead-log.ts'
-import { WriteOffload } from '../../log/write-offload.ts'
 import { featureLevels } from '../../machines/cluster/features.ts'
 import { BallotFile } from '../../replica/ballot-file.ts'
 import type { Diverged } from '../../replica/diverged.ts'
@@ -37,6 +36,11 @@ import { LostHistories, type StoredReplica } from './lost-histories.ts'
 import { checkAcceptable, describeLoss } from './only-replica-loss.ts'
 import { type LogCopy, withoutLog } from './stranded-quorum.ts'
 
+export interface BrokerLogMemory extends LogMemory {
+  /** The size of the write-ahead log's ring. */
+  readonly ringBytes: number
+}
+
 export interface LocalReplicasOptions {
   readonly world: World
   readonly settings: Settings
@@ -44,7 +48,7 @@ export interface LocalReplicasOptions {
   readonly host: ReplicaHost
   readonly files: FilePool
   readonly walFiles: WalFiles
-  readonly logMemory: LogMemory
+  readonly logMemory: BrokerLogMemory
   readonly space: SharedSpace
   readonly onEvent: (event: BrokerEvent) => void
 }
@@ -84,13 +88,12 @@ type LogOptions = Pick<ReplicaOptions, 'name' | 'member' | 'settings' | 'reserve
 
 export class LocalReplicas {
   readonly #options: LocalReplicasOptions
-  readonly #writeOffload: WriteOffload
   readonly #wal: WriteAheadLog
   readonly #lostHistories: LostHistories
 
   constructor(options: LocalReplicasOptions) {
     const { world, settings, dataDirectory } = options
-    const { threadPoolWriteBytesMin, walFileBytes, walRecordBytesMax } = settings.knobs
+    const { walFileBytes, walRecordBytesMax } = settings.knobs
     this.#options = options
     this.#lostHistories = new LostHistories({
       world,
@@ -98,16 +101,12 @@ export class LocalReplicas {
       dataDirectory,
       onEvent: options.onEvent,
     })
-    this.#writeOffload = new WriteOffload({
-      clock: world.clock,
-      disk: world.disk,
-      bytesMin: threadPoolWriteBytesMin,
-    })
     this.#wal = new WriteAheadLog({
       clock: world.clock,
       random: world.random,
       files: options.walFiles,
-      writeOffload: this.#writeOffload,
+      buffers: world.buffers,
+      ringBytes: options.logMemory.ringBytes,
       space: options.space,
       fileBytes: walFileBytes,
       recordBytesMax: walRecordBytesMax,
@@ -412,7 +411,6 @@ export class LocalReplicas {
       wasSynced: this.#options.dataDirectory.inventory.requiredFiles(directoryFor(options)).has('barrier'),
       files,
       memory: logMemory,
-      writeOffload: this.#writeOffload,
       space,
       walFiles: this.#options.walFiles,
       // A log with reserved space (the metadata log) bypasses the write-ahead log, to stay writable on a full disk.
@@ -426,6 +424,10 @@ export class LocalReplicas {
     return this.#wal.metrics
   }
 
+  get ringBytes(): number {
+    return this.#wal.ringBytes
+  }
+
   /** See `WriteAheadLog.checkpointIfIdle`. */
   checkpointIdleWal(): Promise<void> {
     return this.#wal.checkpointIfIdle()
@@ -433,8 +435,7 @@ export class LocalReplicas {
 
   /** Closes the write-ahead log. To be called when all replicas are closed. */
   async closeWal(): Promise<void> {
-    await this.#wal.idle()
-    await this.#options.walFiles.close()
+    await this.#wal.close()
   }
 
   /**

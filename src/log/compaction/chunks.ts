@@ -34,7 +34,7 @@ export async function* chunksOf(segment: Segment, offset = segment.baseOffset): 
   while (!scan.isDone) {
     positions = []
     try {
-      await scan.next(segment.file)
+      await scan.next(segment)
     } catch (error) {
       if (segment.isRemoved) throw new LogChanged()
       throw error

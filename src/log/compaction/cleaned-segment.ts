@@ -71,8 +71,7 @@ export class CleanedSegment {
     const batches = this.#pending
     if (batches.length === 0) return
     this.#pending = []
-    await this.segment.writeAsync(batches)
-    this.segment.addWritten(batches, appendMs)
+    await this.segment.appendAsync(batches, appendMs)
     if (this.segment.bytes - this.#syncedBytes < syncBytes) return
     this.#syncedBytes = this.segment.bytes
     await this.segment.file.sync()

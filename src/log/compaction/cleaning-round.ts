@@ -33,8 +33,6 @@ export interface CompactedLog {
   readonly producers: Producers
   readonly swap: SegmentSwap
   readonly abortedTransactions: Log['abortedTransactions']
-  /** Called when the segments below `offset` have been replaced by cleaned ones. */
-  compacted(offset: number): void
 }
 
 export interface CleaningRoundOptions extends LogContext, CompactionOptions {
@@ -172,7 +170,6 @@ export class CleaningRound {
       const bytesAfter = cleaned.segment.bytes
       if (group.length > 1 || cleaner.hasRebuilt || bytesAfter !== bytesBefore) {
         if (!(await swap.replace(group, cleaned, cleaner))) throw new LogChanged()
-        this.#log.compacted(cleaned.segment.endOffset)
       }
       this.totals.bytesBefore += bytesBefore
       this.totals.bytesAfter += bytesAfter

@@ -40,8 +40,8 @@ export class DiskQueue {
 
   /**
    * Like `guardSync`, for an asynchronous operation, which does not start after a fault. Only actions given to
-   * `enqueue` may call it, so that operations do not overlap; the one exception is the asynchronous write of
-   * batches (segment-writer.ts).
+   * `enqueue` may call it, so that operations do not overlap; the one exception is the flush of
+   * batches (write-behind.ts).
    */
   async guard<Value>(action: () => Promise<Value>): Promise<Value> {
     this.throwIfFaulted()

@@ -55,9 +55,9 @@ export function extentIn(
   }
 }
 
-/** The last boundary between batches that the index knows, at or below both a position and an offset. */
+/** The last boundary between batches in the file that the index knows, at or below both a position and an offset. */
 export function lastBoundary(segment: Segment, position: number, offset: number): OffsetPosition {
-  const end = { offset: segment.endOffset, position: segment.bytes }
+  const end = segment.flushedEnd
   const byPosition = position >= end.position ? end : segment.floorOfPosition(position)
   return byPosition.offset <= offset ? byPosition : segment.floorOfOffset(offset)
 }

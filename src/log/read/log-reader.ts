@@ -1,9 +1,6 @@
 /**
- * Reads a log that is being written. A read is served by the first of these that can:
- *
- *     hot tail      hot-tail.ts         batches appended last, in memory
- *     page cache    segment-reader.ts   one read on the event loop
- *     disk          segment-reader.ts   reads in the thread pool
+ * Reads a log that is being written (segment-reader.ts): on the event loop what is in memory or in the page cache, and
+ * the rest in the thread pool.
  */
 import { release, releaseAll } from '../../base/buffer-pool.ts'
 import { Faulted, Refused } from '../../base/errors.ts'
@@ -12,7 +9,6 @@ import type { Segment } from '../segment/segment.ts'
 import type { ReadSlice } from './batch-cursor.ts'
 import { extentIn, lastBoundary } from './extent.ts'
 import { SegmentRecords } from './file-records.ts'
-import { type HotMemory, HotTail } from './hot-tail.ts'
 import { PinnedSegments, type PinOptions } from './pinned-extent.ts'
 import { type ReadableLog, SegmentReader, type SegmentReaderOptions, StaleRead } from './segment-reader.ts'
 import { findMaxTimestamp, findTime, type LookupOptions } from './time-lookup.ts'
@@ -23,49 +19,29 @@ import { findMaxTimestamp, findTime, type LookupOptions } from './time-lookup.ts
  */
 const exactBytes = 1024 * 1024
 
-export type LogReaderOptions = SegmentReaderOptions & PinOptions & { readonly hot: HotMemory }
+export type LogReaderOptions = SegmentReaderOptions & PinOptions
 
 export class LogReader {
   readonly #log: ReadableLog
   readonly #options: LogReaderOptions
-  readonly #tail: HotTail
   readonly #segmentReader: SegmentReader
 
   constructor(log: ReadableLog, options: LogReaderOptions) {
     this.#log = log
     this.#options = options
-    this.#tail = new HotTail(options.hot)
     this.#segmentReader = new SegmentReader(log, options)
   }
 
-  /** The batch was appended to the log. */
-  appended(batch: Buffer): void {
-    this.#tail.append(batch)
-    this.#segmentReader.appended(batch.length)
+  /** A batch of this size was appended to the log. */
+  appended(bytes: number): void {
+    this.#segmentReader.appended(bytes)
   }
 
-  /** The log was truncated. */
-  truncated(): void {
-    this.#tail.truncate(this.#log.end)
-  }
-
-  /** Drops the hot batches below `offset`, because they may hold records that compaction has removed. */
-  compacted(offset: number): void {
-    this.#tail.dropBelow(offset)
-  }
-
-  /** Releases the memory of the hot tail. */
-  clear(): void {
-    this.#tail.clear()
-  }
-
-  /** See Log.read. The hot tail and the page cache serve most reads, without a promise. */
+  /** See Log.read. Memory and the page cache serve most reads, without a promise. */
   read(offset: number, { boundOffset, maxBytes, minOne }: FetchLimits): ReadBatches | Promise<ReadBatches> {
-    const { segments, start, writtenEnd } = this.#log
-    const limits = { boundOffset: Math.min(boundOffset, writtenEnd), maxBytes, minOne }
+    const { segments, start, readableEnd } = this.#log
+    const limits = { boundOffset: Math.min(boundOffset, readableEnd), maxBytes, minOne }
     if (offset < start || offset >= limits.boundOffset) return this.#readSlices(offset, limits, null)
-    const hot = this.#tail.read(offset, limits)
-    if (hot !== null) return hot
     const segment = segments.holding(offset)
     const first = segment === undefined ? null : this.#segmentReader.readCached(segment, offset, limits)
     if (first === null || first.bytes.length === 0) return this.#readSlices(offset, limits, first)
@@ -92,7 +68,7 @@ export class LogReader {
       if (nextOffset < log.start || nextOffset > log.end) {
         throw new Refused('OFFSET_OUT_OF_RANGE', `${offset} is not in [${log.start}, ${log.end}]`)
       }
-      const boundOffset = Math.min(limits.boundOffset, log.writtenEnd)
+      const boundOffset = Math.min(limits.boundOffset, log.readableEnd)
       const segment = log.segments.holding(nextOffset)
       if (nextOffset >= boundOffset || segment === undefined) break
       if (bytes > 0 && bytes >= limits.maxBytes) break
@@ -118,8 +94,8 @@ export class LogReader {
 
   /** See Log.pinExtent. @throws Faulted */
   pinExtent(offset: number, { boundOffset, maxBytes }: Omit<FetchLimits, 'minOne'>): PinnedExtent | null {
-    const { start, writtenEnd } = this.#log
-    const limits = { boundOffset: Math.min(boundOffset, writtenEnd), maxBytes }
+    const { start, flushedEnd } = this.#log
+    const limits = { boundOffset: Math.min(boundOffset, flushedEnd.offset), maxBytes }
     if (offset < start || offset >= limits.boundOffset) return null
     const extent = extentIn(this.#log, offset, limits, this.#segmentReader)
     if (extent === null || !this.#options.files.mayPin(extent.spans.map(({ file }) => file))) return null
@@ -144,7 +120,7 @@ export class LogReader {
       const offset = segment.firstUnverifiedOffset
       if (offset === null) continue
       try {
-        const limits = { boundOffset: this.#log.writtenEnd, maxBytes: bytesMax, minOne: true }
+        const limits = { boundOffset: this.#log.readableEnd, maxBytes: bytesMax, minOne: true }
         const { bytes } = await this.#segmentReader.read(segment, offset, limits)
         if (bytes.length === 0) continue
         release(bytes)
@@ -160,8 +136,8 @@ export class LogReader {
 
   /** See Log.bytesBetween. */
   bytesBetween(offset: number, boundOffset: number): number {
-    const { segments, writtenEnd } = this.#log
-    const to = Math.min(boundOffset, writtenEnd)
+    const { segments, readableEnd } = this.#log
+    const to = Math.min(boundOffset, readableEnd)
     let bytes = 0
     for (let i = Math.max(0, segments.indexOf(offset)); i < segments.list.length; i++) {
       const segment = segments.list[i] as Segment
@@ -207,15 +183,17 @@ export class LogReader {
     find: (options: LookupOptions) => Promise<Found>,
   ): Promise<Found> {
     for (;;) {
-      const { start, truncations, writtenEnd } = this.#log
+      const { start, truncations, readableEnd } = this.#log
       try {
-        return await find({
+        const found = await find({
           reader: this.#segmentReader,
           truncations,
           start,
-          boundOffset: Math.min(boundOffset, writtenEnd),
+          boundOffset: Math.min(boundOffset, readableEnd),
           expandedBytesMax: this.#options.settings().expandedBytesMax,
         })
+        // A change of the list of segments may have made the search skip one.
+        if (truncations === this.#log.truncations && start === this.#log.start) return found
       } catch (error) {
         // Retry after a truncation, and after an advance of the log start, which may have deleted the segment.
         if (!(error instanceof StaleRead) && start === this.#log.start) throw error

@@ -19,8 +19,10 @@ export interface ReadableLog {
   readonly segments: Segments
   readonly start: number
   readonly end: number
-  /** The exclusive offset up to which the files hold the log. */
-  readonly writtenEnd: number
+  /** The exclusive offset up to which the segments hold the log. */
+  readonly readableEnd: number
+  /** Where the batches in their files end. */
+  readonly flushedEnd: { readonly offset: number }
   /** The number of truncations so far. */
   readonly truncations: number
   readonly marks: Pick<Marks, 'epochOf' | 'epochEnd'>
@@ -204,7 +206,7 @@ export class SegmentReader {
     truncations: number,
   ): Promise<BatchCursor> {
     const buffer = this.#bufferFor(segment, from.position, bytes)
-    const got = await segment.file.readAsync(buffer, from.position)
+    const got = await segment.readAsync(buffer, from.position)
     this.#options.pageCache.add(got)
     if (truncations !== this.#log.truncations) throw new StaleRead()
     if (got < batchHeaderSize) throw damaged(segment.file.path, from.position, `${got} bytes`)
@@ -226,7 +228,7 @@ export class SegmentReader {
   #readNow(segment: Segment, position: number, buffer: Buffer): number {
     const { clock } = this.#options
     const startMs = clock.monotonic()
-    const got = segment.file.read(buffer, position)
+    const got = segment.read(buffer, position)
     if (clock.monotonic() - startMs < slowReadMs) this.#cachedTail.readFast()
     else this.#cachedTail.readSlowly(this.#log.segments.bytesAfter(segment, position))
     return got

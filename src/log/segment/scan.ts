@@ -7,6 +7,9 @@ import * as batch from '../../records/batch.ts'
 import { type BatchCheck, checkBatch } from '../../records/scan.ts'
 
 /** Where the scan has found something other than an intact batch in its place. */
+/** A file, or a segment with its unflushed batches. */
+type Readable = Pick<File, 'read' | 'readAsync'>
+
 export interface ScanProblem {
   readonly position: number
   readonly reason: Extract<BatchCheck, { ok: false }>['reason'] | 'misplaced'
@@ -47,13 +50,13 @@ export class Scan {
   }
 
   /** Reads and checks the next chunk. Its buffer is valid until the next call. */
-  async next(file: File): Promise<void> {
+  async next(file: Readable): Promise<void> {
     const chunk = this.#chunk()
     this.#check(chunk.subarray(0, await file.readAsync(chunk, this.position)))
   }
 
   /** As `next`, but blocks the event loop. */
-  nextNow(file: File): void {
+  nextNow(file: Readable): void {
     const chunk = this.#chunk()
     this.#check(chunk.subarray(0, file.read(chunk, this.position)))
   }
@@ -118,7 +121,7 @@ export interface ScanResult {
 const blockingBytesMax = 16_384
 
 /** Scans a file; a large one in the thread pool, because 1 GB takes a second and other logs can open meanwhile. */
-export async function scanFile(file: File, options: ScanOptions): Promise<ScanResult> {
+export async function scanFile(file: Readable, options: ScanOptions): Promise<ScanResult> {
   if (options.fileSize - options.position <= blockingBytesMax) return scanFileNow(file, options)
   const scan = new Scan(options)
   while (!scan.isDone) await scan.next(file)
@@ -126,7 +129,7 @@ export async function scanFile(file: File, options: ScanOptions): Promise<ScanRe
 }
 
 /** As `scanFile`, but blocks the event loop: for rare repairs during which the log must not change. */
-export function scanFileNow(file: File, options: ScanOptions): ScanResult {
+export function scanFileNow(file: Readable, options: ScanOptions): ScanResult {
   const scan = new Scan(options)
   while (!scan.isDone) scan.nextNow(file)
   return scan

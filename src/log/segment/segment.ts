@@ -1,11 +1,11 @@
 /**
  * One segment: a file of batches as they were received, and the index that finds them.
  *
- * The segment in memory follows every change at once. After a truncation its file is longer for a while: the
- * writer of the log decides when it may be truncated.
+ * The segment in memory follows every change at once, and its file later: the newest batches are only in memory until
+ * they are flushed, and after a truncation the file is longer for a while. The writer of the log decides when.
  */
 import { assert } from '../../base/assert.ts'
-import { Faulted } from '../../base/errors.ts'
+import { Faulted, OutOfResources } from '../../base/errors.ts'
 import type { File } from '../../io/world.ts'
 import * as batch from '../../records/batch.ts'
 import type { SegmentSummary } from '../log.ts'
@@ -15,6 +15,7 @@ import { type AheadLimits, Preallocation } from './preallocation.ts'
 import { scanFileNow } from './scan.ts'
 import type { SegmentIndex } from './segment-index.ts'
 import { EntryList, type OnIndexEntry, SegmentTotals } from './segment-totals.ts'
+import { Unflushed } from './unflushed.ts'
 import { VerifiedRanges } from './verified-ranges.ts'
 
 /** Where the segments of a log have their files. */
@@ -62,9 +63,11 @@ export interface SegmentSlice {
  * all.
  */
 const headersBuffer = Buffer.allocUnsafeSlow(4096)
+const noBytes = Buffer.alloc(0)
 
 export class Segment implements SegmentSummary {
   readonly baseOffset: number
+  /** It may lack the last batches. `read` and `readAsync` have them all. */
   readonly file: File
   readonly #store: SegmentStore
   #index: SegmentIndex
@@ -83,12 +86,21 @@ export class Segment implements SegmentSummary {
    */
   #damage: Faulted | null = null
   readonly #preallocation: Preallocation
+  #unflushed: Unflushed | null = null
   /** Where the last write began. Readers that keep up with the log continue there, and need no search. */
   #lastWrite: IndexedPosition | null = null
   /** The files are being deleted: a read that fails because of that begins again. */
   isRemoved = false
   readonly #addEntry: OnIndexEntry = (offset, position, timestampBefore) =>
     this.#index.append(offset - this.baseOffset, position, timestampBefore)
+  /** The index is sparse, so it does without an entry for which it has no disk space or descriptor. */
+  readonly #tryAddEntry: OnIndexEntry = (offset, position, timestampBefore) => {
+    try {
+      this.#addEntry(offset, position, timestampBefore)
+    } catch (error) {
+      if (!(error instanceof OutOfResources)) throw error
+    }
+  }
 
   /** @param content null for a new, empty segment */
   constructor(baseOffset: number, store: SegmentStore, content: SegmentContent | null) {
@@ -134,41 +146,102 @@ export class Segment implements SegmentSummary {
     return this.#lastAppendMs
   }
 
-  /** Writes `batches` at the end, and perhaps zeros after them. Returns how many zeros. @throws Faulted */
-  append(batches: readonly Buffer[], nowMs: number, ahead: AheadLimits): number {
-    const zeros = this.#preallocation.write(batches, this.bytes, ahead)
-    this.addWritten(batches, nowMs)
-    return zeros
+  /** The batches that the file lacks; null if there are none. */
+  get unflushed(): Unflushed | null {
+    return this.#unflushed
   }
 
-  /** A write has failed on a full disk: removes what it left after the last whole batch. @throws Faulted */
-  removePartialWrite(): void {
-    this.#preallocation.removePartialWrite(this.bytes)
+  /** Where the batches in the file end. */
+  get flushedEnd(): OffsetPosition {
+    return this.#unflushed?.start ?? this.#end
   }
 
-  /**
-   * Writes `batches` at the end, in the thread pool. `addWritten` makes them a part of the segment.
-   * @throws Faulted
-   */
-  async writeAsync(batches: readonly Buffer[]): Promise<void> {
+  get #end(): OffsetPosition {
+    return { offset: this.endOffset, position: this.bytes }
+  }
+
+  /** Adds batches that are not in the file yet. The caller puts their bytes into the result. @throws Faulted */
+  addUnflushed(batches: readonly Buffer[], nowMs: number): Unflushed {
+    this.#unflushed ??= new Unflushed(this.#end)
+    this.#add(batches, nowMs, this.#tryAddEntry)
+    return this.#unflushed
+  }
+
+  /** Writes `batches` at the end, in the thread pool, and adds them. Each buffer holds one or more. @throws Faulted */
+  async appendAsync(batches: readonly Buffer[], nowMs: number): Promise<void> {
     await this.file.writeAsync(batches, this.bytes)
+    this.#add(batches, nowMs, this.#addEntry)
   }
 
-  /**
-   * Adds `batches`, which have been written at the end of the file, to the totals and the index. Each buffer
-   * holds one or more.
-   */
-  addWritten(batches: readonly Buffer[], nowMs: number): void {
+  #add(batches: readonly Buffer[], nowMs: number, onEntry: OnIndexEntry): void {
     if (this.bytes === 0) this.#firstAppendMs = nowMs
     this.#lastWrite = { offset: this.endOffset, position: this.bytes, timestampBefore: this.maxTimestamp }
     this.#lastAppendMs = nowMs
     const interval = this.#store.indexIntervalBytes
     for (const bytes of batches) {
       for (let at = 0; at < bytes.length; at += batch.batchSize(bytes, at)) {
-        this.#totals.add(bytes, at, interval, this.#addEntry)
+        this.#totals.add(bytes, at, interval, onEntry)
         this.#hasEmptyBatch ||= batch.recordCount(bytes, at) === 0
       }
     }
+  }
+
+  /** Writes the unflushed batches, and perhaps zeros after them. Returns how many zeros. @throws Faulted */
+  flush(ahead: AheadLimits): number {
+    const unflushed = this.#unflushed
+    if (unflushed === null) return 0
+    const zeros = this.#preallocation.write(unflushed.buffers, unflushed.start.position, ahead)
+    this.#flushed(unflushed.buffers.length, this.#end)
+    return zeros
+  }
+
+  /**
+   * Writes the unflushed batches in the thread pool. Batches may be added or truncated meanwhile, but not added after
+   * a truncation. @throws Faulted
+   */
+  async flushAsync(): Promise<void> {
+    if (this.#unflushed === null) return
+    const [buffers, end] = [[...this.#unflushed.buffers], this.#end]
+    await this.file.writeAsync(buffers, this.#unflushed.start.position)
+    this.#flushed(buffers.length, end)
+  }
+
+  #flushed(count: number, end: OffsetPosition): void {
+    this.#unflushed?.flushed(count, end)
+    if (end.position >= this.bytes) this.#unflushed = null
+  }
+
+  /** Forgets the unflushed batches of a segment that is no longer read. */
+  dropUnflushed(): void {
+    this.#unflushed = null
+  }
+
+  /** A flush has failed on a full disk: removes what it left after the last whole batch. @throws Faulted */
+  removePartialWrite(): void {
+    // If the batches were truncated meanwhile, that truncation shortens the file when it is safe.
+    if (this.#unflushed !== null) this.#preallocation.removePartialWrite(this.#unflushed.start.position)
+  }
+
+  /** As `File.read`, with the unflushed batches. */
+  read(into: Buffer, position: number): number {
+    const inFile = this.#partInFile(into, position)
+    const copied = this.#unflushed?.copyTo(into, position) ?? 0
+    const got = inFile.length === 0 ? 0 : this.file.read(inFile, position)
+    return got < inFile.length ? got : got + copied
+  }
+
+  /** As `File.readAsync`, with the unflushed batches. They are copied first, because a flush may free their memory. */
+  async readAsync(into: Buffer, position: number): Promise<number> {
+    const inFile = this.#partInFile(into, position)
+    const copied = this.#unflushed?.copyTo(into, position) ?? 0
+    const got = inFile.length === 0 ? 0 : await this.file.readAsync(inFile, position)
+    return got < inFile.length ? got : got + copied
+  }
+
+  #partInFile(into: Buffer, position: number): Buffer {
+    if (this.#unflushed === null) return into
+    const bytes = this.#unflushed.start.position - position
+    return bytes <= 0 ? noBytes : into.subarray(0, bytes)
   }
 
   /** Truncates the file after the last batch, which removes preallocated zeros. @throws Faulted */
@@ -209,7 +282,7 @@ export class Segment implements SegmentSummary {
   entryAfter(offset: number): OffsetPosition {
     return this.#withIndex(() => {
       const entry = this.#index.floorOfOffset(offset - this.baseOffset) + 1
-      return entry < this.#index.count ? this.#entry(entry) : { offset: this.endOffset, position: this.bytes }
+      return entry < this.#index.count ? this.#entry(entry) : this.#end
     })
   }
 
@@ -267,14 +340,14 @@ export class Segment implements SegmentSummary {
   /** Checks an entry of the index against the file, on the event loop. @throws Faulted */
   isBoundary({ offset, position }: OffsetPosition): boolean {
     if (position === this.bytes) return offset === this.endOffset
-    const got = this.file.read(headersBuffer.subarray(0, batch.batchHeaderSize), position)
+    const got = this.read(headersBuffer.subarray(0, batch.batchHeaderSize), position)
     return got === batch.batchHeaderSize && headerProblem(headersBuffer, 0, offset) === null
   }
 
   /** The CRC in the header of the last batch. @throws Faulted */
   lastBatchCrc(): number {
     const { position } = this.locate(this.endOffset - 1)
-    this.file.read(headersBuffer.subarray(0, batch.batchHeaderSize), position)
+    this.read(headersBuffer.subarray(0, batch.batchHeaderSize), position)
     return batch.crc(headersBuffer, 0)
   }
 
@@ -290,6 +363,8 @@ export class Segment implements SegmentSummary {
     this.#damage = null
     this.#lastWrite = null
     this.#preallocation.forget()
+    this.#unflushed?.truncate(place.position)
+    if (this.#unflushed?.bytes === 0) this.#unflushed = null
     this.#withIndex(() => this.#index.truncate(place.offset - this.baseOffset))
     const unindexed = place.position - this.floorOfPosition(place.position).position
     this.#totals = new SegmentTotals(place.offset, place.position, place.timestampBefore, unindexed)
@@ -305,7 +380,7 @@ export class Segment implements SegmentSummary {
     const entries = new EntryList()
     const totals = new SegmentTotals(this.baseOffset)
     const interval = this.#store.indexIntervalBytes
-    const { problem } = scanFileNow(this.file, {
+    const { problem } = scanFileNow(this, {
       position: 0,
       offset: this.baseOffset,
       fileSize: this.bytes,
@@ -343,7 +418,7 @@ export class Segment implements SegmentSummary {
     while (position < this.bytes) {
       if (position + batch.batchHeaderSize > begin + got) {
         begin = position
-        got = this.file.read(bytes.subarray(0, this.bytes - begin), begin)
+        got = this.read(bytes.subarray(0, this.bytes - begin), begin)
       }
       const header = position - begin
       const problem = got - header < batch.batchHeaderSize ? `${got} bytes` : headerProblem(bytes, header, at)

@@ -108,7 +108,7 @@ export class AbortedIndex {
     producers.restore(snapshot?.entries ?? [], from, { from, list: [] })
     for (const segment of read) {
       if (segment.endOffset <= from) continue
-      const { problem } = await scanFile(segment.file, {
+      const { problem } = await scanFile(segment, {
         ...segment.locate(Math.max(from, segment.baseOffset)),
         fileSize: segment === last ? lastBytes : segment.bytes,
         misplaced: () => null,

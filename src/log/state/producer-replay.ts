@@ -10,7 +10,7 @@ export interface ReplayOptions {
   readonly snapshots: ProducerSnapshots
   readonly segments: Segments
   readonly marks: Marks
-  /** The batches that are not in a file yet. */
+  /** The batches that are not in a segment yet. */
   readonly queued: Iterable<Buffer>
 }
 
@@ -26,7 +26,7 @@ export function rebuildProducers(options: ReplayOptions, end: number): void {
   producers.restore(snapshot?.entries ?? [], from, snapshot?.aborted)
   for (const segment of segments.list) {
     if (segment.endOffset <= from) continue
-    const { problem } = scanFileNow(segment.file, {
+    const { problem } = scanFileNow(segment, {
       ...segment.locate(Math.max(from, segment.baseOffset)),
       fileSize: segment.bytes,
       misplaced: () => null,

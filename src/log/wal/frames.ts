@@ -33,62 +33,73 @@ export interface WalRecord extends WalPlace {
 }
 
 /**
- * Copies records into a frame. Its memory is reused for the next one. The frame's checksum is derived from those of the
- * batches, which were verified on arrival, so that their bytes are not read a second time.
+ * Holds a record's header and the start of a batch while they are checksummed. The ring's memory is a resizable
+ * ArrayBuffer, and functions that have indexed one of those become slower for all other buffers.
+ */
+const scratch = Buffer.allocUnsafeSlow(256 + recordHeaderBytes)
+
+/** The size of a record in a frame, whose batches have a size of `bytes`. */
+export function recordBytes(name: Buffer, bytes: number): number {
+  return 1 + name.length + recordHeaderBytes + bytes
+}
+
+/**
+ * Copies records into a frame. The frame's checksum is derived from those of the batches, which were verified on
+ * arrival, so that their bytes are not read a second time.
  */
 export class FrameBuilder {
-  #buffer = Buffer.alloc(0)
+  readonly #memory: Buffer
+  readonly #start: number
   #size = frameHeaderBytes
   /** The checksum of the records so far. */
   #recordsCrc = 0
 
-  /** The size of the frame, including its padding. */
-  get bytes(): number {
-    return padded(this.#size)
+  /** The frame begins at `start` in `memory`. The caller makes sure that each record fits. */
+  constructor(memory: Buffer, start: number) {
+    this.#memory = memory
+    this.#start = start
   }
 
-  add(name: Buffer, { position, previousCrc, appendedMs, batches }: WalRecord): void {
-    const bytes = sizeOf(batches)
-    const header = this.#size + 1 + name.length
-    const buffer = this.#reserve(header + recordHeaderBytes + bytes)
-    buffer[this.#size] = name.length
-    buffer.set(name, this.#size + 1)
-    putInt64(buffer, header, position)
-    putInt32(buffer, header + 8, previousCrc)
-    putInt64(buffer, header + 12, Math.round(appendedMs))
-    putInt32(buffer, header + 20, bytes)
-    let at = header + recordHeaderBytes
+  /** The size of the frame without its padding. */
+  get size(): number {
+    return this.#size
+  }
+
+  /** Returns the copy of the record's batches. */
+  add(name: Buffer, { position, previousCrc, appendedMs, batches }: WalRecord): Buffer {
+    const header = 1 + name.length
+    scratch[0] = name.length
+    scratch.set(name, 1)
+    putInt64(scratch, header, position)
+    putInt32(scratch, header + 8, previousCrc)
+    putInt64(scratch, header + 12, Math.round(appendedMs))
+    putInt32(scratch, header + 20, sizeOf(batches))
+    this.#recordsCrc = crc32cByTables(scratch, this.#recordsCrc, 0, header + recordHeaderBytes)
+    this.#put(scratch.subarray(0, header + recordHeaderBytes))
+    const from = this.#start + this.#size
     for (const one of batches) {
-      buffer.set(one, at)
-      const upToCovered = crc32cByTables(buffer, this.#recordsCrc, this.#size, at + batch.checksummedFrom)
+      const upToCovered = crc32cByTables(one, this.#recordsCrc, 0, batch.checksummedFrom)
       this.#recordsCrc = crc32cCombine(upToCovered, batch.crc(one, 0), one.length - batch.checksummedFrom)
-      at += one.length
-      this.#size = at
+      this.#put(one)
     }
+    return this.#memory.subarray(from, this.#start + this.#size)
   }
 
-  /** The frame, which is valid until the next `clear`. */
+  /** Completes the frame, and returns it with its padding. */
   finish(fileId: Buffer): Buffer {
-    const frame = this.#buffer.subarray(0, this.bytes).fill(0, this.#size)
-    putInt32(frame, 4, this.#size)
-    frame.set(fileId, 8)
-    const headerCrc = crc32c(frame.subarray(4, frameHeaderBytes))
-    putInt32(frame, 0, crc32cCombine(headerCrc, this.#recordsCrc, this.#size - frameHeaderBytes))
-    return frame
+    const header = scratch.subarray(0, frameHeaderBytes)
+    putInt32(header, 4, this.#size)
+    header.set(fileId, 8)
+    const headerCrc = crc32c(header.subarray(4))
+    putInt32(header, 0, crc32cCombine(headerCrc, this.#recordsCrc, this.#size - frameHeaderBytes))
+    const frame = this.#memory.subarray(this.#start, this.#start + padded(this.#size))
+    frame.set(header)
+    return frame.fill(0, this.#size)
   }
 
-  clear(): void {
-    this.#size = frameHeaderBytes
-    this.#recordsCrc = 0
-  }
-
-  #reserve(size: number): Buffer {
-    if (size > this.#buffer.length) {
-      const larger = Buffer.allocUnsafeSlow(padded(2 * size))
-      this.#buffer.copy(larger, 0, 0, this.#size)
-      this.#buffer = larger
-    }
-    return this.#buffer
+  #put(bytes: Buffer): void {
+    this.#memory.set(bytes, this.#start + this.#size)
+    this.#size += bytes.length
   }
 }
 

@@ -6,13 +6,13 @@
  * first write after opening. The copied writes after it form a run, which counts once the files are synced up to
  * its start.
  */
-import { sizeOf } from '../../base/bytes.ts'
 import * as batch from '../../records/batch.ts'
-import type { WalRun, WriteAheadLog } from './write-ahead-log.ts'
+import type { RingCopy, WalRun, WriteAheadLog } from './write-ahead-log.ts'
 
-/** Batches that were written to the active segment. */
+/** Batches that continue the log. */
 export interface SegmentWrite {
   readonly batches: readonly Buffer[]
+  readonly bytes: number
   readonly appendedMs: number
   readonly position: number
   readonly endPosition: number
@@ -28,6 +28,7 @@ export interface WalTailListener {
 export class WalTail {
   readonly #wal: WriteAheadLog
   readonly #name: string
+  readonly #encodedName: Buffer
   readonly #listener: WalTailListener
   #run: Run | null = null
   /** The position after the last write, and the CRC of its last batch. */
@@ -38,6 +39,7 @@ export class WalTail {
   constructor(wal: WriteAheadLog, name: string, listener: WalTailListener) {
     this.#wal = wal
     this.#name = name
+    this.#encodedName = Buffer.from(name)
     this.#listener = listener
   }
 
@@ -58,13 +60,34 @@ export class WalTail {
     return run?.isAbandoned === false && run.start <= synced ? Math.max(synced, run.end) : synced
   }
 
-  written({ batches, appendedMs, position, endPosition, isPlain }: SegmentWrite): void {
-    const follows = position === this.#end && position > this.#truncatedAt
-    if (isPlain && follows && this.#wal.accepts(sizeOf(batches))) {
-      if (this.#run?.isAbandoned !== false) this.#run = new Run(this.#name, position, this.#listener)
-      this.#run.end = endPosition
-      this.#wal.append(this.#run, { batches, appendedMs, position, previousCrc: this.#lastCrc })
-    } else this.abandon()
+  /** Whether the write-ahead log is to make `write` durable. */
+  accepts({ bytes, position, isPlain }: SegmentWrite): boolean {
+    return isPlain && position === this.#end && position > this.#truncatedAt && this.#wal.accepts(bytes)
+  }
+
+  /** See `WriteAheadLog.waitForSpace`. */
+  waitForSpace({ bytes }: SegmentWrite): Promise<void> | null {
+    return this.#wal.waitForSpace(this.#encodedName, bytes)
+  }
+
+  /** Copies a write that it `accepts` to the write-ahead log. */
+  copy(write: SegmentWrite): RingCopy {
+    const { batches, bytes, appendedMs, position } = write
+    if (this.#run?.isAbandoned !== false)
+      this.#run = new Run(this.#name, this.#encodedName, position, this.#listener)
+    this.#run.end = write.endPosition
+    const record = { batches, appendedMs, position, previousCrc: this.#lastCrc }
+    this.#advance(write)
+    return this.#wal.append(this.#run, record, bytes)
+  }
+
+  /** Ends the run, because only a sync of the segment makes `write` durable. */
+  bypass(write: SegmentWrite): void {
+    this.abandon()
+    this.#advance(write)
+  }
+
+  #advance({ batches, endPosition }: SegmentWrite): void {
     this.#end = endPosition
     this.#lastCrc = batch.crc(batches.at(-1) as Buffer, 0)
   }
@@ -82,7 +105,6 @@ export class WalTail {
 }
 
 class Run implements WalRun {
-  readonly encodedName: Buffer
   readonly #listener: WalTailListener
   end: number
   committedEnd: number
@@ -90,10 +112,10 @@ class Run implements WalRun {
 
   constructor(
     readonly name: string,
+    readonly encodedName: Buffer,
     readonly start: number,
     listener: WalTailListener,
   ) {
-    this.encodedName = Buffer.from(name)
     this.#listener = listener
     this.end = start
     this.committedEnd = start

@@ -1,29 +1,33 @@
 /**
- * Makes small writes to any number of logs durable with one sync. Batches are written to their segments as always,
- * and copied here; the segments are synced later, at a checkpoint (wal-files.ts). The copies are read only when a
- * log is opened after a crash (replay.ts).
+ * Makes small writes to any number of logs durable with one sync. Their batches are copied into a frame in the ring
+ * (ring.ts), and a commit round writes that frame. The segments get the batches later (flusher.ts), and are synced at
+ * a checkpoint (wal-files.ts). The files are read only when a log is opened after a crash (replay.ts).
  *
- * It is an optimization that may decline at any time: when it is full or has failed, each log syncs its own segment.
+ * It may decline a write, and a round may fail. The log then flushes and syncs its own segment, so nothing is lost.
  * @see docs/internals/durability.md
  */
+import type { BufferPool } from '../../base/buffer-pool.ts'
+import { Deque } from '../../base/deque.ts'
 import { Faulted, OutOfResources } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'
-import { nextTurn } from '../../io/waiting.ts'
 import type { Clock } from '../../io/world.ts'
-import type { WriteOffload } from '../write-offload.ts'
-import { FrameBuilder, type WalRecord } from './frames.ts'
+import { Flusher } from '../flusher.ts'
+import { FrameBuilder, frameHeaderBytes, padded, recordBytes, type WalRecord } from './frames.ts'
+import { type Region, Ring } from './ring.ts'
 import type { WalFiles, WalGrowth } from './wal-files.ts'
 import type { WalMetrics } from './wal-metrics.ts'
 
-/** The limit for bytes that wait for the next commit round. */
-const frameBytesMax = 8_388_608
+/** The largest shares of the ring for the batches of one record, and for a frame with several records. */
+const recordShare = 1 / 8
+const frameShare = 1 / 4
 /** How long records are declined after a round has failed. */
 const backOffMs = 1000
 
 export interface WriteAheadLogOptions extends WalGrowth {
-  readonly clock: Pick<Clock, 'monotonic' | 'soon'>
+  readonly clock: Pick<Clock, 'monotonic' | 'soon' | 'setTimer'>
   readonly files: WalFiles
-  readonly writeOffload: WriteOffload
+  readonly buffers: BufferPool
+  readonly ringBytes: number
   /** Larger writes are synced in their segments, so that they are not written twice. */
   readonly recordBytesMax: number
   /** False while a release that does not replay the write-ahead log may open the data directory. */
@@ -45,17 +49,26 @@ export interface WalRun {
   aborted(): void
 }
 
-class Round {
-  readonly frame = new FrameBuilder()
+/** A record's batches in the ring. They stay valid while `region` is retained. */
+export interface RingCopy {
+  readonly batches: Buffer
+  readonly region: Region
+}
+
+interface Round {
+  readonly region: Region
+  readonly frame: FrameBuilder
   /** The run and the end position of each record in the frame. */
-  readonly ends: { readonly run: WalRun; readonly end: number }[] = []
+  readonly ends: { readonly run: WalRun; readonly end: number }[]
 }
 
 export class WriteAheadLog {
+  readonly flusher: Flusher
   readonly #options: WriteAheadLogOptions
+  readonly #ring: Ring
   readonly #metrics = { rounds: 0, bytes: 0, fallbacks: 0 }
-  #next = new Round()
-  #current = new Round()
+  /** The rounds that have not begun. The last one takes more records. */
+  readonly #waiting = new Deque<Round>()
   #running: Promise<void> | null = null
   #backOffEndMs: number | null = null
   #hasFailed = false
@@ -64,23 +77,38 @@ export class WriteAheadLog {
 
   constructor(options: WriteAheadLogOptions) {
     this.#options = options
+    this.#ring = new Ring(options.ringBytes, options.buffers)
+    this.flusher = new Flusher(this.#ring, options.clock)
   }
 
   get metrics(): WalMetrics {
     return { ...this.#metrics }
   }
 
+  /** The memory that the ring has used so far. */
+  get ringBytes(): number {
+    return this.#ring.touchedBytes
+  }
+
   accepts(bytes: number): boolean {
     const { clock, recordBytesMax, isEnabled } = this.#options
     if (this.#backOffEndMs !== null && clock.monotonic() < this.#backOffEndMs) return false
-    return bytes <= recordBytesMax && this.#next.frame.bytes + bytes <= frameBytesMax && isEnabled()
+    return bytes <= Math.min(recordBytesMax, this.#ring.bytes * recordShare) && isEnabled()
   }
 
-  /** Adds `record`, the newest of `run`, to the next commit round. The caller has checked `accepts`. */
-  append(run: WalRun, record: WalRecord): void {
-    this.#next.frame.add(run.encodedName, record)
-    this.#next.ends.push({ run, end: run.end })
+  /** null if the ring has space for a record with batches of this size. Otherwise resolves when it may have. */
+  waitForSpace(name: Buffer, bytes: number): Promise<void> | null {
+    if (this.#ring.hasSpaceFor(padded(frameHeaderBytes + recordBytes(name, bytes)))) return null
+    this.flusher.check()
+    return this.#ring.whenFreed()
+  }
+
+  /** Adds `record`, the newest of `run`, to a commit round. The caller has checked `accepts` and `waitForSpace`. */
+  append(run: WalRun, record: WalRecord, bytes: number): RingCopy {
+    const { frame, ends, region } = this.#roundFor(recordBytes(run.encodedName, bytes))
+    ends.push({ run, end: run.end })
     this.#running ??= this.#runRounds()
+    return { batches: frame.add(run.encodedName, record), region }
   }
 
   /** Resolves when no commit round is in progress. */
@@ -95,12 +123,32 @@ export class WriteAheadLog {
     if (isIdle) await this.#options.files.checkpoint()
   }
 
+  /** To be called when all logs are closed. */
+  async close(): Promise<void> {
+    await this.idle()
+    this.flusher.close()
+    await this.#options.files.close()
+  }
+
+  /** The last round if its frame can grow by `bytes`, else a new one. */
+  #roundFor(bytes: number): Round {
+    const ring = this.#ring
+    const { last } = this.#waiting
+    if (last !== undefined) {
+      const grown = padded(last.frame.size + bytes)
+      if (grown <= ring.bytes * frameShare && ring.grow(last.region, grown)) return last
+    }
+    const region = ring.allocate(padded(frameHeaderBytes + bytes))
+    const round = { region, frame: new FrameBuilder(ring.memory, ring.offsetOf(region)), ends: [] }
+    this.#waiting.push(round)
+    return round
+  }
+
   async #runRounds(): Promise<void> {
-    while (this.#next.ends.length > 0) {
-      await nextTurn(this.#options.clock)
-      const round = this.#next
-      this.#next = this.#current
-      this.#current = round
+    // The logs of a turn are written in one callback. Begin right after it, so that the round has them all.
+    await Promise.resolve()
+    for (let round = this.#waiting.shift(); round !== undefined; round = this.#waiting.shift()) {
+      this.flusher.check()
       const isDurable = await this.#commit(round)
       this.#backOffEndMs = isDurable ? null : this.#options.clock.monotonic() + backOffMs
       this.#count(round, isDurable)
@@ -108,16 +156,15 @@ export class WriteAheadLog {
         if (isDurable) run.committed(end)
         else run.aborted()
       }
-      round.frame.clear()
-      round.ends.length = 0
+      this.#ring.release(round.region)
     }
     this.#running = null
   }
 
   /** Resolves with whether the records of the round are durable. */
-  async #commit({ frame, ends }: Round): Promise<boolean> {
+  async #commit({ region, frame, ends }: Round): Promise<boolean> {
     const { files } = this.#options
-    let file = files.activeFor(frame.bytes, this.#options)
+    let file = files.activeFor(region.bytes, this.#options)
     try {
       file ??= await files.rotate(this.#options)
       if (file === null) return false
@@ -133,10 +180,10 @@ export class WriteAheadLog {
     }
   }
 
-  #count({ frame }: Round, isDurable: boolean): void {
+  #count({ region }: Round, isDurable: boolean): void {
     if (isDurable) {
       this.#metrics.rounds++
-      this.#metrics.bytes += frame.bytes
+      this.#metrics.bytes += region.bytes
     } else this.#metrics.fallbacks++
   }
 

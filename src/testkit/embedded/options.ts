@@ -166,7 +166,7 @@ export function brokerSettings(options: ClusterOptions, knobs: Partial<Knobs> = 
     // A broker that is not there refuses a connection at once, so trying again costs little.
     peerBackoffMs: 2,
     peerBackoffMaxMs: 100,
-    ...(isInMemory && { walRecordBytesMax: 0 }),
+    ...(isInMemory && { walRecordBytesMax: 0, threadPoolWriteBytesMin: Infinity }),
     ...knobs,
   })
   for (const [name, value] of Object.entries(defaults)) settings.set(name, String(value), 'file')

@@ -18,6 +18,7 @@ export interface SpaceLimit {
 }
 
 export class ProcessDisk implements Disk {
+  readonly isBusy = false
   readonly #disk: Disk
   readonly #limits: ReadonlySet<SpaceLimit>
   readonly #files = new Set<File>()
@@ -67,9 +68,6 @@ export class ProcessDisk implements Disk {
     }
   }
 
-  get isBusy(): boolean {
-    return this.#disk.isBusy
-  }
   mkdir(path: string): void {
     this.#live(this.#disk).mkdir(path)
   }

@@ -273,7 +273,6 @@ class SimMount implements Disk {
     directory.delete(name)
   }
 
-  /** Nothing on this disk slows other writers down. */
   readonly isBusy = false
 
   async removeFolder(path: string): Promise<void> {

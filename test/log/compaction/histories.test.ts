@@ -4,7 +4,6 @@
  */
 import t from 'tap'
 import type { Log } from '../../../src/log/log.ts'
-import { HotMemory } from '../../../src/log/read/hot-tail.ts'
 import { codecs } from '../../../src/records/codecs.ts'
 import { appendLogEntries, areBatchesIntact, readLogEntries } from '../../../src/replica/log-entries.ts'
 import { SeededRandom } from '../../../src/testkit/world/seeded-random.ts'
@@ -61,8 +60,6 @@ class History {
       openMax: 8,
       threadPoolWriteBytesMin: this.#random.chance(0.5) ? 200 : Infinity,
     })
-    if (this.#random.chance(0.5))
-      this.#bench.memory = { hot: new HotMemory({ bytesMax: 100_000, batchBytesMin: 0 }) }
   }
 
   async run(): Promise<void> {

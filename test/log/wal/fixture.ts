@@ -6,7 +6,8 @@ import type { Log } from '../../../src/log/log.ts'
 import { openLog } from '../../../src/log/segmented-log.ts'
 import { WalFiles } from '../../../src/log/wal/wal-files.ts'
 import { WriteAheadLog } from '../../../src/log/wal/write-ahead-log.ts'
-import type { DiskFault, DiskOperation } from '../../../src/testkit/world/sim-disk.ts'
+import type { DiskFault, DiskOperation, SimDiskOptions } from '../../../src/testkit/world/sim-disk.ts'
+import { PoisonedBuffers } from '../../support/poisoned-buffers.ts'
 import { append, type BatchShape, Bench, startEpoch } from '../fixture.ts'
 import { LogModel } from '../model.ts'
 
@@ -69,10 +70,11 @@ export class Partition {
   }
 }
 
-export interface StoreOptions {
+export interface StoreOptions extends Pick<SimDiskOptions, 'device'> {
   readonly seed?: number
   readonly partitions?: number
   readonly fileBytes?: number
+  readonly ringBytes?: number
   readonly segmentBytesMax?: number
   readonly recoveryPointBytes?: number
   readonly threadPoolWriteBytesMin?: number
@@ -88,6 +90,7 @@ export class Store {
   walReads = 0
   isEnabled = true
   readonly #fileBytes: number
+  readonly #ringBytes: number
   #walFiles!: WalFiles
   #wal!: WriteAheadLog
 
@@ -99,6 +102,7 @@ export class Store {
       recoveryPointBytes = Infinity,
     } = options
     this.#fileBytes = fileBytes
+    this.#ringBytes = options.ringBytes ?? 32_768
     this.partitions = Array.from({ length: partitions }, (_, index) => new Partition(`t-${index}`))
     this.bench = new Bench({
       ...options,
@@ -134,11 +138,17 @@ export class Store {
   }
 
   async start(opened = this.partitions): Promise<void> {
-    const { mount: disk, files, clock, random, writeOffload, space } = this.bench
+    const { mount: disk, files, clock, random, space } = this.bench
     this.#walFiles = await WalFiles.open({ disk, files, dataDir: '/data' })
     this.#wal = new WriteAheadLog({
-      ...{ random, writeOffload, space },
-      clock: { monotonic: () => clock.monotonic(), soon: setImmediate },
+      ...{ random, space },
+      clock: {
+        monotonic: () => clock.monotonic(),
+        setTimer: (delayMs, callback) => clock.setTimer(delayMs, callback),
+        soon: setImmediate,
+      },
+      buffers: new PoisonedBuffers(),
+      ringBytes: this.#ringBytes,
       files: this.#walFiles,
       fileBytes: this.#fileBytes,
       recordBytesMax: 1000,
@@ -149,9 +159,9 @@ export class Store {
   }
 
   async open(partition: Partition): Promise<void> {
-    const { mount: disk, files, clock, settings, writeOffload } = this.bench
+    const { mount: disk, files, clock, settings, space } = this.bench
     partition.log = await openLog({
-      ...{ files, settings, writeOffload },
+      ...{ files, settings, ...(space && { space }) },
       world: { disk, clock },
       directory: partition.directory,
       walFiles: this.#walFiles,
@@ -204,8 +214,7 @@ export class Store {
 
   async stop(): Promise<void> {
     for (const { log } of this.partitions) await log.close()
-    await this.#wal.idle()
-    await this.#walFiles.close()
+    await this.#wal.close()
   }
 
   /** Loses power, starts again, and returns what the logs have lost or made up. */

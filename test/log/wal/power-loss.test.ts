@@ -22,6 +22,11 @@ const scripts: Record<string, Script> = {
     threadPoolWriteBytesMin: 1,
     run: (store) => store.rounds(5),
   },
+  'a ring that fills up, with flushes in the thread pool': {
+    partitions: 3,
+    threadPoolWriteBytesMin: 1,
+    run: (store) => store.rounds(10),
+  },
   'marks and large batches between small ones': {
     async run(store) {
       const { first } = store

@@ -14,7 +14,7 @@ import {
 import * as violations from './violations.ts'
 
 /** All writes go to the thread pool, and the disk is slow. */
-const asyncWrites = (plan: Plan): Plan => ({
+export const asyncWrites = (plan: Plan): Plan => ({
   ...withSettings(plan, { threadPoolWriteBytesMin: 1 }),
   syncMaxMs: 30,
 })
@@ -23,13 +23,17 @@ const asyncWrites = (plan: Plan): Plan => ({
  * A single broker that is killed again and again. The page cache survives, so that every written record must
  * be there afterwards.
  */
-const repeatedlyKilled = (plan: Plan): Plan => {
+export const repeatedlyKilled = (plan: Plan): Plan => {
   const topics = plan.topics.map((topic) => ({ ...topic, replicas: 1, configs: {} }))
   const faults = every(300, (atMs) => ({ kind: 'kill', atMs, node: 1, downMs: 20 }))
   const clients = { ...plan.clients, rawProducers: 6, groupMembers: 0 }
   const single = { ...plan, brokers: [1], voters: [1], core: [1], topics, faults, clients }
   return { ...asyncWrites(single), durationMs: 3500, finalShutdown: 'kill' }
 }
+
+/** Leaders are cut off with batches that are still on their way to the disk, and truncate them later. */
+export const isolatedLeaders = (plan: Plan): Plan =>
+  onePartition(threeBrokers(...attackLeaders('isolateWithSlowDisk', 700, 350))(plan))
 
 export const asyncWriteBugs: readonly Bug[] = [
   {
@@ -38,11 +42,8 @@ export const asyncWriteBugs: readonly Bug[] = [
     seed: 0,
     scenario: (plan) => withoutWal(asyncWrites(clusterWith(1, powerFailures)(plan))),
     edits: [
-      edit(
-        'log/log-writer',
-        'const next = this.queue.first;',
-        'const next = this.writer.hasWriteInFlight ? undefined : this.queue.first;',
-      ),
+      edit('log/log-writer', 'const offset = this.writeBehind.baseOffset;', 'const offset = null;'),
+      edit('log/write-behind', 'await this.#writing;\n        if (isDue)', 'if (false)'),
     ],
   },
   {
@@ -54,20 +55,26 @@ export const asyncWriteBugs: readonly Bug[] = [
   },
   {
     name: 'a truncation ignores a write in progress',
-    caughtBy: /must hold: a write continues its segment/,
+    caughtBy: violations.wrongBytes,
     seed: 0,
-    scenario: (plan) =>
-      asyncWrites(onePartition(threeBrokers(...attackLeaders('isolateWithSlowDisk', 700, 350))(plan))),
-    edits: [edit('log/append-queue', 'return this.#inFlight?.write.batches ?? [];', 'return this.#inFlight?.batches ?? [];')], // biome-ignore format: one edit
+    scenario: (plan) => withoutWal(asyncWrites(isolatedLeaders(plan))),
+    edits: [
+      edit('log/log-writer', '!this.writeBehind.isIdle || removesNonEpochMark', 'removesNonEpochMark'),
+      edit('log/file-truncations', 'await this.#writeBehind.flushed();', ''),
+    ],
   },
   {
     name: 'a buffer is reused while the log is writing it',
     caughtBy: violations.releasedBuffer,
     seed: 1,
-    scenario: asyncWrites,
+    scenario: (plan) => withoutWal(asyncWrites(plan)),
     edits: [
-      edit('log/append-queue', 'this.#inFlight = { write,', 'releaseAll(batches); this.#inFlight = { write,'),
-      edit('log/append-queue', 'releaseAll(inFlight.batches);', ''),
+      edit('log/write-behind', 'retainAll(batches);', ''),
+      edit(
+        'log/segment/unflushed',
+        'releaseAll(this.#buffers.splice(0, count));',
+        'this.#buffers.splice(0, count);',
+      ),
     ],
   },
 ]

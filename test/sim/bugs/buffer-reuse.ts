@@ -2,15 +2,8 @@
  * Buffers of the pool that are reused while they are still needed. In the simulation they are overwritten at
  * once, see test/support/poisoned-buffers.ts.
  */
-import type { Plan } from '../plan.ts'
 import { type Bug, edit } from './bug.ts'
 import * as violations from './violations.ts'
-
-/** Batches are served from memory, which is very small. */
-const smallTail = (plan: Plan): Plan => {
-  const tail = { 'lograft.tail.bytes.max': 2000, tailBatchBytesMin: 1 }
-  return { ...plan, settings: { ...plan.settings, ...tail } }
-}
 
 export const bufferReuseBugs: readonly Bug[] = [
   {
@@ -20,7 +13,6 @@ export const bufferReuseBugs: readonly Bug[] = [
     edits: [
       edit('log/append-queue', 'retain(bytes);', ''),
       edit('log/append-queue', 'releaseAll(write.batches);', ''),
-      edit('log/append-queue', 'releaseAll(inFlight.batches);', ''),
     ],
   },
   {
@@ -37,12 +29,5 @@ export const bufferReuseBugs: readonly Bug[] = [
     caughtBy: violations.releasedBuffer,
     seed: 0,
     edits: [edit('replica/follower-reads', 'retainAll(read.entries.batches);', 'void 0;')],
-  },
-  {
-    name: 'a buffer is reused while a consumer reads it',
-    caughtBy: violations.releasedBuffer,
-    seed: 0,
-    scenario: smallTail,
-    edits: [edit('log/read/hot-tail', 'retain(batch.bytes);', '')],
   },
 ]

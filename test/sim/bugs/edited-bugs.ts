@@ -22,6 +22,7 @@ import { snapshotBugs } from './snapshots.ts'
 import { tieringBugs } from './tiering.ts'
 import { transactionBugs } from './transactions.ts'
 import { writeAheadLogBugs } from './write-ahead-log.ts'
+import { writeBehindBugs } from './write-behind.ts'
 
 export const editedBugs: readonly Bug[] = [
   ...clusterBugs,
@@ -42,6 +43,7 @@ export const editedBugs: readonly Bug[] = [
   ...disasterBugs,
   ...fetchBugs,
   ...writeAheadLogBugs,
+  ...writeBehindBugs,
   ...recoveryPointBugs,
   ...tieringBugs,
   ...balancerBugs,

@@ -8,7 +8,7 @@ import * as violations from './violations.ts'
 const powerLosses = every(300, (atMs) => ({ kind: 'losePowerOfAll', atMs, downMs: 20 }))
 
 /** One busy broker whose writes all go through the write-ahead log, with so many frames in each file. */
-const busyBroker =
+export const busyBroker =
   (frames: number, faults: readonly Fault[] = powerLosses, segmentBytes = 1_048_576) =>
   (plan: Plan): Plan => {
     const single = clusterWith(1, faults)(plan)
@@ -82,11 +82,11 @@ export const writeAheadLogBugs: readonly Bug[] = [
     edits: [edit('log/wal/wal-tail', 'run !== null && run.start <= synced', 'run !== null')],
   },
   {
-    name: 'the checksum of a frame continues that of the frame before',
+    name: 'the checksum of a frame leaves out the headers of its records',
     caughtBy: /were durable, and after a restart the log ends|write-ahead log .* is (corrupt|empty)/,
     seed: 0,
     scenario: busyBroker(256),
-    edits: [edit('log/wal/frames', 'this.#recordsCrc = 0;', '')],
+    edits: [edit('log/wal/frames', 'this.#recordsCrc = crc32cByTables(scratch,', 'crc32cByTables(scratch,')],
   },
   {
     name: 'replay finds only the first record of each log in a file',

@@ -55,7 +55,7 @@ t.test('start and repair name a corrupt write-ahead log in plain words', async (
   const { dataDir } = cluster.node(1)
   await cluster.node(1).stop()
   const id = Buffer.alloc(fileIdBytes, 1)
-  const frame = new FrameBuilder()
+  const frame = new FrameBuilder(Buffer.alloc(4096), 0)
   frame.add(Buffer.from('t-0'), { position: 0, previousCrc: 0, appendedMs: 0, batches: [] })
   // An intact frame follows a page that was lost.
   const content = Buffer.concat([Buffer.alloc(4096), frame.finish(id)])

@@ -1,0 +1,185 @@
+/** Small batches wait in the ring, and reach their segment files in chunks. */
+import t from 'tap'
+import { Faulted } from '../../src/base/errors.ts'
+import type { Log } from '../../src/log/log.ts'
+import type { DiskOperation } from '../../src/testkit/world/sim-disk.ts'
+import { readAll, recordsOf } from './fixture.ts'
+import { type Partition, Store, type StoreOptions } from './wal/fixture.ts'
+
+const mebibyte = 1 << 20
+
+/** Each log has synced its first batch. */
+async function prepared(options: StoreOptions = {}): Promise<Store> {
+  const store = new Store({ partitions: 1, ringBytes: 4 * mebibyte, fileBytes: 16 * mebibyte, ...options })
+  await store.prepare()
+  store.operations = []
+  return store
+}
+
+const isSegmentWrite = ({ kind, path }: DiskOperation) => kind === 'write' && path.endsWith('.log')
+const segmentWrites = (store: Store) => store.operations.filter(isSegmentWrite).map(({ bytes }) => bytes)
+const values = async (log: Log, maxBytes?: number) =>
+  (await readAll(log, 0, maxBytes)).map(({ value }) => value)
+const upTo = (end: number) => Array.from({ length: end }, (_, offset) => `v${offset}`)
+
+t.test('committed batches are read from memory, and survive a killed process', async (t) => {
+  const store = await prepared()
+  const { log } = store.first
+  await store.rounds(20)
+  t.same(segmentWrites(store), [])
+  for (const maxBytes of [1, 700, mebibyte]) t.same(await values(log, maxBytes), upTo(42))
+  t.match(await log.offsetForTime(1030, log.end), { offset: 30 })
+  store.bench.kill()
+  await store.start()
+  t.same(await values(store.first.log), upTo(42))
+})
+
+t.test('a segment is written in chunks of 256 KiB', async (t) => {
+  const store = await prepared()
+  for (let round = 0; round < 8; round++) {
+    for (let i = 0; i < 100; i++) {
+      store.first.append({ size: 400 })
+      store.first.log.write()
+    }
+    await store.first.commit()
+  }
+  t.same(
+    segmentWrites(store).map((bytes) => Math.floor(bytes / 1024)),
+    [256, 256],
+  )
+})
+
+t.test('a batch is in its file after a second', async (t) => {
+  const store = await prepared({ partitions: 20 })
+  await store.rounds(2)
+  await store.bench.clock.advance(1000)
+  for (let turn = 0; turn < 4; turn++) await store.settle()
+  t.equal(segmentWrites(store).length, 20)
+  t.ok(store.partitions.every(({ log }) => log.unwrittenBytes === 0))
+})
+
+t.test('a batch counts as written after its commit round, or after a flush', async (t) => {
+  const { first } = await prepared()
+  const { log } = first
+  first.append()
+  log.write()
+  t.same([log.readablePosition, log.writtenPosition], [5, 3])
+  await first.commit()
+  t.equal(log.writtenPosition, 5)
+  first.append()
+  log.write()
+  log.flush()
+  t.same([log.writtenPosition, log.durablePosition], [7, 5])
+})
+
+t.test('a commit round begins in the turn that writes the log', async (t) => {
+  const store = await prepared()
+  await store.rounds(1)
+  await store.settle()
+  store.first.append()
+  store.first.log.write()
+  const rounds = store.metrics.rounds
+  const atNextTurn = new Promise((resolve) => setImmediate(() => resolve(store.metrics.rounds)))
+  t.equal(await atNextTurn, rounds + 1)
+})
+
+t.test('what a reader has got does not change when the ring is reused', async (t) => {
+  const store = await prepared({ ringBytes: 0 })
+  await store.rounds(1)
+  const { batches } = await store.first.log.read(2, { boundOffset: 4, maxBytes: mebibyte, minOne: true })
+  await store.rounds(50)
+  t.match(batches.flatMap(recordsOf), [{ value: 'v2' }, { value: 'v3' }])
+})
+
+t.test('only batches in the file are announced for a later read', async (t) => {
+  const store = await prepared()
+  const { log } = store.first
+  await store.rounds(5)
+  const pinned = log.pinExtent(0, { boundOffset: log.end, maxBytes: mebibyte })
+  t.equal(pinned?.extent.nextOffset, 2)
+  pinned?.release()
+  t.equal(log.fileRecords(4, { boundOffset: log.end, maxBytes: mebibyte }), null)
+})
+
+t.test('a full ring makes writes wait, without a sync of their segments', async (t) => {
+  let resume = (): void => {}
+  const stall = new Promise<void>((resolve) => {
+    resume = resolve
+  })
+  let isStalled = false
+  const store = await prepared({
+    ringBytes: 0,
+    threadPoolWriteBytesMin: 1,
+    device: async (operation) => {
+      if (isStalled && isSegmentWrite(operation)) await stall
+    },
+  })
+  const { log } = store.first
+  isStalled = true
+  await store.rounds(8)
+  store.first.append()
+  const committing = store.first.commit()
+  await store.settle()
+  t.same([log.endPosition, log.readablePosition, log.needsSync], [21, 19, false])
+  resume()
+  await committing
+  t.notOk(store.operations.some(({ kind, path }) => kind === 'sync' && path.endsWith('.log')))
+  t.same(await values(log), upTo(20))
+})
+
+t.test('a truncation removes batches that are only in memory', async (t) => {
+  const store = await prepared()
+  const { first } = store
+  await store.rounds(4)
+  first.truncate(2)
+  first.epoch()
+  await store.rounds(2)
+  t.same(await values(first.log), upTo(10))
+  t.equal(
+    store.bench.mount.stat(`${first.directory}/${'0'.repeat(20)}.log`)?.size,
+    first.log.sizeBytes - first.log.unwrittenBytes,
+  )
+  t.same(await store.problemsAfterPowerLoss(), [])
+})
+
+for (const code of ['ENOSPC', 'EIO']) {
+  t.test(
+    `after ${code} in a flush, committed batches stay readable and durable, and other logs continue`,
+    async (t) => {
+      const store = await prepared({ partitions: 2, ringBytes: 0, fileBytes: 65_536 })
+      const [sick, healthy] = store.partitions as [Partition, Partition]
+      await store.rounds(2)
+      store.fault = (operation) =>
+        isSegmentWrite(operation) && operation.path.startsWith(sick.directory)
+          ? { code, written: 10 }
+          : undefined
+      await store.rounds(60, [healthy])
+      t.type(sick.log.fault ?? sick.log.shortage, Faulted)
+      t.same(await values(sick.log), upTo(6))
+      t.same(await values(healthy.log), upTo(126))
+      store.fault = () => undefined
+      t.same(await store.problemsAfterPowerLoss(), [])
+    },
+  )
+}
+
+t.test('the disk space of batches in memory is not given to others', async (t) => {
+  const store = new Store({ partitions: 2, ringBytes: mebibyte })
+  const asked: number[] = []
+  store.bench.space = { spareBytes: Infinity, take: () => {}, isForRecords: (bytes) => asked.push(bytes) > 0 }
+  await store.prepare()
+  const bytes = store.first.log.sizeBytes
+  asked.length = 0
+  await store.rounds(2)
+  t.same(asked, [bytes, 2 * bytes, 3 * bytes, 4 * bytes])
+})
+
+t.test('a full disk that refuses a block of the index does not interrupt a write', async (t) => {
+  const store = await prepared()
+  store.fault = ({ kind, path }) =>
+    kind === 'write' && path.endsWith('.index') ? { code: 'ENOSPC' } : undefined
+  for (let i = 0; i < 600; i++) store.first.append({ size: 100 })
+  await store.first.commit()
+  t.ok(store.operations.some(({ path }) => path.endsWith('.index')))
+  t.same(await values(store.first.log), upTo(1202))
+})

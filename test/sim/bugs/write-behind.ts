@@ -1,0 +1,112 @@
+/** Bugs that forget that acknowledged batches may be only in the ring and in the write-ahead log. */
+import type { Plan } from '../plan.ts'
+import { asyncWrites, isolatedLeaders, repeatedlyKilled } from './async-writes.ts'
+import { type Bug, edit } from './bug.ts'
+import { every, withSettings } from './scenarios.ts'
+import * as violations from './violations.ts'
+import { busyBroker } from './write-ahead-log.ts'
+
+const usesWal = (plan: Plan): Plan => withSettings(plan, { walRecordBytesMax: 131_072 })
+
+/** A ring of eight pages, which is flushed in the thread pool. */
+const smallRing = (plan: Plan): Plan =>
+  usesWal(withSettings(asyncWrites(plan), { ringBytesMin: 0, 'lograft.tail.bytes.max': 0 }))
+
+const kills = every(300, (atMs) => ({ kind: 'kill', atMs, node: 1, downMs: 20 }))
+
+/** Something else fills the disk, and the broker is killed before there is space again. */
+const killsOnFullDisk = every(700, (atMs) => ({
+  kind: 'fillDisk',
+  atMs,
+  node: 1,
+  forMs: 250,
+  leftBytes: 0,
+})).flatMap((fault) => [fault, { kind: 'kill', atMs: fault.atMs + 200, node: 1, downMs: 100 } as const])
+
+export const writeBehindBugs: readonly Bug[] = [
+  {
+    name: 'a sync does not flush the segment first',
+    caughtBy: violations.lostAtRestart,
+    seed: 0,
+    scenario: busyBroker(8),
+    edits: [
+      edit(
+        'log/log-writer',
+        'await this.#writeBlocked();\n        await this.writeBehind.flushed();',
+        'await this.#writeBlocked();',
+      ),
+      edit(
+        'log/log-writer',
+        'this.durability.sync(this.flushedEnd)',
+        'this.durability.sync({ offset: this.#readableEnd, position: this.#readablePosition })',
+      ),
+    ],
+  },
+  {
+    name: 'acks=1 is answered while the record is only in the ring',
+    caughtBy: /^ack-contract /,
+    seed: 0,
+    scenario: (plan) => usesWal(repeatedlyKilled(plan)),
+    edits: [edit('replica/acknowledgements', 'this.#log.writtenPosition', 'this.#log.readablePosition')],
+  },
+  {
+    name: 'a checkpoint frees a file although a full disk has refused the flush',
+    caughtBy: violations.lostAtRestart,
+    seed: 0,
+    scenario: busyBroker(2, killsOnFullDisk),
+    edits: [edit('log/segmented-log', 'this.durability.filePosition >= readablePosition', 'true')],
+  },
+  {
+    name: 'the write-ahead log is not replayed after a killed process',
+    caughtBy: violations.lostAtRestart,
+    seed: 0,
+    scenario: (plan) => ({ ...busyBroker(256, kills)(plan), finalShutdown: 'kill' }),
+    edits: [
+      edit(
+        'log/wal/wal-files',
+        'return this.#inUse.some(({ holders }) => holders.has(name));',
+        'return false;',
+      ),
+    ],
+  },
+  {
+    name: 'a full ring does not make writes wait',
+    caughtBy: violations.wrongBytes,
+    seed: 0,
+    scenario: (plan) => smallRing(busyBroker(256, [])(plan)),
+    edits: [edit('log/wal/ring', 'const start = this.#startFor(bytes);', 'const start = 0; return true;')],
+  },
+  {
+    name: 'the ring is reused while a flush reads it',
+    caughtBy: violations.wrongBytes,
+    seed: 0,
+    scenario: (plan) => smallRing(busyBroker(256, [])(plan)),
+    edits: [
+      edit(
+        'log/write-behind',
+        'hold.isWaiting = false;',
+        '{ this.#flusher.release(hold); this.#writing = this.#writeInPool(segment, null, false); return; }',
+      ),
+    ],
+  },
+  {
+    name: 'a reader gets the memory of the ring instead of a copy',
+    caughtBy: violations.wrongBytes,
+    seed: 0,
+    scenario: (plan) => smallRing(isolatedLeaders(plan)),
+    edits: [
+      edit(
+        'log/read/segment-reader',
+        'const got = this.#readNow(segment, floor.position, buffer);',
+        'if (segment.unflushed?.start.position === floor.position) buffer = segment.unflushed.buffers[0]; const got = buffer.buffer.resizable ? buffer.length : this.#readNow(segment, floor.position, buffer);',
+      ),
+    ],
+  },
+  {
+    name: 'a truncation leaves the batches that are only in memory',
+    caughtBy: violations.wrongBytes,
+    seed: 0,
+    scenario: (plan) => usesWal(isolatedLeaders(plan)),
+    edits: [edit('log/segment/segment', 'this.#unflushed?.truncate(place.position);', '')],
+  },
+]
