@@ -2,7 +2,6 @@
  * Loaded into a broker before its own code. It counts allocations, and keeps the machine's load from changing what the
  * broker does. Each connection to its socket receives the bytes allocated so far; the first one also slows the clock.
  */
-import fs from 'node:fs'
 import { syncBuiltinESMExports } from 'node:module'
 import { createServer } from 'node:net'
 import timers from 'node:timers'
@@ -10,7 +9,7 @@ import { GCProfiler, getHeapStatistics } from 'node:v8'
 import { isMainThread } from 'node:worker_threads'
 import { probeSocketOf } from './counters.ts'
 
-/** With this, no write seems slow, no follower starts an election, and periodic work all but stops. */
+/** With this, no follower starts an election, and periodic work all but stops. */
 const measuredSlowdown = 1000
 /** A request may wait for a timer that is shorter than this. */
 const slowedDelayMsMin = 20
@@ -29,12 +28,6 @@ function replaceClock(): (slowdown: number) => void {
   return (slowdown) => {
     since = { slowedMs: performance.now(), realMs: realNow(), slowdown }
   }
-}
-
-/** The dirty pages of other programs would move the broker's writes to the thread pool. */
-function hideWriteBack(): void {
-  const { openSync } = fs
-  fs.openSync = (path, ...rest) => openSync(path === '/proc/vmstat' ? '/dev/null' : path, ...rest)
 }
 
 /** What has been allocated on the heap is either still there, or has been collected. */
@@ -57,7 +50,6 @@ if (isMainThread) {
   const isInValgrind = process.env.BENCH_IN_VALGRIND !== undefined
   // At the real pace, brokers that start in valgrind would miss each other's heartbeats.
   if (isInValgrind) setSlowdown(10)
-  hideWriteBack()
   syncBuiltinESMExports()
   // Counting allocations would add to the instructions.
   const allocatedBytes = isInValgrind ? () => Number.NaN : countAllocations()

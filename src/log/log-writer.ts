@@ -160,13 +160,13 @@ export class LogWriter {
   }
 
   /** Where the batches in the files of the segments end. */
-  get flushedEnd(): DurableEnd {
+  get #flushedEnd(): DurableEnd {
     const offset = this.writeBehind.baseOffset
     if (offset === null) return { offset: this.#readableEnd, position: this.#readablePosition }
     return { offset, position: this.marks.positionOf(offset) }
   }
   get writtenPosition(): number {
-    return Math.max(this.flushedEnd.position, this.durablePosition)
+    return Math.max(this.#flushedEnd.position, this.durablePosition)
   }
   get durablePosition(): number {
     return this.durability.position
@@ -315,7 +315,7 @@ export class LogWriter {
       await this.#fileTruncations.apply()
       if (this.#recoveryPoints.isDue(this.writer.active, kind)) await this.#writeRecoveryPoint()
       else await this.#writeToFiles()
-      await this.#diskQueue.guard(() => this.durability.sync(this.flushedEnd))
+      await this.#diskQueue.guard(() => this.durability.sync(this.#flushedEnd))
       if (this.#obsolete.isDue) await this.#deleteObsolete()
     })
     this.#shortage.endSync()
@@ -449,12 +449,12 @@ export class LogWriter {
     await this.#closeFiles()
   }
 
-  /** Closes the files after a flush in progress has ended. Batches that are only in memory are dropped. */
+  /** Closes the files after a last flush, for readers that have pinned them. Queued batches are dropped. */
   async #closeFiles(): Promise<void> {
     this.queue.clear()
     await this.#diskQueue.enqueue(async () => {
-      this.writeBehind.discard()
       await Promise.all([this.writer.wait, this.writeBehind.flushed()])
+      this.writeBehind.discard()
       const { barrier, snapshots } = this.#recovered
       for (const part of [this.#journal, this.segments, barrier, snapshots]) part.close()
     })

@@ -91,14 +91,17 @@ t.test('what a reader has got does not change when the ring is reused', async (t
   t.match(batches.flatMap(recordsOf), [{ value: 'v2' }, { value: 'v3' }])
 })
 
-t.test('only batches in the file are announced for a later read', async (t) => {
+t.test('pinned batches that are only in memory stay readable after the log is discarded', async (t) => {
   const store = await prepared()
   const { log } = store.first
   await store.rounds(5)
-  const pinned = log.pinExtent(0, { boundOffset: log.end, maxBytes: mebibyte })
-  t.equal(pinned?.extent.nextOffset, 2)
+  const limits = { boundOffset: log.end, maxBytes: mebibyte }
+  t.equal(log.fileRecords(4, limits), null, 'they cannot be sent from the file')
+  const pinned = log.pinExtent(0, limits)
+  t.match(await pinned?.read(0, 0, mebibyte), { nextOffset: 12 })
+  await log.discard()
+  t.match(await pinned?.read(0, 0, mebibyte), { nextOffset: 12 })
   pinned?.release()
-  t.equal(log.fileRecords(4, { boundOffset: log.end, maxBytes: mebibyte }), null)
 })
 
 t.test('a full ring makes writes wait, without a sync of their segments', async (t) => {

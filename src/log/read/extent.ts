@@ -1,12 +1,12 @@
 /** Measures a run of batches from the indexes alone, so that a response can announce its size before it is read. */
-import type { File } from '../../io/world.ts'
 import type { FetchLimits, IndexedExtent } from '../log.ts'
-import type { OffsetPosition, Segment } from '../segment/segment.ts'
+import type { Segment } from '../segment/segment.ts'
+import type { OffsetPosition } from '../segment/segment-totals.ts'
 import type { ReadableLog, SegmentReader } from './segment-reader.ts'
 
-/** Whole batches between two positions of a segment's file. */
+/** Whole batches between two positions of a segment. */
 export interface FileSpan {
-  readonly file: File
+  readonly segment: Segment
   readonly start: number
   readonly end: number
 }
@@ -35,7 +35,7 @@ export function extentIn(
   for (let segment = first, { position } = from; ; position = 0) {
     const to = lastBoundary(segment, position + maxBytes - bytesBefore - bytes, boundOffset)
     if (to.position > position) {
-      spans.push({ file: segment.file, start: position, end: to.position })
+      spans.push({ segment, start: position, end: to.position })
       bytes += to.position - position
       nextOffset = to.offset
     }
@@ -55,9 +55,9 @@ export function extentIn(
   }
 }
 
-/** The last boundary between batches in the file that the index knows, at or below both a position and an offset. */
+/** The last boundary between batches that the index knows, at or below both a position and an offset. */
 export function lastBoundary(segment: Segment, position: number, offset: number): OffsetPosition {
-  const end = segment.flushedEnd
+  const end = { offset: segment.endOffset, position: segment.bytes }
   const byPosition = position >= end.position ? end : segment.floorOfPosition(position)
   return byPosition.offset <= offset ? byPosition : segment.floorOfOffset(offset)
 }

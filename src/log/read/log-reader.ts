@@ -94,11 +94,12 @@ export class LogReader {
 
   /** See Log.pinExtent. @throws Faulted */
   pinExtent(offset: number, { boundOffset, maxBytes }: Omit<FetchLimits, 'minOne'>): PinnedExtent | null {
-    const { start, flushedEnd } = this.#log
-    const limits = { boundOffset: Math.min(boundOffset, flushedEnd.offset), maxBytes }
+    const { start, readableEnd } = this.#log
+    const limits = { boundOffset: Math.min(boundOffset, readableEnd), maxBytes }
     if (offset < start || offset >= limits.boundOffset) return null
     const extent = extentIn(this.#log, offset, limits, this.#segmentReader)
-    if (extent === null || !this.#options.files.mayPin(extent.spans.map(({ file }) => file))) return null
+    if (extent === null || !this.#options.files.mayPin(extent.spans.map(({ segment }) => segment.file)))
+      return null
     return new PinnedSegments(this.#log, extent, this.#options)
   }
 
@@ -109,7 +110,11 @@ export class LogReader {
     const segment = this.#log.segments.holding(offset)
     if (segment === undefined || offset < this.#log.start) return null
     const from = segment.floorOfOffset(offset)
-    const to = lastBoundary(segment, from.position + maxBytes, boundOffset)
+    const to = lastBoundary(
+      segment,
+      from.position + maxBytes,
+      Math.min(boundOffset, segment.flushedEnd.offset),
+    )
     if (from.offset !== offset || to.position <= from.position || !segment.isSendable(from, to)) return null
     return new SegmentRecords(segment, from, to, this.#segmentReader, this.#options)
   }

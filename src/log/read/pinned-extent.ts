@@ -46,7 +46,7 @@ export class PinnedSegments implements PinnedExtent {
     const onClosed = (): void => {
       this.#expiry ??= clock.setTimer(pinnedMsMax, () => this.release())
     }
-    this.#spans = extent.spans.map((span) => ({ span, pin: files.pin(span.file, onClosed) }))
+    this.#spans = extent.spans.map((span) => ({ span, pin: files.pin(span.segment.file, onClosed) }))
   }
 
   isInLog(offset: number): boolean {
@@ -65,8 +65,11 @@ export class PinnedSegments implements PinnedExtent {
     const { span, pin, position } = this.#locate(bytesRead)
     const load = async (length: number): Promise<Buffer> => {
       const buffer = this.#buffers.take(Math.min(length, span.end - position))
-      const got = await pin.read(buffer, position)
-      if (got < batch.batchHeaderSize) throw damaged(span.file.path, position, `${got} bytes`)
+      // A segment may have its last batches in memory, but flushes them before it closes its file.
+      const got = await (span.segment.unflushed === null
+        ? pin.read(buffer, position)
+        : span.segment.readAsync(buffer, position))
+      if (got < batch.batchHeaderSize) throw damaged(span.segment.file.path, position, `${got} bytes`)
       return buffer.subarray(0, got)
     }
     let buffer = await load(Math.max(maxBytes, batch.batchHeaderSize))
@@ -81,7 +84,7 @@ export class PinnedSegments implements PinnedExtent {
       // Check every batch, because a truncation rewrites a file in place, also after the log was opened again.
       const problem =
         headerProblem(buffer, bytes, nextOffset) ?? contentProblem(buffer, bytes, this.#epochOf(nextOffset))
-      if (problem !== null) throw damaged(span.file.path, position + bytes, problem)
+      if (problem !== null) throw damaged(span.segment.file.path, position + bytes, problem)
       nextOffset = batch.nextOffset(buffer, bytes)
       bytes += batch.batchSize(buffer, bytes)
     } while (hasWholeBatch(buffer, bytes))

@@ -8,7 +8,8 @@ import { Faulted } from '../../base/errors.ts'
 import type { Clock } from '../../io/world.ts'
 import { batchHeaderSize } from '../../records/batch.ts'
 import type { FetchLimits, LogSettings } from '../log.ts'
-import { damaged, isDamage, type OffsetPosition, type Segment } from '../segment/segment.ts'
+import { damaged, isDamage, type Segment } from '../segment/segment.ts'
+import type { OffsetPosition } from '../segment/segment-totals.ts'
 import type { Segments } from '../segment/segments.ts'
 import type { Marks } from '../state/marks.ts'
 import { BatchCursor, type ReadSlice } from './batch-cursor.ts'
@@ -21,8 +22,6 @@ export interface ReadableLog {
   readonly end: number
   /** The exclusive offset up to which the segments hold the log. */
   readonly readableEnd: number
-  /** Where the batches in their files end. */
-  readonly flushedEnd: { readonly offset: number }
   /** The number of truncations so far. */
   readonly truncations: number
   readonly marks: Pick<Marks, 'epochOf' | 'epochEnd'>

@@ -4,6 +4,12 @@
  */
 import * as batch from '../../records/batch.ts'
 
+/** The base offset of a batch and its position in the segment's file, as in Kafka's class of this name. */
+export interface OffsetPosition {
+  readonly offset: number
+  readonly position: number
+}
+
 /** Receives an index entry: offset, file position, largest timestamp before it. */
 export type OnIndexEntry = (offset: number, position: number, timestampBefore: number) => void
 

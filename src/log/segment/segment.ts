@@ -14,7 +14,7 @@ import { IndexDamaged } from './index-file.ts'
 import { type AheadLimits, Preallocation } from './preallocation.ts'
 import { scanFileNow } from './scan.ts'
 import type { SegmentIndex } from './segment-index.ts'
-import { EntryList, type OnIndexEntry, SegmentTotals } from './segment-totals.ts'
+import { EntryList, type OffsetPosition, type OnIndexEntry, SegmentTotals } from './segment-totals.ts'
 import { Unflushed } from './unflushed.ts'
 import { VerifiedRanges } from './verified-ranges.ts'
 
@@ -37,12 +37,6 @@ export interface SegmentContent {
   readonly index: SegmentIndex | null
   /** The entries that follow those of `index`, or without it all entries; null if the index on disk is complete. */
   readonly entries: EntryList | null
-}
-
-/** The base offset of a batch and its position in the segment's file, as in Kafka's class of this name. */
-export interface OffsetPosition {
-  readonly offset: number
-  readonly position: number
 }
 
 export interface IndexedPosition extends OffsetPosition {

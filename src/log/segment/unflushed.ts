@@ -1,7 +1,7 @@
 /** The end of a segment that is only in memory: slices of the ring, or the buffers of batches that bypass it. */
 import { releaseAll } from '../../base/buffer-pool.ts'
 import { withItem } from '../../base/short-list.ts'
-import type { OffsetPosition } from './segment.ts'
+import type { OffsetPosition } from './segment-totals.ts'
 
 export class Unflushed {
   /** The offset and the file position of the first batch. */

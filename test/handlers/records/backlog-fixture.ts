@@ -29,6 +29,8 @@ export async function startWithBacklog(
     })
     await node.ask(Produce, { acks: -1, timeoutMs: 30_000, topicData: [{ name: topic, partitionData }] })
   }
+  // The flusher writes the last batches to their files.
+  await node.clock.advance(1000)
   return { node, topicId }
 }
 

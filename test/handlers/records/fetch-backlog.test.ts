@@ -18,13 +18,12 @@ const batchCount = 12
 const valueBytes = 50_000
 const fromStart = fetchFrom([0, 0, 0, 0])
 
-/** Four partitions of 600 kB, which are not in the hot tail. Only the first is read before the response. */
+/** Four partitions of 600 kB. Only the first is read before the response. */
 const start = (t: Test, options: Partial<BacklogOptions> = {}) =>
   startWithBacklog(t, {
     partitions: 4,
     batches: Array.from({ length: batchCount }, () => [valueBytes]),
     ...options,
-    settings: { 'lograft.tail.bytes.max': 0, ...options.settings },
   })
 
 /** For each partition, its error or the offset after its records. */

@@ -37,7 +37,7 @@ export const writeBehindBugs: readonly Bug[] = [
       ),
       edit(
         'log/log-writer',
-        'this.durability.sync(this.flushedEnd)',
+        'this.durability.sync(this.#flushedEnd)',
         'this.durability.sync({ offset: this.#readableEnd, position: this.#readablePosition })',
       ),
     ],
