@@ -90,10 +90,12 @@ async function start(t: Test, { batches = 100, configs = {} } = {}) {
   await client.admin().listOffsets(partitions.map((partition) => ({ topic, partition, at: 'end' })))
   const { frames } = await connect()
   const sizes = [0, 0, 0]
+  const lastValues = ['', '', '']
   for (let count = 0; count < batches; count++) {
     const partitionData = partitions.map((index) => {
       const value = randomBytes(count % 3 === 0 ? 14_000 + index : 500).toString('hex')
       const batch = batchOf([value], { timestamp: Date.now() })
+      lastValues[index] = value
       sizes[index] = (sizes[index] ?? 0) + batch.length
       return { index, records: [batch] }
     })
@@ -105,6 +107,9 @@ async function start(t: Test, { batches = 100, configs = {} } = {}) {
     .map((directory) =>
       readdirSync(directory).flatMap((file) => (file.endsWith('.log') ? join(directory, file) : [])),
     )
+  await until('the last batches are flushed', () =>
+    segments.every((files, index) => readFileSync(files.at(-1) ?? '').includes(lastValues[index] ?? '')),
+  )
   const logs = Buffer.concat(
     segments.map((files, index) =>
       Buffer.concat(
