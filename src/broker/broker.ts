@@ -27,6 +27,7 @@ import type { DirectWrites } from './partitions/direct-writes.ts'
 import type { LogCleaner } from './partitions/log-cleaner.ts'
 import type { Partition } from './partitions/partition.ts'
 import type { Purgatory } from './partitions/purgatory.ts'
+import type { RefusedSequences } from './partitions/refused-sequences.ts'
 import type { RemovalOffsets } from './partitions/removal-offsets.ts'
 import type { Retention } from './retention/retention.ts'
 import type { ShareGroups } from './share/share-groups.ts'
@@ -60,6 +61,7 @@ export interface Broker {
   readonly purgatory: Purgatory
   readonly fetchSessions: FetchSessions
   readonly validator: BatchValidator
+  readonly refusedSequences: RefusedSequences
   readonly producerIds: ProducerIds
   /** undefined for a partition that is unknown, offline, or on other brokers only. */
   partition(topicId: string, index: number): Partition | undefined

@@ -54,6 +54,7 @@ import { groupsTopicName, transactionsTopicName } from './partitions/internal-to
 import { LogCleaner, type RecompressionThread } from './partitions/log-cleaner.ts'
 import type { Partition } from './partitions/partition.ts'
 import { Purgatory } from './partitions/purgatory.ts'
+import { RefusedSequences } from './partitions/refused-sequences.ts'
 import { RemovalOffsets } from './partitions/removal-offsets.ts'
 import type { RegisteredSchemas } from './partitions/schema-validation.ts'
 import type { Traffic } from './partitions/traffic.ts'
@@ -150,6 +151,7 @@ export class LocalBroker implements Broker {
   readonly lostOffsets: LostOffsets
   readonly tieredSnapshots: TieredSnapshots
   readonly directWrites: DirectWrites
+  readonly refusedSequences = new RefusedSequences()
   readonly #options: LocalBrokerOptions
   readonly #opened: Opened
   readonly #groups: GroupsTopic

@@ -6,8 +6,10 @@
  *   the client heard of a refusal. It is refused too and the connection is closed, after which the client resends
  *   its unacknowledged batches in order.
  */
+import { Refused } from '../base/errors.ts'
 import type { Partition } from '../broker/partitions/partition.ts'
 import { keyOf } from '../broker/partitions/partition-table.ts'
+import type { OrderedBatch, RetryOrder } from '../broker/partitions/retry-order.ts'
 import type { Clock } from '../io/world.ts'
 
 export interface ProducerConnection {
@@ -19,13 +21,6 @@ export interface ProducerConnection {
   finish(): void
 }
 
-export interface BatchIdentity {
-  readonly topicId: string
-  readonly index: number
-  /** The batch's CRC, by which an unchanged retry is recognized. */
-  readonly checksum: number
-}
-
 /** How long after a refusal an earlier request may still be in flight, in ms: twice librdkafka's socket timeout. */
 const inFlightMs = 120_000
 /** Bounds the partitions whose refusals are remembered, by dropping the oldest. */
@@ -34,8 +29,9 @@ const refusalsMax = 1000
 const retriesMax = 16
 /** Stands for the retries beyond that bound. It equals no checksum, so the client has to reconnect. */
 const unknownChecksum = Infinity
+const overtaking = new Refused('NOT_ENOUGH_REPLICAS', 'an earlier batch was rejected; send it again first')
 
-export class ProduceOrder {
+export class ProduceOrder implements RetryOrder {
   readonly connection: ProducerConnection
   readonly #clock: Pick<Clock, 'monotonic'>
   /** The last admission of each partition that has any. The connection's limit on requests bounds them. */
@@ -60,8 +56,13 @@ export class ProduceOrder {
     this.#tails.set(partition, tail)
   }
 
-  /** Remembers a batch that the client is expected to send again. */
-  refused(batch: BatchIdentity): void {
+  check(batch: OrderedBatch): Refused | null {
+    if (this.#refusals.size === 0 || !this.connection.isPipelining) return null
+    return (this.#expectedRetries(batch)[0] ?? batch.checksum) === batch.checksum ? null : overtaking
+  }
+
+  refused(batch: OrderedBatch, refusal: Pick<Refused, 'code'>): void {
+    if (refusal === overtaking) this.connection.finish()
     const checksums = this.#expectedRetries(batch)
     if (checksums.length <= retriesMax && !checksums.includes(batch.checksum))
       checksums.push(checksums.length < retriesMax ? batch.checksum : unknownChecksum)
@@ -70,14 +71,8 @@ export class ProduceOrder {
     this.#refusals.set(key, { checksums, atMs: this.#clock.monotonic() })
   }
 
-  /** Whether storing this batch could put it ahead of a refused one. */
-  wouldOvertake(batch: BatchIdentity): boolean {
-    if (this.#refusals.size === 0 || !this.connection.isPipelining) return false
-    return (this.#expectedRetries(batch)[0] ?? batch.checksum) !== batch.checksum
-  }
-
   /** Expects the next retry after this one. Any other stored batch shows that the client has moved on. */
-  placed(batch: BatchIdentity): void {
+  placed(batch: OrderedBatch): void {
     if (this.#refusals.size === 0) return
     const checksums = this.#expectedRetries(batch)
     const isRetry = checksums.shift() === batch.checksum
@@ -85,7 +80,7 @@ export class ProduceOrder {
   }
 
   /** Drops old refusals, and returns the checksums of the batches that the partition must get next. */
-  #expectedRetries({ topicId, index }: BatchIdentity): number[] {
+  #expectedRetries({ topicId, index }: OrderedBatch): number[] {
     const nowMs = this.#clock.monotonic()
     for (const [key, { atMs }] of this.#refusals) {
       if (nowMs - atMs < inFlightMs && this.#refusals.size <= refusalsMax) break

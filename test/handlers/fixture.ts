@@ -10,6 +10,7 @@ import { BatchValidator } from '../../src/broker/partitions/batch-validator.ts'
 import { DirectWrites } from '../../src/broker/partitions/direct-writes.ts'
 import { Partition } from '../../src/broker/partitions/partition.ts'
 import { Purgatory } from '../../src/broker/partitions/purgatory.ts'
+import { RefusedSequences } from '../../src/broker/partitions/refused-sequences.ts'
 import type { ValidationThread } from '../../src/broker/partitions/validation-threads.ts'
 import { type TopicSettings, topicSettings } from '../../src/config/topic-settings.ts'
 import type { ApiHandler } from '../../src/handlers/handler.ts'
@@ -120,6 +121,7 @@ export function startHandlers(
       threads: options.threads ?? [],
       onEvent,
     }),
+    refusedSequences: new RefusedSequences(),
     directWrites: new DirectWrites(undefined),
     producerIds: new ProducerIds({ allocateProducerIds: allocate }),
     partition: (id: string, index: number) => {

@@ -11,7 +11,6 @@ import { type ValidBatch, type Verdict, validateRecords } from '../../records/va
 import type { Proposed, Replica } from '../../replica/replica.ts'
 import type { DiskSpace } from '../storage/disk-space.ts'
 import { produceRules } from './component-settings.ts'
-import { type ProducerSequence, producerSequence, type RefusedSequences } from './refused-sequences.ts'
 import { type TrafficMeter, UncommittedBatches } from './traffic.ts'
 import { checkTransaction, type TransactionVerification } from './transactions.ts'
 
@@ -35,6 +34,8 @@ export interface AppendOptions {
   readonly verdict?: Verdict
   /** The caller's reason to refuse a batch that would otherwise be appended. A duplicate is stored already. */
   readonly refusal?: Refused | null
+  /** The result of `RetryOrder.check`. It explains a gap in the sequence, and otherwise yields to all other reasons. */
+  readonly overtaking?: Refused | null
 }
 
 /** The offsets of an appended batch, or those of the original when the batch is a duplicate. */
@@ -46,8 +47,6 @@ export interface AppendResult {
   readonly epoch: number
   /** -1 unless the topic has `message.timestamp.type=LogAppendTime`. */
   readonly logAppendTimeMs: number
-  /** The batch's producer sequence, to be passed to `RefusedSequences`; null without a producer id. */
-  readonly sequence: ProducerSequence | null
 }
 
 /** What an append needs of `Partition`. */
@@ -56,7 +55,6 @@ interface AppendTarget {
   readonly name: string
   readonly replica: Replica
   readonly settings: TopicSettings
-  readonly refusedSequences: RefusedSequences
   refusal(clientEpoch: number): ErrorName | null
 }
 
@@ -91,15 +89,11 @@ export class Appender {
 
   /** Returns the validated batch. @throws Refused when it is invalid, or this broker does not lead */
   #validated(records: Buffer, options: AppendOptions): ValidBatch {
-    const partition = this.#partition
-    const code = partition.refusal(-1)
-    const verdict =
-      code === null ? (options.verdict ?? this.#validate(records, options)) : { code, detail: '' }
-    if (!('code' in verdict)) return verdict
-    if (code !== null || verdict.code === 'NOT_LEADER_OR_FOLLOWER') {
-      partition.refusedSequences.refused(producerSequence(records), verdict.code)
-    }
-    throw new Refused(verdict.code, verdict.detail)
+    const code = this.#partition.refusal(-1)
+    if (code !== null) throw new Refused(code)
+    const verdict = options.verdict ?? this.#validate(records, options)
+    if ('code' in verdict) throw new Refused(verdict.code, verdict.detail)
+    return verdict
   }
 
   #validate(records: Buffer, options: AppendOptions): Verdict {
@@ -109,18 +103,16 @@ export class Appender {
 
   #append(valid: ValidBatch, options: AppendOptions): AppendResult {
     const partition = this.#partition
-    const { replica, settings, refusedSequences } = partition
+    const { replica, settings } = partition
     const { records } = valid
     // Refuse transactions: snapshots are looked up by timestamp, and a marker's timestamp would hide later snapshots.
     if (batch.isTransactional(records, 0) && isSnapshotsTopic(partition.topic.name)) {
       throw new Refused('INVALID_RECORD', 'snapshots cannot be saved in a transaction')
     }
     const isStampedHere = settings.messageTimestampType === 'LogAppendTime'
-    const sequence = producerSequence(records)
-    if (sequence !== null) {
+    if (batch.producerId(records, 0) >= 0) {
       const verdict = replica.log.producers.check(records)
       if (verdict !== 'append' && 'baseOffset' in verdict) {
-        refusedSequences.placed(sequence.producerId)
         return {
           baseOffset: verdict.baseOffset,
           endOffset: verdict.lastOffset + 1,
@@ -128,45 +120,29 @@ export class Appender {
           // leader commits it.
           epoch: replica.epoch,
           logAppendTimeMs: isStampedHere ? verdict.timestamp : -1,
-          sequence,
         }
       }
-      const refusal = refusedSequences.refusalOfPipelined(sequence)
-      if (refusal !== null) {
-        refusedSequences.refused(sequence, refusal)
-        throw new Refused(
-          refusal,
-          `the batch before sequence ${sequence.baseSequence} was rejected; send it again first`,
-        )
-      }
+      if (options.overtaking) throw options.overtaking
       if (verdict !== 'append') throw new Refused(verdict.refused, verdict.detail)
-      if (batch.isTransactional(records, 0)) checkTransaction(replica, sequence, options)
+      if (batch.isTransactional(records, 0)) checkTransaction(replica, records, options)
     }
     if (isStampedHere) batch.setLogAppendTime(records, 0, options.nowMs)
-    const { baseOffset, endOffset, epoch } = this.#propose(records, options, sequence)
-    return { baseOffset, endOffset, epoch, logAppendTimeMs: isStampedHere ? options.nowMs : -1, sequence }
+    const { baseOffset, endOffset, epoch } = this.#propose(records, options)
+    return { baseOffset, endOffset, epoch, logAppendTimeMs: isStampedHere ? options.nowMs : -1 }
   }
 
-  #propose(records: Buffer, options: AppendOptions, sequence: ProducerSequence | null): Proposed {
+  #propose(records: Buffer, options: AppendOptions): Proposed {
     const partition = this.#partition
-    const { replica, refusedSequences } = partition
-    try {
-      const refusal =
-        (options.isForAll === true ? inSyncRefusal(partition) : null) ??
-        this.#options.space?.refusal() ??
-        shortageRefusal(partition) ??
-        options.refusal
-      if (refusal) throw refusal
-      const proposed = replica.propose(records)
-      this.uncommitted?.add(proposed, records.length)
-      if (sequence !== null) refusedSequences.placed(sequence.producerId)
-      return proposed
-    } catch (error) {
-      // The caller's reason concerns only this batch, so those behind it get a retriable error.
-      if (error instanceof Refused)
-        refusedSequences.refused(sequence, error === options.refusal ? 'NOT_ENOUGH_REPLICAS' : error.code)
-      throw error
-    }
+    const refusal =
+      (options.isForAll === true ? inSyncRefusal(partition) : null) ??
+      this.#options.space?.refusal() ??
+      shortageRefusal(partition) ??
+      options.refusal ??
+      options.overtaking
+    if (refusal) throw refusal
+    const proposed = partition.replica.propose(records)
+    this.uncommitted?.add(proposed, records.length)
+    return proposed
   }
 }
 

@@ -20,9 +20,14 @@ export class DirectWrites {
     this.#schemas = schemas
   }
 
-  /** Calls `append` in the order of the calls, with the reason to refuse the batch, if there is one. */
-  admit(partition: Partition, batch: Buffer, append: (refusal: Refused | null) => void): void {
-    this.#turn = this.#turn.then(() => this.#refusalOf(partition, batch)).then(append)
+  /**
+   * Resolves in the order of the calls, with the reason to refuse the batch, if there is one.
+   * @param settled resolves when the batch has been appended or given up, which ends its turn
+   */
+  admit(partition: Partition, batch: Buffer, settled: Promise<void>): Promise<Refused | null> {
+    const refusal = this.#turn.then(() => this.#refusalOf(partition, batch))
+    this.#turn = refusal.then(() => settled)
+    return refusal
   }
 
   async #refusalOf(partition: Partition, batch: Buffer): Promise<Refused | null> {

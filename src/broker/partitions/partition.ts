@@ -41,7 +41,6 @@ import { DeferredRecords, type RecordSource } from './deferred-records.ts'
 import { hasMachine } from './internal-topics.ts'
 import { keyOf } from './partition-table.ts'
 import { ProposalQueue } from './proposal-queue.ts'
-import { producerSequence, RefusedSequences } from './refused-sequences.ts'
 import { knowsSchemas, loadSchemas, type RegisteredSchemas } from './schema-validation.ts'
 import {
   appendMarker,
@@ -86,7 +85,6 @@ export class Partition {
   readonly name: string
   /** The log end offset that the replica found on disk; 0 for a new one. */
   readonly endOffsetAtOpen: number
-  readonly refusedSequences = new RefusedSequences()
   readonly proposalQueue: ProposalQueue = new ProposalQueue(this)
   /**
    * The epoch in which leadership-broadcast.ts has published this leader, kept here because it is read after
@@ -229,13 +227,11 @@ export class Partition {
    * Returns the error for a batch that `append` has refused with `gap` because earlier batches are missing. A deposed
    * leader may only lack batches that its successor has, so the leadership is confirmed before the gap is reported.
    */
-  async refusalOfGap(records: Buffer, gap: Refused): Promise<Refused> {
-    const sequence = producerSequence(records)
+  async refusalOfGap(gap: Refused): Promise<Refused> {
     try {
       await this.replica.confirmLeadership()
     } catch (error) {
       if (!(error instanceof Refused)) throw error
-      this.refusedSequences.refused(sequence, error.code)
       return error
     }
     const message = `${this.name} is missing batches that a producer has sent or abandoned: ${gap.detail}`
@@ -252,7 +248,7 @@ export class Partition {
   appendMarker(marker: EndTransactionMarker, options: MarkerOptions): AppendResult {
     const code = this.refusal(-1)
     if (code !== null) throw new Refused(code)
-    return { ...appendMarker(this.replica, marker, options), logAppendTimeMs: -1, sequence: null }
+    return { ...appendMarker(this.replica, marker, options), logAppendTimeMs: -1 }
   }
 
   /** As `localAbortedTransactions`, but for both tiers, so it may wait for the object store. */

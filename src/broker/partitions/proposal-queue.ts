@@ -2,7 +2,7 @@
  * The batches that wait until a leader accepts proposals again (`Replica.isBusy`). They take turns in order of arrival,
  * so small batches cannot starve a large one. A connection has at most one batch here.
  */
-import type { ValidBatch } from '../../records/validate-records.ts'
+import type { ValidBatch, Verdict } from '../../records/validate-records.ts'
 import type { Replica } from '../../replica/replica.ts'
 
 export class ProposalQueue {
@@ -27,8 +27,8 @@ export class ProposalQueue {
     })
   }
 
-  leave(batch: ValidBatch): void {
-    if (this.#waiting?.delete(batch) !== true) return
+  leave(batch: Verdict): void {
+    if ('code' in batch || this.#waiting?.delete(batch) !== true) return
     if (this.#waiting.size === 0) this.#waiting = null
     this.wakeFirst()
   }

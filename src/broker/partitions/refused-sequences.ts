@@ -1,8 +1,6 @@
 /**
- * Keeps the order of an idempotent producer after a retriable refusal (the leadership moves, a wait times
- * out, too few replicas are in sync). A producer sends its next batches before it hears of the
- * refusal. Each of these pipelined batches is refused with the same error, however late the broker comes to
- * it. Otherwise:
+ * The `RetryOrder` of idempotent producers. Each pipelined batch is refused with the same error as the one before it,
+ * however late the broker comes to it. Otherwise:
  *
  * - the log may not know the producer, and then accepts any first sequence: it would append the second batch
  *   before the first
@@ -19,73 +17,62 @@
  * given up.
  */
 import type { ErrorName } from '../../base/error-codes.ts'
-import * as batch from '../../records/batch.ts'
+import { Refused } from '../../base/errors.ts'
+import { PartitionTable } from './partition-table.ts'
+import type { OrderedBatch, ProducerSequence, RetryOrder } from './retry-order.ts'
 
-/** The place of a batch among those of its producer. */
-export interface ProducerSequence {
-  readonly producerId: number
-  readonly producerEpoch: number
-  readonly baseSequence: number
-  /** The base sequence of the next batch. */
-  readonly nextSequence: number
-}
-
-/** Consecutive batches that were refused. */
-interface RefusedRun extends ProducerSequence {
+/** Consecutive batches of one producer that a partition has refused. */
+interface RefusedRun extends ProducerSequence, Pick<OrderedBatch, 'topicId' | 'index'> {
   readonly code: ErrorName
 }
 
-/**
- * Bounds the producers that are remembered, by dropping the oldest. An entry that still matters is lost only when more
- * producers than this are refused at the same time.
- */
-const producersMax = 1000
+/** Bounds the runs of a broker, by dropping the oldest. One that still matters is lost only if so many are in flight. */
+const runsMax = 50_000
 
-/** Returns null for a batch without a producer id. */
-export function producerSequence(records: Buffer): ProducerSequence | null {
-  const producerId = records.length < batch.batchHeaderSize ? -1 : batch.producerId(records, 0)
-  if (producerId < 0) return null
-  const lastSequence = batch.lastSequence(records, 0)
-  return {
-    producerId,
-    producerEpoch: batch.producerEpoch(records, 0),
-    baseSequence: batch.baseSequence(records, 0),
-    nextSequence: lastSequence === 0x7fffffff ? 0 : lastSequence + 1,
+export class RefusedSequences implements RetryOrder {
+  /** By partition and producer id. A partition need not be open here. */
+  readonly #runs = new PartitionTable<Map<number, RefusedRun>>()
+  readonly #byAge = new Set<RefusedRun>()
+
+  check({ topicId, index, sequence }: OrderedBatch): Refused | null {
+    const run = sequence && this.#runs.get(topicId, index)?.get(sequence.producerId)
+    if (!run || !precedes(run, sequence)) return null
+    return new Refused(
+      run.code,
+      `the batch before sequence ${run.nextSequence} was rejected; send it again first`,
+    )
+  }
+
+  refused({ topicId, index, sequence }: OrderedBatch, { code }: Pick<Refused, 'code'>): void {
+    if (sequence === null) return
+    const producers = this.#runs.get(topicId, index) ?? new Map<number, RefusedRun>()
+    const before = producers.get(sequence.producerId)
+    const run = (before && extended(before, sequence)) ?? { ...sequence, topicId, index, code }
+    if (before !== undefined) this.#byAge.delete(before)
+    this.#byAge.add(run)
+    this.#runs.set(topicId, index, producers.set(run.producerId, run))
+    const [oldest] = this.#byAge.size > runsMax ? this.#byAge : []
+    if (oldest !== undefined) this.#forget(oldest)
+  }
+
+  placed({ topicId, index, sequence }: OrderedBatch): void {
+    const run = sequence && this.#runs.get(topicId, index)?.get(sequence.producerId)
+    if (run) this.#forget(run)
+  }
+
+  #forget(run: RefusedRun): void {
+    const producers = this.#runs.get(run.topicId, run.index)
+    producers?.delete(run.producerId)
+    if (producers?.size === 0) this.#runs.delete(run.topicId, run.index)
+    this.#byAge.delete(run)
   }
 }
 
-export class RefusedSequences {
-  /** The refused run of each producer id, in the order of their first refusal. */
-  readonly #runs = new Map<number, RefusedRun>()
+const precedes = (first: ProducerSequence, second: ProducerSequence): boolean =>
+  first.producerEpoch === second.producerEpoch && first.nextSequence === second.baseSequence
 
-  /** Remembers a batch that was refused with a retriable error, at once or after it was appended. */
-  refused(sequence: ProducerSequence | null, code: ErrorName): void {
-    if (sequence === null) return
-    const { producerId, producerEpoch, baseSequence, nextSequence } = sequence
-    const run = this.#runs.get(producerId)
-    if (run?.producerEpoch === producerEpoch && run.nextSequence === baseSequence) {
-      this.#runs.set(producerId, { ...run, nextSequence })
-    } else if (run?.producerEpoch === producerEpoch && run.baseSequence === nextSequence) {
-      // Extend the run backwards: an appended batch is refused when its leader resigns, possibly after the next one.
-      this.#runs.set(producerId, { ...run, baseSequence })
-    } else {
-      if (run === undefined && this.#runs.size >= producersMax) {
-        const [oldest] = this.#runs.keys()
-        if (oldest !== undefined) this.#runs.delete(oldest)
-      }
-      this.#runs.set(producerId, { ...sequence, code })
-    }
-  }
-
-  /** The error for a batch that was sent before the producer heard of a refusal; null for any other. */
-  refusalOfPipelined(sequence: ProducerSequence): ErrorName | null {
-    const run = this.#runs.get(sequence.producerId)
-    if (run === undefined || run.producerEpoch !== sequence.producerEpoch) return null
-    return run.nextSequence === sequence.baseSequence ? run.code : null
-  }
-
-  /** Forgets a producer's refusals once one of its batches is in the log, which shows that it has heard of them. */
-  placed(producerId: number): void {
-    if (this.#runs.size > 0) this.#runs.delete(producerId)
-  }
+/** A run also grows backwards: an appended batch is refused when its leader resigns, possibly after the next one. */
+function extended(run: RefusedRun, sequence: ProducerSequence): RefusedRun | null {
+  if (precedes(run, sequence)) return { ...run, nextSequence: sequence.nextSequence }
+  return precedes(sequence, run) ? { ...run, baseSequence: sequence.baseSequence } : null
 }

@@ -10,7 +10,6 @@ import { Refused } from '../../base/errors.ts'
 import * as batch from '../../records/batch.ts'
 import { buildEndTransactionMarker, type EndTransactionMarker } from '../../records/end-transaction-marker.ts'
 import type { Proposed, Replica } from '../../replica/replica.ts'
-import { type ProducerSequence, producerSequence } from './refused-sequences.ts'
 
 /** The state of a producer when its coordinator was asked about a transaction. */
 export interface TransactionVerification {
@@ -32,10 +31,9 @@ export interface MarkerOptions {
  * partition is part of the transaction; then the result goes to `Partition.append` with the batch.
  */
 export function startVerification({ log, epoch }: Replica, records: Buffer): TransactionVerification | null {
-  const sequence = producerSequence(records)
-  if (sequence === null || !batch.isTransactional(records, 0)) return null
-  const { producerId, producerEpoch } = sequence
-  if (log.producers.transactionStart(producerId, producerEpoch) >= 0) return null
+  const producerId = batch.producerId(records, 0)
+  if (producerId < 0 || !batch.isTransactional(records, 0)) return null
+  if (log.producers.transactionStart(producerId, batch.producerEpoch(records, 0)) >= 0) return null
   const verdict = log.producers.check(records)
   const isDecided =
     verdict !== 'append' && ('baseOffset' in verdict || verdict.refused === 'INVALID_PRODUCER_EPOCH')
@@ -56,16 +54,18 @@ const epochPerTransactionSince = 12
  */
 export function checkTransaction(
   { log, epoch }: Replica,
-  { producerId, producerEpoch, baseSequence }: ProducerSequence,
+  records: Buffer,
   { version, verification }: { version: number; verification?: TransactionVerification | null },
 ): void {
-  if (log.producers.transactionStart(producerId, producerEpoch) >= 0) return
+  const producerId = batch.producerId(records, 0)
+  if (log.producers.transactionStart(producerId, batch.producerEpoch(records, 0)) >= 0) return
   const lastOffset = log.producers.lastOffset(producerId)
   // Detect a marker that arrived since the verification. If the log does not know the producer, none has arrived,
   // because a marker would have left a producer state.
   const hasMarkerSince = lastOffset >= 0 && lastOffset !== verification?.lastOffset
   if (verification?.leaderEpoch !== epoch || hasMarkerSince)
     throw new Refused('INVALID_TXN_STATE', `producer ${producerId} has no transaction with this partition`)
+  const baseSequence = batch.baseSequence(records, 0)
   // Check the sequence of an unknown producer here. For a known one, `ProducerStates.check` has done that.
   if (version >= epochPerTransactionSince && lastOffset < 0 && baseSequence !== 0)
     throw new Refused(

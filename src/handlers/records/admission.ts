@@ -23,17 +23,12 @@ export interface ProduceTerms {
   readonly expectedEnd: number | undefined
 }
 
-/** A batch that waits for its admission. It stops waiting at its timeout, or by one of the last three methods. */
-export interface WaitingBatch {
-  /** Once this is false, the memory of its records may be reused. So work that may outlast it needs a copy. */
-  readonly isWaiting: boolean
-  /** Resolves when it stops waiting. */
-  changed(): Promise<void>
-  append(admission: BatchAdmission): void
-  /** Leaves the append to the caller. Resolves when the batch is done. @param committed resolves with its offset */
-  handOver(committed: Promise<number>): Promise<void>
-  settle(refusal: Refused): void
-}
+/** What a waiting batch has to do next. It must act in the same task, before the partition can change. */
+export type AdmissionOutcome =
+  | { readonly kind: 'append' }
+  | { readonly kind: 'publish'; readonly batch: ValidBatch }
+  | { readonly kind: 'refuse'; readonly refusal: Refused }
+  | { readonly kind: 'wait'; readonly until: Promise<unknown> }
 
 type AdmissionStep =
   /** The coordinator must confirm the first batch of a transaction. */
@@ -53,12 +48,13 @@ type AdmissionStep =
 export class BatchAdmission {
   readonly partition: Partition
   readonly verdict: Verdict
-  /** Stays false if the batch times out first, or the transaction's coordinator refuses it. */
-  hasReachedPartition = false
+  /** The verdict of the schema registry. It yields to the partition's own, which may also recognize a duplicate. */
+  schemaRefusal: Refused | null = null
   readonly #terms: ProduceTerms
   #verification: TransactionVerification | null = null
+  #coordinatorRefusal: Refused | null = null
   #areSchemasLoaded = false
-  #refusal: Refused | null = null
+  #hasRegistryTurn = false
 
   constructor(partition: Partition, verdict: Verdict, terms: ProduceTerms) {
     this.partition = partition
@@ -70,68 +66,58 @@ export class BatchAdmission {
     return !('code' in this.verdict) && this.#nextStep(this.verdict) !== 'append'
   }
 
-  /** Takes one step after the other, until the batch stops waiting. */
-  async run(batch: WaitingBatch): Promise<void> {
+  /**
+   * Starts the next step. Work that may outlast the batch's wait gets a copy of its records.
+   * @param stopped resolves when the batch stops waiting, at its timeout at the latest
+   */
+  proceed(stopped: Promise<void>): AdmissionOutcome {
     const { partition, verdict } = this
-    if ('code' in verdict) return batch.append(this)
+    if ('code' in verdict) return { kind: 'append' }
+    if (this.#coordinatorRefusal !== null) return { kind: 'refuse', refusal: this.#coordinatorRefusal }
+    const step = this.#nextStep(verdict)
+    if (step !== 'awaitLeader') partition.proposalQueue.leave(verdict)
+    if (step === 'append') return { kind: 'append' }
+    if (step === 'publishSnapshot') return { kind: 'publish', batch: verdict }
+    return { kind: 'wait', until: Promise.race([this.#take(step, verdict, stopped), stopped]) }
+  }
+
+  async #take(step: AdmissionStep, batch: ValidBatch, stopped: Promise<void>): Promise<void> {
+    const { partition } = this
     const { context, transactionalId } = this.#terms
-    const { broker, produceOrder, version, arrivedMs } = context
-    const stopped = batch.changed().then(() => null)
-    const whileWaiting = <Result>(work: Promise<Result>) => Promise.race([work, stopped])
-    while (batch.isWaiting) {
-      const step = this.#nextStep(verdict)
-      if (step !== 'awaitLeader') partition.proposalQueue.leave(verdict)
-      switch (step) {
-        case 'joinTransaction': {
-          this.#verification = partition.startVerification(verdict.records)
-          const refusal = await whileWaiting(
-            joinTransaction(context, transactionalId, partition, verdict.records),
-          )
-          if (refusal !== null) batch.settle(refusal)
-          break
-        }
-        case 'loadSchemas':
-          this.#refusal = await whileWaiting(partition.loadSchemas(verdict))
-          this.#areSchemasLoaded = true
-          break
-        case 'compareSnapshots':
-          await produceOrder.connection.pauseUntil(whileWaiting(broker.lostOffsets.compare(partition)))
-          break
-        case 'awaitLeader':
-          // Leave further requests in the socket, so that a slow partition does not fill the memory for requests.
-          await produceOrder.connection.pauseUntil(whileWaiting(partition.proposalQueue.wait(verdict)))
-          break
-        case 'appendToRegistry':
-          broker.directWrites.admit(partition, Buffer.from(verdict.records), (refusal) => {
-            this.#refusal = refusal
-            if (batch.isWaiting) batch.append(this)
-          })
-          await stopped
-          break
-        case 'publishSnapshot': {
-          const records = Buffer.from(verdict.records)
-          const options = { version, nowMs: arrivedMs, isForAll: true, verdict: { ...verdict, records } }
-          this.hasReachedPartition = true
-          await batch.handOver(broker.snapshots.publish(partition, records, options))
-          break
-        }
-        case 'append':
-          batch.append(this)
-      }
+    const { broker, produceOrder } = context
+    if (step === 'joinTransaction') {
+      this.#verification = partition.startVerification(batch.records)
+      this.#coordinatorRefusal = await joinTransaction(context, transactionalId, partition, batch.records)
+    } else if (step === 'loadSchemas') {
+      this.schemaRefusal = await partition.loadSchemas(batch)
+      this.#areSchemasLoaded = true
+    } else if (step === 'appendToRegistry') {
+      this.schemaRefusal = await broker.directWrites.admit(partition, Buffer.from(batch.records), stopped)
+      this.#hasRegistryTurn = true
+    } else {
+      const work =
+        step === 'awaitLeader' ? partition.proposalQueue.wait(batch) : broker.lostOffsets.compare(partition)
+      // Leave further requests in the socket, so that a slow partition does not fill the memory for requests.
+      await produceOrder.connection.pauseUntil(Promise.race([work, stopped]))
     }
-    partition.proposalQueue.leave(verdict)
+  }
+
+  /** Resolves with the offset of a snapshot's description when it is committed. @throws Refused */
+  publish(batch: ValidBatch, overtaking: Refused | null): Promise<number> {
+    const { broker, version, arrivedMs } = this.#terms.context
+    const records = Buffer.from(batch.records)
+    const options = { version, nowMs: arrivedMs, isForAll: true, verdict: { ...batch, records }, overtaking }
+    return broker.snapshots.publish(this.partition, records, options)
   }
 
   /**
    * A batch that is to be refused goes to the partition too, which chooses the error or recognizes a duplicate.
-   * @param refusal the caller's own reason to refuse the batch
    * @throws Refused
    */
-  append(records: Buffer, refusal: Refused | null): AppendResult {
+  append(records: Buffer, overtaking: Refused | null): AppendResult {
     const { partition, verdict } = this
     const { context, acks, expectedEnd } = this.#terms
     const { end } = partition.replica.log
-    this.hasReachedPartition = true
     // On a broker that does not lead the partition, the append fails with a more precise error.
     if (expectedEnd !== undefined && expectedEnd !== end && partition.refusal(-1) === null)
       throw new Refused(
@@ -143,7 +129,8 @@ export class BatchAdmission {
       nowMs: context.arrivedMs,
       isForAll: acks === -1,
       verification: this.#verification,
-      refusal: this.#refusal ?? refusal,
+      refusal: this.schemaRefusal,
+      overtaking,
       verdict,
     })
   }
@@ -152,9 +139,9 @@ export class BatchAdmission {
   #nextStep(batch: ValidBatch): AdmissionStep {
     const { partition } = this
     const { transactionalId, context } = this.#terms
-    if (partition.refusal(-1) !== null) return 'append'
+    if (this.#hasRegistryTurn || partition.refusal(-1) !== null) return 'append'
     if (transactionalId !== null && !this.#isVerified(batch)) return 'joinTransaction'
-    if (this.#refusal !== null) return 'append'
+    if (this.schemaRefusal !== null) return 'append'
     if (!this.#areSchemasLoaded && !partition.knowsSchemas(batch)) return 'loadSchemas'
     if (partition.settings.cleanupPolicy === 'snapshot' && context.broker.lostOffsets.mustCompare(partition))
       return 'compareSnapshots'

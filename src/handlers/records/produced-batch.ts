@@ -1,7 +1,7 @@
 /**
  * One batch of a produce request, from its arrival to its outcome.
  *
- *     validating -> waiting -> writing or committing -> done
+ *     validating -> waiting -> writing, committing or confirmingGap -> done
  *
  * Most batches skip 'waiting', and a refusal leads to 'done' from any state.
  *
@@ -13,15 +13,15 @@ import type { ErrorName } from '../../base/error-codes.ts'
 import { Refused } from '../../base/errors.ts'
 import { isClosedToClients } from '../../broker/partitions/internal-topics.ts'
 import type { AppendResult, Partition } from '../../broker/partitions/partition.ts'
-import { type ProducerSequence, producerSequence } from '../../broker/partitions/refused-sequences.ts'
+import { type OrderedBatch, producerSequence, type RetryOrder } from '../../broker/partitions/retry-order.ts'
 import { WaitList } from '../../io/waiting.ts'
 import { isEnabled } from '../../machines/cluster/features.ts'
 import type { Topic } from '../../machines/cluster/state.ts'
 import { batchHeaderSize, crc } from '../../records/batch.ts'
 import type { RecordError } from '../../records/validate.ts'
+import type { ValidBatch } from '../../records/validate-records.ts'
 import { findPartitionOf } from '../find-partition.ts'
-import type { BatchIdentity } from '../produce-order.ts'
-import { BatchAdmission, type ProduceTerms, type WaitingBatch } from './admission.ts'
+import { BatchAdmission, type ProduceTerms } from './admission.ts'
 import { commitTimeoutMs } from './until-committed.ts'
 
 type BatchState =
@@ -45,12 +45,15 @@ const retriedErrors: ReadonlySet<ErrorName> = new Set([
   'NOT_ENOUGH_REPLICAS',
   'KAFKA_STORAGE_ERROR',
 ])
+/** For the batches behind one that has not reached its partition, whose own error may not be retriable. */
+const notAdmitted = { code: 'NOT_ENOUGH_REPLICAS' } as const
 /** The least time for which acks 0 and 1 may wait, in ms. Kafka ignores their timeout, so clients may send any. */
 const backPressureMs = 30_000
 
-export class ProducedBatch implements BatchIdentity, WaitingBatch {
+export class ProducedBatch implements OrderedBatch {
   readonly topicId: string
   readonly index: number
+  readonly sequence: OrderedBatch['sequence']
   readonly checksum: number
   state: BatchState = 'validating'
   /** How long the request may wait for this batch, in ms. */
@@ -73,6 +76,14 @@ export class ProducedBatch implements BatchIdentity, WaitingBatch {
     this.topicId = typeof topic === 'string' ? '' : topic.id
     this.index = index
     this.checksum = records.length < batchHeaderSize ? 0 : crc(records, 0)
+    this.sequence = producerSequence(records)
+  }
+
+  /** With acks=0 there is no retry, and conditional appends are ordered by their conditions. */
+  get #retryOrder(): RetryOrder | null {
+    const { context, acks, expectedEnd } = this.#terms
+    if (this.sequence !== null) return context.broker.refusedSequences
+    return acks === 0 || expectedEnd !== undefined ? null : context.produceOrder
   }
 
   /**
@@ -94,8 +105,7 @@ export class ProducedBatch implements BatchIdentity, WaitingBatch {
   #validate(onValidated: (batch: ProducedBatch, admission: BatchAdmission) => void): void {
     const partition = this.#findPartition()
     if ('code' in partition) {
-      if (retriedErrors.has(partition.code)) this.#expectRetry()
-      this.settle(partition)
+      this.#refuse(partition)
       return
     }
     const { broker, version, arrivedMs, producerClockLagMs } = this.#terms.context
@@ -120,7 +130,7 @@ export class ProducedBatch implements BatchIdentity, WaitingBatch {
       this.state === 'waiting'
         ? 'still waiting for the replicas, the transaction coordinator or the schema registry at the timeout'
         : 'not committed within the timeout, but it may still be'
-    this.settle({ code: 'REQUEST_TIMED_OUT', detail })
+    this.#settle({ code: 'REQUEST_TIMED_OUT', detail })
   }
 
   #findPartition(): Partition | Refusal {
@@ -137,67 +147,77 @@ export class ProducedBatch implements BatchIdentity, WaitingBatch {
     const { partition } = admission
     const { produceOrder } = this.#terms.context
     if (produceOrder.hasWaiting(partition) || admission.mustWait) {
-      const sequence = producerSequence(this.#records)
       this.#enterTimed('waiting', partition)
-      produceOrder.enqueue(partition, async () => {
-        if (this.isWaiting) await admission.run(this)
-        if (!admission.hasReachedPartition) this.#refuseSuccessors(partition, sequence, 'NOT_ENOUGH_REPLICAS')
-      })
-    } else this.append(admission)
+      produceOrder.enqueue(partition, () => this.#awaitAdmission(admission))
+    } else this.#append(admission)
   }
 
-  get isWaiting(): boolean {
-    return this.state === 'waiting'
+  /** Resolves when the next batch of the connection may have its turn. */
+  async #awaitAdmission(admission: BatchAdmission): Promise<void> {
+    const stopped = this.changed()
+    while (this.state === 'waiting') {
+      const outcome = admission.proceed(stopped)
+      if (outcome.kind === 'append') return this.#append(admission)
+      if (outcome.kind === 'publish') return await this.#publish(admission, outcome.batch)
+      if (outcome.kind === 'refuse') this.#settle(outcome.refusal)
+      else await outcome.until
+    }
+    admission.partition.proposalQueue.leave(admission.verdict)
+    this.#retryOrder?.refused(this, notAdmitted)
   }
 
-  handOver(committed: Promise<number>): Promise<void> {
+  #publish(admission: BatchAdmission, description: ValidBatch): Promise<void> {
     this.#enter('committing')
-    void committed.then(
+    void admission.publish(description, this.#retryOrder?.check(this) ?? null).then(
       (offset) => {
+        this.#retryOrder?.placed(this)
         this.baseOffset = offset
-        this.settle(null)
+        this.#settle(null)
       },
       (error: unknown) => {
         if (!(error instanceof Refused)) throw error
-        this.settle(error)
+        this.#refuse(error)
       },
     )
     return this.changed()
   }
 
-  append(admission: BatchAdmission): void {
+  #append(admission: BatchAdmission): void {
     assert(
-      this.state === 'validating' || this.isWaiting,
+      this.state === 'validating' || this.state === 'waiting',
       'a batch is appended once, before its memory is released',
     )
-    const { partition, verdict } = admission
-    const { produceOrder } = this.#terms.context
-    const overtaking =
-      this.#isRetriedInOrder && produceOrder.wouldOvertake(this)
-        ? new Refused('NOT_ENOUGH_REPLICAS', 'an earlier batch was rejected; send it again first')
-        : null
     try {
-      const appended = admission.append(this.#records, overtaking)
-      if (this.#isRetriedInOrder) produceOrder.placed(this)
-      this.#acknowledge(partition, appended)
+      const appended = admission.append(this.#records, this.#retryOrder?.check(this) ?? null)
+      this.#retryOrder?.placed(this)
+      this.#acknowledge(admission.partition, appended)
     } catch (error) {
       if (!(error instanceof Refused)) throw error
-      if (error === overtaking) produceOrder.connection.finish()
-      if ('code' in verdict && verdict.code === error.code) this.recordErrors = verdict.recordErrors
-      this.#refuse(partition, error)
+      this.#refusedByPartition(admission, error)
     }
+  }
+
+  #refusedByPartition({ partition, verdict, schemaRefusal }: BatchAdmission, error: Refused): void {
+    if ('code' in verdict && verdict.code === error.code) this.recordErrors = verdict.recordErrors
+    // An unregistered schema concerns only this batch, but leaves a gap in the sequence of those behind it.
+    if (error === schemaRefusal && this.sequence !== null && !retriedErrors.has(error.code))
+      this.#retryOrder?.refused(this, notAdmitted)
+    if (error.code === 'OUT_OF_ORDER_SEQUENCE_NUMBER' && this.#terms.acks !== 0) {
+      this.#enter('confirmingGap')
+      void partition.refusalOfGap(error).then((confirmed) => this.#refuse(confirmed))
+    } else this.#refuse(error)
   }
 
   /** Settles an appended batch when it is as safe as `acks` demands. */
   #acknowledge(partition: Partition, appended: AppendResult): void {
     const { context, acks } = this.#terms
-    const { endOffset, epoch, sequence } = appended
+    const { endOffset, epoch } = appended
     this.baseOffset = appended.baseOffset
     this.logAppendTimeMs = appended.logAppendTimeMs
     const onSettled = (refusal: Refused | null): void => {
       // The next leader may lack a batch that has failed here.
-      if (refusal !== null) this.#refuseSuccessors(partition, sequence, 'NOT_LEADER_OR_FOLLOWER')
-      this.settle(refusal)
+      if (refusal !== null) this.#retryOrder?.refused(this, { code: 'NOT_LEADER_OR_FOLLOWER' })
+      this.#settle(refusal)
     }
     // Far ahead of the quorum even acks 0 and 1 wait for it, which limits what a failover can lose.
     if (acks === -1 || partition.uncommittedBytes > context.broker.settings.knobs.uncommittedBytesMax / 4) {
@@ -206,31 +226,12 @@ export class ProducedBatch implements BatchIdentity, WaitingBatch {
     } else if (acks === 1) {
       this.#enter('writing')
       partition.replica.onWritten(endOffset, epoch, onSettled)
-    } else this.settle(null)
+    } else this.#settle(null)
   }
 
-  /** Settles a batch that the partition has refused. The partition itself remembers one that has a sequence. */
-  #refuse(partition: Partition, refusal: Refused): void {
-    if (retriedErrors.has(refusal.code) && producerSequence(this.#records) === null) this.#expectRetry()
-    if (refusal.code === 'OUT_OF_ORDER_SEQUENCE_NUMBER' && this.#terms.acks !== 0) {
-      this.#enter('confirmingGap')
-      void partition.refusalOfGap(this.#records, refusal).then((confirmed) => this.settle(confirmed))
-    } else this.settle(refusal)
-  }
-
-  /** Keeps the batches that are pipelined behind this one from overtaking its retry. */
-  #refuseSuccessors(partition: Partition, sequence: ProducerSequence | null, code: ErrorName): void {
-    if (sequence === null) this.#expectRetry()
-    else partition.refusedSequences.refused(sequence, code)
-  }
-
-  /** With acks=0 there is no retry, and conditional appends are ordered by their conditions. */
-  get #isRetriedInOrder(): boolean {
-    return this.#terms.acks !== 0 && this.#terms.expectedEnd === undefined
-  }
-
-  #expectRetry(): void {
-    if (this.#isRetriedInOrder) this.#terms.context.produceOrder.refused(this)
+  #refuse(refusal: Refusal): void {
+    if (retriedErrors.has(refusal.code)) this.#retryOrder?.refused(this, refusal)
+    this.#settle(refusal)
   }
 
   /** Enters a state that depends on other brokers, which may be unreachable. */
@@ -240,7 +241,7 @@ export class ProducedBatch implements BatchIdentity, WaitingBatch {
     this.#enter(state)
   }
 
-  settle(refusal: Refusal | null): void {
+  #settle(refusal: Refusal | null): void {
     if (this.state === 'done') return
     this.refusal = refusal
     this.#enter('done')

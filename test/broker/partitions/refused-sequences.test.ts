@@ -1,8 +1,11 @@
 /** What an idempotent producer hears of the batches that it sent behind a refused one. */
 import t from 'tap'
 import { errorCode } from '../../../src/base/error-codes.ts'
+import { Partition } from '../../../src/broker/partitions/partition.ts'
+import { RefusedSequences } from '../../../src/broker/partitions/refused-sequences.ts'
 import { Produce } from '../../../src/protocol/apis/produce.ts'
 import { batchOf, type HandlerFixture, startHandlers } from '../../handlers/fixture.ts'
+import { FakeReplica } from '../fake-replica.ts'
 
 const moved = { errorCode: errorCode('NOT_LEADER_OR_FOLLOWER') }
 const outOfOrder = { refused: 'OUT_OF_ORDER_SEQUENCE_NUMBER', detail: 'a batch is missing' } as const
@@ -49,6 +52,37 @@ t.test('so is a batch behind one that was appended and not committed by its lead
   leadAgain(broker)
   replica.verdict = outOfOrder
   t.match(await send(broker, 2), moved)
+})
+
+t.test('so is a batch behind one that found the partition not open yet', async (t) => {
+  const replica = new FakeReplica()
+  let partition: Partition | undefined
+  let isOpen = false
+  const broker = startHandlers({
+    hosted: (topic, index, settings) => {
+      partition ??= new Partition({ topic, index, settings, replica, onEvent: () => {} })
+      return isOpen ? partition : undefined
+    },
+  })
+  t.match(await send(broker, 0), moved)
+  isOpen = true
+  t.match(await send(broker, 1), moved)
+  t.equal(replica.end, 0, 'although an empty log accepts any first sequence')
+})
+
+t.test('a broker forgets the oldest of more than 50,000 refusals', async (t) => {
+  const order = new RefusedSequences()
+  const batchFrom = (producerId: number, baseSequence: number) => ({
+    topicId: 'topic',
+    index: producerId % 3,
+    checksum: 0,
+    sequence: { producerId, producerEpoch: 0, baseSequence, nextSequence: baseSequence + 1 },
+  })
+  for (let id = 0; id <= 50_000; id++) order.refused(batchFrom(id, 0), { code: 'NOT_ENOUGH_REPLICAS' })
+  t.strictSame(
+    [0, 1, 50_000].map((id) => order.check(batchFrom(id, 1))?.code),
+    [undefined, 'NOT_ENOUGH_REPLICAS', 'NOT_ENOUGH_REPLICAS'],
+  )
 })
 
 t.test('a producer that has given up the refused batch hears that it is missing', async (t) => {

@@ -189,7 +189,7 @@ export const multiStepBugs: readonly Bug[] = [
     caughtBy: /is missing batches that a producer has sent/,
     seed: 0,
     scenario: pipelinedBatches,
-    edits: [edit('broker/partitions/appender', 'refusedSequences.refusalOfPipelined(sequence)', 'null')],
+    edits: [edit('broker/partitions/refused-sequences', '!precedes(run, sequence)', 'true')],
   },
   {
     name: 'a step of the wall clock expires producers',
