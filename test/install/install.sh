@@ -12,7 +12,7 @@
 #   node     ts-jest, TypeScript 5, NestJS and the package linters, for the tests of the packed tarball; the registry's clients
 #   bullmq   BullMQ and Debian's Redis, for the queues benchmark; Redis needs root or sudo
 #   runtimes Bun, Deno and Yarn 1, from their makers' npm packages
-#   image    the Node and npm of the Dockerfile's base image, for the tests of docker/; needs Linux
+#   image    the Node and npm of the Dockerfile's base image, for the tests of docker/ and of native code; needs Linux
 #   compose  Docker Compose, from conda-forge; needs micromamba
 #   stores   the S3 servers SeaweedFS and Garage; likewise
 #   releases builds of earlier releases, for the upgrade tests; needs the git history

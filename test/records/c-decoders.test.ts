@@ -1,4 +1,4 @@
-// @integration needs the Node of the container image
+// @smoke only the Node of the container image has these decoders, and they parse clients' bytes
 import { spawnSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'

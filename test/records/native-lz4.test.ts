@@ -2,11 +2,16 @@
 import t from 'tap'
 import { loadNative } from '../../src/base/native.ts'
 import { typescriptLz4 } from '../../src/records/lz4-block.ts'
+import { nativeLz4 } from '../../src/records/lz4-frame.ts'
 import { tryExpandBlock } from '../../src/records/wasm-blocks.ts'
 import { damagedCopies, noise, text } from './plain.ts'
 
 const decoder = loadNative<{ decodeBlock(block: Buffer, out: Buffer): number }>('lz4', () => true)
 const skip = decoder === null && 'not installed: the optional package lz4, which needs a C++ compiler'
+
+t.test('lz4 is compressed by the addon where that is built', { skip }, async (t) => {
+  t.ok(nativeLz4())
+})
 
 t.test('the native decoder reads the blocks of the TypeScript encoder', { skip }, async (t) => {
   const block = Buffer.alloc(70_000)

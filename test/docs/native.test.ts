@@ -1,0 +1,33 @@
+/** docs/internals/native.md lists every use of FFI and of Node's internals. */
+import { existsSync, readdirSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import t from 'tap'
+import { root } from '../runner/tiers.ts'
+
+const page = readFileSync(join(root, 'docs/internals/native.md'), 'utf8')
+
+t.test('every file that the page names exists', async (t) => {
+  const paths = page.match(/\b(src|test)\/[\w/.-]+\.ts/g) ?? []
+  t.strictSame(
+    paths.filter((path) => !existsSync(join(root, path))),
+    [],
+  )
+})
+
+t.test(
+  'the page names every file that calls koffi, or reaches for a handle or a private symbol',
+  async (t) => {
+    const signs =
+      /\bloadKoffi\(|\b_handle\b|getOwnPropertySymbols|process\.binding|Reflect\.[gs]et\([\w.]+, '_/
+    const users = ['src', 'client']
+      .flatMap((top) =>
+        readdirSync(join(root, top), { recursive: true, encoding: 'utf8' }).map((file) => `${top}/${file}`),
+      )
+      .filter((path) => path.endsWith('.ts') && signs.test(readFileSync(join(root, path), 'utf8')))
+    t.ok(users.includes('src/io/send-file.ts'))
+    t.strictSame(
+      users.filter((path) => !page.includes(path)),
+      [],
+    )
+  },
+)

@@ -1,0 +1,9 @@
+// @smoke needs the optional package snappy, which has no binary for some platforms
+import t from 'tap'
+import { nativeSnappy } from '../../src/records/snappy.ts'
+
+const skip = !['x64', 'arm64'].includes(process.arch) && 'platform: no binary of snappy'
+
+t.test('snappy is compressed by the addon', { skip }, async (t) => {
+  t.ok(nativeSnappy())
+})
