@@ -9,6 +9,7 @@ import { randomInt } from 'node:crypto'
 import { connect as connectSocket, type Socket } from 'node:net'
 import { performance } from 'node:perf_hooks'
 import timers from 'node:timers'
+import type { TLSSocket } from 'node:tls'
 import { type Address, formatAddress } from './address.ts'
 import { ConnectFailed, ConnectionLost, type KafkaError } from './errors.ts'
 import type { FailureDescription } from './failure.ts'
@@ -106,6 +107,13 @@ export interface Stream extends Handle {
    * caller should pause until `onDrain`.
    */
   write(buffers: readonly Buffer[]): boolean
+  /**
+   * Calls back when the operating system has accepted all data that were written so far, and never if the stream closes
+   * first. Without this method, that is assumed when `write` returns true, or else at `onDrain`.
+   */
+  flush?(callback: () => void): void
+  /** With TLS: whether the peer has asked for a client certificate. */
+  wasAskedForCertificate?(): boolean
   /** Closes the stream and discards queued data. */
   destroy(): void
 }
@@ -214,6 +222,8 @@ function handshakeError(address: string, cause: NodeJS.ErrnoException): Error {
   return new TlsFailed(address, 'wrong-host', cause.message, { cause })
 }
 
+const noBytes = Buffer.alloc(0)
+
 export function toStream(socket: Socket, address: string, isEncrypted: boolean): Stream {
   let fault: Error | null = null
   const stream: Stream = {
@@ -228,6 +238,15 @@ export function toStream(socket: Socket, address: string, isEncrypted: boolean):
       socket.uncork()
       return hasSpace
     },
+    flush(callback) {
+      const done = (error?: Error | null): void => {
+        if (error == null && socket.errored == null && !socket.destroyed) callback()
+      }
+      if (socket.writableLength === 0) done()
+      else socket.write(noBytes, done)
+    },
+    // A server lists its signature algorithms only in a request for a certificate (RFC 8446 4.3.2).
+    wasAskedForCertificate: () => (socket as Partial<TLSSocket>).getSharedSigalgs?.().length !== 0,
     setAwaited: (isAwaited) => setAwaited(socket, isAwaited),
     destroy: () => {
       socket.destroy()

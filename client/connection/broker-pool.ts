@@ -1,6 +1,7 @@
 /**
- * The known brokers and the connections to them. A connection is opened when it is first needed, then shared,
- * and reopened with back-off after it was lost.
+ * The address of each node id, and the connections to them. A connection is opened when it is first needed, then
+ * shared, and reopened with back-off after it was lost. It is closed when its broker gets another address, so whoever
+ * holds an open connection has a current route.
  *
  * A broker may have several connections, one for each purpose. Responses arrive in the order of the requests,
  * so a request that waits on the broker delays everything after it on the same connection.
@@ -25,7 +26,7 @@ import { openConnection } from './open-connection.ts'
 export type ConnectionPurpose = 'main' | `fetch-${number}` | `group-${number}` | 'metadata'
 
 /** A connection that takes longer is reported, and the next address is tried meanwhile if any broker will do. */
-const connectMs = 1_500
+export const connectMs = 1_500
 
 /** The connection to one address for one purpose. */
 interface PooledConnection {
@@ -54,6 +55,8 @@ export class BrokerPool {
    * SASL.
    */
   wasTurnedAway = false
+  /** Called when a connection to a broker was lost or could not be opened: it may have moved, or lost its partitions. */
+  onLost: (nodeId: number) => void = () => {}
 
   constructor(settings: ClientSettings, scope: CancellationScope) {
     this.#settings = settings
@@ -69,31 +72,43 @@ export class BrokerPool {
     return [...this.#nodes.keys()]
   }
 
-  get openConnections(): readonly Connection[] {
-    return [...this.#pool.values()].flatMap(({ connection }) =>
-      connection?.isOpen === true ? connection : [],
-    )
-  }
-
   address(nodeId: number): Address | undefined {
     return this.#nodes.get(nodeId)
   }
 
-  /**
-   * Replaces the known brokers by those of a Metadata response. Closes connections to addresses that are
-   * gone.
-   */
+  /** Replaces the known brokers by those of a Metadata response. */
   update(nodes: Iterable<{ nodeId: number; host: string; port: number }>): void {
+    const before = this.#nodes
     this.#isRebootstrapping = false
     this.#nodes = new Map([...nodes].map(({ nodeId, host, port }) => [nodeId, { host, port }]))
     const current = new Set([...this.#nodes.values(), ...this.#settings.bootstrap].map(formatAddress))
-    for (const [key, pooled] of this.#pool) {
-      const address = key.slice(key.indexOf(' ') + 1)
-      if (current.has(address)) continue
+    for (const [nodeId, address] of before) this.#closeIfMoved(nodeId, address)
+    this.#closeWhere((address) => !current.has(address), 'the broker has left the cluster')
+  }
+
+  /** Adds a broker that a response other than Metadata named, such as a coordinator. */
+  add({ nodeId, host, port }: { nodeId: number; host: string; port: number }): void {
+    const before = this.#nodes.get(nodeId)
+    this.#nodes.set(nodeId, { host, port })
+    if (before !== undefined) this.#closeIfMoved(nodeId, before)
+  }
+
+  /** Another broker may have the former address now, and would keep its connections open. */
+  #closeIfMoved(nodeId: number, before: Address): void {
+    const present = this.#nodes.get(nodeId)
+    if (present === undefined || (present.host === before.host && present.port === before.port)) return
+    const former = formatAddress(before)
+    this.#closeWhere(
+      (address) => address === former,
+      `broker ${nodeId} has moved to ${formatAddress(present)}`,
+    )
+  }
+
+  #closeWhere(matches: (address: string) => boolean, why: string): void {
+    for (const [key, { connection }] of this.#pool) {
+      if (!matches(key.slice(key.indexOf(' ') + 1))) continue
       this.#pool.delete(key)
-      pooled.connection?.close(
-        new ConnectionLost(pooled.connection.address, 'the broker has left the cluster'),
-      )
+      connection?.close(new ConnectionLost(connection.address, why))
     }
   }
 
@@ -106,14 +121,7 @@ export class BrokerPool {
     this.#offline = nodeIds
     for (const [nodeId, node] of this.#nodes) {
       if (!nodeIds.has(nodeId) || before.has(nodeId)) continue
-      const address = formatAddress(node)
-      for (const [key, pooled] of this.#pool) {
-        if (!key.endsWith(` ${address}`)) continue
-        this.#pool.delete(key)
-        pooled.connection?.close(
-          new ConnectionLost(pooled.connection.address, 'the broker is reported offline'),
-        )
-      }
+      this.#closeWhere((address) => address === formatAddress(node), 'the broker is reported offline')
     }
   }
 
@@ -128,15 +136,27 @@ export class BrokerPool {
       `returning to the bootstrap addresses: ${reason.message}`,
     )
     this.#isRebootstrapping = true
-    const connections = [...this.#pool.values()].map(({ connection }) => connection)
-    this.#pool.clear()
-    for (const connection of connections)
-      connection?.close(new ConnectionLost(connection.address, reason.message))
+    this.#closeWhere(() => true, reason.message)
   }
 
-  /** Adds a broker that a response other than Metadata named, such as a coordinator. */
-  add(node: { nodeId: number; host: string; port: number }): void {
-    this.#nodes.set(node.nodeId, { host: node.host, port: node.port })
+  /** Returns the connection to the broker's present address if it can take a request now. */
+  usableConnection(nodeId: number, purpose: ConnectionPurpose): Connection | null {
+    const address = this.#nodes.get(nodeId)
+    const connection = address && this.#pool.get(`${purpose} ${formatAddress(address)}`)?.connection
+    return connection?.checkUsable() === true ? connection : null
+  }
+
+  /**
+   * Resolves when the brokers have read all requests without a response, or their connections are lost. Returns null
+   * when there are none.
+   */
+  confirmRequests(): Promise<unknown> | null {
+    const confirmations = [...this.#pool.values()].flatMap(({ connection }) =>
+      connection?.isOpen === true && !connection.isConfirmed
+        ? connection.confirm(this.#settings.requestTimeoutMs)
+        : [],
+    )
+    return confirmations.length === 0 ? null : Promise.allSettled(confirmations)
   }
 
   /** @throws KafkaError, retriable when the broker is unknown or cannot be reached */
@@ -160,13 +180,15 @@ export class BrokerPool {
    * Returns a connection to any broker: the local one if there is one. Otherwise prefers an open connection,
    * then tries the known brokers in random order, offline ones last, then the bootstrap addresses, because all known
    * brokers may have moved. After `rebootstrap` these come first.
+   * @param except a connection whose broker is not wanted
    */
-  async anyConnection(): Promise<Connection> {
+  async anyConnection(except?: Connection): Promise<Connection> {
     const { localBroker } = this.#settings.transport
     if (localBroker !== undefined) return this.#connect(localBroker, 'main')
     const open = [...this.#pool]
       .filter(([key, { connection }]) => key.startsWith('main ') && connection?.checkUsable() === true)
       .map(([, { connection }]) => connection as Connection)
+      .filter((connection) => connection !== except)
       .sort((a, b) => a.pendingCount - b.pendingCount)
     if (open[0] !== undefined && !this.#isRebootstrapping) return open[0]
     const nodes = this.#shuffled([...this.#nodes])
@@ -177,10 +199,11 @@ export class BrokerPool {
     for (const addresses of this.#isRebootstrapping ? [bootstrap, nodes] : [nodes, bootstrap]) {
       const untried = new Map(addresses.map((address) => [formatAddress(address), address]))
       for (const failed of failures.keys()) untried.delete(failed)
+      if (except !== undefined) untried.delete(except.address)
       const connection = await this.#firstConnection([...untried.values()], failures)
       if (connection !== null) return connection
     }
-    this.isUnreachable = true
+    this.isUnreachable ||= except === undefined
     throw unreachable([...failures.values()])
   }
 
@@ -249,9 +272,15 @@ export class BrokerPool {
       const message = `broker ${name} does not respond; waiting for up to ${this.#settings.connectTimeoutMs / 1000} s`
       this.delays.warn({ address: name }, message)
     })
+    const reportLoss = (): void => {
+      // The pool removes the connections that it closes itself.
+      if (this.#pool.get(key) !== pooled || this.#scope.isCancelled) return
+      for (const [nodeId, { host, port }] of this.#nodes)
+        if (host === address.host && port === address.port) this.onLost(nodeId)
+    }
     try {
       const connection = await openConnection(address, this.#settings, this.#scope, this)
-      this.#report(connection)
+      this.#report(connection, reportLoss)
       if (this.#pool.get(key) !== pooled) {
         // Removed from the pool while it was opening, so nothing else would close it.
         const reason = new ConnectionLost(connection.address, 'it is no longer needed')
@@ -267,26 +296,28 @@ export class BrokerPool {
       return connection
     } catch (cause) {
       pooled.retryAt = clock.monotonic() + exponentialBackoff(pooled.failures++, this.#settings, random)
+      reportLoss()
       throw cause
     } finally {
       slow.cancel()
     }
   }
 
-  #report(connection: Connection): void {
+  #report(connection: Connection, reportLoss: () => void): void {
     const { clientId, logger } = this.#settings
     const { address } = connection
     logger.debug({ clientId, address }, `connected to broker ${address}`)
     if (channels.connected.hasSubscribers) channels.connected.publish({ clientId, address })
     connection.onClose = (reason) => {
       this.wasTurnedAway ||= connection.wasTurnedAway
+      reportLoss()
       logger.debug(
         { clientId, address, code: reason.code },
         `disconnected from broker ${address}: ${reason.message}`,
       )
       if (channels.disconnected.hasSubscribers) channels.disconnected.publish({ clientId, address, reason })
       // Closing the connection is the only way in which a broker can refuse records that were sent with acks 0.
-      if (reason instanceof ConnectionLost && connection.hasUnconfirmedRequest) {
+      if (reason instanceof ConnectionLost && connection.mayLoseRequest) {
         const advice = "the broker's log may say why; with acks 1 or 'all' they would be sent again"
         this.delays.warn(
           { clientId, address },

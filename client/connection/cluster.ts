@@ -22,12 +22,13 @@ import {
   TimedOut,
 } from '../base/errors.ts'
 import { kitClusterAt } from '../base/kit-clusters.ts'
+import type { TopicPartition } from '../base/partition.ts'
 import type { ClientSettings } from '../base/settings.ts'
 import type { Clock } from '../base/transport.ts'
 import { Telemetry } from '../telemetry/telemetry.ts'
-import { BrokerPool, type ConnectionPurpose } from './broker-pool.ts'
+import { BrokerPool, type ConnectionPurpose, connectMs } from './broker-pool.ts'
 import { Compressor } from './compressor.ts'
-import type { RequestForVersion } from './connection.ts'
+import type { Connection, RequestForVersion } from './connection.ts'
 import { type BrokerMetadata, Metadata, type TopicMetadata } from './metadata.ts'
 
 export type RequestTarget = number | 'any' | 'controller'
@@ -194,15 +195,24 @@ export class Cluster {
   }
 
   async #connection(target: RequestTarget, purpose: ConnectionPurpose) {
-    if (typeof target === 'number') {
-      if (this.brokers.address(target) === undefined) await this.metadata.refresh()
-      return this.brokers.connection(target, purpose)
-    }
+    if (typeof target === 'number') return this.connection(target, purpose)
     if (target === 'any') return this.brokers.anyConnection()
     if (this.metadata.controllerId < 0) await this.metadata.refresh()
-    return this.metadata.controllerId < 0
-      ? this.brokers.anyConnection()
-      : this.brokers.connection(this.metadata.controllerId, purpose)
+    const { controllerId } = this.metadata
+    return controllerId < 0 ? this.brokers.anyConnection() : this.connection(controllerId, purpose)
+  }
+
+  /** Makes one attempt to connect to a broker. After a failure its address is looked up first, because it may have moved. */
+  async connection(nodeId: number, purpose: ConnectionPurpose): Promise<Connection> {
+    const { brokers, metadata } = this
+    if (brokers.address(nodeId) === undefined) await metadata.refresh()
+    else if (metadata.isDoubted(nodeId) && brokers.usableConnection(nodeId, purpose) === null) {
+      await this.scope.withTimeout(metadata.refresh(), connectMs, 'metadata').catch((cause: unknown) => {
+        // The known address is better than none.
+        if (!asKafkaError(cause).retriable) throw cause
+      })
+    }
+    return brokers.connection(nodeId, purpose)
   }
 
   /**
@@ -256,8 +266,13 @@ export class Cluster {
     return retryBackoff(error, failures, this.settings, this.settings.transport.random)
   }
 
-  /** Invalidates the cached leaders or coordinators that an error shows to be stale. */
-  dropStaleMetadata(error: KafkaError): void {
+  /**
+   * Marks the cached leaders or coordinators that an error shows to be stale.
+   * @param failed limits that to the route of one partition
+   */
+  dropStaleMetadata(error: KafkaError, failed?: TopicPartition): void {
+    const dropLeaders = (): void =>
+      failed === undefined ? this.metadata.markStale() : this.metadata.doubt(failed.topic, failed.partition)
     switch (error.code) {
       case 'NOT_COORDINATOR':
       case 'COORDINATOR_NOT_AVAILABLE':
@@ -266,7 +281,8 @@ export class Cluster {
       case 'NETWORK_EXCEPTION':
       case 'REQUEST_TIMED_OUT':
       case 'BROKER_NOT_AVAILABLE':
-        this.forgetRoutes()
+        this.#coordinators.clear()
+        dropLeaders()
         break
       case 'NOT_LEADER_OR_FOLLOWER':
       case 'LEADER_NOT_AVAILABLE':
@@ -279,7 +295,7 @@ export class Cluster {
       case 'KAFKA_STORAGE_ERROR':
       case 'LISTENER_NOT_FOUND':
       case 'NOT_CONTROLLER':
-        this.metadata.invalidate()
+        dropLeaders()
         break
     }
   }
@@ -287,7 +303,7 @@ export class Cluster {
   /** Makes the next requests look their leaders and coordinators up again. */
   forgetRoutes(): void {
     this.#coordinators.clear()
-    this.metadata.invalidate()
+    this.metadata.markStale()
   }
 
   /**

@@ -5,12 +5,16 @@
  * Everything is bounded: `inFlightMax` requests on the wire, `queueMax` waiting after them, and a timeout for each.
  * When the oldest response is late, all others would be late as well. The connection is then closed: that
  * request fails with TimedOut, the others with ConnectionLost.
+ *
+ * A request without a response is pending until the operating system has accepted it. The system may still discard it
+ * when the socket closes, so whoever closes in order calls `confirm` first.
  */
 
 import { Reader } from '../../src/base/bytes.ts'
 import { messageOf } from '../../src/base/errors.ts'
 import { Writer } from '../../src/base/writer.ts'
 import { ApiVersions } from '../../src/protocol/apis/api-versions.ts'
+import { Metadata } from '../../src/protocol/apis/metadata.ts'
 import { SaslAuthenticate } from '../../src/protocol/apis/sasl-authenticate.ts'
 import { SaslHandshake } from '../../src/protocol/apis/sasl-handshake.ts'
 import { decodeResponseHeader, encodeRequestHeader } from '../../src/protocol/header.ts'
@@ -52,6 +56,7 @@ export interface PendingRequest {
   readonly api: AnyApi
   readonly version: number
   readonly request: unknown
+  readonly hasResponse: boolean
   /** Monotonic milliseconds. Throttling postpones it. */
   deadline: number
   readonly timeoutMs: number
@@ -96,6 +101,8 @@ export class Connection {
   readonly #frames: ClientFrameDecoder
   /** Sent and awaiting a response, oldest first. */
   #inFlight: PendingRequest[] = []
+  /** Requests without a response that wait in the stream's buffer, oldest first. */
+  #buffered: PendingRequest[] = []
   /** Not sent yet, because `inFlightMax` requests are in flight, or during throttling or re-authentication. */
   #queue: PendingRequest[] = []
   /** The length of the queue that the observer knows. */
@@ -108,12 +115,12 @@ export class Connection {
   #throttledUntil = 0
   /** When the last request without a response was sent, monotonic milliseconds. */
   #unconfirmedAt = -Infinity
+  /** The number of further responses that show that the broker has read that request. */
+  #responsesToConfirm = 0
   /** The monotonic time of the last response, or of the last request that expects no response, in ms. */
   #usedAt: number
   #lastResponseKey: number | null = null
   #isReauthenticating = false
-  #needsDrain = false
-  #drainCallbacks: (() => void)[] = []
   /** Called once when the connection has closed. */
   onClose: (reason: KafkaError) => void = () => {}
   /** The same, for the share session that lives on this connection. */
@@ -127,7 +134,10 @@ export class Connection {
     this.#frames = new ClientFrameDecoder(options.responseBytesMax)
     stream.onData = (chunk) => this.#handleData(chunk)
     stream.onClose = (fault) => this.#handleClose(fault)
-    stream.onDrain = () => this.#handleDrain()
+    stream.onDrain = () => {
+      const last = this.#buffered.at(-1)
+      if (stream.flush === undefined && last !== undefined) this.#handleFlushed(last)
+    }
   }
 
   get isOpen(): boolean {
@@ -137,7 +147,7 @@ export class Connection {
   /** Returns whether the connection can take a request. One that was idle for `idleTimeoutMs` is closed instead. */
   checkUsable(): boolean {
     const { clock, idleTimeoutMs = Infinity } = this.#options
-    const isBusy = this.pendingCount > 0 || this.#needsDrain || this.#isReauthenticating
+    const isBusy = this.pendingCount > 0 || this.#isReauthenticating
     if (!isBusy && clock.monotonic() - Math.max(this.#usedAt, this.#throttledUntil) >= idleTimeoutMs)
       this.close(new ConnectionLost(this.address, `it was idle for ${idleTimeoutMs} ms (idleTimeoutMs)`))
     return this.isOpen
@@ -152,24 +162,9 @@ export class Connection {
     return this.#options.clock.monotonic() < this.#throttledUntil
   }
 
-  /**
-   * True when the socket's buffer is full or the session must be renewed. This matters for requests without a
-   * response; all others wait in the queue.
-   */
-  get needsDrain(): boolean {
-    return (this.#needsDrain || this.#isSessionDue()) && this.isOpen
-  }
-
-  /** Calls back once the socket accepts more data or the connection has closed. */
-  onDrain(callback: () => void): void {
-    if (this.needsDrain) this.#drainCallbacks.push(callback)
-    else callback()
-    this.#renewSession()
-  }
-
-  /** The number of requests without a response so far. */
+  /** The number of requests that have not completed. */
   get pendingCount(): number {
-    return this.#inFlight.length + this.#queue.length
+    return this.#inFlight.length + this.#buffered.length + this.#queue.length
   }
 
   /**
@@ -215,6 +210,28 @@ export class Connection {
     version: number,
     timeoutMs: number,
   ): Promise<ResponseOf<A>> {
+    return this.#enqueue(api, request, version, timeoutMs, true) as Promise<ResponseOf<A>>
+  }
+
+  /**
+   * Sends a request that has no response, such as Produce with acks 0. Resolves when it has left the process.
+   * @throws as `request`
+   */
+  sendWithoutResponse<A extends AnyApi>(
+    api: A,
+    request: RequestInput<A>,
+    timeoutMs: number,
+  ): Promise<unknown> {
+    return this.#enqueue(api, request, this.versionOf(api), timeoutMs, false)
+  }
+
+  #enqueue(
+    api: AnyApi,
+    request: unknown,
+    version: number,
+    timeoutMs: number,
+    hasResponse: boolean,
+  ): Promise<unknown> {
     if (this.#closed !== null) return Promise.reject(this.#closed)
     if (this.#queue.length >= this.#options.queueMax && !isSasl(api)) {
       const why = `${this.pendingCount} requests are pending on the connection to ${this.address} (inFlightMax, queueMax)`
@@ -227,6 +244,7 @@ export class Connection {
         api,
         version,
         request,
+        hasResponse,
         deadline,
         timeoutMs,
         queuedAt: now,
@@ -238,22 +256,25 @@ export class Connection {
       if (isSasl(api)) this.#queue.unshift(pending)
       else this.#queue.push(pending)
       this.#sendQueued()
-    }) as Promise<ResponseOf<A>>
+    })
   }
 
-  /** Sends a request that has no response, such as Produce with acks 0. */
-  sendWithoutResponse<A extends AnyApi>(api: A, request: RequestInput<A>, version: number): void {
-    if (this.#closed !== null) throw this.#closed
-    const correlationId = this.#nextCorrelationId() | noResponseBit
-    this.#write(api, request, version, correlationId)
-    this.#unconfirmedAt = this.#options.clock.monotonic()
-    this.#usedAt = this.#unconfirmedAt
-    this.#report({ api, version, correlationId, queuedAt: this.#usedAt, sentAt: this.#usedAt }, 0, null)
+  /** False while the broker may not have read a request without a response. */
+  get isConfirmed(): boolean {
+    return this.#responsesToConfirm === 0
   }
 
-  /** True when a request without a response was sent so recently that the broker may not have carried it out. */
-  get hasUnconfirmedRequest(): boolean {
-    return this.#options.clock.monotonic() - this.#unconfirmedAt < responseMs
+  /** True when the last request without a response is unconfirmed, and too recent to assume that it has arrived. */
+  get mayLoseRequest(): boolean {
+    return !this.isConfirmed && this.#options.clock.monotonic() - this.#unconfirmedAt < responseMs
+  }
+
+  /**
+   * Resolves when the broker has read all earlier requests, which its response to one more shows.
+   * @throws as `request`
+   */
+  async confirm(timeoutMs: number): Promise<void> {
+    await this.request(Metadata, { topics: [] }, timeoutMs)
   }
 
   /** Closes the connection and rejects all pending requests with `reason`. */
@@ -263,20 +284,13 @@ export class Connection {
     this.#timer?.cancel()
     this.#timer = null
     this.#stream.destroy()
-    const waiting = [...this.#inFlight, ...this.#queue]
+    const waiting = [...this.#inFlight, ...this.#buffered, ...this.#queue]
     this.#inFlight = []
+    this.#buffered = []
     this.#queue = []
     for (const pending of waiting) this.#reject(pending, reason)
-    this.#handleDrain()
     this.onClose(reason)
     this.onSessionEnd?.(reason)
-  }
-
-  #handleDrain(): void {
-    this.#needsDrain = false
-    const callbacks = this.#drainCallbacks
-    this.#drainCallbacks = []
-    for (const callback of callbacks) callback()
   }
 
   #nextCorrelationId(): number {
@@ -290,18 +304,7 @@ export class Connection {
       const pending = this.#queue[0]
       if (pending === undefined || (this.#isSessionDue() && !isSasl(pending.api))) break
       this.#queue.shift()
-      pending.correlationId = this.#nextCorrelationId()
-      pending.sentAt = now
-      try {
-        this.#write(pending.api, pending.request as never, pending.version, pending.correlationId)
-      } catch (cause) {
-        pending.reject(
-          new KafkaError('INVALID_REQUEST', `${pending.api.name}: ${messageOf(cause)}`, { cause }),
-        )
-        continue
-      }
-      this.#inFlight.push(pending)
-      this.#scheduleTimer(pending.deadline)
+      this.#write(pending, now)
     }
     for (const pending of this.#queue) this.#scheduleTimer(pending.deadline)
     if (this.#queue.length > 0 && now < this.#throttledUntil) this.#scheduleTimer(this.#throttledUntil)
@@ -309,10 +312,14 @@ export class Connection {
       this.#reportedLength = this.#queue.length
       this.#options.requestObserver?.queueChanged(this.address, this.#reportedLength)
     }
+    this.#updateAwaited()
+    if (this.#queue.length > 0) this.#renewSession()
+  }
+
+  #updateAwaited(): void {
     const isAwaited = this.pendingCount > 0
     this.#stream.setAwaited?.(isAwaited)
     this.#timer?.setAwaited?.(isAwaited)
-    if (this.#queue.length > 0 || this.#drainCallbacks.length > 0) this.#renewSession()
   }
 
   #isSessionDue(): boolean {
@@ -326,16 +333,44 @@ export class Connection {
     this.session?.authenticate().then(
       () => {
         this.#isReauthenticating = false
-        this.#handleDrain()
         this.#sendQueued()
       },
       (cause: unknown) => this.close(asKafkaError(cause)),
     )
   }
 
-  #write(api: AnyApi, request: never, apiVersion: number, correlationId: number): void {
-    const frame = requestFrame(api, request, { apiVersion, correlationId, clientId: this.#options.clientId })
-    if (!this.#stream.write(frame)) this.#needsDrain = true
+  #write(pending: PendingRequest, now: number): void {
+    const { api, version: apiVersion, hasResponse } = pending
+    const correlationId = this.#nextCorrelationId() | (hasResponse ? 0 : noResponseBit)
+    const header = { apiVersion, correlationId, clientId: this.#options.clientId }
+    pending.correlationId = correlationId
+    pending.sentAt = now
+    let hasSpace: boolean
+    try {
+      hasSpace = this.#stream.write(requestFrame(api, pending.request as never, header))
+    } catch (cause) {
+      pending.reject(new KafkaError('INVALID_REQUEST', `${api.name}: ${messageOf(cause)}`, { cause }))
+      return
+    }
+    this.#scheduleTimer(pending.deadline)
+    if (hasResponse) {
+      this.#inFlight.push(pending)
+      return
+    }
+    this.#buffered.push(pending)
+    if (this.#stream.flush !== undefined) this.#stream.flush(() => this.#handleFlushed(pending))
+    else if (hasSpace) this.#handleFlushed(pending)
+    this.#responsesToConfirm = this.#inFlight.length + 1
+  }
+
+  /** Completes the requests without a response up to `last`, which have left the process. */
+  #handleFlushed(last: PendingRequest): void {
+    this.#usedAt = this.#unconfirmedAt = this.#options.clock.monotonic()
+    for (const pending of this.#buffered.splice(0, this.#buffered.indexOf(last) + 1)) {
+      this.#report(pending, 0, null)
+      pending.resolve(undefined)
+    }
+    this.#updateAwaited()
   }
 
   #handleData(chunk: Buffer): void {
@@ -372,6 +407,7 @@ export class Connection {
     }
     this.#inFlight.shift()
     this.#lastResponseKey = api.key
+    if (this.#responsesToConfirm > 0) this.#responsesToConfirm--
     this.#applyThrottle(api, response)
     if (channels.request.hasSubscribers) this.#publish(pending, null)
     this.#report(pending, frame.length + 4, null)
@@ -385,11 +421,7 @@ export class Connection {
     pending.reject(error)
   }
 
-  #report(
-    request: Pick<PendingRequest, 'api' | 'version' | 'correlationId' | 'queuedAt' | 'sentAt'>,
-    responseBytes: number,
-    error: KafkaError | null,
-  ): void {
+  #report(request: PendingRequest, responseBytes: number, error: KafkaError | null): void {
     const { requestObserver, clock } = this.#options
     if (requestObserver === undefined) return
     const { api, version, correlationId, queuedAt } = request
@@ -418,7 +450,7 @@ export class Connection {
     if (throttleTimeMs <= 0) return
     const { address, clientId, clock } = this.#options
     this.#throttledUntil = Math.max(this.#throttledUntil, clock.monotonic() + throttleTimeMs)
-    for (const pending of [...this.#inFlight, ...this.#queue])
+    for (const pending of [...this.#inFlight, ...this.#buffered, ...this.#queue])
       pending.deadline += Math.min(throttleTimeMs, throttleGraceMaxMs)
     this.#options.onThrottled?.(api.name, throttleTimeMs)
     if (channels.throttled.hasSubscribers)
@@ -439,14 +471,16 @@ export class Connection {
     this.#timer = null
     this.#timerAt = Infinity
     const now = this.#options.clock.monotonic()
-    const late = this.#inFlight.find((pending) => pending.deadline <= now)
+    const sent = [...this.#inFlight, ...this.#buffered]
+    const late = sent.find((pending) => pending.deadline <= now)
     if (late !== undefined) {
       this.#inFlight = this.#inFlight.filter((pending) => pending !== late)
+      this.#buffered = this.#buffered.filter((pending) => pending !== late)
       this.#reject(late, this.#timeoutError(late))
       this.close(
         new ConnectionLost(
           this.address,
-          `it did not respond to ${late.api.name} within ${Math.round(late.timeoutMs)} ms`,
+          `it did not ${late.hasResponse ? 'respond to' : 'read'} ${late.api.name} within ${Math.round(late.timeoutMs)} ms`,
         ),
       )
       return
@@ -456,7 +490,7 @@ export class Connection {
       this.#reject(pending, this.#timeoutError(pending))
       return false
     })
-    for (const pending of this.#inFlight) this.#scheduleTimer(pending.deadline)
+    for (const pending of sent) this.#scheduleTimer(pending.deadline)
     this.#sendQueued()
   }
 

@@ -10,12 +10,18 @@ import { ConnectionLost, type KafkaError, NotKafka } from '../base/errors.ts'
 import { AuthenticationFailed, TlsFailed } from '../base/security-errors.ts'
 import type { ClientSettings } from '../base/settings.ts'
 import { TlsSettings } from '../base/tls.ts'
-import { brokerName } from '../base/transport.ts'
+import { brokerName, type Stream } from '../base/transport.ts'
 import { requiredMechanisms } from './authentication.ts'
 import type { Connection } from './connection.ts'
 import { connectWithVersion } from './handshake.ts'
 
 const probeTimeoutMs = 3_000
+
+interface Handshake {
+  readonly isEncrypted: boolean
+  /** Also true when the transport cannot tell. */
+  readonly mayNeedCertificate: boolean
+}
 
 export class Diagnosis {
   readonly #address: Address
@@ -48,31 +54,43 @@ export class Diagnosis {
     return new AuthenticationFailed(this.#name, why, { advice: 'set the sasl option' })
   }
 
-  /** After the broker closed two connections without responding to ApiVersions. */
-  async silentListener(cause: KafkaError): Promise<KafkaError> {
-    // In TLS 1.3 the server checks the client's certificate after the client has completed its handshake.
-    if (this.#settings.tls !== null) {
-      const why =
-        'it closes the connection after the handshake, as it does without a client certificate that it trusts'
-      return new TlsFailed(this.#name, 'client-certificate', why, { cause })
+  /**
+   * After the peer closed two connections without responding to ApiVersions. Returns null without evidence of a wrong
+   * setting, because a proxy does the same until its broker has started.
+   */
+  async silentListener(cause: KafkaError): Promise<KafkaError | null> {
+    const { tls } = this.#settings
+    const outcome = await this.#handshake(tls ?? new TlsSettings({}))
+    if (tls === null) {
+      const speaksTls =
+        outcome instanceof TlsFailed ? outcome.reason !== 'plaintext-listener' : outcome?.isEncrypted
+      return speaksTls === true ? new NotKafka(this.#name, 'it speaks TLS', { cause }) : null
     }
-    const why = (await this.#speaksTls()) ? 'it speaks TLS' : 'it closes the connection at the first request'
-    return new NotKafka(this.#name, why, { cause })
+    if (outcome === null || outcome instanceof TlsFailed) return outcome
+    if (!outcome.mayNeedCertificate) return null
+    // In TLS 1.3 the server checks the client's certificate after the client has completed its handshake.
+    const why =
+      'it closes the connection after the handshake, as it does without a client certificate that it trusts'
+    return new TlsFailed(this.#name, 'client-certificate', why, { cause })
   }
 
-  async #speaksTls(): Promise<boolean> {
+  /** Tries a TLS handshake. Returns null when the connection itself has failed. */
+  async #handshake(tls: TlsSettings): Promise<Handshake | TlsFailed | null> {
     const { transport, connectTimeoutMs: timeoutMs } = this.#settings
     const aborter = new AbortController()
     const removeCallback = this.#scope.onCancel(() => aborter.abort())
+    let stream: Stream | undefined
     try {
-      const tls = new TlsSettings({})
-      const stream = await transport.net.connect({ ...this.#address, timeoutMs, tls, signal: aborter.signal })
-      stream.destroy()
-      return stream.isEncrypted === true
+      stream = await transport.net.connect({ ...this.#address, timeoutMs, tls, signal: aborter.signal })
+      return {
+        isEncrypted: stream.isEncrypted === true,
+        mayNeedCertificate: stream.wasAskedForCertificate?.() ?? true,
+      }
     } catch (error) {
       this.#scope.throwIfCancelled()
-      return error instanceof TlsFailed && error.reason !== 'plaintext-listener'
+      return error instanceof TlsFailed ? error : null
     } finally {
+      stream?.destroy()
       removeCallback()
     }
   }

@@ -1,6 +1,9 @@
 /**
  * Cached metadata: the brokers, the controller, and the topics in use. Refreshed when it is older than
  * `metadataMaxAgeMs`, when a topic is missing, and after an error which shows that it is stale.
+ *
+ * Producers and consumers ask for the `route` of each partition. That stays usable while the cache is stale, unless an
+ * error has put this partition or its leader in doubt. So a failure delays only the partitions that it concerns.
  */
 import { type ErrorName, errorName } from '../../src/base/error-codes.ts'
 import { Metadata as MetadataApi } from '../../src/protocol/apis/metadata.ts'
@@ -8,7 +11,7 @@ import type { ResponseOf } from '../../src/protocol/notation.ts'
 import { asKafkaError, BrokerRefused, expectNoError, KafkaError } from '../base/errors.ts'
 import type { TopicPartition } from '../base/partition.ts'
 import type { ClientSettings } from '../base/settings.ts'
-import type { BrokerPool } from './broker-pool.ts'
+import { type BrokerPool, connectMs } from './broker-pool.ts'
 import type { Connection } from './connection.ts'
 
 export interface TopicMetadata {
@@ -62,6 +65,8 @@ interface CachedTopic {
   lastUsed: number
   /** Monotonic milliseconds of the last response or hint that was not older than the cache. */
   readonly confirmedAt: number
+  /** The partitions whose leader has failed a request since. */
+  readonly doubted: Set<number>
 }
 
 /**
@@ -90,7 +95,12 @@ export class Metadata {
   readonly #brokers: BrokerPool
   readonly #topics = new Map<string, CachedTopic>()
   #controllerId = -1
+  /** Monotonic milliseconds of the last refresh; -Infinity once the cache is known to be stale. */
   #fetchedAt = -Infinity
+  /** Monotonic milliseconds from which the use of a route starts a refresh; null while no route may be used. */
+  #refreshAt: number | null = null
+  /** The brokers to which a connection has failed since the last refresh. */
+  readonly #doubtedNodes = new Set<number>()
   /** Monotonic milliseconds; null while requests succeed. */
   #failingSince: number | null = null
   #running: Promise<ClusterMetadata> | null = null
@@ -99,6 +109,7 @@ export class Metadata {
   constructor(settings: ClientSettings, brokers: BrokerPool) {
     this.#settings = settings
     this.#brokers = brokers
+    brokers.onLost = (nodeId) => this.doubtNode(nodeId)
   }
 
   /** -1 when unknown. */
@@ -130,6 +141,62 @@ export class Metadata {
     return this.cachedTopic(name)?.partitions[index]?.leader ?? -1
   }
 
+  /** Like `cachedTopic`, but also returns a stale topic. An old cache is then refreshed in the background. */
+  usableTopic(name: string, now: number): TopicMetadata | undefined {
+    const cached = this.#topics.get(name)
+    if (cached === undefined || this.#refreshAt === null || this.#isUnused(cached, now)) return undefined
+    cached.lastUsed = now
+    if (now >= this.#refreshAt && this.#running === null) {
+      this.#refreshAt = now + this.#settings.retryBackoffMaxMs
+      this.refresh().catch((cause: unknown) => {
+        // Those who need routes then look them up, and report the error.
+        if (!asKafkaError(cause).retriable) this.invalidate()
+      })
+    }
+    return cached.topic
+  }
+
+  /** Returns the partition if requests for it can go to its leader now. Otherwise the caller needs `findRoutes`. */
+  route(name: string, index: number, now: number): PartitionMetadata | undefined {
+    const partition = this.usableTopic(name, now)?.partitions[index]
+    if (partition === undefined || this.#brokers.address(partition.leader) === undefined) return undefined
+    return this.isDoubted(partition.leader) || this.#topics.get(name)?.doubted.has(index)
+      ? undefined
+      : partition
+  }
+
+  /**
+   * Makes one attempt to find the routes of all partitions of the topics. Never rejects.
+   * @param create those of the topics that a broker may create
+   * @returns a function that tells why a partition of these topics has no route, or returns null if it has one
+   */
+  async findRoutes(
+    names: Iterable<string>,
+    create: readonly string[] = [],
+  ): Promise<(name: string, index: number) => KafkaError | null> {
+    const found = await this.#refresh(names, create).catch(asKafkaError)
+    return (name, index) => {
+      if (this.route(name, index, this.#settings.transport.clock.monotonic()) !== undefined) return null
+      if (found instanceof KafkaError) return found
+      const topic = found.topics.get(name)
+      return topic === undefined ? missingTopic(name, found) : missingLeader(topic, index)
+    }
+  }
+
+  /** Withholds the route of a partition until the next refresh or hint. */
+  doubt(name: string, index: number): void {
+    this.#topics.get(name)?.doubted.add(index)
+  }
+
+  /** Withholds the routes to a broker until the next refresh. */
+  doubtNode(nodeId: number): void {
+    this.#doubtedNodes.add(nodeId)
+  }
+
+  isDoubted(nodeId: number): boolean {
+    return this.#doubtedNodes.has(nodeId)
+  }
+
   /**
    * Updates the leader of a partition after the broker `askedNodeId` responded that it is not the leader.
    * Returns true when the cache now agrees with the hint, on another broker: the caller can then retry
@@ -147,16 +214,26 @@ export class Metadata {
     for (const endpoint of endpoints) this.#brokers.add(endpoint)
     if (this.#brokers.address(leaderId) === undefined) return false
     const partitions = cached.topic.partitions.with(index, { ...partition, leader: leaderId, leaderEpoch })
+    cached.doubted.delete(index)
     const confirmedAt = this.#settings.transport.clock.monotonic()
     this.#topics.set(name, { ...cached, topic: { ...cached.topic, partitions }, confirmedAt })
     return true
   }
 
-  /** Marks the cache as stale, so that the next look-up asks a broker. */
-  invalidate(): void {
+  /** Makes the next look-up ask a broker. Routes stay usable, and their use soon starts a refresh. */
+  markStale(): void {
+    const { transport, retryBackoffMaxMs } = this.#settings
+    if (this.#refreshAt !== null)
+      this.#refreshAt = Math.min(this.#refreshAt, transport.clock.monotonic() + retryBackoffMaxMs)
     this.#fetchedAt = -Infinity
     // The controller may be the broker that failed.
     this.#controllerId = -1
+  }
+
+  /** Like `markStale`, but also withholds all routes, as after this client has changed topics or leaders. */
+  invalidate(): void {
+    this.markStale()
+    this.#refreshAt = null
   }
 
   /**
@@ -166,10 +243,10 @@ export class Metadata {
   async topic(name: string, options: { create?: boolean } = {}): Promise<TopicMetadata> {
     const known = this.cachedTopic(name)
     if (known !== undefined) return known
-    const { topics, errors } = await this.refresh([name], options)
-    const topic = topics.get(name)
-    if (topic !== undefined) return topic
-    throw new BrokerRefused(errors.get(name) ?? 'UNKNOWN_TOPIC_OR_PARTITION', `topic ${name}`)
+    const found = await this.refresh([name], options)
+    const topic = found.topics.get(name)
+    if (topic === undefined) throw missingTopic(name, found)
+    return topic
   }
 
   /**
@@ -179,19 +256,9 @@ export class Metadata {
   async leader(name: string, index: number): Promise<PartitionMetadata> {
     const topic = await this.topic(name)
     const partition = topic.partitions[index]
-    if (partition === undefined) {
-      const there = `it has ${topic.partitions.length}`
-      throw new BrokerRefused(
-        'UNKNOWN_TOPIC_OR_PARTITION',
-        `partition ${name}-${index}`,
-        `no such partition, ${there}`,
-      )
-    }
-    if (partition.leader < 0) {
-      this.invalidate()
-      throw new BrokerRefused('LEADER_NOT_AVAILABLE', `partition ${name}-${index}`)
-    }
-    return partition
+    if (partition !== undefined && partition.leader >= 0) return partition
+    if (partition !== undefined) this.markStale()
+    throw missingLeader(topic, index)
   }
 
   /**
@@ -199,13 +266,15 @@ export class Metadata {
    * arrive while a refresh is in progress share the next one.
    */
   refresh(names: Iterable<string> = [], options: { create?: boolean } = {}): Promise<ClusterMetadata> {
-    if (this.#running === null)
-      return this.#run(new Set(names), new Set(options.create === true ? names : []))
+    const wanted = [...names]
+    return this.#refresh(wanted, options.create === true ? wanted : [])
+  }
+
+  #refresh(names: Iterable<string>, create: readonly string[]): Promise<ClusterMetadata> {
+    if (this.#running === null) return this.#run(new Set(names), new Set(create))
     this.#next ??= this.#after(this.#running)
-    for (const name of names) {
-      this.#next.names.add(name)
-      if (options.create === true) this.#next.create.add(name)
-    }
+    for (const name of names) this.#next.names.add(name)
+    for (const name of create) this.#next.create.add(name)
     return this.#next.done
   }
 
@@ -215,7 +284,7 @@ export class Metadata {
     const sentAt = this.#settings.transport.clock.monotonic()
     let metadata: ClusterMetadata
     try {
-      metadata = await this.#request(connection, names, create)
+      metadata = await this.#askAny(connection, (asked) => this.#request(asked, names, create))
     } catch (cause) {
       this.#requestFailed(asKafkaError(cause), sentAt)
       throw cause
@@ -225,6 +294,23 @@ export class Metadata {
     this.#controllerId = metadata.controllerId
     this.clusterId = metadata.clusterId
     return metadata
+  }
+
+  /** Also asks a second broker if the first is slow, because a dead machine would hold up every look-up until the timeout. */
+  #askAny<T>(first: Connection, ask: (connection: Connection) => Promise<T>): Promise<T> {
+    const { clock, localBroker } = this.#settings.transport
+    if (localBroker !== undefined || this.#brokers.nodeIds.length < 2) return ask(first)
+    return new Promise((resolve, reject) => {
+      const timer = clock.setTimer(connectMs, () => {
+        this.#brokers
+          .anyConnection(first)
+          .then(ask)
+          .then(resolve, () => {})
+      })
+      ask(first)
+        .finally(() => timer.cancel())
+        .then(resolve, reject)
+    })
   }
 
   /** Falls back to the bootstrap addresses when brokers keep accepting connections without returning metadata. */
@@ -293,20 +379,35 @@ export class Metadata {
         topic,
         lastUsed: cached?.lastUsed ?? now,
         confirmedAt: isLagging && topic !== received ? cached.confirmedAt : now,
+        doubted: new Set(),
       })
     }
     for (const name of metadata.errors.keys()) this.#topics.delete(name)
     this.#fetchedAt = now
+    this.#refreshAt = now + this.#settings.metadataMaxAgeMs
+    this.#doubtedNodes.clear()
     return metadata
   }
 
   #dropUnused(): void {
     const now = this.#settings.transport.clock.monotonic()
-    for (const [name, cached] of this.#topics) {
-      if (now - cached.lastUsed > Math.max(this.#settings.metadataMaxAgeMs, idleMsMin))
-        this.#topics.delete(name)
-    }
+    for (const [name, cached] of this.#topics) if (this.#isUnused(cached, now)) this.#topics.delete(name)
   }
+
+  #isUnused({ lastUsed }: CachedTopic, now: number): boolean {
+    return now - lastUsed > Math.max(this.#settings.metadataMaxAgeMs, idleMsMin)
+  }
+}
+
+function missingTopic(name: string, { errors }: ClusterMetadata): KafkaError {
+  return new BrokerRefused(errors.get(name) ?? 'UNKNOWN_TOPIC_OR_PARTITION', `topic ${name}`)
+}
+
+function missingLeader({ name, partitions }: TopicMetadata, index: number): KafkaError {
+  const what = `partition ${name}-${index}`
+  return partitions[index] === undefined
+    ? new BrokerRefused('UNKNOWN_TOPIC_OR_PARTITION', what, `no such partition, it has ${partitions.length}`)
+    : new BrokerRefused('LEADER_NOT_AVAILABLE', what)
 }
 
 /**

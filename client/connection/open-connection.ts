@@ -2,6 +2,7 @@
 import { ApiVersions } from '../../src/protocol/apis/api-versions.ts'
 import type { Address } from '../base/address.ts'
 import type { CancellationScope } from '../base/cancellation-scope.ts'
+import { ConnectionLost } from '../base/errors.ts'
 import type { ClientSettings } from '../base/settings.ts'
 import { ClosedDuringTlsHandshake } from '../base/transport.ts'
 import type { Connection } from './connection.ts'
@@ -31,17 +32,21 @@ export async function openConnection(
   const diagnosis = new Diagnosis(address, settings, scope)
   const missingSasl = wasTurnedAway && settings.sasl === null ? await diagnosis.saslListener() : null
   if (missingSasl !== null) throw missingSasl
+  const connect = (version: number) => connectWithVersion(version, address, settings, scope)
   try {
-    return await connectWithVersion(ApiVersions.clientMax, address, settings, scope)
+    return await connect(ApiVersions.clientMax)
   } catch (cause) {
     if (cause instanceof ClosedDuringTlsHandshake) throw (await diagnosis.plaintextListener()) ?? cause
     if (!(cause instanceof ClosedWithoutResponse)) throw cause
   }
   // An old broker may only know the first version.
-  try {
-    return await connectWithVersion(0, address, settings, scope)
-  } catch (cause) {
+  const fallback = await connect(0).catch(async (cause: unknown) => {
     if (!(cause instanceof ClosedWithoutResponse) || hasConnected) throw cause
-    throw await diagnosis.silentListener(cause)
-  }
+    throw (await diagnosis.silentListener(cause)) ?? cause
+  })
+  if ((fallback.versions.get(ApiVersions.key)?.max ?? 0) < ApiVersions.clientMax) return fallback
+  // The broker may have started between the two attempts, and the first version does not list its features.
+  const connection = await connect(ApiVersions.clientMax).catch(() => fallback)
+  if (connection !== fallback) fallback.close(new ConnectionLost(fallback.address, 'it is no longer needed'))
+  return connection
 }

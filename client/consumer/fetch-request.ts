@@ -22,5 +22,5 @@ export function fetchVersion(connection: Connection, readers: readonly Partition
 
 /** -1 when unknown. */
 export function leaderEpochOf(metadata: Metadata, { topic, partition }: PartitionReader): number {
-  return metadata.cachedTopic(topic)?.partitions[partition]?.leaderEpoch ?? -1
+  return metadata.lastKnownTopic(topic)?.partitions[partition]?.leaderEpoch ?? -1
 }

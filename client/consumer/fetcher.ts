@@ -38,6 +38,9 @@ const deletedRetryMs = 1_000
 /** How often a pending reset checks whether the application has finished its records. */
 const resetCheckMs = 100
 
+const wantsFetch = (reader: PartitionReader): boolean =>
+  reader.hasPosition && reader.wantsData && reader.position < reader.stopAt
+
 export class Fetcher {
   readonly #cluster: Cluster
   readonly #settings: ConsumerSettings
@@ -130,15 +133,15 @@ export class Fetcher {
     const followed = new Set<PartitionReader>()
     let retryAt = Infinity
     for (const reader of this.#readersInTurn()) {
-      if (!reader.hasPosition || !reader.wantsData || reader.position >= reader.stopAt) continue
+      if (!wantsFetch(reader)) continue
       if (reader.isResetPending && this.#resets.defers(reader)) reader.retryAt = now + resetCheckMs
       if (reader.retryAt > now) {
         retryAt = Math.min(retryAt, reader.retryAt)
         continue
       }
-      const known = this.#cluster.metadata.cachedTopic(reader.topic, now)?.partitions[reader.partition]
-      if (known === undefined || known.leader < 0) {
-        this.#refreshLeader(reader)
+      const known = this.#cluster.metadata.route(reader.topic, reader.partition, now)
+      if (known === undefined) {
+        void this.#findRoutes()
         continue
       }
       const nodeId = this.#readReplicas.choose(reader, known.leaderEpoch, now) ?? known.leader
@@ -290,7 +293,7 @@ export class Fetcher {
     if (this.#scope.isCancelled) return
     if (error.code === 'FENCED_LEADER_EPOCH') this.#readReplicas.forget(reader)
     else this.#readReplicas.failed(reader)
-    this.#cluster.dropStaleMetadata(error)
+    this.#cluster.dropStaleMetadata(error, reader)
     this.#cluster.settings.logger.debug(
       { code: error.code },
       `consumer: ${error.message}; it returns to the leader`,
@@ -376,7 +379,7 @@ export class Fetcher {
       this.#fail(error)
       return
     }
-    this.#cluster.dropStaleMetadata(error)
+    this.#cluster.dropStaleMetadata(error, reader)
     settings.logger.debug({ code: error.code }, `consumer: ${error.message}`)
     const now = clock.monotonic()
     if (reader.failures === 0) reader.failingSince = now
@@ -410,22 +413,22 @@ export class Fetcher {
     )
   }
 
-  #refreshLeader(reader: PartitionReader): void {
+  /** One look-up serves all partitions. Those that it leaves without a route back off together. */
+  async #findRoutes(): Promise<void> {
     if (this.#isRefreshing) return
     this.#isRefreshing = true
-    const refreshed = this.#cluster.metadata.leader(reader.topic, reader.partition).then(
-      () => {},
-      (cause: unknown) => {
-        // One lookup serves all partitions of a missing topic.
-        const isMissing = !this.#cluster.metadata.hasSeen(reader.topic)
-        const affected = isMissing ? this.#readers.filter(({ topic }) => topic === reader.topic) : [reader]
-        for (const one of affected) this.#retryOrFail(one, asKafkaError(cause))
-      },
-    )
-    void refreshed.finally(() => {
-      this.#isRefreshing = false
-      this.wake()
-    })
+    const { metadata } = this.#cluster
+    const topics = new Set(this.#readers.map(({ topic }) => topic))
+    const errorOf = await metadata.findRoutes(topics)
+    for (const reader of this.#readers) {
+      // A reader whose `retryAt` is infinite waits for a look-up of its own.
+      if (!topics.has(reader.topic) || reader.retryAt === Infinity) continue
+      const error =
+        wantsFetch(reader) || !metadata.hasSeen(reader.topic) ? errorOf(reader.topic, reader.partition) : null
+      if (error !== null) this.#retryOrFail(reader, error)
+    }
+    this.#isRefreshing = false
+    this.wake()
   }
 
   /** Partitions without a leader are looked up apart, so that the others need not wait for them. */

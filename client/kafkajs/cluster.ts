@@ -138,7 +138,7 @@ export class ClusterView implements Cluster {
   /** The client routes each request to the broker that is responsible for it, whichever one this is. */
   #broker({ nodeId }: BrokerAddress): Broker & { nodeId: number } {
     const session = this.#session
-    const connection = () => session.retry(({ brokers }) => brokers.connection(nodeId, 'main'))
+    const connection = () => session.retry((cluster) => cluster.connection(nodeId, 'main'))
     return {
       nodeId,
       connect: async () => void (await connection()),

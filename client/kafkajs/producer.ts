@@ -1,5 +1,4 @@
 /** `kafka.producer()`: connects, disconnects and begins transactions. */
-import { Metadata } from '../../src/protocol/apis/metadata.ts'
 import type { Cluster } from '../connection/cluster.ts'
 import { Producer } from '../producer/producer.ts'
 import type { ProducerOptions } from '../producer/producer-settings.ts'
@@ -44,6 +43,13 @@ export function createProducer(args: FactoryArguments<api.ProducerConfig>): api.
   let state: State = { name: 'disconnected' }
   /** What the next `disconnect` has to close. */
   let opened: Connected | null = null
+  /** Counts the attempts to connect, so that `disconnect` can tell whether one waits behind it. */
+  let connects = 0
+  /**
+   * A `connect` has resolved after the last call of `disconnect`. If they overlapped, as when several callers share the
+   * producer, the caller of `connect` still expects to send.
+   */
+  let isExpected = false
 
   function connected(): Connected {
     if (state.name === 'disconnecting') throw new KafkaJSNonRetriableError('The producer is disconnecting')
@@ -69,7 +75,7 @@ export function createProducer(args: FactoryArguments<api.ProducerConfig>): api.
   }
 
   async function open(): Promise<Connected> {
-    await session.connect()
+    if (session.cluster?.brokers.hasConnected !== true) await session.connect()
     const { cluster } = session
     check(cluster !== null, 'The producer was disconnected while it was connecting')
     opened ??= {
@@ -82,45 +88,55 @@ export function createProducer(args: FactoryArguments<api.ProducerConfig>): api.
     return opened
   }
 
-  async function connect(): Promise<void> {
-    const connecting: State =
-      state.name === 'connecting' ? state : { name: 'connecting', done: calls.run(open) }
-    if (state.name !== 'connected') state = connecting
+  async function ensureConnected(): Promise<Connected> {
+    if (state.name === 'connected') return state
+    if (state.name !== 'connecting') {
+      connects++
+      state = { name: 'connecting', done: calls.run(open) }
+    }
+    const connecting = state
     try {
-      await connecting.done
+      return await connecting.done
     } finally {
       if (state === connecting) state = opened ?? { name: 'disconnected' }
     }
+  }
+
+  async function connect(): Promise<void> {
+    await ensureConnected()
+    isExpected = true
     events.emit('CONNECT')
   }
 
   /** Messages that were accepted are sent first, and an open transaction is aborted. */
   async function disconnect(): Promise<void> {
     const disconnecting: State = { name: 'disconnecting' }
+    const connectsBefore = connects
     state = disconnecting
+    isExpected = false
     const drained = messages.drain()
     await calls.disconnect(async () => {
       await drained
-      if (opened !== null) {
-        await Promise.all([opened.plain.close(), opened.transactional?.close()])
-        await awaitUnacknowledged(opened.cluster)
-      }
+      await Promise.all([opened?.plain.close(), opened?.transactional?.close()])
       opened = null
-      await session.disconnect()
+      // A later caller would only open the connections again.
+      if (connects === connectsBefore) await session.disconnect()
     })
     if (state === disconnecting) state = { name: 'disconnected' }
     events.emit('DISCONNECT')
   }
 
   function plainProducer(): Producer | Promise<Producer> {
-    return state.name === 'connecting' ? state.done.then(({ plain }) => plain) : connected().plain
+    const mayConnect = state.name === 'connecting' || (state.name !== 'connected' && isExpected)
+    return mayConnect ? ensureConnected().then(({ plain }) => plain) : connected().plain
   }
 
   async function transaction(): Promise<api.Transaction> {
     check(transactionalId, 'A transaction needs a producer with a transactionalId')
     // In kafkajs a transaction connects by itself.
     if (state.name === 'disconnected') await connect()
-    else if (state.name === 'connecting') await state.done
+    else if (state.name === 'connecting' || (state.name === 'disconnecting' && isExpected))
+      await ensureConnected()
     const owner = connected()
     const last = owner.lastTransaction
     check(
@@ -157,12 +173,4 @@ export function createProducer(args: FactoryArguments<api.ProducerConfig>): api.
     transaction,
     logger: () => logger,
   }
-}
-
-/** Closing a socket discards what it has not written. A response shows that the broker has read the sends with acks 0. */
-async function awaitUnacknowledged({ brokers, settings }: Cluster): Promise<void> {
-  const unconfirmed = brokers.openConnections.filter((connection) => connection.hasUnconfirmedRequest)
-  await Promise.allSettled(
-    unconfirmed.map((connection) => connection.request(Metadata, { topics: [] }, settings.requestTimeoutMs)),
-  )
 }

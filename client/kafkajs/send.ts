@@ -45,8 +45,6 @@ export class MessageSender {
   readonly #partitioner: ReturnType<ICustomPartitioner>
   /** By topic: settles when the last call that waits for metadata has passed its messages on. Later calls queue behind it. */
   readonly #turns = new Map<string, Promise<unknown>>()
-  /** The format of the last send. It is reused, because only sends with the same object share a batch. */
-  #format: (SendFormat & { readonly factory: unknown }) | null = null
 
   constructor(session: Session, partitioner: ReturnType<ICustomPartitioner>) {
     this.#session = session
@@ -63,35 +61,11 @@ export class MessageSender {
     const sendBatch = async (batch: ProducerBatch): Promise<RecordMetadata[]> => {
       const { topicMessages = [] } = batch
       for (const topic of topicMessages) checkMessages(topic)
-      const format = this.#formatOf(batch)
+      const format = formatOf(batch)
       check(!isIdempotent || format.acks === -1, 'An idempotent or transactional producer needs acks -1')
       return await this.#send(sinkOf(), format, topicMessages)
     }
     return { sendBatch, send: async (record) => await sendBatch({ ...record, topicMessages: [record] }) }
-  }
-
-  #formatOf({ acks: givenAcks, timeout, compression }: SendOptions): SendFormat {
-    const [acks, timeoutMs, type] = [
-      toNumber(givenAcks ?? -1),
-      int32Or(timeout, 30_000),
-      Number(compression ?? 0),
-    ]
-    if (Number.isNaN(acks))
-      throw new KafkaJSNonRetriableError(`Invalid acks ${givenAcks}: expected -1, 0 or 1`)
-    const codec = codecOfId(type)
-    check(codec !== null, `Invalid compression ${compression}: expected one of CompressionTypes`)
-    const factory = customCodec(type)
-    const last = this.#format
-    if (
-      last?.acks === acks &&
-      last.timeoutMs === timeoutMs &&
-      last.codec === codec &&
-      last.factory === factory
-    )
-      return last
-    const compress = factory && (async (buffer: Buffer) => await factory().compress({ buffer }))
-    this.#format = { acks, timeoutMs, codec, compress, factory, isolatesCalls: true }
-    return this.#format
   }
 
   #send(
@@ -99,35 +73,46 @@ export class MessageSender {
     format: SendFormat,
     topics: readonly TopicMessages[],
   ): Promise<RecordMetadata[]> {
-    if ('then' in sink) return this.#sendAfterLookUp(sink, format, topics)
-    const known: TopicMetadata[] = []
-    for (const { topic } of topics) {
-      const cached = this.#turns.has(topic) ? undefined : this.#session.cluster?.metadata.cachedTopic(topic)
-      if (cached === undefined) return this.#sendAfterLookUp(sink, format, topics)
-      known.push(cached)
-    }
+    const known = topics.some(({ topic }) => this.#turns.has(topic)) ? null : this.#cached(topics)
+    if ('then' in sink || known === null) return this.#sendInTurn(sink, format, topics)
     const placed = this.#place(topics, known)
     // A partition that the cached metadata lack may have been added since.
-    if (placed.error instanceof BrokerRefused) return this.#sendAfterLookUp(sink, format, topics)
+    if (placed.error instanceof BrokerRefused) return this.#sendInTurn(sink, format, topics, true)
     return this.#enqueue(sink, format, placed)
   }
 
-  async #sendAfterLookUp(
+  /** Returns null unless all topics are cached. */
+  #cached(topics: readonly TopicMessages[]): TopicMetadata[] | null {
+    const known = topics.map(({ topic }) => this.#session.cluster?.metadata.cachedTopic(topic))
+    return known.every((topic) => topic !== undefined) ? known : null
+  }
+
+  /** @param isOutdated the cached metadata lack a partition */
+  async #sendInTurn(
     sink: RecordSink | Promise<RecordSink>,
     format: SendFormat,
     topics: readonly TopicMessages[],
+    isOutdated = false,
   ): Promise<RecordMetadata[]> {
     const names = topics.map(({ topic }) => topic)
-    const loading = Promise.resolve(sink).then(() =>
-      this.#session.retry((cluster) => loadTopics(cluster, names, this.#session.createsTopics)),
-    )
+    const load = () =>
+      this.#session
+        .retry((cluster) => loadTopics(cluster, names, this.#session.createsTopics))
+        .catch((error: unknown) => {
+          throw fieldsOf(error).name === 'KafkaJSProtocolError' ? nonRetriable(error) : error
+        })
+    // A call that only waits for its turn needs no look-up. Otherwise the queue would never empty under steady load.
+    const loading = Promise.resolve(sink).then(async () => {
+      const cached = isOutdated ? null : this.#cached(topics)
+      return { known: cached ?? (await load()), isFresh: cached === null }
+    })
     // The outcome is wrapped, so that the turn ends before the messages are acknowledged.
     const enqueued = Promise.allSettled([loading, ...names.map((name) => this.#turns.get(name))]).then(
       async () => {
-        const known = await loading.catch((error: unknown) => {
-          throw fieldsOf(error).name === 'KafkaJSProtocolError' ? nonRetriable(error) : error
-        })
-        return { outcome: this.#enqueue(await sink, format, this.#place(topics, known)) }
+        const { known, isFresh } = await loading
+        let placed = this.#place(topics, known)
+        if (placed.error instanceof BrokerRefused && !isFresh) placed = this.#place(topics, await load())
+        return { outcome: this.#enqueue(await sink, format, placed) }
       },
     )
     const turn = enqueued.catch(() => {})
@@ -193,6 +178,21 @@ export class MessageSender {
       for (const record of records) sink.enqueueAs(format, record, callback)
     })
   }
+}
+
+/** One function for each of the application's codecs, because only records with the same function share a batch. */
+const compressors = new WeakMap<object, SendFormat['compress']>()
+
+function formatOf({ acks: givenAcks, timeout, compression }: SendOptions): SendFormat {
+  const [acks, type] = [toNumber(givenAcks ?? -1), Number(compression ?? 0)]
+  if (Number.isNaN(acks)) throw new KafkaJSNonRetriableError(`Invalid acks ${givenAcks}: expected -1, 0 or 1`)
+  const codec = codecOfId(type)
+  check(codec !== null, `Invalid compression ${compression}: expected one of CompressionTypes`)
+  const factory = customCodec(type)
+  if (factory && !compressors.has(factory))
+    compressors.set(factory, async (buffer) => await factory().compress({ buffer }))
+  const compress = factory && compressors.get(factory)
+  return { acks, timeoutMs: int32Or(timeout, 30_000), codec, compress, isolatesCalls: true }
 }
 
 /** One result for each partition, with the offset of its first message. */

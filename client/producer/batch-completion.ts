@@ -91,7 +91,7 @@ export class BatchCompletion {
     const { partition } = batch
     const isGap = isSequenceGap(error)
     if (!isGap && this.#hasRunOutOfRetries(batch)) {
-      this.#cluster.dropStaleMetadata(error)
+      this.#cluster.dropStaleMetadata(error, partition.id)
       this.fail(batch, () => error)
       return
     }
@@ -101,7 +101,7 @@ export class BatchCompletion {
       error,
       batch.refusedAt,
     )
-    if (!isLeaderKnown) this.#cluster.dropStaleMetadata(error)
+    if (!isLeaderKnown) this.#cluster.dropStaleMetadata(error, partition.id)
     // Batches that were in flight together fail together, which must not multiply the backoff.
     if (batch !== partition.sequencer.batches[0]) return
     const failures = partition.failures++

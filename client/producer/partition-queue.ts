@@ -7,6 +7,7 @@ import {
   type RecordContent,
 } from '../../src/records/records.ts'
 import { asKafkaError, type KafkaError } from '../base/errors.ts'
+import type { TopicPartition } from '../base/partition.ts'
 import type { RecordMetadata } from '../base/record.ts'
 import type { Compressor } from '../connection/compressor.ts'
 import { type ProducerIdAndEpoch, type SequencedBatch, Sequencer } from './sequencer.ts'
@@ -22,6 +23,7 @@ const idleMs = 100
 export class PartitionQueue {
   readonly topic: string
   readonly index: number
+  readonly id: TopicPartition
   /** For error messages: 'partition orders-3'. */
   readonly name: string
   readonly sequencer = new Sequencer<ProducerBatch>()
@@ -41,6 +43,7 @@ export class PartitionQueue {
   constructor(topic: string, index: number) {
     this.topic = topic
     this.index = index
+    this.id = { topic, partition: index }
     this.name = `partition ${topic}-${index}`
   }
 
@@ -112,7 +115,7 @@ export interface BatchAcknowledgement {
   readonly logStartOffset: number
 }
 
-/** How records are sent. Records share a batch, and batches a request, only when they have the same object. */
+/** How records are sent. */
 export interface SendFormat {
   readonly acks: number
   /** How long the leader waits for the replicas. */
@@ -122,6 +125,21 @@ export interface SendFormat {
   readonly compress?: ((records: Buffer) => Promise<Buffer>) | undefined
   /** An invalid record fails only the records that have its callback, and not the rest of its batch. */
   readonly isolatesCalls?: boolean
+}
+
+export function isSameFormat(a: SendFormat, b: SendFormat): boolean {
+  return (
+    a === b ||
+    (a.acks === b.acks && a.timeoutMs === b.timeoutMs && a.codec === b.codec && a.compress === b.compress)
+  )
+}
+
+/** Returns a format that gives the records of both at least what they have asked for. */
+function strongerFormat(a: SendFormat, b: SendFormat): SendFormat {
+  // A codec of the application may do more than compress, so it has precedence.
+  const compresses = b.compress !== undefined ? a.compress === undefined : a.codec === 'none'
+  const acks = a.acks === -1 || b.acks === -1 ? -1 : Math.max(a.acks, b.acks)
+  return { ...(compresses ? b : a), acks, timeoutMs: Math.max(a.timeoutMs, b.timeoutMs) }
 }
 
 export interface BatchSettings {
@@ -139,7 +157,7 @@ export class ProducerBatch implements SequencedBatch {
   readonly openedAt: number
   readonly deadline: number
   readonly partition: PartitionQueue
-  readonly format: SendFormat
+  format: SendFormat
   /** The batch's share of the producer's buffered bytes; 0 after its completion. */
   bufferedBytes = 0
   readonly #options: BatchOptions
@@ -197,6 +215,14 @@ export class ProducerBatch implements SequencedBatch {
     this.#callbacks.push(callback)
     this.#indexes.push(index)
     this.#timestamps.push(content.timestamp)
+  }
+
+  /** Lets an open batch accept records of another format. Returns false if invalid acks would fail them all. */
+  widen(format: SendFormat): boolean {
+    if (Math.abs(format.acks) > 1 || Math.abs(this.format.acks) > 1) return false
+    this.format = strongerFormat(this.format, format)
+    this.#options.codec = this.format.codec
+    return true
   }
 
   /** Closes the batch, and puts the producer id and the sequence number into its header. */
@@ -282,7 +308,7 @@ export class ProducerBatch implements SequencedBatch {
   /** Moves the records into two batches, by their index. */
   splitBy(isInFirst: (recordIndex: number) => boolean): readonly [ProducerBatch, ProducerBatch] {
     const delayed = new Set(this.delayed)
-    const settings = { ...this.#settings, estimatedBytes: Math.ceil(this.sizeBytes / 2) }
+    const settings = { ...this.#settings, format: this.format, estimatedBytes: Math.ceil(this.sizeBytes / 2) }
     const halves = [
       new ProducerBatch(this.partition, settings),
       new ProducerBatch(this.partition, settings),

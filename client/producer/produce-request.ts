@@ -17,6 +17,19 @@ const failureKinds: { readonly [Code in ErrorCode]?: Failure['kind'] } = {
   INVALID_PRODUCER_EPOCH: 'epoch',
 }
 
+/** An upper bound of the bytes of a request without its batches. */
+export function requestOverheadBytes(clientId: string, transactionalId: string | null): number {
+  return 40 + Buffer.byteLength(clientId) + Buffer.byteLength(transactionalId ?? '')
+}
+
+/**
+ * An upper bound of the bytes that a batch adds to a request, beyond its size before compression: the name of its topic,
+ * which is ASCII, lengths, and what a codec adds to incompressible data.
+ */
+export function batchOverheadBytes(topic: string, batchBytes: number): number {
+  return topic.length + 80 + Math.ceil(batchBytes / 128)
+}
+
 /** Brokers accept at most one batch for each partition. */
 export function produceRequest(
   batches: readonly ProducerBatch[],

@@ -5,13 +5,14 @@ import { type Codec, codecs } from '../../src/records/codecs.ts'
 import { describeValue } from '../base/describe-value.ts'
 import { InvalidArgument } from '../base/errors.ts'
 import { checkOptions, checkTypes } from '../base/options.ts'
-import { checkMinimum, toInt32Timeout, withoutUndefined } from '../base/settings.ts'
+import { type ClientSettings, checkMinimum, toInt32Timeout, withoutUndefined } from '../base/settings.ts'
 import type { Partitioner } from './partitioner.ts'
+import { requestOverheadBytes } from './produce-request.ts'
 
 export interface ProducerOptions {
   /**
-   * What a send waits for: 'all' (the record is committed), 1 (the leader has written it) or 0 (nothing). lograft
-   * commits on a majority of the replicas, and Kafka on all in-sync replicas. With 0, a record that the broker rejects
+   * What a send waits for: 'all' (the record is committed), 1 (the leader has written it) or 0 (it has left the
+   * process). lograft commits on a majority of the replicas, and Kafka on all in-sync replicas. With 0, a record that the broker rejects
    * is lost, and the client can only log that the connection was closed.
    */
   readonly acks?: 0 | 1 | 'all'
@@ -44,7 +45,10 @@ export interface ProducerOptions {
    * soon as a request in flight completes. It counts towards `deliveryTimeoutMs`.
    */
   readonly lingerMs?: number
-  /** max.request.size: also limits the size of a single record. */
+  /**
+   * max.request.size: the largest request, before compression. It also limits batches, and the size of a single
+   * record. Only a record within a few hundred bytes of the limit makes a larger request.
+   */
   readonly requestBytesMax?: number
   /** buffer.memory: the bytes of records that are accepted and not acknowledged. Further records wait. */
   readonly bufferBytesMax?: number
@@ -91,6 +95,8 @@ export interface ProducerSettings
   extends ProducerTuning,
     Required<Omit<ProducerOptions, 'acks' | 'compressionLevel' | 'partitioner' | 'transactionalId'>> {
   readonly acks: 0 | 1 | -1
+  /** What `requestBytesMax` leaves for the batches of a request and their overhead. */
+  readonly payloadBytesMax: number
   readonly compressionLevel: number | undefined
   readonly partitioner: Partitioner | undefined
   readonly transactionalId: string | null
@@ -100,7 +106,10 @@ export interface ProducerSettings
 const idempotentInFlightMax = 5
 
 /** @throws InvalidArgument naming the setting */
-export function producerSettingsOf(options: ProducerOptions, requestTimeoutMs: number): ProducerSettings {
+export function producerSettingsOf(
+  options: ProducerOptions,
+  { clientId, requestTimeoutMs }: ClientSettings,
+): ProducerSettings {
   const acks = options.acks ?? 'all'
   const defaults = {
     idempotent: acks === 'all',
@@ -122,7 +131,7 @@ export function producerSettingsOf(options: ProducerOptions, requestTimeoutMs: n
   }
   checkOptions('producer', options, [...Object.keys(defaults), 'acks'])
   checkTypes(defaults, options)
-  const settings: ProducerSettings = {
+  const settings: Omit<ProducerSettings, 'payloadBytesMax'> = {
     ...defaults,
     ...withoutUndefined(options),
     retryTimeoutMs: Infinity,
@@ -167,5 +176,6 @@ export function producerSettingsOf(options: ProducerOptions, requestTimeoutMs: n
     'requestTimeoutMs',
   ] as const
   for (const name of durations) checkMinimum(name, settings[name], 0)
-  return settings
+  const payloadBytesMax = settings.requestBytesMax - requestOverheadBytes(clientId, transactionalId)
+  return { ...settings, payloadBytesMax }
 }

@@ -39,7 +39,7 @@ export class Producer {
   /** Use `client.producer()`. */
   constructor(cluster: Cluster, options: ProducerOptions, tuning?: ProducerTuning) {
     this.#cluster = cluster
-    this.#settings = { ...producerSettingsOf(options, cluster.settings.requestTimeoutMs), ...tuning }
+    this.#settings = { ...producerSettingsOf(options, cluster.settings), ...tuning }
     this.#scope = new CancellationScope(cluster.clock)
     const { transactionalId, transactionTimeoutMs } = this.#settings
     this.#transactions =
@@ -254,7 +254,10 @@ export class Producer {
     await Promise.all([this.#accumulator.flush(), Promise.allSettled(this.#appends)])
   }
 
-  /** Flushes for at most `timeoutMs`, then fails the remaining records with CLIENT_CLOSED. Never rejects. */
+  /**
+   * Flushes for at most `timeoutMs`, then fails the remaining records with CLIENT_CLOSED. With acks 0 it also waits until
+   * the brokers have read the records. Never rejects.
+   */
   close(options: { timeoutMs?: number } = {}): Promise<void> {
     this.#closing ??= this.#close(options.timeoutMs ?? this.#settings.deliveryTimeoutMs)
     return this.#closing
@@ -265,13 +268,15 @@ export class Producer {
   }
 
   async #close(timeoutMs: number): Promise<void> {
-    if (this.#transaction !== null) {
-      await this.#scope.withTimeout(this.#transaction.abort(), timeoutMs, 'abort').catch(() => {})
-    }
-    if (!this.#accumulator.isEmpty || this.#appends.size > 0) {
-      // Errors of single records go to their callbacks.
-      await this.#scope.withTimeout(this.flush(), timeoutMs, 'flush').catch(() => {})
-    }
+    const { clock, brokers } = this.#cluster
+    const deadline = clock.monotonic() + timeoutMs
+    // Errors of single records go to their callbacks.
+    const inTime = (step: Promise<unknown>) =>
+      this.#scope.withTimeout(step, Math.max(0, deadline - clock.monotonic()), 'close').catch(() => {})
+    if (this.#transaction !== null) await inTime(this.#transaction.abort())
+    if (!this.#accumulator.isEmpty || this.#appends.size > 0) await inTime(this.flush())
+    const confirmed = brokers.confirmRequests()
+    if (confirmed !== null) await inTime(confirmed)
     this.#end(new ClientClosed('producer', 'records that were not acknowledged may or may not be stored'))
   }
 

@@ -1,9 +1,10 @@
 /**
  * Gathers records in batches, one open batch for each partition, and hands the partitions to the sender.
  *
- * Memory is bounded: while `bufferBytesMax` bytes of records are not acknowledged, further records wait, in
- * order for each topic. Records also wait for the metadata of their topic.
+ * Memory is bounded: while `bufferBytesMax` bytes of records are not acknowledged, further records wait, in the order
+ * of their arrival. Records also wait for the metadata of their topic.
  */
+import { Deque } from '../../src/base/deque.ts'
 import type { RecordContent } from '../../src/records/records.ts'
 import { CachedClock } from '../base/cached-clock.ts'
 import type { CancellationScope } from '../base/cancellation-scope.ts'
@@ -29,17 +30,21 @@ import type { Instruments, TracedSend } from '../telemetry/instruments.ts'
 import type { TransactionProtocol } from '../transactions/transaction-protocol.ts'
 import {
   type IndexedDeliveryCallback,
+  isSameFormat,
   PartitionQueue,
   ProducerBatch,
   type SendFormat,
 } from './partition-queue.ts'
 import { partitionOfKey, StickyPartition } from './partitioner.ts'
+import { batchOverheadBytes } from './produce-request.ts'
 import type { ProducerIdentity } from './producer-identity.ts'
 import type { ProducerSettings } from './producer-settings.ts'
 import { Sender, type SenderListener } from './sender.ts'
+import { type Line, Waiter } from './waiting-records.ts'
 
 /** A record on its way into a batch. */
 interface PendingRecord {
+  readonly topic: TopicQueue
   readonly content: RecordContent
   /** The partition that the application chose, if any. */
   readonly partition: number | undefined
@@ -48,22 +53,17 @@ interface PendingRecord {
   readonly format: SendFormat
 }
 
-interface WaitingRecord extends PendingRecord {
-  readonly deadline: number
-  /** Resolves when the record stops waiting. */
-  readonly accepted: Promise<void>
-  readonly accept: () => void
-}
-
 interface TopicQueue {
   readonly name: string
+  /** The largest batch that fits into a request, at most `batchBytesMax`. */
+  readonly batchBytesMax: number
   readonly sticky: StickyPartition
   readonly partitions: PartitionQueue[]
   metadata: TopicMetadata | null
   isLoading: boolean
   /** Why the last look-up has failed. */
   lastError?: KafkaError
-  waiting: WaitingRecord[]
+  readonly awaitingMetadata: Line<PendingRecord>
 }
 
 /** Records without a key stay with a partition for at least this many bytes. */
@@ -74,6 +74,12 @@ const earlySendBytes = 128 * 1024
 
 /** Delayed records become due one by one, and for each of them the broker reads and sends the whole batch. */
 const delayedBatchBytesMax = 64 * 1024
+
+/**
+ * A partition with this many batches puts records of different formats into one. A batch for each change of the format
+ * would take a round trip each, and fall ever further behind.
+ */
+const mixingBatches = 3
 
 export class RecordAccumulator implements SenderListener {
   readonly #cluster: Cluster
@@ -87,7 +93,9 @@ export class RecordAccumulator implements SenderListener {
   /** Monotonic milliseconds. */
   #instrumentsAt = -Infinity
   #bufferedBytes = 0
-  #waitingCount = 0
+  /** All records that wait, in the order of their arrival. */
+  readonly #waiting: Line<PendingRecord> = new Deque()
+  readonly #awaitingSpace: Line<PendingRecord> = new Deque()
 
   constructor(
     cluster: Cluster,
@@ -108,7 +116,7 @@ export class RecordAccumulator implements SenderListener {
   }
 
   get isEmpty(): boolean {
-    return this.#bufferedBytes === 0 && this.#waitingCount === 0
+    return this.#bufferedBytes === 0 && this.#waiting.size === 0
   }
 
   /**
@@ -159,16 +167,18 @@ export class RecordAccumulator implements SenderListener {
       return undefined
     }
     const topic = this.#topic(record.topic)
-    if (topic.waiting.length === 0 && this.hasSpace && this.#isReady(topic, record.partition)) {
+    const isReady = topic.awaitingMetadata.size === 0 && this.#isReady(topic, record.partition)
+    if (isReady && this.hasSpace && this.#awaitingSpace.size === 0) {
       this.#addToBatch(topic, content, size, record.partition, callback, index, format)
       return undefined
     }
-    return this.#wait(topic, { content, partition: record.partition, callback, index, format })
+    return this.#wait({ topic, content, partition: record.partition, callback, index, format }, isReady)
   }
 
   async flush(): Promise<void> {
-    // The records of a topic are accepted in their order, and others may come all the time.
-    await Promise.all([...this.#topics.values()].map(({ waiting }) => waiting.at(-1)?.accepted))
+    this.#sender.flush()
+    // Later records are not awaited, because they may come all the time.
+    await this.#waiting.last?.passed()
     this.#sender.flush()
     const batches = this.#sender.incompleteBatches.filter((batch) => !batch.isCompleted)
     await Promise.all(batches.map((batch) => new Promise<void>((resolve) => batch.onCompleted.push(resolve))))
@@ -176,13 +186,13 @@ export class RecordAccumulator implements SenderListener {
 
   failAll(reason: KafkaError): void {
     // Waiting records fail first, or they would move into the space that the batches free.
-    for (const topic of this.#topics.values()) this.#failWaiting(topic, reason)
+    failLine(this.#waiting, reason)
     this.#sender.failAll(reason)
   }
 
   /** Fails the records that are not sent yet, and resolves when those that are have their responses. */
   discard(reason: KafkaError): Promise<void> {
-    for (const topic of this.#topics.values()) this.#failWaiting(topic, reason)
+    failLine(this.#waiting, reason)
     return this.#sender.discard(reason)
   }
 
@@ -190,34 +200,41 @@ export class RecordAccumulator implements SenderListener {
   batchCompleted(batch: ProducerBatch): void {
     this.#bufferedBytes -= batch.bufferedBytes
     batch.bufferedBytes = 0
-    if (this.#waitingCount === 0) return
-    for (const topic of this.#topics.values()) if (topic.waiting.length > 0) this.#admitWaiting(topic)
+    this.#admitWaiting()
   }
 
   /** Fails records that have waited for `waitTimeoutMs`. Returns the next deadline. */
   expireWaiting(now: number): number {
-    if (this.#waitingCount === 0) return Infinity
-    let nextDeadline = Infinity
-    for (const topic of this.#topics.values()) {
-      for (let first = topic.waiting[0]; first !== undefined; first = topic.waiting[0]) {
-        if (first.deadline > now) {
-          nextDeadline = Math.min(nextDeadline, first.deadline)
-          break
-        }
-        topic.waiting.shift()
-        first.callback(this.#waitTimeoutError(topic), null, first.index)
-        this.#stopWaiting(first)
-      }
+    for (let first = this.#waiting.first; first !== undefined; first = this.#waiting.first) {
+      if (first.deadline > now) return first.deadline
+      fail(first, this.#waitTimeoutError(first))
     }
-    return nextDeadline
+    return Infinity
   }
 
   #topic(name: string): TopicQueue {
     const known = this.#topics.get(name)
     if (known !== undefined) return known
-    const switchBytes = Math.min(stickyBytes, this.#settings.batchBytesMax)
-    const sticky = new StickyPartition(switchBytes, this.#cluster.settings.transport.random)
-    const topic = { name, sticky, partitions: [], metadata: null, isLoading: false, waiting: [] }
+    const { payloadBytesMax } = this.#settings
+    // A request has at most 2 GiB, even if both settings are infinite.
+    const overheadBytes = batchOverheadBytes(
+      name,
+      Math.min(payloadBytesMax, this.#settings.batchBytesMax, 2 ** 31),
+    )
+    const batchBytesMax = Math.min(this.#settings.batchBytesMax, payloadBytesMax - overheadBytes)
+    const sticky = new StickyPartition(
+      Math.min(stickyBytes, batchBytesMax),
+      this.#cluster.settings.transport.random,
+    )
+    const topic: TopicQueue = {
+      name,
+      batchBytesMax,
+      sticky,
+      partitions: [],
+      metadata: null,
+      isLoading: false,
+      awaitingMetadata: new Deque(),
+    }
     this.#topics.set(name, topic)
     return topic
   }
@@ -234,79 +251,63 @@ export class RecordAccumulator implements SenderListener {
     return partition === undefined || partition < topic.metadata.partitions.length
   }
 
-  #wait(topic: TopicQueue, record: PendingRecord): Promise<void> | undefined {
-    if (this.#waitingCount >= this.#settings.waitingMax) {
-      const error = new BufferExhausted(`${this.#waitingCount} records are already waiting (waitingMax)`)
-      record.callback(error, null, record.index)
+  /** @param isReady the record needs only space */
+  #wait(record: PendingRecord, isReady: boolean): Promise<void> | undefined {
+    const { size } = this.#waiting
+    if (size >= this.#settings.waitingMax) {
+      record.callback(
+        new BufferExhausted(`${size} records are already waiting (waitingMax)`),
+        null,
+        record.index,
+      )
       return undefined
     }
-    this.#waitingCount++
     const deadline = this.#cluster.clock.monotonic() + this.#settings.waitTimeoutMs
-    let accept = (): void => {}
-    const accepted = new Promise<void>((resolve) => {
-      accept = resolve
-    })
     // A batch copies a record at once, so the application may already be reusing its buffers.
-    topic.waiting.push({ ...record, content: copyContent(record.content), deadline, accepted, accept })
-    if (!this.#isReady(topic, record.partition)) this.#loadMetadata(topic)
+    const copy = { ...record, content: copyContent(record.content) }
+    const line = isReady ? this.#awaitingSpace : record.topic.awaitingMetadata
+    const { accepted } = new Waiter(copy, deadline, line, this.#waiting)
+    if (!isReady) this.#loadMetadata(record.topic)
     this.#sender.wake()
     return accepted
-  }
-
-  #stopWaiting(record: WaitingRecord): void {
-    this.#waitingCount--
-    record.accept()
   }
 
   #loadMetadata(topic: TopicQueue): void {
     if (topic.isLoading) return
     topic.isLoading = true
-    this.#cluster.metadata.invalidate()
+    const { awaitingMetadata: line } = topic
+    this.#cluster.metadata.markStale()
     void this.#cluster.topic(topic.name, { create: this.#settings.createTopics }).then(
       (metadata) => {
-        topic.isLoading = false
+        const count = metadata.partitions.length
         topic.metadata = metadata
-        this.#admitWaiting(topic, true)
+        topic.isLoading = false
+        // A callback may add records, which start another look-up.
+        for (let left = line.size; left > 0 && line.first !== undefined; left--) {
+          const { partition = 0 } = line.first.record
+          if (partition < count) line.first.moveTo(this.#awaitingSpace)
+          else fail(line.first, noSuchPartition(topic.name, partition, count))
+        }
+        this.#admitWaiting()
       },
       (cause: unknown) => {
         topic.isLoading = false
         // The records may have more time than one look-up has.
-        if (cause instanceof TimedOut && topic.waiting.length > 0 && this.#cluster.brokers.hasConnected) {
+        if (cause instanceof TimedOut && line.size > 0 && this.#cluster.brokers.hasConnected) {
           topic.lastError = cause
           this.#loadMetadata(topic)
-        } else this.#failWaiting(topic, asKafkaError(cause))
+        } else failLine(line, asKafkaError(cause))
       },
     )
   }
 
-  /**
-   * Moves waiting records into batches while there is space.
-   * @param isFresh the metadata were just loaded, so a partition that they lack does not exist
-   */
-  #admitWaiting(topic: TopicQueue, isFresh = false): void {
-    let admitted = 0
-    this.#clock.refresh()
-    for (const { content, partition, callback, index, format } of topic.waiting) {
-      if (!this.hasSpace) break
-      const count = topic.metadata?.partitions.length ?? 0
-      const exists = partition === undefined || partition < count
-      if (!this.#isReady(topic, partition) && !(isFresh && !exists)) {
-        this.#loadMetadata(topic)
-        break
-      }
-      admitted++
-      if (exists) this.#addToBatch(topic, content, estimateSize(content), partition, callback, index, format)
-      else callback(noSuchPartition(topic.name, partition, count), null, index)
-    }
-    for (const record of topic.waiting.splice(0, admitted)) this.#stopWaiting(record)
-  }
-
-  #failWaiting(topic: TopicQueue, error: KafkaError): void {
-    const failed = topic.waiting
-    topic.waiting = []
-    for (const record of failed) {
-      record.callback(error, null, record.index)
-      this.#stopWaiting(record)
+  /** Moves waiting records into batches while there is space. */
+  #admitWaiting(): void {
+    const line = this.#awaitingSpace
+    if (line.size > 0) this.#clock.refresh()
+    while (line.first !== undefined && this.hasSpace) {
+      const { topic, content, partition, callback, index, format } = line.first.leave()
+      this.#addToBatch(topic, content, estimateSize(content), partition, callback, index, format)
     }
   }
 
@@ -327,7 +328,7 @@ export class RecordAccumulator implements SenderListener {
       return
     }
     let batch = partition.open
-    if (batch !== undefined && (batch.format !== format || !this.#fits(batch, content, size))) {
+    if (batch !== undefined && !(fits(topic, batch, content, size) && acceptFormat(batch, format))) {
       batch.isClosed = true
       batch = undefined
     }
@@ -354,13 +355,7 @@ export class RecordAccumulator implements SenderListener {
     }
     if (content.key !== null) return partitionOfKey(content.key, partitions.length)
     const batch = topic.partitions[topic.sticky.current]?.open
-    return topic.sticky.next(partitions, size, batch !== undefined && this.#fits(batch, content, size))
-  }
-
-  #fits(batch: ProducerBatch, content: RecordContent, size: number): boolean {
-    const bytes = batch.sizeBytes + size
-    if (bytes > this.#settings.batchBytesMax) return false
-    return bytes <= delayedBatchBytesMax || (content.isDelayed !== true && batch.delayed.length === 0)
+    return topic.sticky.next(partitions, size, batch !== undefined && fits(topic, batch, content, size))
   }
 
   #partition(topic: TopicQueue, index: number): PartitionQueue {
@@ -384,12 +379,35 @@ export class RecordAccumulator implements SenderListener {
     return batch
   }
 
-  #waitTimeoutError(topic: TopicQueue): KafkaError {
+  #waitTimeoutError(waiter: Waiter<PendingRecord>): KafkaError {
+    const { topic } = waiter.record
     const { waitTimeoutMs, bufferBytesMax } = this.#settings
-    return topic.metadata === null
+    return waiter.isIn(topic.awaitingMetadata)
       ? new TimedOut(`metadata of topic ${topic.name}`, waitTimeoutMs, { cause: topic.lastError })
       : new BufferExhausted(`${bufferBytesMax} bytes have been unacknowledged for ${waitTimeoutMs} ms`)
   }
+}
+
+function fits(topic: TopicQueue, batch: ProducerBatch, content: RecordContent, size: number): boolean {
+  const bytes = batch.sizeBytes + size
+  if (bytes > topic.batchBytesMax) return false
+  return bytes <= delayedBatchBytesMax || (content.isDelayed !== true && batch.delayed.length === 0)
+}
+
+/** Returns whether the batch takes records of this format, for which it may have changed its own. */
+function acceptFormat(batch: ProducerBatch, format: SendFormat): boolean {
+  if (isSameFormat(batch.format, format)) return true
+  return batch.partition.sequencer.batches.length >= mixingBatches && batch.widen(format)
+}
+
+function fail(waiter: Waiter<PendingRecord>, error: KafkaError): void {
+  const { callback, index } = waiter.leave()
+  callback(error, null, index)
+}
+
+/** Spares the records that the callbacks add. */
+function failLine(line: Line<PendingRecord>, error: KafkaError): void {
+  for (let left = line.size; left > 0 && line.first !== undefined; left--) fail(line.first, error)
 }
 
 function endingSpan(traced: TracedSend, callback: IndexedDeliveryCallback): IndexedDeliveryCallback {

@@ -6,6 +6,7 @@
  */
 import { addTo } from '../../src/base/maps.ts'
 import { Produce } from '../../src/protocol/apis/produce.ts'
+import { formatAddress } from '../base/address.ts'
 import type { CancellationScope } from '../base/cancellation-scope.ts'
 import { delaysSinceLevel, delaysUnsupported } from '../base/delay.ts'
 import { asKafkaError, type KafkaError, UnsupportedVersion } from '../base/errors.ts'
@@ -14,13 +15,8 @@ import { type Cluster, isMissingTopic } from '../connection/cluster.ts'
 import type { Connection } from '../connection/connection.ts'
 import type { TransactionProtocol } from '../transactions/transaction-protocol.ts'
 import { BatchCompletion, type BatchListener } from './batch-completion.ts'
-import type { PartitionQueue, ProducerBatch, SendFormat } from './partition-queue.ts'
-import { produceRequest } from './produce-request.ts'
-import {
-  type ConnectionListener,
-  type ProducerConnection,
-  ProducerConnections,
-} from './producer-connections.ts'
+import type { PartitionQueue, ProducerBatch } from './partition-queue.ts'
+import { batchOverheadBytes, produceRequest } from './produce-request.ts'
 import { ProducerIdentity } from './producer-identity.ts'
 import type { ProducerSettings } from './producer-settings.ts'
 
@@ -37,7 +33,19 @@ export interface SenderListener extends BatchListener {
 const hasDelays = (batch: ProducerBatch | undefined): batch is ProducerBatch =>
   batch !== undefined && batch.delayed.length > 0
 
-export class Sender implements ConnectionListener {
+const isZstd = ({ format }: ProducerBatch): boolean => format.codec === 'zstd'
+
+/** A request has one value of acks, and an old broker refuses all of it if it has zstd. */
+const mayShareRequest = (first: ProducerBatch | undefined, batch: ProducerBatch): boolean =>
+  first?.format.acks === batch.format.acks && isZstd(first) === isZstd(batch)
+
+/** The batches of a request that is being filled. */
+interface RequestDraft {
+  readonly batches: ProducerBatch[]
+  bytes: number
+}
+
+export class Sender {
   readonly #cluster: Cluster
   readonly #settings: ProducerSettings
   readonly #scope: CancellationScope
@@ -48,7 +56,10 @@ export class Sender implements ConnectionListener {
   readonly #identity: ProducerIdentity | TransactionProtocol
   /** null without a transactional id. */
   readonly #transactions: TransactionProtocol | null
-  readonly #connections: ProducerConnections
+  /** The number of Produce requests that have not completed, by node id. */
+  readonly #inFlight = new Map<number, number>()
+  /** The routes, as 'NODE HOST:PORT', to which a connection is being opened. */
+  readonly #connecting = new Set<string>()
   readonly #completion: BatchCompletion
   #isRefreshing = false
   readonly #requests = new Set<Promise<void>>()
@@ -71,7 +82,6 @@ export class Sender implements ConnectionListener {
     this.#task = new ScheduledTask(cluster.clock, scope, () => this.#run())
     this.#transactions = identity instanceof ProducerIdentity ? null : identity
     this.#identity = identity
-    this.#connections = new ProducerConnections(cluster.brokers, this)
     this.#completion = new BatchCompletion(cluster, settings, listener)
   }
 
@@ -101,7 +111,7 @@ export class Sender implements ConnectionListener {
     const ready = new Map<number, PartitionQueue[]>()
     this.#addIfReady(partition, this.#cluster.clock.monotonic(), ready)
     for (const [nodeId, partitions] of ready) {
-      if (this.#connections.get(nodeId).inFlight === 0) this.#sendTo(nodeId, partitions)
+      if (this.#inFlightTo(nodeId) === 0) this.#sendTo(nodeId, partitions)
     }
   }
 
@@ -125,20 +135,33 @@ export class Sender implements ConnectionListener {
     } while (this.incompleteBatches.length > 0 && !this.#scope.isCancelled)
   }
 
-  connectionChanged(): void {
-    this.wake()
+  #inFlightTo(nodeId: number): number {
+    return this.#inFlight.get(nodeId) ?? 0
   }
 
-  connectionFailed(nodeId: number, error: KafkaError): void {
-    const { metadata } = this.#cluster
-    const led = [...this.#partitions].filter(
-      ({ topic, index }) => metadata.cachedLeader(topic, index) === nodeId,
-    )
-    if (error.retriable) this.#recordError(error)
-    for (const partition of led) {
-      if (error.retriable) this.#completion.postpone(partition, error)
-      else this.#failQueued(partition, error)
+  /**
+   * Opens a connection in the background. The sender does not wait for it: it must write a batch in the turn
+   * in which it takes it from the queue, or batches would lose their order.
+   */
+  async #connect(nodeId: number): Promise<void> {
+    const { brokers, metadata } = this.#cluster
+    const address = brokers.address(nodeId)
+    const route = `${nodeId} ${address && formatAddress(address)}`
+    if (this.#connecting.has(route)) return
+    this.#connecting.add(route)
+    try {
+      await brokers.connection(nodeId, 'main')
+    } catch (cause) {
+      const error = asKafkaError(cause)
+      if (error.retriable) this.#recordError(error)
+      for (const partition of [...this.#partitions]) {
+        if (metadata.lastKnownTopic(partition.topic)?.partitions[partition.index]?.leader !== nodeId) continue
+        if (error.retriable) this.#completion.postpone(partition, error)
+        else this.#failQueued(partition, error)
+      }
     }
+    this.#connecting.delete(route)
+    this.wake()
   }
 
   #failQueued({ queued }: PartitionQueue, error: KafkaError): void {
@@ -171,9 +194,9 @@ export class Sender implements ConnectionListener {
     const lingersUntil = this.#lingersUntil(oldest)
     if (lingersUntil > now) return lingersUntil
     const { topic, index } = partition
-    const leader = this.#cluster.metadata.cachedLeader(topic, index)
-    if (leader < 0) {
-      this.#refreshLeader(partition)
+    const leader = this.#cluster.metadata.route(topic, index, now)?.leader
+    if (leader === undefined) {
+      void this.#findRoutes()
       return Infinity
     }
     partition.setTopicId(this.#cluster.metadata.lastKnownTopic(topic)?.topicId)
@@ -217,45 +240,47 @@ export class Sender implements ConnectionListener {
   }
 
   #sendTo(nodeId: number, partitions: readonly PartitionQueue[]): void {
-    const broker = this.#connections.get(nodeId)
-    if (broker.connection?.checkUsable() !== true) {
-      this.#connections.open(nodeId)
+    const connection = this.#cluster.brokers.usableConnection(nodeId, 'main')
+    if (connection === null) {
+      void this.#connect(nodeId)
       return
     }
-    // With acks 0 there are no responses, so only the socket exerts back-pressure.
-    if (broker.connection.needsDrain) {
-      this.#connections.awaitDrain(nodeId)
-      return
-    }
-    if (broker.connection.levelMax < delaysSinceLevel && this.#failDelayed(partitions)) {
+    if (connection.levelMax < delaysSinceLevel && this.#failDelayed(partitions)) {
       this.wake()
       return
     }
-    const { inFlightMax, requestBytesMax } = this.#settings
-    let batches: ProducerBatch[] = []
-    let bytes = 0
-    const send = (connection: Connection): void => {
-      if (batches[0] !== undefined) this.#track(this.#send(broker, connection, batches, batches[0].format))
-      batches = []
-      bytes = 0
-    }
-    for (const partition of partitions) {
-      if (broker.inFlight >= inFlightMax) break
-      const batch = partition.take(nodeId, this.#identity.current)
+    const free = this.#settings.inFlightMax - this.#inFlightTo(nodeId)
+    const drafts = this.#takeRequests(nodeId, partitions, free)
+    for (const { batches } of drafts) this.#track(this.#send(nodeId, connection, batches))
+    // A partition may have more batches that are ready. Each turn sends one more until `inFlightMax` is
+    // reached.
+    if (drafts.length < free && partitions.some(({ sequencer }) => sequencer.next !== undefined)) this.wake()
+  }
+
+  /** Takes the next batch of each partition for which one of `requestsMax` requests has space. */
+  #takeRequests(nodeId: number, partitions: readonly PartitionQueue[], requestsMax: number): RequestDraft[] {
+    const drafts: RequestDraft[] = []
+    for (const partition of requestsMax > 0 ? partitions : []) {
+      const batch = partition.sequencer.next
       if (batch === undefined) continue
+      const bytes = batch.sizeBytes + batchOverheadBytes(partition.topic, batch.sizeBytes)
+      let draft = drafts.find(
+        (one) =>
+          one.bytes + bytes <= this.#settings.payloadBytesMax && mayShareRequest(one.batches[0], batch),
+      )
+      if (draft === undefined) {
+        if (drafts.length === requestsMax) continue
+        draft = { batches: [], bytes: 0 }
+        drafts.push(draft)
+      }
+      partition.take(nodeId, this.#identity.current)
+      draft.batches.push(batch)
+      draft.bytes += bytes
       // Moves the partition to the end of the set.
       this.#partitions.delete(partition)
       this.#partitions.add(partition)
-      if (bytes + batch.sizeBytes > requestBytesMax || batch.format !== batches[0]?.format)
-        send(broker.connection)
-      batches.push(batch)
-      bytes += batch.sizeBytes
     }
-    send(broker.connection)
-    // A partition may have more batches that are ready. Each turn sends one more until `inFlightMax` is
-    // reached.
-    if (broker.inFlight < inFlightMax && partitions.some(({ sequencer }) => sequencer.next !== undefined))
-      this.wake()
+    return drafts
   }
 
   /** Fails the delayed records that would go next to a broker that ignores delays. Returns whether there were any. */
@@ -276,84 +301,69 @@ export class Sender implements ConnectionListener {
     void request.finally(() => this.#requests.delete(request))
   }
 
-  async #send(
-    broker: ProducerConnection,
-    connection: Connection,
-    batches: readonly ProducerBatch[],
-    { acks, codec, timeoutMs: leaderTimeoutMs }: SendFormat,
-  ): Promise<void> {
+  async #send(nodeId: number, connection: Connection, batches: readonly ProducerBatch[]): Promise<void> {
     const { requestTimeoutMs, transactionalId } = this.#settings
-    let request: ReturnType<typeof produceRequest>
-    try {
-      if (codec === 'zstd' && connection.versionOf(Produce) < zstdSince)
+    const acks = batches[0]?.format.acks ?? -1
+    const leaderTimeoutMs = batches.reduce((max, { format }) => Math.max(max, format.timeoutMs), 0)
+    // The broker may use all of `leaderTimeoutMs`, and its response needs some time as well.
+    const timeoutMs = requestTimeoutMs + 1_000
+    const send = async () => {
+      if (batches.some(isZstd) && connection.versionOf(Produce) < zstdSince)
         throw new UnsupportedVersion(connection.address, Produce.name, 'zstd needs Kafka 2.1')
-      request = produceRequest(batches, { acks, timeoutMs: leaderTimeoutMs, transactionalId })
-    } catch (cause) {
-      // After `sendEarly` the accumulator is still adding a record, and a completion would re-enter it.
-      await Promise.resolve()
-      this.#completion.retryOrFail(batches, asKafkaError(cause))
-      this.wake()
-      return
+      const request = produceRequest(batches, { acks, timeoutMs: leaderTimeoutMs, transactionalId })
+      if (acks !== 0)
+        return await connection.request(Produce, request, timeoutMs, this.#transactions?.produceVersionMax)
+      await connection.sendWithoutResponse(Produce, request, timeoutMs)
+      return null
     }
-    if (acks === 0) {
-      try {
-        connection.sendWithoutResponse(Produce, request, connection.versionOf(Produce))
-        for (const batch of batches) this.#completion.succeed(batch)
-      } catch (cause) {
-        this.#completion.retryOrFail(batches, asKafkaError(cause))
-      }
-      return
-    }
-    broker.inFlight++
+    this.#inFlight.set(nodeId, this.#inFlightTo(nodeId) + 1)
     try {
-      // The broker may use all of `timeoutMs`, and its response needs some time as well.
-      const timeoutMs = requestTimeoutMs + 1_000
-      const versionMax = this.#transactions?.produceVersionMax
-      const response = await connection.request(Produce, request, timeoutMs, versionMax)
-      this.#completion.handleResponse(batches, response)
+      // Even a failure is awaited: after `sendEarly` the accumulator is still adding a record, and a completion would
+      // re-enter it.
+      const response = await send()
+      if (response === null) for (const batch of batches) this.#completion.succeed(batch)
+      else this.#completion.handleResponse(batches, response)
     } catch (cause) {
       this.#completion.retryOrFail(batches, asKafkaError(cause))
     } finally {
-      broker.inFlight--
+      this.#inFlight.set(nodeId, this.#inFlightTo(nodeId) - 1)
       this.wake()
     }
   }
 
-  #refreshLeader(partition: PartitionQueue): void {
-    if (this.#isRefreshing) return
-    this.#isRefreshing = true
-    void this.#findLeader(partition).finally(() => {
-      this.#isRefreshing = false
-      this.wake()
-    })
-  }
-
   /**
+   * One look-up serves all partitions. Those that it leaves without a route back off together.
+   *
    * A broker may lag, and an operator may be creating the topic again, so a partition only counts as deleted after
    * `topicTimeoutMs`. Then a missing topic is created if that is allowed, and otherwise awaited. A topic that exists
    * without the partition will not get it back.
    */
-  async #findLeader(partition: PartitionQueue): Promise<void> {
+  async #findRoutes(): Promise<void> {
+    if (this.#isRefreshing) return
+    this.#isRefreshing = true
     const { metadata, clock, settings } = this.#cluster
-    const { topic, index, missingSince } = partition
-    const isDeleted = missingSince !== null && clock.monotonic() - missingSince >= settings.topicTimeoutMs
-    let isBeyondTopic = false
-    try {
-      if (isDeleted) {
-        const { partitions } = await metadata.topic(topic, { create: this.#settings.createTopics })
-        isBeyondTopic = index >= partitions.length
-      }
-      await metadata.leader(topic, index)
-    } catch (cause) {
-      const error = asKafkaError(cause)
+    const deletedBy = clock.monotonic() - settings.topicTimeoutMs
+    const isDeleted = ({ missingSince }: PartitionQueue): boolean =>
+      missingSince !== null && missingSince <= deletedBy
+    const topics = new Set([...this.#partitions].map(({ topic }) => topic))
+    const deleted = [...this.#partitions].filter(isDeleted).map(({ topic }) => topic)
+    const errorOf = await metadata.findRoutes(topics, this.#settings.createTopics ? deleted : [])
+    let lastError: KafkaError | undefined
+    for (const partition of [...this.#partitions]) {
+      const error =
+        topics.has(partition.topic) && !partition.isIdle ? errorOf(partition.topic, partition.index) : null
+      if (error === null) continue
+      const isBeyondTopic = isMissingTopic(error) && isDeleted(partition) && metadata.hasSeen(partition.topic)
       if (isMissingTopic(error)) partition.missingSince ??= clock.monotonic()
-      if (!error.retriable || isBeyondTopic) {
-        this.#failQueued(partition, error)
-        return
+      if (!error.retriable || isBeyondTopic) this.#failQueued(partition, error)
+      else {
+        lastError = error
+        this.#backOff(partition, error)
       }
-      this.#recordError(error)
-      this.#backOff(partition, error)
     }
+    if (lastError !== undefined) this.#recordError(lastError)
+    this.#isRefreshing = false
+    this.wake()
   }
 
   #backOff(partition: PartitionQueue, error: KafkaError): void {
@@ -364,7 +374,6 @@ export class Sender implements ConnectionListener {
 
   #recordError(error: KafkaError): void {
     this.#lastError = error
-    this.#cluster.dropStaleMetadata(error)
     if (!this.#scope.isCancelled) {
       this.#cluster.settings.logger.debug({ code: error.code }, `producer: ${error.message}`)
       const [oldest] = this.incompleteBatches

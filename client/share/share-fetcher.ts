@@ -203,11 +203,11 @@ export class ShareFetcher implements SessionListener {
     const byLeader = new Map<number, Map<string, NamedPartition>>()
     let [isComplete, isLeaderMissing] = [true, false]
     for (const [key, partition] of this.#assignment) {
-      const topic = metadata.cachedTopic(partition.topic, now)
+      const topic = metadata.usableTopic(partition.topic, now)
       // A topic with a different id was created again, and the coordinator will assign its partitions.
       if (topic !== undefined && topic.topicId !== partition.topicId) continue
       const leader = topic?.partitions[partition.partition]?.leader ?? -1
-      isLeaderMissing ||= leader < 0
+      isLeaderMissing ||= leader < 0 || metadata.cachedTopic(partition.topic, now) === undefined
       if (leader < 0 || this.#isBackingOff(key, now)) isComplete = false
       else
         byLeader.set(leader, (byLeader.get(leader) ?? new Map<string, NamedPartition>()).set(key, partition))

@@ -94,7 +94,7 @@ export class ShareSession {
   connect(): void {
     void this.#exchange(async () => {
       const { cluster, purpose } = this.#context
-      const connection = await cluster.scope.race(cluster.brokers.connection(this.nodeId, purpose))
+      const connection = await cluster.scope.race(cluster.connection(this.nodeId, purpose))
       this.locks.canRenew = connection.versionOf(ShareAcknowledge) >= 2
       this.#connection = connection
       connection.onSessionEnd = (reason) => {

@@ -1,4 +1,5 @@
-interface Link<Item> {
+/** The place of an item in its deque. */
+export interface Link<Item> {
   readonly item: Item
   previous: Link<Item> | null
   next: Link<Item> | null
@@ -23,12 +24,13 @@ export class Deque<Item> {
     return this.#last?.item
   }
 
-  push(item: Item): void {
+  push(item: Item): Link<Item> {
     const link = { item, previous: this.#last, next: null }
     if (this.#last === null) this.#first = link
     else this.#last.next = link
     this.#last = link
     this.#size++
+    return link
   }
 
   unshift(item: Item): void {
@@ -45,6 +47,11 @@ export class Deque<Item> {
 
   pop(): Item | undefined {
     return this.#remove(this.#last)
+  }
+
+  /** Removes an item from any place. It must still be in this deque. */
+  delete(link: Link<Item>): void {
+    this.#remove(link)
   }
 
   clear(): void {

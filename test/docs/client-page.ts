@@ -13,7 +13,7 @@ const share = shareSettingsOf({ groupId: 'g', topics: ['jobs'] })
 export const defaults: Readonly<Record<string, object>> = {
   ClientOptions: { ...client, bootstrap: null, compressionThreadsMax: null, openTelemetry: true },
   ProducerOptions: {
-    ...producerSettingsOf({}, client.requestTimeoutMs),
+    ...producerSettingsOf({}, client),
     acks: 'all',
     requestTimeoutMs: null,
   },

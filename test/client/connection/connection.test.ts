@@ -51,10 +51,6 @@ t.test('a peer that is no Kafka broker', async (t) => {
     t.match(error.message, sentence, name)
     t.notOk(error.retriable)
   }
-  const broker = await ScriptedBroker.listen(t)
-  broker.onSocket = (socket) => socket.once('data', () => socket.destroy())
-  const error = await failure(createImpatientClient(t, broker.bootstrap).admin().describeCluster())
-  t.match(error.message, /closes the connection at the first request/)
 })
 
 t.test(

@@ -3,8 +3,9 @@ import { EventEmitter } from 'node:events'
 import { createRequire } from 'node:module'
 import type { Socket } from 'node:net'
 import { join } from 'node:path'
+import { gzipSync } from 'node:zlib'
 import type { ISocketFactory, Kafka, KafkaConfig } from 'kafkajs'
-import { defaultTransport, type Stream } from '../../../client/base/transport.ts'
+import { defaultTransport, type Stream, type Transport } from '../../../client/base/transport.ts'
 import type { SimulateOptions } from '../../../src/testkit/simulate/testing.ts'
 import { type Stage, simulated } from '../simulated.ts'
 import { type Library, originalPath } from './libraries.ts'
@@ -44,6 +45,43 @@ const socketFactory: ISocketFactory = ({ host, port, onConnect }) => {
       (error: unknown) => socket.emit('error', error),
     )
   return socket as unknown as Socket
+}
+
+/** Delays all that later connections of either library receive, until the simulation ends. */
+export function slowDownNetwork(roundTripMs: number): void {
+  const base = defaultTransport()
+  const { net } = base
+  const later = (event: () => void): void => void base.clock.setTimer(roundTripMs, event)
+  const connect: Transport['net']['connect'] = async (options) => {
+    const far = await net.connect(options)
+    const near: Stream = {
+      onData() {},
+      onClose() {},
+      onDrain() {},
+      write: (buffers) => far.write(buffers),
+      destroy: () => far.destroy(),
+    }
+    far.onData = (chunk) => {
+      const copy = Buffer.from(chunk)
+      later(() => near.onData(copy))
+    }
+    far.onClose = (fault) => later(() => near.onClose(fault))
+    far.onDrain = () => near.onDrain()
+    return near
+  }
+  Object.assign(base, { net: { connect } })
+}
+
+/** The built-in codec of kafkajs runs in the thread pool, for which a simulation does not wait. */
+export async function withSynchronousGzip<T>(library: Library, work: () => Promise<T>): Promise<T> {
+  const { CompressionCodecs: codecs, CompressionTypes: types } = library
+  const builtIn = codecs[types.GZIP]
+  codecs[types.GZIP] = () => ({ compress: async ({ buffer }: { buffer: Buffer }) => gzipSync(buffer) })
+  try {
+    return await work()
+  } finally {
+    codecs[types.GZIP] = builtIn
+  }
 }
 
 export async function simulatedWith<T>(

@@ -89,6 +89,14 @@ t.test('a TLS failure names its cause and is not retried', async (t) => {
   t.strictSame(retries, [])
 })
 
+t.test('a proxy that completes the handshake and closes is retried', async (t) => {
+  const broker = await listen(t)
+  let refusals = 6
+  broker.admits = () => refusals-- <= 0
+  await send(createClient(t, broker.bootstrap, { tls: { ca } }))
+  t.equal(broker.log('a', 0).records.length, 1)
+})
+
 t.test('the advice for a failed handshake of TLS 1.2 mentions the client certificate', async (t) => {
   const broker = await listen(t, undefined, { ...mutual, maxVersion: 'TLSv1.2' })
   t.match(await failure(send(createClient(t, broker.bootstrap, { tls: { ca } }))), {

@@ -1,6 +1,7 @@
 import t from 'tap'
 import { isLongRun } from '../../../support/long-run.ts'
 import { adapter, original } from '../libraries.ts'
+import { callersProgramOf, executeCallers } from './callers.ts'
 import { execute } from './execution.ts'
 import { executeProducer } from './producer-execution.ts'
 import { producerProgramOf } from './producer-program.ts'
@@ -48,3 +49,26 @@ t.test('whatever kafkajs stores, the adapter stores', { timeout: 900_000 }, asyn
   }
   t.ok(productive >= 0.5 * seeds.length, 'most programs store messages with kafkajs')
 })
+
+t.test(
+  'with concurrent callers, the adapter stores what kafkajs does, and keeps up',
+  { timeout: 900_000 },
+  async (t) => {
+    for (const seed of seedsUpTo(isLongRun ? 200 : 3)) {
+      const program = callersProgramOf(seed)
+      const expected = await executeCallers(original, program, seed)
+      const { stored, errors, slowestMs } = await executeCallers(adapter, program, seed)
+      const found = {
+        errors,
+        missing: expected.stored.filter((one) => !stored.includes(one)),
+        duplicates: stored.length - new Set(stored).size,
+      }
+      t.strictSame(found, { errors: [], missing: [], duplicates: 0 }, `seed ${seed}`, { program })
+      t.ok(expected.stored.length > 0, 'kafkajs stores messages')
+      const behind = (slowestMs - expected.slowestMs) / program.roundTripMs
+      t.ok(behind <= 8, `seed ${seed}: the slowest call takes ${Math.round(behind)} round trips more`, {
+        program,
+      })
+    }
+  },
+)

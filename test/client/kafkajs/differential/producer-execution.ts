@@ -1,8 +1,7 @@
 /** Runs a generated producer program with one library, in virtual time. */
-import { gzipSync } from 'node:zlib'
 import type { Producer, Sender } from 'kafkajs'
 import { adapter, type Library } from '../libraries.ts'
-import { type KafkaStage, simulatedWith } from '../simulated-kafka.ts'
+import { type KafkaStage, simulatedWith, withSynchronousGzip } from '../simulated-kafka.ts'
 import type { Fault, ProducerProgram, Send, Transact } from './producer-program.ts'
 
 export interface ProducerOutcome {
@@ -20,17 +19,10 @@ export async function executeProducer(
   program: ProducerProgram,
   seed: number,
 ): Promise<ProducerOutcome> {
-  const { CompressionCodecs: codecs, CompressionTypes: types } = library
-  const builtIn = codecs[types.GZIP]
-  // The built-in codec of kafkajs runs in the thread pool, for which a simulation does not wait.
-  codecs[types.GZIP] = () => ({ compress: async ({ buffer }: { buffer: Buffer }) => gzipSync(buffer) })
-  try {
-    return await simulatedWith(library, { seed, topics: [{ name: 'jobs', partitions: 3 }] }, (stage) =>
-      new Execution(stage, program).run(),
-    )
-  } finally {
-    codecs[types.GZIP] = builtIn
-  }
+  const topics = [{ name: 'jobs', partitions: 3 }]
+  return await withSynchronousGzip(library, () =>
+    simulatedWith(library, { seed, topics }, (stage) => new Execution(stage, program).run()),
+  )
 }
 
 class Execution {
