@@ -35,6 +35,8 @@ export interface TakenBatch {
   readonly at: number
   /** @throws KafkaError CORRUPT_MESSAGE */
   decode(): RecordView[]
+  /** Returns a copy, or null if the application has changed the bytes of its records. */
+  copy(): TakenBatch | null
 }
 
 interface ReaderOptions {
@@ -323,7 +325,7 @@ export class PartitionReader {
       while (chunk !== undefined && chunk === this.#chunks[0]) {
         const { bytes } = chunk
         const at = chunk.batches[chunk.next] ?? 0
-        if (this.#isVisible(chunk, at)) taken.push({ bytes, at, decode: () => this.#readRecords(bytes, at) })
+        if (this.#isVisible(chunk, at)) taken.push(this.#taken(bytes, at))
         this.#advance(chunk)
         this.delivered = Math.max(this.delivered, batch.nextOffset(bytes, at))
         this.deliveredEpoch = this.#recordsEpoch
@@ -333,6 +335,14 @@ export class PartitionReader {
     }
     this.#skipHiddenBatches()
     return taken
+  }
+
+  #taken(bytes: Buffer, at: number): TakenBatch {
+    const copy = () =>
+      batch.verifyCrc(bytes, at)
+        ? this.#taken(Buffer.from(bytes.subarray(at, at + batch.batchSize(bytes, at))), 0)
+        : null
+    return { bytes, at, decode: () => this.#readRecords(bytes, at), copy }
   }
 
   /** Marks all delivered records as processed. */

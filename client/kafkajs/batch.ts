@@ -21,9 +21,11 @@ export class Fetched {
   readonly start: number
   /** The offset after the records, and after the markers and aborted records that follow them. */
   readonly end: number
-  readonly #batches: readonly TakenBatch[]
+  readonly #batches: TakenBatch[]
   /** The records of the first batch from `start` on. */
   readonly #head: readonly RecordView[] = []
+  /** The number of batches whose records were passed on. Their keys and values are slices of these batches. */
+  #exposed = 0
 
   /** @throws KafkaError CORRUPT_MESSAGE */
   constructor(batches: readonly TakenBatch[], start: number, end: number) {
@@ -54,14 +56,29 @@ export class Fetched {
     return new Fetched(this.#batches, start, this.end)
   }
 
+  /**
+   * Replaces the batches that a handler has seen by copies, which it cannot change later. Returns false
+   * if it has changed one already.
+   */
+  protect(): boolean {
+    for (const [i, batch] of this.#batches.slice(0, this.#exposed).entries()) {
+      const copy = batch.copy()
+      if (copy === null) return false
+      this.#batches[i] = copy
+    }
+    return true
+  }
+
   /** @throws KafkaError CORRUPT_MESSAGE */
   *groups(): Generator<RecordGroup> {
-    for (const [i, batch] of this.#batches.entries())
+    for (const [i, batch] of this.#batches.entries()) {
+      this.#exposed = i + 1
       yield {
         records: i === 0 ? this.#head : batch.decode(),
         context: contextOf(batch),
         isLast: i === this.#batches.length - 1,
       }
+    }
   }
 }
 

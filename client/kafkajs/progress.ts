@@ -122,11 +122,14 @@ export class Progress {
 
   /**
    * Ends a batch. With `wantsMore`, a batch of which nothing was resolved is fetched again, because its handler may be
-   * waiting for a larger one.
+   * waiting for a larger one. So is a batch whose handler has changed its bytes.
    */
   finish(wantsMore: boolean): void {
     if (this.isStale) return
     if (wantsMore && this.#next === this.#batch?.start) this.#batch = null
+    this.#followResolved()
+    if (this.#batch?.protect() !== false) return
+    this.#batch = null
     this.#followResolved()
   }
 

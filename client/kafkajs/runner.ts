@@ -400,12 +400,15 @@ export class Runner implements Dispatch {
 
   /**
    * Yields to the event loop so that the background heartbeats can run, and rejects if the handler should give up its
-   * partition.
+   * partition. A function that was kept from before a rebalance speaks for the batches in progress.
    */
   async #heartbeat(reader: PartitionReader): Promise<void> {
     this.steps++
     if (this.#slice.shouldYield()) await this.#slice.yieldToEventLoop()
-    if (reader.isRevoked || reader.isSuspended || this.#state.name === 'abandoned')
+    const isCurrent =
+      this.#jobs.get(reader.name)?.progress.reader === reader || this.#delivery.readers.includes(reader)
+    const readers = isCurrent ? [reader] : this.busyReaders
+    if (readers.some((one) => one.isRevoked || one.isSuspended) || this.#state.name === 'abandoned')
       rethrow(new BrokerRefused('REBALANCE_IN_PROGRESS', `group ${this.#membership.groupId}`))
   }
 

@@ -61,7 +61,12 @@ export function adaptTransaction(inner: Transaction, owner: TransactionOwner): A
   return {
     transaction: {
       ...messages.senderFor(() => innerIn('open'), true),
-      async sendOffsets({ consumerGroupId: groupId, topics }) {
+      async sendOffsets(given) {
+        check(
+          given?.consumerGroupId && Array.isArray(given.topics),
+          'sendOffsets needs consumerGroupId and topics',
+        )
+        const { consumerGroupId: groupId, topics } = given
         const offsets = flattenOffsets(topics)
         innerIn('open')
         const topicIds = new Map(

@@ -1,5 +1,14 @@
 /** What a program receives and stores, in virtual time. */
-import type { Consumer, ConsumerConfig, ConsumerRunConfig, PartitionAssigner, Producer } from 'kafkajs'
+import type {
+  Consumer,
+  ConsumerConfig,
+  ConsumerRunConfig,
+  EachBatchHandler,
+  EachMessageHandler,
+  KafkaMessage,
+  PartitionAssigner,
+  Producer,
+} from 'kafkajs'
 import t, { type Test } from 'tap'
 import { adapter, original } from './libraries.ts'
 import { type KafkaStage, simulatedWith } from './simulated-kafka.ts'
@@ -518,3 +527,63 @@ testBoth(
     t.strictSame(await stored(stage), ['a', 'b'])
   },
 )
+
+for (const handler of ['eachMessage', 'eachBatch'] as const) {
+  testBoth(`${handler} gets the bytes of the log again after it has changed them`, async (t, stage) => {
+    const producer = stage.kafka.producer()
+    await producer.connect()
+    const messages = ['ab', 'cd'].map((text) => ({ partition: 0, key: text, value: text, headers: { text } }))
+    await producer.send({ topic, messages })
+    const seen: string[] = []
+    const wipe = ({ key, value, headers }: KafkaMessage): void => {
+      const parts = [key, value, headers?.text] as Buffer[]
+      seen.push(parts.join(' '))
+      for (const part of parts) part.fill('x')
+    }
+    const eachMessage: EachMessageHandler = async ({ message }) => {
+      wipe(message)
+      if (seen.length === 2) throw new Error('once')
+    }
+    const eachBatch: EachBatchHandler = async ({ batch, resolveOffset }) => {
+      batch.messages.forEach(wipe)
+      resolveOffset(batch.firstOffset() ?? '')
+    }
+    await (await subscribed(stage)).run(
+      handler === 'eachBatch' ? { eachBatch, eachBatchAutoResolve: false } : { eachMessage },
+    )
+    await stage.until(() => seen.length === 3)
+    t.strictSame(seen, ['ab ab ab', 'cd cd cd', 'cd cd cd'])
+  })
+}
+
+testBoth('a heartbeat function of an earlier batch works after a rebalance', async (t, stage) => {
+  const consumer = await subscribed(stage)
+  let joins = 0
+  consumer.on(consumer.events.GROUP_JOIN, () => joins++)
+  let kept: (() => Promise<void>) | undefined
+  const outcomes: string[] = []
+  await consumer.run({
+    async eachMessage({ heartbeat }) {
+      kept ??= heartbeat
+      outcomes.push(await kept().then(() => 'ok', String))
+    },
+  })
+  await stage.send(1)
+  await stage.until(() => outcomes.length === 1)
+  const other = await subscribed(stage)
+  collect(other)
+  await stage.until(() => joins === 2)
+  await other.disconnect()
+  await stage.until(() => joins === 3)
+  await stage.send(1)
+  await stage.until(() => outcomes.length === 2)
+  t.strictSame(outcomes, ['ok', 'ok'])
+})
+
+test('sendOffsets without an argument names what it needs', async (t, { kafka }) => {
+  const transaction = await kafka.producer({ transactionalId: 'id' }).transaction()
+  await t.rejects(transaction.sendOffsets(undefined as never), {
+    name: 'KafkaJSNonRetriableError',
+    message: /needs consumerGroupId and topics/,
+  })
+})
