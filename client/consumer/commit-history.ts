@@ -41,6 +41,21 @@ export class CommitHistory {
     return { target, reader, topicId, jumps: reader?.jumps ?? 0, sequence: this.#sequence++ }
   }
 
+  /** A point in the order of the calls, for `isQuietSince`. */
+  get now(): number {
+    return this.#sequence
+  }
+
+  /** Whether the partition's last commit, if it has one, was called before that point and is stored. */
+  isQuietSince({ name }: PartitionReader, point: number): boolean {
+    const last = this.#lastBegun.get(name)
+    return last === undefined || (last.state === 'stored' && last.sequence < point)
+  }
+
+  hasCommitted(reader: PartitionReader): boolean {
+    return this.#lastBegun.has(reader.name)
+  }
+
   begin(checkpoint: Checkpoint): Commit {
     const commit: Commit = { ...checkpoint, state: 'pending' }
     const name = partitionName(commit.target)

@@ -190,25 +190,30 @@ export class Consumer implements AsyncIterable<ConsumerRecord> {
 
   /**
    * @internal Like `batches`, with an empty batch for a partition that has only passed markers or aborted records since
-   * its last commit. They would otherwise count as lag until the next record arrives.
+   * its last commit. They would otherwise count as lag until the next record arrives. An offset that needs a renewal
+   * also causes one.
    */
-  batchesToCommit(): AsyncIterableIterator<ConsumerBatch> {
+  batchesToCommit(recordsMax: (partition: TopicPartition) => number): AsyncIterableIterator<ConsumerBatch> {
     const offered = new WeakMap<PartitionReader, string>()
+    this.#committer.useTransactions()
     const take = (reader: PartitionReader): ConsumerBatch | null => {
-      const batch = this.#takeBatch(reader)
+      const batch = reader.hasData ? this.#takeBatch(reader, recordsMax(reader)) : null
       const { topic, partition, highWatermark, delivered, committed, startedAt, seeks } = reader
-      if (batch !== null || startedAt === null || delivered <= Math.max(committed, startedAt)) return batch
+      if (batch !== null || startedAt === null) return batch
+      const empty = { topic, partition, records: [], highWatermark }
+      if (this.#committer.needsRenewal(reader)) return empty
+      if (delivered <= Math.max(committed, startedAt)) return null
       // Each position is offered once, because that of a deleted topic is never committed.
       if (offered.get(reader) === `${seeks} ${delivered}`) return null
       offered.set(reader, `${seeks} ${delivered}`)
-      return { topic, partition, records: [], highWatermark }
+      return empty
     }
     return this.#iterator({ itemsPerTurn: 1, take })
   }
 
-  #takeBatch(reader: PartitionReader): ConsumerBatch | null {
+  #takeBatch(reader: PartitionReader, recordsMax = Infinity): ConsumerBatch | null {
     if (!reader.hasData) return null
-    const records = reader.takeMany(this.#settings.batchRecordsMax)
+    const records = reader.takeMany(Math.min(recordsMax, this.#settings.batchRecordsMax))
     const { topic, partition, highWatermark } = reader
     return records.length === 0 ? null : { topic, partition, records, highWatermark }
   }
@@ -265,7 +270,7 @@ export class Consumer implements AsyncIterable<ConsumerRecord> {
     const [cluster, delivery] = [this.#cluster.within(this.#scope), this.#delivery]
     const { groupId, deadLetter } = this.#settings
     const open = ({ topic, deliveriesMax = deliveriesMaxDefault }: DeadLetterOptions) =>
-      this.#outlastOutages(
+      this.outlastOutages(
         () => DeadLetters.open(cluster, this.#createProducer, groupId, topic, deliveriesMax),
         false,
       )
@@ -277,18 +282,18 @@ export class Consumer implements AsyncIterable<ConsumerRecord> {
       failed,
     })
     delivery.attach(dispatcher)
-    await this.#outlastOutages(() => {
+    await this.outlastOutages(() => {
       this.#start()
       return delivery.dispatch(dispatcher, () => this.#isFinished())
-    }, this.#member !== null)
+    })
   }
 
   /**
-   * Repeats `work` until the consumer closes, as long as it fails because brokers that were reached before are
+   * @internal Repeats `work` until the consumer closes, as long as it fails because brokers that were reached before are
    * unavailable.
-   * @throws KafkaError any other error
+   * @throws any other error
    */
-  async #outlastOutages<T>(work: () => Promise<T>, waitsForTopics: boolean): Promise<T> {
+  async outlastOutages<T>(work: () => Promise<T>, waitsForTopics = this.#member !== null): Promise<T> {
     const cluster = this.#cluster
     for (let failures = 0; ; failures++) {
       try {
@@ -296,7 +301,7 @@ export class Consumer implements AsyncIterable<ConsumerRecord> {
       } catch (cause) {
         const error = asKafkaError(cause)
         const isMissingTopic = error.code.startsWith('UNKNOWN_TOPIC') && !waitsForTopics
-        if (!error.retriable || !cluster.brokers.hasConnected || isMissingTopic) throw error
+        if (!error.retriable || !cluster.brokers.hasConnected || isMissingTopic) throw cause
         cluster.delays.warn({ code: error.code }, `consumer: retrying after an error: ${error.message}`)
         await this.#scope.sleep(cluster.retryDelayMs(error, failures))
         if (this.#closing !== null) throw error
@@ -357,8 +362,9 @@ export class Consumer implements AsyncIterable<ConsumerRecord> {
    * records as processed.
    *
    * Commits take effect in the order of their calls, awaited or not. The committed offset moves back only to an offset
-   * that is given here, or after `seek` or `offsetReset`.
-   * @throws KafkaError; REBALANCE_IN_PROGRESS means that a partition is about to be revoked, or is not this member's
+   * that is given here, or after `seek` or `offsetReset`. A member leaves out the partitions of its topics that it does
+   * not own, with a warning.
+   * @throws KafkaError; REBALANCE_IN_PROGRESS means that a rebalance has begun, or that none of the partitions is this member's
    */
   async commit(offsets?: readonly OffsetToCommit[], options: CallOptions = {}): Promise<void> {
     const committed =
@@ -369,6 +375,17 @@ export class Consumer implements AsyncIterable<ConsumerRecord> {
   /** @internal False when the consumer is closed, or has read to the end with `stopAtEnd`. */
   get isReading(): boolean {
     return !this.#scope.isCancelled && !this.#isFinished()
+  }
+
+  /** @internal */
+  get isClosing(): boolean {
+    return this.#closing !== null
+  }
+
+  /** @internal How long a loop may take for an item before the member loses its partitions. */
+  get itemMsMax(): number {
+    const { maxPollIntervalMs, rebalanceTimeoutMs } = this.#settings
+    return this.#member === null ? Infinity : Math.min(maxPollIntervalMs, rebalanceTimeoutMs)
   }
 
   /** @internal For `Transaction.commitOffsets`. */

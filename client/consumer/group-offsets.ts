@@ -107,6 +107,17 @@ export function storedOffsets(
 /** By name: the ids of the topics to which offsets belong. A topic that was created again is a different log. */
 export type TopicIds = ReadonlyMap<string, string>
 
+/** Leaves out topics whose id is unknown. */
+export function topicIdsOf(
+  items: readonly { readonly topic: string; readonly topicId: string | null }[],
+): TopicIds {
+  return new Map(
+    items.flatMap(({ topic, topicId }) =>
+      topicId === null || topicId === zeroUuid ? [] : [[topic, topicId]],
+    ),
+  )
+}
+
 const topicIdsSince = 10
 /** Only a caller that knows the ids of all its topics can use that version. */
 const OffsetCommitWithIds = { ...OffsetCommit, clientMax: topicIdsSince }
@@ -128,7 +139,7 @@ export async function commitOffsets(
   const coordinator = await cluster.coordinator(groupId)
   const usesIds =
     offsets.every(({ topic }) => topicIds.has(topic)) &&
-    (await cluster.brokers.connection(coordinator, 'main')).versionOf(OffsetCommitWithIds) >= topicIdsSince
+    (await cluster.connection(coordinator, 'main')).versionOf(OffsetCommitWithIds) >= topicIdsSince
   if (!usesIds) await checkTopicIds(cluster, topicIds)
   const response = await cluster.request(
     coordinator,

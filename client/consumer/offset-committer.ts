@@ -3,7 +3,6 @@
  * effect in the order of their calls, and a member of a group commits a partition only while it owns it.
  */
 
-import { zeroUuid } from '../../src/protocol/notation.ts'
 import type { CancellationScope } from '../base/cancellation-scope.ts'
 import { describeValue } from '../base/describe-value.ts'
 import { channels } from '../base/diagnostics.ts'
@@ -24,7 +23,9 @@ import {
   type GroupMembership,
   isOfMissingTopic,
   type TopicIds,
+  topicIdsOf,
 } from './group-offsets.ts'
+import { renewOffsets } from './offset-renewal.ts'
 import { isOfDeletedTopic, type PartitionReader } from './partition-reader.ts'
 import type { RevokedReaders } from './revoked-readers.ts'
 
@@ -50,6 +51,8 @@ export interface Progress {
   readonly hasHandlers: boolean
   /** The id of the topic from which the application's unfinished records come, or else of the position. */
   topicIdOf(reader: PartitionReader): string | null
+  /** Makes a waiting loop look for an item. */
+  wake(): void
 }
 
 /** Such an error is not retried, because a deleted topic will not return. */
@@ -72,13 +75,11 @@ function notOwned({ reader, target }: Checkpoint): KafkaError {
 const offsetsOf = (checkpoints: readonly Checkpoint[]): OffsetToCommit[] =>
   checkpoints.map(({ target }) => target)
 
-/** Leaves out topics whose id is unknown. */
-function topicIdsOf(checkpoints: readonly Checkpoint[]): TopicIds {
-  const topicIds = new Map<string, string>()
-  for (const { target, topicId } of checkpoints)
-    if (topicId !== null && topicId !== zeroUuid) topicIds.set(target.topic, topicId)
-  return topicIds
-}
+const topicsOf = (checkpoints: readonly Checkpoint[]): TopicIds =>
+  topicIdsOf(checkpoints.map(({ target, topicId }) => ({ topic: target.topic, topicId })))
+
+/** The offsets of a member expire only when its group is empty, so they need to be just recent enough for a restart. */
+const memberRenewalMs = 600_000
 
 export class OffsetCommitter {
   readonly #cluster: Cluster
@@ -91,6 +92,9 @@ export class OffsetCommitter {
   /** Resolves when all commits that were begun so far have succeeded or failed. */
   #settled: Promise<void> = Promise.resolve()
   #timer: Timer | null = null
+  #renewalTimer: Timer | null = null
+  /** The partitions that the next transaction renews; null unless the offsets are part of transactions. */
+  #toRenew: Set<PartitionReader> | null = null
   #isStopped = false
   /** The last partition that was revoked with records that were delivered and not committed, at a monotonic time. */
   #abandoned: { readonly name: string; readonly at: number } | null = null
@@ -109,19 +113,70 @@ export class OffsetCommitter {
     this.#membership = membership
   }
 
-  /** Starts to commit every `autoCommitIntervalMs`. */
+  /** Starts to commit every `autoCommitIntervalMs`, and to renew offsets. */
   start(): void {
-    if (!this.#settings.autoCommit) return
-    this.#timer = this.#scope.setTimer(this.#settings.autoCommitIntervalMs, () => {
-      void this.#commitProcessed().then(() => {
-        if (!this.#isStopped) this.start()
-      })
-    })
+    this.#scheduleCommit()
+    this.#scheduleRenewal()
   }
 
   stop(): void {
     this.#isStopped = true
     this.#timer?.cancel()
+    this.#renewalTimer?.cancel()
+  }
+
+  #scheduleCommit(): void {
+    if (!this.#settings.autoCommit || this.#isStopped) return
+    this.#timer = this.#scope.setTimer(this.#settings.autoCommitIntervalMs, () => {
+      void this.#commitProcessed().then(() => this.#scheduleCommit())
+    })
+  }
+
+  #scheduleRenewal(): void {
+    const { assignments, autoCommitIntervalMs, extension } = this.#settings
+    const membership = this.#membership
+    // kafkajs renews nothing, and its adapter keeps track of commits itself.
+    if (membership === null || extension !== undefined || this.#isStopped) return
+    const since = this.#history.now
+    this.#renewalTimer?.cancel()
+    this.#renewalTimer = this.#scope.setTimer(
+      assignments === null ? memberRenewalMs : autoCommitIntervalMs,
+      () => {
+        void this.#renew(membership, since).then(() => this.#scheduleRenewal())
+      },
+    )
+    this.#renewalTimer.setAwaited?.(false)
+  }
+
+  /**
+   * Renews the partitions without a commit since that point of the history. A plain commit would override the offset
+   * of an open transaction, so a consumer without `autoCommit` renews in the way in which it has committed.
+   */
+  async #renew(membership: Readonly<GroupMembership>, since: number): Promise<void> {
+    const isQuiet = (reader: PartitionReader): boolean =>
+      reader.committed >= 0 &&
+      !reader.isRevoked &&
+      !reader.isLost &&
+      this.#history.isQuietSince(reader, since)
+    const quiet = this.#presentReaders().filter(isQuiet)
+    if (this.#toRenew !== null) {
+      this.#toRenew = new Set(quiet)
+      this.#progress.wake()
+      return
+    }
+    const readers = quiet.filter((reader) => this.#settings.autoCommit || this.#history.hasCommitted(reader))
+    if (readers.length > 0)
+      await renewOffsets(this.#cluster.within(this.#scope), { ...membership }, readers, isQuiet)
+  }
+
+  /** From now on, only transactions renew the offsets. */
+  useTransactions(): void {
+    this.#toRenew ??= new Set()
+  }
+
+  /** Whether the next transaction commits the partition although its offset has not changed. */
+  needsRenewal(reader: PartitionReader | null): boolean {
+    return reader !== null && this.#toRenew?.has(reader) === true
   }
 
   /** Completes the commits before partitions are given up, also those that nobody awaits. Never rejects. */
@@ -211,12 +266,16 @@ export class OffsetCommitter {
       throw new InvalidArgument(
         'the offsets of run(handler) cannot be part of a transaction: use producer.transform',
       )
+    this.useTransactions()
     this.#checkIsComplete(begunAt)
     const delivered = this.#delivered()
-    const checkpoints = delivered.filter((one) => this.#history.isNeededInTransaction(one))
-    const topicIds = topicIdsOf(checkpoints)
+    const checkpoints = delivered.filter(
+      (one) => this.#history.isNeededInTransaction(one) || this.#renews(one),
+    )
+    this.#toRenew?.clear()
+    const topicIds = topicsOf(checkpoints)
     return {
-      claim: this.#claim(this.#membership, checkpoints),
+      claim: this.#claim(this.#membership, checkpoints, checkpoints.length),
       offsets: offsetsOf(checkpoints),
       checkTopics: () => confirmTopicIds(this.#cluster, topicIds),
       committed: () => {
@@ -224,6 +283,10 @@ export class OffsetCommitter {
         for (const checkpoint of delivered) markProcessed(checkpoint)
       },
     }
+  }
+
+  #renews({ reader, target }: Checkpoint): boolean {
+    return this.needsRenewal(reader) && target.offset === reader?.committed
   }
 
   /** Rejects offsets that omit delivered records: committing their results alone would apply them twice. */
@@ -302,19 +365,13 @@ export class OffsetCommitter {
   async #commit(checkpoints: readonly Checkpoint[]): Promise<void> {
     if (checkpoints.length === 0) return
     if (this.#membership === null) throw noGroup()
-    const claim = this.#claim(this.#membership, checkpoints)
+    const claim = this.#claim(this.#membership, checkpoints, 1)
     const { groupId, memberId } = claim.membership
-    const checkOwner = (): void => {
-      const foreign = this.#findForeign(checkpoints, claim.membership)
-      if (foreign !== undefined) throw notOwned(foreign)
-    }
-    checkOwner()
-    const commits = checkpoints.map((checkpoint) => this.#history.begin(checkpoint))
-    const [offsets, topicIds] = [offsetsOf(commits), topicIdsOf(commits)]
+    const commits = this.#ownedOrThrow(checkpoints, claim.membership).map((one) => this.#history.begin(one))
+    const [offsets, topicIds] = [offsetsOf(commits), topicsOf(commits)]
     let sent: readonly Commit[] = []
     const offsetsToSend = (): OffsetToCommit[] => {
-      checkOwner()
-      sent = commits.map((one) => this.#history.send(one))
+      sent = this.#ownedOrThrow(commits, claim.membership).map((one) => this.#history.send(one))
       return offsetsOf(sent)
     }
     const commit = (membership: Readonly<GroupMembership>) =>
@@ -325,42 +382,59 @@ export class OffsetCommitter {
       )
     try {
       await tracedCommit(this.#cluster.telemetry, groupId, offsets, () => commitWithClaim(claim, commit))
-    } catch (error) {
+      if (channels.committed.hasSubscribers)
+        channels.committed.publish({ groupId, memberId, offsets: offsetsOf(sent) })
+      for (const one of sent) this.#history.stored(one)
+    } finally {
+      // An earlier attempt may have stored what the last one has left out.
       for (const one of commits) this.#history.failed(one)
-      throw error
     }
-    if (channels.committed.hasSubscribers)
-      channels.committed.publish({ groupId, memberId, offsets: offsetsOf(sent) })
-    for (const one of sent) this.#history.stored(one)
   }
 
   /**
-   * Finds a partition that may belong to another member. A coordinator checks only the generation, so it would accept
-   * the commit. A consumer that has not joined yet commits from outside the group, which succeeds only while that is empty.
+   * Leaves out the partitions that may belong to another member, with a warning.
+   * @throws KafkaError when none is left
    */
-  #findForeign(
-    checkpoints: readonly Checkpoint[],
-    { memberId }: Readonly<GroupMembership>,
-  ): Checkpoint | undefined {
-    const { readers, revoked } = this.#progress
-    const present = new Set(readers)
-    return checkpoints.find(({ reader, target }) => {
-      if (reader !== null) return reader.isLost || !present.has(reader)
-      if (revoked.wasRevoked(partitionName(target))) return true
-      // kafkajs lets a member set the offsets of partitions that it has never read.
-      return (
-        memberId !== '' &&
-        this.#settings.extension === undefined &&
-        isSubscribed(this.#settings, target.topic)
-      )
-    })
+  #ownedOrThrow<T extends Checkpoint>(checkpoints: readonly T[], membership: Readonly<GroupMembership>): T[] {
+    const isOwned = this.#ownership(membership)
+    const owned = checkpoints.filter(isOwned)
+    const foreign = checkpoints.find((one) => !isOwned(one))
+    if (foreign === undefined) return owned
+    if (owned.length === 0) throw notOwned(foreign)
+    this.#cluster.delays.warn(
+      { groupId: membership.groupId },
+      `consumer: the commit leaves out partitions that this member does not own, such as ${partitionName(foreign.target)}`,
+    )
+    return owned
   }
 
-  #claim(live: Readonly<GroupMembership>, checkpoints: readonly Checkpoint[]): CommitClaim {
+  /**
+   * Tells which partitions cannot belong to another member. A coordinator checks only the generation, so it would accept
+   * any commit. A consumer that has not joined yet commits from outside the group, which succeeds only while that is empty.
+   */
+  #ownership({ memberId }: Readonly<GroupMembership>): (checkpoint: Checkpoint) => boolean {
+    const { readers, revoked } = this.#progress
+    const present = new Set(readers)
+    return ({ reader, target }) => {
+      if (reader !== null) return !reader.isLost && present.has(reader)
+      if (revoked.wasRevoked(partitionName(target))) return false
+      // kafkajs lets a member set the offsets of partitions that it has never read.
+      return (
+        memberId === '' ||
+        this.#settings.extension !== undefined ||
+        !isSubscribed(this.#settings, target.topic)
+      )
+    }
+  }
+
+  /** @param ownedMin how many of the partitions the member must still own for another attempt */
+  #claim(live: Readonly<GroupMembership>, checkpoints: readonly Checkpoint[], ownedMin: number): CommitClaim {
     const { refreshEpoch } = live
     if (refreshEpoch === undefined) return { membership: { ...live } }
-    const isOwner = (): boolean =>
-      checkpoints.every(({ reader }) => reader !== null) && this.#findForeign(checkpoints, live) === undefined
+    const isOwner = (): boolean => {
+      const owned = checkpoints.filter(this.#ownership(live))
+      return owned.length >= ownedMin && owned.every(({ reader }) => reader !== null)
+    }
     const renew = async () => {
       if (isOwner()) await refreshEpoch()
       return isOwner() ? { ...live } : null

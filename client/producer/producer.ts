@@ -205,18 +205,24 @@ export class Producer {
 
   /**
    * Calls `work` with each batch that the consumer reads, and commits what it sends together with the consumer's
-   * offsets: each record has its effect exactly once. A transaction that was aborted is tried again. Resolves when the
-   * consumer is closed. The consumer needs a group and `autoCommit: false`. It also commits past markers and aborted
-   * records, so an idle consumer has no lag. After an error, the next call may use a new producer.
-   * @throws ProducerFenced, an error that is not retriable, or what `work` throws; another call continues with the same
-   *   batch
+   * offsets: each record has its effect exactly once. Resolves when the consumer is closed. The consumer needs a group
+   * and `autoCommit: false`. It also commits past markers and aborted records, so an idle consumer has no lag.
+   *
+   * An outage or a rebalance only delays it. A batch that outlasts `transactionTimeoutMs` or `maxPollIntervalMs` is tried
+   * again with fewer records. After an error, the next call may use a new producer.
+   * @throws ProducerFenced, an error that is not retriable, or what `work` throws; also when a batch has failed five times
+   *   for a reason that neither waiting nor fewer records can cure. Another call continues with the same batch
    */
   transform(consumer: Consumer, work: Transform): Promise<void> {
-    return transformBatches(this, consumer, work, (failures, error) => this.#pause(failures, error))
+    return transformBatches(this, consumer, work, {
+      clock: this.#cluster.clock,
+      transactionTimeoutMs: this.#settings.transactionTimeoutMs,
+      pause: (failures, error, what) => this.#pause(failures, error, what),
+    })
   }
 
-  async #pause(failures: number, error: KafkaError): Promise<void> {
-    this.#cluster.delays.warn({ code: error.code }, `transform retries a batch: ${error.message}`)
+  async #pause(failures: number, error: KafkaError, what: string): Promise<void> {
+    this.#cluster.delays.warn({ code: error.code }, `transform retries ${what}: ${error.message}`)
     await this.#scope.sleep(this.#cluster.retryDelayMs(error, failures))
   }
 

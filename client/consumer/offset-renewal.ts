@@ -1,0 +1,43 @@
+/**
+ * Commits the offsets of quiet partitions again. A coordinator deletes an offset `offsets.retention.minutes` after its
+ * last commit, unless a member subscribes to its topic (KIP-211).
+ *
+ * A renewal repeats what the coordinator has, with its metadata. It is not part of the consumer's history of commits,
+ * and gives way to any commit of the application or of an operator.
+ */
+import { asKafkaError } from '../base/errors.ts'
+import type { OffsetToCommit } from '../base/offsets.ts'
+import { partitionName } from '../base/partition.ts'
+import type { Cluster } from '../connection/cluster.ts'
+import { commitOffsets, committedOffsets, type GroupMembership, topicIdsOf } from './group-offsets.ts'
+import type { PartitionReader } from './partition-reader.ts'
+
+/**
+ * Makes one attempt, and never rejects.
+ * @param isQuiet whether the consumer still owns the partition, and has not committed it meanwhile
+ */
+export async function renewOffsets(
+  cluster: Cluster,
+  membership: Readonly<GroupMembership>,
+  readers: readonly PartitionReader[],
+  isQuiet: (reader: PartitionReader) => boolean,
+): Promise<void> {
+  try {
+    const rows = await committedOffsets(cluster, membership.groupId, readers)
+    const stored = new Map(rows.map((row) => [partitionName(row), row]))
+    const unchanged = (): OffsetToCommit[] =>
+      readers.filter(isQuiet).flatMap(({ name, topic, partition, committed }) => {
+        const row = stored.get(name) ?? { topic, partition, offset: committed }
+        return row.offset === committed ? row : []
+      })
+    const offsets = unchanged()
+    if (offsets.length > 0) await commitOffsets(cluster, membership, offsets, topicIdsOf(readers), unchanged)
+  } catch (cause) {
+    const error = asKafkaError(cause)
+    cluster.dropStaleMetadata(error)
+    cluster.settings.logger.debug(
+      { code: error.code },
+      `consumer: could not renew its offsets: ${error.message}`,
+    )
+  }
+}

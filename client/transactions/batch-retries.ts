@@ -1,0 +1,59 @@
+/**
+ * Decides what `transform` changes after a failed attempt, so that the next one can end differently. Each partition has
+ * its own record, because the successes of the others say nothing about its batches.
+ */
+import { type ErrorCode, type KafkaError, TransactionAborted } from '../base/errors.ts'
+
+/**
+ * - wait: the cause is outside the batch, and passes.
+ * - shrink: the batch is too large.
+ * - repeat: the cause may be in the batch, so only a few attempts follow.
+ */
+export type Remedy = 'wait' | 'shrink' | 'repeat' | 'giveUp'
+
+export interface Attempt {
+  readonly records: number
+  /** Its duration, as a share of the time that a batch may take. */
+  readonly timeShare: number
+}
+
+export const repeatsMax = 5
+
+const ofRebalance = new Set<ErrorCode>([
+  'REBALANCE_IN_PROGRESS',
+  'ILLEGAL_GENERATION',
+  'UNKNOWN_MEMBER_ID',
+  'STALE_MEMBER_EPOCH',
+  'FENCED_MEMBER_EPOCH',
+])
+
+/** Kafka calls these retriable, but the batch itself causes them: it names a missing partition, or is too large. */
+const ofBatch = new Set<ErrorCode>(['UNKNOWN_TOPIC_OR_PARTITION', 'CORRUPT_MESSAGE', 'BUFFER_EXHAUSTED'])
+
+export class BatchRetries {
+  #recordsMax = Infinity
+  #repeats = 0
+
+  /** The size of the next batch. */
+  get recordsMax(): number {
+    return this.#recordsMax
+  }
+
+  succeeded({ records, timeShare }: Attempt): void {
+    this.#repeats = 0
+    if (records >= this.#recordsMax && timeShare < 0.25) this.#recordsMax *= 2
+  }
+
+  /** @param error a retriable one */
+  failed({ records, timeShare }: Attempt, error: KafkaError): Remedy {
+    const { code, retriable } = error instanceof TransactionAborted ? error.cause : error
+    const isLate = timeShare >= 1
+    if (records > 1 && (isLate || code === 'BUFFER_EXHAUSTED')) {
+      // The next batch is to take half of the time that it may.
+      this.#recordsMax = Math.max(1, Math.floor(records / (2 * Math.max(1, timeShare))))
+      return 'shrink'
+    }
+    if (ofRebalance.has(code) ? !isLate : retriable && !ofBatch.has(code)) return 'wait'
+    return ++this.#repeats < repeatsMax ? 'repeat' : 'giveUp'
+  }
+}
