@@ -2,7 +2,7 @@
 import { type BenchmarkName, benchmarks } from './benchmarks.ts'
 import { bareDisk } from './limits/disk.ts'
 import { readResults, seriesOf } from './results.ts'
-import { markdownTable, type Row, rowsOf, worstOf } from './tables.ts'
+import { markdownTable, type Row, ratioTable, rowsOf, worstOf } from './tables.ts'
 import { caveats, caveatsOf, judgedMetrics } from './verdicts.ts'
 
 /** The saved rows with a matching metric and scenario name. @throws when there is none */
@@ -93,7 +93,7 @@ const blocksByPage: Readonly<Record<string, Readonly<Record<string, () => string
   'docs/kafkajs.md': {
     table: () =>
       `The same application runs with each library against one lograft broker, on one machine (${machinesOf(saved('kafkajs'))}).\n` +
-      `Values are medians of three rounds, and ratios show their range (\`npm run bench -- kafkajs\`).\n\n${markdownTable(saved('kafkajs'))}`,
+      `It awaits each send, and its messages have keys. Ratios are medians of three rounds, with their range (\`npm run bench -- kafkajs\`).\n\n${ratioTable(saved('kafkajs'))}`,
   },
   'docs/internals/benchmarks.md': {
     costs: () => defaultsTable(/CPU|p50|peak|client|stored/),

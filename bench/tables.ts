@@ -97,12 +97,21 @@ const publishedIn = (rows: readonly Row[]) =>
 
 /** Two contestants get their medians, and the ratio with its range. Otherwise each median has its range. */
 export function markdownTable(rows: readonly Row[], contestants = publishedIn(rows)): string {
-  const [head = [], ...body] = cellsOf(
+  return markdownOf(
     rows,
     contestants.length === 2
       ? [...contestants.map(medianColumn), ...contestants.slice(1).map(ratioColumn)]
       : contestants.map(rangeColumn),
   )
+}
+
+/** Only the ratios, for a page that must not repeat figures which another workload has given elsewhere. */
+export function ratioTable(rows: readonly Row[]): string {
+  return markdownOf(rows, publishedIn(rows).slice(1).map(ratioColumn))
+}
+
+function markdownOf(rows: readonly Row[], columns: Parameters<typeof cellsOf>[1]): string {
+  const [head = [], ...body] = cellsOf(rows, columns)
   const line = (cells: readonly string[]) => `| ${cells.join(' | ')} |`
   const rule = head.map((_, column) => (column < 2 ? '---' : '---:'))
   return [line(head), `|${rule.join('|')}|`, ...body.map(line)].join('\n')

@@ -35,6 +35,7 @@ const examples = [...pages.matchAll(/^```(js|ts)\n([\s\S]*?)^```$/gm)].map(
 const outputs: readonly RegExp[] = [
   /^0: 42 paid\n$/,
   /^1000 records are stored, the first at offset 0\n$/,
+  /^committed at offset 0\nwritten by the leader at offset 1\nsent, with the offset -1\n$/,
   /^billed order 0\nbilled order 1\n/,
   /^(stored \d+\n)+$/,
   /^1000 orders are shipped\n$/,
@@ -50,7 +51,7 @@ t.test('the examples in docs/client.md', async (t) => {
   const registry = await RegistryServer.listen(t)
   await using client = new Client({ bootstrap: broker.bootstrap })
   await client.admin().createTopics(
-    ['orders', 'accounts', 'bills', 'purchases', 'payments'].map((name) => ({
+    ['orders', 'accounts', 'bills', 'purchases', 'payments', 'events'].map((name) => ({
       name,
       partitions: 1,
     })),
