@@ -79,13 +79,16 @@ export async function openLog(options: OpenLogOptions): Promise<face.Log> {
     wal: options.wal,
     producerMemory: options.memory?.producers,
   }
+  let log: SegmentedLog | undefined
   try {
     const recovered = await recover(context, options.wasSynced, walFiles?.isHeldBy(logNameOf(directory)))
-    const log = new SegmentedLog(context, recovered, current, options)
+    log = new SegmentedLog(context, recovered, current, options)
     await log.finishRecovery(recovered.obsolete)
     if (walFiles !== undefined) await log.attach(walFiles, context)
     return log
   } catch (error) {
+    // A replay that has failed leaves batches in memory, which the flusher counts.
+    await log?.discard()
     // Close the files, because on Windows they would keep the directory from being deleted or moved aside.
     files.releaseDirectory(directory)
     context.producerMemory?.release(directory)

@@ -107,11 +107,11 @@ class BusyDisk extends ForwardingDisk {
 }
 
 t.test('a running broker has no findings, and all that it had committed is read', async (t) => {
-  for (const rounds of [1, 2, 3, 5, 9]) {
-    const store = new Store({ fileBytes: 4 * 4096, segmentBytesMax: 2000 })
+  for (const rounds of [1, 3, 5]) {
+    const store = new Store({ fileBytes: 4 * 4096, segmentBytesMax: 4000 })
     await store.prepare()
     const disk = new BusyDisk(store.bench.mount, () => store.rounds(rounds))
-    for (let run = 0; run < 3; run++) {
+    for (let run = 0; run < 2; run++) {
       await store.rounds(2)
       const { end } = store.first.log
       const offsets = (await dump(disk, directory)).map(

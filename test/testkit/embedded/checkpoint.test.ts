@@ -62,6 +62,14 @@ for (const [nodes, hasDirectory] of [
   )
 }
 
+t.test('a checkpoint has the records that are only in the write-ahead log', async (t) => {
+  const cluster = await clusterFor(t, { topics: ['orders'], hasDirectory: true })
+  const producer = clientFor(t, cluster).producer()
+  for (const value of ['a', 'b', 'c']) await producer.send({ topic: 'orders', partition: 0, value })
+  await (await cluster.checkpoint()).restore()
+  t.strictSame(await valuesOf(cluster, 'orders'), ['a', 'b', 'c'])
+})
+
 for (const nodes of [1, 3]) {
   t.test(`${nodes} broker(s): connected kafkajs clients continue from the checkpoint`, async (t) => {
     const cluster = await clusterFor(t, { nodes, topics: ['orders'] })

@@ -28,6 +28,13 @@ t.test(
   },
 )
 
+t.test('records that have not reached their segment yet are in the backup', async (t) => {
+  const site = await Site.start(t, { topics: [{ name: 'orders', partitions: 1 }] })
+  for (const value of ['a', 'b', 'c']) await send(site, 'orders', [value])
+  await site.backup()
+  t.strictSame(await consume(await site.restored(), 'orders'), ['0@0 a=a', '0@1 b=b', '0@2 c=c'])
+})
+
 t.test('the log start offset is kept inside a batch, and in a log without records', async (t) => {
   const site = await Site.start(t, { topics: [{ name: 'orders', partitions: 3 }] })
   const producer = site.client.producer()
