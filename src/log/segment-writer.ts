@@ -142,8 +142,8 @@ export class SegmentWriter {
   /** Reserves the disk space before the batches can be acknowledged. @throws OutOfResources */
   #checkSpace(bytes: number): void {
     const { settings, space, wal, directory } = this.#options.context
-    if (this.isReplaying || settings().preallocatedBytesMin > 0) return
-    if (space?.isForRecords(bytes + (wal?.flusher.unflushedBytes ?? 0)) !== false) return
+    if (settings().preallocatedBytesMin > 0) return
+    if (space?.isForRecords(bytes + (wal?.flusher.unflushedBytes ?? 0), this.isReplaying) !== false) return
     throw new OutOfResources(
       'disk',
       `write to ${directory}: the remaining disk space is reserved for deletions`,

@@ -7,6 +7,7 @@ export interface SharedSpace {
   /**
    * Whether records may use this many bytes. The last of the space is reserved for journals, because a full disk could
    * otherwise never be freed: records are deleted only when the new log start is durable on a majority of the replicas.
+   * A replay may use most of it, because its records were acknowledged.
    */
-  isForRecords(bytes: number): boolean
+  isForRecords(bytes: number, isReplay?: boolean): boolean
 }

@@ -33,6 +33,7 @@ export interface SpaceListener {
 /** How often free space is measured. In between, appended bytes are subtracted from the last result. */
 const checkMs = 1000
 const largestShare = 1 / 16
+const keptInReplayBytesMax = 1_048_576
 /** After a refusal, the disk is reported as recovered only once free space exceeds the reserve by this share of it. */
 const hoveringShare = 1 / 16
 
@@ -92,10 +93,10 @@ export class DiskSpace implements SharedSpace {
 
   /**
    * Whether `bytes` of records may be written now. Records that were accepted earlier or by another broker may use half
-   * of the reserve.
+   * of the reserve. A replay leaves only what the metadata log needs to delete a topic.
    */
-  isForRecords(bytes: number): boolean {
-    const kept = this.#freeBytesMin / 2
+  isForRecords(bytes: number, isReplay = false): boolean {
+    const kept = isReplay ? Math.min(keptInReplayBytesMax, this.#freeBytesMin / 16) : this.#freeBytesMin / 2
     if (this.#freeBytesMin === 0 || this.#freeBytes >= kept) return true
     // Measure again: `#freeBytes` has all unwritten records subtracted, and this write may be a small part of them.
     const { disk, path } = this.#options

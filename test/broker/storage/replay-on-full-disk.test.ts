@@ -37,7 +37,7 @@ t.test('without space for the replay, the records stay in the write-ahead log un
   t.equal(await node.produce('orders', ['more']), values.length)
 })
 
-t.test('a topic can be deleted after the replay has taken the last byte', async (t) => {
+t.test('replay leaves enough space to delete a topic', async (t) => {
   const node = await Node.start(t, { capacityBytes, settings })
   await node.createTopic('orders', 40)
   for (const size of [10, 12_000]) {
