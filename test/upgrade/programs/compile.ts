@@ -20,8 +20,16 @@ export function writePrograms(directory: string, checkout: string, blocks: reado
   write('package.json', '{ "type": "module" }')
   write('context.d.ts', context)
   for (const { place, language, code } of blocks) write(`${place.replace(/\W/g, '-')}.${language}`, code)
-  if (existsSync(join(checkout, 'examples')))
-    cpSync(join(checkout, 'examples'), join(directory, 'examples'), { recursive: true })
+  const examples = join(checkout, 'examples')
+  if (existsSync(examples)) cpSync(examples, join(directory, 'examples'), { recursive: true })
+  // JavaScript allows a private name in an optional chain, but the compiler takes it for a syntax error.
+  for (const name of existsSync(examples)
+    ? readdirSync(examples, { recursive: true, encoding: 'utf8' })
+    : []) {
+    const path = join('examples', name)
+    if (name.endsWith('.mjs'))
+      write(path, readFileSync(join(directory, path), 'utf8').replaceAll('?.#', '.#'))
+  }
   for (const name of readdirSync(join(checkout, 'test/types'))) {
     const code = readFileSync(join(checkout, 'test/types', name), 'utf8')
     write(name, code.replace(/'[./]+client\/(?:client|[\w-]+(\/[\w-]+))\.ts'/g, "'lograft/client$1'"))

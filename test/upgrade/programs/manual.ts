@@ -31,10 +31,12 @@ export function manualOf(checkout: string): Page[] {
 
 export function pageOf(path: string, text: string): Page {
   const matches = [...text.matchAll(/^```(\w*)\n(.*?)^```$/gms)]
-  const blocks = matches.map(({ 1: language = '', 2: code = '', index }, at): Block => {
+  const blocks = matches.map(({ 0: whole, 1: language = '', 2: code = '', index }, at): Block => {
     const [, nextLanguage, nextCode = ''] = matches[at + 1] ?? []
+    const hasOutput =
+      nextLanguage === 'text' && !/^#+ /m.test(text.slice(index + whole.length, matches[at + 1]?.index))
     const place = `${path}:${text.slice(0, index).split('\n').length}`
-    return { place, language, code, output: nextLanguage === 'text' ? nextCode : null }
+    return { place, language, code, output: hasOutput ? nextCode : null }
   })
   return { path, text, blocks: blocks.filter(({ language }) => /^(js|ts|sh|console)$/.test(language)) }
 }

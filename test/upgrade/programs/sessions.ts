@@ -25,7 +25,7 @@ const strictCurl = `echo fail > .curlrc; export CURL_HOME=$PWD; ${broker}`
  */
 const setups: Readonly<Record<string, string>> = {
   'README.md': broker,
-  'docs/backup.md': `${broker}; echo paid | lograft produce orders`,
+  'docs/backup.md': broker,
   'docs/balancer.md': broker,
   'docs/client.md': broker,
   'docs/command-line.md': broker,
@@ -53,6 +53,10 @@ const obstacles: readonly (readonly [reason: string, pattern: RegExp])[] = [
   [
     "needs a checkout, a registry or the reader's own code",
     /^[^#\n]*npm (ci|run|test|start|install kafkajs)|^esbuild /m,
+  ],
+  [
+    'needs the object store of a lost cluster',
+    /lograft topic restore( \$topic|$)|^snapshot of ledger-0 at offset \.\.\./m,
   ],
   ['is a benchmark', /lograft bench/],
 ]
