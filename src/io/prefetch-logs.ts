@@ -20,7 +20,10 @@ export function prefetchLogs({ directories }: PrefetchTask, deviceReads: () => n
     if (at < next) continue
     const before = deviceReads()
     try {
-      for (const name of filesToOpen(directory)) bytes += readBothEnds(`${directory}/${name}`)
+      const names = fs.readdirSync(directory).sort()
+      for (const name of filesToOpen(names)) bytes += readBothEnds(`${directory}/${name}`)
+      // Recovery compares the size of every segment, which needs its inode.
+      for (const name of names) if (name.endsWith('.log')) fs.accessSync(`${directory}/${name}`)
     } catch {
       // The broker may have removed the file meanwhile. Recovery reports any fault that matters.
     }
@@ -30,8 +33,7 @@ export function prefetchLogs({ directories }: PrefetchTask, deviceReads: () => n
 }
 
 /** The state files, whose names have no suffix, and the last segment with its index. */
-function filesToOpen(directory: string): string[] {
-  const names = fs.readdirSync(directory).sort()
+function filesToOpen(names: readonly string[]): string[] {
   const last = ['.log', '.index'].map((suffix) => names.findLast((name) => name.endsWith(suffix)))
   return names.filter((name) => !name.includes('.') || last.includes(name))
 }

@@ -59,6 +59,7 @@ export class Retention extends BackgroundLoop {
   readonly #watched = new Map<Partition, Watched>()
   readonly #checks: DeadlineQueue<Watched>
   #nextSweepMs = 0
+  #isStarted = false
 
   constructor(options: RetentionOptions) {
     super(options.clock)
@@ -69,9 +70,14 @@ export class Retention extends BackgroundLoop {
       await this.#check(watched, watched.partition.settings.actsAtDeadlines)
     })
     options.partitions.onConfigured((partition) => this.#watch(partition))
-    options.agreedClock.onChanged = () => {
-      for (const watched of this.#watched.values()) this.#changed(watched)
-    }
+    options.agreedClock.onChanged = () => this.#allChanged()
+  }
+
+  /** No partition is checked before this, so that checks do not delay the start of the broker. */
+  override start(): void {
+    super.start()
+    this.#isStarted = true
+    this.#allChanged()
   }
 
   /**
@@ -133,9 +139,13 @@ export class Retention extends BackgroundLoop {
     this.#changed(watched)
   }
 
+  #allChanged(): void {
+    for (const watched of this.#watched.values()) this.#changed(watched)
+  }
+
   /** This runs after every commit, so it only notes that a check is due. */
   #changed(watched: Watched): void {
-    if (watched.isChanged) return
+    if (watched.isChanged || !this.#isStarted) return
     watched.isChanged = true
     this.#checks.set(watched, 0)
   }

@@ -24,6 +24,7 @@ export class SegmentAges {
   /** Notes the committed segments whose time lies in the future. The others may still be replaced. */
   observe(segments: readonly SegmentSummary[], highWatermark: number, present: Present): void {
     const nowMs = present.earliestMs > -Infinity ? present.earliestMs : present.latestMs
+    if (this.#sightings.length === 0 && segments.every(({ lastAppendMs }) => lastAppendMs <= nowMs)) return
     const sightings = new Set<Sighting>()
     // A segment is at least as old as the next one with a credible time.
     let laterAgeMs = 0

@@ -31,7 +31,7 @@ import { requireBarrier, requireJournal } from './missing-files.ts'
 import { type CheckResult, damagedBelowBarrier, SegmentChecker } from './segment-checker.ts'
 
 export interface Recovered {
-  /** The files in the directory before any repair. */
+  /** The state files in the directory before any repair. Their names have no suffix. */
   readonly fileNames: readonly string[]
   readonly journal: Journal
   readonly segments: Segments
@@ -114,7 +114,7 @@ export async function recover(context: LogContext, wasSynced = false, isInWal = 
   const isClean = clean !== null && checked.segments.every(({ isScanned }) => !isScanned)
   const segments = new Segments(context)
   const recovered: Recovered = {
-    fileNames,
+    fileNames: fileNames.filter((name) => !name.includes('.')),
     journal,
     segments,
     producers,

@@ -92,7 +92,9 @@ export class SegmentChecker {
         return { segments, end, detached: baseOffsets.slice(index), boundaries }
       }
       const next = baseOffsets[index + 1]
-      const segment = this.#withAppendTime(await this.#checkSegment(baseOffset, next), next)
+      const segment =
+        this.#closedInMarker(baseOffset, next) ??
+        this.#withAppendTime(await this.#checkSegment(baseOffset, next), next)
       segments.push(segment)
       end = segment.totals.endOffset
       if (segment.problem !== null && !(next !== undefined && next <= base)) {
@@ -133,6 +135,25 @@ export class SegmentChecker {
     throw damagedBelowBarrier(directory, `${problem} (offset ${end}; ${bound})`)
   }
 
+  /** A closed segment that the clean marker describes. It needs no I/O, and a start may find a great many. */
+  #closedInMarker(baseOffset: number, nextBase: number | undefined): CheckedSegment | null {
+    const known = this.#options.clean?.segments.find((segment) => segment.baseOffset === baseOffset)
+    if (known === undefined || nextBase === undefined || known.endOffset > this.#producersOffset) return null
+    const { endOffset, bytes, maxTimestamp, firstAppendMs, lastAppendMs } = known
+    const totals = new SegmentTotals(endOffset, bytes, maxTimestamp)
+    return {
+      baseOffset,
+      fileBytes: bytes,
+      totals,
+      index: null,
+      entries: null,
+      firstAppendMs,
+      lastAppendMs,
+      isScanned: false,
+      problem: null,
+    }
+  }
+
   async #checkSegment(baseOffset: number, nextBase: number | undefined): Promise<CheckedSegment> {
     const { clean, durableEnd, syncedOffset } = this.#options
     const known = clean?.segments.find((segment) => segment.baseOffset === baseOffset)
@@ -171,8 +192,6 @@ export class SegmentChecker {
       isScanned: false,
       problem: null,
     })
-    if (known !== undefined && !isLast)
-      return intact(new SegmentTotals(known.endOffset, known.bytes, known.maxTimestamp), null)
     return await this.#withIndex(baseOffset, async (file, index) => {
       const last = index.count - 1
       if (last < 0 || index.position(last) > fileBytes) return null

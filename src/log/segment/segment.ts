@@ -61,17 +61,18 @@ const noBytes = Buffer.alloc(0)
 
 export class Segment implements SegmentSummary {
   readonly baseOffset: number
-  /** It may lack the last batches. `read` and `readAsync` have them all. */
-  readonly file: File
   readonly #store: SegmentStore
-  #index: SegmentIndex
+  /** These parts are created at their first use, because a start finds many segments that are never read or written. */
+  #openedFile: File | null = null
+  #verifiedRanges: VerifiedRanges | null = null
+  #zeros: Preallocation | null = null
+  #openedIndex: SegmentIndex | null
   #totals: SegmentTotals
   #firstAppendMs: number
   #lastAppendMs: number
   /** Bytes that an earlier process wrote: they may be damaged, and may not be in the page cache. */
   readonly recoveredBytes: number
   readonly #recoveredEndOffset: number
-  readonly #verified = new VerifiedRanges()
   /** Whether a batch without records was written or verified. Only compaction and repairs create those. */
   #hasEmptyBatch = false
   /**
@@ -79,7 +80,6 @@ export class Segment implements SegmentSummary {
    * scan the segment again.
    */
   #damage: Faulted | null = null
-  readonly #preallocation: Preallocation
   #unflushed: Unflushed | null = null
   /** Where the last write began. Readers that keep up with the log continue there, and need no search. */
   #lastWrite: IndexedPosition | null = null
@@ -100,15 +100,35 @@ export class Segment implements SegmentSummary {
   constructor(baseOffset: number, store: SegmentStore, content: SegmentContent | null) {
     this.baseOffset = baseOffset
     this.#store = store
-    this.file = store.openBatches(baseOffset)
-    this.#preallocation = new Preallocation(this.file)
-    this.#index = content?.index ?? store.openIndex(baseOffset, content === null || content.entries !== null)
+    const isIndexNew = content === null || content.entries !== null
+    this.#openedIndex = content?.index ?? (isIndexNew ? store.openIndex(baseOffset, true) : null)
     this.#totals = content?.totals ?? new SegmentTotals(baseOffset)
     this.recoveredBytes = this.#totals.bytes
     this.#recoveredEndOffset = this.#totals.endOffset
     this.#firstAppendMs = content?.firstAppendMs ?? 0
     this.#lastAppendMs = content?.lastAppendMs ?? 0
     content?.entries?.forEach(this.#addEntry)
+  }
+
+  /** It may lack the last batches. `read` and `readAsync` have them all. */
+  get file(): File {
+    this.#openedFile ??= this.#store.openBatches(this.baseOffset)
+    return this.#openedFile
+  }
+
+  get #verified(): VerifiedRanges {
+    this.#verifiedRanges ??= new VerifiedRanges()
+    return this.#verifiedRanges
+  }
+
+  get #preallocation(): Preallocation {
+    this.#zeros ??= new Preallocation(this.file)
+    return this.#zeros
+  }
+
+  get #index(): SegmentIndex {
+    this.#openedIndex ??= this.#store.openIndex(this.baseOffset, false)
+    return this.#openedIndex
   }
 
   get indexFile(): File {
@@ -391,7 +411,7 @@ export class Segment implements SegmentSummary {
       throw this.#damage
     }
     this.#index.file.close()
-    this.#index = this.#store.openIndex(this.baseOffset, true)
+    this.#openedIndex = this.#store.openIndex(this.baseOffset, true)
     entries.forEach(this.#addEntry)
     this.#totals = totals
     this.#index.flush()
