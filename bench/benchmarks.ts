@@ -9,6 +9,7 @@ import { kafkajs } from './kafkajs/kafkajs.ts'
 import { kit } from './kit/kit.ts'
 import { limits } from './limits/limits.ts'
 import { restart } from './limits/restart.ts'
+import { retention } from './limits/retention.ts'
 import { load } from './load.ts'
 import { micro } from './micro/micro.ts'
 import { queues } from './queues/queues.ts'
@@ -22,6 +23,7 @@ const all = {
   failover,
   start,
   restart,
+  retention,
   client,
   kafkajs,
   queues,

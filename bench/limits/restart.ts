@@ -74,7 +74,7 @@ async function writeToAll({ bootstrap }: ProcessCluster, topic: string, partitio
 }
 
 /** On a slow disk, a broker with thousands of changed logs reaches the time limit of its shutdown, and needs another. */
-async function stopCleanly(cluster: ProcessCluster): Promise<void> {
+export async function stopCleanly(cluster: ProcessCluster): Promise<void> {
   for (let attempt = 1; (await cluster.node(1).stop()) !== 0; attempt++) {
     if (attempt === stopAttemptsMax) throw new Error(`the broker did not stop cleanly in ${attempt} attempts`)
     await cluster.start(1)
