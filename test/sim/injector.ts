@@ -222,6 +222,9 @@ export class Injector {
         return
       }
       default:
+        // In a retention run a clock also jumps while its broker is down or paused.
+        if (fault.kind === 'jumpClock' && this.#context.plan.retention !== undefined)
+          return this.#cluster.machine(fault.node).jumpClock(fault.byMs)
         await this.#executeOn(this.#cluster.machine(fault.node), fault)
     }
   }

@@ -19,7 +19,7 @@ const expiring =
       faults,
     )
 
-/** Each broker in turn, so that the leader is among them. The pauses let every reading of a wrong clock expire. */
+/** Each broker in turn, so that the leader is among them. In the pauses, all brokers read the corrected clock. */
 const eachClock = (byMs: number): Fault[] =>
   [1, 2, 3].flatMap((node) => wrongClock(node, byMs, 8000 * node - 6000, 4500))
 
