@@ -18,6 +18,11 @@ export interface ConfigResource {
 /** A duration or size may have a unit, such as '1d' or '10GiB'. A number has the unit of its config. */
 export type ConfigValue = string | number | bigint | boolean
 
+/** `Options` with any `ConfigValue` in its field `Key`. The options' own types stay strings, for programs that read them. */
+export type WithConfigValues<Options, Key extends keyof Options> = Omit<Options, Key> & {
+  readonly [Name in Key]?: { readonly [name: string]: ConfigValue } | undefined
+}
+
 export interface ConfigEntry {
   readonly name: string
   /** null for a sensitive config, such as a password. */

@@ -5,7 +5,7 @@ import { BrokerRefused, expectNoError, InvalidArgument, KafkaError } from '../ba
 import { checkOptions } from '../base/options.ts'
 import { checkTopic, partitionName } from '../base/partition.ts'
 import type { Cluster } from '../connection/cluster.ts'
-import { alterConfigs, type ConfigValue, describeConfigs, plainConfigs } from './admin-configs.ts'
+import { alterConfigs, describeConfigs, plainConfigs, type WithConfigValues } from './admin-configs.ts'
 import { createTopics, describeTopics } from './admin-topics.ts'
 import {
   checkHistoryChoice,
@@ -40,7 +40,7 @@ export interface RemoteTopic {
   readonly partitions: readonly RemotePartition[]
 }
 
-export interface RestoreTopicOptions<Value extends ConfigValue = string> {
+export interface RestoreTopicOptions {
   /** This and `topicId` choose among several topics with the same name. */
   readonly clusterId?: string | undefined
   readonly topicId?: string | undefined
@@ -54,7 +54,7 @@ export interface RestoreTopicOptions<Value extends ConfigValue = string> {
   /** Defaults to the cluster's default.replication.factor. */
   readonly replicationFactor?: number | undefined
   /** Configs that replace those of the old topic. */
-  readonly configs?: { readonly [name: string]: Value } | undefined
+  readonly configs?: { readonly [name: string]: string } | undefined
   /** Leaves partitions with a damaged manifest empty. Otherwise the topic is not restored. */
   readonly skipDamaged?: boolean | undefined
 }
@@ -135,7 +135,7 @@ function withHistory(listed: RemotePartition, choice: HistoryChoice | undefined)
 export async function restoreTopic(
   cluster: Cluster,
   name: string,
-  options: RestoreTopicOptions<ConfigValue>,
+  options: WithConfigValues<RestoreTopicOptions, 'configs'>,
 ): Promise<RestoredTopic> {
   const known = ['clusterId', 'topicId', 'history', 'as', 'replicationFactor', 'configs', 'skipDamaged']
   checkOptions('restoreTopic', options, known)
@@ -172,7 +172,7 @@ const sourceOf = ({ clusterId, topicId }: RemoteTopic): string => `${clusterId}/
 function choose(
   named: readonly RemoteTopic[],
   name: string,
-  wanted: RestoreTopicOptions<ConfigValue>,
+  wanted: WithConfigValues<RestoreTopicOptions, 'configs'>,
 ): RemoteTopic {
   const matching = named.filter(
     ({ clusterId, topicId }) =>
@@ -202,7 +202,7 @@ async function createTarget(
   cluster: Cluster,
   name: string,
   source: RemoteTopic,
-  { replicationFactor, configs }: RestoreTopicOptions<ConfigValue>,
+  { replicationFactor, configs }: WithConfigValues<RestoreTopicOptions, 'configs'>,
 ): Promise<{ topicId: string; partitions: number }> {
   const all = { ...source.configs, ...configs, [restoreSourceConfig]: sourceOf(source) }
   try {

@@ -3,7 +3,7 @@ import { DescribeRetention } from '../../src/protocol/apis/describe-retention.ts
 import { checkOptions } from '../base/options.ts'
 import { partitionName, type TopicPartition } from '../base/partition.ts'
 import type { Cluster } from '../connection/cluster.ts'
-import { type ConfigValue, plainConfigs } from './admin-configs.ts'
+import { plainConfigs, type WithConfigValues } from './admin-configs.ts'
 import { requestFromLeaders } from './leader-requests.ts'
 
 export interface SegmentRetention {
@@ -97,15 +97,15 @@ export interface PartitionRetention extends TopicPartition {
   readonly uploadFailingMs?: number
 }
 
-export interface RetentionOptions<Value extends ConfigValue = string> {
+export interface RetentionOptions {
   /** Settings of the topic that are assumed instead of the present ones. Nothing is changed. */
-  readonly settings?: { readonly [name: string]: Value }
+  readonly settings?: { readonly [name: string]: string }
 }
 
 export async function describeRetention(
   cluster: Cluster,
   partitions: readonly TopicPartition[],
-  options: RetentionOptions<ConfigValue>,
+  options: WithConfigValues<RetentionOptions, 'settings'>,
 ): Promise<PartitionRetention[]> {
   checkOptions('describeRetention', options, ['settings'])
   const settings = Object.entries(plainConfigs(options.settings ?? {})).map(([name, value]) => ({

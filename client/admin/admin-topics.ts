@@ -15,17 +15,17 @@ import {
 } from '../base/partition.ts'
 import type { Cluster } from '../connection/cluster.ts'
 import type { TopicMetadata } from '../connection/metadata.ts'
-import { type ConfigValue, describeConfigs, plainConfigs } from './admin-configs.ts'
+import { describeConfigs, plainConfigs, type WithConfigValues } from './admin-configs.ts'
 import { type ItemResult, itemResult, retryFailedItems } from './item-results.ts'
 import { requestFromLeaders } from './leader-requests.ts'
 import { checkChangeOptions, checkReadOptions } from './lenient-options.ts'
 
-export interface NewTopic<Value extends ConfigValue = string> {
+export interface NewTopic {
   readonly name: string
   /** Defaults to the cluster's num.partitions, `replicationFactor` to its default.replication.factor. */
   readonly partitions?: number | undefined
   readonly replicationFactor?: number | undefined
-  readonly configs?: { readonly [name: string]: Value } | undefined
+  readonly configs?: { readonly [name: string]: string } | undefined
 }
 
 export interface CreatedTopic {
@@ -39,7 +39,7 @@ export interface CreatedTopic {
 
 export async function createTopics(
   cluster: Cluster,
-  wanted: readonly NewTopic<ConfigValue>[],
+  wanted: readonly WithConfigValues<NewTopic, 'configs'>[],
   options: { validateOnly?: boolean },
 ): Promise<CreatedTopic[]> {
   checkList('createTopics', wanted)

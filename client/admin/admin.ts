@@ -21,6 +21,7 @@ import {
   type ConfigResource,
   type ConfigValue,
   describeConfigs,
+  type WithConfigValues,
 } from './admin-configs.ts'
 import * as features from './admin-features.ts'
 import * as groups from './admin-groups.ts'
@@ -91,7 +92,7 @@ export class Admin {
 
   /** Creates topics, each given as `{ name, partitions, replicationFactor, configs }`. */
   createTopics(
-    list: readonly topics.NewTopic<ConfigValue>[],
+    list: readonly WithConfigValues<topics.NewTopic, 'configs'>[],
     options: { validateOnly?: boolean } = {},
   ): Promise<topics.CreatedTopic[]> {
     return this.#run('createTopics', (cluster) => topics.createTopics(cluster, list, options))
@@ -132,7 +133,7 @@ export class Admin {
    */
   describeRetention(
     partitions: readonly TopicPartition[],
-    options: RetentionOptions<ConfigValue> = {},
+    options: WithConfigValues<RetentionOptions, 'settings'> = {},
   ): Promise<PartitionRetention[]> {
     return this.#run('describeRetention', (cluster) => describeRetention(cluster, partitions, options))
   }
@@ -152,7 +153,7 @@ export class Admin {
    */
   restoreTopic(
     name: string,
-    options: remote.RestoreTopicOptions<ConfigValue> = {},
+    options: WithConfigValues<remote.RestoreTopicOptions, 'configs'> = {},
   ): Promise<remote.RestoredTopic> {
     return this.#run('restoreTopic', (cluster) => remote.restoreTopic(cluster, name, options))
   }

@@ -99,9 +99,12 @@ async function printRetention(
     await printTiers(partition)
     await printTombstones(partition)
   }
-  if (configs['cleanup.policy'] !== 'compact' && found.some(({ outlook }) => outlook?.isPrompt === false))
+  const hasLimit = found.some(({ segments }) =>
+    segments.some((one) => (one.expiresInMs ?? one.bytesLeft) !== null),
+  )
+  if (hasLimit && found.some(({ outlook }) => outlook?.isPrompt === false))
     await print(
-      '  Records stay until their segment is closed and checked, which can take a week longer than retention.ms.\n' +
+      '  This topic deletes records late: a segment stays open for up to a week, or until it has 1 GiB.\n' +
         `  To delete them on time: lograft topic alter ${name} --config lograft.retention.prompt=true\n`,
     )
 }

@@ -78,7 +78,7 @@ function Retention({ topic, current }: { topic: string; current: Policy }) {
                 <Text value={unavailablePartitions.join(', ')} />.
               </Notice>
             )}
-            {current['cleanup.policy'] !== 'compact' &&
+            {current['cleanup.policy'].includes('delete') &&
               partitions.some(({ outlook }) => outlook?.isPrompt === false) && (
                 <Notice tone="info">
                   Records can stay a week longer than their retention. To delete them on time, set the config{' '}
