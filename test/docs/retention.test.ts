@@ -15,6 +15,7 @@ topic clicks
   cleanup.policy=delete retention.bytes=-1 retention.ms=1
   PARTITION  OFFSETS  BYTES  AGE  REMOVED                             HELD BACK BY
   0          0-3      ...    ...  at the next check, by retention.ms  -
+...lograft: warning: this would delete 3 records now
 ~~~
 ~~~sh
 lograft topic alter sessions --config retention.ms=1000

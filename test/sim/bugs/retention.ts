@@ -29,7 +29,9 @@ export const retentionBugs: readonly Bug[] = [
     caughtBy: early,
     seed: 0,
     scenario: expiring(3, eachClock(weekMs)),
-    edits: [edit('broker/clocks/time-range', '.sort((a, b) => b - a)[last]', '.sort((a, b) => b - a)[0]')],
+    edits: [
+      edit('broker/clocks/agreed-clock', 'return majorityRange(known, voters.length) ??', 'return own ??'),
+    ],
   },
   {
     name: 'a leader whose clock is behind makes new records old',
