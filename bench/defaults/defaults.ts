@@ -27,6 +27,8 @@ interface Connected extends Running {
 
 /** By the number of brokers. Three JVMs take longer, because they share the cores and the requests. */
 const warmUpTurnsMax = { 1: 20, 3: 50 }
+/** What V8 needs for most of its compiling, in the first workload of a cluster. */
+const nodeWarmUpSeconds = { 1: 8, 3: 24 }
 const countedTurnSeconds = 2
 const bareTurnSecondsMax = 2
 const quickTurnSeconds = 0.3
@@ -48,7 +50,7 @@ async function* run(chosen: readonly Workload[], options: Options): AsyncIterabl
         const client = (one.name === 'Kafka' ? workload.clientOfKafka : undefined) ?? workload.client
         connected.push({ ...one, session: await openSession(clients, one.cluster, { ...workload, client }) })
       }
-      yield [workload, await measure(connected, workload, options)]
+      yield [workload, await measure(connected, workload, options, workload === sharing[0])]
       for (const { session } of connected) await session.close()
     }
   }
@@ -69,6 +71,7 @@ async function measure(
   connected: readonly Connected[],
   workload: Workload,
   options: Options,
+  isCold: boolean,
 ): Promise<Samples> {
   const { quick } = options
   const seconds = quick
@@ -77,10 +80,12 @@ async function measure(
   const turn = ({ cluster, session }: Connected, length: number) =>
     session.turn((loads) => timedTurn(cluster, loads, workload, length))
 
+  const warmUpSeconds = Math.min(options.seconds ?? seconds, usualTurnSeconds)
+  const withoutJvm = isCold ? nodeWarmUpSeconds[workload.brokers] / warmUpSeconds : 1
   // lograft comes last, so that Kafka's long warm-up has also warmed the client.
   for (const one of quick ? [] : connected.toReversed()) {
-    const percents = await warmUp(warmUpTurnsMax[workload.brokers], () =>
-      turn(one, Math.min(options.seconds ?? seconds, usualTurnSeconds)),
+    const percents = await warmUp({ max: warmUpTurnsMax[workload.brokers], withoutJvm }, () =>
+      turn(one, warmUpSeconds),
     )
     if (percents.length > 0)
       process.stderr.write(

@@ -6,12 +6,19 @@ import { compilerPercentMax } from '../verdicts.ts'
 /** The compiler works in bursts, so a single quiet turn may be a pause. */
 const quietTurnsMin = 2
 
-/** Repeats the turn until the compiler is quiet, and returns its shares. A product without a JVM gets one turn. */
-export async function warmUp(turnsMax: number, turn: () => Promise<Sample>): Promise<number[]> {
+export interface WarmUpTurns {
+  readonly max: number
+  /** V8's compiler shares its threads with the garbage collector, so it cannot be metered. */
+  readonly withoutJvm: number
+}
+
+/** Repeats the turn until the compiler is quiet, and returns its shares. */
+export async function warmUp(turns: WarmUpTurns, turn: () => Promise<Sample>): Promise<number[]> {
   const percents: number[] = []
-  for (let quietTurns = 0; quietTurns < quietTurnsMin && percents.length < turnsMax; ) {
+  for (let done = 1, quietTurns = 0; quietTurns < quietTurnsMin && done <= turns.max; done++) {
     const percent = (await turn())[diagnostics.compilerPercent]
-    if (percent === undefined) break
+    if (percent === undefined && done >= turns.withoutJvm) break
+    if (percent === undefined) continue
     percents.push(percent)
     quietTurns = percent < compilerPercentMax ? quietTurns + 1 : 0
   }

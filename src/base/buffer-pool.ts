@@ -109,12 +109,6 @@ export class BufferPool {
   }
 }
 
-/** Allocates a page-aligned buffer. Node has no API for that, but V8 maps whole pages for a resizable ArrayBuffer. */
-export function alignedBuffer(bytes: number): Buffer {
-  const memory = Reflect.construct(ArrayBuffer, [bytes, { maxByteLength: bytes }]) as ArrayBuffer
-  return Buffer.from(memory, 0, bytes)
-}
-
 /** Allocates new memory each time. */
 export const unpooledBuffers = new BufferPool({ bytesMax: 0, sizeMin: 0 })
 

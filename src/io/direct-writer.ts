@@ -10,6 +10,8 @@ import { closeDescriptor } from './close-descriptor.ts'
 const pageBytes = 4096
 /** The statfs(2) types of ext4 and XFS. Other file systems, such as FUSE and NFS, may not honour the flags. */
 const trustedFileSystems = [0xef53, 0x58465342]
+/** After these errors an ordinary write either succeeds, or reports that the disk is full. */
+const declines: readonly unknown[] = ['EINVAL', 'ENOSPC', 'EDQUOT']
 
 export class DirectWriter {
   readonly #fd: number
@@ -40,8 +42,8 @@ export class DirectWriter {
   write(bytes: Buffer, position: number, done: (error: Error | null, isWritten: boolean) => void): void {
     fs.write(this.#fd, bytes, 0, bytes.length, position, (error, written) => {
       const isWritten = error === null && written === bytes.length
-      this.#isAvailable = isWritten
-      done(error?.code === 'EINVAL' ? null : error, isWritten)
+      if (error?.code === 'EINVAL') this.#isAvailable = false
+      done(declines.includes(error?.code) ? null : error, isWritten)
     })
   }
 

@@ -31,6 +31,9 @@ export class ForwardingDisk implements Disk {
   removeFolder(path: string): Promise<void> {
     return this.#disk.removeFolder(path)
   }
+  allocateAligned(bytes: number): Buffer | undefined {
+    return this.#disk.allocateAligned?.(bytes)
+  }
   syncFolder(path: string): Promise<void> {
     return this.#disk.syncFolder(path)
   }

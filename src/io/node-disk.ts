@@ -3,6 +3,7 @@ import * as fs from 'node:fs'
 import { dirname } from 'node:path'
 import { sizeOf } from '../base/bytes.ts'
 import { diskFault, Faulted } from '../base/errors.ts'
+import { alignedBuffer } from '../base/web-assembly.ts'
 import { closeDescriptor } from './close-descriptor.ts'
 import { DirectWriter } from './direct-writer.ts'
 import { lockFile } from './node-lock.ts'
@@ -116,6 +117,14 @@ export class NodeDisk implements Disk {
       this.#removals++
       // A failure to close loses no data, since nothing was written through this descriptor.
       fs.close(fd, () => this.#removals--)
+    }
+  }
+
+  allocateAligned(bytes: number): Buffer | undefined {
+    try {
+      return alignedBuffer(bytes)
+    } catch {
+      return undefined // WebAssembly is turned off, or the address space is limited
     }
   }
 

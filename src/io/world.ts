@@ -90,6 +90,8 @@ export interface Disk {
   removeFolder(path: string): Promise<void>
   /** @deprecated It has no effect. */
   readonly isBusy: boolean
+  /** Allocates memory that suits `File.writeThrough`. Absent or undefined where any memory does as well. */
+  allocateAligned?(bytes: number): Buffer | undefined
   /** Makes the entries of a directory durable: created, renamed and removed names. */
   syncFolder(path: string): Promise<void>
   freeBytes(path: string): number
@@ -133,8 +135,8 @@ export interface File {
    */
   sync(): Promise<void>
   /**
-   * Overwrites a range of a synced file and makes it durable, at a lower cost than `write` and `sync`. Resolves with
-   * false if the caller has to use those instead, as it may unless `bytes` are whole, aligned pages. They must not
+   * Writes to a synced file and makes that durable, at a lower cost than `write` and `sync`. Resolves with
+   * false if the caller has to use those instead, as it may unless `bytes` are whole pages from `allocateAligned`. They must not
    * change until it has completed. A failure is final, as that of `sync`.
    */
   writeThrough?(bytes: Buffer, position: number): Promise<boolean>

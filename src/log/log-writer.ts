@@ -166,7 +166,9 @@ export class LogWriter {
     return { offset, position: this.marks.positionOf(offset) }
   }
   get writtenPosition(): number {
-    return Math.max(this.#flushedEnd.position, this.durablePosition)
+    const offset = this.writeBehind.baseOffset
+    if (offset === null) return this.#readablePosition
+    return Math.max(this.marks.positionOf(offset), this.durablePosition)
   }
   get durablePosition(): number {
     return this.durability.position

@@ -4,6 +4,9 @@
  *
  * Check-quorum: a leader that was not in contact with a majority for an election timeout steps down.
  *
+ * A follower that has acknowledged an entry which was appended after the last round was in contact since that round. It
+ * gets no heartbeat in the next one, unless it has become idle.
+ *
  * Read barrier: a leader that was replaced may not know it yet, and would serve reads from old state. So before a read
  * it asks a numbered *question*, whether it still leads. A majority confirms it by replying to a later heartbeat. Each
  * round of heartbeats has a distinct `sentMs`, so a late reply to an earlier round never confirms a later question.
@@ -32,6 +35,8 @@ export class Heartbeats<Entries> {
   readonly #replication: Replication<Entries>
   #dueMs: number
   #sentMs: number
+  /** The end of the log at the last round of heartbeats; Infinity before the first. */
+  #sentEnd = Infinity
   /** The number of the newest request to confirm leadership (a question); -1: none. */
   #question = -1
   /**
@@ -70,16 +75,26 @@ export class Heartbeats<Entries> {
   send(nowMs: number): void {
     const { settings, epoch, log, highWatermark, liveness } = this.#state
     this.#dueMs = nowMs + settings.heartbeatMs
+    const lastRound = { sentMs: this.#sentMs, end: this.#sentEnd }
+    // If this round skips a follower, the next one must still have time for a reply.
+    const maySkip =
+      !this.#isConfirming && this.#dueMs - lastRound.sentMs < (2 / 3) * settings.electionTimeoutMs
     this.#sentMs = Math.max(nowMs, this.#sentMs + roundStepMs)
+    this.#sentEnd = log.end
     const sentMs = this.#sentMs
     for (const [peer, progress] of this.#replication.followers) {
       if (!this.#isConfirming && (progress.isQuiescent || nowMs < progress.nextHeartbeatMs)) continue
+      progress.markEnd(log.end, nowMs)
+      const isIdle = progress.isIdle(log.end, highWatermark)
+      if (maySkip && !isIdle && progress.matched > lastRound.end) {
+        progress.wasInContact(lastRound.sentMs)
+        continue
+      }
       const isUnreachable =
         nowMs - progress.contactMs >= settings.electionTimeoutMs && liveness.isUnreachable(peer, nowMs)
       progress.nextHeartbeatMs = isUnreachable ? nowMs + settings.electionTimeoutMs / 2 : -Infinity
       progress.sentHighWatermark = highWatermark
-      progress.markEnd(log.end, nowMs)
-      const session = progress.isIdle(log.end, highWatermark) ? liveness.sessionWith(peer) : 0
+      const session = isIdle ? liveness.sessionWith(peer) : 0
       progress.heartbeatSent(sentMs, session !== 0)
       if (session !== 0) this.#hasQuiescePromise = true
       this.#state.send(peer, { type: 'heartbeatRequest', epoch, sentMs, highWatermark, session })

@@ -61,7 +61,7 @@ export class Progress {
   get next(): number {
     return this.#next
   }
-  /** As `repliedMs`, but before the first reply it is the time at which replication to the follower began. */
+  /** As `repliedMs`, but appends count too, and before the first reply it is the time at which replication to the follower began. */
   get contactMs(): number {
     return this.#contactMs
   }
@@ -127,8 +127,13 @@ export class Progress {
 
   /** The follower has replied to the heartbeat of `sentMs`. */
   onHeartbeatReply(sentMs: number): void {
-    this.nextHeartbeatMs = -Infinity
     this.#repliedMs = Math.max(this.#repliedMs, sentMs)
+    this.wasInContact(sentMs)
+  }
+
+  /** The follower has replied to a message that was sent at `sentMs` or later. */
+  wasInContact(sentMs: number): void {
+    this.nextHeartbeatMs = -Infinity
     this.#contactMs = Math.max(this.#contactMs, sentMs)
   }
 

@@ -156,7 +156,7 @@ export class Replication<Entries> {
 
   /**
    * Asks for one read per follower, however many proposals there were, and sends a new high watermark that no
-   * append carries.
+   * append carries. While more entries await their commit, that is left to the next append, commit or heartbeat.
    */
   flush(nowMs: number): void {
     const { log, settings, epoch, highWatermark } = this.#state
@@ -170,7 +170,7 @@ export class Replication<Entries> {
         if (!progress.hasCapacity(settings)) continue
         progress.isReading = true
         this.#state.requestRead({ to, from: progress.next, bytesMax: settings.appendBytesMax, epoch })
-      } else if (progress.sentHighWatermark < highWatermark) {
+      } else if (progress.sentHighWatermark < highWatermark && highWatermark === log.end) {
         progress.sentHighWatermark = highWatermark
         this.#state.send(to, { type: 'advance', epoch, highWatermark })
       }

@@ -578,7 +578,9 @@ export class QuorumMember implements Replica, HostedMember {
     if (this.#raft.divergence !== null) throw this.#diverged(this.#raft.divergence)
     if (!this.#raft.isInstalling) {
       assert(log.endPosition === this.#raft.endPosition, 'core and log end at the same position')
-      assert(this.#raft.durablePosition <= log.writtenPosition, 'only written entries count for a majority')
+      const { durablePosition } = this.#raft
+      const isWritten = durablePosition <= log.durablePosition || durablePosition <= log.writtenPosition
+      assert(isWritten, 'only written entries count for a majority')
       if (log.readablePosition < log.endPosition) log.write()
       this.#sync.maybeRequest()
     }

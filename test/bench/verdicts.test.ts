@@ -13,11 +13,11 @@ const { brokerCores, clientCores, compilerPercent } = diagnostics
 
 t.test('the warm-up ends after two quiet turns in a row, or at its limit', async (t) => {
   const warmUpWith = (...percents: number[]) =>
-    warmUp(6, async () => ({ [compilerPercent]: percents.shift() ?? 9 }))
+    warmUp({ max: 6, withoutJvm: 1 }, async () => ({ [compilerPercent]: percents.shift() ?? 9 }))
   t.strictSame(await warmUpWith(50, 4, 5, 3, 2, 1), [50, 4, 5, 3, 2])
   t.strictSame(await warmUpWith(), [9, 9, 9, 9, 9, 9])
   let turns = 0
-  await warmUp(6, async () => ({ 'MB/s': ++turns }))
+  await warmUp({ max: 6, withoutJvm: 1 }, async () => ({ 'MB/s': ++turns }))
   t.equal(turns, 1, 'without a JVM')
 })
 

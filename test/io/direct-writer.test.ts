@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto'
 import * as fs from 'node:fs'
 import { join } from 'node:path'
 import t, { type Test } from 'tap'
-import { alignedBuffer } from '../../src/base/buffer-pool.ts'
+import { alignedBuffer } from '../../src/base/web-assembly.ts'
 import { NodeDisk } from '../../src/io/node-disk.ts'
 import { imitating } from './imitating.ts'
 
@@ -85,16 +85,17 @@ t.test('other systems and file systems are declined', async (t) => {
 for (const [outcome, code, written] of [
   ['EINVAL', 'EINVAL', 0],
   ['a short write', null, 512],
+  ['ENOSPC', 'ENOSPC', 0],
   ['EIO', 'EIO', 0],
 ] as const) {
-  t.test(`after ${outcome} nothing counts as durable, and no direct write follows`, { skip }, async (t) => {
+  t.test(`after ${outcome} nothing counts as durable`, { skip }, async (t) => {
     const { file, writeThrough } = await syncedFile(t)
     const error = code === null ? null : Object.assign(new Error(code), { code })
     const write = (...args: unknown[]) => (args.at(-1) as (...result: unknown[]) => void)(error, written)
     const result = imitating('linux', { write }, () => writeThrough(Buffer.alloc(page), 0))
     if (code === 'EIO') await t.rejects(result, { name: 'Faulted', source: 'disk', cause: { code } })
     else t.equal(await result, false)
-    t.equal(await writeThrough(Buffer.alloc(page), 0), false)
+    t.equal(await writeThrough(alignedBuffer(page), 0), code !== 'EINVAL', 'only EINVAL ends direct writes')
     file.close()
   })
 }

@@ -105,6 +105,7 @@ export class LocalReplicas {
       clock: world.clock,
       random: world.random,
       files: options.walFiles,
+      disk: world.disk,
       buffers: world.buffers,
       ringBytes: options.logMemory.ringBytes,
       space: options.space,

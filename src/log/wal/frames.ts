@@ -32,12 +32,6 @@ export interface WalRecord extends WalPlace {
   readonly batches: readonly Buffer[]
 }
 
-/**
- * Holds a record's header and the start of a batch while they are checksummed. The ring's memory is a resizable
- * ArrayBuffer, and functions that have indexed one of those become slower for all other buffers.
- */
-const scratch = Buffer.allocUnsafeSlow(256 + recordHeaderBytes)
-
 /** The size of a record in a frame, whose batches have a size of `bytes`. */
 export function recordBytes(name: Buffer, bytes: number): number {
   return 1 + name.length + recordHeaderBytes + bytes
@@ -67,39 +61,35 @@ export class FrameBuilder {
 
   /** Returns the copy of the record's batches. */
   add(name: Buffer, { position, previousCrc, appendedMs, batches }: WalRecord): Buffer {
-    const header = 1 + name.length
-    scratch[0] = name.length
-    scratch.set(name, 1)
-    putInt64(scratch, header, position)
-    putInt32(scratch, header + 8, previousCrc)
-    putInt64(scratch, header + 12, Math.round(appendedMs))
-    putInt32(scratch, header + 20, sizeOf(batches))
-    this.#recordsCrc = crc32cByTables(scratch, this.#recordsCrc, 0, header + recordHeaderBytes)
-    this.#put(scratch.subarray(0, header + recordHeaderBytes))
-    const from = this.#start + this.#size
+    const memory = this.#memory
+    let checked = this.#start + this.#size
+    const header = checked + 1 + name.length
+    memory[checked] = name.length
+    memory.set(name, checked + 1)
+    putInt64(memory, header, position)
+    putInt32(memory, header + 8, previousCrc)
+    putInt64(memory, header + 12, Math.round(appendedMs))
+    putInt32(memory, header + 20, sizeOf(batches))
+    let at = header + recordHeaderBytes
     for (const one of batches) {
-      const upToCovered = crc32cByTables(one, this.#recordsCrc, 0, batch.checksummedFrom)
+      memory.set(one, at)
+      const upToCovered = crc32cByTables(memory, this.#recordsCrc, checked, at + batch.checksummedFrom)
       this.#recordsCrc = crc32cCombine(upToCovered, batch.crc(one, 0), one.length - batch.checksummedFrom)
-      this.#put(one)
+      at += one.length
+      checked = at
     }
-    return this.#memory.subarray(from, this.#start + this.#size)
+    this.#size = checked - this.#start
+    return memory.subarray(header + recordHeaderBytes, at)
   }
 
   /** Completes the frame, and returns it with its padding. */
   finish(fileId: Buffer): Buffer {
-    const header = scratch.subarray(0, frameHeaderBytes)
-    putInt32(header, 4, this.#size)
-    header.set(fileId, 8)
-    const headerCrc = crc32c(header.subarray(4))
-    putInt32(header, 0, crc32cCombine(headerCrc, this.#recordsCrc, this.#size - frameHeaderBytes))
-    const frame = this.#memory.subarray(this.#start, this.#start + padded(this.#size))
-    frame.set(header)
-    return frame.fill(0, this.#size)
-  }
-
-  #put(bytes: Buffer): void {
-    this.#memory.set(bytes, this.#start + this.#size)
-    this.#size += bytes.length
+    const frame = this.#memory.subarray(this.#start, this.#start + padded(this.#size)).fill(0, this.#size)
+    putInt32(frame, 4, this.#size)
+    frame.set(fileId, 8)
+    const headerCrc = crc32c(frame.subarray(4, frameHeaderBytes))
+    putInt32(frame, 0, crc32cCombine(headerCrc, this.#recordsCrc, this.#size - frameHeaderBytes))
+    return frame
   }
 }
 

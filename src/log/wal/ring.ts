@@ -9,9 +9,10 @@
  * socket can neither hold the ring up nor see memory that was reused.
  */
 import { assert } from '../../base/assert.ts'
-import { alignedBuffer, type BufferPool } from '../../base/buffer-pool.ts'
+import type { BufferPool } from '../../base/buffer-pool.ts'
 import { Deque } from '../../base/deque.ts'
 import { WaitList } from '../../io/waiting.ts'
+import type { Disk } from '../../io/world.ts'
 import { pageBytes } from './frames.ts'
 
 /** Contiguous whole pages. Positions in the ring only grow; the place in memory is their remainder. */
@@ -21,11 +22,16 @@ export interface Region {
   references: number
 }
 
+export interface RingWorld {
+  readonly buffers: Pick<BufferPool, 'freed'>
+  readonly disk: Pick<Disk, 'allocateAligned'>
+}
+
 const pagesMin = 8
 
 export class Ring {
   readonly bytes: number
-  readonly #buffers: Pick<BufferPool, 'freed'>
+  readonly #world: RingWorld
   readonly #regions = new Deque<Region>()
   readonly #untilFreed = new WaitList()
   /** Allocated with the first region, because many brokers never use their write-ahead log. */
@@ -34,9 +40,9 @@ export class Ring {
   /** The system provides a page of the memory only when it is first used. */
   touchedBytes = 0
 
-  constructor(bytes: number, buffers: Pick<BufferPool, 'freed'>) {
+  constructor(bytes: number, world: RingWorld) {
     this.bytes = Math.max(pagesMin, Math.floor(bytes / pageBytes)) * pageBytes
-    this.#buffers = buffers
+    this.#world = world
   }
 
   get head(): number {
@@ -44,7 +50,7 @@ export class Ring {
   }
 
   get memory(): Buffer {
-    this.#memory ??= alignedBuffer(this.bytes)
+    this.#memory ??= this.#world.disk.allocateAligned?.(this.bytes) ?? Buffer.allocUnsafeSlow(this.bytes)
     return this.#memory
   }
 
@@ -92,7 +98,7 @@ export class Ring {
     region.references--
     for (let oldest = this.#regions.first; oldest?.references === 0; oldest = this.#regions.first) {
       this.#regions.shift()
-      this.#buffers.freed(this.memory.buffer, this.offsetOf(oldest), oldest.bytes)
+      this.#world.buffers.freed(this.memory.buffer, this.offsetOf(oldest), oldest.bytes)
       this.#untilFreed.resolveAll()
     }
   }

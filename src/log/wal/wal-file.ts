@@ -114,10 +114,12 @@ export class WalFile {
   async append(frame: Buffer): Promise<void> {
     const end = this.#end + frame.length
     const isAllocated = end <= this.#allocatedEnd
-    const isDurable = isAllocated && (await this.#file.writeThrough?.(frame, this.#end)) === true
+    // Zeros ahead spare the next small frames a sync of the file's size. A large frame would use them up.
+    const isPreallocated = !isAllocated && frame.length <= zerosAhead.bytesMax / 8
+    const isDurable = !isPreallocated && (await this.#file.writeThrough?.(frame, this.#end)) === true
     if (!isDurable) {
-      if (isAllocated) this.#file.write([frame], this.#end)
-      else this.#preallocation.write([frame], this.#end, zerosAhead)
+      if (isPreallocated) this.#preallocation.write([frame], this.#end, zerosAhead)
+      else this.#file.write([frame], this.#end)
       await this.#file.sync()
     }
     this.#end = end

@@ -6,14 +6,13 @@
  * It may decline a write, and a round may fail. The log then flushes and syncs its own segment, so nothing is lost.
  * @see docs/internals/durability.md
  */
-import type { BufferPool } from '../../base/buffer-pool.ts'
 import { Deque } from '../../base/deque.ts'
 import { Faulted, OutOfResources } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'
 import type { Clock } from '../../io/world.ts'
 import { Flusher } from '../flusher.ts'
 import { FrameBuilder, frameHeaderBytes, padded, recordBytes, type WalRecord } from './frames.ts'
-import { type Region, Ring } from './ring.ts'
+import { type Region, Ring, type RingWorld } from './ring.ts'
 import type { WalFiles, WalGrowth } from './wal-files.ts'
 import type { WalMetrics } from './wal-metrics.ts'
 
@@ -23,10 +22,9 @@ const frameShare = 1 / 4
 /** How long records are declined after a round has failed. */
 const backOffMs = 1000
 
-export interface WriteAheadLogOptions extends WalGrowth {
+export interface WriteAheadLogOptions extends WalGrowth, RingWorld {
   readonly clock: Pick<Clock, 'monotonic' | 'soon' | 'setTimer'>
   readonly files: WalFiles
-  readonly buffers: BufferPool
   readonly ringBytes: number
   /** Larger writes are synced in their segments, so that they are not written twice. */
   readonly recordBytesMax: number
@@ -77,7 +75,7 @@ export class WriteAheadLog {
 
   constructor(options: WriteAheadLogOptions) {
     this.#options = options
-    this.#ring = new Ring(options.ringBytes, options.buffers)
+    this.#ring = new Ring(options.ringBytes, options)
     this.flusher = new Flusher(this.#ring, options.clock)
   }
 

@@ -147,6 +147,7 @@ export class Store {
         setTimer: (delayMs, callback) => clock.setTimer(delayMs, callback),
         soon: setImmediate,
       },
+      disk,
       buffers: new PoisonedBuffers(),
       ringBytes: this.#ringBytes,
       files: this.#walFiles,

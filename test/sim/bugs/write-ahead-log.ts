@@ -86,7 +86,7 @@ export const writeAheadLogBugs: readonly Bug[] = [
     caughtBy: /were durable, and after a restart the log ends|write-ahead log .* is (corrupt|empty)/,
     seed: 0,
     scenario: busyBroker(256),
-    edits: [edit('log/wal/frames', 'this.#recordsCrc = crc32cByTables(scratch,', 'crc32cByTables(scratch,')],
+    edits: [edit('log/wal/frames', 'this.#recordsCrc, checked,', 'this.#recordsCrc, at,')],
   },
   {
     name: 'replay finds only the first record of each log in a file',

@@ -98,7 +98,7 @@ export const writeBehindBugs: readonly Bug[] = [
       edit(
         'log/read/segment-reader',
         'const got = this.#readNow(segment, floor.position, buffer);',
-        'if (segment.unflushed?.start.position === floor.position) buffer = segment.unflushed.buffers[0]; const got = buffer.buffer.resizable ? buffer.length : this.#readNow(segment, floor.position, buffer);',
+        'const isInRing = segment.unflushed?.start.position === floor.position; if (isInRing) buffer = segment.unflushed.buffers[0]; const got = isInRing ? buffer.length : this.#readNow(segment, floor.position, buffer);',
       ),
     ],
   },
