@@ -131,6 +131,7 @@ export class SegmentWriter {
     const { context, recovered } = this.#options
     const { marks } = recovered.journal
     const endOffset = batch.nextOffset(batches.at(-1) as Buffer, 0)
+    assert(endOffset > baseOffset, 'a queued batch does not change')
     const position = marks.positionOf(baseOffset)
     const endPosition = marks.positionOf(endOffset - 1) + 1
     const hasMark = endPosition - position !== endOffset - baseOffset

@@ -42,7 +42,11 @@ export const asyncWriteBugs: readonly Bug[] = [
     seed: 0,
     scenario: (plan) => withoutWal(asyncWrites(clusterWith(1, powerFailures)(plan))),
     edits: [
-      edit('log/log-writer', 'const offset = this.writeBehind.baseOffset;', 'const offset = null;'),
+      edit(
+        'log/log-writer',
+        'this.durability.sync(this.#flushedEnd)',
+        'this.durability.sync({ offset: this.#readableEnd, position: this.#readablePosition })',
+      ),
       edit('log/write-behind', 'await this.#writing;\n        if (isDue)', 'if (false)'),
     ],
   },

@@ -9,7 +9,8 @@ export const incompleteLeader = /leads epoch \d+ with \d+, where \d+ were commit
 export const minorityCommit = /is committed, and durable on .* only/
 export const overestimatedVoter = /: counts on \d+ of/
 export const committedTwice = /was committed in epoch \d+, and is again/
-export const releasedBuffer = /(writes|appends) a released buffer|must hold: each reference is released once/
+export const releasedBuffer =
+  /(writes|appends) a released buffer|must hold: (each reference is released once|a queued batch does not change)/
 /** A log holds or serves bytes other than those that were appended there. */
 export const wrongBytes =
   /released buffer|magic -?\d+|fails its checksum|where \d+ should be|a batch of -?\d+ bytes|were durable, and after a restart/
