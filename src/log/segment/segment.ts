@@ -214,9 +214,11 @@ export class Segment implements SegmentSummary {
    * a truncation. @throws Faulted
    */
   async flushAsync(): Promise<void> {
-    if (this.#unflushed === null) return
-    const [buffers, end] = [[...this.#unflushed.buffers], this.#end]
-    await this.file.writeAsync(buffers, this.#unflushed.start.position)
+    const unflushed = this.#unflushed
+    if (unflushed === null) return
+    const [buffers, end] = [[...unflushed.buffers], this.#end]
+    await this.file.writeAsync(buffers, unflushed.start.position)
+    assert((this.#unflushed ?? unflushed) === unflushed, 'truncated batches are replaced after their write')
     this.#flushed(buffers.length, end)
   }
 

@@ -25,20 +25,15 @@ const killsOnFullDisk = every(700, (atMs) => ({
 
 export const writeBehindBugs: readonly Bug[] = [
   {
-    name: 'a sync does not flush the segment first',
+    name: 'a checkpoint skips a log whose batches are only in the ring',
     caughtBy: violations.lostAtRestart,
     seed: 0,
     scenario: busyBroker(8),
     edits: [
       edit(
-        'log/log-writer',
-        'await this.#writeBlocked();\n        await this.writeBehind.flushed();',
-        'await this.#writeBlocked();',
-      ),
-      edit(
-        'log/log-writer',
-        'this.durability.sync(this.#flushedEnd)',
-        'this.durability.sync({ offset: this.#readableEnd, position: this.#readablePosition })',
+        'log/segmented-log',
+        'await this.sync();',
+        'if (this.writeBehind.isIdle) await this.sync(); else return true;',
       ),
     ],
   },
@@ -53,7 +48,11 @@ export const writeBehindBugs: readonly Bug[] = [
     name: 'a checkpoint frees a file although a full disk has refused the flush',
     caughtBy: violations.lostAtRestart,
     seed: 0,
-    scenario: busyBroker(2, killsOnFullDisk),
+    scenario: (plan) =>
+      withSettings(busyBroker(2, killsOnFullDisk)(plan), {
+        'lograft.disk.free.bytes.min': 0,
+        'lograft.preallocate.bytes.max': 0,
+      }),
     edits: [edit('log/segmented-log', 'this.durability.filePosition >= readablePosition', 'true')],
   },
   {
