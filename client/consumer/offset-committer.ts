@@ -158,15 +158,18 @@ export class OffsetCommitter {
       !reader.isRevoked &&
       !reader.isLost &&
       this.#history.isQuietSince(reader, since)
-    const quiet = this.#presentReaders().filter(isQuiet)
-    if (this.#toRenew !== null) {
-      this.#toRenew = new Set(quiet)
+    const isTransactional = this.#toRenew !== null
+    const readers = this.#presentReaders().filter(
+      (one) =>
+        isQuiet(one) && (isTransactional || this.#settings.autoCommit || this.#history.hasCommitted(one)),
+    )
+    if (readers.length === 0) return
+    const defer = (unchanged: PartitionReader[]): void => {
+      this.#toRenew = new Set(unchanged)
       this.#progress.wake()
-      return
     }
-    const readers = quiet.filter((reader) => this.#settings.autoCommit || this.#history.hasCommitted(reader))
-    if (readers.length > 0)
-      await renewOffsets(this.#cluster.within(this.#scope), { ...membership }, readers, isQuiet)
+    const cluster = this.#cluster.within(this.#scope)
+    await renewOffsets(cluster, { ...membership }, readers, isQuiet, isTransactional ? defer : undefined)
   }
 
   /** From now on, only transactions renew the offsets. */

@@ -15,23 +15,25 @@ import type { PartitionReader } from './partition-reader.ts'
 /**
  * Makes one attempt, and never rejects.
  * @param isQuiet whether the consumer still owns the partition, and has not committed it meanwhile
+ * @param defer receives the partitions to renew, in place of a plain commit
  */
 export async function renewOffsets(
   cluster: Cluster,
   membership: Readonly<GroupMembership>,
   readers: readonly PartitionReader[],
   isQuiet: (reader: PartitionReader) => boolean,
+  defer?: (readers: PartitionReader[]) => void,
 ): Promise<void> {
   try {
     const rows = await committedOffsets(cluster, membership.groupId, readers)
     const stored = new Map(rows.map((row) => [partitionName(row), row]))
-    const unchanged = (): OffsetToCommit[] =>
-      readers.filter(isQuiet).flatMap(({ name, topic, partition, committed }) => {
-        const row = stored.get(name) ?? { topic, partition, offset: committed }
-        return row.offset === committed ? row : []
-      })
-    const offsets = unchanged()
-    if (offsets.length > 0) await commitOffsets(cluster, membership, offsets, topicIdsOf(readers), unchanged)
+    const rowOf = ({ name, topic, partition, committed }: PartitionReader): OffsetToCommit =>
+      stored.get(name) ?? { topic, partition, offset: committed }
+    const unchanged = () => readers.filter((one) => isQuiet(one) && rowOf(one).offset === one.committed)
+    const offsets = () => unchanged().map(rowOf)
+    if (defer !== undefined) defer(unchanged())
+    else if (unchanged().length > 0)
+      await commitOffsets(cluster, membership, offsets(), topicIdsOf(readers), offsets)
   } catch (cause) {
     const error = asKafkaError(cause)
     cluster.dropStaleMetadata(error)

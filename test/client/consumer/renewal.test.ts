@@ -69,16 +69,18 @@ for (const [name, [expected, start]] of Object.entries(programs)) {
   })
 }
 
-t.test("a renewal does not undo an operator's reset", async (t) => {
-  await simulated({}, async (stage) => {
-    await stage.send(3)
-    void standalone(stage).run(() => {})
-    await stage.sleep(12_000)
-    await stage.client.admin().resetOffsets('g', { to: 'beginning', topics: ['jobs'] })
-    await stage.sleep(20_000)
-    t.strictSame(await committed(stage), ['0'])
+for (const name of ['autoCommit', 'transform']) {
+  t.test(`a renewal with ${name} does not undo an operator's reset`, async (t) => {
+    await simulated({}, async (stage) => {
+      await stage.send(3)
+      await programs[name]?.[1](stage)
+      await stage.sleep(12_000)
+      await stage.client.admin().resetOffsets('g', { to: 'beginning', topics: ['jobs'] })
+      await stage.sleep(20_000)
+      t.strictSame(await committed(stage), ['0'])
+    })
   })
-})
+}
 
 for (const groupProtocol of ['classic', 'consumer'] as const) {
   t.test(
