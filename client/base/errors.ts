@@ -93,6 +93,14 @@ export class BrokerRefused extends KafkaError {
   }
 }
 
+/** A record names a partition that its topic does not have. */
+export class NoSuchPartition extends BrokerRefused {
+  constructor(topic: string, partition: number, count: number) {
+    const what = `partition ${topic}-${partition}`
+    super('UNKNOWN_TOPIC_OR_PARTITION', what, `no such partition, the topic has ${count}`)
+  }
+}
+
 /** A broker did not accept the snapshot of an application, and has changed nothing. */
 export class SnapshotRefused extends KafkaError {
   override name = 'SnapshotRefused'

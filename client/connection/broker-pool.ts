@@ -43,6 +43,8 @@ export class BrokerPool {
   #nodes = new Map<number, Address>()
   #offline: ReadonlySet<number> = new Set()
   #isRebootstrapping = false
+  /** Saves building a key of the pool for each Produce request. An entry ends with its address in `#nodes`. */
+  readonly #mainConnections = new WeakMap<Address, Connection>()
   /** Keyed by 'PURPOSE HOST:PORT'. */
   readonly #pool = new Map<string, PooledConnection>()
   readonly delays: DelayWarnings
@@ -142,8 +144,13 @@ export class BrokerPool {
   /** Returns the connection to the broker's present address if it can take a request now. */
   usableConnection(nodeId: number, purpose: ConnectionPurpose): Connection | null {
     const address = this.#nodes.get(nodeId)
-    const connection = address && this.#pool.get(`${purpose} ${formatAddress(address)}`)?.connection
-    return connection?.checkUsable() === true ? connection : null
+    if (address === undefined) return null
+    const known = purpose === 'main' ? this.#mainConnections.get(address) : undefined
+    if (known?.checkUsable() === true) return known
+    const connection = this.#pool.get(`${purpose} ${formatAddress(address)}`)?.connection
+    if (connection?.checkUsable() !== true) return null
+    if (purpose === 'main') this.#mainConnections.set(address, connection)
+    return connection
   }
 
   /**

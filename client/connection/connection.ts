@@ -221,8 +221,8 @@ export class Connection {
     api: A,
     request: RequestInput<A>,
     timeoutMs: number,
-  ): Promise<unknown> {
-    return this.#enqueue(api, request, this.versionOf(api), timeoutMs, false)
+  ): Promise<undefined> {
+    return this.#enqueue(api, request, this.versionOf(api), timeoutMs, false) as Promise<undefined>
   }
 
   #enqueue(

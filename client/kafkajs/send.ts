@@ -73,7 +73,8 @@ export class MessageSender {
     format: SendFormat,
     topics: readonly TopicMessages[],
   ): Promise<RecordMetadata[]> {
-    const known = topics.some(({ topic }) => this.#turns.has(topic)) ? null : this.#cached(topics)
+    const mustQueue = this.#turns.size > 0 && topics.some(({ topic }) => this.#turns.has(topic))
+    const known = mustQueue ? null : this.#cached(topics)
     if ('then' in sink || known === null) return this.#sendInTurn(sink, format, topics)
     const placed = this.#place(topics, known)
     // A partition that the cached metadata lack may have been added since.

@@ -3,6 +3,9 @@
  *
  * Memory is bounded: while `bufferBytesMax` bytes of records are not acknowledged, further records wait, in the order
  * of their arrival. Records also wait for the metadata of their topic.
+ *
+ * A partition that cannot send would so block all others. When the buffer is stuck, the waiting records are therefore
+ * sorted by partition, and each partition may have one small batch beyond the limit.
  */
 import { Deque } from '../../src/base/deque.ts'
 import type { RecordContent } from '../../src/records/records.ts'
@@ -10,10 +13,10 @@ import { CachedClock } from '../base/cached-clock.ts'
 import type { CancellationScope } from '../base/cancellation-scope.ts'
 import {
   asKafkaError,
-  BrokerRefused,
   BufferExhausted,
   InvalidArgument,
   type KafkaError,
+  NoSuchPartition,
   RecordTooLarge,
   TimedOut,
 } from '../base/errors.ts'
@@ -81,6 +84,12 @@ const delayedBatchBytesMax = 64 * 1024
  */
 const mixingBatches = 3
 
+/** A buffer that has been full for this long is stuck. */
+const stuckMs = 1_000
+
+/** The size of a batch beyond the limit of a stuck buffer. */
+const reserveBytes = 16 * 1024
+
 export class RecordAccumulator implements SenderListener {
   readonly #cluster: Cluster
   readonly #settings: ProducerSettings
@@ -96,6 +105,10 @@ export class RecordAccumulator implements SenderListener {
   /** All records that wait, in the order of their arrival. */
   readonly #waiting: Line<PendingRecord> = new Deque()
   readonly #awaitingSpace: Line<PendingRecord> = new Deque()
+  /** The records that have left `#awaitingSpace` while the buffer was stuck, in the order of their partitions' turns. */
+  readonly #sorted = new Map<PartitionQueue, Line<PendingRecord>>()
+  /** When the buffer last became full, monotonic milliseconds. */
+  #fullAt = Infinity
 
   constructor(
     cluster: Cluster,
@@ -203,8 +216,16 @@ export class RecordAccumulator implements SenderListener {
     this.#admitWaiting()
   }
 
+  /** Returns when to check again. */
+  checkWaiting(now: number): number {
+    if (this.hasSpace) return this.#expireWaiting(now)
+    const stuckAt = this.#sorted.size > 0 ? now : this.#fullAt + stuckMs
+    if (stuckAt <= now) this.#admitToReserves()
+    return Math.min(this.#expireWaiting(now), stuckAt > now ? stuckAt : Infinity)
+  }
+
   /** Fails records that have waited for `waitTimeoutMs`. Returns the next deadline. */
-  expireWaiting(now: number): number {
+  #expireWaiting(now: number): number {
     for (let first = this.#waiting.first; first !== undefined; first = this.#waiting.first) {
       if (first.deadline > now) return first.deadline
       fail(first, this.#waitTimeoutError(first))
@@ -286,7 +307,7 @@ export class RecordAccumulator implements SenderListener {
         for (let left = line.size; left > 0 && line.first !== undefined; left--) {
           const { partition = 0 } = line.first.record
           if (partition < count) line.first.moveTo(this.#awaitingSpace)
-          else fail(line.first, noSuchPartition(topic.name, partition, count))
+          else fail(line.first, new NoSuchPartition(topic.name, partition, count))
         }
         this.#admitWaiting()
       },
@@ -301,13 +322,65 @@ export class RecordAccumulator implements SenderListener {
     )
   }
 
-  /** Moves waiting records into batches while there is space. */
+  /** Moves waiting records into batches while there is space. The sorted ones have arrived first. */
   #admitWaiting(): void {
-    const line = this.#awaitingSpace
-    if (line.size > 0) this.#clock.refresh()
-    while (line.first !== undefined && this.hasSpace) {
+    if (this.#waiting.size === 0 && this.#sorted.size === 0) return
+    this.#clock.refresh()
+    for (const [partition, line] of this.#sorted) {
+      if (!this.hasSpace) break
+      this.#admit(line, () => this.hasSpace, partition.index)
+      this.#sorted.delete(partition)
+      if (line.size > 0) this.#sorted.set(partition, line)
+    }
+    this.#admit(this.#awaitingSpace, () => this.hasSpace)
+    this.#sender.wake()
+  }
+
+  /** Sorts the records that wait for space by partition, and fills the first batch of each partition. */
+  #admitToReserves(): void {
+    this.#clock.refresh()
+    for (let left = this.#awaitingSpace.size; left > 0 && this.#awaitingSpace.first !== undefined; left--)
+      this.#sort(this.#awaitingSpace.first)
+    const bytesMax = Math.min(reserveBytes, this.#settings.bufferBytesMax)
+    for (const [partition, line] of this.#sorted) {
+      const hasReserve = (): boolean =>
+        partition.isIdle ||
+        (partition.sequencer.batches.length === 1 && (partition.open?.sizeBytes ?? Infinity) < bytesMax)
+      this.#admit(line, hasReserve, partition.index)
+      if (line.size === 0) this.#sorted.delete(partition)
+    }
+  }
+
+  #sort(waiter: Waiter<PendingRecord>): void {
+    const { topic, content, partition: chosen } = waiter.record
+    let partition: PartitionQueue
+    try {
+      partition = this.#partition(
+        topic,
+        chosen ?? this.#choosePartition(topic, content, estimateSize(content)),
+      )
+    } catch (cause) {
+      fail(waiter, asKafkaError(cause))
+      return
+    }
+    const line = this.#sorted.get(partition) ?? new Deque()
+    this.#sorted.set(partition, line)
+    waiter.moveTo(line)
+  }
+
+  /** @param sortedInto the partition of all records of the line */
+  #admit(line: Line<PendingRecord>, mayAdmit: () => boolean, sortedInto?: number): void {
+    while (line.first !== undefined && mayAdmit()) {
       const { topic, content, partition, callback, index, format } = line.first.leave()
-      this.#addToBatch(topic, content, estimateSize(content), partition, callback, index, format)
+      this.#addToBatch(
+        topic,
+        content,
+        estimateSize(content),
+        sortedInto ?? partition,
+        callback,
+        index,
+        format,
+      )
     }
   }
 
@@ -338,7 +411,9 @@ export class RecordAccumulator implements SenderListener {
     batch.append(content, callback, index)
     const addedBytes = batch.sizeBytes - before
     batch.bufferedBytes += addedBytes
+    const hadSpace = this.hasSpace
     this.#bufferedBytes += addedBytes
+    if (hadSpace && !this.hasSpace) this.#fullAt = this.#clock.monotonic
     if (isNew) this.#sender.add(partition)
     if (before < earlySendBytes && batch.sizeBytes >= earlySendBytes) this.#sender.sendEarly(partition)
   }
@@ -354,7 +429,8 @@ export class RecordAccumulator implements SenderListener {
       throw new InvalidArgument(`partitioner must return a partition ${range} or null, not ${custom}`)
     }
     if (content.key !== null) return partitionOfKey(content.key, partitions.length)
-    const batch = topic.partitions[topic.sticky.current]?.open
+    // Records that are sorted do not fill the open batch, and would all stay with its partition.
+    const batch = this.hasSpace ? topic.partitions[topic.sticky.current]?.open : undefined
     return topic.sticky.next(partitions, size, batch !== undefined && fits(topic, batch, content, size))
   }
 
@@ -415,9 +491,4 @@ function endingSpan(traced: TracedSend, callback: IndexedDeliveryCallback): Inde
     traced.end(error, metadata)
     callback(error, metadata, index, batch)
   }
-}
-
-function noSuchPartition(topic: string, partition: number, count: number): KafkaError {
-  const what = `partition ${topic}-${partition}`
-  return new BrokerRefused('UNKNOWN_TOPIC_OR_PARTITION', what, `no such partition, the topic has ${count}`)
 }

@@ -6,6 +6,7 @@
  */
 import { addTo } from '../../src/base/maps.ts'
 import { Produce } from '../../src/protocol/apis/produce.ts'
+import type { ResponseOf } from '../../src/protocol/notation.ts'
 import { formatAddress } from '../base/address.ts'
 import type { CancellationScope } from '../base/cancellation-scope.ts'
 import { delaysSinceLevel, delaysUnsupported } from '../base/delay.ts'
@@ -27,7 +28,7 @@ export interface SenderListener extends BatchListener {
   /** Whether the producer's buffer accepts more records. When it is full, waiting for `lingerMs` would gain nothing. */
   readonly hasSpace: boolean
   /** Called whenever the sender runs. Returns the monotonic time at which it must run again. */
-  expireWaiting(now: number): number
+  checkWaiting(now: number): number
 }
 
 const hasDelays = (batch: ProducerBatch | undefined): batch is ProducerBatch =>
@@ -170,7 +171,7 @@ export class Sender {
 
   #run(): void {
     const now = this.#cluster.clock.monotonic()
-    let nextAt = this.#listener.expireWaiting(now)
+    let nextAt = this.#listener.checkWaiting(now)
     const ready = new Map<number, PartitionQueue[]>()
     for (const partition of this.#partitions) {
       nextAt = Math.min(nextAt, this.#completion.expire(partition, now, this.#lastError))
@@ -302,32 +303,41 @@ export class Sender {
   }
 
   async #send(nodeId: number, connection: Connection, batches: readonly ProducerBatch[]): Promise<void> {
-    const { requestTimeoutMs, transactionalId } = this.#settings
-    const acks = batches[0]?.format.acks ?? -1
-    const leaderTimeoutMs = batches.reduce((max, { format }) => Math.max(max, format.timeoutMs), 0)
-    // The broker may use all of `leaderTimeoutMs`, and its response needs some time as well.
-    const timeoutMs = requestTimeoutMs + 1_000
-    const send = async () => {
-      if (batches.some(isZstd) && connection.versionOf(Produce) < zstdSince)
-        throw new UnsupportedVersion(connection.address, Produce.name, 'zstd needs Kafka 2.1')
-      const request = produceRequest(batches, { acks, timeoutMs: leaderTimeoutMs, transactionalId })
-      if (acks !== 0)
-        return await connection.request(Produce, request, timeoutMs, this.#transactions?.produceVersionMax)
-      await connection.sendWithoutResponse(Produce, request, timeoutMs)
-      return null
-    }
     this.#inFlight.set(nodeId, this.#inFlightTo(nodeId) + 1)
     try {
-      // Even a failure is awaited: after `sendEarly` the accumulator is still adding a record, and a completion would
-      // re-enter it.
-      const response = await send()
-      if (response === null) for (const batch of batches) this.#completion.succeed(batch)
+      const response = await this.#request(connection, batches)
+      if (response === undefined) for (const batch of batches) this.#completion.succeed(batch)
       else this.#completion.handleResponse(batches, response)
     } catch (cause) {
       this.#completion.retryOrFail(batches, asKafkaError(cause))
     } finally {
       this.#inFlight.set(nodeId, this.#inFlightTo(nodeId) - 1)
       this.wake()
+    }
+  }
+
+  /**
+   * Resolves with undefined for acks 0. It rejects instead of throwing: after `sendEarly` the accumulator is still adding
+   * a record, and a completion would re-enter it.
+   */
+  #request(
+    connection: Connection,
+    batches: readonly ProducerBatch[],
+  ): Promise<ResponseOf<typeof Produce> | undefined> {
+    const { requestTimeoutMs, transactionalId } = this.#settings
+    const acks = batches[0]?.format.acks ?? -1
+    const leaderTimeoutMs = batches.reduce((max, { format }) => Math.max(max, format.timeoutMs), 0)
+    // The broker may use all of `leaderTimeoutMs`, and its response needs some time as well.
+    const timeoutMs = requestTimeoutMs + 1_000
+    try {
+      if (batches.some(isZstd) && connection.versionOf(Produce) < zstdSince)
+        throw new UnsupportedVersion(connection.address, Produce.name, 'zstd needs Kafka 2.1')
+      const request = produceRequest(batches, { acks, timeoutMs: leaderTimeoutMs, transactionalId })
+      return acks === 0
+        ? connection.sendWithoutResponse(Produce, request, timeoutMs)
+        : connection.request(Produce, request, timeoutMs, this.#transactions?.produceVersionMax)
+    } catch (cause) {
+      return Promise.reject(asKafkaError(cause))
     }
   }
 

@@ -1,7 +1,8 @@
 /**
  * The records that are not in a batch yet. Each stands in one line: that of its topic while it waits for metadata, so
- * that a missing topic holds up no other, and then the one line for space in the buffer. All records are also listed in
- * the order of their arrival, which is that of their deadlines. Every operation takes constant time for each record.
+ * that a missing topic holds up no other, and then the one line for space in the buffer, or that of its partition while the
+ * buffer is stuck. All records are also listed in the order of their arrival, which is that of their deadlines.
+ * Every operation takes constant time for each record.
  */
 import type { Deque, Link } from '../../src/base/deque.ts'
 

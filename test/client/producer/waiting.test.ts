@@ -39,6 +39,31 @@ t.test('a record that waits for a missing topic holds up only the flush', async 
   t.strictSame(events, ['sent', 'failed', 'flushed'])
 })
 
+t.test('a partition whose records fill the buffer holds up no other, and all keep their order', async (t) => {
+  const { broker, producer } = await fixture(t, { orders: 2 }, { bufferBytesMax: 2_000 })
+  let isSick = true
+  broker.on(Metadata, (request) => {
+    const response = broker.metadata(request)
+    const topics = response.topics.map((topic) => ({
+      ...topic,
+      partitions: topic.partitions.map((one) =>
+        isSick && one.partitionIndex === 0 ? { ...one, leaderId: -1 } : one,
+      ),
+    }))
+    return { ...response, topics }
+  })
+  const sendTo = (partition: number) =>
+    producer.sendAll(numbers(1_000).map((value) => ({ topic: 'orders', partition, value })))
+  const delayed = sendTo(0)
+  await sendTo(1)
+  await sendTo(1)
+  t.strictSame(values(broker, 'orders', 1), [...numbers(1_000), ...numbers(1_000)])
+  t.ok(producer.bufferedBytes < 2_100, `${producer.bufferedBytes} bytes are buffered`)
+  isSick = false
+  await Promise.all([delayed, sendTo(0)])
+  t.strictSame(values(broker), [...numbers(1_000), ...numbers(1_000)])
+})
+
 t.test('joining, moving and leaving take constant time, however long the line is', async (t) => {
   const line = (): Line<number> => new Deque()
   const [all, first, second] = [line(), line(), line()]
