@@ -208,7 +208,7 @@ export class Producer {
    * offsets: each record has its effect exactly once. Resolves when the consumer is closed. The consumer needs a group
    * and `autoCommit: false`. It also commits past markers and aborted records, so an idle consumer has no lag.
    *
-   * An outage or a rebalance only delays it. A batch that outlasts `transactionTimeoutMs` or `maxPollIntervalMs` is tried
+   * An outage, a rebalance or a missing topic only delays it. A batch that outlasts `transactionTimeoutMs` or `maxPollIntervalMs` is tried
    * again with fewer records. After an error, the next call may use a new producer.
    * @throws ProducerFenced, an error that is not retriable, or what `work` throws; also when a batch has failed five times
    *   for a reason that neither waiting nor fewer records can cure. Another call continues with the same batch

@@ -2,7 +2,7 @@
  * Decides what `transform` changes after a failed attempt, so that the next one can end differently. Each partition has
  * its own record, because the successes of the others say nothing about its batches.
  */
-import { type ErrorCode, type KafkaError, TransactionAborted } from '../base/errors.ts'
+import { type ErrorCode, type KafkaError, NoSuchPartition, TransactionAborted } from '../base/errors.ts'
 
 /**
  * - wait: the cause is outside the batch, and passes.
@@ -27,8 +27,9 @@ const ofRebalance = new Set<ErrorCode>([
   'FENCED_MEMBER_EPOCH',
 ])
 
-/** Kafka calls these retriable, but the batch itself causes them: it names a missing partition, or is too large. */
-const ofBatch = new Set<ErrorCode>(['UNKNOWN_TOPIC_OR_PARTITION', 'CORRUPT_MESSAGE', 'BUFFER_EXHAUSTED'])
+/** Kafka calls these retriable, but the batch itself causes them. A missing topic is not among them: it may be created. */
+const isOfBatch = (error: KafkaError): boolean =>
+  error instanceof NoSuchPartition || error.code === 'CORRUPT_MESSAGE' || error.code === 'BUFFER_EXHAUSTED'
 
 export class BatchRetries {
   #recordsMax = Infinity
@@ -46,14 +47,15 @@ export class BatchRetries {
 
   /** @param error a retriable one */
   failed({ records, timeShare }: Attempt, error: KafkaError): Remedy {
-    const { code, retriable } = error instanceof TransactionAborted ? error.cause : error
+    const cause = error instanceof TransactionAborted ? error.cause : error
+    const { code, retriable } = cause
     const isLate = timeShare >= 1
     if (records > 1 && (isLate || code === 'BUFFER_EXHAUSTED')) {
       // The next batch is to take half of the time that it may.
       this.#recordsMax = Math.max(1, Math.floor(records / (2 * Math.max(1, timeShare))))
       return 'shrink'
     }
-    if (ofRebalance.has(code) ? !isLate : retriable && !ofBatch.has(code)) return 'wait'
+    if (ofRebalance.has(code) ? !isLate : retriable && !isOfBatch(cause)) return 'wait'
     return ++this.#repeats < repeatsMax ? 'repeat' : 'giveUp'
   }
 }

@@ -82,6 +82,21 @@ t.test('a record for a partition that does not exist ends the call with the caus
   })
 })
 
+t.test('a missing output topic only delays it, with a warning', async (t) => {
+  await simulated(options, async (stage) => {
+    await stage.send(2)
+    const transformed = stage.client
+      .producer({ transactionalId: 'id', createTopics: false })
+      .transform(consumerOf(stage), ({ records }, transaction) => {
+        for (const { value } of records) void transaction.send({ topic: 'late', value })
+      })
+    const created = stage.sleep(120_000).then(() => stage.client.admin().createTopics([{ name: 'late' }]))
+    await Promise.all([transformed, created])
+    t.equal((await stage.cluster.records('late', { isolation: 'read_committed' })).length, 2)
+    t.match(stage.logged.join('\n'), /transform retries a batch: .*topic late/)
+  })
+})
+
 t.test('a long outage at the commit only delays it, and the retry has the bytes of the log', async (t) => {
   await simulated(options, async (stage) => {
     await stage.send(3)
