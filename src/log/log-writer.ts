@@ -106,7 +106,7 @@ export class LogWriter {
     this.#cleanMarker = cleanMarker
     this.#fileTruncations = fileTruncations
     this.#recoveryPoints = new RecoveryPoints(context, recovered, durability)
-    this.#obsolete = new ObsoleteSegments({ recovered, diskQueue, durability, writer, fileTruncations })
+    this.#obsolete = new ObsoleteSegments({ recovered, diskQueue, durability, writer, fileTruncations, wal })
     this.swap = new SegmentSwap({
       disk,
       directory,

@@ -5,6 +5,7 @@ import type { FileTruncations } from './file-truncations.ts'
 import type { DiskQueue } from './files/disk-queue.ts'
 import type { Recovered } from './recovery/recovery.ts'
 import type { SegmentWriter } from './segment-writer.ts'
+import type { WriteAheadLog } from './wal/write-ahead-log.ts'
 
 export interface ObsoleteSegmentsOptions {
   readonly recovered: Recovered
@@ -12,6 +13,7 @@ export interface ObsoleteSegmentsOptions {
   readonly durability: Durability
   readonly writer: SegmentWriter
   readonly fileTruncations: FileTruncations
+  readonly wal: Pick<WriteAheadLog, 'erase'> | undefined
 }
 
 export class ObsoleteSegments {
@@ -58,13 +60,16 @@ export class ObsoleteSegments {
   }
 
   async #deleteBelow(offset: number): Promise<void> {
-    const { recovered, diskQueue, writer, fileTruncations } = this.#options
+    const { recovered, diskQueue, writer, fileTruncations, wal } = this.#options
     const { segments, snapshots } = recovered
     await diskQueue.guard(() => writer.preserveProducers(offset))
     // Apply truncations that came meanwhile first, because they may change a segment that is deleted here.
     while (!fileTruncations.isEmpty) await fileTruncations.apply()
     diskQueue.guardSync(() => {
-      for (const segment of segments.takeBelow(offset, writer.active)) segments.remove(segment)
+      for (const segment of segments.takeBelow(offset, writer.active)) {
+        wal?.erase(segment.lastAppendMs)
+        segments.remove(segment)
+      }
       // Keep the snapshot at the start of the first segment, which compaction and the index of aborted transactions need.
       snapshots.removeBelow(Math.min(offset, segments.list[0]?.baseOffset ?? offset))
     })

@@ -47,7 +47,12 @@ export class WalFile {
   #allocatedEnd = 0
   /** What `load` has found, for the logs that have yet to replay it. */
   #loaded = new Map<string, StoredRecords>()
-  /** False for the file of an earlier process, and after a failure: its pages may never reach the disk (R-15). */
+  /** The earliest append time of the records in this or an earlier use, whose bytes may still be in the file. */
+  oldestAppendMs = Infinity
+  /**
+   * False for the file of an earlier process, for one with deleted records, and after a failure: its pages may never
+   * reach the disk (R-15).
+   */
   isReusable: boolean
 
   constructor(files: FilePool, directory: string, name: WalFileName, mode: 'create' | 'read') {

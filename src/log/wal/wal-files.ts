@@ -173,6 +173,19 @@ export class WalFiles {
     this.#freeing = this.#freeUnheld()
   }
 
+  /** Stops reusing the files that may have records from `appendedMs` or earlier, so that they are removed when free. */
+  retire(appendedMs: number): void {
+    for (const file of this.#inUse) if (file.oldestAppendMs <= appendedMs) file.isReusable = false
+    if (this.#spare === null || this.#spare.oldestAppendMs > appendedMs) return
+    this.#remove(this.#spare)
+    this.#spare = null
+  }
+
+  /** Whether the active file takes no more frames. The next commit round or a checkpoint closes it. */
+  get isActiveRetired(): boolean {
+    return this.#active?.isReusable === false
+  }
+
   /** Closes the active file, and frees all files whose logs can be synced. No commit round may be in progress. */
   async checkpoint(): Promise<void> {
     this.#active = null

@@ -9,7 +9,7 @@
 import { Deque } from '../../base/deque.ts'
 import { Faulted, OutOfResources } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'
-import type { Clock } from '../../io/world.ts'
+import type { Clock, Timer } from '../../io/world.ts'
 import { Flusher } from '../flusher.ts'
 import { FrameBuilder, frameHeaderBytes, padded, recordBytes, type WalRecord } from './frames.ts'
 import { type Region, Ring, type RingWorld } from './ring.ts'
@@ -21,6 +21,8 @@ const recordShare = 1 / 8
 const frameShare = 1 / 4
 /** How long records are declined after a round has failed. */
 const backOffMs = 1000
+/** Deletions within this time share the checkpoint that removes their records from the files. */
+const eraseDelayMs = 2000
 
 export interface WriteAheadLogOptions extends WalGrowth, RingWorld {
   readonly clock: Pick<Clock, 'monotonic' | 'soon' | 'setTimer'>
@@ -58,6 +60,7 @@ interface Round {
   readonly frame: FrameBuilder
   /** The run and the end position of each record in the frame. */
   readonly ends: { readonly run: WalRun; readonly end: number }[]
+  oldestAppendMs: number
 }
 
 export class WriteAheadLog {
@@ -70,6 +73,9 @@ export class WriteAheadLog {
   #running: Promise<void> | null = null
   #backOffEndMs: number | null = null
   #hasFailed = false
+  /** The latest append time of a deleted record, and the timer that removes the files up to there. */
+  #deletedMs = -Infinity
+  #eraseTimer: Timer | null = null
   /** The number of rounds at the last call of `checkpointIfIdle`. */
   #seenRounds = 0
 
@@ -103,10 +109,11 @@ export class WriteAheadLog {
 
   /** Adds `record`, the newest of `run`, to a commit round. The caller has checked `accepts` and `waitForSpace`. */
   append(run: WalRun, record: WalRecord, bytes: number): RingCopy {
-    const { frame, ends, region } = this.#roundFor(recordBytes(run.encodedName, bytes))
-    ends.push({ run, end: run.end })
+    const round = this.#roundFor(recordBytes(run.encodedName, bytes))
+    round.ends.push({ run, end: run.end })
+    round.oldestAppendMs = Math.min(round.oldestAppendMs, record.appendedMs)
     this.#running ??= this.#runRounds()
-    return { batches: frame.add(run.encodedName, record), region }
+    return { batches: round.frame.add(run.encodedName, record), region: round.region }
   }
 
   /** Resolves when no commit round is in progress. */
@@ -121,8 +128,24 @@ export class WriteAheadLog {
     if (isIdle) await this.#options.files.checkpoint()
   }
 
+  /** A log has deleted its records up to this append time. Soon removes the files that may have copies of them. */
+  erase(appendedMs: number): void {
+    this.#deletedMs = Math.max(this.#deletedMs, appendedMs)
+    this.#eraseTimer ??= this.#options.clock.setTimer(eraseDelayMs, () => void this.#eraseNow())
+  }
+
+  async #eraseNow(): Promise<void> {
+    const { files } = this.#options
+    files.retire(this.#deletedMs)
+    this.#deletedMs = -Infinity
+    this.#eraseTimer = null
+    await this.idle()
+    if (this.#running === null && files.isActiveRetired) await files.checkpoint()
+  }
+
   /** To be called when all logs are closed. */
   async close(): Promise<void> {
+    this.#eraseTimer?.cancel()
     await this.idle()
     this.flusher.close()
     await this.#options.files.close()
@@ -137,7 +160,8 @@ export class WriteAheadLog {
       if (grown <= ring.bytes * frameShare && ring.grow(last.region, grown)) return last
     }
     const region = ring.allocate(padded(frameHeaderBytes + bytes))
-    const round = { region, frame: new FrameBuilder(ring.memory, ring.offsetOf(region)), ends: [] }
+    const frame = new FrameBuilder(ring.memory, ring.offsetOf(region))
+    const round = { region, frame, ends: [], oldestAppendMs: Infinity }
     this.#waiting.push(round)
     return round
   }
@@ -160,12 +184,13 @@ export class WriteAheadLog {
   }
 
   /** Resolves with whether the records of the round are durable. */
-  async #commit({ region, frame, ends }: Round): Promise<boolean> {
+  async #commit({ region, frame, ends, oldestAppendMs }: Round): Promise<boolean> {
     const { files } = this.#options
     let file = files.activeFor(region.bytes, this.#options)
     try {
       file ??= await files.rotate(this.#options)
       if (file === null) return false
+      file.oldestAppendMs = Math.min(file.oldestAppendMs, oldestAppendMs)
       for (const { run } of ends) if (!run.isAbandoned) file.holders.add(run.name)
       await files.append(file, frame.finish(file.id))
       this.#hasFailed = false

@@ -332,3 +332,26 @@ t.test(
     t.equal(ids.size, 2)
   },
 )
+
+for (const file of ['active', 'spare']) {
+  t.test(`deleted records leave the ${file} file, and newer ones stay durable`, (t) =>
+    withStore({}, async (store) => {
+      const { bench, first, partitions } = store
+      const isOnDisk = () => store.walPaths.some((path) => bench.disk.bytesOf(path).includes('secret'))
+      first.append({ key: Buffer.from('secret') })
+      await first.commit()
+      if (file === 'spare') await store.rest()
+      else await store.rounds(2, partitions.slice(1))
+      t.ok(isOnDisk())
+      const { end } = first.log
+      first.mark()
+      await first.commit()
+      await first.advanceLogStart(end)
+      await bench.clock.advance(2000)
+      await store.settle()
+      t.notOk(isOnDisk())
+      await store.rounds(2)
+      t.same(await store.problemsAfterPowerLoss(), [])
+    }),
+  )
+}

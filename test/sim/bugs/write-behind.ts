@@ -20,7 +20,6 @@ const killsOnFullDisk = every(700, (atMs) => ({
   atMs,
   node: 1,
   forMs: 250,
-  leftBytes: 0,
 })).flatMap((fault) => [fault, { kind: 'kill', atMs: fault.atMs + 200, node: 1, downMs: 100 } as const])
 
 export const writeBehindBugs: readonly Bug[] = [
