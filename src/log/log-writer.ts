@@ -5,7 +5,8 @@
  * - A truncation of durable batches touches no file before the barrier has been lowered, durably
  *   (file-truncations.ts). Nothing is written meanwhile.
  * - A batch after a mark other than an epoch start waits until that mark is durable (Journal#blocksBatches).
- * - A small write waits for space in the ring, and a new segment for the flush of the last one (SegmentWriter#wait).
+ * - A small write waits for space in the ring, a large one for the flush of a backlog, and a new segment for the flush
+ *   of the last one (SegmentWriter#wait).
  * - After a write that found no disk space (`shortage`), only a sync writes.
  */
 import { assert } from '../base/assert.ts'
@@ -244,8 +245,10 @@ export class LogWriter {
     } finally {
       const next = this.queue.first
       this.#hasBlocked = next !== undefined
-      this.#readableEnd = next?.baseOffset ?? this.#end
-      this.#readablePosition = next === undefined ? this.#endPosition : this.marks.positionOf(next.baseOffset)
+      // The queue is also empty when a fault or `discard` has dropped its batches.
+      const end = next?.baseOffset ?? this.segments.last?.endOffset ?? this.#readableEnd
+      this.#readableEnd = end
+      this.#readablePosition = end === this.#end ? this.#endPosition : this.marks.positionOf(end)
     }
   }
 

@@ -46,7 +46,7 @@ export class SegmentWriter {
     return this.#active
   }
 
-  /** What the queue waits for, or null: space in the ring, or the flush of a segment that is complete. */
+  /** What the queue waits for, or null: space in the ring, or the flush of a backlog or of a complete segment. */
   get wait(): Promise<void> | null {
     return this.#wait
   }
@@ -72,7 +72,7 @@ export class SegmentWriter {
     // A sealed segment that stays whole stays sealed, because compaction may be replacing it.
     const active = truncatesActive || last === this.#active ? last : null
     if (truncatesActive) last.truncate(last.locate(offset))
-    writeBehind.truncated()
+    writeBehind.recount()
     this.#active = active
     if (this.queue.isEmpty) this.queue.setTarget(active)
     return () => {
@@ -117,6 +117,7 @@ export class SegmentWriter {
     const segment = this.#active
     assert(segment !== null && segment.endOffset === pending.baseOffset, 'a write continues its segment')
     const isCopied = !this.isReplaying && tail?.accepts(write) === true
+    if (!isCopied && writeBehind.isBacklogged) return writeBehind.flushed()
     const wait = isCopied ? tail.waitForSpace(write) : null
     if (wait !== null) return wait
     segment.addUnflushed(write.batches, write.appendedMs)

@@ -16,6 +16,12 @@ import type { Shortage } from './shortage.ts'
 import type { SegmentWrite } from './wal/wal-tail.ts'
 import type { RingCopy } from './wal/write-ahead-log.ts'
 
+/**
+ * The limit for batches in memory that bypass the ring. Followers read them from there and commit them, so a leader whose
+ * disk has stalled would otherwise go on accepting records.
+ */
+const backlogBytesMax = 8 * 1024 * 1024
+
 export interface WriteBehindOptions {
   readonly context: Pick<LogContext, 'settings' | 'space' | 'wal'>
   readonly durability: Durability
@@ -65,6 +71,11 @@ export class WriteBehind implements FlushedLog {
     return this.#waitingBytes >= (this.#flusher?.chunkBytes ?? 0)
   }
 
+  /** Whether batches that bypass the ring have to wait until it has `flushed`. */
+  get isBacklogged(): boolean {
+    return this.bytes >= backlogBytesMax
+  }
+
   /** Keeps the bytes of batches that were just added to `segment`: their copy in the ring, or else their buffers. */
   add(segment: Segment, { batches, bytes }: SegmentWrite, copy: RingCopy | null): void {
     const { unflushed } = segment
@@ -78,7 +89,7 @@ export class WriteBehind implements FlushedLog {
       this.#hold ??= this.#flusher?.hold(this, copy.region) ?? null
     }
     this.#waitingBytes += bytes
-    this.#count()
+    this.recount()
   }
 
   /**
@@ -118,9 +129,13 @@ export class WriteBehind implements FlushedLog {
     if (isDue) await this.#writing
   }
 
-  /** Forgets what a truncation has removed from the segment. A write in progress may still write it to the file. */
-  truncated(): void {
-    this.#count()
+  /**
+   * Follows a change of the segment's batches in memory. After a truncation, the write in progress may turn out to have
+   * all that remain, so its end may release the hold of those that waited.
+   */
+  recount(): void {
+    if (this.#flusher !== undefined) this.#flusher.unflushedBytes += this.bytes - this.#countedBytes
+    this.#countedBytes = this.bytes
     this.#waitingBytes = Math.min(this.#waitingBytes, this.bytes)
     if (this.bytes === 0) this.#releaseHold()
   }
@@ -128,7 +143,7 @@ export class WriteBehind implements FlushedLog {
   /** Drops the batches that are in memory. */
   discard(): void {
     this.#segment?.dropUnflushed()
-    this.truncated()
+    this.recount()
   }
 
   /** Only a write on the event loop renews preallocated zeros, so a log that must keep a reserve of them has no other. */
@@ -177,7 +192,7 @@ export class WriteBehind implements FlushedLog {
     // Mark the directory dirty after the first write, which creates the file: while that write waited for disk space or
     // a thread, the directory may have been synced without it.
     if (isFirst) durability.markDirectoryDirty()
-    this.#count()
+    this.recount()
     if (hold !== null) this.#flusher?.release(hold)
   }
 
@@ -200,10 +215,5 @@ export class WriteBehind implements FlushedLog {
   #releaseHold(): void {
     if (this.#hold !== null) this.#flusher?.release(this.#hold)
     this.#hold = null
-  }
-
-  #count(): void {
-    if (this.#flusher !== undefined) this.#flusher.unflushedBytes += this.bytes - this.#countedBytes
-    this.#countedBytes = this.bytes
   }
 }

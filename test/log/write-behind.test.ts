@@ -16,6 +16,20 @@ async function prepared(options: StoreOptions = {}): Promise<Store> {
   return store
 }
 
+/** After `stall`, no flush ends until `resume`. */
+async function stallable(options: StoreOptions) {
+  let resume = (): void => {}
+  let stalled = Promise.resolve()
+  const device = (operation: DiskOperation) => (isSegmentWrite(operation) ? stalled : Promise.resolve())
+  const store = await prepared({ threadPoolWriteBytesMin: 1, device, ...options })
+  const stall = (): void => {
+    stalled = new Promise((resolve) => {
+      resume = resolve
+    })
+  }
+  return { store, stall, resume: () => resume() }
+}
+
 const isSegmentWrite = ({ kind, path }: DiskOperation) => kind === 'write' && path.endsWith('.log')
 const segmentWrites = (store: Store) => store.operations.filter(isSegmentWrite).map(({ bytes }) => bytes)
 const values = async (log: Log, maxBytes?: number) =>
@@ -105,20 +119,9 @@ t.test('pinned batches that are only in memory stay readable after the log is di
 })
 
 t.test('a full ring makes writes wait, without a sync of their segments', async (t) => {
-  let resume = (): void => {}
-  const stall = new Promise<void>((resolve) => {
-    resume = resolve
-  })
-  let isStalled = false
-  const store = await prepared({
-    ringBytes: 0,
-    threadPoolWriteBytesMin: 1,
-    device: async (operation) => {
-      if (isStalled && isSegmentWrite(operation)) await stall
-    },
-  })
+  const { store, stall, resume } = await stallable({ ringBytes: 0 })
   const { log } = store.first
-  isStalled = true
+  stall()
   await store.rounds(8)
   store.first.append()
   const committing = store.first.commit()
@@ -128,6 +131,34 @@ t.test('a full ring makes writes wait, without a sync of their segments', async 
   await committing
   t.notOk(store.operations.some(({ kind, path }) => kind === 'sync' && path.endsWith('.log')))
   t.same(await values(log), upTo(20))
+})
+
+t.test('a sync that overlaps the discarding of a log leaves it intact', async (t) => {
+  const { store, stall, resume } = await stallable({ ringBytes: 0 })
+  const { first } = store
+  stall()
+  await store.rounds(8)
+  first.append()
+  first.log.write()
+  const ending = Promise.all([first.log.sync(), first.log.discard()])
+  await store.settle()
+  resume()
+  await ending
+  t.same(await store.problemsAfterKill(), [])
+})
+
+t.test('large batches stay in the queue while a flush is far behind', async (t) => {
+  const { store, stall, resume } = await stallable({ segmentBytesMax: 64 * mebibyte })
+  const { log } = store.first
+  stall()
+  for (let i = 0; i < 12; i++) {
+    store.first.append({ count: 1, size: 1_000_000 })
+    log.write()
+  }
+  t.same([log.end, log.offsetAt(log.readablePosition)], [14, 11], 'so no majority can commit them')
+  resume()
+  await store.first.commit()
+  t.equal(log.unwrittenBytes, 0)
 })
 
 t.test('a truncation removes batches that are only in memory', async (t) => {
@@ -143,6 +174,18 @@ t.test('a truncation removes batches that are only in memory', async (t) => {
     first.log.sizeBytes - first.log.unwrittenBytes,
   )
   t.same(await store.problemsAfterPowerLoss(), [])
+})
+
+t.test('a truncation into a flush in progress leaves no hold on the ring', async (t) => {
+  const store = await prepared({ partitions: 2, ringBytes: 0, threadPoolWriteBytesMin: 1 })
+  const [idle, busy] = store.partitions as [Partition, Partition]
+  await store.rounds(2, [idle])
+  idle.log.flush()
+  idle.append()
+  idle.log.write()
+  idle.truncate(2)
+  await store.rounds(20, [busy])
+  t.same(await values(busy.log), upTo(42))
 })
 
 for (const code of ['ENOSPC', 'EIO']) {

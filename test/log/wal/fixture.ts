@@ -53,7 +53,7 @@ export class Partition {
     this.model.committed = this.model.durable
     this.model.requestedStart = offset
     await this.log.advanceLogStart(offset)
-    this.model.start = offset
+    if (this.log.shortage === null) this.model.start = offset
   }
 
   /** Makes everything durable as a replica does: with a sync only when the log asks for one. */
@@ -219,8 +219,17 @@ export class Store {
   }
 
   /** Loses power, starts again, and returns what the logs have lost or made up. */
-  async problemsAfterPowerLoss(): Promise<string[]> {
+  problemsAfterPowerLoss(): Promise<string[]> {
     this.bench.losePower()
+    return this.#problemsAfterStart()
+  }
+
+  problemsAfterKill(): Promise<string[]> {
+    this.bench.kill()
+    return this.#problemsAfterStart()
+  }
+
+  async #problemsAfterStart(): Promise<string[]> {
     await this.start()
     const problems: string[] = []
     for (const { name, model, log } of this.partitions) {
