@@ -94,6 +94,8 @@ export interface Log {
   readonly needsSync: boolean
   /** Size of all segments. */
   readonly sizeBytes: number
+  /** Size of the batches that are not in a segment yet. */
+  readonly queuedBytes: number
   /** Size of the batches that are not in the file of their segment yet. */
   readonly unwrittenBytes: number
   readonly lastEpoch: number

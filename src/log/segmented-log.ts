@@ -232,6 +232,10 @@ class SegmentedLog extends LogWriter implements face.Log, CheckpointedLog {
     return this.segments.bytes
   }
 
+  get queuedBytes(): number {
+    return this.queue.bytes
+  }
+
   get unwrittenBytes(): number {
     return this.queue.bytes + this.writeBehind.bytes
   }

@@ -44,6 +44,6 @@ function hasRestored({ manifest: own }: Log, manifest: Manifest): boolean {
 /** Whether the log holds nothing but the empty batches of an interrupted restore. */
 function isUnused(log: Log, end: number): boolean {
   const emptyBytes = Math.ceil(log.end / emptyBatchOffsetsMax) * batchHeaderSize
-  const isEmpty = log.sizeBytes + log.unwrittenBytes === emptyBytes
+  const isEmpty = log.sizeBytes + log.queuedBytes === emptyBytes
   return isEmpty && log.start === 0 && log.end <= end && log.manifest.entries.length === 0
 }
