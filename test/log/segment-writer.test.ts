@@ -354,8 +354,8 @@ t.test('discarding a log waits for the write in flight and reports no fault', as
   const before = operations.length
   await Promise.all([log.discard(), land()])
   const kinds = operations.slice(before).map(({ kind }) => kind)
-  t.same(kinds, ['write'], 'the rest of the first')
+  t.same(kinds, ['write', 'write'], 'a last flush for pinned readers, and no sync')
   t.same(bench.events, [])
   const again = await bench.open()
-  t.same(await values(again), ['v0', 'v1'], 'as a crash would have left it')
+  t.same(await values(again), ['v0', 'v1', 'v2', 'v3'])
 })
