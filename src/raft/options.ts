@@ -28,6 +28,8 @@ export interface RaftOptions<Entries> {
    * outdated, so it does not campaign until it has caught up with a leader.
    */
   readonly isStandIn?: boolean
+  /** Whether followers act on each commit, so that they must hear of it at once. Default: false. */
+  readonly announcesEachCommit?: boolean
   /**
    * For a stand-in that has given up a diverged log: the epoch of the leader that contradicted it. The stand-in votes
    * only for logs that have reached this epoch, because they hold all that it had in common with that leader.

@@ -156,10 +156,11 @@ export class Replication<Entries> {
 
   /**
    * Asks for one read per follower, however many proposals there were, and sends a new high watermark that no
-   * append carries. While more entries await their commit, that is left to the next append, commit or heartbeat.
+   * append carries. While more entries await their commit, that can be left to the next append, commit or heartbeat.
    */
   flush(nowMs: number): void {
-    const { log, settings, epoch, highWatermark } = this.#state
+    const { log, settings, epoch, highWatermark, announcesEachCommit } = this.#state
+    const announces = announcesEachCommit || highWatermark === log.end
     for (const [to, progress] of this.#followers) {
       if (!progress.isIdle(log.end, highWatermark)) progress.unquiesce(this.#state.liveness.contactMs(to))
       if (progress.next < log.start) progress.install()
@@ -170,7 +171,7 @@ export class Replication<Entries> {
         if (!progress.hasCapacity(settings)) continue
         progress.isReading = true
         this.#state.requestRead({ to, from: progress.next, bytesMax: settings.appendBytesMax, epoch })
-      } else if (progress.sentHighWatermark < highWatermark && highWatermark === log.end) {
+      } else if (progress.sentHighWatermark < highWatermark && announces) {
         progress.sentHighWatermark = highWatermark
         this.#state.send(to, { type: 'advance', epoch, highWatermark })
       }

@@ -45,6 +45,7 @@ export class State<Entries> {
   isInstalling = false
   /** On the leader: the voters that have lost entries, and the position at which each counts again. */
   readonly catchingUp = new Map<number, number>()
+  readonly announcesEachCommit: boolean
   /** See `RaftOptions.isStandIn`. */
   isStandIn: boolean
   /** See `RaftOptions.divergedEpoch`; 0 for none. */
@@ -78,6 +79,7 @@ export class State<Entries> {
     this.random = options.random
     this.liveness = options.liveness ?? noLiveness
     this.mayLoseCommitted = options.mayLoseCommitted ?? (() => false)
+    this.announcesEachCommit = options.announcesEachCommit ?? false
     this.isStandIn = options.isStandIn ?? false
     this.divergedEpoch = options.divergedEpoch ?? 0
     this.#mayStartOver = options.mayStartOver ?? false

@@ -219,6 +219,7 @@ export class ReplicaHost implements MemberHost {
       random: () => world.random.float(),
       mayLoseCommitted: () => opened?.isWrittenDurable ?? settings.flushMessages > 1,
       isStandIn: options.isStandIn ?? false,
+      announcesEachCommit: hasMachine,
       divergedEpoch: options.divergedEpoch ?? 0,
       mayStartOver: options.mayStartOver ?? false,
       areBallotsDelayed: () => this.syncs.delayMs >= this.#raftSettings.electionTimeoutMs / 4,

@@ -77,7 +77,10 @@ export class ClusterController implements Controller {
     } catch (error) {
       // Another client may have just created the topic. Wait until it is usable, because this client may use it as soon
       // as it hears that it exists.
-      if (error instanceof Refused && error.code === 'TOPIC_ALREADY_EXISTS') await this.#inForce(topic.name)
+      if (error instanceof Refused && error.code === 'TOPIC_ALREADY_EXISTS') {
+        if (this.#options.image.topics.byName(topic.name) === undefined) await commands.catchUp()
+        await this.#inForce(topic.name)
+      }
       throw error
     }
   }

@@ -32,8 +32,8 @@ t.test('arguments of admin calls', async (t) => {
   const first = { topic: 'orders', partition: 0 }
   await expectRefused(t, [
     [
-      () => admin.createTopics([{ name: 'a', configs: wrong({ 'retention.ms': 1000 }) }]),
-      /config retention.ms must be a string, not 1000/,
+      () => admin.createTopics([{ name: 'a', configs: wrong({ 'retention.ms': [1000] }) }]),
+      /retention.ms must be a string, a number or a boolean/,
     ],
     [
       () => admin.createTopics([{ name: 'a', configs: wrong([{ name: 'retention.ms', value: '1' }]) }]),
