@@ -14,34 +14,35 @@ const msByName: readonly (readonly [names: RegExp, ms: number])[] = [
 /** Bounds the arithmetic on the text of a request. */
 const lengthMax = 200
 
-/** An amount as a fraction, so that no digit is lost. */
-interface Exact {
-  readonly numerator: bigint
-  readonly denominator: bigint
+/** A number of milliseconds or bytes. */
+interface Amount {
+  /** The nearest whole number, with all its digits. */
+  readonly whole: bigint
+  /** What was written, as far as a double holds it. */
+  readonly written: number
 }
 
 /** Multiplies a number such as 1.5. */
-function scaled(decimal: string, factor: number): Exact {
+function scaled(decimal: string, factor: number): Amount {
   const [whole = '', fraction = ''] = decimal.split('.')
-  return { numerator: BigInt(whole + fraction) * BigInt(factor), denominator: 10n ** BigInt(fraction.length) }
-}
-
-function sum(one: Exact, other: Exact): Exact {
+  const divisor = 10n ** BigInt(fraction.length)
   return {
-    numerator: one.numerator * other.denominator + other.numerator * one.denominator,
-    denominator: one.denominator * other.denominator,
+    whole: (BigInt(whole + fraction) * BigInt(factor) + divisor / 2n) / divisor,
+    written: Number(decimal) * factor,
   }
 }
 
-/** Multiplies a number such as 1.5 without losing digits. Returns null if the product is no whole number. */
+/** Whether rounding changes an amount by more than a hundredth. It does for 0.1ms and 1.5ms, but not for 1.1GiB. */
+const isDistorted = ({ whole, written }: Amount): boolean => Math.abs(Number(whole) - written) > written / 100
+
+/** Multiplies a number such as 1.5 without losing digits, and rounds the product. Returns null if that distorts it. */
 export function scaleDecimal(decimal: string, factor: number): bigint | null {
-  const { numerator, denominator } = scaled(decimal, factor)
-  return numerator % denominator === 0n ? numerator / denominator : null
+  const amount = scaled(decimal, factor)
+  return isDistorted(amount) ? null : amount.whole
 }
 
-function rounded(exact: Exact | null): number | null {
-  const value = exact && (2n * exact.numerator + exact.denominator) / (2n * exact.denominator)
-  return value !== null && value <= Number.MAX_SAFE_INTEGER ? Number(value) : null
+function rounded(amount: Amount | null): number | null {
+  return amount !== null && amount.whole <= Number.MAX_SAFE_INTEGER ? Number(amount.whole) : null
 }
 
 /**
@@ -49,10 +50,10 @@ function rounded(exact: Exact | null): number | null {
  * @param order of the units. Whoever writes 6m1d as a retention means months, and would get one day.
  */
 export function parseDuration(text: string, order: 'descending' | 'any' = 'descending'): number | null {
-  return rounded(exactDuration(text, order))
+  return rounded(durationOf(text, order))
 }
 
-function exactDuration(text: string, order: 'descending' | 'any'): Exact | null {
+function durationOf(text: string, order: 'descending' | 'any'): Amount | null {
   if (text.length > lengthMax) return null
   const terms = [...text.trim().matchAll(/(\d+(?:\.\d+)?)\s*([a-z]+)\s*/giy)]
   if (terms.length === 0 || terms.map(([term]) => term).join('') !== text.trim()) return null
@@ -62,7 +63,8 @@ function exactDuration(text: string, order: 'descending' | 'any'): Exact | null 
     const ms = msByName.find(([names]) => names.test(unit))?.[1]
     const mayBeMonths = unit === 'M' && terms.length === 1
     if (ms === undefined || mayBeMonths || (order === 'descending' && ms >= previousMs)) return null
-    total = sum(total, scaled(number, ms))
+    const term = scaled(number, ms)
+    total = { whole: total.whole + term.whole, written: total.written + term.written }
     previousMs = ms
   }
   return total
@@ -76,10 +78,10 @@ export function formatDuration(ms: number): string {
 
 /** Parses 512B, 50MB or 1.5GiB to bytes. Returns null for any other text: 1G may be either base, and 1Gb may be bits. */
 export function parseSize(text: string): number | null {
-  return rounded(exactSize(text))
+  return rounded(sizeOf(text))
 }
 
-function exactSize(text: string): Exact | null {
+function sizeOf(text: string): Amount | null {
   if (text.length > lengthMax || /[KMGT]b/.test(text)) return null
   const [, number, prefix = '', suffix = ''] =
     /^(\d+(?:\.\d+)?)\s*(?:b|bytes?|([kmgt])(b|ib?))$/.exec(text.trim().toLowerCase()) ?? []
@@ -108,31 +110,36 @@ const smallestPer: Readonly<Record<Unit, number>> = {
 export function parseAmount(text: string, unit: Unit | null): number | null {
   if (/^[+-]?(\d+(\.\d*)?|\.\d+)(e[+-]?\d+)?$/i.test(text.trim())) return Number(text)
   if (unit === null) return null
-  const amount = rounded(exactAmount(text, unit))
+  const amount = rounded(amountOf(text, unit))
   return amount === null ? null : amount / smallestPer[unit]
 }
 
 /** In milliseconds or bytes. */
-function exactAmount(text: string, unit: Unit): Exact | null {
-  if (unit === 'bytes') return exactSize(text)
-  if (unit === 'bytes per second') return exactSize(text.trim().replace(/\/s$/i, ''))
-  return exactDuration(text, 'descending')
+function amountOf(text: string, unit: Unit): Amount | null {
+  if (unit === 'bytes') return sizeOf(text)
+  if (unit === 'bytes per second') return sizeOf(text.trim().replace(/\/s$/i, ''))
+  return durationOf(text, 'descending')
 }
 
 /**
- * Converts a duration or size to `unit` for a setting, which never rounds. Returns the reason if it does not fit, as the
- * end of an error message, and null for any other text.
+ * Converts a duration or size to `unit` for a setting. It rounds only to milliseconds or bytes, and only by little. Returns
+ * the reason if the amount or its unit does not fit, as the end of an error message, and null for text without a unit.
  */
 export function wholeAmount(text: string, unit: Unit): number | { readonly fault: string } | null {
-  const exact = exactAmount(text, unit)
-  if (exact === null) return null
-  const denominator = exact.denominator * BigInt(smallestPer[unit])
-  const most = Math.floor(Number.MAX_SAFE_INTEGER / smallestPer[unit])
-  if (exact.numerator > BigInt(most) * denominator)
-    return { fault: `is too large: '${text}' is more than ${most} ${unit}` }
-  if (exact.numerator % denominator !== 0n)
+  const amount = amountOf(text, unit)
+  if (amount === null) {
+    // Java's doubles may end with d or f.
+    const hasUnit = /^\d.*[a-z]$/i.test(text.trim()) && !/[\d.][df]$/i.test(text.trim())
+    return hasUnit ? { fault: `must be a whole number, not '${text}'; ${unitAdvice(unit)}` } : null
+  }
+  const [whole, per] = [rounded(amount), smallestPer[unit]]
+  if (whole === null)
+    return {
+      fault: `is too large: '${text}' is more than ${Math.floor(Number.MAX_SAFE_INTEGER / per)} ${unit}`,
+    }
+  if (isDistorted(amount) || whole % per !== 0)
     return { fault: `must be a whole number, not '${text}', which is a fraction in ${unit}` }
-  return Number(exact.numerator / denominator)
+  return whole / per
 }
 
 /** Ends an error message about a value that `parseAmount` has rejected. */

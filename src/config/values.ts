@@ -74,7 +74,7 @@ function plainAmount(name: string, text: string, unit: Unit, row: Row<unknown> |
   const amount = wholeAmount(text, unit)
   if (typeof amount === 'number') return String(amount)
   // Java's doubles may end with a letter.
-  if (row?.type === 'double' || (row === undefined && amount === null)) return text
+  if (row === undefined || row.type === 'double') return text
   throw invalidSetting(name, amount?.fault ?? `must be a whole number, not '${text}'; ${unitAdvice(unit)}`)
 }
 

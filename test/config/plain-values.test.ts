@@ -25,22 +25,28 @@ t.test('units may have any case, a space, or their full name', async (t) => {
 t.test('numbers and other configs stay as they are', async (t) => {
   const texts = ['', '-1', '9223372036854775807', '1h30', '-1d']
   t.strictSame(plain('retention.ms', texts), texts)
+  t.strictSame(plain('unknown.seconds', ['0.1ms', '1500ms', '1M']), ['0.1ms', '1500ms', '1M'])
   t.strictSame(plain('lograft.snapshot.pin.groups', ['7d']), ['7d'])
   t.strictSame(plain('log.cleaner.io.max.bytes.per.second', ['1.5d']), ['1.5d'])
 })
 
 t.test('a value that is no whole number, or too large, is rejected with that reason', async (t) => {
   const fractions = {
-    'retention.ms': ['0.0001s', '1.5ms', '1h0.5ms'],
-    'retention.bytes': ['0.5B', '1.1GiB'],
-    'unknown.ms': ['0.1ms'],
+    'retention.ms': ['0.0001s', '1.5ms'],
+    'retention.bytes': ['0.5B', '0.0001kB'],
   }
   for (const [name, texts] of Object.entries(fractions))
     for (const text of texts)
       t.throws(() => plainValue(name, text), /must be a whole number.*a fraction/, text)
   t.throws(() => plainValue('retention.ms', '99999999999w'), /is too large/)
   t.throws(() => plainValue('retention.bytes', '9000TiB'), /is too large/)
-  t.equal(plainValue('retention.ms', '0.0005s0.5ms'), '1', 'only the sum counts')
+})
+
+t.test('a value that rounding hardly changes is rounded, term by term', async (t) => {
+  t.strictSame(plain('retention.bytes', ['1.1GiB', '0.1KiB', '0B']), ['1181116006', '102', '0'])
+  t.strictSame(plain('retention.ms', ['1h0.5ms', '1.0005s0.5ms']), ['3600001', '1002'])
+  t.strictSame(plain('log.cleaner.io.max.bytes.per.second', ['1.1MiB/s']), ['1153434'])
+  t.strictSame(plain('log.retention.hours', ['0.3333333333d']), ['8'])
 })
 
 t.test('an ambiguous or unsuitable unit is rejected', async (t) => {

@@ -41,6 +41,7 @@ t.test(
     })
     for (const [value, message] of [
       ['0.0001s', /whole number/],
+      ['1M', /one of these units: ms, s/],
       [0.5, /whole number/],
       ['99999999999w', /too large/],
       [Infinity, /too large/],

@@ -34,7 +34,7 @@ export function limitOf(value: string, units: Units, defaultUnit: string): Limit
 /** What a field for an amount accepts. */
 export const amountPattern = String.raw`\s*\d+(\.\d+)?\s*`
 
-/** The value of the config. A fraction keeps its unit, and the broker refuses it with the reason. */
+/** The value of the config. One that cannot be rounded keeps its unit, and the broker refuses it with the reason. */
 export function limitValue({ amount, unit }: Limit, units: Units): string {
   const isAmount = new RegExp(`^${amountPattern}$`).test(amount)
   if (!isAmount) return '-1'
