@@ -1,6 +1,8 @@
 /**
  * The file `clock` in the data directory, by which a broker notices that the clock has jumped while it was down.
  * A broker that cannot read it trusts its clock.
+ *
+ *     steady time, wall time, steady time plus the jump that waits, how long it has waited; all in ms
  */
 import { Faulted } from '../../base/errors.ts'
 import type { Disk } from '../../io/world.ts'
@@ -13,8 +15,13 @@ const digits = 16
 export function readSavedTime(disk: Disk, dataDir: string): SavedTime | null {
   try {
     const text = readWholeFile({ disk, files: disk }, `${dataDir}/clock`).toString('latin1')
-    const [, steady, wall] = /^(\d{16}) (\d{16})\n$/.exec(text) ?? []
-    return steady === undefined ? null : { steadyMs: Number(steady), wallMs: Number(wall) }
+    if (!/^(\d{16} ){3}\d{16}\n$/.test(text)) return null
+    const [steadyMs = 0, wallMs = 0, jumpedMs = 0, waitedMs = 0] = text.split(' ').map(Number)
+    return {
+      steadyMs,
+      wallMs,
+      ...(jumpedMs !== steadyMs && { jump: { byMs: jumpedMs - steadyMs, waitedMs } }),
+    }
   } catch (error) {
     if (error instanceof Faulted) return null
     throw error
@@ -22,8 +29,13 @@ export function readSavedTime(disk: Disk, dataDir: string): SavedTime | null {
 }
 
 /** Ignores a disk fault, which the logs and the health checks report. */
-export async function saveTime(disk: Disk, dataDir: string, { steadyMs, wallMs }: SavedTime): Promise<void> {
-  const text = [steadyMs, wallMs].map((ms) => String(Math.round(ms)).padStart(digits, '0')).join(' ')
+export async function saveTime(
+  disk: Disk,
+  dataDir: string,
+  { steadyMs, wallMs, jump }: SavedTime,
+): Promise<void> {
+  const fields = [steadyMs, wallMs, steadyMs + (jump?.byMs ?? 0), jump?.waitedMs ?? 0]
+  const text = fields.map((ms) => String(Math.round(ms)).padStart(digits, '0')).join(' ')
   try {
     const file = disk.open(`${dataDir}/clock`, 'create')
     try {

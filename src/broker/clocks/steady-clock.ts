@@ -10,6 +10,8 @@ export interface SavedTime {
   /** The time without a jump that was not accepted yet. */
   readonly steadyMs: number
   readonly wallMs: number
+  /** That jump, and for how long it has waited. */
+  readonly jump?: { readonly byMs: number; readonly waitedMs: number }
 }
 
 export interface Jump {
@@ -43,7 +45,17 @@ export class SteadyClock {
     this.#clock = clock
     this.#waitMs = waitMs
     this.#offsetMs = steadyMs - sinceMs
-    if (steadyMs !== wallMs) this.#jump = { byMs: wallMs - steadyMs, sinceMs, isAcrossRestart: true }
+    if (saved === null || steadyMs === wallMs) return
+    // The wait of a saved jump goes on, also while the broker is down, or one that runs now and then would never catch up.
+    const { jump } = saved
+    this.#jump =
+      jump !== undefined && includes(wallMs - steadyMs, jump.byMs)
+        ? {
+            byMs: jump.byMs,
+            sinceMs: sinceMs - jump.waitedMs - Math.max(0, wallMs - saved.wallMs),
+            isAcrossRestart: true,
+          }
+        : { byMs: wallMs - steadyMs, sinceMs, isAcrossRestart: true }
   }
 
   /** The jump that the last reading has found, and that is not accepted yet. */
@@ -55,8 +67,10 @@ export class SteadyClock {
     const [wallMs, monotonicMs] = [this.#clock.now(), this.#clock.monotonic()]
     const waitMs = this.#waitMs()
     // Accept only the jump that has waited. A later one on top of it waits in turn.
+    let isAcrossRestart = false
     if (this.#jump !== null && monotonicMs - this.#jump.sinceMs >= waitMs) {
       this.#offsetMs += this.#jump.byMs
+      isAcrossRestart = this.#jump.isAcrossRestart
       this.#jump = null
     }
     const steadyMs = Math.round(monotonicMs + this.#offsetMs)
@@ -68,8 +82,8 @@ export class SteadyClock {
       return { steadyMs: wallMs, wallMs }
     }
     if (this.#jump === null || !includes(byMs, this.#jump.byMs))
-      this.#jump = { byMs, sinceMs: monotonicMs, isAcrossRestart: false }
-    return { steadyMs, wallMs }
+      this.#jump = { byMs, sinceMs: monotonicMs, isAcrossRestart }
+    return { steadyMs, wallMs, jump: { byMs: this.#jump.byMs, waitedMs: monotonicMs - this.#jump.sinceMs } }
   }
 
   range(): TimeRange {
@@ -87,8 +101,5 @@ function steadyTimeAtStart(saved: SavedTime, wallMs: number): number {
   const follows = (earlierMs: number): boolean =>
     wallMs >= earlierMs - clockToleranceMs && wallMs <= earlierMs + downtimeMsMax
   if (follows(saved.steadyMs)) return wallMs
-  // After a second long outage, accept the first one, or a broker that runs now and then would never catch up.
-  return wallMs > saved.wallMs + downtimeMsMax && saved.wallMs > saved.steadyMs
-    ? saved.wallMs
-    : saved.steadyMs
+  return follows(saved.wallMs) ? saved.steadyMs + wallMs - saved.wallMs : saved.steadyMs
 }

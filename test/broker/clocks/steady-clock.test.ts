@@ -53,9 +53,18 @@ t.test('at a start, the saved time tells a jump from a short outage', async (t) 
   t.strictSame(rangeAfter(hour), [0, 0], 'a short outage')
   t.strictSame(rangeAfter(8 * day), [-8 * day, 0], 'a jump forward, or a long outage')
   t.strictSame(rangeAfter(-8 * day), [0, 8 * day], 'a jump back')
-  t.strictSame(rangeAfter(8 * day, 1000), [-8 * day, 0], 'a restart does not end the wait')
+  t.strictSame(rangeAfter(8 * day, 1000), [1000 - 8 * day, 0], 'a restart does not end the wait')
   t.strictSame(rangeAfter(1000, -8 * day), [0, 0], 'the clock was corrected meanwhile')
-  t.strictSame(rangeAfter(2 * day, day), [-day, 0], 'a second long outage accepts the first')
+})
+
+t.test('the wait of a jump goes on across restarts and outages', async (t) => {
+  const rangeAfter = (waitedMs: number, outageMs: number) => {
+    const wallMs = startMs - outageMs
+    return clockWith({ steadyMs: wallMs - 8 * day, wallMs, jump: { byMs: 8 * day, waitedMs } }).range()
+  }
+  t.strictSame(rangeAfter(0, 2 * hour), [-8 * day - 2 * hour, 0], 'an outage does not end it early')
+  t.strictSame(rangeAfter(day - 1000, 1000), [0, 0], 'a restart does not begin it again')
+  t.strictSame(rangeAfter(day / 2, day / 2), [-day / 2, 0], 'a long outage then waits for itself')
 })
 
 t.test('a minority of clocks moves neither end of the range to the unsafe side', async (t) => {

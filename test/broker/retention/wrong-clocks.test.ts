@@ -83,6 +83,26 @@ t.test(
     }),
 )
 
+t.test('with one replica, an outage of two hours does not end the wait', (t) =>
+  SimulatedCluster.run({ brokers: 1 }, async (cluster) => {
+    await cluster.start()
+    await cluster.createTopic('orders', 1)
+    await cluster.produce('orders', ['kept'])
+    cluster.machine(1).jumpClock(8 * day)
+    await cluster.pass(3000)
+    for (const [outageMs, records] of [
+      [day / 12, ['0 kept']],
+      [day, []],
+    ] as const) {
+      await cluster.stop()
+      cluster.machine(1).jumpClock(outageMs)
+      await cluster.start()
+      await cluster.pass(3000)
+      t.strictSame(await cluster.consume('orders'), records)
+    }
+  }),
+)
+
 t.test('a long outage that holds back no deletion is not reported', (t) =>
   SimulatedCluster.run({ brokers: 1 }, async (cluster) => {
     await cluster.start()
