@@ -26,6 +26,8 @@ export interface CleanedSegmentOptions {
   readonly baseOffset: number
 }
 
+export type AppendTimes = Pick<Segment, 'firstAppendMs' | 'lastAppendMs'>
+
 export class CleanedSegment {
   readonly segment: Segment
   readonly #marks: Marks
@@ -66,21 +68,23 @@ export class CleanedSegment {
     this.#removed = { from: joins ? removed.from : from, end, epoch }
   }
 
-  /** Writes the pending batches. `appendMs` is when they were originally appended to the log. */
-  async write(appendMs: number): Promise<void> {
+  /** Writes the pending batches. They keep the times of `source`, the segment that they come from. */
+  async write(source: AppendTimes): Promise<void> {
     const batches = this.#pending
     if (batches.length === 0) return
     this.#pending = []
-    await this.segment.appendAsync(batches, appendMs)
+    const isFirst = this.segment.bytes === 0
+    await this.segment.appendAsync(batches, source.lastAppendMs)
+    if (isFirst) this.segment.backdate(source.firstAppendMs)
     if (this.segment.bytes - this.#syncedBytes < syncBytes) return
     this.#syncedBytes = this.segment.bytes
     await this.segment.file.sync()
   }
 
   /** Completes the files and makes them durable. */
-  async finish(appendMs: number): Promise<void> {
+  async finish(source: AppendTimes): Promise<void> {
     this.#endRemoved()
-    await this.write(appendMs)
+    await this.write(source)
     this.segment.seal()
     await Promise.all([this.segment.file.sync(), this.segment.indexFile.sync()])
   }

@@ -14,7 +14,7 @@ import type { DirtyRange } from './backlog.ts'
 import { BatchCompression } from './batch-compression.ts'
 import { BatchFilter } from './batch-filter.ts'
 import { type Chunk, chunksOf, LogChanged } from './chunks.ts'
-import { CleanedSegment } from './cleaned-segment.ts'
+import { type AppendTimes, CleanedSegment } from './cleaned-segment.ts'
 import { CleanedTransactions } from './cleaned-transactions.ts'
 import { OffsetMap } from './offset-map.ts'
 import type { CompactionOptions, MalformedBatches } from './options.ts'
@@ -156,17 +156,17 @@ export class CleaningRound {
       ...{ filter, cleaned, producers, transactions, openProducers },
     })
     try {
-      let appendMs = 0
+      let source: AppendTimes = { firstAppendMs: 0, lastAppendMs: 0 }
       for (const segment of group) {
-        appendMs = segment.lastAppendMs
+        source = segment
         transactions.add(await this.#abortedIn(segment.baseOffset, segment.endOffset))
         for await (const chunk of chunksOf(segment)) {
           await cleaner.add(chunk)
-          await cleaned.write(appendMs)
+          await cleaned.write(source)
           await this.#pause(chunk)
         }
       }
-      await cleaned.finish(appendMs)
+      await cleaned.finish(source)
       const bytesAfter = cleaned.segment.bytes
       if (group.length > 1 || cleaner.hasRebuilt || bytesAfter !== bytesBefore) {
         if (!(await swap.replace(group, cleaned, cleaner))) throw new LogChanged()

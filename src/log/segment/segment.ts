@@ -160,6 +160,11 @@ export class Segment implements SegmentSummary {
     return this.#lastAppendMs
   }
 
+  /** Sets the time of the first append, for a segment whose records were copied from another. */
+  backdate(firstAppendMs: number): void {
+    this.#firstAppendMs = firstAppendMs
+  }
+
   /** The batches that the file lacks; null if there are none. */
   get unflushed(): Unflushed | null {
     return this.#unflushed

@@ -203,7 +203,46 @@ t.test('the rolls of 10,000 partitions are spread over their window', async (t) 
 t.test("after a crash, a file's time counts only within the segment's window", async (t) => {
   const settings = { ...dayOf(''), rollWindows: { lengthMs: 1000, phaseMs: 200 } }
   t.strictSame(
-    [5600, 9_000_000, 17].map((modifiedMs) => lastAppendAfterCrash(5500, modifiedMs, settings)),
+    [5600, 9_000_000, 17].map((modifiedMs) =>
+      lastAppendAfterCrash(5500, { modifiedMs, maxTimestamp: 5600 }, settings),
+    ),
     [5600, 6199, 6199],
   )
 })
+
+for (const end of ['kill', 'losePower'] as const) {
+  t.test(`${end}: a crash after the retention was shortened does not age the newest records`, (t) =>
+    SimulatedCluster.run({ brokers: 1 }, async (cluster) => {
+      await cluster.start()
+      await cluster.createTopic('orders', 1)
+      await cluster.produce('orders', ['old'])
+      await cluster.stop()
+      await cluster.start()
+      await cluster.pass(30_000)
+      await cluster.produce('orders', ['fresh'])
+      await cluster.withClient((client) =>
+        client.admin().alterConfigs({ type: 'topic', name: 'orders' }, { 'retention.ms': '20s' }),
+      )
+      await cluster.pass(2000)
+      cluster.machine(1)[end]()
+      await cluster.start()
+      await cluster.pass(2000)
+      t.strictSame(await cluster.consume('orders'), ['0 old', '1 fresh'])
+    }),
+  )
+}
+
+t.test('compaction keeps the age of the oldest record', (t) =>
+  SimulatedCluster.run({ brokers: 1, settings: { 'log.cleaner.backoff.ms': 500 } }, async (cluster) => {
+    await cluster.start()
+    await cluster.createTopic('orders', 1, { 'cleanup.policy': 'compact', 'max.compaction.lag.ms': '8000' })
+    for (const key of ['first', 'again', 'again']) {
+      await cluster.withClient((client) => client.producer().send({ topic: 'orders', key, value: key }))
+      await cluster.pass(3000)
+    }
+    await cluster.pass(3000)
+    t.strictSame(await cluster.consume('orders'), ['0 first', '2 again'])
+    const ageMs = (await retentionOf(cluster))?.outlook?.oldestAgeMs ?? 0
+    t.ok(ageMs >= 12_000, `${ageMs} ms`)
+  }),
+)
