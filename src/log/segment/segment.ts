@@ -228,6 +228,11 @@ export class Segment implements SegmentSummary {
   }
 
   #flushed(count: number, end: OffsetPosition): void {
+    const { position } = this.flushedEnd
+    assert(
+      position + (this.#unflushed?.bytes ?? 0) === this.bytes,
+      'the unflushed batches end with the segment',
+    )
     this.#unflushed?.flushed(count, end)
     if (end.position >= this.bytes) this.#unflushed = null
   }

@@ -59,7 +59,7 @@ export const asyncWriteBugs: readonly Bug[] = [
   },
   {
     name: 'a truncation ignores a write in progress',
-    caughtBy: /must hold: truncated batches are replaced after their write/,
+    caughtBy: /must hold: (truncated batches are replaced after their write|the unflushed batches end with)/,
     seed: 0,
     scenario: (plan) => withoutWal(asyncWrites(isolatedLeaders(plan))),
     edits: [

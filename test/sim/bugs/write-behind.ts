@@ -15,7 +15,7 @@ const smallRing = (plan: Plan): Plan =>
 const kills = every(300, (atMs) => ({ kind: 'kill', atMs, node: 1, downMs: 20 }))
 
 /** Something else fills the disk, and the broker is killed before there is space again. */
-const killsOnFullDisk = every(700, (atMs) => ({
+const killsOnFullDisk = every(1400, (atMs) => ({
   kind: 'fillDisk',
   atMs,
   node: 1,
@@ -48,7 +48,7 @@ export const writeBehindBugs: readonly Bug[] = [
     caughtBy: violations.lostAtRestart,
     seed: 0,
     scenario: (plan) =>
-      withSettings(busyBroker(2, killsOnFullDisk)(plan), {
+      withSettings(busyBroker(8, killsOnFullDisk)(plan), {
         'lograft.disk.free.bytes.min': 0,
         'lograft.preallocate.bytes.max': 0,
       }),
@@ -102,7 +102,7 @@ export const writeBehindBugs: readonly Bug[] = [
   },
   {
     name: 'a truncation leaves the batches that are only in memory',
-    caughtBy: violations.wrongBytes,
+    caughtBy: /must hold: the unflushed batches end with the segment/,
     seed: 0,
     scenario: (plan) => usesWal(isolatedLeaders(plan)),
     edits: [edit('log/segment/segment', 'this.#unflushed?.truncate(place.position);', '')],
