@@ -14,13 +14,13 @@ const smallRing = (plan: Plan): Plan =>
 
 const kills = every(300, (atMs) => ({ kind: 'kill', atMs, node: 1, downMs: 20 }))
 
-/** Something else fills the disk, and the broker is killed before there is space again. */
-const killsOnFullDisk = every(1400, (atMs) => ({
+/** Something else fills the disk for a while, and the power fails before the logs have tried again. */
+const crashesOnFullDisk = every(700, (atMs) => ({
   kind: 'fillDisk',
   atMs,
   node: 1,
   forMs: 250,
-})).flatMap((fault) => [fault, { kind: 'kill', atMs: fault.atMs + 200, node: 1, downMs: 100 } as const])
+})).flatMap((fault) => [fault, { kind: 'losePowerOfAll', atMs: fault.atMs + 270, downMs: 100 } as const])
 
 export const writeBehindBugs: readonly Bug[] = [
   {
@@ -48,9 +48,10 @@ export const writeBehindBugs: readonly Bug[] = [
     caughtBy: violations.lostAtRestart,
     seed: 0,
     scenario: (plan) =>
-      withSettings(busyBroker(8, killsOnFullDisk)(plan), {
+      withSettings(busyBroker(256, crashesOnFullDisk)(plan), {
         'lograft.disk.free.bytes.min': 0,
         'lograft.preallocate.bytes.max': 0,
+        checkpointIntervalMs: 30,
       }),
     edits: [edit('log/segmented-log', 'this.durability.filePosition >= readablePosition', 'true')],
   },
