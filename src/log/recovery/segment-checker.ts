@@ -295,12 +295,11 @@ export class SegmentChecker {
     const storedMs = nextBase === undefined ? storedAppendMs : snapshots.lastAppendMs(nextBase)
     if (storedMs === null) return segment
     const durableOffset = durableEnd?.offset ?? 0
-    const times = { modifiedMs: segment.lastAppendMs, maxTimestamp: segment.totals.maxTimestamp }
     const lastAppendMs =
       nextBase !== undefined || segment.totals.endOffset <= durableOffset
         ? storedMs
         : segment.baseOffset < durableOffset
-          ? lastAppendAfterCrash(storedMs, times, settings())
+          ? lastAppendAfterCrash(storedMs, segment.lastAppendMs, settings())
           : Math.max(storedMs, segment.lastAppendMs)
     return { ...segment, firstAppendMs: lastAppendMs, lastAppendMs }
   }

@@ -28,27 +28,15 @@ export function shareWindow(
   return windows === undefined || windowOf(oneMs, windows) === windowOf(otherMs, windows)
 }
 
-/** What a segment itself says about the time of its last append. */
-export interface SegmentTimes {
-  readonly modifiedMs: number
-  readonly maxTimestamp: number
-}
-
 /**
  * The time of the last append to a segment that grew after `storedMs` was saved for it. The file's modification time
- * comes from this machine's clock, which may be wrong, so it counts only within the segment's window. If the timestamps
- * of the records pass that window too, the segment was written before the retention was shortened or made prompt.
+ * comes from this machine's clock. If that was behind, the end of the segment's window takes its place. A later time
+ * always counts, because the segment may have been written under a longer window.
  */
-export function lastAppendAfterCrash(
-  storedMs: number,
-  { modifiedMs, maxTimestamp }: SegmentTimes,
-  settings: LogSettings,
-): number {
+export function lastAppendAfterCrash(storedMs: number, modifiedMs: number, settings: LogSettings): number {
   const windows = settings.rollWindows
-  if (windows === undefined) return Math.max(storedMs, modifiedMs)
-  const windowEndMs = (windowOf(storedMs, windows) + 1) * windows.lengthMs + windows.phaseMs - 1
-  const isCredible = modifiedMs > windowEndMs ? maxTimestamp > windowEndMs : modifiedMs >= storedMs
-  return isCredible ? modifiedMs : windowEndMs
+  if (windows === undefined || modifiedMs >= storedMs) return Math.max(storedMs, modifiedMs)
+  return (windowOf(storedMs, windows) + 1) * windows.lengthMs + windows.phaseMs - 1
 }
 
 const windowOf = (timeMs: number, { lengthMs, phaseMs }: RollWindows): number =>

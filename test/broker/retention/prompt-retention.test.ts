@@ -200,13 +200,11 @@ t.test('the rolls of 10,000 partitions are spread over their window', async (t) 
   t.ok(Math.max(...counts) < 150, `at most ${Math.max(...counts)} in a hundredth of it`)
 })
 
-t.test("after a crash, a file's time counts only within the segment's window", async (t) => {
+t.test("after a crash, a file's time counts unless it precedes the stored one", async (t) => {
   const settings = { ...dayOf(''), rollWindows: { lengthMs: 1000, phaseMs: 200 } }
   t.strictSame(
-    [5600, 9_000_000, 17].map((modifiedMs) =>
-      lastAppendAfterCrash(5500, { modifiedMs, maxTimestamp: 5600 }, settings),
-    ),
-    [5600, 6199, 6199],
+    [5600, 9_000_000, 17].map((modifiedMs) => lastAppendAfterCrash(5500, modifiedMs, settings)),
+    [5600, 9_000_000, 6199],
   )
 })
 
@@ -219,7 +217,9 @@ for (const end of ['kill', 'losePower'] as const) {
       await cluster.stop()
       await cluster.start()
       await cluster.pass(30_000)
-      await cluster.produce('orders', ['fresh'])
+      await cluster.withClient((client) =>
+        client.producer().send({ topic: 'orders', value: 'fresh', timestamp: 1 }),
+      )
       await cluster.withClient((client) =>
         client.admin().alterConfigs({ type: 'topic', name: 'orders' }, { 'retention.ms': '20s' }),
       )
