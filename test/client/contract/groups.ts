@@ -11,7 +11,7 @@ import { type ContractContext, collect, readAll, values } from './context.ts'
 
 export async function groups(
   t: Test,
-  { address, admin, client, newTopic, fill }: ContractContext,
+  { address, admin, client, newTopic, fill, hasFailures }: ContractContext,
 ): Promise<void> {
   const member = (topic: string, groupId: string, options: object = {}): Consumer =>
     client.consumer({
@@ -244,6 +244,7 @@ export async function groups(
     t.ok((await admin.listGroups()).some(({ groupId, state }) => groupId === group && state === 'Empty'))
     await admin.deleteGroups([group])
     t.equal((await failure(admin.describeGroup(group))).code, 'GROUP_ID_NOT_FOUND')
-    t.equal((await failure(admin.deleteGroups([group]))).code, 'GROUP_ID_NOT_FOUND')
+    // A retry takes a missing group for one that its first attempt has deleted.
+    if (!hasFailures) t.equal((await failure(admin.deleteGroups([group]))).code, 'GROUP_ID_NOT_FOUND')
   })
 }

@@ -193,7 +193,8 @@ export async function transactions(
       const start = (transactionalId: string) => {
         const consumer = client.consumer({
           ...{ topics: [source], groupId, from: 'beginning', autoCommit: false, batchRecordsMax: 10 },
-          ...{ isolation: 'read_committed', heartbeatIntervalMs: 50 },
+          // Each new coordinator restarts the session of a member whose LeaveGroup was lost, so it has to be short.
+          ...{ isolation: 'read_committed', heartbeatIntervalMs: 50, sessionTimeoutMs: 6_000 },
         })
         t.teardown(() => consumer.close({ timeoutMs: 1000 }))
         const producer = newProducer(t, transactionalId)
