@@ -1,7 +1,7 @@
 /**
  * Moves queued batches into the active segment, which is the last one of a log, and begins new segments. From then on
  * the batches can be read. A small write is copied to the write-ahead log (wal/wal-tail.ts), and the segment keeps that
- * copy. Either way write-behind.ts brings the batches to the file.
+ * copy. With or without a copy, write-behind.ts writes the batches to the file.
  */
 import { assert } from '../base/assert.ts'
 import { sizeOf } from '../base/bytes.ts'

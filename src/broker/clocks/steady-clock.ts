@@ -46,7 +46,7 @@ export class SteadyClock {
     this.#waitMs = waitMs
     this.#offsetMs = steadyMs - sinceMs
     if (saved === null || steadyMs === wallMs) return
-    // The wait of a saved jump goes on, also while the broker is down, or one that runs now and then would never catch up.
+    // Downtime counts toward the wait after a saved jump. Otherwise a broker that rarely runs would never end that wait.
     const { jump } = saved
     this.#jump =
       jump !== undefined && includes(wallMs - steadyMs, jump.byMs)
