@@ -519,6 +519,13 @@ t.test("code that may run in jest's sandbox uses isError, not instanceof Error",
   )
 })
 
+t.test('the command line prints only through terminal.ts, which escapes each line', async (t) => {
+  const files = sources.filter(({ path }) => /^src\/tools\/(?!cli\/terminal\.ts)/.test(path))
+  const matching = (pattern: RegExp) => files.filter(({ code }) => pattern.test(code)).map(({ path }) => path)
+  t.same(matching(/\bstd(out|err)\.write\b|\bconsole\.(log|error)\b/), [])
+  t.same(matching(/\bprint(Message|Warning)?\(\s*[`'"].*\\n/), [], 'a line feed would be printed as \\x0a')
+})
+
 t.test('worker threads are started in one place', async (t) => {
   t.strictSame(
     sources.filter(({ code }) => /\bnew Worker\(/.test(code)).map(({ path }) => path),

@@ -7,7 +7,9 @@ import { clusterFor } from '../testkit/embedded/fixture.ts'
 import { builds, missingReleases } from './release-cluster.ts'
 
 const long = 'long-'.repeat(40)
-const group = 'grüppe\x1b[1m\x9b'
+const group = 'grüppe'
+/** Earlier releases printed its control characters in some lines, where they could forge output. */
+const oddGroup = 'grüppe\x1b[1m\x9b'
 const rule = '--allow-principal User:ann --producer --topic orders'
 const records = ['AAAAAAH/', 'G1sySsKb', 'cGxhaW4='].map((valueBase64, at) =>
   JSON.stringify({ key: `k${at}`, valueBase64, partition: 0, timestamp: 1000 * at, headers: { h: '\x07' } }),
@@ -36,6 +38,8 @@ const script = [
   `snapshot restore ${long} --partition 0 --file -`,
   `group reset-offsets ${group} --topic orders --topic ${long} --to beginning`,
   `group reset-offsets ${group} --to end --dry-run --json`,
+  `group reset-offsets ${oddGroup} --topic orders --to beginning`,
+  `group describe ${oddGroup} --json`,
   'group list',
   'group list --json',
   `group describe ${group}`,

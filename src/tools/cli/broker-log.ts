@@ -6,7 +6,7 @@
 import type { Logger } from 'pino'
 import type { BrokerEvent } from '../../base/event.ts'
 import { withSourceFrames } from '../../io/stack-traces.ts'
-import { visible } from './format.ts'
+import { printMessage } from './terminal.ts'
 
 const levels = ['debug', 'info', 'warn', 'error'] as const
 export type LogLevel = (typeof levels)[number]
@@ -86,5 +86,5 @@ function writeReadable(line: string): void {
   const timeOfDay = new Date(typeof at === 'string' ? at : Number(time)).toISOString().slice(11, 23)
   const name = level === 20 ? 'debug' : level === 30 ? 'info ' : level === 40 ? 'warn ' : 'error'
   const fields = Object.entries(details).map(([key, value]) => ` ${key}=${JSON.stringify(value)}`)
-  process.stderr.write(`${timeOfDay} ${name} ${visible(String(msg))}  [${String(event)}]${fields.join('')}\n`)
+  printMessage(`${timeOfDay} ${name} ${String(msg)}  [${String(event)}]${fields.join('')}`)
 }

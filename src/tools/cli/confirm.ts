@@ -1,9 +1,9 @@
 import { createInterface } from 'node:readline'
 import { type ClusterFlags, chooseCluster, describeChoice } from './contexts/cluster-choice.ts'
 import { CommandError, UsageError } from './errors.ts'
-import { visible } from './format.ts'
 import { invokerOf, isCi } from './invoker.ts'
 import { processAncestry } from './process-ancestry.ts'
+import { printMessage, printPrompt } from './terminal.ts'
 
 export interface ConfirmFlags {
   readonly yes?: boolean
@@ -36,12 +36,12 @@ const ciResponseMs = 5_000
 export async function confirm(question: string, flags: ConfirmFlags): Promise<void> {
   if (flags.yes === true) return
   const signal = process.stdin.isTTY && isCi(process.env) ? AbortSignal.timeout(ciResponseMs) : undefined
-  process.stderr.write(`${visible(question)} Type yes to continue: `)
+  printPrompt(`${question} Type yes to continue: `)
   for await (const line of createInterface({ input: process.stdin, signal })) {
     process.stdin.destroy()
     if (line.trim().toLowerCase() === 'yes') return
     throw new CommandError('not confirmed, so nothing was changed')
   }
-  process.stderr.write('\n')
+  printMessage('')
   throw new UsageError('nothing was changed: confirm on a terminal, or pass --yes')
 }

@@ -20,7 +20,7 @@ export async function deleteEach(
   for (const [i, result] of results.entries()) {
     if (result.status === 'rejected') failures.push(asKafkaError(result.reason))
     else if (flags.json === true) await printJson({ [what]: distinct[i], deleted: true })
-    else await print(`${what} ${distinct[i]} deleted\n`)
+    else await print(`${what} ${distinct[i]} deleted`)
   }
   throwErrors(failures)
 }

@@ -2,14 +2,17 @@
 
 export const exitCodes = { done: 0, failed: 1, usage: 2 } as const
 
+/** One line of output, or several. */
+export type Lines = string | readonly string[]
+
 export class CommandError extends Error {
   override name = 'CommandError'
 
   constructor(
-    message: string,
+    readonly lines: Lines,
     readonly exitCode: number = exitCodes.failed,
   ) {
-    super(message)
+    super([lines].flat().join('\n'))
   }
 }
 

@@ -45,8 +45,9 @@ export async function printFailingUploads(uploads: readonly FailingUpload[]): Pr
     .slice(0, namedMax)
     .map((one) => `${partitionName(one)}${one.failingMs === null ? '' : ` (for ${duration(one.failingMs)})`}`)
   const more = uploads.length > namedMax ? ` and ${uploads.length - namedMax} more` : ''
-  await print(
-    `\nWARNING: uploads to the object store fail for ${count(uploads.length, 'partition')}: ${named.join(', ')}${more}.\n` +
-      "Their records stay on the disks, which can fill up. See remote.upload.failed in the leaders' logs.\n",
-  )
+  await print([
+    '',
+    `WARNING: uploads to the object store fail for ${count(uploads.length, 'partition')}: ${named.join(', ')}${more}.`,
+    "Their records stay on the disks, which can fill up. See remote.upload.failed in the leaders' logs.",
+  ])
 }

@@ -29,7 +29,7 @@ export function visible(text: string): string {
 }
 
 /** As `visible`, but keeps tabs and line ends. */
-export function visibleLines(text: string): string {
+function visibleLines(text: string): string {
   return text.replace(controls, (character, at: number) =>
     /^(\t|\r?\n)/.test(text.slice(at, at + 2)) ? character : escaped(character),
   )

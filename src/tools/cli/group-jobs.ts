@@ -43,9 +43,7 @@ export async function printJobs({ topics, deadLetterTopic }: JobCounts): Promise
     topics.map((jobs) => [`  ${jobs.topic}`, ...jobStates.map((state) => cellOf(jobs, state))]),
   )
   if (topics.some(({ incomplete }) => incomplete.length > 0))
-    await print(
-      '  + and ? mean that not all jobs could be counted; see "Offsets and lag" in docs/queues.md\n',
-    )
-  if (deadLetterTopic !== null) await print(`  dead letters are in topic ${deadLetterTopic}\n`)
-  await print('\n')
+    await print('  + and ? mean that not all jobs could be counted; see "Offsets and lag" in docs/queues.md')
+  if (deadLetterTopic !== null) await print(`  dead letters are in topic ${deadLetterTopic}`)
+  await print('')
 }

@@ -6,6 +6,7 @@ import { messageOf } from '../../base/errors.ts'
 import { secretProblem } from '../../io/secret-file.ts'
 import { toUtf8 } from '../../io/text-encoding.ts'
 import { UsageError } from './errors.ts'
+import { printMessage, printPrompt } from './terminal.ts'
 
 const passwordBytesMax = 4096
 
@@ -47,9 +48,9 @@ async function askHidden(first: string, repeat?: string): Promise<string> {
   const prompt = createInterface({ input: process.stdin, output, terminal: true, historySize: 0 })
   const lines = prompt[Symbol.asyncIterator]()
   const ask = async (question: string): Promise<string> => {
-    process.stderr.write(question)
+    printPrompt(question)
     const line = await lines.next()
-    process.stderr.write('\n')
+    printMessage('')
     if (line.done === true) throw new UsageError('no password was entered')
     return line.value
   }

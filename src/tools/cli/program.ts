@@ -28,7 +28,7 @@ import { addUser } from './declarations/user.ts'
 import { CommandError, exitCodes } from './errors.ts'
 import { moveLeadingFlags } from './leading-flags.ts'
 import { acceptChoiceSpellings } from './option-values.ts'
-import { OutputLost, outputFailure, printMessage, watchStdout } from './terminal.ts'
+import { OutputLost, outputFailure, printBug, printMessage, watchStdout } from './terminal.ts'
 
 /** Runs a command line and returns the exit code. */
 export async function run(words: readonly string[], hooks: Hooks = {}): Promise<number> {
@@ -51,16 +51,14 @@ async function runCommand(words: readonly string[], hooks: Hooks): Promise<numbe
     if (error instanceof CommanderError) return error.exitCode === 0 ? exitCodes.done : exitCodes.usage
     if (error instanceof OutputLost) return error.exitCode
     if (error instanceof CommandError) {
-      printMessage(`lograft: ${error.message}`)
+      printMessage([error.lines].flat().map((line, at) => `${at === 0 ? 'lograft:' : ' '} ${line}`))
       return error.exitCode
     }
     if (error instanceof Faulted) {
       printMessage(`lograft: ${error.description}`)
       return exitCodes.failed
     }
-    printMessage(
-      `lograft: internal error, which is a bug: ${error instanceof Error ? error.stack : String(error)}`,
-    )
+    printBug('internal error', error)
     return exitCodes.failed
   }
 }
@@ -77,7 +75,7 @@ export function program(words: readonly string[], hooks: Hooks = {}): Command {
     .exitOverride()
     .configureHelp({ helpWidth: 100 })
     .showSuggestionAfterError()
-    .configureOutput({ outputError: (text, write) => write(text.replace(/^error: /, 'lograft: ')) })
+    .configureOutput({ outputError: printUsageError })
     .addHelpText(
       'after',
       '\n--context, --bootstrap and --command-config may also come before the command.' +
@@ -113,6 +111,16 @@ export function program(words: readonly string[], hooks: Hooks = {}): Command {
 }
 
 const version = readVersion()
+
+/** Commander's errors quote what was typed, and have a suggestion on a line of its own. */
+function printUsageError(text: string): void {
+  printMessage(
+    text
+      .trimEnd()
+      .replace(/^error: /, 'lograft: ')
+      .split(/\n(?=\(Did you mean [^\n]*$)/),
+  )
+}
 
 /** Replaces the help command of commander, which ignores all names but the first. */
 function addHelp(group: Command): void {

@@ -69,7 +69,7 @@ export async function readConditions(admin: Admin): Promise<ClusterConditions> {
 }
 
 export async function printReassignments(moves: readonly ExplainedReassignment[]): Promise<void> {
-  await print('\nreassignments in progress\n')
+  await print(['', 'reassignments in progress'])
   await printTable(
     ['TOPIC', 'PARTITION', 'REPLICAS', 'ADDING', 'REMOVING', 'WAITS FOR'],
     moves.map(({ topic, partition, replicas, adding, removing, waitsFor }) => [

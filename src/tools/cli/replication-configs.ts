@@ -52,5 +52,5 @@ export async function printThrottledTopics(topics: readonly string[]): Promise<v
   if (topics.length === 0) return
   const more = topics.length > topicsNamedMax ? ` and ${topics.length - topicsNamedMax} more` : ''
   const named = `${topics.slice(0, topicsNamedMax).join(', ')}${more}`
-  await print(`\ntopics with a replication throttle, which also slows repairs: ${named}\n`)
+  await print(['', `topics with a replication throttle, which also slows repairs: ${named}`])
 }

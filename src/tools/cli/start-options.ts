@@ -175,8 +175,7 @@ export function brokerOptions(
   }
   const sources = { flags, values, nodeId, settings, listeners, isKafkaEnv, problems, warnings }
   const quorum = quorumOf(sources)
-  if (problems.length > 0)
-    throw new UsageError(problems.map((problem) => withVariable(problem, variables)).join('\n  '))
+  if (problems.length > 0) throw new UsageError(problems.map((problem) => withVariable(problem, variables)))
   return {
     brokers,
     nodeId,

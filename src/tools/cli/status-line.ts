@@ -1,5 +1,5 @@
 /** The progress of a long command on stderr: one line that a terminal updates, and a line now and then in a log. */
-import { isInteractive } from './terminal.ts'
+import { isInteractive, printMessage, redrawLine } from './terminal.ts'
 
 const redrawMs = 100
 
@@ -18,15 +18,13 @@ export class StatusLine {
     if (nowMs - this.#shownAtMs < this.#intervalMs) return
     this.#shownAtMs = nowMs
     this.#isShown = isInteractive()
-    // Cut the text to the terminal's width, because a line that wraps cannot be overwritten.
-    process.stderr.write(
-      this.#isShown ? `\r${text.slice(0, (process.stderr.columns || 80) - 1)}\x1b[K` : `${text}\n`,
-    )
+    if (this.#isShown) redrawLine(text)
+    else printMessage(text)
   }
 
   /** To be called before other output. */
   clear(): void {
-    if (this.#isShown) process.stderr.write('\r\x1b[K')
+    if (this.#isShown) redrawLine('')
     this.#isShown = false
   }
 }

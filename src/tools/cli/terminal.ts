@@ -1,7 +1,7 @@
 /** Output and signals of the process, for all commands. Results go to stdout, everything else to stderr. */
 import { withSourceFrames } from '../../io/stack-traces.ts'
-import { CommandError } from './errors.ts'
-import { visible, visibleJson, visibleLines } from './format.ts'
+import { CommandError, type Lines } from './errors.ts'
+import { visible, visibleJson } from './format.ts'
 
 /**
  * Aborted by SIGINT, SIGTERM, or when the reader of stdout has closed its end. A second signal ends the
@@ -64,26 +64,57 @@ function write(text: string | Buffer): Promise<void> {
 }
 
 /**
- * Resolves when the text is written, or when nobody reads stdout any more. On a terminal, control characters in a
- * string are escaped; a buffer is written as it is.
+ * Prints a line, or several. Control characters in them are escaped, line feeds too and also in a pipe, so that no
+ * interpolated value can forge a line or control a terminal.
+ * @throws OutputLost
+ */
+export function print(lines: Lines): Promise<void> {
+  return printBytes(Buffer.from(textOf(lines)))
+}
+
+function textOf(lines: Lines): string {
+  return [lines].flat().reduce((text, line) => `${text}${visible(line)}\n`, '')
+}
+
+/**
+ * Prints data, such as records, as it is. Resolves when it is written, or when nobody reads stdout any more.
  * @throws OutputLost when it cannot be written, for example because the disk is full
  */
-export async function print(text: string | Buffer): Promise<void> {
-  const shown = typeof text === 'string' && process.stdout.isTTY ? visibleLines(text) : text
-  if (outputError === null && text.length > 0) await write(shown)
+export async function printBytes(bytes: Buffer): Promise<void> {
+  if (outputError === null && bytes.length > 0) await write(bytes)
   if (outputError !== null && !isOutputClosed()) throw new OutputLost('stdout cannot be written')
 }
 
 /** Prints a JSON value on one line. */
 export function printJson(value: unknown): Promise<void> {
   const json = JSON.stringify(value)
-  return print(`${process.stdout.isTTY ? visibleJson(json) : json}\n`)
+  return printBytes(Buffer.from(`${process.stdout.isTTY ? visibleJson(json) : json}\n`))
 }
 
-/** Prints a message for the user on stderr. */
-export function printMessage(sentence: string): void {
-  const text = withSourceFrames(sentence)
-  process.stderr.write(`${isInteractive() ? visibleLines(text) : text}\n`)
+/** As `print`, for a message on stderr. */
+export function printMessage(lines: Lines): void {
+  process.stderr.write(textOf(lines))
+}
+
+/** As `printMessage`, but the cursor stays on the line for the response. */
+export function printPrompt(question: string): void {
+  process.stderr.write(visible(question))
+}
+
+/** Replaces the terminal's current line. The text is cut to its width, because a line that wraps cannot be replaced. */
+export function redrawLine(text: string): void {
+  process.stderr.write(`\r${visible(text).slice(0, (process.stderr.columns || 80) - 1)}\x1b[K`)
+}
+
+/** Prints an unexpected error with its stack trace. */
+export function printBug(what: string, error: unknown): void {
+  const trace = error instanceof Error ? (error.stack ?? error.message) : String(error)
+  printMessage(traceLines(`lograft: ${what}, which is a bug: ${trace}`))
+}
+
+/** Splits a message that may end with a stack trace into a line for itself, and one for each frame. */
+export function traceLines(message: string): string[] {
+  return withSourceFrames(message).split(/\n(?= {4}at )/)
 }
 
 export function printWarning(sentence: string): void {
@@ -107,7 +138,7 @@ export async function printTable(
   const cells = rows.map((row) => row.map((cell) => visible(String(cell))))
   if (process.stdout.isTTY && process.stdout.columns > 0) {
     const { layOutTable } = await import('./table-layout.ts')
-    return print(`${layOutTable(head, cells, process.stdout.columns, abbreviated).join('\n')}\n`)
+    return print(layOutTable(head, cells, process.stdout.columns, abbreviated))
   }
   const { default: Table } = await import('cli-table3')
   const table = new Table({
@@ -117,7 +148,7 @@ export async function printTable(
   })
   for (const row of cells) table.push(row)
   const lines = table.toString().split('\n')
-  await print(`${lines.map((line) => line.trimEnd()).join('\n')}\n`)
+  await print(lines.map((line) => line.trimEnd()))
 }
 
 const plain = Object.fromEntries(
@@ -144,7 +175,7 @@ export async function startProgressBar(what: string, total: number): Promise<Pro
   const { default: bars } = await import('cli-progress')
   const bar = new bars.SingleBar(
     {
-      format: `${what} {bar} {percentage} % | {value}/{total} | {eta_formatted} left`,
+      format: `${visible(what)} {bar} {percentage} % | {value}/{total} | {eta_formatted} left`,
       stream: process.stderr,
       clearOnComplete: true,
       hideCursor: true,

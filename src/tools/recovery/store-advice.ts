@@ -2,7 +2,7 @@
 import type { RecoveryPlan } from './recovery-plan.ts'
 
 /** @param topics tiered topics that lose records; not empty */
-export function adviceOnLostRecords(topics: readonly string[]): string {
+export function adviceOnLostRecords(topics: readonly string[]): string[] {
   const names = [...new Set(topics)]
   const name = names.length === 1 ? names[0] : 'TOPIC'
   return [
@@ -10,7 +10,7 @@ export function adviceOnLostRecords(topics: readonly string[]): string {
     'When all brokers run again, wait for remote.log.manager.task.interval.ms, and restore them as a new topic:',
     `  lograft topic restore ${name} --list`,
     `  lograft topic restore ${name} --as ${name}-recovered`,
-  ].join('\n')
+  ]
 }
 
 /** Returns no lines for a cluster without tiered topics. */
@@ -19,7 +19,7 @@ export function adviceAfterRecovery({ metadata, partitions }: RecoveryPlan): str
   if (tiered.size === 0) return []
   const losing = partitions.filter(({ topic, loss }) => loss !== 'none' && tiered.has(topic))
   return [
-    ...(losing.length > 0 ? [adviceOnLostRecords(losing.map(({ topic }) => topic))] : []),
+    ...(losing.length > 0 ? adviceOnLostRecords(losing.map(({ topic }) => topic)) : []),
     'Tiered topics that the surviving metadata lacks stay in the object store, and `lograft topic restore` lists them.',
   ]
 }

@@ -1,7 +1,7 @@
 /** Runs a workload, shows its progress and prints its result. */
 import { clearInterval, setInterval } from 'node:timers'
 import { CommandError } from '../errors.ts'
-import { byteSize, count, visible } from '../format.ts'
+import { byteSize, count } from '../format.ts'
 import { StatusLine } from '../status-line.ts'
 import { print, printJson, printMessage, printTable } from '../terminal.ts'
 import type { Meter, Throughput } from './meter.ts'
@@ -58,8 +58,7 @@ export async function runAndReport(
       interrupted,
     })
   else await printResult(meter, outcome)
-  for (const error of errorsByCode)
-    printMessage(`lograft: ${error.count} x ${error.code}: ${visible(error.message)}`)
+  for (const error of errorsByCode) printMessage(`lograft: ${error.count} x ${error.code}: ${error.message}`)
   if (errors > 0)
     throw new CommandError(`${count(errors, 'error')}; the latencies cover only the records that succeeded`)
   if (interrupted) throw new CommandError('interrupted; the result covers the run so far')
@@ -77,7 +76,7 @@ async function printResult(
   const { records, bytes, seconds } = throughput
   const remarks = [count(errorCount, 'error'), ...(duplicates > 0 ? [count(duplicates, 'duplicate')] : [])]
   await print(
-    `${count(records, 'record')} (${byteSize(bytes)}) in ${seconds.toFixed(2)} s: ${describeRates(throughput)}, ${remarks.join(', ')}\n`,
+    `${count(records, 'record')} (${byteSize(bytes)}) in ${seconds.toFixed(2)} s: ${describeRates(throughput)}, ${remarks.join(', ')}`,
   )
   const rows = (Object.keys(labels) as LatencyName[]).flatMap((name) => {
     const row = latencyMs[name]
@@ -86,6 +85,6 @@ async function printResult(
       : []
   })
   if (rows.length === 0) return
-  await print('\n')
+  await print('')
   await printTable(['LATENCY (ms)', 'P50', 'P90', 'P99', 'P99.9', 'MAX'], rows)
 }

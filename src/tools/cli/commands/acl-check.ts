@@ -14,7 +14,6 @@ import {
 import { aclWildcard, onTopicOrCluster, type Permission, supportedOperations } from '../../../protocol/acl.ts'
 import { ipAddressOf, namedPermissions, type OperationFlags, principalOf } from '../acl-flags.ts'
 import { CommandError } from '../errors.ts'
-import { visible } from '../format.ts'
 import { print, printJson, printMessage } from '../terminal.ts'
 import { type ClientFlags, withClient } from '../with-client.ts'
 
@@ -43,7 +42,7 @@ export function runAclCheck(flags: CheckFlags): Promise<void> {
       const line = `${outcome}: ${operation} on ${resourceType} '${resourceName}': ${explainVerdict(verdict)}`
       await (flags.json === true
         ? printJson({ principal, operation, resourceType, resourceName, ...verdict })
-        : print(`${visible(line)}\n`))
+        : print(`${line}`))
     }
     if (denied > 0)
       throw new CommandError(`${principal} is denied ${denied} of ${permissions.length} operations`)

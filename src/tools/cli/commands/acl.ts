@@ -81,7 +81,7 @@ export function runAclList(
     const filters = resources.length > 0 ? resources : [patterns[flags.resourcePatternType]]
     const found = await Promise.all(filters.map((filter) => client.admin().describeAcls(filter)))
     const acls = found.flat().filter(({ principal }) => principals?.includes(principal) ?? true)
-    await (acls.length === 0 && flags.json !== true ? print('no ACLs\n') : printAcls(acls, flags))
+    await (acls.length === 0 && flags.json !== true ? print('no ACLs') : printAcls(acls, flags))
   })
 }
 
@@ -128,7 +128,7 @@ async function printAcls(acls: readonly Acl[], { json }: ClientFlags, verb?: str
     for (const acl of sorted) await printJson(acl)
     return
   }
-  if (verb !== undefined) await print(`${verb} ${count(sorted.length, 'ACL')}\n`)
+  if (verb !== undefined) await print(`${verb} ${count(sorted.length, 'ACL')}`)
   await printTable(
     ['RESOURCE', 'NAME', 'PATTERN', 'PRINCIPAL', 'HOST', 'OPERATION', 'PERMISSION'],
     sorted.map((acl) => [

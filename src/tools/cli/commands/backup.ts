@@ -15,7 +15,7 @@ import { chooseBackup, type Verification, verifyBackups } from '../../backup/ver
 import { DataFolderRefused } from '../../recovery/stopped-broker.ts'
 import { checkApart, checkOutsideDataDirs } from '../backup-paths.ts'
 import { CommandError, UsageError } from '../errors.ts'
-import { brokerNames, byteSize, count, visible } from '../format.ts'
+import { brokerNames, byteSize, count } from '../format.ts'
 import type { VoterAddress } from '../option-values.ts'
 import {
   interruptSignal,
@@ -76,7 +76,7 @@ export async function runBackupCreate(dir: string, flags: CreateFlags): Promise<
       throw signal.aborted ? new CommandError('interrupted: run the command again to continue') : error
     })
     if (flags.json === true) return await printJson(toJson(created))
-    await print(`${describe(created)}, of which ${byteSize(created.copiedBytes)} were copied now\n`)
+    await print(`${describe(created)}, of which ${byteSize(created.copiedBytes)} were copied now`)
     await printRemote(
       created,
       'The cluster deletes them by retention and with their topic, and the backup then lacks them; --include-remote copies them',
@@ -121,14 +121,14 @@ async function printVerification(
     return await printJson({ backup, ...(summary && toJson(summary)), intact, problems, ...checked })
   }
   await print(
-    `${summary === null ? `backup ${backup}` : describe(summary)}: ${intact ? 'intact' : 'DAMAGED'}\n`,
+    `${summary === null ? `backup ${backup}` : describe(summary)}: ${intact ? 'intact' : 'DAMAGED'}`,
   )
   const finding = store?.missing.length === 0 ? 'The store has them' : 'The store lacks some'
   if (summary !== null)
     await printRemote(summary, storeChecked ? finding : 'They are not verified', remoteUrl)
-  for (const problem of problems.slice(0, listedProblemsMax)) await print(`  ${visible(problem)}\n`)
+  for (const problem of problems.slice(0, listedProblemsMax)) await print(`  ${problem}`)
   if (problems.length > listedProblemsMax)
-    await print(`  and ${problems.length - listedProblemsMax} more files\n`)
+    await print(`  and ${problems.length - listedProblemsMax} more files`)
 }
 
 export async function runBackupRestore(dir: string, flags: RestoreFlags): Promise<void> {
@@ -154,7 +154,7 @@ export async function runBackupRestore(dir: string, flags: RestoreFlags): Promis
   )
   if (flags.json === true) return await printJson(toJson(restored))
   await print(
-    `${describe(restored)}: restored to ${dataDir} as node ${nodeId} of cluster ${restored.newClusterId}\n`,
+    `${describe(restored)}: restored to ${dataDir} as node ${nodeId} of cluster ${restored.newClusterId}`,
   )
   await printRemote(
     restored,
@@ -192,7 +192,7 @@ async function printRemote({ remote }: BackupSummary, consequence: string, moved
   if (remote === undefined) return
   await print(
     `  It refers to records of ${count(remote.partitions, 'partition')}, ${byteSize(remote.bytes)}, that stay in ` +
-      `${visible(movedTo ?? remote.urls.join(', '))}. ${consequence}.\n`,
+      `${movedTo ?? remote.urls.join(', ')}. ${consequence}.`,
   )
 }
 
@@ -201,8 +201,8 @@ async function printValidity({ remote, createdMs }: BackupSummary): Promise<void
   const until = new Date(Math.min(createdMs + remote.validForMs, dateMsMax)).toISOString()
   await print(
     remote.validForMs === 0
-      ? '  It is valid only until the first of them expires. Set lograft.remote.delete.delay.ms to keep expired objects for longer.\n'
-      : `  It is valid at least until ${until}, unless you delete a tiered topic, turn its tiering off, or lower lograft.remote.delete.delay.ms.\n`,
+      ? '  It is valid only until the first of them expires. Set lograft.remote.delete.delay.ms to keep expired objects for longer.'
+      : `  It is valid at least until ${until}, unless you delete a tiered topic, turn its tiering off, or lower lograft.remote.delete.delay.ms.`,
   )
 }
 

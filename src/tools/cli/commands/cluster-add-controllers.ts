@@ -42,7 +42,7 @@ export function runClusterAddControllers(ids: readonly number[], flags: ClientFl
     }
     return flags.json === true
       ? printJson({ controllers })
-      : print(`the controllers are ${controllers.join(', ')}\n`)
+      : print(`the controllers are ${controllers.join(', ')}`)
   })
 }
 

@@ -19,6 +19,6 @@ export function runClusterAlter(flags: ClientFlags & ConfigChangeFlags): Promise
     const unknown = foreign.find((name) => !stored.some((entry) => entry.name === name))
     if (unknown !== undefined) throw new UsageError(`--delete-config: the cluster has no config '${unknown}'`)
     await admin.alterConfigs(allBrokers, changes)
-    return flags.json === true ? printJson({ configs: changes }) : print('cluster altered\n')
+    return flags.json === true ? printJson({ configs: changes }) : print('cluster altered')
   })
 }

@@ -19,7 +19,7 @@ export function runClusterBalancer(flags: BalancerFlags): Promise<void> {
       await admin.alterConfigs({ type: 'broker', name: '' }, { 'lograft.balancer.enable': String(enable) })
       return flags.json === true
         ? printJson({ isEnabled: enable })
-        : print(`the balancer is ${enable ? 'on' : 'off'}\n`)
+        : print(`the balancer is ${enable ? 'on' : 'off'}`)
     }
     const balancer = await admin.describeBalancer()
     return flags.json === true ? printJson(balancer) : printBalancer(balancer)
@@ -28,7 +28,7 @@ export function runClusterBalancer(flags: BalancerFlags): Promise<void> {
 
 async function printBalancer(balancer: BalancerDescription): Promise<void> {
   const { state, explanation, brokers, moves, waiting, sharingHost } = balancer
-  await print(`balancer ${state}: ${explanation}\n\n`)
+  await print([`balancer ${state}: ${explanation}`, ''])
   await printTable(
     ['BROKER', 'HOST', 'STATE', 'REPLICAS', 'DISK'],
     brokers.map(({ nodeId, hostName, presence, isDraining, replicas, diskPercent }) => [
@@ -40,7 +40,7 @@ async function printBalancer(balancer: BalancerDescription): Promise<void> {
     ]),
   )
   if (moves.length > 0) {
-    await print('\nmoves in progress\n')
+    await print(['', 'moves in progress'])
     await printTable(
       ['TOPIC', 'PARTITION', 'FROM', 'TO', 'REASON'],
       moves.map(({ topic, partition, from, to, reason }) => [
@@ -52,9 +52,10 @@ async function printBalancer(balancer: BalancerDescription): Promise<void> {
       ]),
     )
   }
-  if (waiting > 0) await print(`\n${count(waiting, 'more move')} planned\n`)
+  if (waiting > 0) await print(['', `${count(waiting, 'more move')} planned`])
   if (sharingHost > 0)
-    await print(
-      `\n${count(sharingHost, 'partition')} with two replicas on one host: see lograft cluster status\n`,
-    )
+    await print([
+      '',
+      `${count(sharingHost, 'partition')} with two replicas on one host: see lograft cluster status`,
+    ])
 }

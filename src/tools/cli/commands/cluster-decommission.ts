@@ -31,7 +31,7 @@ export function runClusterDecommission(nodeId: number, flags: DecommissionFlags)
     if (flags.json === true) return printJson({ nodeId, moved: replicaCount, decommissioned: true })
     const moved = count(replicaCount, 'replica')
     return print(
-      `moved ${moved} off broker ${nodeId} and removed it from the cluster; stop it if it still runs\n`,
+      `moved ${moved} off broker ${nodeId} and removed it from the cluster; stop it if it still runs`,
     )
   })
 }

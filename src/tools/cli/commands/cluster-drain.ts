@@ -33,10 +33,10 @@ export function runClusterDrain(nodeId: number, flags: DrainFlags): Promise<void
       replicas = 0
     }
     if (flags.json === true) return printJson({ nodeId, isDraining, replicas })
-    if (!isDraining) return print(`broker ${nodeId} is not draining, and may get replicas\n`)
+    if (!isDraining) return print(`broker ${nodeId} is not draining, and may get replicas`)
     const progress = replicas === 0 ? 'is drained' : `is draining, with ${count(replicas, 'replica')} to move`
     return print(
-      `broker ${nodeId} ${progress}; it gets no replicas until lograft cluster drain ${nodeId} --cancel\n`,
+      `broker ${nodeId} ${progress}; it gets no replicas until lograft cluster drain ${nodeId} --cancel`,
     )
   })
 }

@@ -57,7 +57,7 @@ function nextSteps(
   { survivors, lostBrokers }: RecoveryPlan,
   fork: Fork,
   local: readonly StoppedBroker[],
-): string {
+): string[] {
   const others = survivors
     .map(({ nodeId }) => nodeId)
     .filter((id) => local.every(({ nodeId }) => nodeId !== id))
@@ -72,5 +72,5 @@ function nextSteps(
           `Without ${brokerNames(lostBrokers)}, topics with min.insync.replicas above 1 may reject writes with acks=all.`,
         ]
       : []),
-  ].join('\n')
+  ]
 }

@@ -61,7 +61,7 @@ function exclusive(flag: string, other: string): UsageError {
 
 async function list(admin: Admin, flags: ReassignFlags): Promise<void> {
   const moves = await ongoing(admin, flags)
-  if (moves.length === 0) return print(flags.json === true ? '' : 'no reassignments in progress\n')
+  if (moves.length === 0) return print(flags.json === true ? [] : 'no reassignments in progress')
   const reassignments = explainReassignments(moves, await readConditions(admin))
   if (flags.json === true) {
     for (const reassignment of reassignments) await printJson(reassignment)
@@ -115,8 +115,8 @@ async function cancel(admin: Admin, flags: ReassignFlags): Promise<void> {
   }
   await print(
     reassignments.length === 0
-      ? 'no reassignments in progress\n'
-      : `cancelled the reassignment of ${count(reassignments.length, 'partition')}\n`,
+      ? 'no reassignments in progress'
+      : `cancelled the reassignment of ${count(reassignments.length, 'partition')}`,
   )
 }
 
@@ -145,8 +145,8 @@ async function reassign(admin: Admin, flags: ReassignFlags): Promise<void> {
   const partitions = count(reassignments.length, 'partition')
   await print(
     done
-      ? `reassigned ${partitions}\n`
-      : `started to reassign ${partitions}; lograft cluster reassign --list shows the progress\n`,
+      ? `reassigned ${partitions}`
+      : `started to reassign ${partitions}; lograft cluster reassign --list shows the progress`,
   )
 }
 

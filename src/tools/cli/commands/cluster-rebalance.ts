@@ -26,7 +26,7 @@ export function runClusterRebalance(flags: RebalanceFlags): Promise<void> {
     if (flags.json === true) return printJson({ type: 'result', ...result })
     const moved = `moved ${count(result.moved, 'partition')} and copied ${byteSize(result.bytesCopied)}; `
     const throttle = result.removedThrottle ? 'removed the throttle; ' : ''
-    return print(`${result.moved > 0 ? moved : ''}${throttle}the cluster is balanced\n`)
+    return print(`${result.moved > 0 ? moved : ''}${throttle}the cluster is balanced`)
   })
 }
 
@@ -101,9 +101,9 @@ async function printProposal(
     )
     const lines = moves.map(
       ({ topic, partition, from, to }) =>
-        `${`${topic}-${partition}`.padEnd(width)}  ${from.join(',')} -> ${to.join(',')}\n`,
+        `${`${topic}-${partition}`.padEnd(width)}  ${from.join(',')} -> ${to.join(',')}`,
     )
-    await print(`${lines.join('')}\n`)
+    await print([...lines, ''])
   }
   const change = ({ before, after }: { before: number; after: number }): string =>
     before === after ? `${before}` : `${before} -> ${after}`
@@ -123,6 +123,6 @@ async function printProposal(
     throttle === undefined || mostBytes === 0
       ? ''
       : `; at least ${duration((mostBytes / throttle) * 1000)} at this throttle`
-  await print(`\n${copies}, ${count(elections, 'leader')} to change${time}\n`)
-  if (dryRun === true) await print('dry run: nothing was changed\n')
+  await print(['', `${copies}, ${count(elections, 'leader')} to change${time}`])
+  if (dryRun === true) await print('dry run: nothing was changed')
 }

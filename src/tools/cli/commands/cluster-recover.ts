@@ -34,7 +34,7 @@ export async function runClusterRecover(paths: readonly string[], flags: Recover
     if (pending.length === 0) return printMessage('This recovery is complete here: start the brokers.')
     if (isResumed) printMessage('An interrupted recovery continues with its original plan.')
     await (flags.json === true ? printJson(planSummary(plan)) : printRecoveryPlan(plan))
-    for (const advice of adviceAfterRecovery(plan)) printMessage(advice)
+    printMessage(adviceAfterRecovery(plan))
     if (flags.dryRun === true) return
     await confirm('This cannot be undone.', flags)
     await recovery.apply()
@@ -91,15 +91,15 @@ export function planSummary({
 
 export async function printRecoveryPlan(plan: RecoveryPlan): Promise<void> {
   const { clusterId, survivors, lostBrokers, controller, partitions, unaffected, orphans } = plan
-  await print(
-    `Cluster ${clusterId}\n` +
-      `${plan.fork ? 'Copies' : 'Survivors'}: ${survivors.map(({ nodeId }) => nodeId).join(', ')}\n` +
-      `${plan.fork ? 'Not copied' : 'Lost, to be fenced'}: ${lostBrokers.join(', ') || 'none'}\n` +
-      `Metadata: as broker ${controller} has it. Later changes of topics, settings, users and ACLs are lost.\n` +
-      `${count(unaffected, 'partition')} can continue unchanged.\n`,
-  )
+  await print([
+    `Cluster ${clusterId}`,
+    `${plan.fork ? 'Copies' : 'Survivors'}: ${survivors.map(({ nodeId }) => nodeId).join(', ')}`,
+    `${plan.fork ? 'Not copied' : 'Lost, to be fenced'}: ${lostBrokers.join(', ') || 'none'}`,
+    `Metadata: as broker ${controller} has it. Later changes of topics, settings, users and ACLs are lost.`,
+    `${count(unaffected, 'partition')} can continue unchanged.`,
+  ])
   if (partitions.length > 0) {
-    await print('\n')
+    await print('')
     const rows = partitions.map((one) => [
       one.topic,
       one.index,
@@ -114,7 +114,7 @@ export async function printRecoveryPlan(plan: RecoveryPlan): Promise<void> {
   }
   for (const { nodeId, name } of orphans)
     await print(
-      `partitions/${name} of broker ${nodeId} has records, but is not in that metadata, and is moved to orphans/.\n`,
+      `partitions/${name} of broker ${nodeId} has records, but is not in that metadata, and is moved to orphans/.`,
     )
   if (
     plan.fork === undefined &&
@@ -123,16 +123,17 @@ export async function printRecoveryPlan(plan: RecoveryPlan): Promise<void> {
         loss !== 'none' && nextOffset === endOffset && !topic.startsWith('__'),
     )
   )
-    await print(
-      '\nThe offsets of lost records are used again, so a consumer that has read them may skip new records. --skip-offsets prevents that.\n',
-    )
+    await print([
+      '',
+      'The offsets of lost records are used again, so a consumer that has read them may skip new records. --skip-offsets prevents that.',
+    ])
 }
 
 function describeLoss({ loss, endOffset }: ForcedPartition): string {
   return { none: 'nothing', tail: `offsets from ${endOffset} on`, all: 'ALL RECORDS' }[loss]
 }
 
-function nextSteps({ survivors, lostBrokers }: RecoveryPlan, local: readonly StoppedBroker[]): string {
+function nextSteps({ survivors, lostBrokers }: RecoveryPlan, local: readonly StoppedBroker[]): string[] {
   const others = survivors
     .map(({ nodeId }) => nodeId)
     .filter((id) => local.every(({ nodeId }) => nodeId !== id))
@@ -151,5 +152,5 @@ function nextSteps({ survivors, lostBrokers }: RecoveryPlan, local: readonly Sto
       : []),
     'Replaced copies of logs, also of the metadata, are moved to damaged/: delete them when the cluster is healthy.',
     'Restart transactional producers: they are fenced, and their open transactions are aborted.',
-  ].join('\n')
+  ]
 }

@@ -23,7 +23,7 @@ import { groupBy } from '../../../base/maps.ts'
 import { hasProblem, type PartitionProblem } from '../../../broker/health/partition-problems.ts'
 import { CommandError } from '../errors.ts'
 import { findFailingUploads, printFailingUploads } from '../failing-uploads.ts'
-import { brokerNames, count, nullIfUnknown, visible } from '../format.ts'
+import { brokerNames, count, nullIfUnknown } from '../format.ts'
 import { explainReassignments, printReassignments } from '../reassignment-waits.ts'
 import {
   printThrottledTopics,
@@ -247,13 +247,14 @@ async function printStatus(status: Status): Promise<void> {
   if (status.controllerId === null) {
     await print(
       'NO CONTROLLER: the majority of the controllers cannot be reached. Topics, groups and brokers cannot be ' +
-        'changed until enough of them are running again.\n',
+        'changed until enough of them are running again.',
     )
   }
-  await print(
-    `cluster ${status.clusterId ?? '?'}  controller ${status.controllerId ?? 'unknown'}${describeLevel(status)}\n` +
-      `${count(status.topics, 'topic')}, ${count(status.partitions, 'partition')}: ${verdict}${below}\n\n`,
-  )
+  await print([
+    `cluster ${status.clusterId ?? '?'}  controller ${status.controllerId ?? 'unknown'}${describeLevel(status)}`,
+    `${count(status.topics, 'topic')}, ${count(status.partitions, 'partition')}: ${verdict}${below}`,
+    '',
+  ])
   await printTable(
     ['BROKER', 'ADDRESS', 'RACK', 'LEADS', 'PREFERRED', 'HOSTS', 'BEHIND'],
     status.brokers.map((row) => [
@@ -286,14 +287,14 @@ async function printHosts({ brokers, controllersSharingHost, balancer }: Status)
   const draining = brokers.filter(({ isDraining }) => isDraining)
   const isBalancing = balancer !== null && !['off', 'unknown'].includes(balancer.state)
   const lines = [
-    ...[...hosts].flatMap(([name, some]) => (name === null ? [] : [`host ${visible(name)}: ${idsOf(some)}`])),
+    ...[...hosts].flatMap(([name, some]) => (name === null ? [] : [`host ${name}: ${idsOf(some)}`])),
     ...(controllersSharingHost.length === 0
       ? []
       : [`CONTROLLERS ${controllersSharingHost.join(', ')} SHARE A HOST, and fail together`]),
     ...(draining.length === 0 ? [] : [`draining: ${idsOf(draining)}`]),
     ...(isBalancing ? [`balancer ${balancer.state}: ${balancer.explanation}`] : []),
   ]
-  if (lines.length > 0) await print(`\n${lines.join('\n')}\n`)
+  if (lines.length > 0) await print(['', ...lines])
 }
 
 function describeLevel({ featureLevel, maxFeatureLevel }: Status): string {
@@ -304,7 +305,7 @@ function describeLevel({ featureLevel, maxFeatureLevel }: Status): string {
 }
 
 async function printQuorum({ epoch, highWatermark, replicas }: NonNullable<Status['quorum']>): Promise<void> {
-  await print(`\ncontroller quorum: epoch ${epoch}, high watermark ${highWatermark}\n`)
+  await print(['', `controller quorum: epoch ${epoch}, high watermark ${highWatermark}`])
   await printTable(
     ['NODE', 'ROLE', 'END', 'LAG'],
     replicas.map(({ nodeId, role, logEnd, lag }) => [nodeId, role, logEnd ?? '?', lag ?? '?']),
@@ -316,7 +317,7 @@ const rowsMax = 20
 
 async function printPartitions(what: string, rows: Status['leaderless']): Promise<void> {
   if (rows.length === 0) return
-  await print(`\npartitions ${what}\n`)
+  await print(['', `partitions ${what}`])
   await printTable(
     ['TOPIC', 'PARTITION', 'LEADER', 'REPLICAS', 'IN SYNC'],
     rows
@@ -329,5 +330,5 @@ async function printPartitions(what: string, rows: Status['leaderless']): Promis
         row.inSync.join(',') || 'none',
       ]),
   )
-  if (rows.length > rowsMax) await print(`and ${rows.length - rowsMax} more; --json lists all\n`)
+  if (rows.length > rowsMax) await print(`and ${rows.length - rowsMax} more; --json lists all`)
 }

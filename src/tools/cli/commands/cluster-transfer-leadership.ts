@@ -82,13 +82,13 @@ async function transfer(
     for (const { topic, partition, from, to } of transfers) {
       await printJson({ topic, partition, from: from < 0 ? null : from, to })
     }
-  } else if (transfers.length === 0) await print('no leadership to transfer\n')
+  } else if (transfers.length === 0) await print('no leadership to transfer')
   else {
     await printTable(
       ['TOPIC', 'PARTITION', 'FROM', 'TO'],
       transfers.map(({ topic, partition, from, to }) => [topic, partition, from < 0 ? 'none' : from, to]),
     )
-    if (transfers.every(({ from, to }) => from === to)) await print('the broker was the leader already\n')
+    if (transfers.every(({ from, to }) => from === to)) await print('the broker was the leader already')
   }
   if (notTransferable.length === 0) return
   for (const partition of notTransferable) {

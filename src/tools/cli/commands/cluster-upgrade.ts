@@ -26,10 +26,10 @@ export function runClusterUpgrade(flags: UpgradeFlags): Promise<void> {
     if (from < to) await admin.updateFeatures({ [name]: to }, { validateOnly: dryRun })
     if (flags.json === true) return printJson({ from, to, finalized: from === to || !dryRun })
     if (from === to)
-      return print(`the cluster is at feature level ${to}, the newest that its controller supports\n`)
-    if (dryRun) return print(`all brokers support feature level ${to}; the cluster stays at level ${from}\n`)
+      return print(`the cluster is at feature level ${to}, the newest that its controller supports`)
+    if (dryRun) return print(`all brokers support feature level ${to}; the cluster stays at level ${from}`)
     return print(
-      `finalized feature level ${to} (was ${from}); older releases can no longer run in this cluster\n`,
+      `finalized feature level ${to} (was ${from}); older releases can no longer run in this cluster`,
     )
   })
 }

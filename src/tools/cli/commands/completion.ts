@@ -9,7 +9,7 @@ import type { ClusterFlags } from '../contexts/cluster-choice.ts'
 import { ContextDirectory } from '../contexts/directory.ts'
 import { exitCodes } from '../errors.ts'
 import { visible } from '../format.ts'
-import { print } from '../terminal.ts'
+import { printBytes } from '../terminal.ts'
 
 /** The shell accepts no input while it waits for the cluster. */
 const waitMsMax = 3_000
@@ -20,12 +20,12 @@ export async function runCompletion(
   typed: readonly string[] | undefined,
   declareAll: () => Command,
 ): Promise<void> {
-  if (typed === undefined) return print(completionScripts[shell])
+  if (typed === undefined) return printBytes(Buffer.from(completionScripts[shell]))
   const words = shell === 'bash' ? splitBashLine(typed[0] ?? '').words : typed
   const expectation = expectationAt(declareAll(), words.slice(1).map(expanded))
   const lines =
     expectation.kind === 'files' ? ['files'] : linesFor(shell, typed, await suggestionsFor(expectation))
-  await print(`${lines.join('\n')}\n`)
+  await printBytes(Buffer.from(`${lines.join('\n')}\n`))
   // Exit at once, because a connection attempt may still be in progress.
   process.exit(exitCodes.done)
 }

@@ -1,7 +1,7 @@
 /** `lograft consume --group-protocol share` */
 import type { Admin, Client, ConsumerRecord, Position } from '../../../../client/client.ts'
 import { asKafkaError, partitionsOf } from '../../../../client/internal.ts'
-import { isOutputClosed, print } from '../terminal.ts'
+import { isOutputClosed, printBytes } from '../terminal.ts'
 
 export interface ShareGroupRead {
   readonly groupId: string
@@ -32,7 +32,7 @@ export async function printShared(
   await worker.run(async (record) => {
     try {
       if (printed >= count) throw new Error('the count is reached')
-      await render([record]).then(print, (error: unknown) => {
+      await render([record]).then(printBytes, (error: unknown) => {
         failures.push(error)
         throw error
       })

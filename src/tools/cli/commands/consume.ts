@@ -9,7 +9,7 @@ import { findLastRecords } from '../last-records.ts'
 import type { ReadStart } from '../option-values.ts'
 import { jsonLine, type RecordFormatter, recordFormatter, type ShownRecord } from '../record-format.ts'
 import type { RecordQueryFlags } from '../record-selection.ts'
-import { interruptSignal, isOutputClosed, print, printMessage, startProgressBar } from '../terminal.ts'
+import { interruptSignal, isOutputClosed, printBytes, printMessage, startProgressBar } from '../terminal.ts'
 import { type ClientFlags, withClient } from '../with-client.ts'
 
 export interface ConsumeFlags extends ClientFlags, RecordQueryFlags {
@@ -157,7 +157,7 @@ async function printRecords(
   try {
     for await (const batch of consumer.batches()) {
       const records = await show(batch.records, countMax - count)
-      await print(formatAll(records, format))
+      await printBytes(formatAll(records, format))
       // The output is closed, so stop before these records count as processed.
       if (isOutputClosed()) return
       count += records.length

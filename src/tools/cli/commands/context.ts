@@ -30,7 +30,7 @@ export async function runContextCreate(
   if (contexts.has(name))
     throw new CommandError(`context ${name} already exists: lograft context alter changes it`)
   await save(name, new ContextFile(`context ${name}`), flags)
-  await print(`context ${name} created\n`)
+  await print(`context ${name} created`)
   if (flags.use === true) await runContextUse(name, {})
 }
 
@@ -49,7 +49,7 @@ export async function runContextAlter(name: string, flags: SettingFlags): Promis
     file.unset(setting)
   }
   await save(name, file, flags)
-  await print(`context ${name} altered\n`)
+  await print(`context ${name} altered`)
 }
 
 async function save(name: string, file: ContextFile, flags: SettingFlags): Promise<void> {
@@ -97,7 +97,7 @@ export async function runContextUse(
     throw new UsageError('context use needs either a name or --none')
   if (name !== undefined) readContext(contexts.pathOf(name))
   contexts.use(name ?? null)
-  await print(name === undefined ? 'no context is current\n' : `context ${name} is current\n`)
+  await print(name === undefined ? 'no context is current' : `context ${name} is current`)
   const { by } = chooseCluster({}, process.env)
   if (by !== 'current' && by !== 'default') printWarning(`${by} is set, and takes precedence`)
 }
@@ -113,7 +113,7 @@ export async function runContextList(flags: OutputFlags): Promise<void> {
     for (const row of rows) await printJson(row)
     return
   }
-  if (rows.length === 0) return print('no contexts\n')
+  if (rows.length === 0) return print('no contexts')
   await printTable(
     ['CONTEXT', 'IN USE', 'BROKERS', 'SECURITY', 'REGISTRY'],
     rows.map((row) => [
@@ -150,7 +150,7 @@ export async function runContextDescribe(name: string | undefined, flags: Output
     ([setting, value]) => [setting, holdsSecret(setting, value) ? '[hidden]' : value] as const,
   )
   if (flags.json === true) return printJson({ context, file, settings: Object.fromEntries(settings) })
-  await print(`context ${context}  ${file}\n`)
+  await print(`context ${context}  ${file}`)
   await printTable(
     ['  SETTING', 'VALUE'],
     settings.map(([setting, value]) => [`  ${setting}`, value]),
@@ -160,5 +160,5 @@ export async function runContextDescribe(name: string | undefined, flags: Output
 export async function runContextDelete(name: string, flags: ConfirmFlags): Promise<void> {
   await confirmIfTyped(`Delete ${contexts.pathOf(name)}, with any credentials in it?`, flags)
   contexts.delete(name)
-  await print(`context ${name} deleted\n`)
+  await print(`context ${name} deleted`)
 }

@@ -13,7 +13,7 @@ import {
 } from '../dead-letters/selection.ts'
 import type { ReplayOutcome } from '../dead-letters/sender.ts'
 import { CommandError } from '../errors.ts'
-import { count, visible, visibleLines } from '../format.ts'
+import { count, visibleJson } from '../format.ts'
 import { storedRecordToJson } from '../record-format.ts'
 import { interruptSignal, isOutputClosed, print, printJson, printMessage, printTable } from '../terminal.ts'
 import { type ClientFlags, withClient } from '../with-client.ts'
@@ -80,10 +80,10 @@ function jsonOf(topic: string, { record, letter }: Selected, { stack }: ListFlag
 }
 
 /** The stack is indented, so that none of its lines can pass for another record. */
-function blockOf(one: Listed): string {
+function blockOf(one: Listed): string[] {
   const stack = deadLetterErrorOf(one.record.headers)?.stack ?? errorNameOf(one)
-  const lines = stack === '' ? [] : visibleLines(stack).split(/\r?\n/)
-  return `${[visible(rowOf(one).join('  ')), ...lines].join('\n    ')}\n\n`
+  const lines = stack === '' ? [] : stack.split(/\r?\n/)
+  return [rowOf(one).join('  '), ...lines.map((line) => `    ${line.replaceAll('\t', '    ')}`), '']
 }
 
 function errorNameOf({ record }: Selected): string {
@@ -163,16 +163,16 @@ async function replayAndPrint(client: Client, plan: ReplayPlan, flags: ClientFla
   for await (const outcomes of replay(client, plan, signal)) {
     attempted += outcomes.length
     replayed += outcomes.filter(({ state }) => state === 'replayed').length
-    await print(`${outcomes.map(flags.json === true ? outcomeJson : outcomeText).join('\n')}\n`)
+    await print(outcomes.map(flags.json === true ? outcomeJson : outcomeText))
   }
   return { replayed, isComplete: replayed === attempted && !signal.aborted }
 }
 
 const outcomeJson = ({ record: { partition, offset }, ...outcome }: ReplayOutcome): string =>
-  JSON.stringify({ partition, offset, ...outcome })
+  visibleJson(JSON.stringify({ partition, offset, ...outcome }))
 
 function outcomeText(outcome: ReplayOutcome): string {
   const detail =
     outcome.state === 'replayed' ? ` to ${outcome.to.topic} ${placeOf(outcome.to)}` : `: ${outcome.reason}`
-  return visible(`${placeOf(outcome.record)} ${outcome.state}${detail}`)
+  return `${placeOf(outcome.record)} ${outcome.state}${detail}`
 }

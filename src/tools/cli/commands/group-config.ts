@@ -25,8 +25,6 @@ export function runGroupConfig(name: string, flags: ClientFlags & ConfigChangeFl
     const unknown = deleteConfig.find((deleted) => !known.some((entry) => entry.name === deleted))
     if (unknown !== undefined) throw new UsageError(`--delete-config: groups have no config '${unknown}'`)
     await admin.alterConfigs(resource, changes)
-    return flags.json === true
-      ? printJson({ group: name, configs: changes })
-      : print(`group ${name} altered\n`)
+    return flags.json === true ? printJson({ group: name, configs: changes }) : print(`group ${name} altered`)
   })
 }

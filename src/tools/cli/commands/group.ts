@@ -39,7 +39,7 @@ export function runGroupList(flags: ListFlags): Promise<void> {
       }
       return
     }
-    if (groups.length === 0) return print('no groups\n')
+    if (groups.length === 0) return print('no groups')
     return printTable(
       ['GROUP', 'STATE', 'PROTOCOL', 'TYPE', ...(hasLag ? ['LAG'] : [])],
       groups.map(({ groupId, state, protocolType, type }) => {
@@ -71,12 +71,12 @@ export function runGroupDescribe(
     const members = count(group.members.length, 'member')
     const type = group.type === 'classic' ? '' : `, ${group.type} group in epoch ${group.groupEpoch}`
     await print(
-      `group ${groupId}  ${group.state}, ${members}${assignor}, coordinator ${group.coordinator}${type}\n`,
+      `group ${groupId}  ${group.state}, ${members}${assignor}, coordinator ${group.coordinator}${type}`,
     )
     if (jobs !== undefined) await printJobs(jobs)
     if (flags.members === true) return printMembers(group)
     if (group.type === 'share') return printShareOffsets(group, offsets)
-    if (offsets.length === 0) return print('  no committed offsets\n')
+    if (offsets.length === 0) return print('  no committed offsets')
     return printTable(
       ['  TOPIC', 'PARTITION', 'COMMITTED', 'END', 'LAG', 'MEMBER', 'HOST'],
       offsets.map((row) => [
@@ -94,7 +94,7 @@ export function runGroupDescribe(
 }
 
 function printShareOffsets({ members }: GroupDescription, offsets: readonly GroupOffset[]): Promise<void> {
-  if (offsets.length === 0) return print('  no offsets\n')
+  if (offsets.length === 0) return print('  no offsets')
   const counts = new Map<string, number>()
   for (const name of members.flatMap(({ assignment }) => assignment.map(partitionName)))
     counts.set(name, (counts.get(name) ?? 0) + 1)
@@ -110,7 +110,7 @@ function printShareOffsets({ members }: GroupDescription, offsets: readonly Grou
 }
 
 function printMembers({ members }: GroupDescription): Promise<void> {
-  if (members.length === 0) return print('  no members\n')
+  if (members.length === 0) return print('  no members')
   return printTable(
     ['  MEMBER', 'INSTANCE', 'CLIENT', 'HOST', 'EPOCH', 'PARTITIONS', 'TARGET'],
     members.map((member) => {
@@ -174,10 +174,10 @@ export function runGroupResetOffsets(group: string, flags: ResetOffsetsFlags): P
     }
     if (resets.length === 0) {
       return print(
-        `nothing was changed: group ${group} has no committed offsets; name its topics with --topic\n`,
+        `nothing was changed: group ${group} has no committed offsets; name its topics with --topic`,
       )
     }
-    if (dryRun) await print('dry run: nothing was changed\n')
+    if (dryRun) await print('dry run: nothing was changed')
     return printResets(resets)
   })
 }
@@ -215,7 +215,7 @@ export function runGroupDeleteOffsets(
     await admin.deleteOffsets(group, partitionsOf(described))
     for (const { name: topic } of described) {
       if (flags.json === true) await printJson({ group, topic, deleted: true })
-      else await print(`deleted the offsets of group ${group} in topic ${topic}\n`)
+      else await print(`deleted the offsets of group ${group} in topic ${topic}`)
     }
   })
 }

@@ -121,7 +121,7 @@ async function printOutcome(
   if (flags.json !== true) {
     const text =
       typeof outcome === 'string' ? `damaged, and left as it is: ${outcome}` : describeLoss(outcome)
-    return await print(`${topic.name}-${index}: ${text}\n`)
+    return await print(`${topic.name}-${index}: ${text}`)
   }
   const log = { topic: topic.name, partition: index, folder: directory }
   if (typeof outcome === 'string') return await printJson({ ...log, problem: outcome })

@@ -14,7 +14,7 @@ import {
 import { OfflineWal } from '../../../log/recovery/offline-wal.ts'
 import { type Finding, verify } from '../../../log/recovery/verify.ts'
 import { CommandError } from '../errors.ts'
-import { count } from '../format.ts'
+import { count, visibleJson } from '../format.ts'
 import { storedRecordToJson } from '../record-format.ts'
 import { interruptSignal, print, printJson, printMessage, startProgressBar } from '../terminal.ts'
 
@@ -80,7 +80,7 @@ async function printSegment(
   flags: DumpFlags,
   interrupted: AbortSignal,
 ): Promise<boolean> {
-  if (flags.json !== true) await print(`${segment.path}\n`)
+  if (flags.json !== true) await print(`${segment.path}`)
   let isReadable = true
   let next = await batches.next()
   for (; next.done !== true && !interrupted.aborted; next = await batches.next()) {
@@ -90,7 +90,7 @@ async function printSegment(
   if (problem === null) return isReadable
   const { position, detail } = problem
   if (flags.json === true) await printJson({ file: segment.path, position, problem: detail })
-  else await print(`  position ${position}: ${detail}\n`)
+  else await print(`  position ${position}: ${detail}`)
   return false
 }
 
@@ -100,9 +100,9 @@ async function printBatch(segment: SegmentFile, found: FoundBatch, flags: DumpFl
   const content = flags.records === true ? contentOf(found) : {}
   if (flags.json === true) await printJson({ file: segment.path, ...summary, ...content })
   else {
-    await print(`  ${formatBatch(summary)}\n`)
-    for (const record of content.records ?? []) await print(`    ${JSON.stringify(record)}\n`)
-    if (content.problem !== undefined) await print(`    the records cannot be read: ${content.problem}\n`)
+    await print(`  ${formatBatch(summary)}`)
+    for (const record of content.records ?? []) await print(`    ${visibleJson(JSON.stringify(record))}`)
+    if (content.problem !== undefined) await print(`    the records cannot be read: ${content.problem}`)
   }
   return content.problem === undefined
 }
@@ -157,7 +157,7 @@ export async function runLogVerify(path: string, flags: { json?: boolean }): Pro
     for (const finding of findings) await printJson(finding)
     await printJson({ segments, batches, records, bytes, findings: findings.length })
   } else {
-    for (const finding of findings) await print(`${formatFinding(finding)}\n`)
+    for (const finding of findings) await print(`${formatFinding(finding)}`)
     printMessage(
       `${segments} segments, ${batches} batches, ${records} records, ${bytes} bytes: ${findings.length} findings`,
     )

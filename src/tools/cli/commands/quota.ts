@@ -2,7 +2,6 @@
 import type { QuotaEntity } from '../../../../client/client.ts'
 import { parseAmount, unitAdvice, unitOf } from '../../../base/units.ts'
 import { CommandError, UsageError } from '../errors.ts'
-import { visible } from '../format.ts'
 import { print, printJson, printMessage, printTable } from '../terminal.ts'
 import { type ClientFlags, withClient } from '../with-client.ts'
 
@@ -26,7 +25,7 @@ export async function runQuotaSet(pairs: readonly string[], flags: QuotaFlags): 
     await client.admin().alterClientQuotas(entity, quotas)
     if (flags.json === true) return printJson({ entity, quotas })
     const set = Object.entries(quotas).map(([key, value]) => `${key}=${value}`)
-    return print(`set ${set.join(', ')} for ${describe(entity)}\n`)
+    return print(`set ${set.join(', ')} for ${describe(entity)}`)
   })
 }
 
@@ -37,7 +36,7 @@ export function runQuotaList(flags: QuotaFlags): Promise<void> {
       for (const one of found) await printJson(one)
       return
     }
-    if (found.length === 0) return print('no quotas\n')
+    if (found.length === 0) return print('no quotas')
     return printTable(
       ['USER', 'CLIENT ID', 'IP', 'QUOTA', 'VALUE'],
       found.flatMap(({ entity: { user, clientId, ip }, quotas }) =>
@@ -56,13 +55,11 @@ export async function runQuotaRemove(named: readonly string[], flags: QuotaFlags
     const keys = Object.keys(found?.quotas ?? {})
     const missing = keys.length === 0 ? 'quotas' : named.find((key) => !keys.includes(key))
     if (missing !== undefined)
-      throw new CommandError(
-        `${describe(entity)} has no ${visible(missing)}: lograft quota list shows what is set`,
-      )
+      throw new CommandError(`${describe(entity)} has no ${missing}: lograft quota list shows what is set`)
     const removed = named.length === 0 ? keys : [...new Set(named)]
     await admin.alterClientQuotas(entity, Object.fromEntries(removed.map((key) => [key, null])))
     if (flags.json === true) return printJson({ entity, removed })
-    return print(`removed ${removed.join(', ')} from ${describe(entity)}\n`)
+    return print(`removed ${removed.join(', ')} from ${describe(entity)}`)
   })
 }
 
@@ -92,7 +89,7 @@ function parseQuotas(pairs: readonly string[]): Record<string, number> {
     if (value === null) {
       const advice = unit === null ? '' : `; ${unitAdvice(unit)}`
       throw new UsageError(
-        `'${visible(pair)}' must be QUOTA=NUMBER without separators, such as producer_byte_rate=10MiB${advice}`,
+        `'${pair}' must be QUOTA=NUMBER without separators, such as producer_byte_rate=10MiB${advice}`,
       )
     }
     if (quotas.has(key)) throw new UsageError(`${key} is given more than once`)
@@ -104,14 +101,14 @@ function parseQuotas(pairs: readonly string[]): Record<string, number> {
 function cell(name: string | null | undefined): string {
   if (name === undefined) return '-'
   if (name === null) return '<default>'
-  return ['', '-', '<default>'].includes(name) ? `'${name}'` : visible(name)
+  return ['', '-', '<default>'].includes(name) ? `'${name}'` : name
 }
 
 function describe({ user, clientId, ip }: QuotaEntity): string {
   return Object.entries({ user, 'client id': clientId, address: ip })
     .flatMap(([type, name]) => {
       if (name === undefined) return []
-      return name === null ? `the default ${type}` : `${type} '${visible(name)}'`
+      return name === null ? `the default ${type}` : `${type} '${name}'`
     })
     .join(' with ')
 }

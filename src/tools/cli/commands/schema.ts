@@ -15,7 +15,7 @@ import { detectSchemaType, schemaTypeNames } from '../../../services/registry/ty
 import { type ConfirmFlags, confirmIfTyped } from '../confirm.ts'
 import { CommandError, UsageError } from '../errors.ts'
 import { count, visible } from '../format.ts'
-import { print, printJson, printMessage, printTable } from '../terminal.ts'
+import { print, printBytes, printJson, printMessage, printTable } from '../terminal.ts'
 import type { ClientFlags } from '../with-client.ts'
 import { withRegistry } from '../with-registry.ts'
 
@@ -104,7 +104,7 @@ export function printSchema(
 ): Promise<void> {
   const { id, deleted = false } = flags
   const show = <Found extends RegisteredSchema>(found: Found) =>
-    flags.json === true ? printJson(found) : print(`${textOf(found)}\n`)
+    flags.json === true ? printJson(found) : printBytes(Buffer.from(`${textOf(found)}\n`))
   if (subject !== undefined && id === undefined)
     return withRegistry(flags, async (registry) =>
       show(await registry.version(subject, version ?? 'latest', { deleted })),
@@ -135,7 +135,7 @@ export function registerSchemaFile(subject: string, file: string, flags: InputFl
   return withRegistry(flags, async (registry) => {
     const { id, version } = await registry.registerVersion(subject, await readSchema(registry, file, flags))
     if (flags.json === true) await printJson({ subject, version, id })
-    else await print(`the schema is version ${version} of ${visible(subject)}, with id ${id}\n`)
+    else await print(`the schema is version ${version} of ${subject}, with id ${id}`)
   })
 }
 
@@ -149,7 +149,7 @@ export function checkSchemaFile(
     const isNew =
       typeof flags.against !== 'number' &&
       (await tolerating([errorCodes.noSubject], registry.versions(subject))) === null
-    if (isNew) printMessage(`lograft: warning: ${visible(subject)} has no versions to compare with`)
+    if (isNew) printMessage(`lograft: warning: ${subject} has no versions to compare with`)
     const checking = registry.checkCompatibility(subject, schema, flags.against).catch((error: unknown) => {
       if (flags.against !== undefined || !isUnknownRoute(error)) throw error
       printMessage(
@@ -161,9 +161,9 @@ export function checkSchemaFile(
     const verdict = await tolerating(isNew ? [errorCodes.noSubject, errorCodes.noVersion] : [], checking)
     const { compatible, messages } = verdict ?? { compatible: true, messages: [] }
     if (flags.json === true) await printJson({ subject, compatible, messages })
-    else if (compatible) await print(`the schema is compatible with ${visible(subject)}\n`)
-    else await print(messages.map((message) => `${visible(message)}\n`).join(''))
-    if (!compatible) throw new CommandError(`the schema is not compatible with ${visible(subject)}`)
+    else if (compatible) await print(`the schema is compatible with ${subject}`)
+    else await print(messages)
+    if (!compatible) throw new CommandError(`the schema is not compatible with ${subject}`)
   })
 }
 
@@ -227,7 +227,7 @@ export function runSchemaCompatibility(
     if (flags.set !== undefined) await registry.setCompatibility(subject, flags.set)
     const compatibility = flags.set ?? (await registry.compatibility(subject))
     if (subject !== null) await warnIfEmpty(registry, subject)
-    await (flags.json === true ? printJson({ subject, compatibility }) : print(`${compatibility}\n`))
+    await (flags.json === true ? printJson({ subject, compatibility }) : print(`${compatibility}`))
   })
 }
 
@@ -241,9 +241,7 @@ async function warnIfEmpty(registry: SchemaRegistry, subject: string): Promise<v
     // The command has succeeded, even if its user may not list the versions.
     if (!(error instanceof RegistryFailed)) throw error
     if (error.errorCode === errorCodes.noSubject)
-      printMessage(
-        `lograft: warning: ${visible(subject)} has no versions; check its name with lograft schema list`,
-      )
+      printMessage(`lograft: warning: ${subject} has no versions; check its name with lograft schema list`)
   }
 }
 
@@ -273,6 +271,6 @@ export function deleteSchemas(
     const versions = await registry.delete(subject, { version, permanent })
     const extent = version === undefined ? ` (${count(versions.length, 'version')})` : ''
     if (flags.json === true) await printJson({ subject, versions, deleted: true, permanent })
-    else await print(`${visible(what)} deleted${permanent ? ' permanently' : ''}${extent}\n`)
+    else await print(`${what} deleted${permanent ? ' permanently' : ''}${extent}`)
   })
 }

@@ -6,7 +6,15 @@ import { KafkaError, type RestoredSnapshot, type Snapshot } from '../../../../cl
 import { messageOf } from '../../../base/errors.ts'
 import { CommandError } from '../errors.ts'
 import { visibleBytes } from '../format.ts'
-import { interruptSignal, isOutputClosed, print, printJson, printMessage, printTable } from '../terminal.ts'
+import {
+  interruptSignal,
+  isOutputClosed,
+  print,
+  printBytes,
+  printJson,
+  printMessage,
+  printTable,
+} from '../terminal.ts'
 import { type ClientFlags, withClient } from '../with-client.ts'
 
 interface SaveFlags extends ClientFlags {
@@ -29,7 +37,7 @@ export async function runSnapshotSave(topic: string, flags: SaveFlags): Promise<
     await withClient(flags, async (client) => {
       const saved = await client.snapshots.save({ topic, partition, offset, content }, { signal })
       if (flags.json === true) await printJson(toJson(saved))
-      else await print(`${describe(saved)} saved\n`)
+      else await print(`${describe(saved)} saved`)
     })
   } catch (error) {
     if (signal.aborted) throw new CommandError('interrupted: no snapshot was saved')
@@ -46,7 +54,7 @@ export function runSnapshotList(topic: string, flags: ClientFlags): Promise<void
       for (const snapshot of snapshots) await printJson(toJson(snapshot))
       return
     }
-    if (snapshots.length === 0) return print('no snapshots\n')
+    if (snapshots.length === 0) return print('no snapshots')
     const rows = snapshots.map(toJson).map((row) => [row.partition, row.offset, row.sizeBytes, row.savedAt])
     return printTable(['PARTITION', 'OFFSET', 'BYTES', 'SAVED'], rows)
   })
@@ -67,14 +75,14 @@ export async function runSnapshotRestore(topic: string, flags: RestoreFlags): Pr
     }
     if (file === '-') {
       for await (const chunk of snapshot.content) {
-        await print(process.stdout.isTTY ? visibleBytes(chunk) : chunk)
+        await printBytes(process.stdout.isTTY ? Buffer.from(visibleBytes(chunk)) : chunk)
         if (signal.aborted && !isOutputClosed()) throw new CommandError('interrupted: discard the output')
         if (isOutputClosed()) return
       }
     } else await writeFile(file, snapshot.content, signal)
     const summary = flags.json === true ? JSON.stringify(toJson(snapshot)) : `${describe(snapshot)} restored`
     if (file === '-') printMessage(summary)
-    else await print(`${summary}\n`)
+    else await print(`${summary}`)
   })
 }
 

@@ -14,7 +14,7 @@ import {
   stopWithinMs,
 } from '../start/process.ts'
 import { type BrokerOptions, brokerOptions, type StartFlags } from '../start-options.ts'
-import { printMessage } from '../terminal.ts'
+import { printMessage, traceLines } from '../terminal.ts'
 
 export async function runStart(flags: StartFlags, version: string, onStarted?: () => void): Promise<void> {
   const options = brokerOptions(flags, process.env)
@@ -32,7 +32,7 @@ export async function runStart(flags: StartFlags, version: string, onStarted?: (
     else await runBroker(options, context, onStarted)
   } catch (error) {
     if (!(error instanceof StartFailed)) throw error
-    throw new CommandError(error.message, error.isPermanent ? permanentCode : exitCodes.failed)
+    throw new CommandError(traceLines(error.message), error.isPermanent ? permanentCode : exitCodes.failed)
   }
 }
 

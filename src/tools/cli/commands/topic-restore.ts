@@ -8,7 +8,7 @@ import type {
 } from '../../../../client/client.ts'
 import { hasHistories } from '../../../../client/internal.ts'
 import { UsageError } from '../errors.ts'
-import { byteSize, count, visible } from '../format.ts'
+import { byteSize, count } from '../format.ts'
 import { print, printJson, printMessage, printTable } from '../terminal.ts'
 import { type ClientFlags, withClient } from '../with-client.ts'
 
@@ -42,7 +42,7 @@ async function list(admin: Admin, name: string | undefined, flags: RestoreFlags)
     return
   }
   if (topics.length === 0) {
-    await print('no topics of other clusters\n')
+    await print('no topics of other clusters')
     return printMessage(
       'If you expect some, check that lograft.remote.url is the same as in the old cluster, including its prefix.',
     )
@@ -52,13 +52,13 @@ async function list(admin: Admin, name: string | undefined, flags: RestoreFlags)
     await printTable(header, topics.map(toRow))
     for (const topic of topics.filter(hasHistories))
       printMessage(
-        `${visible(topic.name ?? '?')} has several histories, of which this shows the longest. Add its name and --list to see all.`,
+        `${topic.name ?? '?'} has several histories, of which this shows the longest. Add its name and --list to see all.`,
       )
     return
   }
   for (const { topicId, clusterId, configs, partitions } of topics) {
     const settings = Object.entries(configs).map(([config, value]) => `${config}=${value}`)
-    await print(`topic ${name}  id ${topicId}  cluster ${clusterId}\n  ${visible(settings.join(' '))}\n`)
+    await print([`topic ${name}  id ${topicId}  cluster ${clusterId}`, `  ${settings.join(' ')}`])
     await printPartitions(partitions)
   }
 }
@@ -69,7 +69,7 @@ function toRow({ name, topicId, clusterId, partitions }: RemoteTopic) {
   const damaged = partitions.filter(({ damage }) => damage !== null).length
   const offsets = partitions.slice(0, offsetsShownMax).map(offsetsOf)
   return [
-    ...[visible(name ?? '?'), topicId, clusterId],
+    ...[name ?? '?', topicId, clusterId],
     damaged === 0 ? partitions.length : `${partitions.length} (${damaged} damaged)`,
     byteSize(bytesOf(partitions)),
     [...offsets, ...(partitions.length > offsetsShownMax ? ['...'] : [])].join(', '),
@@ -88,7 +88,7 @@ async function restore(admin: Admin, name: string, flags: RestoreFlags): Promise
   const { source, partitions } = restored
   await print(
     `topic ${restored.name} restored from cluster ${source.clusterId}: ` +
-      `${count(partitions.length, 'partition')}, ${byteSize(bytesOf(partitions))}\n`,
+      `${count(partitions.length, 'partition')}, ${byteSize(bytesOf(partitions))}`,
   )
   await printPartitions(partitions)
   const isOwn = source.clusterId === (await admin.describeCluster()).clusterId
@@ -119,10 +119,10 @@ async function printPartitions(partitions: readonly RemotePartition[]): Promise<
     partitions.map((one) => [`  ${one.partition}`, offsetsOf(one), byteSize(one.bytes)]),
   )
   for (const { partition, damage } of partitions)
-    if (damage !== null) await print(`  partition ${partition}: ${visible(damage)}\n`)
+    if (damage !== null) await print(`  partition ${partition}: ${damage}`)
   const rows = partitions.flatMap(historyRows)
   if (rows.length === 0) return
-  await print('\n')
+  await print('')
   await printTable(['  PARTITION', 'HISTORY', 'OFFSETS', 'SIZE', 'LAST WRITTEN', 'CHOSEN'], rows)
 }
 

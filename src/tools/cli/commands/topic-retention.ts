@@ -9,7 +9,7 @@ import {
   type TopicConfigs,
 } from '../../../services/http/admin/retention-preview.ts'
 import { describeHold } from '../../../services/http/operations/retention-holds.ts'
-import { byteSize, count, duration, named, visible } from '../format.ts'
+import { byteSize, count, duration, named } from '../format.ts'
 import { previewWarnings } from '../retention-warnings.ts'
 import { print, printJson, printTable, printWarning } from '../terminal.ts'
 import { type ClientFlags, withClient } from '../with-client.ts'
@@ -46,7 +46,7 @@ export function runTopicRetention(name: string, flags: RetentionFlags): Promise<
     const warnings = await previewWarnings(client, preview).catch((error: unknown) => [
       `it is unknown who would lose records: ${messageOf(error)}`,
     ])
-    for (const warning of warnings) printWarning(visible(warning))
+    for (const warning of warnings) printWarning(warning)
   })
 }
 
@@ -73,7 +73,7 @@ async function printRetention(
   const isTiered = found.some(({ tiers }) => tiers !== undefined)
   const shown = new Set([...shownSettings, ...(isTiered ? tierSettings : []), ...assumed])
   const settings = Object.entries(configs).filter(([setting]) => shown.has(setting))
-  await print(`topic ${name}\n  ${visible(settings.map((pair) => pair.join('=')).join(' '))}\n`)
+  await print([`topic ${name}`, `  ${settings.map((pair) => pair.join('=')).join(' ')}`])
   const hasSnapshots = configs['cleanup.policy'] === 'snapshot'
   const isCompacted = found.some(({ segments }) => segments.some(({ compaction }) => compaction !== null))
   await printTable(
@@ -99,7 +99,7 @@ async function printRetention(
   )
   for (const partition of found) {
     if (process.stdout.isTTY || addsToTable(partition))
-      await print(`  partition ${partition.partition}: ${summaryOf(partition)}\n`)
+      await print(`  partition ${partition.partition}: ${summaryOf(partition)}`)
     await printTiers(partition)
     await printTombstones(partition)
   }
@@ -107,10 +107,10 @@ async function printRetention(
     segments.some((one) => (one.expiresInMs ?? one.bytesLeft) !== null),
   )
   if (hasLimit && found.some(({ outlook }) => outlook?.isPrompt === false))
-    await print(
-      '  This topic deletes records late: a segment stays open for up to a week, or until it has 1 GiB.\n' +
-        `  To delete them on time: lograft topic alter ${name} --config lograft.retention.prompt=true\n`,
-    )
+    await print([
+      '  This topic deletes records late: a segment stays open for up to a week, or until it has 1 GiB.',
+      `  To delete them on time: lograft topic alter ${name} --config lograft.retention.prompt=true`,
+    ])
 }
 
 /** Scripts read the table, so a pipe gets the summary only if the table alone would mislead. */
@@ -145,7 +145,7 @@ async function printTombstones({ partition, tombstones }: PartitionRetention): P
   if (tombstones === undefined || tombstones.heldBy.length === 0) return
   await print(
     `  partition ${partition}: removal of tombstones and transaction markers is held back ` +
-      `from offset ${tombstones.removalOffset} on, because ${describeHolders(tombstones.heldBy)}\n`,
+      `from offset ${tombstones.removalOffset} on, because ${describeHolders(tombstones.heldBy)}`,
   )
 }
 
@@ -156,10 +156,10 @@ async function printTiers(retention: PartitionRetention): Promise<void> {
     from < to ? `offsets ${from}-${to} (${byteSize(bytes)})` : 'nothing'
   await print(
     `  partition ${partition}: ${extent(logStart, tiers.uploadedEnd, tiers.remoteBytes)} in the object store, ` +
-      `${extent(tiers.localStart, highWatermark, tiers.localBytes)} on disk\n`,
+      `${extent(tiers.localStart, highWatermark, tiers.localBytes)} on disk`,
   )
   if (isUploadFailing === true)
-    await print(`  partition ${partition}: UPLOADS FAIL; see remote.upload.failed in the log of its leader\n`)
+    await print(`  partition ${partition}: UPLOADS FAIL; see remote.upload.failed in the log of its leader`)
 }
 
 function evictionOf({ eviction }: SegmentRetention): string {

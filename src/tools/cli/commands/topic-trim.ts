@@ -110,7 +110,7 @@ async function printTrims(trims: readonly Trim[], { json, dryRun = false }: Trim
     for (const trim of trims) await printJson({ ...trim, dryRun })
     return
   }
-  if (dryRun) await print('dry run: nothing was changed\n')
+  if (dryRun) await print('dry run: nothing was changed')
   await printTable(
     ['PARTITION', 'OLD START', 'NEW START', 'END'],
     trims.map(({ partition, from, to, end }) => [partition, from, to, end]),

@@ -48,7 +48,7 @@ export function runTopicCreate(name: string, flags: CreateFlags): Promise<void> 
     if (flags.json === true) return printJson({ ...row, created: isNew })
     const state = isNew ? 'created' : 'already exists'
     return print(
-      `topic ${name} ${state}: ${count(row.partitions, 'partition')}, replication factor ${row.replicationFactor}\n`,
+      `topic ${name} ${state}: ${count(row.partitions, 'partition')}, replication factor ${row.replicationFactor}`,
     )
   })
 }
@@ -86,7 +86,7 @@ export function runTopicList(flags: ClientFlags & { internal?: boolean }): Promi
       for (const topic of topics) await printJson(summarize(topic))
       return
     }
-    if (topics.length === 0) return print('no topics\n')
+    if (topics.length === 0) return print('no topics')
     const rows = topics.map(summarize).map((row) => [row.topic, row.partitions, row.replicationFactor])
     return printTable(['TOPIC', 'PARTITIONS', 'REPLICAS'], rows)
   })
@@ -153,7 +153,7 @@ function toJson({ index, leader, leaderEpoch, replicas, inSync }: PartitionMetad
 
 async function printDescription({ topic, topicId, configs, details }: Description): Promise<void> {
   const settings = Object.entries(configs).map(([name, value]) => `${name}=${value}`)
-  await print(`topic ${topic}  id ${topicId}${settings.length > 0 ? `\n  ${settings.join(' ')}` : ''}\n`)
+  await print([`topic ${topic}  id ${topicId}`, ...(settings.length > 0 ? [`  ${settings.join(' ')}`] : [])])
   const isTiered = details.some(({ localStart }) => localStart !== undefined)
   const size = (bytes: number | undefined): string => (bytes === undefined ? '?' : byteSize(bytes))
   await printTable(
@@ -195,7 +195,7 @@ export function runTopicAlter(name: string, flags: AlterFlags): Promise<void> {
     if (flags.partitions !== undefined) await admin.createPartitions(name, flags.partitions)
     if (flags.json === true)
       return printJson({ topic: name, partitions: flags.partitions ?? null, configs: changes })
-    return print(`topic ${name} altered\n`)
+    return print(`topic ${name} altered`)
   })
 }
 

@@ -14,7 +14,7 @@ export function runTransactionList(flags: ClientFlags): Promise<void> {
       for (const transaction of transactions) await printJson(transaction)
       return
     }
-    if (transactions.length === 0) return print('no transactions\n')
+    if (transactions.length === 0) return print('no transactions')
     return printTable(
       ['TRANSACTIONAL ID', 'COORDINATOR', 'PRODUCER ID', 'STATE'],
       transactions.map((row) => [row.transactionalId, row.coordinator, row.producerId, row.state]),
@@ -28,11 +28,11 @@ export function runTransactionDescribe(transactionalId: string, flags: ClientFla
     const { state, coordinator, producerId, producerEpoch, timeoutMs, startedMs, partitions } = found
     if (flags.json === true) return printJson({ ...found, startedMs: nullIfUnknown(startedMs) })
     const since = startedMs < 0 ? '' : ` since ${new Date(startedMs).toISOString()}`
-    await print(
-      `transactional id ${transactionalId}  ${state}${since}, coordinator ${coordinator}\n` +
-        `  producer ${producerId}, epoch ${producerEpoch}, timeout ${timeoutMs} ms\n` +
-        `  ${count(partitions.length, 'partition')} in the open transaction\n`,
-    )
+    await print([
+      `transactional id ${transactionalId}  ${state}${since}, coordinator ${coordinator}`,
+      `  producer ${producerId}, epoch ${producerEpoch}, timeout ${timeoutMs} ms`,
+      `  ${count(partitions.length, 'partition')} in the open transaction`,
+    ])
     if (partitions.length === 0) return
     await printTable(
       ['  TOPIC', 'PARTITION'],
@@ -57,7 +57,7 @@ export function runTransactionFindHanging(flags: FindHangingFlags): Promise<void
       for (const transaction of hanging) await printJson(transaction)
       return
     }
-    if (hanging.length === 0) return print('no hanging transactions\n')
+    if (hanging.length === 0) return print('no hanging transactions')
     return printTable(
       ['TOPIC', 'PARTITION', 'START OFFSET', 'PRODUCER ID', 'EPOCH', 'LAST RECORD'],
       hanging.map((row) => [
@@ -92,12 +92,12 @@ export async function runTransactionAbort(
       await confirmOnCluster(`abort the transaction of ${transactionalId}, and fence its producer?`, flags)
       await client.admin().fenceProducer(transactionalId)
       if (json === true) return printJson({ transactionalId, fenced: true })
-      return print(`the producer of ${transactionalId} is fenced, and has no open transaction\n`)
+      return print(`the producer of ${transactionalId} is fenced, and has no open transaction`)
     }
     if (!isHanging) return
     await confirmOnCluster(`abort the transaction at offset ${startOffset} of ${topic}-${partition}?`, flags)
     await client.admin().abortHangingTransaction({ topic, partition, startOffset })
     if (json === true) return printJson({ topic, partition, startOffset, aborted: true })
-    return print(`the transaction at offset ${startOffset} of ${topic}-${partition} is aborted\n`)
+    return print(`the transaction at offset ${startOffset} of ${topic}-${partition} is aborted`)
   })
 }

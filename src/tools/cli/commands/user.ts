@@ -3,7 +3,6 @@
 import { type Admin, KafkaError, type ScramUser } from '../../../../client/client.ts'
 import { type ConfirmFlags, confirmOnCluster } from '../confirm.ts'
 import { CommandError } from '../errors.ts'
-import { visible } from '../format.ts'
 import { readNewPassword } from '../password-input.ts'
 import { print, printJson, printTable } from '../terminal.ts'
 import { type ClientFlags, withClient } from '../with-client.ts'
@@ -23,9 +22,7 @@ export function runUserCreate(user: string, flags: PasswordFlags): Promise<void>
   return withClient(flags, async (client) => {
     const admin = client.admin()
     if ((await credentialsOf(admin, user, flags)).length > 0)
-      throw new CommandError(
-        `user ${visible(user)} exists: change its password with lograft user set-password`,
-      )
+      throw new CommandError(`user ${user} exists: change its password with lograft user set-password`)
     const password = await readNewPassword(flags.passwordFile)
     const mechanisms =
       flags.mechanism === undefined ? (['SCRAM-SHA-256', 'SCRAM-SHA-512'] as const) : [flags.mechanism]
@@ -74,7 +71,7 @@ export function runUserDescribe(names: readonly string[] | null, flags: ClientFl
       for (const user of users) await printJson(user)
       return
     }
-    if (users.length === 0) return print('no users\n')
+    if (users.length === 0) return print('no users')
     return printTable(
       ['USER', 'MECHANISM', 'ITERATIONS'],
       users.flatMap(({ user, credentials }) =>
@@ -105,7 +102,7 @@ async function existingCredentialsOf(
   const credentials = await credentialsOf(admin, user, flags)
   if (credentials.length > 0) return credentials
   throw new CommandError(
-    `user ${visible(user)} has no ${flags.mechanism ?? 'SCRAM'} credential: lograft user list shows all users`,
+    `user ${user} has no ${flags.mechanism ?? 'SCRAM'} credential: lograft user list shows all users`,
   )
 }
 
@@ -116,5 +113,5 @@ function report(
   flags: ClientFlags,
 ): Promise<void> {
   if (flags.json === true) return printJson({ user, mechanisms, [what]: true })
-  return print(`user ${visible(user)} ${what} (${mechanisms.join(', ')})\n`)
+  return print(`user ${user} ${what} (${mechanisms.join(', ')})`)
 }

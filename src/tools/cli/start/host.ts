@@ -14,7 +14,7 @@ import type { BrokerEnding } from '../../supervisor/messages.ts'
 import { Supervisor } from '../../supervisor/supervisor.ts'
 import { CommandError, exitCodes, UsageError } from '../errors.ts'
 import type { BrokerOptions } from '../start-options.ts'
-import { printMessage } from '../terminal.ts'
+import { printMessage, traceLines } from '../terminal.ts'
 import type { BrokerLaunch } from './host-broker.ts'
 import { claimDirectory, securePeerPorts, setAside } from './host-data.ts'
 import { hostPorts, isStandalone, optionsOfBroker } from './host-options.ts'
@@ -97,7 +97,7 @@ export async function runHost(options: BrokerOptions, context: StartContext): Pr
   const problems = await supervisor.stop(stopWithinMs - 500)
   await log.open()
   if (ending.kind === 'failed')
-    throw new CommandError(ending.reason, ending.isPermanent ? permanentCode : exitCodes.failed)
+    throw new CommandError(traceLines(ending.reason), ending.isPermanent ? permanentCode : exitCodes.failed)
   // A signal to the process group ends a broker that is still loading, which loses nothing.
   if (ready === null) return
   for (const problem of problems) printMessage(`lograft: ${problem}`)

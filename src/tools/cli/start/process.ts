@@ -3,7 +3,7 @@ import type { Figures, RunningListener } from '../../../main.ts'
 import type { StartedBroker } from '../../supervisor/messages.ts'
 import type { BrokerLog } from '../broker-log.ts'
 import { exitCodes } from '../errors.ts'
-import { printJson, printMessage } from '../terminal.ts'
+import { printBug, printJson, printMessage } from '../terminal.ts'
 
 export interface StartContext {
   readonly version: string
@@ -36,7 +36,7 @@ export function firstSignal(): Promise<void> {
 /** An uncaught error is a bug, so exit. The next start recovers from the data on disk. */
 export function exitOnBug(): void {
   process.on('uncaughtException', (error) => {
-    printMessage(`lograft: stopped by an internal error, which is a bug: ${error.stack ?? error.message}`)
+    printBug('stopped by an internal error', error)
     process.exit(exitCodes.failed)
   })
 }
@@ -77,7 +77,7 @@ export async function printReady(
   }
   await log.open()
   // Repeat the notices outside the log, where a single line is easily missed.
-  if (!isJson) for (const notice of first.notices) printMessage(`\nWARNING: ${notice}`)
+  if (!isJson) for (const notice of first.notices) printMessage(['', `WARNING: ${notice}`])
 }
 
 /** Whether the `bootstrap` address alone describes the listeners. */
