@@ -1,5 +1,7 @@
 /** What the serdes of all formats share: subjects, the ids of schemas, the wire format, and the cache of readers. */
+
 import { messageOf } from '../../src/base/errors.ts'
+import { BoundedMap } from '../../src/base/maps.ts'
 import { describeValue } from '../base/describe-value.ts'
 import { InvalidArgument, KafkaError, SerdeFailed } from '../base/errors.ts'
 import { checkOptions } from '../base/options.ts'
@@ -75,7 +77,7 @@ export class RegistrySerde<T> implements Serde<T> {
   /** Schema ids by subject. */
   readonly #ids = new Map<string, number>()
   /** By the id or GUID of the writer's schema, and its subject where that names a context. */
-  readonly #readers = new Map<number | string, Read>()
+  readonly #readers: BoundedMap<number | string, Read>
 
   constructor(registry: SchemaRegistry, format: SchemaFormat, options: RegistrySerdeOptions<unknown>) {
     if (typeof registry?.schema !== 'function')
@@ -83,6 +85,7 @@ export class RegistrySerde<T> implements Serde<T> {
     this.#registry = registry
     this.#format = format
     this.#options = options
+    this.#readers = new BoundedMap(options.writersMax ?? 1_000)
   }
 
   serialize(value: T, context: SerdeContext): Buffer | Promise<Buffer> {
@@ -142,9 +145,6 @@ export class RegistrySerde<T> implements Serde<T> {
         cause,
       })
     }
-    const [oldest] = this.#readers.keys()
-    if (this.#readers.size >= (this.#options.writersMax ?? 1_000) && oldest !== undefined)
-      this.#readers.delete(oldest)
     this.#readers.set(readerKey(id, subject), read)
     return read
   }

@@ -4,7 +4,9 @@
  * cached.
  * @source https://docs.confluent.io/platform/current/schema-registry/develop/api.html
  */
+
 import { isError } from '../../src/base/errors.ts'
+import { BoundedMap } from '../../src/base/maps.ts'
 import { exponentialBackoff } from '../base/backoff.ts'
 import { InvalidArgument, RegistryFailed } from '../base/errors.ts'
 import { type HttpFetch, httpsFetch } from '../base/https-fetch.ts'
@@ -91,8 +93,8 @@ export class SchemaRegistry {
   readonly #credentials: Credentials
   readonly #fetch: HttpFetch
   readonly #settings: Settings
-  readonly #schemas = new Map<string, Promise<RegisteredSchema>>()
-  readonly #ids = new Map<string, Promise<number>>()
+  readonly #schemas: BoundedMap<string, Promise<RegisteredSchema>>
+  readonly #ids: BoundedMap<string, Promise<number>>
   /** The index of the address that has responded last. */
   #current = 0
 
@@ -109,6 +111,8 @@ export class SchemaRegistry {
     }
     checkOptions('schema registry', options, ['url', 'auth', 'tls', ...Object.keys(defaults)])
     this.#settings = { ...defaults, ...withoutUndefined(others) }
+    this.#schemas = new BoundedMap(this.#settings.cacheMax)
+    this.#ids = new BoundedMap(this.#settings.cacheMax)
     for (const name of ['timeoutMs', 'attemptsMax', 'cacheMax'] as const)
       checkMinimum(name, this.#settings[name], 1)
     this.#credentials = credentialsOf(auth, this.#settings.transport.clock, this.#settings.timeoutMs)
@@ -307,9 +311,6 @@ export class SchemaRegistry {
   #cached<K, V>(cache: Map<K, Promise<V>>, key: K, request: () => Promise<V>): Promise<V> {
     const known = cache.get(key)
     if (known !== undefined) return known
-    // Evicts the oldest entry.
-    const [oldest] = cache.keys()
-    if (cache.size >= this.#settings.cacheMax && oldest !== undefined) cache.delete(oldest)
     const requested = request()
     cache.set(key, requested)
     requested.catch(() => cache.delete(key))

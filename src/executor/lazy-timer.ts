@@ -7,7 +7,8 @@
  * So a deadline that has passed in a stall is put off once, by as long as the stall has lasted and at most by
  * `stallGraceMs`: members that are still there can send a heartbeat.
  */
-import type { Clock, Timer } from '../io/world.ts'
+import { Alarm } from '../io/alarm.ts'
+import type { Clock } from '../io/world.ts'
 import { type Now, stallGraceMs } from '../machines/machine.ts'
 
 /** A timer that fires this late was delayed by a stall of the process. */
@@ -27,10 +28,7 @@ const pauseMs = {
 export class LazyTimer {
   readonly #clock: Clock
   readonly #fire: () => void
-  #timer: Timer | null = null
-  #dueMs = Infinity
-  /** When the timer is to fire. */
-  #expectedMs = Infinity
+  readonly #alarm: Alarm
   /** No deadline fires before this time, because a stall has postponed them. */
   #notBeforeMs = -Infinity
   /** By this time the requests that arrived during the last stall have been read. */
@@ -40,25 +38,19 @@ export class LazyTimer {
   constructor(clock: Clock, fire: () => void) {
     this.#clock = clock
     this.#fire = fire
+    this.#alarm = new Alarm(clock, clock, (dueMs) => this.#fired(dueMs))
   }
 
   /** Fires at `deadlineMs` (monotonic) or earlier, but at least 1 ms from now. Infinity asks for no firing. */
   set(deadlineMs: number): void {
-    const dueMs = Math.max(deadlineMs, this.#notBeforeMs)
-    if (this.#dueMs <= dueMs) return
-    this.#timer?.cancel()
-    this.#dueMs = dueMs
-    const nowMs = this.#clock.monotonic()
-    const delayMs = Math.max(1, dueMs - nowMs)
-    this.#expectedMs = nowMs + delayMs
-    this.#timer = this.#clock.setTimer(delayMs, () => this.#fired(dueMs, nowMs + delayMs))
+    this.#alarm.setBy(Math.max(deadlineMs, this.#notBeforeMs, this.#clock.monotonic() + 1))
   }
 
   /** The current time for a decision, and whether the command may have been delayed by a stall (`isBacklog`). */
   now(): Now {
     const clock = this.#clock
     const monotonicMs = clock.monotonic()
-    const isBacklog = monotonicMs - this.#expectedMs >= stallMsMin || monotonicMs < this.#backlogEndMs
+    const isBacklog = monotonicMs - this.#alarm.atMs >= stallMsMin || monotonicMs < this.#backlogEndMs
     return { wallMs: clock.now(), monotonicMs, isBacklog, expiryMs: clock.expiryTime?.() }
   }
 
@@ -67,11 +59,9 @@ export class LazyTimer {
     this.set(this.#clock.monotonic() + pauseMs[after])
   }
 
-  #fired(dueMs: number, expectedMs: number): void {
-    this.#dueMs = Infinity
-    this.#expectedMs = Infinity
+  #fired(dueMs: number): void {
     const nowMs = this.#clock.monotonic()
-    const stallMs = nowMs - expectedMs
+    const stallMs = nowMs - dueMs
     if (stallMs >= stallMsMin && dueMs !== this.#notBeforeMs) {
       this.#notBeforeMs = nowMs + Math.min(stallMs, stallGraceMs)
       this.#backlogEndMs = nowMs + backlogMs
@@ -80,8 +70,6 @@ export class LazyTimer {
   }
 
   cancel(): void {
-    this.#timer?.cancel()
-    this.#dueMs = Infinity
-    this.#expectedMs = Infinity
+    this.#alarm.cancel()
   }
 }

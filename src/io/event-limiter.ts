@@ -1,4 +1,5 @@
 import type { BrokerEvent } from '../base/event.ts'
+import { BoundedMap } from '../base/maps.ts'
 import type { Clock } from './world.ts'
 
 export interface EventLimiterOptions<E extends BrokerEvent> {
@@ -24,7 +25,7 @@ const kindsMax = 1000
  */
 export class EventLimiter<E extends BrokerEvent> {
   readonly #options: EventLimiterOptions<E>
-  readonly #intervals = new Map<string, Interval>()
+  readonly #intervals = new BoundedMap<string, Interval>(kindsMax)
 
   constructor(options: EventLimiterOptions<E>) {
     this.#options = options
@@ -54,10 +55,7 @@ export class EventLimiter<E extends BrokerEvent> {
     const known = this.#intervals.get(kind)
     if (known !== undefined && nowMs - known.sinceMs < intervalMs) return known
     const interval = { sinceMs: nowMs, count: 0, suppressed: known?.suppressed ?? 0 }
-    this.#intervals.delete(kind)
     this.#intervals.set(kind, interval)
-    const [oldest] = this.#intervals.keys()
-    if (this.#intervals.size > kindsMax && oldest !== undefined) this.#intervals.delete(oldest)
     return interval
   }
 }

@@ -113,6 +113,11 @@ export class TaskScope {
     })
   }
 
+  /** Resolves when no task is running. A task of this scope must not await it. */
+  async idle(): Promise<void> {
+    while (this.#tasks.size > 0) await Promise.all(this.#tasks)
+  }
+
   /** Clears the timers and ends the sleeps, without waiting for the tasks. */
   cancel(): void {
     this.#isCancelled = true
@@ -122,7 +127,7 @@ export class TaskScope {
   /** Cancels the scope, and resolves when its tasks have ended. A task of this scope must not await it. */
   async close(): Promise<void> {
     this.cancel()
-    await Promise.all(this.#tasks)
+    await this.idle()
   }
 
   #schedule(ms: number, onDue: () => void, onCancel: () => void): Timer {

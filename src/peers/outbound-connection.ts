@@ -9,13 +9,13 @@
  */
 import { Reader } from '../base/bytes.ts'
 import { Faulted, isError, Refused } from '../base/errors.ts'
+import { exponentialBackoff } from '../io/task-scope.ts'
 import type { Connection, Timer, World } from '../io/world.ts'
 import { brokerHeartbeat } from '../protocol/peer/broker-heartbeat.ts'
 import { frameKinds } from '../protocol/peer/frame.ts'
 import type { BrokerHeartbeat, PeerMessage } from '../replica/outbox.ts'
 import { type ConnectionKind, HandshakeRefused, type PeerAddress } from './broker-identity.ts'
 import { Channel, type ChannelOwner } from './channel.ts'
-import { ExponentialBackoff } from './exponential-backoff.ts'
 import { beginFrame, emptyFrame, endFrame, headBytesMax, type ReceivedFrame } from './frames.ts'
 import { Dialer, type HandshakeResult, refusalFrame } from './handshake.ts'
 import type { LocalPeer } from './local-peer.ts'
@@ -73,7 +73,8 @@ interface Open {
 export class OutboundConnection implements ChannelOwner {
   readonly #options: OutboundConnectionOptions
   readonly #calls: PendingCalls
-  readonly #backoff: ExponentialBackoff
+  /** The attempts that have failed since the last connection that lasted. */
+  #failures = 0
   #channel: Channel | null = null
   #dialer: Dialer | null = null
   #open: Open | null = null
@@ -92,7 +93,6 @@ export class OutboundConnection implements ChannelOwner {
   constructor(options: OutboundConnectionOptions) {
     this.#options = options
     this.#calls = new PendingCalls(options.world.clock)
-    this.#backoff = new ExponentialBackoff(options.settings, options.world.random)
     this.#connect()
   }
 
@@ -230,7 +230,7 @@ export class OutboundConnection implements ChannelOwner {
     const wasOpen = this.#open !== null
     // A connection that breaks as soon as it is open must not be retried without delay.
     const openMs = this.#open === null ? 0 : world.clock.monotonic() - this.#open.sinceMs
-    if (openMs >= settings.backoffMaxMs) this.#backoff.reset()
+    if (openMs >= settings.backoffMaxMs) this.#failures = 0
     this.#channel = this.#dialer = this.#open = null
     this.#calls.rejectAll()
     this.#closed({ wasOpen, remote, reason, fault, isRefused: false, isSilent: reason === handshakeTimedOut })
@@ -326,10 +326,17 @@ export class OutboundConnection implements ChannelOwner {
     if (this.#attempt !== -1) {
       // Use the longest back-off after a refused handshake, which keeps failing until an operator intervenes.
       const isHandshakeRefused = closed.fault instanceof HandshakeRefused
-      const delayMs = isHandshakeRefused ? settings.backoffMaxMs : this.#backoff.next()
+      const delayMs = isHandshakeRefused ? settings.backoffMaxMs : this.#nextBackoffMs()
       this.#timer = world.clock.setTimer(delayMs, () => this.#connect())
     }
     owner.connectionClosed(kind, closed)
+  }
+
+  /** Half of the delay is random, so that brokers do not retry in step. */
+  #nextBackoffMs(): number {
+    const { settings, world } = this.#options
+    const delayMs = exponentialBackoff(settings.backoffMs, settings.backoffMaxMs)(++this.#failures)
+    return delayMs * (0.5 + world.random.float() / 2)
   }
 }
 

@@ -7,6 +7,7 @@
  *
  * A duplicate stays one when the incumbent stops, or a copy would take its place during a rolling restart.
  */
+import { BoundedMap } from '../base/maps.ts'
 
 export interface Incumbent {
   readonly runId: string
@@ -16,12 +17,12 @@ export interface Incumbent {
 
 export type RunStanding = 'accepted' | 'contested' | 'duplicate'
 
-/** Bounds the runs that are remembered for one peer. The oldest is forgotten first. */
+/** Bounds the runs that are remembered for one peer. The one that has been silent longest is forgotten first. */
 const rivalsMax = 16
 
 export class PeerRuns {
   /** The runs that have met an incumbent, each with the time of its first attempt until it is a proven duplicate. */
-  readonly #rivals = new Map<string, number | 'duplicate'>()
+  readonly #rivals = new BoundedMap<string, number | 'duplicate'>(rivalsMax)
 
   judge(runId: string, incumbent: Incumbent | null, nowMs: number): RunStanding {
     if (runId === incumbent?.runId) {
@@ -33,7 +34,6 @@ export class PeerRuns {
     if (incumbent === null) return 'accepted'
     const areBothAlive = incumbent.aliveAtMs > since
     this.#rivals.set(runId, areBothAlive ? 'duplicate' : since)
-    for (const oldest of this.#rivals.keys()) if (this.#rivals.size > rivalsMax) this.#rivals.delete(oldest)
     return areBothAlive ? 'duplicate' : 'contested'
   }
 }

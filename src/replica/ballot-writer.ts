@@ -67,7 +67,7 @@ export class BallotWriter implements SyncTask {
   /** Called by the sync queue. */
   async sync(): Promise<void> {
     const running = this.#run()
-    this.#context.background.run(running)
+    this.#context.background.spawn(() => running)
     await running
   }
 
@@ -82,7 +82,7 @@ export class BallotWriter implements SyncTask {
         return
       }
       if (!this.#isRequired) {
-        this.#context.background.run(this.#require(ballot))
+        this.#context.background.spawn(() => this.#require(ballot))
         return
       }
       this.#listener.onDurable(ballot)

@@ -2,29 +2,28 @@
  * One timer for the deadlines of many items. Deadlines that are close together are served by one
  * firing, up to `grainMs` late.
  */
-import type { Clock, Timer } from '../io/world.ts'
+import { Alarm } from '../io/alarm.ts'
+import type { Clock } from '../io/world.ts'
 
 export class Deadlines<Item> {
   readonly #clock: Clock
   readonly #grainMs: number
   readonly #onDue: (item: Item) => void
   readonly #deadlines = new Map<Item, number>()
-  #timer: Timer | null = null
-  #timerMs = Infinity
+  readonly #alarm: Alarm
 
   constructor(options: { clock: Clock; grainMs: number; onDue: (item: Item) => void }) {
     this.#clock = options.clock
     this.#grainMs = options.grainMs
     this.#onDue = options.onDue
+    this.#alarm = new Alarm(options.clock, options.clock, () => this.#fire())
   }
 
   /** Sets the deadline of an item, or replaces it. */
   set(item: Item, delayMs: number): void {
-    const deadlineMs = this.#clock.monotonic() + delayMs
-    this.#deadlines.set(item, deadlineMs)
-    if (deadlineMs < this.#timerMs - this.#grainMs || this.#timer === null) {
-      this.#setTimer(deadlineMs, delayMs)
-    }
+    const nowMs = this.#clock.monotonic()
+    this.#deadlines.set(item, nowMs + delayMs)
+    this.#fireNear(nowMs + delayMs, nowMs)
   }
 
   delete(item: Item): void {
@@ -33,17 +32,15 @@ export class Deadlines<Item> {
 
   close(): void {
     this.#deadlines.clear()
-    this.#timer?.cancel()
+    this.#alarm.cancel()
   }
 
-  #setTimer(deadlineMs: number, delayMs: number): void {
-    this.#timer?.cancel()
-    this.#timerMs = deadlineMs
-    this.#timer = this.#clock.setTimer(Math.max(delayMs, this.#grainMs), () => this.#fire())
+  #fireNear(deadlineMs: number, nowMs: number): void {
+    if (deadlineMs < this.#alarm.atMs - this.#grainMs)
+      this.#alarm.setBy(Math.max(deadlineMs, nowMs + this.#grainMs))
   }
 
   #fire(): void {
-    this.#timer = null
     const nowMs = this.#clock.monotonic()
     let nextMs = Infinity
     for (const [item, deadlineMs] of this.#deadlines) {
@@ -54,6 +51,6 @@ export class Deadlines<Item> {
       this.#deadlines.delete(item)
       this.#onDue(item)
     }
-    if (nextMs < Infinity && this.#timer === null) this.#setTimer(nextMs, nextMs - nowMs)
+    this.#fireNear(nextMs, nowMs)
   }
 }

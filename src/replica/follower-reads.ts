@@ -55,7 +55,8 @@ export class FollowerReads {
       const started = this.#maybeStart(request, previous)
       if (started === null) continue
       previous = started
-      if (started.result instanceof Promise) this.#context.background.run(this.#completeLater(started))
+      if (started.result instanceof Promise)
+        this.#context.background.spawn(() => this.#completeLater(started))
       else {
         this.#complete(started, started.result)
         hasResult = true

@@ -122,7 +122,7 @@ export class LogSync implements SyncTask {
     if (this.#state !== 'queued') return
     this.#state = 'running'
     const running = this.#run()
-    this.#context.background.run(running)
+    this.#context.background.spawn(() => running)
     await running
   }
 
@@ -154,7 +154,7 @@ export class LogSync implements SyncTask {
       const position = await log.sync()
       this.#syncedEnd = log.offsetAt(position)
       if (this.#isRequired || position === 0) this.#synced(position, truncations)
-      else this.#context.background.run(this.#require(position, truncations))
+      else this.#context.background.spawn(() => this.#require(position, truncations))
     } catch (error) {
       // A failed sync is never repeated: the kernel may have dropped the pages.
       // The state stays 'running'.

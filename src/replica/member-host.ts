@@ -1,4 +1,5 @@
 /** The contract between the quorum members of a broker and the host that schedules them. */
+import type { Clock } from '../io/world.ts'
 import type { Event } from '../raft/event.ts'
 import type { Message } from '../raft/message.ts'
 import type { LogEntries } from './log-entries.ts'
@@ -23,6 +24,7 @@ export interface FollowerThrottle {
 
 /** What a member asks of its host. `ReplicaHost` implements it. */
 export interface MemberHost {
+  readonly clock: Clock
   readonly syncs: SyncQueue
   readonly throttle: FollowerThrottle | null
   nowMs(): number

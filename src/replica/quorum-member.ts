@@ -15,6 +15,7 @@ import { releaseAll } from '../base/buffer-pool.ts'
 import { Reader } from '../base/bytes.ts'
 import { Faulted, OutOfResources, Refused } from '../base/errors.ts'
 import { brokerOf, formatMember, memberOn } from '../base/member.ts'
+import { TaskScope } from '../io/task-scope.ts'
 import { WaitList } from '../io/waiting.ts'
 import type { Log, Mark } from '../log/log.ts'
 import { logStartOf, type ManifestChange } from '../log/state/manifest.ts'
@@ -27,7 +28,6 @@ import type { ImagePieceRequest, Operation, Ready } from '../raft/ready.ts'
 import type { Divergence } from '../raft/restores.ts'
 import { batchSize, stamp } from '../records/batch.ts'
 import { type AckLevel, Acknowledgements } from './acknowledgements.ts'
-import { BackgroundWork } from './background-work.ts'
 import type { BallotFile } from './ballot-file.ts'
 import { BallotWriter } from './ballot-writer.ts'
 import type { LivenessEvent } from './broker-heartbeats.ts'
@@ -99,7 +99,7 @@ export class QuorumMember implements Replica, HostedMember {
   readonly #host: MemberHost
   readonly #raft: Raft<LogEntries>
   readonly #options: QuorumMemberOptions
-  readonly #background = new BackgroundWork()
+  readonly #background: TaskScope
   readonly #ballots: BallotWriter
   readonly #sync: LogSync
   readonly #imageSender: ImageSender
@@ -130,6 +130,7 @@ export class QuorumMember implements Replica, HostedMember {
     this.#host = host
     this.#raft = raft
     this.#options = options
+    this.#background = new TaskScope(host.clock)
     this.#highWatermark = new HighWatermark(log, raft)
     this.#acknowledgements = new Acknowledgements(log, raft, this.#highWatermark)
     this.#applySettings(settings)
@@ -452,7 +453,7 @@ export class QuorumMember implements Replica, HostedMember {
     const resume = (): void => {
       if (this.#state.kind === 'keepingTail') this.#state = { kind: 'running' }
     }
-    this.#background.run(kept.finally(resume))
+    this.#background.spawn(() => kept.finally(resume))
     return true
   }
 
@@ -679,7 +680,7 @@ export class QuorumMember implements Replica, HostedMember {
     this.#uncommitted.commit(this.highWatermark)
     this.#acknowledgements.release()
     const start = this.#startAdvances.begin(Math.min(this.#raft.highWatermark, this.log.durablePosition))
-    if (start !== null) this.#background.run(this.#trim(start))
+    if (start !== null) this.#background.spawn(() => this.#trim(start))
     this.#maybeHandOver()
 
     if (isReady) this.#untilReady.resolveAll()
@@ -793,7 +794,7 @@ export class QuorumMember implements Replica, HostedMember {
         break
       }
       case 'complete':
-        this.#background.run(this.#install(piece, this.#imageReceiver.release()))
+        this.#background.spawn(() => this.#install(piece, this.#imageReceiver.release()))
         break
       case 'damaged':
         this.#reportImage(

@@ -121,10 +121,11 @@ const ballotFilesOpenMax = 8
 const flushesPerTurnMax = 8
 
 export class ReplicaHost implements MemberHost {
+  readonly clock: Clock
   readonly syncs: SyncQueue
   readonly throttle: FollowerThrottle | null
   readonly #options: HostOptions
-  readonly #clock: Clock
+
   readonly #raftSettings: RaftSettings
   readonly #files: FilePool
   readonly #members = new Map<string, QuorumMember>()
@@ -151,9 +152,9 @@ export class ReplicaHost implements MemberHost {
   constructor(options: HostOptions) {
     const { world, settings, outbox } = options
     this.#options = options
-    this.#clock = world.clock
     this.#ticker = new Ticker(world.clock, settings, () => this.#tick())
     this.throttle = options.throttle ?? null
+    this.clock = world.clock
     this.syncs = new SyncQueue(settings.syncsInFlightMax, world.clock)
     this.#raftSettings = {
       electionTimeoutMs: settings.electionTimeoutMs,
@@ -325,7 +326,7 @@ export class ReplicaHost implements MemberHost {
     if (member.due !== 'nothing') return
     member.due = 'writeProposals'
     this.#dirty.push(member)
-    if (this.#dirty.length === 1) this.#clock.soon(() => this.#processDirty())
+    if (this.#dirty.length === 1) this.clock.soon(() => this.#processDirty())
   }
 
   scheduleReady(member: HostedMember, delayMs: number): void {
@@ -351,7 +352,7 @@ export class ReplicaHost implements MemberHost {
     else {
       // Messages that waited for a ballot are posted outside of #processDirty, and leave at
       // the end of their turn, too.
-      if (this.#outgoing.size === 0 && !this.#isProcessing) this.#clock.soon(() => this.#sendAll())
+      if (this.#outgoing.size === 0 && !this.#isProcessing) this.clock.soon(() => this.#sendAll())
       this.#outgoing.set(to, [sent])
       this.#brokerHeartbeats.meet(to, this.nowMs())
       this.#maybeStartTimer()

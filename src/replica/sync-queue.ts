@@ -4,8 +4,8 @@
  * which reads need too (R-42).
  */
 import { Deque } from '../base/deque.ts'
+import type { TaskScope } from '../io/task-scope.ts'
 import type { Clock } from '../io/world.ts'
-import type { BackgroundWork } from './background-work.ts'
 import type { RequiredFiles } from './required-files.ts'
 
 export interface SyncTask {
@@ -16,7 +16,8 @@ export interface SyncTask {
 /** What the parts of a member that use the disk share. */
 export interface SyncContext {
   readonly queue: SyncQueue
-  readonly background: BackgroundWork
+  /** Never cancelled: closing the member waits until its tasks have ended. */
+  readonly background: TaskScope
   readonly requiredFiles: RequiredFiles
   /** Tells `LogSync` and `BallotWriter` after `delayMs`, or a little later, that a flush is due. */
   readonly scheduleFlush: (delayMs: number) => void

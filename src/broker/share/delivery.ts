@@ -7,6 +7,7 @@
  */
 import { Refused } from '../../base/errors.ts'
 import type { ShareConfig } from '../../config/group-settings.ts'
+import { Alarm } from '../../io/alarm.ts'
 import { TaskScope } from '../../io/task-scope.ts'
 import type { Clock, Random } from '../../io/world.ts'
 import type { WriteShareState } from '../../machines/share-state/commands.ts'
@@ -14,7 +15,6 @@ import { emptyQueueState, noWaitingChanges, type SharePartitionId } from '../../
 import type { Partition, PartitionWatcher } from '../partitions/partition.ts'
 import type { Acknowledgement } from './acknowledgements.ts'
 import type { Acquisition } from './acquisition.ts'
-import { Alarm } from './alarm.ts'
 import { Archiver, type DeadLetterSink } from './archiver.ts'
 import { type AcquiredRecords, BatchReader, type ReadBudget } from './batch-reader.ts'
 import type { FailureLog } from './failure-log.ts'

@@ -1,4 +1,5 @@
 /** The newest failed deliveries of each share group on this broker, in memory. */
+import { BoundedMap } from '../../base/maps.ts'
 import type { DeliveryFailure } from './share-metrics.ts'
 
 /** The limit applies to discarded and to retried records separately, so that many retries displace no lost job. */
@@ -7,17 +8,15 @@ export const failingGroupsMax = 500
 
 export class FailureLog {
   /** By group id, in the order of their last failures. */
-  readonly #groups = new Map<string, Record<'discarded' | 'retried', DeliveryFailure[]>>()
+  readonly #groups = new BoundedMap<string, Record<'discarded' | 'retried', DeliveryFailure[]>>(
+    failingGroupsMax,
+  )
 
   add(groupId: string, failure: DeliveryFailure): void {
     const group = this.#groups.get(groupId) ?? { discarded: [], retried: [] }
     const failures = failure.isDiscarded ? group.discarded : group.retried
     if (failures.push(failure) > failuresMax) failures.shift()
-    this.#groups.delete(groupId)
     this.#groups.set(groupId, group)
-    if (this.#groups.size <= failingGroupsMax) return
-    const [oldest = groupId] = this.#groups.keys()
-    this.#groups.delete(oldest)
   }
 
   of(groupId: string): DeliveryFailure[] {

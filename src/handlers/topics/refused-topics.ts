@@ -3,6 +3,7 @@
  * they tried to create it. Auto-creation would then create it with the broker's defaults, in place of the properties
  * that were refused. Kafka has no such memory, but responds to that first request with UNKNOWN_TOPIC_OR_PARTITION too.
  */
+import { BoundedMap } from '../../base/maps.ts'
 import type { Broker } from '../../broker/broker.ts'
 import type { RequestContext } from '../handler.ts'
 
@@ -18,13 +19,9 @@ const keyOf = ({ clientHost, clientId }: RequestContext, topic: string) =>
 
 export function rememberRefusedTopic(context: RequestContext, topic: string): void {
   const { broker, arrivedMs } = context
-  const known = refusals.get(broker) ?? new Map<string, number>()
+  const known = refusals.get(broker) ?? new BoundedMap<string, number>(topicsMax)
   refusals.set(broker, known)
-  const key = keyOf(context, topic)
-  known.delete(key)
-  known.set(key, arrivedMs)
-  const [oldest] = known.keys()
-  if (known.size > topicsMax && oldest !== undefined) known.delete(oldest)
+  known.set(keyOf(context, topic), arrivedMs)
 }
 
 /** Whether the creation of `topic` by this client was refused a moment ago. */

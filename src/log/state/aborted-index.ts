@@ -4,7 +4,9 @@
  * reach back far enough because compaction has joined segments, its part is built again from the batches.
  * @source org.apache.kafka.storage.internals.log: TransactionIndex#collectAbortedTxns (4.3.1)
  */
+
 import { assert } from '../../base/assert.ts'
+import { BoundedMap } from '../../base/maps.ts'
 import type { AbortedTransaction } from '../log.ts'
 import { scanFile } from '../segment/scan.ts'
 import { damaged, type Segment } from '../segment/segment.ts'
@@ -30,10 +32,10 @@ const still = { now: () => 0, monotonic: () => 0 }
 export class AbortedIndex {
   readonly #options: AbortedIndexOptions
   /** The rebuilt summaries by segment, oldest first. `end` is the segment's end at that time: the active one grows. */
-  readonly #rebuilt = new Map<
+  readonly #rebuilt = new BoundedMap<
     Segment,
     { readonly end: number; readonly summary: Promise<TransactionSummary | null> }
-  >()
+  >(rebuiltMax)
   #truncations = 0
 
   constructor(options: AbortedIndexOptions) {
@@ -93,8 +95,6 @@ export class AbortedIndex {
       throw error
     })
     this.#rebuilt.set(last, { end: last.endOffset, summary: rebuilding })
-    const [oldest] = this.#rebuilt.keys()
-    if (this.#rebuilt.size > rebuiltMax && oldest !== undefined) this.#rebuilt.delete(oldest)
     return rebuilding
   }
 

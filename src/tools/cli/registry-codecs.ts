@@ -2,6 +2,7 @@
 
 import { type RegisteredSchema, RegistryFailed, SchemaRegistry } from '../../../client/client.ts'
 import { Refused } from '../../base/errors.ts'
+import { BoundedMap } from '../../base/maps.ts'
 import { encryptionRuleOf, parseRuleSet } from '../../services/registry/contract.ts'
 import { RegistryError } from '../../services/registry/errors.ts'
 import { loadCodec, type SchemaSource, type ValueCodec } from '../../services/registry/value-codec.ts'
@@ -18,7 +19,7 @@ export class RegistryCodecs {
   readonly #config: RegistrySettings | undefined
   #registry: SchemaRegistry | undefined
   /** Caches the codecs and also failures, because binary keys that begin with a zero would each cost a request. */
-  readonly #byId = new Map<string, Promise<ValueCodec>>()
+  readonly #byId = new BoundedMap<string, Promise<ValueCodec>>(codecsMax)
 
   constructor(url: string | undefined, config: RegistrySettings | undefined) {
     this.#url = url
@@ -48,8 +49,6 @@ export class RegistryCodecs {
     const key = `${id} ${subject}`
     const known = this.#byId.get(key)
     if (known !== undefined) return known
-    const [oldest] = this.#byId.keys()
-    if (this.#byId.size >= codecsMax && oldest !== undefined) this.#byId.delete(oldest)
     // A schema that is named by GUID gets the placeholder id 0, because its values contain no id.
     const codec = this.#load(`schema ${id}`, async () =>
       typeof id === 'string'
