@@ -25,7 +25,7 @@ const mayImport: { readonly [directory: string]: readonly string[] } = {
   'src/planner': ['src/base'],
   // Avro, Protobuf and JSON Schema, for the registry and the client's serdes.
   'src/formats': ['src/base'],
-  'src/log': ['src/base', 'src/io', 'src/config', 'src/records'],
+  'src/log': ['src/base', 'src/io', 'src/config', 'src/records', 'src/raft/epochs.ts'],
   // The second tier of a log: object stores, the format of objects, upload and read.
   'src/remote': ['src/base', 'src/io', 'src/config', 'src/protocol', 'src/records', 'src/log', 'src/replica'],
   'src/machines': ['src/base', 'src/config', 'src/protocol', 'src/records/varints.ts'],

@@ -195,6 +195,7 @@ export class LocalBroker implements Broker {
       throttle: new ReplicationThrottle({ nodeId, clock, settings, image, leaders }),
       outbox: peerOutbox(() => network),
       isConnected: (id) => broker?.isAlive(id) === true,
+      runOf: (id) => network?.latestRunOf(id),
       settings: hostSettings(settings),
       onEvent,
     })
@@ -309,8 +310,8 @@ export class LocalBroker implements Broker {
     })
     const { commands, peers, leadership, reconciler } = membership
     const controller = new ClusterController({
-      clusterLog, image, random: world.random, settings, topics: reconciler, membership, commands, peers, leadership,
-      controllers: known.map(({ id }) => id),
+      clusterLog, image, clock, random: world.random, leaders, settings, topics: reconciler, membership, commands, peers,
+      leadership, controllers: known.map(({ id }) => id),
     })
     this.calls = calls
     this.membership = membership

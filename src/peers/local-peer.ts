@@ -1,3 +1,4 @@
+import { BoundedMap } from '../base/maps.ts'
 import type { PeerSecret } from '../io/secret-file.ts'
 import type { Random } from '../io/world.ts'
 import {
@@ -38,12 +39,16 @@ export interface LocalPeerOptions {
   readonly judgeRun: (nodeId: number, runId: string, address: PeerAddress | null) => RunStanding
 }
 
+const callersMax = 10_000
+
 /** What this broker contributes to a handshake: its identity, its secret, and its check of the other side. */
 export class LocalPeer {
   readonly #options: LocalPeerOptions
   readonly frameBytesMax: number
   /** Where other brokers reach this one; null before it listens, or when the address is not known. */
   address: PeerAddress | null = null
+  /** By node id: the last run that has dialed this broker and was accepted. */
+  readonly callerRuns = new BoundedMap<number, string>(callersMax)
 
   constructor(options: LocalPeerOptions) {
     this.#options = options
@@ -82,6 +87,7 @@ export class LocalPeer {
         )
     }
     this.check(peer, kind)
+    if (runId !== '' && kind !== 'admission') this.callerRuns.set(nodeId, runId)
   }
 
   /** @throws HandshakeRefused when a broker with this identity may not connect */

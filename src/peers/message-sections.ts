@@ -17,7 +17,6 @@ import type {
   Advance,
   AppendReply,
   AppendRequest,
-  Conflict,
   Fenced,
   HeartbeatReply,
   HeartbeatRequest,
@@ -33,6 +32,10 @@ import type { PeerMessage } from '../replica/outbox.ts'
 
 export type QuorumMessage = Message<LogEntries>
 type MessageOf<T extends QuorumMessage['type']> = Extract<QuorumMessage, { type: T }>
+type ConflictLike = MessageOf<'conflict' | 'aheadOfLeader' | 'removalPosition'>
+type SharingKindWith<T extends QuorumMessage['type']> = T extends ConflictLike['type']
+  ? ConflictLike
+  : MessageOf<T>
 
 /** Messages of one kind. `messages[i]` is for the replica with the number `replicas[i]`. */
 export interface Section<M> {
@@ -81,9 +84,31 @@ function section<M, In, Out>(
 
 const kinds = wire.sectionKinds
 
+/**
+ * Three messages share the released layout of a conflict. The two of a leader have attempt 0, which no append of this
+ * release has, and so no conflict that it receives. Of those, only `removalPosition` has a position.
+ */
+const conflicts = section(
+  kinds.conflict,
+  wire.conflicts,
+  (messages: readonly ConflictLike[]) =>
+    messages.map((message) => {
+      if (message.type === 'conflict') return message
+      const [from, position] =
+        message.type === 'aheadOfLeader' ? [message.matched, 0] : [message.position, message.position]
+      return { epoch: message.epoch, from, position, positionEpoch: 0, attempt: 0 }
+    }),
+  ({ epoch, from, position, positionEpoch, attempt }): ConflictLike => {
+    if (attempt !== 0) return { type: 'conflict', epoch, from, position, positionEpoch, attempt }
+    return position > 0
+      ? { type: 'removalPosition', epoch, position }
+      : { type: 'aheadOfLeader', epoch, matched: from }
+  },
+)
+
 // Fields are copied one by one: a spread takes ten times as long, and a broker reads thousands of heartbeats
 // a second.
-export const sections: { readonly [T in QuorumMessage['type']]: Section<MessageOf<T>> } = {
+export const sections: { readonly [T in QuorumMessage['type']]: Section<SharingKindWith<T>> } = {
   voteRequest: plain(
     kinds.voteRequest,
     wire.voteRequests,
@@ -112,18 +137,9 @@ export const sections: { readonly [T in QuorumMessage['type']]: Section<MessageO
     wire.appendReplies,
     (w): AppendReply => ({ type: 'appendReply', epoch: w.epoch, matched: w.matched, durable: w.durable }),
   ),
-  conflict: plain(
-    kinds.conflict,
-    wire.conflicts,
-    (w): Conflict => ({
-      type: 'conflict',
-      epoch: w.epoch,
-      from: w.from,
-      position: w.position,
-      positionEpoch: w.positionEpoch,
-      attempt: w.attempt,
-    }),
-  ),
+  conflict: conflicts,
+  aheadOfLeader: conflicts,
+  removalPosition: conflicts,
   heartbeatRequest: plain(
     kinds.heartbeatRequest,
     wire.heartbeatRequests,

@@ -219,6 +219,11 @@ export class PeerNetwork implements Outbox, Forwarding, PeerConnectionsOwner, Pe
     return this.#connections.get(nodeId)?.reached?.handshake.identity.runId
   }
 
+  /** The run of a peer that has dialed this broker last, even if it is not connected now. */
+  latestRunOf(nodeId: number): string | undefined {
+    return this.#local.callerRuns.get(nodeId)
+  }
+
   async forward(peer: number, origin: RequestOrigin): Promise<Connection> {
     const { world, settings } = this.#options
     const connections = this.#connections.get(peer)

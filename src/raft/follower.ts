@@ -2,7 +2,6 @@ import { assert } from '../base/assert.ts'
 import { FollowerLag, type FollowerSync } from './follower-lag.ts'
 import { isVoter } from './membership.ts'
 import type { AppendRequest, HeartbeatRequest, InstallRequest, Message } from './message.ts'
-import { mayHaveSkipped } from './restores.ts'
 import type { Role, Transitions } from './role.ts'
 import type { State } from './state.ts'
 
@@ -129,10 +128,11 @@ export class Follower<Entries> implements Role<Entries> {
       case 'timeoutNow':
         if (from === this.#leaderId && this.#state.mayCampaign) this.#transitions.campaign('transfer', nowMs)
         break
-      case 'conflict':
-        if (from !== this.#leaderId) break
-        if (message.position > 0) this.#removalPosition = message.position
-        else if (message.from <= this.#matched) this.#diverge(this.#state.log.start)
+      case 'aheadOfLeader':
+        if (from === this.#leaderId && message.matched <= this.#matched) this.#diverge(this.#state.log.start)
+        break
+      case 'removalPosition':
+        if (from === this.#leaderId) this.#removalPosition = message.position
         break
       default:
       // Other messages are late replies to an earlier role of this member, and are ignored.
@@ -302,7 +302,11 @@ export class Follower<Entries> implements Role<Entries> {
       this.#advanceHighWatermark(position)
     } else if (position <= this.#settled || positionEpoch < log.epochBefore(this.#settled)) {
       this.#diverge(log.start)
-    } else if (log.end > log.start && mayHaveSkipped(log.lastEpoch, positionEpoch)) {
+    } else if (
+      log.end > log.start &&
+      positionEpoch > log.lastEpoch &&
+      !state.restores.isFailover(log.lastEpoch, positionEpoch)
+    ) {
       this.#diverge(log.start, false)
     } else {
       this.#hasPiece = true

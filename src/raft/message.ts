@@ -20,6 +20,8 @@ export type Message<Entries> =
   | Fenced
   | InstallRequest
   | InstallReply
+  | AheadOfLeader
+  | RemovalPosition
 
 /** Asks for a vote.  @source Raft 5.2, 5.4.1; thesis 9.6, 3.10 */
 export interface VoteRequest {
@@ -59,7 +61,7 @@ export interface AppendRequest<Entries> {
   /** The entries, passed on by reference: the core never reads them. null for a probe. */
   readonly entries: Entries | null
   readonly highWatermark: number
-  /** How often the leader has restarted probing this follower. `Conflict` returns it. */
+  /** Counts from 1, and rises when the leader restarts probing this follower. `Conflict` returns it. */
   readonly attempt: number
 }
 
@@ -79,11 +81,7 @@ export interface AppendReply {
   readonly durable: number
 }
 
-/**
- * The sender's log differs from the leader's before `from`, or is shorter. A leader sends it to a follower that has
- * claimed to match up to `from`, beyond the leader's log. It also sends one before a probe below its removal position
- * (restores.ts), with that as the `position`.
- */
+/** Refuses an append: the sender's log differs from the leader's before `from`, or is shorter. */
 export interface Conflict {
   readonly type: 'conflict'
   readonly epoch: number
@@ -188,6 +186,20 @@ export interface InstallReply {
   readonly epoch: number
   readonly position: number
   readonly received: number
+}
+
+/** Tells a follower that it has claimed to match more than the leader's log holds. Only a restore leads here. */
+export interface AheadOfLeader {
+  readonly type: 'aheadOfLeader'
+  readonly epoch: number
+  readonly matched: number
+}
+
+/** Precedes a probe below `position`, up to which the leader may have removed tombstones (restores.ts). */
+export interface RemovalPosition {
+  readonly type: 'removalPosition'
+  readonly epoch: number
+  readonly position: number
 }
 
 export interface Envelope<Entries> {

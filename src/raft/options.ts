@@ -43,7 +43,7 @@ export interface RaftOptions<Entries> {
   readonly random: () => number
   /** The state of the broker heartbeats. Without it the quorum never quiesces. */
   readonly liveness?: PeerLiveness
-  /** Without it, elections take no account of restored disks. */
+  /** Without it, every election adds 1 to the epoch. */
   readonly restores?: RestoreGuardOptions
   readonly nowMs: number
 }
@@ -52,19 +52,15 @@ export interface RaftOptions<Entries> {
 export interface RestoreGuardOptions {
   /** This member is opened by a broker that is starting, so its disk may be an older copy. */
   readonly isRestarted: boolean
-  /** Returns an epoch above `epoch`, and above any that a lost history has reached. */
-  readonly skipEpochs: (epoch: number) => number
-  /** Whether `skipEpochs` may have returned this epoch lately. Such a skip can be as short as a failover's step. */
-  readonly isNearClock?: (epoch: number) => boolean
+  /** The wall clock, from which epochs are taken after a restart. */
+  readonly wallMs: () => number
+  /** All epochs of this quorum are above this one, which covers those of a deleted topic with its name. Default: 0. */
+  readonly epochFloor?: number | undefined
+  /** Identifies the latest process of a peer, which tells a network cut from a restart; undefined if unknown. */
+  readonly runOf?: (peer: number) => string | undefined
   readonly isConnected: (peer: number) => boolean
   /** The position below which compaction may have removed tombstones, because every voter had applied them. */
   readonly removalPosition?: () => number
-}
-
-export const noRestores: RestoreGuardOptions = {
-  isRestarted: false,
-  skipEpochs: (epoch) => epoch + 1,
-  isConnected: () => false,
 }
 
 export interface RaftSettings {

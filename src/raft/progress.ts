@@ -33,7 +33,7 @@ export class Progress {
   /** The send time of the probe that awaits a reply; -Infinity if there is none. */
   probeSentMs = -Infinity
   #matched = 0
-  #attempt = 0
+  #attempt = 1
   #durableBefore = 0
   /** How much the follower has of the image that it is sent. `position` -1: it has not replied yet. */
   #install = { position: -1, received: 0, isDue: false, sentMs: -Infinity }
@@ -73,7 +73,7 @@ export class Progress {
   get matched(): number {
     return this.#matched
   }
-  /** How often probing was restarted. Conflicts of an earlier attempt are ignored. */
+  /** Counts from 1, and rises when probing is restarted. Conflicts of an earlier attempt are ignored. */
   get attempt(): number {
     return this.#attempt
   }

@@ -15,7 +15,8 @@
  *   heartbeats.ts          heartbeats, check-quorum, read barrier, quiescence
  *   membership.ts          who votes                   catch-up.ts    new voters before they count
  *   quorum.ts              majorities                  leadership-transfer.ts
- *   restores.ts            disks that have gone back   well-formed.ts the messages that are accepted
+ *   restores.ts            disks that have gone back   epochs.ts      when an epoch comes from the clock
+ *   well-formed.ts         the messages that are accepted
  *
  * Additions to the algorithm of the paper: pre-vote, check-quorum and leader stickiness, which need each
  * other (R-01 to R-06); pipelined appends; leadership transfer; acknowledgement of durable entries only;
@@ -406,7 +407,7 @@ export class Raft<Entries> implements Transitions {
       return
     }
     if (kind !== 'preVote') {
-      state.enterEpoch(state.restores.epochAfter(state.epoch))
+      state.enterEpoch(state.nextEpoch())
       state.vote(state.id)
     }
     this.#become(new Candidate(state, this, kind, nowMs))

@@ -60,14 +60,7 @@ export class Replication<Entries> {
     if (this.#state.mayLoseCommitted() && !progress.isAhead) return false
     progress.isAhead = matched > 0
     if (!progress.isAhead) return true
-    this.#state.send(from, {
-      type: 'conflict',
-      epoch,
-      from: matched,
-      position: 0,
-      positionEpoch: 0,
-      attempt: 0,
-    })
+    this.#state.send(from, { type: 'aheadOfLeader', epoch, matched })
     return false
   }
 
@@ -186,14 +179,7 @@ export class Replication<Entries> {
     }
     const position = this.#state.restores.removalPosition
     if (progress.next < position && progress.next > 0)
-      this.#state.send(to, {
-        type: 'conflict',
-        epoch,
-        from: position,
-        position,
-        positionEpoch: 0,
-        attempt: 0,
-      })
+      this.#state.send(to, { type: 'removalPosition', epoch, position })
     progress.probeSentMs = nowMs
     this.#state.send(to, {
       type: 'appendRequest',

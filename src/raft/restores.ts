@@ -6,12 +6,13 @@
  * wait, and may choose any higher epoch.
  *
  *   1. The candidate waits for every voter that it can reach, so that the newest log wins.
- *   2. It skips to an epoch from the wall clock. The new history then shares no epoch with the lost one, so comparing
- *      epochs still compares logs, and a log of the lost history never wins an election against it.
+ *   2. It skips to an epoch from the wall clock (epochs.ts). The new history then shares no epoch with the lost one, so
+ *      comparing epochs still compares logs, and a log of the lost history never wins an election against it.
  *
  * A follower that finds its committed entries contradicted stops with a `Divergence`. So does a voter that has gone back
  * to before tombstones which its leader has removed since, because catching up would leave it with deleted keys.
  */
+import { epochAfterRestart, isFailover } from './epochs.ts'
 import type { RestoreGuardOptions } from './options.ts'
 
 export interface Divergence {
@@ -25,43 +26,30 @@ export interface Divergence {
 /** How many election timeouts a candidate with a majority waits for the rest. A newer log campaigns within two. */
 const patience = 4
 
-/** Epochs above this have come from the clock. */
-const countedEpochMax = 1_000_000
-/** Among lower epochs, a gap up to this is the result of ordinary elections, because a skip is longer. */
-const missedEpochsMax = 10
-
-/**
- * Whether an election between two epochs may have skipped some. From one epoch of the clock to the next, the skip is
- * only the number of seconds between them, so any gap counts.
- */
-export function mayHaveSkipped(from: number, to: number): boolean {
-  return to - from > (from > countedEpochMax ? 1 : missedEpochsMax)
-}
-
 export class RestoreGuard {
-  readonly #options: RestoreGuardOptions
+  readonly #options: RestoreGuardOptions | undefined
   readonly #patienceMs: number
   /** This member has not known a leader since its broker started. */
   #isRestarted: boolean
-  /** The peers that may have restarted since this member last knew a leader. */
-  readonly #disconnected = new Set<number>()
+  /** The peers to which the connection has broken since this member last knew a leader, each with its run of that time. */
+  readonly #disconnected = new Map<number, string | undefined>()
   #hasRestartedElector = false
   #waitEndMs = Infinity
 
-  constructor(options: RestoreGuardOptions, electionTimeoutMs: number) {
+  constructor(options: RestoreGuardOptions | undefined, electionTimeoutMs: number) {
     this.#options = options
     this.#patienceMs = patience * electionTimeoutMs
-    this.#isRestarted = options.isRestarted
+    this.#isRestarted = options?.isRestarted ?? false
   }
 
   /** See `RestoreGuardOptions.removalPosition`. */
   get removalPosition(): number {
-    return this.#options.removalPosition?.() ?? 0
+    return this.#options?.removalPosition?.() ?? 0
   }
 
-  /** Whether an ordinary election, rather than a skip, has led from one epoch to the other. */
+  /** See `isFailover` in epochs.ts. */
   isFailover(from: number, to: number): boolean {
-    return to === from + 1 && !(from > countedEpochMax && this.#options.isNearClock?.(to) === true)
+    return isFailover(from, to, this.#options?.wallMs() ?? 0)
   }
 
   leaderKnown(): void {
@@ -71,23 +59,28 @@ export class RestoreGuard {
   }
 
   connectionLost(peer: number): void {
-    this.#disconnected.add(peer)
+    if (!this.#disconnected.has(peer)) this.#disconnected.set(peer, this.#options?.runOf?.(peer))
   }
 
   voteGranted(voter: number): void {
-    this.#hasRestartedElector ||= this.#disconnected.has(voter)
+    const run = this.#disconnected.get(voter)
+    const isSameRun = run !== undefined && run === this.#options?.runOf?.(voter)
+    this.#hasRestartedElector ||= this.#disconnected.has(voter) && !isSameRun
   }
 
   /** Whether a candidate that has won its pre-vote still waits for one of the voters that have not granted it. */
   waitsFor(missing: readonly number[], nowMs: number): boolean {
-    if (!this.#isRestarted) return false
+    if (!this.#isRestarted || this.#options === undefined) return false
     this.#waitEndMs = Math.min(this.#waitEndMs, nowMs + this.#patienceMs)
     return nowMs < this.#waitEndMs && missing.some(this.#options.isConnected)
   }
 
-  /** The epoch in which this member campaigns next. */
-  epochAfter(epoch: number): number {
-    const skips = this.#isRestarted || (this.#hasRestartedElector && epoch > 0)
-    return skips ? this.#options.skipEpochs(epoch) : epoch + 1
+  /** See `State.nextEpoch`. */
+  nextEpoch(epoch: number, isLogEmpty: boolean, random: () => number): number {
+    if (this.#options === undefined) return epoch + 1
+    const known = Math.max(epoch, this.#options.epochFloor ?? 0)
+    // The members of a new quorum lose connections while their brokers start, and have no history to lose.
+    const skips = this.#isRestarted || (this.#hasRestartedElector && !isLogEmpty)
+    return skips ? epochAfterRestart(known, this.#options.wallMs(), random) : known + 1
   }
 }

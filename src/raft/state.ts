@@ -3,7 +3,7 @@ import { withItem } from '../base/short-list.ts'
 import { LogState } from './log-state.ts'
 import { isSingleVoter, isVoter, MembershipHistory, type PlacedMembership } from './membership.ts'
 import type { Envelope, EpochRange, InstallRequest, Message } from './message.ts'
-import { noLiveness, noRestores, type PeerLiveness, type RaftOptions, type RaftSettings } from './options.ts'
+import { noLiveness, type PeerLiveness, type RaftOptions, type RaftSettings } from './options.ts'
 import type { ImagePieceRequest, LogRead, Operation, Ready } from './ready.ts'
 import { type Divergence, RestoreGuard } from './restores.ts'
 
@@ -73,7 +73,7 @@ export class State<Entries> {
     this.id = options.id
     this.memberships = new MembershipHistory(options.memberships)
     this.membershipsIn = options.membershipsIn
-    this.restores = new RestoreGuard(options.restores ?? noRestores, options.settings.electionTimeoutMs)
+    this.restores = new RestoreGuard(options.restores, options.settings.electionTimeoutMs)
     this.settings = options.settings
     this.log = log
     this.random = options.random
@@ -160,10 +160,15 @@ export class State<Entries> {
     return (this.settings.electionTimeoutMs * (1 + this.random())) / 2
   }
 
+  /** The epoch in which this member campaigns next. */
+  nextEpoch(): number {
+    return this.restores.nextEpoch(this.#epoch, this.log.end === 0, this.random)
+  }
+
   /** Enters the next epoch without a ballot to write; see raft.ts. */
   enterEpochAsSingleVoter(): void {
     assert(this.isSingleVoter, 'only a single voter leads without a ballot')
-    this.#epoch = this.restores.epochAfter(this.#epoch)
+    this.#epoch = this.nextEpoch()
     this.#votedFor = this.id
   }
 

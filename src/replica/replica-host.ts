@@ -14,7 +14,6 @@ import { brokerOf, incarnationOf, memberOf } from '../base/member.ts'
 import type { Clock, Disk, Random } from '../io/world.ts'
 import { FilePool } from '../log/files/file-pool.ts'
 import type { Log } from '../log/log.ts'
-import { epochAfterRestart, mayHaveSkippedSince } from '../log/recovery/forced-epochs.ts'
 import type { Message } from '../raft/message.ts'
 import type { PeerLiveness, RaftSettings } from '../raft/options.ts'
 import { Raft } from '../raft/raft.ts'
@@ -72,6 +71,8 @@ export interface HostOptions {
   readonly throttle?: FollowerThrottle
   /** Whether this broker can reach another. Without it no election waits for more than a majority. */
   readonly isConnected?: (broker: number) => boolean
+  /** See `RestoreGuardOptions`. */
+  readonly runOf?: (broker: number) => string | undefined
   readonly onEvent: (event: ReplicaEvent) => void
 }
 
@@ -104,8 +105,9 @@ export interface OpenOptions {
   readonly divergedEpoch?: number
   readonly isStandIn?: boolean
   readonly mayStartOver?: boolean
-  /** See `RestoreGuardOptions`. */
+  /** See `RestoreGuardOptions` for these two. */
   readonly isRestarted?: boolean
+  readonly epochFloor?: number | undefined
   /** Saves records before they are truncated; see `Raft.doubtfulTail`. It may throw Faulted or Refused. */
   readonly keepTail?: KeepTail
   readonly settings: ReplicaSettings
@@ -227,9 +229,10 @@ export class ReplicaHost implements MemberHost {
       liveness: this.#liveness,
       restores: {
         isRestarted: options.isRestarted ?? false,
-        isNearClock: (epoch) => mayHaveSkippedSince(epoch, world.clock.now()),
-        skipEpochs: (epoch) => epochAfterRestart(epoch, world.clock.now(), () => world.random.float()),
+        wallMs: () => world.clock.now(),
+        epochFloor: options.epochFloor,
         isConnected: (peer) => this.#options.isConnected?.(brokerOf(peer)) === true,
+        runOf: (peer) => this.#options.runOf?.(brokerOf(peer)),
         removalPosition: () => removalPositionOf(log),
       },
       nowMs: this.nowMs(),

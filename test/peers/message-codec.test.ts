@@ -87,8 +87,10 @@ const message: fc.Arbitrary<QuorumMessage> = fc.oneof(
     from: long,
     position: long,
     positionEpoch: int,
-    attempt: int,
+    attempt: fc.integer({ min: 1, max: 2 ** 31 - 1 }),
   }),
+  record({ type: type('aheadOfLeader'), epoch: int, matched: long }),
+  record({ type: type('removalPosition'), epoch: int, position: fc.integer({ min: 1 }) }),
   record({
     type: type('heartbeatRequest'),
     epoch: int,
@@ -315,6 +317,23 @@ t.test('a valid frame with invalid messages is refused as malformed', async (t) 
   )
   t.ok(refused > 1000, `${refused} refused`)
 })
+
+void t.test(
+  'the two notices of a leader keep the layout of a conflict, in which 0.5 reads them',
+  async (t) => {
+    const bytesOf = (message: QuorumMessage) =>
+      new MessageEncoder(3).frame([{ replica: `${topic}-0`, ...founders, message }]).frame.pieces
+    const released = { type: 'conflict', epoch: 4, from: 9, positionEpoch: 0, attempt: 0 } as const
+    t.strictSame(
+      bytesOf({ type: 'aheadOfLeader', epoch: 4, matched: 9 }),
+      bytesOf({ ...released, position: 0 }),
+    )
+    t.strictSame(
+      bytesOf({ type: 'removalPosition', epoch: 4, position: 9 }),
+      bytesOf({ ...released, position: 9 }),
+    )
+  },
+)
 
 function append(index: number, batches: Buffer[]): PeerMessage {
   const entries = { marks: [], batches }

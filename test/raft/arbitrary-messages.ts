@@ -51,6 +51,8 @@ export function arbitraryMessage<Entries>(
     case 6:
       return { type: 'appendReply', epoch, matched: position, durable: near(position) }
     case 7:
+      if (oneIn(4)) return { type: 'aheadOfLeader', epoch, matched: other }
+      if (oneIn(4)) return { type: 'removalPosition', epoch, position }
       return { type: 'conflict', epoch, from: other, position, positionEpoch, attempt }
     case 8:
       return { type: 'heartbeatRequest', epoch, sentMs, highWatermark: position, session }

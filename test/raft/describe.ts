@@ -37,6 +37,10 @@ export function describeMessage(message: Message<readonly Entry[]>): string {
     }
     case 'installReply':
       return `installed epoch ${epoch}, ${message.received} bytes at ${message.position}`
+    case 'aheadOfLeader':
+      return `ahead epoch ${epoch}, matched ${message.matched}`
+    case 'removalPosition':
+      return `removal epoch ${epoch}, below ${message.position}`
     case 'fenced':
       return `fenced, mine is epoch ${epoch}`
   }

@@ -137,7 +137,7 @@ t.test('a single voter sends nothing of its epoch before the mark is durable', a
   t.same({ operations, reads }, { operations: [], reads: [] })
   t.match(messages, [{ to: 2, message: { type: 'appendRequest', entries: null } }], 'the observer is probed')
   const from = { type: 'receive', from: 2, nowMs: 0 } as const
-  const empty = { type: 'conflict', epoch: 1, from: 4, position: 0, positionEpoch: 0, attempt: 0 } as const
+  const empty = { type: 'conflict', epoch: 1, from: 4, position: 0, positionEpoch: 0, attempt: 1 } as const
   raft.step({ ...from, message: empty })
   raft.step({ ...from, message: { type: 'appendReply', epoch: 1, matched: 0, durable: 0 } })
   t.same(raft.ready().reads, [])
@@ -195,7 +195,7 @@ t.test('a read that ends after the log was trimmed is ignored', async (t) => {
   // The follower holds five entries of nine.
   raft.step({
     ...from,
-    message: { type: 'conflict', epoch: 2, from: 9, position: 5, positionEpoch: 1, attempt: 0 },
+    message: { type: 'conflict', epoch: 2, from: 9, position: 5, positionEpoch: 1, attempt: 1 },
   })
   raft.step({ ...from, message: { type: 'appendReply', epoch: 2, matched: 5, durable: 5 } })
   t.match(raft.ready().reads, [{ to: 2, from: 5 }])

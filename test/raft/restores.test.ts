@@ -5,7 +5,9 @@ import type { RaftOptions } from '../../src/raft/options.ts'
 import { Raft } from '../../src/raft/raft.ts'
 import { emptyMember } from './empty-member.ts'
 
+/** The epoch of the clock. */
 const skipped = 1000
+const timeOf = (epoch: number): number => Date.UTC(2020, 0) + epoch * 1000
 const memberships = [{ voters: [1, 2, 3], outgoing: [], revision: 0, position: -1 }]
 /** Ten committed entries of epoch 1. */
 const stored = {
@@ -18,7 +20,7 @@ function member(options: Partial<RaftOptions<string>> = {}): Raft<string> {
 }
 
 const restores = (isRestarted: boolean, isConnected = true) => ({
-  restores: { isRestarted, skipEpochs: () => skipped, isConnected: () => isConnected },
+  restores: { isRestarted, wallMs: () => timeOf(skipped), isConnected: () => isConnected },
 })
 
 function receive(raft: Raft<string>, from: number, message: Message<string>, nowMs = 200): Message<string>[] {
@@ -57,6 +59,35 @@ void t.test('a failover skips epochs only if an elector may have restarted', asy
   }
 })
 
+void t.test('an elector that returns from a network cut has not restarted', async (t) => {
+  for (const [runAfter, epoch] of [
+    ['first', 2],
+    ['second', skipped],
+  ] as const) {
+    let run = 'first'
+    const raft = member({ restores: { ...restores(false).restores, runOf: () => run } })
+    raft.step({ type: 'connectionLost', peer: 2 })
+    run = runAfter
+    raft.step({ type: 'connectionLost', peer: 2 })
+    t.equal(preVote(raft, [2]), epoch)
+  }
+})
+
+void t.test(
+  'the first leader of a quorum counts its epoch from the floor, whatever connections were lost',
+  async (t) => {
+    for (const epochFloor of [0, 77]) {
+      const raft = member({
+        log: emptyMember.log,
+        ballot: { epoch: 1, votedFor: 1 },
+        restores: { ...restores(false).restores, epochFloor },
+      })
+      raft.step({ type: 'connectionLost', peer: 2 })
+      t.equal(preVote(raft, [2]), Math.max(1, epochFloor) + 1)
+    }
+  },
+)
+
 void t.test('a stored watermark is no proof that the logs agree', async (t) => {
   const raft = member()
   t.match(receive(raft, 2, heartbeat(5)), [{ matched: 0 }])
@@ -93,7 +124,7 @@ void t.test(
     receive(raft, 2, { type: 'voteReply', epoch: 2, preVote: false, granted: true })
     const claim = (matched: number) =>
       receive(raft, 3, { type: 'appendReply', epoch: 2, matched, durable: matched })
-    t.match(claim(15), [{ type: 'conflict', from: 15 }])
+    t.match(claim(15), [{ type: 'aheadOfLeader', matched: 15 }])
     raft.step({ type: 'proposed', count: 9 })
     raft.step({ type: 'logDurable', position: 20, truncations: 0 })
     claim(15)
@@ -130,7 +161,8 @@ void t.test('an image does not replace a log whose epoch is from the clock of se
   const place = { position: 20, offset: 20, start: 20, membership }
   const image = { size: 0, crc: 0, at: 0, piece: Buffer.alloc(0) }
   const divergence = (own: number, epoch: number) => {
-    const raft = member({ log: { ...stored.log, epochs: [{ epoch: own, from: 0 }] } })
+    const guard = { ...restores(true).restores, wallMs: () => timeOf(300_000_000) }
+    const raft = member({ log: { ...stored.log, epochs: [{ epoch: own, from: 0 }] }, restores: guard })
     receive(raft, 2, { type: 'installRequest', epoch, positionEpoch: epoch, ...place, ...image })
     return raft.divergence
   }
@@ -144,7 +176,7 @@ void t.test('a tail that the next epoch replaces is in doubt if that epoch is ne
   const log = { ...stored.log, epochs: [{ epoch: fromEpoch, from: 0 }] }
   const append = { type: 'appendRequest', epoch, from: 8, fromEpoch, highWatermark: 9, attempt: 0 } as const
   for (const isNear of [true, false]) {
-    const guard = { ...restores(true).restores, isNearClock: () => isNear }
+    const guard = { ...restores(true).restores, wallMs: () => timeOf(epoch + (isNear ? 0 : 100)) }
     const raft = member({ log, highWatermark: 5, restores: guard })
     const position = raft.doubtfulTail({ ...append, epochRanges: [{ epoch, until: 9 }], entries: 'mark' })
     t.equal(position, isNear ? 8 : -1)

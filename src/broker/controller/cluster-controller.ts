@@ -7,7 +7,7 @@ import { countHosts } from '../../base/hosts.ts'
 import { uuidOf } from '../../base/uuid.ts'
 import type { Settings } from '../../config/settings.ts'
 import { checkTieredConfigs, isTiered } from '../../config/tiered-configs.ts'
-import type { Random } from '../../io/world.ts'
+import type { Clock, Random } from '../../io/world.ts'
 import type { ClusterReplies } from '../../machines/cluster/commands.ts'
 import { skippableProducerIds } from '../../machines/cluster/producer-id-ranges.ts'
 import { checkScramEnabled } from '../../machines/cluster/scram.ts'
@@ -15,7 +15,9 @@ import type { ClusterState } from '../../machines/cluster/state.ts'
 import type { Acl, AclFilter } from '../../protocol/acl.ts'
 import { schemasTopicName } from '../../protocol/schemas-topic.ts'
 import { snapshotsTopicOf } from '../../protocol/snapshot-format.ts'
+import { epochAfterRepair } from '../../raft/epochs.ts'
 import type { ClusterPeers } from '../cluster/cluster-peers.ts'
+import type { Leaders } from '../cluster/leaders.ts'
 import { groupsTopicName, isInternalTopic, transactionsTopicName } from '../partitions/internal-topics.ts'
 import { checkSchemasTopicConfigs, refuseForSchemasTopic } from '../partitions/schemas-topic.ts'
 import type { Reconciler } from '../replicas/reconciler.ts'
@@ -29,7 +31,9 @@ const producerIdsPerBlock = 1000
 export interface ClusterControllerOptions {
   readonly image: Readonly<ClusterState>
   readonly clusterLog: Pick<ClusterLog, 'replica'>
+  readonly clock: Pick<Clock, 'now'>
   readonly random: Random
+  readonly leaders: Pick<Leaders, 'of'>
   readonly settings: Settings
   readonly topics: Pick<Reconciler, 'underWay' | 'beginning' | 'offline'>
   readonly membership: Pick<Controller, 'unregisterBroker' | 'drainBroker'>
@@ -86,13 +90,19 @@ export class ClusterController implements Controller {
   }
 
   async deleteTopic(id: string): Promise<ClusterReplies['deleteTopic']> {
-    const { commands, image } = this.#options
+    const { commands, image, clock, leaders } = this.#options
     const topic = image.topics.byId(id)
     if (topic !== undefined && isInternalTopic(topic.name)) {
       throw new Refused('INVALID_TOPIC_EXCEPTION', `topic '${topic.name}' is internal and cannot be deleted`)
     }
     if (topic !== undefined) refuseForSchemasTopic(topic.name, 'be deleted')
-    const deleted = await commands.execute({ type: 'deleteTopic', id })
+    const knownEpoch = (topic?.placements ?? []).reduce(
+      (max, _, index) => Math.max(max, leaders.of(id, index)?.epoch ?? 0),
+      topic?.epochFloor ?? 0,
+    )
+    // The clock covers the elections of which this broker has not heard.
+    const epochFloor = epochAfterRepair(knownEpoch, clock.now())
+    const deleted = await commands.execute({ type: 'deleteTopic', id, epochFloor })
     await this.underWay(deleted.name)
     return deleted
   }

@@ -12,7 +12,6 @@ import { topicSettings } from '../../config/topic-settings.ts'
 import type { World } from '../../io/world.ts'
 import type { FilePool } from '../../log/files/file-pool.ts'
 import type { Log } from '../../log/log.ts'
-import { epochAfterRepair } from '../../log/recovery/forced-epochs.ts'
 import { requireImage } from '../../log/recovery/missing-files.ts'
 import { hasHiddenDamage, restoreTail, type SalvageOptions, salvageLog } from '../../log/recovery/salvage.ts'
 import { type LogMemory, openLog } from '../../log/segmented-log.ts'
@@ -21,6 +20,7 @@ import type { WalFiles } from '../../log/wal/wal-files.ts'
 import type { WalMetrics } from '../../log/wal/wal-metrics.ts'
 import { WriteAheadLog } from '../../log/wal/write-ahead-log.ts'
 import { featureLevels } from '../../machines/cluster/features.ts'
+import { epochAfterRepair } from '../../raft/epochs.ts'
 import { BallotFile } from '../../replica/ballot-file.ts'
 import type { Diverged } from '../../replica/diverged.ts'
 import { type ForcedVoters, forceVoters } from '../../replica/force-voters.ts'
@@ -59,8 +59,9 @@ export interface ReplicaOptions {
   /** Its name in messages. */
   readonly title: string
   readonly member: number
-  /** See `RestoreGuardOptions`. */
+  /** See `RestoreGuardOptions` for these two. */
   readonly isRestarted: boolean
+  readonly epochFloor?: number | undefined
   /** The first voters of the quorum, for a log that does not say who votes. */
   readonly founders: readonly number[]
   /** The voters with which the quorum starts over when an operator discards its log. */
@@ -263,6 +264,7 @@ export class LocalReplicas {
           : 0,
         mayStartOver,
         isRestarted: options.isRestarted,
+        epochFloor: options.epochFloor,
         keepTail: (offset, endOffset) => this.#keepTail(options, log, offset, endOffset),
         settings: replicaSettings(settings, this.#options.settings),
       })

@@ -8,7 +8,7 @@ import { Refused } from '../../base/errors.ts'
 import { brokerOf, formatMember, incarnationOf, memberOn } from '../../base/member.ts'
 import { isEnabled } from '../../machines/cluster/features.ts'
 import { type Placement, placementOf, type Topic } from '../../machines/cluster/state.ts'
-import { mayHaveSkipped } from '../../raft/restores.ts'
+import { isFailover } from '../../raft/epochs.ts'
 import { directoryOf, keyOf } from '../partitions/partition-table.ts'
 import type { Orphan } from '../storage/data-directory.ts'
 import type { RunnerContext } from './runner-context.ts'
@@ -172,10 +172,11 @@ export class PartitionFiles {
   async #mayHoldLostHistory(member: number): Promise<boolean> {
     const { opener, leaders, replicas } = this.#context
     const [topic, epoch] = [this.topic, leaders.of(this.topicId, this.index)?.epoch ?? 0]
-    if (topic === undefined || member === this.opened || !mayHaveSkipped(0, epoch)) return false
+    if (topic === undefined || member === this.opened || epoch === 0) return false
     try {
       const copy = await opener.inspect(topic, this.index, member)
-      if (copy === null || copy.endPosition === 0 || !mayHaveSkipped(copy.lastEpoch, epoch)) return false
+      if (copy === null || copy.endPosition === 0 || epoch <= copy.lastEpoch) return false
+      if (isFailover(copy.lastEpoch, epoch, this.#context.clock.now())) return false
       return replicas.reserveSpaceFor(this.directoryOf(member))
     } catch (error) {
       if (error instanceof Refused) return false

@@ -110,6 +110,7 @@ export class PartitionOpener {
       title: `${topic.name}-${index}`,
       member,
       isRestarted: members.length > 1 && this.#options.isStarting(),
+      epochFloor: topic.epochFloor,
       founders,
       members,
       isFounder: kept.includes(brokerOf(member)),

@@ -14,6 +14,7 @@
 
 import { Faulted } from '../../base/errors.ts'
 import { brokerOf, incarnationOf } from '../../base/member.ts'
+import { epochAfterRepair } from '../../raft/epochs.ts'
 import { nextOffset } from '../../records/batch.ts'
 import { emptyBatch } from '../../records/empty-batch.ts'
 import { completeSwaps } from '../compaction/segment-swap.ts'
@@ -28,7 +29,6 @@ import { Journal } from '../state/journal.ts'
 import { disowningMark, uploadedEnd } from '../state/manifest.ts'
 import { continuationOf, lastWrittenEnd, type WalRecords } from '../wal/replay.ts'
 import type { WalFiles } from '../wal/wal-files.ts'
-import { epochAfterRepair } from './forced-epochs.ts'
 import { LostMarkers, type ReplacedMarker } from './lost-markers.ts'
 import { gapsIn, type IntactRun, type OffsetRange, Survey, type SurveyedSegment } from './survey.ts'
 

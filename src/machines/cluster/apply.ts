@@ -40,7 +40,9 @@ export function applyClusterChange(state: ClusterState, change: ClusterChange): 
         reassignments: new Map(),
         histories: new Map(),
         hasPromptDefault: isEnabled(state, 'promptRetention'),
+        epochFloor: state.epochFloors.get(name) ?? 0,
       })
+      state.epochFloors.delete(name)
       return
     }
     case 'tieredTopicForgotten':
@@ -48,8 +50,7 @@ export function applyClusterChange(state: ClusterState, change: ClusterChange): 
       return
     case 'topicDeleted':
       rememberTiering(state, change.id)
-      state.topics.remove(topicOf(state, change.id))
-      if (isEnabled(state, 'incarnations')) rememberDeletion(state.deletedTopics, change.id)
+      deleteTopic(state, topicOf(state, change.id), change.epochFloor ?? 0)
       return
     case 'partitionsAdded':
       state.topics.addPartitions(topicOf(state, change.id), change.placements)
@@ -99,13 +100,18 @@ export function applyClusterChange(state: ClusterState, change: ClusterChange): 
   }
 }
 
-/** How many deleted topic ids are remembered. A broker that missed an older deletion keeps its files as orphans. */
+/** How many deleted topics are remembered. A broker that missed an older deletion keeps its files as orphans. */
 const deletedTopicsMax = 10_000
 
-function rememberDeletion(deleted: Set<string>, id: string): void {
-  deleted.add(id)
-  const [oldest] = deleted
-  if (oldest !== undefined && deleted.size > deletedTopicsMax) deleted.delete(oldest)
+function deleteTopic(state: ClusterState, topic: Topic, epochFloor: number): void {
+  const { deletedTopics, epochFloors } = state
+  state.topics.remove(topic)
+  if (isEnabled(state, 'incarnations')) deletedTopics.add(topic.id)
+  if (epochFloor > 0) epochFloors.set(topic.name, epochFloor)
+  for (const deleted of [deletedTopics, epochFloors]) {
+    const [oldest] = deleted.keys()
+    if (oldest !== undefined && deleted.size > deletedTopicsMax) deleted.delete(oldest)
+  }
 }
 
 /** Call it before a topic's configs change or go. */

@@ -24,7 +24,7 @@ export type ClusterChange =
       readonly placements: ReplicaAssignment
       readonly configs: ReadonlyMap<string, string>
     }
-  | { readonly type: 'topicDeleted'; readonly id: string }
+  | { readonly type: 'topicDeleted'; readonly id: string; readonly epochFloor?: number }
   | { readonly type: 'tieredTopicForgotten'; readonly id: string }
   | { readonly type: 'partitionsAdded'; readonly id: string; readonly placements: ReplicaAssignment }
   | {
@@ -139,7 +139,12 @@ export const clusterChanges = changeCodec<ClusterChange>({
       configs: configsOf(fields.configs),
     }),
   },
-  topicDeleted: { kind: 4, layout: layout({ id: uuid }, v0), toWire: same, fromWire: same },
+  topicDeleted: {
+    kind: 4,
+    layout: layout({ id: uuid, epochFloor: int32.tag(0) }, v0),
+    toWire: same,
+    fromWire: same,
+  },
   tieredTopicForgotten: { kind: 30, layout: layout({ id: uuid }, v0), toWire: same, fromWire: same },
   partitionsAdded: {
     kind: 5,

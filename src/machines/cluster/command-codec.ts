@@ -91,7 +91,12 @@ const commands = changeCodec<ForwardedCommand>({
       configs: configsOf(fields.configs),
     }),
   },
-  deleteTopic: { kind: 3, layout: layout({ id: uuid }, v0), toWire: same, fromWire: same },
+  deleteTopic: {
+    kind: 3,
+    layout: layout({ id: uuid, epochFloor: int32.tag(0) }, v0),
+    toWire: same,
+    fromWire: same,
+  },
   forgetTieredTopic: { kind: 30, layout: layout({ id: uuid }, v0), toWire: same, fromWire: same },
   createPartitions: {
     kind: 4,

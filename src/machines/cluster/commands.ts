@@ -68,7 +68,8 @@ export type ClusterCommand =
     }
   | { readonly type: 'createAcls'; readonly acls: readonly Acl[] }
   | { readonly type: 'deleteAcls'; readonly filters: readonly AclFilter[] }
-  | { readonly type: 'deleteTopic'; readonly id: string }
+  /** `epochFloor` is above every leader epoch that the topic has had; see `Topic.epochFloor`. */
+  | { readonly type: 'deleteTopic'; readonly id: string; readonly epochFloor?: number }
   /** The objects of a deleted topic have been removed from the store. */
   | { readonly type: 'forgetTieredTopic'; readonly id: string }
   | {

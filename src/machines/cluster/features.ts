@@ -60,6 +60,8 @@ export const featureLevels = {
   jobQueues: 5,
   /** `lograft.retention.prompt` can be set, and new topics default to it. */
   promptRetention: 6,
+  /** The leader epochs of a re-created topic begin above those of its predecessor. */
+  epochFloors: 6,
 } as const
 
 export type Feature = keyof typeof featureLevels

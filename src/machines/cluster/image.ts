@@ -48,6 +48,7 @@ const imageLayout = layout(
           }),
         ),
         hasPromptDefault: bool.tag(0),
+        epochFloor: int32.tag(1),
       }),
     ),
     brokerConfigs: array(struct({ broker: string, configs: configShape })),
@@ -61,6 +62,7 @@ const imageLayout = layout(
     groupConfigs: array({ groupId: string, configs: configShape }).since(2),
     deletedTopics: array(uuid).since(3).ignorable,
     formerlyTiered: array(uuid).tag(0),
+    epochFloors: array({ name: string, epoch: int32 }).tag(2),
   },
   { versions: [0, 3], flexible: 0, name: 'cluster image' },
 )
@@ -98,6 +100,7 @@ export const clusterImage = {
         nextReassignmentId: state.nextReassignmentId,
         retired: [...state.retired],
         deletedTopics: [...state.deletedTopics],
+        epochFloors: [...state.epochFloors].map(([name, epoch]) => ({ name, epoch })),
         formerlyTiered: [...state.formerlyTiered],
         finalizedLevel: state.finalizedLevel,
         quotas: state.quotas.all(),
@@ -122,6 +125,7 @@ export const clusterImage = {
       reassignments,
       histories,
       hasPromptDefault,
+      epochFloor,
     } of fields.topics) {
       state.topics.add({
         name,
@@ -129,6 +133,7 @@ export const clusterImage = {
         placements: placementsOf(placements),
         configs: configsOf(configs),
         hasPromptDefault,
+        epochFloor,
         reassignments: new Map(
           reassignments.map(({ index, reason, ...one }) => [index, { ...one, ...reasonOf(reason) }]),
         ),
@@ -151,6 +156,7 @@ export const clusterImage = {
     state.nextReassignmentId = fields.nextReassignmentId
     for (const id of fields.retired) state.retired.add(id)
     for (const id of fields.deletedTopics) state.deletedTopics.add(id)
+    for (const { name, epoch } of fields.epochFloors) state.epochFloors.set(name, epoch)
     for (const id of fields.formerlyTiered) state.formerlyTiered.add(id)
     return state
   },

@@ -34,6 +34,8 @@ export interface ClusterState {
    * The ids of recently deleted topics, from feature level 4 on, so that a broker that was offline removes their files.
    */
   readonly deletedTopics: Set<string>
+  /** By the name of a recently deleted topic: the `epochFloor` of the next topic with that name. */
+  readonly epochFloors: Map<string, number>
   /**
    * The ids of topics that were tiered, and have been deleted or reconfigured since. A deleted one stays until its
    * objects are removed from the store.
@@ -149,6 +151,11 @@ export interface Topic {
    * config, because tools that reconcile configs would remove it.
    */
   readonly hasPromptDefault?: boolean
+  /**
+   * Its leader epochs begin above this one. librdkafka remembers the epochs of a deleted topic under its name, and
+   * ignores the leaders of a successor until they have reached them.
+   */
+  readonly epochFloor?: number
 }
 
 /** All topics. The look-ups that decisions need take constant time. */
@@ -246,6 +253,7 @@ export function emptyClusterState(): ClusterState {
     nextReassignmentId: 1,
     retired: new Set(),
     deletedTopics: new Set(),
+    epochFloors: new Map(),
     formerlyTiered: new Set(),
   }
 }
@@ -301,6 +309,8 @@ export function replaceClusterState(target: ClusterState, source: ClusterState):
   for (const id of source.retired) target.retired.add(id)
   target.deletedTopics.clear()
   for (const id of source.deletedTopics) target.deletedTopics.add(id)
+  target.epochFloors.clear()
+  for (const [name, epoch] of source.epochFloors) target.epochFloors.set(name, epoch)
   target.formerlyTiered.clear()
   for (const id of source.formerlyTiered) target.formerlyTiered.add(id)
   const before = [...target.topics.all()]

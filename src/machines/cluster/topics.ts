@@ -4,6 +4,7 @@ import { checkTopicConfigs } from '../../config/topic-settings.ts'
 import { snapshotsTopicOf } from '../../protocol/snapshot-format.ts'
 import type { ClusterChange } from './changes.ts'
 import type { ClusterCommand, CreatedTopic } from './commands.ts'
+import { isEnabled } from './features.ts'
 import { checkAssignment, place } from './placement.ts'
 import { keepsSnapshots, snapshotsTopicCreated } from './snapshots-topics.ts'
 import type { ClusterState, Topic } from './state.ts'
@@ -91,7 +92,10 @@ export function deleteTopic(
 ): Outcome<{ name: string }> {
   const topic = state.topics.byId(command.id)
   if (topic === undefined) throw new Refused('UNKNOWN_TOPIC_ID', `there is no topic ${command.id}`)
-  const changes = withSnapshots(state, topic).map(({ id }): ClusterChange => ({ type: 'topicDeleted', id }))
+  const epochFloor = isEnabled(state, 'epochFloors') ? (command.epochFloor ?? 0) : 0
+  const changes = withSnapshots(state, topic).map(
+    ({ id }): ClusterChange => ({ type: 'topicDeleted', id, epochFloor }),
+  )
   return { changes, reply: { name: topic.name } }
 }
 

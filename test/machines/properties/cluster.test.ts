@@ -161,7 +161,7 @@ const commands: fc.Arbitrary<ForwardedCommand> = fc.oneof(
   command('finishPlacement', { topicId, index, revision: numberOf(1, 2) }),
   command('finishReassignment', { topicId, index, reassignmentId: numberOf(1, 2) }),
   fc.oneof(
-    command('deleteTopic', { id: topicId }),
+    command('deleteTopic', { id: topicId, epochFloor: fc.nat(3) }),
     command('allocateProducerIds', { count: numberOf(1000) }),
     command('replaceDisk', { id: numberOf(3, 4), freshDiskId: topicId }),
     command('drainBroker', { id: numberOf(2, 3), isDraining: fc.boolean() }),

@@ -1,5 +1,5 @@
 import t from 'tap'
-import { epochAfterRecovery, epochAfterRepair } from '../../../src/log/recovery/forced-epochs.ts'
+import { epochAfterRecovery, epochAfterRepair, isFailover } from '../../src/raft/epochs.ts'
 
 const today = Date.UTC(2026, 11, 26)
 
@@ -19,4 +19,15 @@ t.test('with a wrong clock, epochs exceed the known one and fit into an int32', 
     t.equal(epochAfterRepair(known, nowMs), known + 1)
     t.equal(epochAfterRecovery(known, nowMs), known + 1_000_000)
   }
+})
+
+void t.test('only epochs that no restart can have produced rule out a restore', async (t) => {
+  const nowMs = Date.UTC(2026, 0)
+  const byClock = epochAfterRepair(0, nowMs)
+  t.ok(isFailover(1, 2, nowMs) && isFailover(1, 30, nowMs), 'counted elections')
+  t.notOk(isFailover(1, byClock, nowMs))
+  t.notOk(isFailover(1, 61, 0), 'the random step of a wrong clock')
+  t.notOk(isFailover(byClock - 1, byClock, nowMs), 'a restart a second later')
+  t.ok(isFailover(byClock - 1000, byClock - 999, nowMs))
+  t.notOk(isFailover(byClock - 1000, byClock - 998, nowMs))
 })
